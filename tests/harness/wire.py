@@ -62,9 +62,10 @@ class Connection:
         if self._connection is not None and _is_closed(self._connection):
             self.close()
         if self._connection is None:
-            self._connection = http.client.HTTPConnection(*self._address, timeout=self._timeout_s)
-            self._connection.connect()
-            self._connection.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            new = http.client.HTTPConnection(*self._address, timeout=self._timeout_s)
+            new.connect()
+            new.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            self._connection = new
         connection = self._connection
         try:
             connection.putrequest(method, target, skip_host=True, skip_accept_encoding=True)
