@@ -48,6 +48,12 @@ pub(crate) struct AccessArguments {
 
 /// Carries out a command line.
 pub(crate) async fn run(arguments: Arguments) -> anyhow::Result<Outcome> {
+    if let Command::Metadata(metadata) = &arguments.command
+        && let Some(restore) = metadata.restore()
+    {
+        // This alone needs neither the address of a site nor its keys.
+        return restore.run().map(|()| Outcome::Done);
+    }
     let access = Access::find(&arguments.access)?;
     let client = Client::new(access.admin, access.credentials, now_ms);
     arguments.command.run(&client, &Output { json: arguments.json }).await
@@ -61,6 +67,18 @@ mod tests {
     #[test]
     fn the_arguments_are_consistent() {
         Arguments::command().debug_assert();
+    }
+
+    #[test]
+    fn no_command_has_an_argument_with_the_name_of_a_global_one() {
+        let program = Arguments::command();
+        let mut commands: Vec<_> = program.get_subcommands().collect();
+        while let Some(command) = commands.pop() {
+            for global in program.get_arguments() {
+                assert!(command.get_arguments().all(|own| own.get_id() != global.get_id()), "{command}");
+            }
+            commands.extend(command.get_subcommands());
+        }
     }
 
     #[test]

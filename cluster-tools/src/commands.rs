@@ -15,10 +15,12 @@ mod events;
 mod keys;
 mod metadata;
 mod nodes;
+mod plans;
 mod policy;
 mod rotate;
 mod site;
 mod sites;
+mod status;
 mod top;
 mod upgrade;
 mod users;
@@ -46,15 +48,15 @@ pub(crate) enum Command {
     /// Lists, adds, empties, removes and replaces drives.
     #[command(subcommand, after_help = drives::EXAMPLES)]
     Drive(drives::DriveCommand),
-    /// Lets machines join the site, empties and removes them, and transfers the leadership.
+    /// Lets machines join the site, empties, replaces and removes them, and sets their racks and votes.
     #[command(subcommand, after_help = nodes::EXAMPLES)]
     Node(nodes::NodeCommand),
-    /// Shows how old the copies of the metadata are, and makes a back-up of it.
+    /// Shows how old the copies of the metadata are, and makes and restores back-ups of it.
     #[command(after_help = metadata::EXAMPLES)]
     Metadata(metadata::MetadataArguments),
     /// Shows what a change would mean, before it is made.
-    #[command(subcommand, after_help = drain::EXAMPLES)]
-    Plan(drain::PlanCommand),
+    #[command(subcommand, after_help = plans::EXAMPLES)]
+    Plan(plans::PlanCommand),
     /// Links this site with others.
     #[command(name = "site", subcommand, after_help = sites::EXAMPLES)]
     Sites(sites::SitesCommand),

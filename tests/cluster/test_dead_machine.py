@@ -25,7 +25,7 @@ def test_a_site_bears_one_more_loss_after_a_dead_machine_is_replaced(new_demo: C
     try:
         wait_for(lambda: demo.status()["placement"]["drives"] == 4, 60, "new data goes to the new drive too")
         demo.wait_until_whole()
-        wait_for(lambda: all(node["log"]["voter"] for node in demo.status()["nodes"]), 30, "the new node votes")
+        wait_for(lambda: sum(node["log"]["voter"] for node in demo.status()["nodes"]) == 3, 30, "three of four nodes vote")
         assert [node["id"] for node in demo.status()["nodes"]] == [1, 2, 3, 5]
 
         demo.kill(2)

@@ -2,10 +2,10 @@
 
 use std::path::PathBuf;
 
-use anyhow::Context as _;
+use anyhow::{Context as _, ensure};
 use clap::Subcommand;
 use mucura_admin_api::Client;
-use mucura_admin_api::calls::drives::{AddDrive, Drive, ListDrives, RemoveDrive, ReplaceDrive};
+use mucura_admin_api::calls::drives::{AddDrive, Drive, DriveState, ListDrives, RemoveDrive, ReplaceDrive};
 use mucura_admin_api::calls::site::{GetStatus, Node};
 use mucura_types::DriveId;
 
@@ -110,21 +110,34 @@ impl DriveCommand {
 }
 
 pub(super) fn find_node<'a>(nodes: &'a [Node], wanted: &str) -> anyhow::Result<&'a Node> {
-    let found = nodes.iter().find(|node| node.id.to_string() == wanted || node.name == wanted);
-    found.with_context(|| format!("there is no node {wanted}"))
+    let named = |node: &&Node| node.name == wanted;
+    if let Some(node) = nodes.iter().find(|node| node.id.to_string() == wanted) {
+        return Ok(node);
+    }
+    // A machine that replaces another often has its name.
+    ensure!(nodes.iter().filter(named).count() <= 1, "several nodes are named {wanted}: give the number");
+    nodes.iter().find(named).with_context(|| format!("there is no node {wanted}"))
+}
+
+/// Whether an operator should know of the drive without asking for it.
+pub(super) fn needs_a_look(drive: &Drive) -> bool {
+    let lacks_shards = drive.usage.as_ref().is_some_and(|usage| usage.missing_shards > 0);
+    drive.state != DriveState::Online || drive.draining || drive.slow || lacks_shards
 }
 
 fn state(drive: &Drive) -> String {
-    match drive.usage.as_ref().map(|usage| usage.shards) {
-        _ if !drive.draining => drive.state.to_string(),
-        _ if drive.given_up => format!("{}, given up", drive.state),
-        Some(0) => format!("{}, empty", drive.state),
-        _ => format!("{}, draining", drive.state),
-    }
+    let leaves = match drive.usage.as_ref().map(|usage| usage.shards) {
+        _ if !drive.draining => "",
+        _ if drive.given_up => ", given up",
+        Some(0) => ", empty",
+        _ => ", draining",
+    };
+    format!("{}{}{leaves}", drive.state, if drive.slow { ", slow" } else { "" })
 }
 
 pub(super) fn table(drives: &[Drive]) -> Table {
-    let mut table = Table::new(&["DRIVE", "NODE", "STATE", "FREE", "SIZE", "SHARDS", "MISSING", "PATH"]);
+    let mut table =
+        Table::new(&["DRIVE", "NODE", "STATE", "FREE", "SIZE", "SHARDS", "MISSING", "LATENCY", "PATH"]);
     for drive in drives {
         let usage = drive.usage.as_ref();
         table.row([
@@ -135,6 +148,7 @@ pub(super) fn table(drives: &[Drive]) -> Table {
             or_dash(usage.map(|usage| bytes(usage.bytes_total))),
             or_dash(usage.map(|usage| usage.shards)),
             or_dash(usage.map(|usage| usage.missing_shards)),
+            or_dash(usage.and_then(|usage| usage.latency_ms).map(|ms| format!("{ms} ms"))),
             drive.path.clone(),
         ]);
     }
@@ -153,6 +167,7 @@ mod tests {
         assert_eq!(find_node(&nodes, "1").unwrap().name, "node1");
         assert_eq!(find_node(&nodes, "node1").unwrap().name, "node1");
         assert!(find_node(&nodes, "3").is_err());
+        assert!(find_node(&[nodes.clone(), nodes].concat(), "node1").is_err(), "two have this name");
     }
 
     #[test]

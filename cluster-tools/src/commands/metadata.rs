@@ -1,15 +1,14 @@
-//! `mucuractl metadata`: shows the copies of the metadata, and makes a back-up of it.
+//! `mucuractl metadata`: shows the copies of the metadata, and makes and restores back-ups of it.
 
 use std::io::Write as _;
 use std::os::unix::fs::OpenOptionsExt as _;
+use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, bail};
-use base64::Engine as _;
-use base64::prelude::BASE64_STANDARD;
+use anyhow::Context as _;
 use clap::Subcommand;
-use mucura_admin_api::Client;
-use mucura_admin_api::calls::metadata::{GetMetadata, MetadataState, ReadMetadataCopy, Rebuilt};
+use mucura_admin_api::calls::metadata::{GetMetadata, MetadataState, Rebuilt};
+use mucura_admin_api::{Client, CopyDownload};
 use mucura_s3_wire::time::iso8601;
 use serde::Serialize;
 
@@ -20,8 +19,7 @@ use crate::units::{bytes, time_span};
 pub(super) const EXAMPLES: &str = "Examples:
   mucuractl metadata
   mucuractl metadata backup /backup/mucura
-
-A site is rebuilt from such a back-up by `mucura rebuild-metadata --copy /backup/mucura`.";
+  mucuractl metadata restore /backup/mucura --verify --kept /mnt/kept --dir /var/tmp";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct MetadataArguments {
@@ -38,6 +36,27 @@ enum MetadataCommand {
         /// Created if it does not exist. Older back-ups in it stay.
         dir: PathBuf,
     },
+    /// Makes this machine the first node of a site that lost its metadata, from a back-up.
+    Restore(Restore),
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Restore {
+    /// The directory of the back-up, and then the options that `mucura rebuild-metadata --help` lists.
+    #[arg(value_name = "DIR [OPTION]", required = true, trailing_var_arg = true)]
+    arguments: Vec<String>,
+}
+
+impl Restore {
+    /// No node runs that could be asked, so the node's own program takes the place of this one. Returns only if it cannot.
+    pub(crate) fn run(&self) -> anyhow::Result<()> {
+        let program = std::env::current_exe()?.with_file_name("mucura");
+        let error = std::process::Command::new(&program)
+            .args(["rebuild-metadata", "--copy"])
+            .args(&self.arguments)
+            .exec();
+        Err(error).with_context(|| format!("run {}", program.display()))
+    }
 }
 
 /// A back-up that was written.
@@ -48,9 +67,17 @@ struct Written {
 }
 
 impl MetadataArguments {
+    pub(crate) fn restore(&self) -> Option<&Restore> {
+        match &self.command {
+            Some(MetadataCommand::Restore(restore)) => Some(restore),
+            _ => None,
+        }
+    }
+
     pub(super) async fn run(self, client: &Client, out: &Output) -> anyhow::Result<()> {
         match self.command.unwrap_or(MetadataCommand::Show) {
             MetadataCommand::Show => out.print(&client.call(&GetMetadata {}).await?, show),
+            MetadataCommand::Restore(restore) => restore.run(),
             MetadataCommand::Backup { dir } => {
                 let written = backup(client, &dir).await?;
                 out.print(&written, |written| {
@@ -63,37 +90,18 @@ impl MetadataArguments {
 
 async fn backup(client: &Client, dir: &Path) -> anyhow::Result<Written> {
     std::fs::create_dir_all(dir).with_context(|| format!("make {}", dir.display()))?;
-    let mut next = ReadMetadataCopy { copy: None, offset: 0 };
-    let first = client.call(&next).await?;
-    // The name comes from the node: it must not lead out of the directory.
-    if first.copy.is_empty() || first.copy.contains(['/', '\\']) {
-        bail!("the node gave the copy an impossible name: {:?}", first.copy);
-    }
-    let (file, part) = (dir.join(&first.copy), dir.join(format!("{}.part", first.copy)));
+    let mut copy = CopyDownload::begin(client).await?;
+    let (file, part) = (dir.join(&copy.name), dir.join(format!("{}.part", copy.name)));
     // The copy holds small objects and the names of all others: only who makes it may read it.
     let mut options = std::fs::OpenOptions::new();
     let options = options.write(true).create(true).truncate(true).mode(0o600);
     let mut written = options.open(&part).with_context(|| format!("write {}", part.display()))?;
-    let total = first.copy_bytes;
-    let mut piece = first;
-    loop {
-        let bytes =
-            BASE64_STANDARD.decode(&piece.part).context("the node sent something else than base64")?;
-        let left = usize::try_from(total - next.offset).unwrap_or(usize::MAX);
-        let bytes = &bytes[..bytes.len().min(left)];
-        if bytes.is_empty() && left > 0 {
-            bail!("the copy ended early: try again");
-        }
-        written.write_all(bytes).with_context(|| format!("write {}", part.display()))?;
-        next = ReadMetadataCopy { copy: Some(piece.copy), offset: next.offset + bytes.len() as u64 };
-        if next.offset >= total {
-            break;
-        }
-        piece = client.call(&next).await?;
+    while let Some((_, bytes)) = copy.next().await? {
+        written.write_all(&bytes).with_context(|| format!("write {}", part.display()))?;
     }
     written.sync_all().with_context(|| format!("write {}", part.display()))?;
     std::fs::rename(&part, &file).with_context(|| format!("rename {}", part.display()))?;
-    Ok(Written { file, bytes: total })
+    Ok(Written { file, bytes: copy.bytes })
 }
 
 fn show(state: &MetadataState) -> String {

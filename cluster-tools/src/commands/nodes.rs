@@ -1,18 +1,21 @@
-//! `mucuractl node`: lets machines join the site, empties and removes them, and transfers the leadership.
+//! `mucuractl node`: lets machines join the site, empties, replaces and removes them, and sets their racks and votes.
 
 use std::io::{BufRead as _, Write as _};
 
-use anyhow::{Context as _, bail};
+use anyhow::{Context as _, bail, ensure};
 use clap::Subcommand;
+use mucura_admin_api::calls::drives::{Drive, DriveState};
 use mucura_admin_api::calls::nodes::{
-    AdmitNode, CreateJoinToken, NodeAdmitted, NodeRemoved, RemoveNode, SetMaintenance, TransferLeader,
+    AdmitNode, CreateJoinToken, NodeAdmitted, RemoveNode, SetMaintenance, SetRack, SetVote, TransferLeader,
+    Vote,
 };
-use mucura_admin_api::calls::site::GetStatus;
+use mucura_admin_api::calls::site::{GetStatus, NodeState};
 use mucura_admin_api::{Client, ClientError, ErrorCode};
 use mucura_s3_wire::time::iso8601;
 use mucura_types::NodeId;
 
-use crate::commands::drain::{drain, node_named, undrain};
+use crate::commands::drain::{drain, node_named, nodes_named, undrain};
+use crate::commands::drives::find_node;
 use crate::output::Output;
 use crate::table::or_dash;
 use crate::units::parse_minutes;
@@ -23,6 +26,9 @@ pub(super) const EXAMPLES: &str = "Examples:
   mucuractl node maintenance node5 --for 2h
   mucuractl node drain node5
   mucuractl node remove 5
+  mucuractl node replace node5 node13
+  mucuractl node rack a1 node1 node2 node3
+  mucuractl node vote avoid node7
   mucuractl node transfer-leader --to 2";
 
 #[derive(Debug, Subcommand)]
@@ -68,14 +74,41 @@ pub(crate) enum NodeCommand {
     /// Removes a node for good that is dead or not trusted any more. Its data is rebuilt on the other nodes, and its number is never used
     /// again.
     Remove {
-        /// Number of the node.
-        node: u64,
+        /// Number or name of the node.
+        node: String,
         /// Remove it even if data is lost by that. You are asked first.
         #[arg(long)]
         force: bool,
         /// Remove it even if it still runs, because the machine was stolen.
         #[arg(long)]
         alive: bool,
+    },
+    /// Puts a machine that has joined in the place of another, which is removed if it is down, and emptied if it runs.
+    Replace {
+        /// Number or name of the node that goes.
+        old: String,
+        /// Number or name of the node that gets its rack.
+        new: String,
+        /// Do it even if data is lost or less safe by that. You are asked first.
+        #[arg(long)]
+        force: bool,
+    },
+    /// Says in which rack nodes stand, so that shards and votes are spread over racks.
+    Rack {
+        /// Name of the rack, or "none".
+        rack: String,
+        /// Numbers or names of the nodes.
+        #[arg(required = true)]
+        nodes: Vec<String>,
+    },
+    /// Overrides the site's choice of the three or five nodes that vote.
+    Vote {
+        /// One of prefer, avoid and auto.
+        #[arg(value_parser = parse_vote)]
+        vote: Vote,
+        /// Numbers or names of the nodes.
+        #[arg(required = true)]
+        nodes: Vec<String>,
     },
     /// Transfers the leadership of the metadata log to another node.
     TransferLeader {
@@ -114,14 +147,34 @@ impl NodeCommand {
                 })
             }
             Self::Remove { node, force, alive } => {
-                let request = RemoveNode { node: NodeId(node), accept_loss: None, alive: Some(alive) };
-                let removed = remove(client, request, force).await?;
-                out.print(&removed, |removed| {
-                    let node = removed.node;
-                    format!("Node {node} is removed. `mucuractl status` shows how many stripes are still at risk.\n")
+                // A number needs no look-up, which would fail for a node that an earlier call has removed already.
+                let node = match node.parse() {
+                    Ok(number) => NodeId(number),
+                    Err(_) => node_named(client, &node).await?,
+                };
+                remove(client, out, RemoveNode { node, accept_loss: None, alive: Some(alive) }, force).await
+            }
+            Self::Replace { old, new, force } => replace(client, out, &old, &new, force).await,
+            Self::Rack { rack, nodes } => {
+                let request = SetRack {
+                    nodes: nodes_named(client, &nodes).await?,
+                    rack: (rack != "none").then_some(rack),
+                };
+                out.print(&client.call(&request).await?, |_| {
+                    "The rack is set. Once the data has moved, `mucuractl status` shows whether a rack may fail.\n".to_owned()
+                })
+            }
+            Self::Vote { vote, nodes } => {
+                let request = SetVote { nodes: nodes_named(client, &nodes).await?, vote };
+                out.print(&client.call(&request).await?, |_| {
+                    "The votes move one at a time. `mucuractl status` shows nodes without one as learners.\n"
+                        .to_owned()
                 })
             }
             Self::TransferLeader { to } => {
+                let status = client.call(&GetStatus {}).await?;
+                let leader = status.nodes.iter().find(|node| Some(node.id) == status.leader);
+                let client = client.with_url(&leader.context("no node leads now")?.admin);
                 let leader = client.call(&TransferLeader { to: to.map(NodeId) }).await?;
                 out.print(&leader, |answer| format!("Node {} leads.\n", or_dash(answer.leader)))
             }
@@ -144,14 +197,50 @@ async fn admit(client: &Client, machine: String) -> anyhow::Result<NodeAdmitted>
     bail!("no machine with the name or fingerprint {:?} waits to be let in", request.machine)
 }
 
-async fn remove(client: &Client, request: RemoveNode, force: bool) -> anyhow::Result<NodeRemoved> {
-    match client.call(&request).await {
+async fn remove(client: &Client, out: &Output, request: RemoveNode, force: bool) -> anyhow::Result<()> {
+    let node = request.node;
+    let removed = match client.call(&request).await {
         Err(ClientError::Refused(refusal)) if force && refusal.code == ErrorCode::LosesData => {
-            confirm(&refusal.message, &format!("lose data of node {}", request.node))?;
-            Ok(client.call(&RemoveNode { accept_loss: Some(true), ..request }).await?)
+            confirm(&refusal.message, &format!("lose data of node {node}"))?;
+            client.call(&RemoveNode { accept_loss: Some(true), ..request }).await?
         }
-        other => Ok(other?),
+        other => other?,
+    };
+    out.print(&removed, |_| {
+        format!("Node {node} is removed. `mucuractl status` shows how many stripes are still at risk.\n")
+    })
+}
+
+/// Each step can be repeated, so the same command finishes a replacement that broke off, or whose drain is over.
+async fn replace(client: &Client, out: &Output, old: &str, new: &str, force: bool) -> anyhow::Result<()> {
+    let status = client.call(&GetStatus {}).await?;
+    let (old, new) = (find_node(&status.nodes, old)?, find_node(&status.nodes, new)?);
+    ensure!(old.id != new.id, "a node cannot replace itself");
+    let takes_data =
+        |drive: &Drive| drive.node == new.id && drive.state == DriveState::Online && !drive.draining;
+    ensure!(
+        status.drives.iter().any(takes_data),
+        "node {} has no drive that takes data: start it first",
+        new.id
+    );
+    if new.rack.is_none() && old.rack.is_some() {
+        client.call(&SetRack { nodes: vec![new.id], rack: old.rack.clone() }).await?;
     }
+    if new.vote == Vote::Auto && old.vote != Vote::Auto {
+        client.call(&SetVote { nodes: vec![new.id], vote: old.vote }).await?;
+    }
+    match old.state {
+        NodeState::Up => {
+            drain(client, out, (Vec::new(), vec![old.id]), force, &format!("drain node {}", old.id)).await
+        }
+        NodeState::Down => {
+            remove(client, out, RemoveNode { node: old.id, accept_loss: None, alive: None }, force).await
+        }
+    }
+}
+
+fn parse_vote(text: &str) -> Result<Vote, serde_json::Error> {
+    serde_json::from_value(text.into())
 }
 
 /// Says what is about to happen, and fails unless the operator types `words`.

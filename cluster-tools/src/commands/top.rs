@@ -15,7 +15,7 @@ use mucura_admin_api::calls::work::{ListWorks, WorkState, Works};
 use mucura_types::NodeId;
 use tokio::time::{Instant, timeout};
 
-use crate::commands::{drives, site, work};
+use crate::commands::{drives, status, work};
 use crate::output::Output;
 use crate::table::{Table, or_dash};
 use crate::units::bytes;
@@ -114,8 +114,8 @@ fn page(before: &Look, now: &Look) -> String {
         let traffic = before.traffic.get(&node.id).zip(now.traffic.get(&node.id));
         nodes.row(cells(node, traffic, time, &now.status.drives));
     }
-    let bad = |drive: &&Drive| drive.state != DriveState::Online || drive.draining;
-    let bad: Vec<Drive> = now.status.drives.iter().filter(bad).cloned().collect();
+    let bad: Vec<Drive> =
+        now.status.drives.iter().filter(|drive| drives::needs_a_look(drive)).cloned().collect();
     let drives = match bad.is_empty() {
         true => String::new(),
         false => format!("\n{}", drives::table(&bad)),
@@ -128,7 +128,7 @@ fn page(before: &Look, now: &Look) -> String {
         true => "\nNo background work is under way.\n".to_owned(),
         false => format!("\n{}", work::list(&works)),
     };
-    format!("{}\n{nodes}{drives}{works}", site::summary(&now.status))
+    format!("{}\n{nodes}{drives}{works}", status::summary(&now.status))
 }
 
 fn cells(
@@ -152,7 +152,7 @@ fn cells(
     [
         node.id.to_string(),
         node.name.clone(),
-        site::node_state(node),
+        status::node_state(node),
         or_dash(node.log.as_ref().map(|log| &log.role)),
         or_dash(rate(|traffic| traffic.requests).map(|rate| format!("{rate}/s"))),
         or_dash(rate(|traffic| traffic.failures).map(|rate| format!("{rate}/s"))),

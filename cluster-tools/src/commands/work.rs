@@ -81,6 +81,31 @@ pub(super) fn list(answer: &Works) -> String {
     table.to_string() + &silent.collect::<String>()
 }
 
+/// One line for each work that keeps the data safe and is under way or paused, summed over the nodes.
+pub(super) fn upkeep(works: &[Work]) -> String {
+    let line = |name: &str| {
+        let in_state = |state| works.iter().filter(move |work| work.name == name && work.state == state);
+        if in_state(WorkState::Paused).next().is_some() {
+            return Some(format!("{name:<9}  PAUSED: `mucuractl work resume {name}` lets it go on\n"));
+        }
+        let of_nodes = in_state(WorkState::Running).filter_map(|work| work.progress.clone());
+        let sum = |one: Option<u64>, other| one.into_iter().chain(other).reduce(u64::saturating_add);
+        let all = of_nodes.reduce(|all, one| WorkProgress {
+            done: all.done.saturating_add(one.done),
+            total: sum(all.total, one.total),
+            per_hour: sum(all.per_hour, one.per_hour),
+            left_s: all.left_s.max(one.left_s),
+            unit: all.unit,
+        })?;
+        let pace = all
+            .per_hour
+            .zip(all.left_s)
+            .map(|(per_hour, left_s)| format!(", {}, {} left", speed(per_hour), time_span(left_s)));
+        Some(format!("{name:<9}  {}{}\n", bar(&all), pace.unwrap_or_default()))
+    };
+    ["rebalance", "repair", "scrub", "garbage"].into_iter().filter_map(line).collect()
+}
+
 fn cells(work: &Work) -> [String; 8] {
     // Speed and time left mean something only while the work runs.
     let progress = work.progress.as_ref();

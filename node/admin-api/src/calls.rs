@@ -14,6 +14,7 @@ pub mod keys;
 pub mod metadata;
 pub mod nodes;
 pub mod nonces;
+pub mod plans;
 pub mod policy;
 pub mod rotate;
 pub mod site;
@@ -25,7 +26,7 @@ pub mod work;
 use crate::call::Declaration;
 use crate::description::object;
 
-const GROUPS: [(&str, &[Declaration]); 18] = [
+const GROUPS: [(&str, &[Declaration]); 19] = [
     ("Nonces", nonces::CALLS),
     ("Site", site::CALLS),
     ("Settings", config::CALLS),
@@ -33,6 +34,7 @@ const GROUPS: [(&str, &[Declaration]); 18] = [
     ("Examination", doctor::CALLS),
     ("Nodes", nodes::CALLS),
     ("Drives", drives::CALLS),
+    ("Plans", plans::CALLS),
     ("Metadata", metadata::CALLS),
     ("Other sites", sites::CALLS),
     ("Buckets at several sites", buckets::CALLS),

@@ -13,6 +13,7 @@ pub mod calls;
 mod client;
 mod connection;
 mod description;
+mod download;
 #[cfg(any(test, feature = "fake-node"))]
 pub mod fake_node;
 mod health;
@@ -24,6 +25,7 @@ mod refusal;
 pub use call::{Call, Declaration, PATH_PREFIX, SIGNED_FOR};
 pub use client::{Client, ClientError, is_ready};
 pub use description::{Described, DescribedObject, Field, Object, Shape};
+pub use download::{CopyDownload, DownloadError};
 pub use health::{Liveness, Readiness};
 pub use proof::NodeProof;
 pub use refusal::{ErrorCode, Refusal};

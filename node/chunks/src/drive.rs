@@ -1,11 +1,13 @@
 //! One drive as the rest of the node uses it: an async interface to its shards.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
-use mucura_runtime::{Blocking, Runtime};
+use mucura_runtime::{Runtime, Timing};
 use mucura_types::{CHUNK_BYTES_MAX, DriveId, HASH_GROUP_BYTES, MIB, SiteId, StoreId};
 use tokio::time::Instant;
 
@@ -16,8 +18,9 @@ use crate::identity::DriveIdentity;
 use crate::reads::ShardPage;
 use crate::reports::Reports;
 use crate::shard::{ShardHeader, ShardName};
-use crate::shard_write::{ShardWrite, ShardWriter, run};
+use crate::shard_write::{ShardWrite, ShardWriter};
 use crate::volume::{DriveState, Volume};
+use crate::workers::{Workers, run};
 
 /// The most bytes that one call of [`Drive::read`] may ask for.
 pub const READ_BYTES_MAX: usize = 4 * MIB;
@@ -30,7 +33,7 @@ const VERIFY_BYTES: usize = MIB;
 #[derive(Clone)]
 pub struct Drive {
     volume: Arc<Volume>,
-    blocking: Blocking,
+    workers: Workers,
     pool: BufferPool,
 }
 
@@ -119,7 +122,7 @@ impl Drive {
         let DriveOptions { pool, reserve_bytes, abandoned } = options;
         let open = move || Volume::open(disk, &dir, expected, reserve_bytes, abandoned);
         let volume = run(&runtime.blocking, open).await?;
-        Ok(Self { volume: Arc::new(volume), blocking: runtime.blocking.clone(), pool })
+        Ok(Self { volume: Arc::new(volume), workers: Workers::new(&runtime.blocking), pool })
     }
 
     /// The same drive, but reads through the result take their memory from
@@ -158,6 +161,16 @@ impl Drive {
         self.volume.state()
     }
 
+    /// The operations on shards since the drive was opened: create, write, sync, read and remove.
+    pub fn timings(&self) -> BTreeMap<&'static str, Timing> {
+        self.workers.timings()
+    }
+
+    /// How long the slowest kind of operation has taken lately, on average and for up to 1 MiB; none if the drive was idle.
+    pub fn latency(&self) -> Option<Duration> {
+        self.workers.latency()
+    }
+
     /// Returns the shards that were lost since the last call, so that the
     /// caller can repair them.
     pub fn take_reports(&self) -> Reports {
@@ -172,8 +185,8 @@ impl Drive {
     /// position is not in the profile, the key is too long, or the drive has
     /// another shard under this name.
     pub async fn begin_write(&self, header: ShardHeader) -> Result<ShardWrite, ChunkError> {
-        let writer = self.run(move |volume| ShardWriter::begin(volume, &header)).await?;
-        Ok(ShardWrite::new(writer, self.blocking.clone()))
+        let writer = self.timed("create", move |volume| ShardWriter::begin(volume, &header)).await?;
+        Ok(ShardWrite::new(writer, self.workers.clone()))
     }
 
     /// Reads bytes of a shard and checks them against the hashes written with
@@ -203,7 +216,7 @@ impl Drive {
         let len = usize::try_from(touched).map_err(|_| ChunkError::invalid("no shard has this range"))?;
         let buffer = self.pool.acquire(len, deadline).await;
         let buffer = buffer.map_err(|_| ChunkError::Busy { what: "no buffer came free in time" })?;
-        self.run(move |volume| volume.read(shard, range, buffer)).await
+        self.timed("read", move |volume| volume.read(shard, range, buffer)).await
     }
 
     /// Reads the header of a shard.
@@ -264,7 +277,7 @@ impl Drive {
     /// # Errors
     /// `NotFound`; `Failed`; `Busy`: another task is using the shard.
     pub async fn remove(&self, shard: ShardName) -> Result<(), ChunkError> {
-        self.run(move |volume| volume.remove(shard)).await
+        self.timed("remove", move |volume| volume.remove(shard)).await
     }
 
     /// Reads a whole shard and checks it, step by step, so that other work on
@@ -284,7 +297,7 @@ impl Drive {
             let range = start..open.reader.shard_len().min(start + VERIFY_BYTES as u64);
             let open = open.clone();
             memory = self
-                .run(move |volume| {
+                .timed("read", move |volume| {
                     volume.ready()?;
                     volume.read_checked(&open, &range, &mut memory).map(|_| memory)
                 })
@@ -319,6 +332,15 @@ impl Drive {
         W: FnOnce(&Arc<Volume>) -> Result<T, ChunkError> + Send + 'static,
     {
         let volume = self.volume.clone();
-        run(&self.blocking, move || work(&volume)).await
+        self.workers.untimed(move || work(&volume)).await
+    }
+
+    async fn timed<T, W>(&self, operation: &'static str, work: W) -> Result<T, ChunkError>
+    where
+        T: Send + 'static,
+        W: FnOnce(&Arc<Volume>) -> Result<T, ChunkError> + Send + 'static,
+    {
+        let volume = self.volume.clone();
+        self.workers.timed(operation, 1, move || work(&volume)).await
     }
 }

@@ -47,7 +47,7 @@ pub enum ChunkError {
     #[error("drive at {} is in use by another process", path.display())]
     InUse { path: PathBuf },
     /// The operating system refused an operation on the drive's directory.
-    #[error("{op} {}", path.display())]
+    #[error("{op} {}: {source}", path.display())]
     Io { op: &'static str, path: PathBuf, source: std::io::Error },
 }
 

@@ -35,6 +35,7 @@ mod shard_write;
 mod stop_mark;
 mod trailer;
 mod volume;
+mod workers;
 
 pub use abandoned::AbandonedWrites;
 pub use buffers::{Buffer, BufferPool, PoolExhausted};

@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use mucura_runtime::{Blocking, OpenMode};
+use mucura_runtime::OpenMode;
 
 use crate::error::ChunkError;
 use crate::shard::{ShardHeader, ShardName};
@@ -12,18 +12,20 @@ use crate::shard_file::{ShardFile, WriteFault};
 use crate::shard_reader::ReadFault;
 use crate::trailer::FileLayout;
 use crate::volume::Volume;
+use crate::workers::Workers;
 
 /// A shard that is being written. If it is dropped before
 /// [`ShardWrite::finish`] has returned, no shard exists, and the next call to
 /// the drive removes its file.
 pub struct ShardWrite {
     writer: Option<ShardWriter>,
-    blocking: Blocking,
+    workers: Workers,
+    written_bytes: usize,
 }
 
 impl ShardWrite {
-    pub(crate) fn new(writer: ShardWriter, blocking: Blocking) -> Self {
-        Self { writer: Some(writer), blocking }
+    pub(crate) fn new(writer: ShardWriter, workers: Workers) -> Self {
+        Self { writer: Some(writer), workers, written_bytes: 0 }
     }
 
     /// Appends the next bytes of the shard. The cells must come in order, but
@@ -33,9 +35,11 @@ impl ShardWrite {
     /// `NoSpace`, `Failed`; `Invalid`: more bytes than the header says. After
     /// an error the write is over.
     pub async fn write(&mut self, bytes: Bytes) -> Result<(), ChunkError> {
+        self.written_bytes += bytes.len();
         let writer =
             self.writer.take().ok_or(ChunkError::invalid("this write has failed or finished already"))?;
-        self.writer = Some(run(&self.blocking, move || writer.change(|file| file.write(&bytes))).await?);
+        self.writer =
+            Some(self.workers.timed("write", 1, move || writer.change(|file| file.write(&bytes))).await?);
         Ok(())
     }
 
@@ -49,7 +53,8 @@ impl ShardWrite {
     pub async fn shorten(&mut self, chunk_len: u64) -> Result<(), ChunkError> {
         let writer =
             self.writer.take().ok_or(ChunkError::invalid("this write has failed or finished already"))?;
-        self.writer = Some(run(&self.blocking, move || writer.change(|file| file.shorten(chunk_len))).await?);
+        self.writer =
+            Some(self.workers.untimed(move || writer.change(|file| file.shorten(chunk_len))).await?);
         Ok(())
     }
 
@@ -62,7 +67,8 @@ impl ShardWrite {
     pub async fn finish(mut self) -> Result<(), ChunkError> {
         let writer =
             self.writer.take().ok_or(ChunkError::invalid("this write has failed or finished already"))?;
-        run(&self.blocking, move || writer.finish()).await
+        let mib = u32::try_from(self.written_bytes >> 20).unwrap_or(u32::MAX);
+        self.workers.timed("sync", mib, move || writer.finish()).await
     }
 
     /// Cancels the write and removes its file.
@@ -72,21 +78,13 @@ impl ShardWrite {
             drop(writer);
             // If this work does not run, the next call to the drive removes the
             // file.
-            drop(self.blocking.run(move || volume.sweep()).await);
+            let sweep = move || {
+                volume.sweep();
+                Ok(())
+            };
+            drop(self.workers.untimed(sweep).await);
         }
     }
-}
-
-/// Runs work that blocks on the disk of a drive.
-pub(crate) async fn run<T, W>(blocking: &Blocking, work: W) -> Result<T, ChunkError>
-where
-    T: Send + 'static,
-    W: FnOnce() -> Result<T, ChunkError> + Send + 'static,
-{
-    blocking.run(work).await.unwrap_or_else(|error| {
-        tracing::error!(%error, "work on a drive panicked or was cancelled");
-        Err(ChunkError::Busy { what: "work on the drive did not finish" })
-    })
 }
 
 /// The blocking part of a write. It holds the claim on the shard's name. If it

@@ -320,3 +320,16 @@ pub(crate) enum ChangeMembersReply {
     Refused { reason: String },
     Timeout,
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_messages_of_version_1_are_understood() {
+        mucura_recorded::replay!("consensus", Postcard:
+            Append, AppendReply, RequestVote, VoteReply, Transfer, TransferReply, SnapshotPiece, SnapshotReply,
+            ReadIndex, ReadIndexReply, ChangeMembers, ChangeMembersReply, Propose, ProposeReply,
+        );
+    }
+}

@@ -1,5 +1,7 @@
 //! The state of the metadata log on this node, for operators and metrics.
 
+use std::collections::BTreeMap;
+
 use mucura_runtime::Space;
 use mucura_types::NodeId;
 use openraft::ServerState;
@@ -60,6 +62,8 @@ pub struct Status {
     pub purged: Option<LogIndex>,
     /// The members of the group, ordered by node.
     pub members: Vec<Member>,
+    /// On the leader: the last entry that each member is known to have in its log.
+    pub replicated: BTreeMap<NodeId, LogIndex>,
     /// Whether the voters are being changed. Every decision then needs a majority of the old voters and one of
     /// the new.
     pub is_changing: bool,
@@ -89,6 +93,7 @@ pub(crate) async fn status_of(shared: &Shared) -> Status {
         snapshot: newest.as_ref().and_then(|s| s.index()).map(LogIndex),
         purged: log.purged.map(|(index, _)| LogIndex(index)),
         members: Vec::new(),
+        replicated: BTreeMap::new(),
         is_changing: false,
         log_bytes: log.bytes_on_disk,
         snapshot_rows: newest.map(|s| s.rows()),
@@ -110,6 +115,9 @@ pub(crate) async fn status_of(shared: &Shared) -> Status {
         status.term = Term(metrics.current_term);
         status.committed = metrics.cluster_committed.as_ref().map(index);
         status.members = members(&metrics.membership_config);
+        let replicated = metrics.replication.iter().flatten();
+        status.replicated =
+            replicated.filter_map(|(node, id)| Some((NodeId(*node), index(id.as_ref()?)))).collect();
         status.is_changing = metrics.membership_config.membership().get_joint_config().len() > 1;
     }
     status.applied = running.state.applied().index().map(LogIndex);

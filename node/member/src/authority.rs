@@ -40,7 +40,7 @@ pub(crate) struct Authority {
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-struct CertifyRequest {
+pub(crate) struct CertifyRequest {
     node: NodeId,
     csr_pem: String,
 }

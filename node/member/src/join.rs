@@ -67,3 +67,14 @@ fn decode<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, MemberError> {
         _ => Err(MemberError::JoinMessage("the other side speaks another version".to_owned())),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::authority::{Certified, CertifyRequest};
+
+    #[test]
+    fn the_messages_of_version_1_are_understood() {
+        mucura_recorded::replay!("member", Json: JoinRequest, JoinAnswer, CertifyRequest, Certified);
+    }
+}

@@ -2,6 +2,7 @@
 //! with which key it seals.
 
 mod certificate;
+mod choice_of_voters;
 mod membership;
 mod site_keys;
 mod voters;

@@ -24,6 +24,7 @@ mod node_dir;
 mod observer;
 mod papers;
 mod rebuild;
+mod rehearsal;
 mod renewal;
 mod set_up;
 mod site_keys;
@@ -40,5 +41,6 @@ pub use node_dir::{CONFIG_FILE, KnownNode, Membership, NodeDir, NodeDirError, Si
 pub use observer::Observer;
 pub use papers::{LockedDir, Papers};
 pub use rebuild::{KeptFiles, SiteCopy};
+pub use rehearsal::{Difference, Fate};
 pub use renewal::renew_certificate;
 pub use site_keys::SiteKeyChange;

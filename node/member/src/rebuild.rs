@@ -20,7 +20,7 @@ use crate::node_dir::{KnownNode, Membership, NodeDir, SiteKeys, SiteSecrets};
 use crate::papers::Papers;
 
 const PROPOSE: Duration = Duration::from_secs(10);
-const CLOSE: Duration = Duration::from_secs(30);
+pub(crate) const CLOSE: Duration = Duration::from_secs(30);
 /// How long the node may take to lead its log, which has no other member.
 const ELECTION: Duration = Duration::from_secs(60);
 
@@ -108,6 +108,19 @@ impl SiteCopy {
         dir: &NodeDir,
         kept: &KeptFiles,
     ) -> Result<Papers, MemberError> {
+        let (papers, log) = self.restore(runtime, own, dir, kept).await?;
+        log.shutdown(CLOSE).await?;
+        Ok(papers)
+    }
+
+    /// Does the work of [`SiteCopy::rebuild`], and leaves the new log running, without any connection to other nodes.
+    pub(crate) async fn restore(
+        &self,
+        runtime: &Runtime,
+        own: KnownNode,
+        dir: &NodeDir,
+        kept: &KeptFiles,
+    ) -> Result<(Papers, Consensus), MemberError> {
         let ca = SiteCa::parse(&kept.authority)?;
         if identity::fingerprint(&ca.cert_pem)? != identity::fingerprint(&self.record.ca_certificate)? {
             return Err(wrong_file("recovery.pem is that of another authority than the site's last one"));
@@ -127,7 +140,7 @@ impl SiteCopy {
         runtime.blocking.run(move || files.create(&*disk)).await??;
         let log = ConsensusConfig::new(node, dir.meta());
         self.found.restore(&log, runtime, own.mesh.clone()).await.map_err(MemberError::OpenLog)?;
-        begin_anew(log, runtime, own.clone()).await?;
+        let log = begin_anew(log, runtime, own.clone()).await?;
         let membership = Membership {
             site,
             site_name: self.record.name.clone(),
@@ -137,7 +150,7 @@ impl SiteCopy {
             removed: self.removed.iter().chain(self.nodes.keys()).copied().collect(),
             drives: Vec::new(),
         };
-        Ok(Papers { membership, identity, site_keys, authority: Some(ca), founding: None })
+        Ok((Papers { membership, identity, site_keys, authority: Some(ca), founding: None }, log))
     }
 }
 
@@ -145,9 +158,13 @@ fn wrong_file(reason: &str) -> MemberError {
     MemberError::Rebuild(reason.to_owned())
 }
 
-/// Runs the log alone for a moment, to have the metadata say that this node is the only one. Before that, the log must not run
+/// Runs the log alone, to have the metadata say that this node is the only one. Before that, the log must not run
 /// as that of a node: it would look for the others.
-async fn begin_anew(log: ConsensusConfig, runtime: &Runtime, own: KnownNode) -> Result<(), MemberError> {
+async fn begin_anew(
+    log: ConsensusConfig,
+    runtime: &Runtime,
+    own: KnownNode,
+) -> Result<Consensus, MemberError> {
     let id = log.node;
     let consensus =
         Consensus::open(log, runtime.clone(), Arc::new(Nobody)).await.map_err(MemberError::OpenLog)?;
@@ -164,8 +181,13 @@ async fn begin_anew(log: ConsensusConfig, runtime: &Runtime, own: KnownNode) -> 
             Err(error) => break Err(error),
         }
     };
-    consensus.shutdown(CLOSE).await?;
-    outcomes?.into_iter().try_for_each(|outcome| outcome.map(drop)).map_err(MemberError::from)
+    let accepted =
+        || outcomes?.into_iter().try_for_each(|outcome| outcome.map(drop)).map_err(MemberError::from);
+    if let Err(error) = accepted() {
+        consensus.shutdown(CLOSE).await?;
+        return Err(error);
+    }
+    Ok(consensus)
 }
 
 /// A site without other nodes.

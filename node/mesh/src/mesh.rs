@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, PoisonError, RwLock};
 
 use bytes::Bytes;
-use mucura_runtime::Runtime;
+use mucura_runtime::{Runtime, Timing, Timings};
 use mucura_types::{NodeId, SiteId};
 use quinn::Endpoint;
 use tokio::time::{Instant, timeout_at};
@@ -81,6 +81,7 @@ impl Mesh {
             book,
             connections: Arc::new(Connections::new(limits.connections)),
             notices: Notices::default(),
+            timings: Timings::default(),
             limits,
             service: RwLock::default(),
             join_handler: RwLock::default(),
@@ -163,7 +164,8 @@ impl Mesh {
         payload: Bytes,
         deadline: Instant,
     ) -> Result<Bytes, CallError> {
-        call::call(self.shared(), to, method, payload, deadline).await
+        let (shared, begun) = (self.shared(), Instant::now());
+        shared.timings.ended(method, begun, call::call(shared, to, method, payload, deadline).await)
     }
 
     /// Opens a bulk stream to a peer, with a header of at most 64 KiB. The
@@ -179,7 +181,13 @@ impl Mesh {
         header: Bytes,
         deadline: Instant,
     ) -> Result<(BulkSend, BulkRecv), CallError> {
-        bulk::open(self.shared(), to, method, header, deadline).await
+        let (shared, begun) = (self.shared(), Instant::now());
+        shared.timings.ended(method, begun, bulk::open(shared, to, method, header, deadline).await)
+    }
+
+    /// The calls that this node has made, by method. Of a bulk stream, only the opening counts.
+    pub fn timings(&self) -> BTreeMap<u16, Timing> {
+        self.shared().timings.all()
     }
 
     /// The state of all peers in the address book, and of other nodes that are

@@ -4,7 +4,7 @@ use std::future::Future;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 
-use mucura_runtime::Runtime;
+use mucura_runtime::{Runtime, Timings};
 use mucura_types::{NodeId, SiteId, StoreId};
 use quinn::Endpoint;
 use tokio_util::sync::CancellationToken;
@@ -37,6 +37,7 @@ pub(crate) struct Shared {
     pub(crate) book: Arc<AddressBook>,
     pub(crate) connections: Arc<Connections>,
     pub(crate) notices: Notices,
+    pub(crate) timings: Timings<u16>,
     pub(crate) service: RwLock<Option<Arc<dyn Service>>>,
     pub(crate) join_handler: RwLock<Option<Arc<dyn JoinHandler>>>,
     pub(crate) tasks: TaskTracker,

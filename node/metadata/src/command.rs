@@ -12,9 +12,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::record::{
     Acl, Attributes, BucketDocument, Checksum, ChecksumAlgorithm, ChecksumType, ChunkRecord,
-    DefaultRetention, ETag, EventTarget, Exchanged, GarbageItem, NewSiteKey, NodeRecord, NotificationRule,
-    OtherUsers, Ownership, PeerRecord, PublicAccessBlock, Replication, Retention, RootKeyRecord, Scope, Seal,
-    TargetUsers, TrashPlace, VersionId, VersionPlace, Versioning,
+    DefaultRetention, ETag, EventTarget, Exchanged, GarbageItem, NewSiteKey, NodeLabel, NodeRecord,
+    NotificationRule, OtherUsers, Ownership, PeerRecord, PublicAccessBlock, Replication, Retention,
+    RootKeyRecord, Scope, Seal, TargetUsers, TrashPlace, VersionId, VersionPlace, Versioning,
 };
 
 pub use rebuild::{FoundPlaces, NewPlaces, SearchStage};
@@ -281,6 +281,10 @@ pub enum Command {
     SetMaintenance { node: NodeId, until: Timestamp },
     /// Gives a setting of the site a value, or its default again. Who proposes this knows which settings and values there are.
     ChangeSetting { name: String, value: Option<u64> },
+    /// Says in which rack nodes stand, or whether they should vote.
+    LabelNodes { nodes: Vec<NodeId>, label: NodeLabel },
+    /// Gives a drive another share of the shards, as its disk is replaced by one of another size.
+    WeighDrive { drive: DriveId, weight: u64 },
 }
 
 /// A webhook that is added.

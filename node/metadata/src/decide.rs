@@ -168,6 +168,8 @@ fn carry_out(command: &Command, origin: &Origin, stamps: &mut Stamps, rows: &Ove
         }
         Command::GiveUpDrives { drives, given_up } => topology::give_up(drives, *given_up, rows),
         Command::SetMaintenance { node, until } => topology::set_maintenance(*node, *until, stamps, rows),
+        Command::LabelNodes { nodes, label } => topology::label_nodes(nodes, label, rows),
+        Command::WeighDrive { drive, weight } => topology::weigh_drive(*drive, *weight, rows),
         Command::ChangeSetting { name, value } => change_setting(name, *value, rows),
         Command::BringBack { put, written } => rebuild::bring_back(put, *written, stamps, rows),
         Command::PlaceShards(found) => rebuild::place_shards(found, stamps, rows),

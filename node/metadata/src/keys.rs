@@ -45,22 +45,23 @@ const DRIVE: u8 = 0x11;
 const TABLE: u8 = 0x12;
 const REMOVED_NODE: u8 = 0x13;
 const MAINTENANCE: u8 = 0x14;
-const SETTING: u8 = 0x15;
+pub(crate) const SETTING: u8 = 0x15;
+const NODE_LABELS: u8 = 0x16;
 const USER: u8 = 0x20;
-const USER_NAME: u8 = 0x21;
-const ACCESS_KEY: u8 = 0x22;
+pub(crate) const USER_NAME: u8 = 0x21;
+pub(crate) const ACCESS_KEY: u8 = 0x22;
 const KEY_OF_USER: u8 = 0x23;
-const BUCKET: u8 = 0x30;
+pub(crate) const BUCKET: u8 = 0x30;
 const BUCKET_OF_USER: u8 = 0x31;
 const BUCKET_ID: u8 = 0x32;
-const BUCKET_DOCUMENT: u8 = 0x33;
+pub(crate) const BUCKET_DOCUMENT: u8 = 0x33;
 const NOTIFICATION_RULE: u8 = 0x34;
-const CURRENT_VERSION: u8 = 0x40;
+pub(crate) const CURRENT_VERSION: u8 = 0x40;
 const UPLOAD: u8 = 0x41;
 const PART: u8 = 0x42;
 const COMPLETED: u8 = 0x43;
 const NULL_VERSION: u8 = 0x44;
-const OTHER_VERSION: u8 = 0x45;
+pub(crate) const OTHER_VERSION: u8 = 0x45;
 const CONFLICT: u8 = 0x46;
 const MISSING_BODY: u8 = 0x47;
 const MISSING_SUM: u8 = 0x48;
@@ -71,7 +72,7 @@ const GARBAGE: u8 = 0x60;
 const GARBAGE_OF_WRITE: u8 = 0x61;
 const QUEUE: u8 = 0x70;
 const EVENT: u8 = 0x71;
-const WEBHOOK: u8 = 0x72;
+pub(crate) const WEBHOOK: u8 = 0x72;
 const TARGET_USERS: u8 = 0x73;
 const QUEUE_OF_USER: u8 = 0x74;
 const WAITING_OF_BUCKET: u8 = 0x75;
@@ -136,6 +137,10 @@ pub(crate) fn ids_of_versions(bucket: BucketId) -> [Vec<u8>; 4] {
 
 pub(crate) fn node(id: NodeId) -> Vec<u8> {
     key(NODE, &[&id.0.to_be_bytes()])
+}
+
+pub(crate) fn node_labels(id: NodeId) -> Vec<u8> {
+    key(NODE_LABELS, &[&id.0.to_be_bytes()])
 }
 
 pub(crate) fn maintenance(id: NodeId) -> Vec<u8> {
@@ -442,6 +447,7 @@ pub(crate) fn all(table: &[u8]) -> (Vec<u8>, Vec<u8>) {
     (table.to_vec(), after(table))
 }
 
+pub(crate) const ALL_NODE_LABELS: &[u8] = &[NODE_LABELS];
 pub(crate) const ALL_MAINTENANCE: &[u8] = &[MAINTENANCE];
 pub(crate) const ALL_SESSIONS: &[u8] = &[SESSION];
 pub(crate) const ALL_INVITATIONS: &[u8] = &[INVITATION];

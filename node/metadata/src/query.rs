@@ -2,6 +2,7 @@
 
 mod chunks;
 mod directory;
+mod entries;
 mod lag;
 mod listing;
 mod notification;
@@ -36,6 +37,7 @@ pub use directory::{
     directory_after, directory_of, directory_page, followed_directory, last_directory_change,
 };
 pub(crate) use directory::{directory_changed_since, items_from};
+pub use entries::{Entry, EntryKind, entries};
 pub use lag::{COUNTED_CHANGES_MAX, Lag, exchange, first_untaken, lag, missing_bytes, return_reports};
 pub use listing::{ListPage, ListQuery, ListedObject, list_objects};
 pub(crate) use notification::{count_queues_of, waiting_of_bucket};
@@ -54,7 +56,8 @@ pub(crate) use replication::{
 pub(crate) use sharing::conflicts_beside;
 pub use sharing::{ConflictVersion, conflicts, has_objects, is_handed_over, is_shared, refusal_of_write};
 pub use topology::{
-    drives, maintenance, node, nodes, removed_nodes, session, sessions, shared_keys, site, table, tables,
+    drives, maintenance, node, node_labels, nodes, removed_nodes, session, sessions, shared_keys, site,
+    table, tables,
 };
 pub use trash::{all_trash, hiding_markers, last_removed};
 pub(crate) use trash::{trash, trashed, trashed_at};

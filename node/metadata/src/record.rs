@@ -46,8 +46,8 @@ pub use replication::{
 };
 pub(crate) use topology::{CounterRecord, ResultRecord};
 pub use topology::{
-    DriveRecord, LEVEL, NewSiteKey, NodeRecord, PeerRecord, RootKeyRecord, SessionRecord, SharedKeysRecord,
-    SiteRecord, Software,
+    DriveRecord, LEVEL, NewSiteKey, NodeLabel, NodeLabels, NodeRecord, PeerRecord, RootKeyRecord,
+    SessionRecord, SharedKeysRecord, SiteRecord, Software, VotePreference,
 };
 pub use trash::{TrashPlace, TrashedVersion};
 pub use users::{AccessKeyRecord, UserRecord};

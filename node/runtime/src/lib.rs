@@ -16,6 +16,7 @@ mod entropy;
 mod patient_disk;
 mod real_disk;
 mod simulated;
+mod timings;
 
 use std::sync::Arc;
 
@@ -26,6 +27,7 @@ pub use entropy::{Entropy, OsEntropy};
 pub use patient_disk::{LongWaits, PatientDisk};
 pub use real_disk::RealDisk;
 pub use simulated::{DiskImage, SimClock, SimDisk, SimEntropy, SimFault, Simulated, Unsynced};
+pub use timings::{Timing, Timings};
 
 /// Handles to the machine that a node runs on, real or simulated.
 #[derive(Clone)]

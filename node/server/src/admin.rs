@@ -20,6 +20,7 @@ mod keys;
 mod metadata;
 mod nodes;
 mod nonces;
+mod plans;
 mod policy;
 mod rotate;
 mod site;
@@ -36,7 +37,7 @@ pub(crate) use crate::admin::nonces::Nonces;
 use crate::serve::RunningNode;
 
 /// The handlers of all calls, by group.
-const GROUPS: [&[handler::Route]; 18] = [
+const GROUPS: [&[handler::Route]; 19] = [
     nonces::ROUTES,
     site::ROUTES,
     config::ROUTES,
@@ -44,6 +45,7 @@ const GROUPS: [&[handler::Route]; 18] = [
     doctor::ROUTES,
     nodes::ROUTES,
     drives::ROUTES,
+    plans::ROUTES,
     metadata::ROUTES,
     sites::ROUTES,
     buckets::ROUTES,

@@ -147,10 +147,21 @@ pub struct MetadataCopies {
 
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Example:\n  mucura rebuild-metadata --kept /root/mucura-kept --dir /srv/mucura --mesh 10.0.0.1:7400 \
-    --s3 10.0.0.1:9000 --admin 10.0.0.1:9400 --health 10.0.0.1:9401 --drive /mnt/disk1 --drive /mnt/disk2"
+    after_help = "Examples:\n  mucura rebuild-metadata --kept /root/mucura-kept --dir /srv/mucura --mesh 10.0.0.1:7400 \
+    --s3 10.0.0.1:9000 --admin 10.0.0.1:9400 --health 10.0.0.1:9401 --drive /mnt/disk1 --drive /mnt/disk2\n  \
+    mucura rebuild-metadata --verify --kept /root/mucura-kept --dir /var/tmp --drive /mnt/disk1 --drive /mnt/disk2",
+    mut_arg("mesh", optional_to_verify),
+    mut_arg("s3", optional_to_verify),
+    mut_arg("admin", optional_to_verify),
+    mut_arg("drives", |drives| drives.required(false).required_unless_present_all(["verify", "copy"])),
 )]
 pub struct RebuildMetadata {
+    /// Only rehearse it, while the site runs, and print what would be lost. This needs room in --dir for a while.
+    #[arg(long)]
+    pub verify: bool,
+    /// Print the result of the rehearsal as JSON, for programs.
+    #[arg(long, requires = "verify")]
+    pub json: bool,
     /// Directory with the files recovery.pem, site.key and root.key that `mucura init` said to keep.
     #[arg(long, value_name = "DIR")]
     pub kept: PathBuf,
@@ -159,6 +170,11 @@ pub struct RebuildMetadata {
     pub copy: Option<PathBuf>,
     #[command(flatten)]
     pub new_node: NewNode,
+}
+
+/// A rehearsal makes no node, and so needs no addresses.
+fn optional_to_verify(address: clap::Arg) -> clap::Arg {
+    address.required(false).required_unless_present("verify").default_value_if("verify", "true", "")
 }
 
 #[derive(Debug, Args)]
@@ -248,6 +264,8 @@ mod tests {
         parse("mucura demo-node 2 start --dir d").unwrap();
         parse("mucura serve --print-example-config").unwrap();
         parse("mucura serve --config f --check-config").unwrap();
+        parse("mucura rebuild-metadata --verify --kept k --dir d --copy c").unwrap();
+        assert!(parse("mucura rebuild-metadata --kept k --dir d --drive c").is_err());
         assert!(parse("mucura serve").is_err());
         assert!(parse("mucura demo --nodes 0").is_err());
         assert!(parse("mucura init --dir d --site s --mesh m --s3 s --admin a").is_err());

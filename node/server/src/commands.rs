@@ -21,7 +21,7 @@ use crate::demo::{self, DemoOptions};
 use crate::found::{NodePlan, found_site};
 use crate::site_keys::KeySource;
 use crate::tls::CertificateFiles;
-use crate::{join, rebuild, serve};
+use crate::{join, rebuild, rehearsal, serve};
 
 /// Prints a line. Whoever reads may have gone away, as `head` does, which must not end a command half-way.
 macro_rules! say {
@@ -62,13 +62,13 @@ pub async fn run(arguments: Arguments) -> anyhow::Result<()> {
 
 async fn serve_node(arguments: Serve, environment: Environment) -> anyhow::Result<()> {
     if arguments.print_example_config {
-        print!("{}", example());
+        say!("{}", example().trim_end());
         return Ok(());
     }
     let path = arguments.config.context("--config is missing")?;
     let settings = read_settings(&machine(THREADS, &environment), &path, &environment).await?;
     if arguments.print_config {
-        print!("{}", settings.to_toml());
+        say!("{}", settings.to_toml().trim_end());
     } else if arguments.check_config {
         check_certificate(&machine(THREADS, &environment), &path, &settings).await?;
         check_keys(&machine(THREADS, &environment), &settings).await?;
@@ -188,7 +188,11 @@ async fn metadata_copies(arguments: MetadataCopies, environment: &Environment) -
 
 async fn rebuild_metadata(arguments: RebuildMetadata, environment: &Environment) -> anyhow::Result<()> {
     let runtime = machine(THREADS, environment);
-    let RebuildMetadata { kept, copy, new_node } = arguments;
+    if arguments.verify {
+        say!("{}", rehearsal::rehearse(&runtime, &arguments, environment).await?);
+        return Ok(());
+    }
+    let RebuildMetadata { kept, copy, new_node, .. } = arguments;
     let plan = plan(new_node)?;
     let (membership, copy) = rebuild::rebuild(&runtime, &plan, &kept, copy.as_deref(), environment).await?;
     let config = plan.dir.join(mucura_member::CONFIG_FILE);
@@ -245,7 +249,15 @@ fn plan(new_node: NewNode) -> anyhow::Result<NodePlan> {
     settings.health.listen = new_node.health.unwrap_or_default();
     settings.storage.drives =
         new_node.drives.iter().map(|drive| absolute(drive)).collect::<anyhow::Result<_>>()?;
+    for drive in settings.storage.drives.iter().filter(|drive| is_on_system_disk(drive)) {
+        say!("Note: {} is on the disk of the system. Is its own disk mounted?", drive.display());
+    }
     Ok(NodePlan { name, dir, settings })
+}
+
+fn is_on_system_disk(path: &Path) -> bool {
+    let device = |path: &Path| rustix::fs::stat(path).ok().map(|stat| stat.st_dev);
+    path.ancestors().find_map(device) == device(Path::new("/"))
 }
 
 fn absolute(path: &Path) -> anyhow::Result<PathBuf> {

@@ -27,6 +27,7 @@ mod notify;
 mod open_files;
 mod proxies;
 mod rebuild;
+mod rehearsal;
 mod reload;
 mod response_body;
 pub mod serve;

@@ -45,21 +45,39 @@ pub(crate) async fn rebuild(
 ) -> anyhow::Result<(Membership, SiteCopy)> {
     check_plan(runtime, plan).await?;
     let drives = drives_of(plan)?;
-    let from = copies.map_or_else(|| drives.clone(), |dir| vec![dir.to_owned()]);
-    let (found, faults) = find_copies(runtime, &from).await?;
-    let Some(copy) = found.into_iter().next() else {
-        let faults = if faults.is_empty() { String::new() } else { format!(": {}", faults.join("; ")) };
-        bail!("there is no copy of the metadata that can be used{faults}");
-    };
+    let copy = newest_copy(runtime, copies, &drives).await?;
     refuse_if_alive(&copy).await?;
-    let authority = read(runtime, kept.join("recovery.pem")).await?;
-    let site_keys = read(runtime, kept.join("site.key")).await?;
-    let root = RootKey::load(runtime, &kept.join("root.key"), environment).await?;
-    let kept = KeptFiles { authority, site_keys };
+    let (kept, root) = kept_files(runtime, kept, environment).await?;
     let papers = copy.rebuild(runtime, node_record(plan), &NodeDir::at(&plan.dir), &kept).await?;
     let membership = papers.membership.clone();
     make_node(runtime, plan, &root, papers, &drives).await?;
     Ok((membership, copy))
+}
+
+/// The newest copy in the directory `copies`, or without that on the drives.
+pub(crate) async fn newest_copy(
+    runtime: &Runtime,
+    copies: Option<&Path>,
+    drives: &[PathBuf],
+) -> anyhow::Result<SiteCopy> {
+    let from = copies.map_or_else(|| drives.to_vec(), |dir| vec![dir.to_owned()]);
+    let (found, faults) = find_copies(runtime, &from).await?;
+    let faults = if faults.is_empty() { String::new() } else { format!(": {}", faults.join("; ")) };
+    found
+        .into_iter()
+        .next()
+        .with_context(|| format!("there is no copy of the metadata that can be used{faults}"))
+}
+
+pub(crate) async fn kept_files(
+    runtime: &Runtime,
+    dir: &Path,
+    environment: &Environment,
+) -> anyhow::Result<(KeptFiles, RootKey)> {
+    let authority = read(runtime, dir.join("recovery.pem")).await?;
+    let site_keys = read(runtime, dir.join("site.key")).await?;
+    let root = RootKey::load(runtime, &dir.join("root.key"), environment).await?;
+    Ok((KeptFiles { authority, site_keys }, root))
 }
 
 /// Two sites that both go on from the same metadata would destroy each other's data.

@@ -197,3 +197,17 @@ pub(crate) fn encode(message: &impl Serialize) -> Bytes {
 pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, SitesError> {
     postcard::from_bytes(bytes).map_err(|_| SitesError::Malformed)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::audit::{AskDigest, RangeDigest};
+
+    #[test]
+    fn the_messages_of_version_1_are_understood() {
+        mucura_recorded::replay!("sites", Postcard:
+            AskOwnDirectory, OwnDirectory, AskVersion, AskRead, AskBody, AskHandedOver, AskDirectory, DirectoryNews,
+            AskBuckets, BucketNews, Linked, AskLink, AskDigest, RangeDigest, mucura_store::SentBody,
+        );
+    }
+}

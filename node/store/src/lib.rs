@@ -46,11 +46,12 @@ pub use objects::uploads::{CompleteRequest, NewUpload, PART_BYTES_MIN, PartInfo,
 pub use objects::users::{ANONYMOUS_USER, KeyPair, NewUser, ROOT_NAME, ROOT_USER};
 pub use shards::{DriveHealth, DriveServiceState};
 pub use site::clock::{NodeClock, SiteTime};
-pub use site::leaving::{EmptyingPlan, LeavingError};
+pub use site::leaving::LeavingError;
+pub use site::plan::{Change, Growth, Plan};
 pub use site::rebuilt::RebuildReport;
 pub use site::removal::{Removal, RemovalError};
 pub use site::safety::DataSafety;
-pub use site::settings::{SETTINGS, Setting, SettingError, SiteSettings, Values};
+pub use site::settings::{SETTINGS, Setting, SettingError, SiteSettings, Values, parse_profile};
 pub use site::status::{DriveStatus, NodeStatus, RaftStatus, SiteStatus};
 pub use site::unreadable::UnreadableObject;
 pub use store::{Store, StoreConfig};

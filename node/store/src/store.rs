@@ -25,7 +25,7 @@ use crate::site::fetches::Fetches;
 use crate::site::health::HealthBoard;
 use crate::site::load::ClientLoad;
 use crate::site::room::MetadataRoom;
-use crate::site::safety::Counted;
+use crate::site::safety::Counts;
 use crate::site::settings::SiteSettings;
 use crate::site::topology::{Topology, TopologyCache};
 use crate::upkeep::cleanup::{Cleanup, GivenUp, RemoveGivenUp, cleanup};
@@ -41,6 +41,7 @@ use crate::upkeep::repair::RepairDrives;
 use crate::upkeep::rewrap::RewrapKeys;
 use crate::upkeep::scrub::Scrub;
 use crate::upkeep::session::KeepSession;
+use crate::upkeep::slow_drives::EmptySlowDrives;
 use crate::upkeep::trash::EmptyTrash;
 use crate::work::{SiteLog, Work, Works};
 
@@ -92,8 +93,8 @@ pub(crate) struct Inner {
     pub(crate) keys: KeyKeeper,
     pub(crate) gateway: Gateway,
     pub(crate) pools: Pools,
-    /// The last count of how safe all chunks are.
-    pub(crate) counted: tokio::sync::Mutex<Option<Counted>>,
+    /// How safe all chunks are. Only one caller counts at a time, and the others use its result.
+    pub(crate) counted: tokio::sync::Mutex<Counts>,
     pub(crate) keeper: Arc<Keeper>,
     pub(crate) shards: ShardClient,
     pub(crate) health: HealthBoard,
@@ -199,6 +200,7 @@ impl Inner {
         self.run_work(RepairDrives::new);
         self.run_work(Rebalance::new);
         self.run_work(GiveUpLostDrives::new);
+        self.run_work(EmptySlowDrives::new);
         self.run_work(Scrub::new);
         self.run_work(CopyMetadata::new);
         self.run_work(FindShards::new);
@@ -309,7 +311,7 @@ impl Service for Store {
             match Method::of(method) {
                 Some(Method::Write) => {
                     if let Ok(head) = decode(&header) {
-                        self.0.keeper.serve_write(head, send, recv).await;
+                        Box::pin(self.0.keeper.serve_write(head, send, recv)).await;
                     }
                 }
                 Some(Method::Read) => {

@@ -16,6 +16,7 @@ mod define;
 mod logging;
 mod metrics;
 mod node;
+mod operations;
 mod s3;
 mod work;
 
@@ -23,5 +24,6 @@ pub use audit::AuditLog;
 pub use logging::{LogFormat, LoggingError, check_filter, start_logging};
 pub use metrics::{Metrics, MetricsError};
 pub use node::{DiskSample, DriveSample, NodeSample, OtherSiteSample, RaftSample, SiteSample};
+pub use operations::OperationSample;
 pub use s3::{OTHER_OPERATION, S3Metrics, S3Request, StatusClass};
 pub use work::WorkSample;

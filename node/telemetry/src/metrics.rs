@@ -1,5 +1,7 @@
 //! The registry of all metrics, and the text that Prometheus scrapes.
 
+use std::sync::{Mutex, PoisonError};
+
 use prometheus::{Registry, TextEncoder};
 
 use crate::node::{NodeGauges, NodeSample};
@@ -9,7 +11,8 @@ pub struct Metrics {
     registry: Registry,
     /// The counters of the S3 front end.
     pub s3: S3Metrics,
-    node: NodeGauges,
+    /// A scrape resets these and sets them anew, so two at once would count twice.
+    node: Mutex<NodeGauges>,
 }
 
 /// A metric could not be defined or rendered. This is a bug in this crate.
@@ -26,7 +29,7 @@ impl Metrics {
     pub fn new(operations: &[&'static str]) -> Result<Self, MetricsError> {
         let registry = Registry::new();
         let s3 = S3Metrics::new(&registry, operations)?;
-        let node = NodeGauges::new(&registry)?;
+        let node = Mutex::new(NodeGauges::new(&registry)?);
         Ok(Self { registry, s3, node })
     }
 
@@ -36,7 +39,8 @@ impl Metrics {
     /// # Errors
     /// A metric cannot be written as text, which is a bug in this crate.
     pub fn render(&self, now: &NodeSample) -> Result<String, MetricsError> {
-        self.node.set(now);
+        let node = self.node.lock().unwrap_or_else(PoisonError::into_inner);
+        node.set(now);
         Ok(TextEncoder::new().encode_to_string(&self.registry.gather())?)
     }
 
@@ -93,7 +97,7 @@ mod tests {
             let last = name.rsplit('_').next().unwrap();
             assert!(
                 units.contains(&last)
-                    || ["state", "stripes", "events", "lines", "peers", "requests"].contains(&last),
+                    || ["state", "stripes", "events", "lines", "peers", "drives", "requests"].contains(&last),
                 "{name}"
             );
         }

@@ -5,6 +5,7 @@ use prometheus::{IntGauge, IntGaugeVec, Registry};
 use std::collections::BTreeMap;
 
 use crate::define;
+use crate::operations::{OperationMetrics, OperationSample};
 use crate::work::{WorkMetrics, WorkSample};
 
 /// The state of a node at the moment of a scrape.
@@ -41,6 +42,12 @@ pub struct NodeSample {
     /// Other sites, if this node leads.
     pub other_sites: Vec<OtherSiteSample>,
     pub works: Vec<WorkSample>,
+    /// Labelled by drive and operation.
+    pub drive_operations: Vec<OperationSample>,
+    /// Labelled by the number of the method.
+    pub mesh_calls: Vec<OperationSample>,
+    /// Labelled by the name of the call.
+    pub admin_calls: Vec<OperationSample>,
 }
 
 /// How far another site is behind this one.
@@ -66,6 +73,10 @@ pub struct SiteSample {
     pub unreadable_stripes: u64,
     /// How many stripes can lose so many more shards.
     pub stripes_by_spare: BTreeMap<u8, u64>,
+    /// Bytes of shards that are still to be rebuilt or moved.
+    pub bytes_waiting: u64,
+    /// Drives that are much slower than the others, or were emptied for that.
+    pub slow_drives: u64,
     /// Bucket notifications that were not delivered yet.
     pub events_waiting: u64,
     /// Bucket notifications that were dropped because their queue was full.
@@ -136,7 +147,12 @@ pub(crate) struct NodeGauges {
     site_behind: IntGaugeVec,
     site_behind_bytes: IntGaugeVec,
     site_held: IntGaugeVec,
+    bytes_waiting: IntGaugeVec,
+    slow_drives: IntGaugeVec,
     works: WorkMetrics,
+    drive_operations: OperationMetrics,
+    mesh_calls: OperationMetrics,
+    admin_calls: OperationMetrics,
 }
 
 impl NodeGauges {
@@ -252,7 +268,32 @@ impl NodeGauges {
                 "Buckets in which great deletions of the other site wait for an operator.",
                 "site",
             )?,
+            bytes_waiting: define::gauges(
+                registry,
+                "mucura_site_waiting_bytes",
+                "Bytes of shards that are still to be rebuilt or moved.",
+                &[],
+            )?,
+            slow_drives: define::gauges(
+                registry,
+                "mucura_site_slow_drives",
+                "Drives that are much slower than the others, or were emptied for that.",
+                &[],
+            )?,
             works: WorkMetrics::new(registry)?,
+            drive_operations: OperationMetrics::new(
+                registry,
+                "mucura_drive_operation",
+                "Operations on shards",
+                &["drive", "operation"],
+            )?,
+            mesh_calls: OperationMetrics::new(
+                registry,
+                "mucura_mesh_call",
+                "Calls to other nodes, by the number of the method in docs/formats",
+                &["method"],
+            )?,
+            admin_calls: OperationMetrics::new(registry, "mucura_admin_call", "Admin calls", &["call"])?,
         })
     }
 
@@ -300,6 +341,8 @@ impl NodeGauges {
             (&self.metadata_free, now.metadata_disk.map(|disk| disk.free_bytes)),
             (&self.at_risk, now.site.as_ref().map(|site| site.stripes_at_risk)),
             (&self.unreadable, now.site.as_ref().map(|site| site.unreadable_stripes)),
+            (&self.bytes_waiting, now.site.as_ref().map(|site| site.bytes_waiting)),
+            (&self.slow_drives, now.site.as_ref().map(|site| site.slow_drives)),
             (&self.events_waiting, now.site.as_ref().map(|site| site.events_waiting)),
             (&self.events_lost, now.site.as_ref().map(|site| site.events_lost)),
         ] {
@@ -325,6 +368,9 @@ impl NodeGauges {
             }
         }
         self.works.set(&now.works);
+        self.drive_operations.set(&now.drive_operations);
+        self.mesh_calls.set(&now.mesh_calls);
+        self.admin_calls.set(&now.admin_calls);
     }
 }
 

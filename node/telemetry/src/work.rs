@@ -18,6 +18,8 @@ pub struct WorkSample {
     pub done: Option<u64>,
     /// Units that there are to do.
     pub total: Option<u64>,
+    /// Seconds until it is done, at its present speed.
+    pub left_s: Option<u64>,
     /// Seconds since it last got through all there was to do.
     pub completed_age_s: Option<u64>,
 }
@@ -27,6 +29,7 @@ pub(crate) struct WorkMetrics {
     failures: IntCounterVec,
     actions: IntCounterVec,
     progress: IntGaugeVec,
+    left: IntGaugeVec,
     completed_age: IntGaugeVec,
 }
 
@@ -57,6 +60,12 @@ impl WorkMetrics {
                 "How far a background work is: units done, and the total where it is known.",
                 &["work", "kind"],
             )?,
+            left: define::gauges(
+                registry,
+                "mucura_work_left_seconds",
+                "Until a background work is done, at its present speed.",
+                &["work"],
+            )?,
             completed_age: define::gauges(
                 registry,
                 "mucura_work_completed_age_seconds",
@@ -67,7 +76,7 @@ impl WorkMetrics {
     }
 
     pub(crate) fn set(&self, works: &[WorkSample]) {
-        for gauges in [&self.state, &self.progress, &self.completed_age] {
+        for gauges in [&self.state, &self.progress, &self.left, &self.completed_age] {
             gauges.reset();
         }
         self.failures.reset();
@@ -83,6 +92,9 @@ impl WorkMetrics {
                 if let Some(units) = units {
                     self.progress.with_label_values(&[name, kind]).set(gauge(units));
                 }
+            }
+            if let Some(left_s) = work.left_s {
+                self.left.with_label_values(&[name]).set(gauge(left_s));
             }
             if let Some(age_s) = work.completed_age_s {
                 self.completed_age.with_label_values(&[name]).set(gauge(age_s));

@@ -1,6 +1,6 @@
 //! Placement tables: which drives hold the shards of each placement group.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -29,9 +29,25 @@ impl PlacementGroup {
 pub struct DriveSeat {
     pub drive: DriveId,
     pub node: NodeId,
+    /// A number that the drives of one rack share. None: the node counts as a rack of its own.
+    pub rack: Option<u64>,
     /// The drive's share of the shards, relative to the weights of the others: its capacity in GiB, at least
     /// 1.
     pub weight: u64,
+}
+
+impl DriveSeat {
+    /// The same value for all drives that are lost together with this one when its rack fails.
+    fn failure_domain(&self) -> (Option<u64>, Option<NodeId>) {
+        (self.rack, self.rack.is_none().then_some(self.node))
+    }
+}
+
+/// Whether there are enough racks to give none of them more shards of a chunk than the chunk can lose.
+fn has_enough_racks(drives: &BTreeSet<DriveSeat>, profile: Profile) -> bool {
+    let mut racks = BTreeMap::<_, usize>::new();
+    drives.iter().for_each(|seat| *racks.entry(seat.failure_domain()).or_default() += 1);
+    racks.into_values().map(|drives| drives.min(profile.parity())).sum::<usize>() >= profile.shards()
 }
 
 /// The drives that hold the shards of each placement group. The shard at position p of a chunk is on the
@@ -44,7 +60,7 @@ pub struct PlacementTable {
     pub profile: Profile,
     /// For each placement group the k + m drives, in order of position.
     pub groups: Vec<Vec<DriveId>>,
-    /// All drives that took new data when the table was made, in order. Another table is made only when others do.
+    /// All drives that took new data when the table was made, in order.
     pub made_for: Vec<DriveId>,
 }
 
@@ -61,6 +77,8 @@ impl PlacementTable {
 /// - The drives of a group are distinct, and spread over the nodes as evenly as possible. Only if there are
 ///   fewer drives than shards, some drives hold several shards of a chunk. That happens to old chunks whose
 ///   profile no longer suits the drives that are left.
+/// - If there are enough racks, none gets more shards of a group than a chunk can lose; this comes before the even
+///   spread over nodes. With too few racks they are ignored, as they would only make drives fill unevenly.
 /// - Drives are filled in proportion to their weights: if a drive gave up a place, it would not be fuller
 ///   than any drive that could take the place without spoiling the spread.
 /// - `previous` is the last table. If it has the same profile, drives keep their places and positions,
@@ -78,7 +96,8 @@ pub fn plan_table(
     }
     let made_for = drives.iter().map(|seat| seat.drive).collect();
     let previous = previous.filter(|table| table.profile == profile);
-    let mut draft = Draft::keep(drives.into_iter().collect(), previous);
+    let rack_share = if has_enough_racks(&drives, profile) { profile.parity() } else { profile.shards() };
+    let mut draft = Draft::keep(drives.into_iter().collect(), rack_share, previous);
     draft.fill(profile.shards());
     draft.level();
     Some(PlacementTable { id, profile, groups: draft.in_order(), made_for })
@@ -87,6 +106,8 @@ pub fn plan_table(
 /// A table that is being planned. Drives are given by their index in `drives`.
 struct Draft<'a> {
     drives: Vec<DriveSeat>,
+    /// The most shards of a group that one rack should hold.
+    rack_share: usize,
     /// The number of groups that each drive is in.
     load: Vec<u64>,
     /// The drives of each group, in no particular order.
@@ -99,6 +120,8 @@ struct Draft<'a> {
 struct Rank {
     /// How many other shards of the group are on the drive itself.
     same: usize,
+    /// How many shards of the group the drive's rack would hold beyond its share.
+    crowded: usize,
     /// How many other shards of the group are on the same node.
     beside: usize,
     /// The drive's load divided by its weight, as a fixed-point number.
@@ -107,10 +130,10 @@ struct Rank {
 
 impl<'a> Draft<'a> {
     /// Starts with the places of the previous table whose drives still exist.
-    fn keep(drives: Vec<DriveSeat>, previous: Option<&'a PlacementTable>) -> Self {
+    fn keep(drives: Vec<DriveSeat>, rack_share: usize, previous: Option<&'a PlacementTable>) -> Self {
         let load = vec![0; drives.len()];
         let groups = vec![Vec::new(); usize::from(PLACEMENT_GROUPS)];
-        let mut draft = Self { drives, load, groups, previous };
+        let mut draft = Self { drives, rack_share, load, groups, previous };
         for group in 0..PLACEMENT_GROUPS {
             for id in draft.before(group) {
                 if let Some(drive) = draft.drives.iter().position(|seat| seat.drive == *id) {
@@ -176,7 +199,11 @@ impl<'a> Draft<'a> {
                 let taker = self.rank(to, others(), self.load[to]);
                 if taker < holder {
                     let new = !self.before(group).contains(&self.drives[from].drive);
-                    let spread = (holder.same, holder.beside.saturating_sub(taker.beside));
+                    let spread = (
+                        holder.same,
+                        holder.crowded.saturating_sub(taker.crowded),
+                        holder.beside.saturating_sub(taker.beside),
+                    );
                     let gain = (spread, new, holder.fill - taker.fill, hash);
                     best = best.max(Some((gain, group, from)));
                 }
@@ -206,13 +233,15 @@ impl<'a> Draft<'a> {
     }
 
     fn rank<'o>(&self, drive: usize, others: impl Iterator<Item = &'o usize>, load: u64) -> Rank {
-        let node = self.drives[drive].node;
-        let (mut same, mut beside) = (0, 0);
+        let DriveSeat { node, rack, .. } = self.drives[drive];
+        let (mut same, mut beside, mut in_rack) = (0, 0, 0);
         for &other in others {
             same += usize::from(other == drive);
             beside += usize::from(self.drives[other].node == node);
+            in_rack += usize::from(rack.is_some() && self.drives[other].rack == rack);
         }
-        Rank { same, beside, fill: self.fill_of(drive, load) }
+        let crowded = (in_rack.max(beside) + 1).saturating_sub(self.rack_share);
+        Rank { same, crowded, beside, fill: self.fill_of(drive, load) }
     }
 
     fn fill_of(&self, drive: usize, load: u64) -> i128 {

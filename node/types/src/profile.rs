@@ -41,6 +41,12 @@ impl Profile {
     pub fn write_quorum(self) -> usize {
         self.shards().min(self.data() + 1)
     }
+
+    /// Whether chunks of this profile stay readable on these drives, and writes go on, when any one node is lost (on a
+    /// single node, any one drive).
+    pub fn suits(self, drives: &[DriveSeat]) -> bool {
+        drives.len() >= self.shards() && bears_a_loss(&units(drives.iter(), has_one_node(drives)), self)
+    }
 }
 
 impl fmt::Display for Profile {
@@ -60,21 +66,19 @@ const PREFERENCE: [Profile; 4] =
 /// serve, and also for the loss of one more node now. If no profile fits, as with only two drives, it is 1+1:
 /// chunks stay readable, but writes may stop. A single drive gets 1+0.
 pub fn choose_profile(drives: &[DriveSeat], serves: impl Fn(DriveId) -> bool) -> Option<Profile> {
-    let has_one_node = drives.iter().all(|drive| drive.node == drives[0].node);
-    let all = units(drives.iter(), has_one_node);
-    let serving = units(drives.iter().filter(|drive| serves(drive.drive)), has_one_node);
+    let serving = units(drives.iter().filter(|drive| serves(drive.drive)), has_one_node(drives));
     match drives.len() {
         0 => None,
         1 => Some(Profile::new(1, 0)),
         _ => {
-            let fits = |profile: &Profile| {
-                drives.len() >= profile.shards()
-                    && bears_a_loss(&all, *profile)
-                    && bears_a_loss(&serving, *profile)
-            };
+            let fits = |profile: &Profile| profile.suits(drives) && bears_a_loss(&serving, *profile);
             PREFERENCE.into_iter().find(fits).or(Some(Profile::new(1, 1)))
         }
     }
+}
+
+fn has_one_node(drives: &[DriveSeat]) -> bool {
+    drives.iter().all(|drive| drive.node == drives[0].node)
 }
 
 /// The number of drives in each unit that may fail as a whole: a node, or on a single node a drive.
@@ -115,7 +119,7 @@ mod tests {
         (0..nodes)
             .flat_map(|n| (0..drives).map(move |d| (n, d)))
             .zip(1..)
-            .map(|((n, _), id)| DriveSeat { drive: DriveId(id), node: NodeId(n + 1), weight: 1 })
+            .map(|((n, _), id)| DriveSeat { drive: DriveId(id), node: NodeId(n + 1), rack: None, weight: 1 })
             .collect()
     }
 

@@ -4,7 +4,7 @@ use crate::tree::Tree;
 
 /// Our crates by layer, lowest first.
 const LAYERS: [&[&str]; 8] = [
-    &["mucura-types", "mucura-chaos"],
+    &["mucura-types", "mucura-chaos", "mucura-recorded"],
     &["mucura-s3-wire", "mucura-metadata", "mucura-runtime", "mucura-telemetry"],
     &["mucura-access", "mucura-admin-api", "mucura-chunks", "mucura-mesh"],
     &["mucura-consensus"],

@@ -7,6 +7,7 @@ use http::Method;
 use mucura_types::{DriveId, NodeId};
 
 use crate::call::{Call, Declaration};
+use crate::calls::plans::{Plan, PlanChange};
 use crate::description::{choice, object};
 
 pub(super) const CALLS: &[Declaration] = &[
@@ -61,6 +62,8 @@ object! {
         pub draining: bool,
         /// Whether the site empties it by itself, because it has been silent for long. It is used again once it answers.
         pub given_up: bool,
+        /// Whether it is ten times slower than the other drives, or was emptied by the site for that.
+        pub slow: bool,
         /// What is on the drive; `null` if its node does not answer.
         pub usage: Option<DriveUsage>,
     }
@@ -77,6 +80,8 @@ object! {
         pub shards: u64,
         /// Number of shards that should be on the drive and are not yet.
         pub missing_shards: u64,
+        /// Milliseconds that its slowest kind of operation has taken lately, on average; `null` if it was idle.
+        pub latency_ms: Option<u64>,
     }
 }
 
@@ -86,6 +91,7 @@ pub(super) fn example_drive(id: DriveId) -> Drive {
         bytes_free: 9_120_513_376_256,
         shards: 210_344,
         missing_shards: 0,
+        latency_ms: Some(14),
     };
     let path = "/mnt/disk1".to_owned();
     Drive {
@@ -95,6 +101,7 @@ pub(super) fn example_drive(id: DriveId) -> Drive {
         state: DriveState::Online,
         draining: false,
         given_up: false,
+        slow: false,
         usage: Some(usage),
     }
 }
@@ -182,50 +189,19 @@ object! {
         pub drives: Option<Vec<DriveId>>,
         /// The numbers of nodes all of whose drives are emptied. By default none.
         pub nodes: Option<Vec<NodeId>>,
-        /// Whether only the plan is made, and nothing is changed. By default it is carried out.
-        pub plan: Option<bool>,
         /// Whether it is done even if it is unsafe. By default it is not.
         pub accept_risk: Option<bool>,
     }
 }
 
-object! {
-    /// What it means that drives are emptied.
-    pub struct DrainPlan {
-        /// The numbers of the drives.
-        pub drives: Vec<DriveId>,
-        /// How many shards move.
-        pub shards: u64,
-        /// How many bytes they have.
-        pub bytes: u64,
-        /// The most bytes that one drive reads or writes for this. It decides how long it takes.
-        pub busiest_bytes: u64,
-        /// The erasure code of new data now, as k+m; `null` if there is none.
-        pub profile: Option<String>,
-        /// The erasure code of new data afterwards.
-        pub profile_after: Option<String>,
-        /// What speaks against it; empty if it is safe.
-        pub objections: Vec<String>,
-    }
-}
-
 impl Call for DrainDrives {
-    type Answer = DrainPlan;
+    type Answer = Plan;
     const METHOD: Method = Method::POST;
     /// The node looks at every chunk of the site first.
     const PATIENCE: Duration = Duration::from_secs(3600);
 
-    fn example() -> (Self, DrainPlan) {
-        let plan = DrainPlan {
-            drives: vec![DriveId(7), DriveId(8)],
-            shards: 210_344,
-            bytes: 6_880_387_280_896,
-            busiest_bytes: 3_440_193_640_448,
-            profile: Some("8+3".to_owned()),
-            profile_after: Some("8+3".to_owned()),
-            objections: Vec::new(),
-        };
-        (Self { drives: None, nodes: Some(vec![NodeId(4)]), plan: Some(true), accept_risk: None }, plan)
+    fn example() -> (Self, Plan) {
+        (Self { drives: None, nodes: Some(vec![NodeId(4)]), accept_risk: None }, PlanChange::example().1)
     }
 }
 

@@ -6,7 +6,7 @@ use http::Method;
 use mucura_types::NodeId;
 
 use crate::call::{Call, Declaration};
-use crate::description::object;
+use crate::description::{choice, object};
 
 pub(super) const CALLS: &[Declaration] = &[
     Declaration::of::<CreateJoinToken>(),
@@ -14,6 +14,8 @@ pub(super) const CALLS: &[Declaration] = &[
     Declaration::of::<TransferLeader>(),
     Declaration::of::<RemoveNode>(),
     Declaration::of::<SetMaintenance>(),
+    Declaration::of::<SetRack>(),
+    Declaration::of::<SetVote>(),
 ];
 
 object! {
@@ -177,5 +179,66 @@ impl Call for SetMaintenance {
     fn example() -> (Self, Maintenance) {
         let node = NodeId(3);
         (Self { node, minutes: 120 }, Maintenance { node, until_ms: 1_798_128_000_000 })
+    }
+}
+
+object! {
+    /// Says in which rack nodes stand. The site then spreads voters over racks, and also shards if there are enough racks.
+    #[serde(deny_unknown_fields)]
+    pub struct SetRack {
+        /// The numbers of the nodes.
+        pub nodes: Vec<NodeId>,
+        /// The name of the rack: up to 32 letters, digits, `.`, `_` and `-`. By default the nodes are in none.
+        pub rack: Option<String>,
+    }
+}
+
+object! {
+    /// Nodes whose rack or vote was set.
+    pub struct NodesLabelled {
+        /// The numbers of the nodes.
+        pub nodes: Vec<NodeId>,
+    }
+}
+
+impl Call for SetRack {
+    type Answer = NodesLabelled;
+    const METHOD: Method = Method::POST;
+
+    fn example() -> (Self, NodesLabelled) {
+        let nodes = vec![NodeId(1), NodeId(2)];
+        (Self { nodes: nodes.clone(), rack: Some("a1".to_owned()) }, NodesLabelled { nodes })
+    }
+}
+
+choice! {
+    /// Whether operators want a node to vote.
+    pub enum Vote {
+        /// The node is chosen before the others.
+        Prefer = "prefer",
+        /// The site decides.
+        Auto = "auto",
+        /// The node votes only if the site would else have fewer than three voters.
+        Avoid = "avoid",
+    }
+}
+
+object! {
+    /// Overrides the site's choice of voters. It then moves the votes one at a time.
+    #[serde(deny_unknown_fields)]
+    pub struct SetVote {
+        /// The numbers of the nodes.
+        pub nodes: Vec<NodeId>,
+        /// Whether they should vote.
+        pub vote: Vote,
+    }
+}
+
+impl Call for SetVote {
+    type Answer = NodesLabelled;
+    const METHOD: Method = Method::POST;
+
+    fn example() -> (Self, NodesLabelled) {
+        (Self { nodes: vec![NodeId(7)], vote: Vote::Avoid }, NodesLabelled { nodes: vec![NodeId(7)] })
     }
 }

@@ -8,6 +8,7 @@ use mucura_types::{DriveId, NodeId};
 use crate::call::{Call, Declaration};
 use crate::calls::drives::{self, Drive};
 use crate::calls::encryption::{KeyFingerprint, NodeKeys};
+use crate::calls::nodes::Vote;
 use crate::description::{choice, object};
 
 pub(super) const CALLS: &[Declaration] = &[
@@ -42,6 +43,11 @@ object! {
         pub stripes_at_risk: u64,
         /// Chunks of which too few shards can be read now.
         pub unreadable_stripes: u64,
+        /// The bytes of all shards that are still to be rebuilt or moved.
+        pub bytes_waiting: u64,
+        /// Whether the stripes of a large site are still being counted after a start or a change of drives. The figures are
+        /// then the old ones, but `stripes_at_risk` is at least 1.
+        pub counting: bool,
         /// How much more may fail, whatever it is.
         pub may_fail: MayFail,
         /// Where new data goes.
@@ -62,6 +68,8 @@ object! {
         pub nodes: Option<u64>,
         /// Drives that can be lost while all data stays readable; `null` if there is no data.
         pub drives: Option<u64>,
+        /// Racks that can be lost while all data stays readable; `null` if no node is in a rack.
+        pub racks: Option<u64>,
         /// Nodes with a vote that can fail while the others still have a leader.
         pub voters: u64,
     }
@@ -108,6 +116,10 @@ object! {
         pub id: NodeId,
         /// The name that the node was given when it joined.
         pub name: String,
+        /// The rack that it stands in; `null` if operators have named none.
+        pub rack: Option<String>,
+        /// Whether operators want it to vote.
+        pub vote: Vote,
         /// The version of its program, as it was when it last started.
         pub version: String,
         /// What its program understands.
@@ -187,6 +199,8 @@ impl Call for GetStatus {
         let node = Node {
             id: NodeId(1),
             name: "node1".to_owned(),
+            rack: None,
+            vote: Vote::Auto,
             version: "0.1.0".to_owned(),
             level: 1,
             state: NodeState::Up,
@@ -209,7 +223,9 @@ impl Call for GetStatus {
             authority: Some(vec![NodeId(1)]),
             stripes_at_risk: 0,
             unreadable_stripes: 0,
-            may_fail: MayFail { nodes: Some(2), drives: Some(2), voters: 1 },
+            bytes_waiting: 0,
+            counting: false,
+            may_fail: MayFail { nodes: Some(2), drives: Some(2), racks: None, voters: 1 },
             placement: Placement { profile: Some("4+2".to_owned()), epoch: 7, groups: 256, drives: 6 },
             events: EventTotals { waiting: 12, lost: 0 },
             nodes: vec![node],

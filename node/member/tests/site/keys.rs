@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use mucura_metadata::{NodeLabel, VotePreference};
 use mucura_types::NodeId;
 use tokio::time::Instant;
 
@@ -60,6 +61,11 @@ async fn all_nodes_get_certificates_of_a_new_authority_whose_key_one_node_has() 
     for node in 0..3 {
         has_certificate_of(&site, node, &authority).await;
     }
+    wait_for("all three vote", Duration::from_secs(30), || async {
+        let log = site.member(1).consensus.status().await;
+        !log.is_changing && log.members.iter().filter(|member| member.voter).count() == 3
+    })
+    .await;
     // The first node was off when the others would have told it, and comes back with its old certificate.
     site.kill(0).await;
     let file = site.member(1).change_authority().await.unwrap();
@@ -77,11 +83,14 @@ async fn a_node_that_was_off_accepts_a_leader_that_joined_meanwhile_under_anothe
     site.kill(2).await;
     site.join(0).await;
     site.member(0).change_authority().await.unwrap();
-    wait_for("the machine that joined votes", Duration::from_secs(30), || async {
+    wait_for("the machine that joined follows the log", Duration::from_secs(30), || async {
         site.members(0).await.len() == 4
     })
     .await;
     let joined = NodeId(4);
+    let (prefer, deadline) =
+        (NodeLabel::Vote(VotePreference::Prefer), Instant::now() + Duration::from_secs(30));
+    site.store(0).label_nodes(vec![joined], prefer, deadline).await.unwrap();
     wait_for("it leads", Duration::from_secs(30), || async {
         for node in [0, 1] {
             site.member(node).consensus.transfer_leader(Some(joined), Duration::from_secs(2)).await.ok();

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use mucura_store::LeavingError;
+use mucura_store::{Change, LeavingError};
 use mucura_types::{BucketId, DriveId, NodeId};
 
 use crate::harness::{Site, bytes, wait_for};
@@ -31,7 +31,7 @@ async fn a_node_is_emptied_while_all_data_stays_safe() {
     let bucket = site.bucket("data").await;
     let objects = fill(&site, bucket, 24).await;
     let drives = site.store(1).drives_of(&[NodeId(4)]).await.unwrap();
-    let plan = site.store(1).plan_emptying(&drives).await.unwrap();
+    let plan = site.store(1).plan(&Change::Drain(drives.clone())).await.unwrap();
     assert_eq!(plan.objections(), Vec::<String>::new());
     assert_eq!(site.store(1).empty_drives(&drives, false).await.unwrap(), plan);
     wait_for("the node holds nothing", MINUTE, || async {

@@ -98,6 +98,7 @@ pub(super) fn adopt_drive(
         None => return Err(Rejection::NoSuchDrive.into()),
     };
     let Some(epoch) = topology::next_epoch(rows)? else { return Err(Rejection::NotInitialised.into()) };
+    topology::pass_labels_on(before.node, node, rows)?;
     rows.put(keys::drive(id), encode(&DriveRecord { node, path: path.to_owned(), epoch, ..before }));
     Ok(Reply::Drive(id))
 }

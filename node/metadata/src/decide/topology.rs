@@ -11,7 +11,7 @@ use crate::execute::ExecuteError;
 use crate::keys;
 use crate::overlay::Overlay;
 use crate::query;
-use crate::record::{DriveRecord, NodeRecord, SiteRecord};
+use crate::record::{DriveRecord, NodeLabel, NodeRecord, SiteRecord};
 use crate::reply::{MalformedCommand, Rejection, Reply};
 use crate::site_clock::Stamps;
 
@@ -285,6 +285,48 @@ pub(super) fn set_maintenance(
     Ok(Reply::Done)
 }
 
+pub(super) fn label_nodes(which: &[NodeId], label: &NodeLabel, rows: &Overlay<'_>) -> Decided {
+    if let NodeLabel::Rack(Some(rack)) = label {
+        check_text(rack)?;
+    }
+    let (nodes, mut all) = (query::nodes(rows)?, query::node_labels(rows)?);
+    if which.iter().any(|node| !nodes.contains_key(node)) {
+        return Err(Rejection::NoSuchNode.into());
+    }
+    for node in which {
+        let labels = all.entry(*node).or_default();
+        match label {
+            NodeLabel::Rack(rack) => labels.rack.clone_from(rack),
+            NodeLabel::Vote(vote) => labels.vote = *vote,
+        }
+        rows.put(keys::node_labels(*node), encode(labels));
+    }
+    if matches!(label, NodeLabel::Rack(_)) {
+        next_epoch(rows)?;
+    }
+    Ok(Reply::Done)
+}
+
+/// Gives a machine that has joined again, under its old name and a new number, the labels that it had.
+pub(super) fn pass_labels_on(old: NodeId, new: NodeId, rows: &Overlay<'_>) -> Result<(), ExecuteError> {
+    let (labels, mut nodes) = (query::node_labels(rows)?, query::removed_nodes(rows)?);
+    nodes.extend(query::nodes(rows)?);
+    let name = |node| nodes.get(&node).map(|record| &record.name);
+    if let (Some(had), None) = (labels.get(&old), labels.get(&new))
+        && name(old) == name(new)
+    {
+        rows.put(keys::node_labels(new), encode(had));
+    }
+    Ok(())
+}
+
+pub(super) fn weigh_drive(id: DriveId, weight: u64, rows: &Overlay<'_>) -> Decided {
+    let drive = query::drives(rows)?.remove(&id).ok_or(Rejection::NoSuchDrive)?;
+    next_epoch(rows)?;
+    rows.put(keys::drive(id), encode(&DriveRecord { weight: weight.max(1), ..drive }));
+    Ok(Reply::Done)
+}
+
 /// The drives that hold shards which belong elsewhere, but for garbage; none if there are too many to look at. Uploads that
 /// began before a drive was to be emptied can still bring some there.
 fn drives_of_displaced(rows: &Overlay<'_>) -> Result<Option<BTreeSet<DriveId>>, ExecuteError> {
@@ -354,6 +396,7 @@ pub(super) fn remove_node(id: NodeId, rows: &Overlay<'_>) -> Decided {
     }
     rows.delete(keys::node(id));
     rows.delete(keys::maintenance(id));
+    rows.delete(keys::node_labels(id));
     rows.put(keys::removed_node(id), encode(node));
     raise_level(rows)?;
     next_epoch(rows)?;

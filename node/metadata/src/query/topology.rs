@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use mucura_types::{DriveId, NodeId, PlacementTable, SessionId, TableId, Timestamp};
+use serde::de::DeserializeOwned;
 
 use super::{Found, each, get, number};
 use crate::codec::decode;
 use crate::keys;
-use crate::record::{DriveRecord, NodeRecord, SessionRecord, SharedKeysRecord, SiteRecord};
+use crate::record::{DriveRecord, NodeLabels, NodeRecord, SessionRecord, SharedKeysRecord, SiteRecord};
 use crate::view::View;
 
 /// The site; none before it is set up.
@@ -40,13 +41,17 @@ pub fn node(view: &dyn View, id: NodeId) -> Found<Option<NodeRecord>> {
 /// # Errors
 /// Rows cannot be read.
 pub fn nodes(view: &dyn View) -> Found<BTreeMap<NodeId, NodeRecord>> {
-    all_nodes(view, keys::ALL_NODES)
+    by_node(view, "node", keys::ALL_NODES)
 }
 
-fn all_nodes(view: &dyn View, table: &[u8]) -> Found<BTreeMap<NodeId, NodeRecord>> {
+fn by_node<T: DeserializeOwned>(
+    view: &dyn View,
+    what: &'static str,
+    table: &[u8],
+) -> Found<BTreeMap<NodeId, T>> {
     let mut all = BTreeMap::new();
     each(view, keys::all(table), |key, value| {
-        all.insert(NodeId(u64::from_be_bytes(number("node", key)?)), decode("node", value)?);
+        all.insert(NodeId(u64::from_be_bytes(number(what, key)?)), decode(what, value)?);
         Ok(ControlFlow::Continue(()))
     })?;
     Ok(all)
@@ -57,7 +62,7 @@ fn all_nodes(view: &dyn View, table: &[u8]) -> Found<BTreeMap<NodeId, NodeRecord
 /// # Errors
 /// Rows cannot be read.
 pub fn removed_nodes(view: &dyn View) -> Found<BTreeMap<NodeId, NodeRecord>> {
-    all_nodes(view, keys::ALL_REMOVED_NODES)
+    by_node(view, "node", keys::ALL_REMOVED_NODES)
 }
 
 /// The nodes that are in maintenance, and until when.
@@ -65,12 +70,15 @@ pub fn removed_nodes(view: &dyn View) -> Found<BTreeMap<NodeId, NodeRecord>> {
 /// # Errors
 /// Rows cannot be read.
 pub fn maintenance(view: &dyn View) -> Found<BTreeMap<NodeId, Timestamp>> {
-    let mut all = BTreeMap::new();
-    each(view, keys::all(keys::ALL_MAINTENANCE), |key, value| {
-        all.insert(NodeId(u64::from_be_bytes(number("maintenance", key)?)), decode("maintenance", value)?);
-        Ok(ControlFlow::Continue(()))
-    })?;
-    Ok(all)
+    by_node(view, "maintenance", keys::ALL_MAINTENANCE)
+}
+
+/// The labels of the nodes that were given any. After a site was rebuilt, its former nodes are among them.
+///
+/// # Errors
+/// Rows cannot be read.
+pub fn node_labels(view: &dyn View) -> Found<BTreeMap<NodeId, NodeLabels>> {
+    by_node(view, "labels", keys::ALL_NODE_LABELS)
 }
 
 /// All drives.

@@ -70,6 +70,31 @@ pub struct NodeRecord {
     pub software: Software,
 }
 
+/// What operators have said about a node. The node's id is in the row's key.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NodeLabels {
+    /// Nodes of one rack may fail together. None: the node counts as a rack of its own.
+    pub rack: Option<String>,
+    pub vote: VotePreference,
+}
+
+/// Whether the site should give a node a vote. Nodes are chosen in this order.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum VotePreference {
+    Prefer,
+    #[default]
+    Auto,
+    /// The node votes only if the site would else have fewer than three voters.
+    Avoid,
+}
+
+/// A new value for one field of [`NodeLabels`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum NodeLabel {
+    Rack(Option<String>),
+    Vote(VotePreference),
+}
+
 /// The program of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Software {

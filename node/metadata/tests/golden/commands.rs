@@ -11,13 +11,13 @@ use mucura_metadata::{
     DirectoryChanges, DirectoryItem, DirectoryRange, ETag, Encryption, EncryptionMethod, EventTarget,
     Exchanged, FoundObject, FoundPlaces, FoundShards, FoundWhat, Garbage, GarbageClass, GarbageItem, Grant,
     Grantee, LinkEnd, Lock, MergeState, MissingBytes, NamedBucket, NewBucket, NewKey, NewPlaces, NewSiteKey,
-    NewWebhook, NodeRecord, Noncurrent, Notification, NotificationRule, ObjectEvent, OtherUsers, Ownership,
-    PartRecord, PeerRecord, Permission, PublicAccessBlock, PutObject, PutPart, Replication, Retention,
-    RetentionMode, RetentionPeriod, Rewrap, RootKeyRecord, Scope, Seal, SearchStage, Seen, SentItem,
-    SentPage, SentVersion, ShardException, SiteChanges, SiteSeed, Software, TakeBack, TakeBody, TakeChanges,
-    TakeDirectory, TakePage, TakenPart, TargetUsers, UserRecord, VersionChange, VersionId, VersionPlace,
-    VersionRecord, VersionSummary, Versioning, WriteCondition, WritingSites, Written, all_trash, chunks_from,
-    drives,
+    NewWebhook, NodeLabel, NodeRecord, Noncurrent, Notification, NotificationRule, ObjectEvent, OtherUsers,
+    Ownership, PartRecord, PeerRecord, Permission, PublicAccessBlock, PutObject, PutPart, Replication,
+    Retention, RetentionMode, RetentionPeriod, Rewrap, RootKeyRecord, Scope, Seal, SearchStage, Seen,
+    SentItem, SentPage, SentVersion, ShardException, SiteChanges, SiteSeed, Software, TakeBack, TakeBody,
+    TakeChanges, TakeDirectory, TakePage, TakenPart, TargetUsers, UserRecord, VersionChange, VersionId,
+    VersionPlace, VersionRecord, VersionSummary, Versioning, WriteCondition, WritingSites, Written,
+    all_trash, chunks_from, drives,
 };
 use mucura_types::{
     Adler32, BodySums, BucketId, ChunkId, DriveId, DriveSeat, HybridTime, LegalHold, NodeId, Order, Profile,
@@ -78,7 +78,8 @@ pub fn commands() -> Vec<Command> {
             ShardException { position: 0, at: None },
         ],
     };
-    let seats = [1, 2].map(|n| DriveSeat { drive: DriveId(n), node: NodeId(u64::from(n)), weight: 1 });
+    let seats =
+        [1, 2].map(|n| DriveSeat { drive: DriveId(n), node: NodeId(u64::from(n)), rack: None, weight: 1 });
     let table = plan_table(TableId(1), Profile::new(1, 1), &seats, None).unwrap();
     let key = |name: &str| NewKey { access_key: name.into(), sealed_secret: text("sealed") };
     let add_drive = |n: u8| Command::AddDrive {
@@ -689,7 +690,8 @@ pub fn commands_of_sites() -> Vec<Command> {
 
 /// A node is removed, after its chunks were given another table.
 pub fn commands_of_a_removal() -> Vec<Command> {
-    let seats = [1, 2].map(|n| DriveSeat { drive: DriveId(n), node: NodeId(u64::from(n)), weight: 1 });
+    let seats =
+        [1, 2].map(|n| DriveSeat { drive: DriveId(n), node: NodeId(u64::from(n)), rack: None, weight: 1 });
     let table = plan_table(TableId(2), Profile::new(1, 1), &seats, None).unwrap();
     let left = plan_table(TableId(3), Profile::new(1, 0), &seats[..1], None).unwrap();
     let write = |counter| WriteId { session: SessionId(1), counter };
@@ -703,6 +705,8 @@ pub fn commands_of_a_removal() -> Vec<Command> {
         Command::RemoveDrives { drives: vec![DriveId(2)] },
         Command::SetMaintenance { node: NodeId(1), until: Timestamp(WALL + 1_000_000) },
         Command::ChangeSetting { name: "storage.gc_grace_s".to_owned(), value: Some(3600) },
+        Command::LabelNodes { nodes: vec![NodeId(1)], label: NodeLabel::Rack(Some("a1".to_owned())) },
+        Command::WeighDrive { drive: DriveId(1), weight: 7 },
         Command::RemoveNode { node: NodeId(2) },
     ]
 }

@@ -68,7 +68,7 @@ fn a_recorded_log_comes_to_the_recorded_rows() {
             };
         }
     }
-    assert!(kinds.iter().copied().eq(0..=70), "not one of each: {kinds:?}");
+    assert!(kinds.iter().copied().eq(0..=72), "not one of each: {kinds:?}");
     let mut hash = blake3::Hasher::new();
     for (key, value) in &rows {
         for bytes in [key, value] {
@@ -80,5 +80,5 @@ fn a_recorded_log_comes_to_the_recorded_rows() {
     assert_eq!(found, [LOG, ROWS], "the bytes of commands, or what they come to, have changed");
 }
 
-const LOG: &str = "d3cea4d0c8d7d0146e80cd39513f5ef33fa8dadaa64503e81b624572c7ad1a98";
-const ROWS: &str = "2a2666fb1002d97039f0877491f866b7c7b74b7dcba3d98fbb63cb091941db8d";
+const LOG: &str = "c70f5f65b1267737ef817634cd977acee48c55a2cccf8adde4337aed74c7552c";
+const ROWS: &str = "9f981c382ec961a41904b7918a901c5e4363ce3163662fe24770466092272bc3";

@@ -46,7 +46,7 @@ fn new_site() -> (Rows, Model) {
         let add = Command::AddDrive { node, store, weight: 1, path: "/d".into() };
         assert_eq!(rows.one(1, add), Ok(Reply::Drive(DriveId(n.into()))));
         drives.insert(DriveId(n.into()), store);
-        seats.push(DriveSeat { drive: DriveId(n.into()), node, weight: 1 });
+        seats.push(DriveSeat { drive: DriveId(n.into()), node, rack: None, weight: 1 });
     }
     let table = plan_table(TableId(1), Profile::new(2, 1), &seats, None).unwrap();
     rows.one(1, Command::SetTable { table: table.clone(), replaces: None, for_new_chunks: true }).unwrap();

@@ -317,7 +317,7 @@ fn a_shard_comes_home_and_a_drive_is_replaced_only_as_things_stand() {
     for n in 1..=2 {
         let drive = Command::AddDrive { node: NodeId(1), store: store(10 + n), weight: 1, path: "/d".into() };
         let Ok(Reply::Drive(drive)) = rows.one(10, drive) else { panic!() };
-        seats.push(DriveSeat { drive, node: NodeId(1), weight: 1 });
+        seats.push(DriveSeat { drive, node: NodeId(1), rack: None, weight: 1 });
     }
     let table = plan_table(TableId(1), Profile::new(1, 1), &seats, None).unwrap();
     let chunk = ChunkId { write: WriteId { session, counter: 1 }, number: 0 };

@@ -49,7 +49,8 @@ fn who_knows_the_store_id_of_a_node_gets_neither_its_number_nor_its_record() {
 /// Sets the next table, for the drives that take new data.
 fn set_table(rows: &mut Rows, id: u32, for_new_chunks: bool) -> Vec<Vec<DriveId>> {
     let seats = drives(rows).unwrap().into_iter().filter(|(_, drive)| !drive.leaves);
-    let seats: Vec<_> = seats.map(|(drive, d)| DriveSeat { drive, node: d.node, weight: d.weight }).collect();
+    let seats: Vec<_> =
+        seats.map(|(drive, d)| DriveSeat { drive, node: d.node, rack: None, weight: d.weight }).collect();
     let table = plan_table(TableId(id), PROFILE, &seats, None).unwrap();
     let groups = table.groups.clone();
     let replaces = (id > 1).then(|| TableId(id - 1));

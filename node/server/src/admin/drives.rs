@@ -4,15 +4,17 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use mucura_admin_api::calls::drives::{
-    AddDrive, DrainDrives, DrainPlan, Drive, DriveAdded, DriveRemoved, DriveReplaced, DriveState, DriveUsage,
-    Drives, DrivesKept, ListDrives, RemoveDrive, ReplaceDrive, UndrainDrives,
+    AddDrive, DrainDrives, Drive, DriveAdded, DriveRemoved, DriveReplaced, DriveState, DriveUsage, Drives,
+    DrivesKept, ListDrives, RemoveDrive, ReplaceDrive, UndrainDrives,
 };
-use mucura_store::{DriveServiceState, DriveStatus, EmptyingPlan};
+use mucura_admin_api::calls::plans::Plan;
+use mucura_store::{DriveServiceState, DriveStatus};
 use mucura_types::{DriveId, NodeId};
 use tokio::time::Instant;
 
 use crate::admin::error::AdminError;
 use crate::admin::handler::{Handler, Route};
+use crate::admin::plans::plan_answer;
 use crate::serve::Node;
 
 pub(super) const ROUTES: &[Route] = &[
@@ -43,6 +45,7 @@ pub(super) fn drive_answer(drive: DriveStatus) -> Drive {
         bytes_free: health.bytes_free,
         shards: health.shards,
         missing_shards: health.missing,
+        latency_ms: health.latency.and_then(|latency| latency.as_millis().try_into().ok()),
     });
     Drive {
         id: drive.id,
@@ -51,6 +54,7 @@ pub(super) fn drive_answer(drive: DriveStatus) -> Drive {
         state,
         draining: drive.leaves,
         given_up: drive.given_up,
+        slow: drive.slow,
         usage,
     }
 }
@@ -72,17 +76,9 @@ impl Handler for ReplaceDrive {
 }
 
 impl Handler for DrainDrives {
-    async fn handle(self, node: &Node, _deadline: Instant) -> Result<DrainPlan, AdminError> {
+    async fn handle(self, node: &Node, _deadline: Instant) -> Result<Plan, AdminError> {
         let drives = named(node, self.drives, self.nodes).await?;
-        let plan = match self.plan.unwrap_or(false) {
-            true => node.store.plan_emptying(&drives).await?,
-            false => node.store.empty_drives(&drives, self.accept_risk.unwrap_or(false)).await?,
-        };
-        let objections = plan.objections();
-        let EmptyingPlan { drives, shards, bytes, busiest_bytes, profiles, .. } = plan;
-        let [profile, profile_after] = profiles.map(|profile| profile.map(|profile| profile.to_string()));
-        let drives = drives.into_iter().collect();
-        Ok(DrainPlan { drives, shards, bytes, busiest_bytes, profile, profile_after, objections })
+        Ok(plan_answer(node.store.empty_drives(&drives, self.accept_risk.unwrap_or(false)).await?))
     }
 }
 
@@ -102,7 +98,7 @@ impl Handler for RemoveDrive {
 }
 
 /// The drives of a request that names drives, nodes, or both.
-async fn named(
+pub(super) async fn named(
     node: &Node,
     drives: Option<Vec<DriveId>>,
     nodes: Option<Vec<NodeId>>,

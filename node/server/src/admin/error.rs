@@ -141,6 +141,7 @@ impl From<SettingError> for AdminError {
         let code = match error {
             SettingError::NotFound(_) => ErrorCode::NotFound,
             SettingError::Value { .. } => ErrorCode::InvalidRequest,
+            SettingError::Unsuitable(_) => ErrorCode::Unsafe,
             SettingError::Store(error) => return error.into(),
         };
         Self::new(code, error.to_string())

@@ -105,7 +105,8 @@ async fn run_call(node: &Node, parts: &Parts, body: Bytes) -> Result<Response, A
     if route.method != Method::GET && route.name != GetNonce::NAME {
         node.nonces.take(&parts.uri)?;
     }
-    (route.run)(node, body, Instant::now() + CALL_TIMEOUT).await
+    let begun = Instant::now();
+    node.admin_calls.ended(route.name, begun, (route.run)(node, body, begun + CALL_TIMEOUT).await)
 }
 
 fn find(method: &Method, path: &str) -> Result<&'static Route, AdminError> {

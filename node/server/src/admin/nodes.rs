@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use mucura_admin_api::ErrorCode;
 use mucura_admin_api::calls::nodes::{
-    AdmitNode, CreateJoinToken, JoinToken, Leader, Maintenance, NodeAdmitted, NodeRemoved, RemoveNode,
-    SetMaintenance, TransferLeader,
+    AdmitNode, CreateJoinToken, JoinToken, Leader, Maintenance, NodeAdmitted, NodeRemoved, NodesLabelled,
+    RemoveNode, SetMaintenance, SetRack, SetVote, TransferLeader, Vote,
 };
 use mucura_member::AdmitError;
+use mucura_metadata::{NodeLabel, VotePreference};
 use mucura_s3_wire::time::iso8601;
 use mucura_store::Removal;
 use tokio::time::Instant;
@@ -22,10 +23,13 @@ pub(super) const ROUTES: &[Route] = &[
     Route::to::<TransferLeader>(),
     Route::to::<RemoveNode>(),
     Route::to::<SetMaintenance>(),
+    Route::to::<SetRack>(),
+    Route::to::<SetVote>(),
 ];
 
 const TOKEN_MINUTES: u32 = 60;
 const TOKEN_MINUTES_MAX: u32 = 7 * 24 * 60;
+const RACK_BYTES_MAX: usize = 32;
 const MAINTENANCE_MINUTES_MAX: u32 = 30 * 24 * 60;
 
 impl Handler for CreateJoinToken {
@@ -96,5 +100,33 @@ impl Handler for SetMaintenance {
         let time = Duration::from_secs(u64::from(self.minutes) * 60);
         let until = node.store.set_maintenance(self.node, time).await?;
         Ok(Maintenance { node: self.node, until_ms: until.0 })
+    }
+}
+
+impl Handler for SetRack {
+    async fn handle(self, node: &Node, deadline: Instant) -> Result<NodesLabelled, AdminError> {
+        let is_name = |rack: &String| {
+            (1..=RACK_BYTES_MAX).contains(&rack.len())
+                && rack.bytes().all(|b| b.is_ascii_alphanumeric() || b"._-".contains(&b))
+        };
+        if !self.rack.as_ref().is_none_or(is_name) {
+            return Err(AdminError::invalid(
+                "the name of a rack has 1 to 32 letters, digits, '.', '_' and '-'",
+            ));
+        }
+        node.store.label_nodes(self.nodes.clone(), NodeLabel::Rack(self.rack), deadline).await?;
+        Ok(NodesLabelled { nodes: self.nodes })
+    }
+}
+
+impl Handler for SetVote {
+    async fn handle(self, node: &Node, deadline: Instant) -> Result<NodesLabelled, AdminError> {
+        let vote = match self.vote {
+            Vote::Prefer => VotePreference::Prefer,
+            Vote::Auto => VotePreference::Auto,
+            Vote::Avoid => VotePreference::Avoid,
+        };
+        node.store.label_nodes(self.nodes.clone(), NodeLabel::Vote(vote), deadline).await?;
+        Ok(NodesLabelled { nodes: self.nodes })
     }
 }

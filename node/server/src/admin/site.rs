@@ -1,10 +1,12 @@
 //! Handlers of the calls about the site as a whole.
 
 use mucura_admin_api::calls::encryption::{KeyFingerprint, NodeKeys};
+use mucura_admin_api::calls::nodes::Vote;
 use mucura_admin_api::calls::site::{
     EventTotals, GetStatus, GetTraffic, ListUnreadable, MayFail, Node as NodeAnswer, NodeLog, NodeState,
     Placement, ScrubStarted, SiteStatus, StartScrub, Traffic, Unreadable, UnreadableObject,
 };
+use mucura_metadata::VotePreference;
 use mucura_store::{KeyStatus, KeysStatus, NodeStatus, RaftStatus};
 use tokio::time::Instant;
 
@@ -32,9 +34,12 @@ impl Handler for GetStatus {
             authority: authority.ok(),
             stripes_at_risk: status.stripes_at_risk,
             unreadable_stripes: status.safety.unreadable,
+            bytes_waiting: status.safety.bytes_waiting,
+            counting: status.safety.is_outdated,
             may_fail: MayFail {
                 nodes: status.safety.nodes.map(|nodes| nodes as u64),
                 drives: status.safety.drives.map(|drives| drives as u64),
+                racks: status.safety.racks.map(|racks| racks as u64),
                 voters: status.spare_voters as u64,
             },
             placement: Placement {
@@ -54,6 +59,12 @@ fn node_answer(node: NodeStatus) -> NodeAnswer {
     NodeAnswer {
         id: node.id,
         name: node.name,
+        rack: node.labels.rack,
+        vote: match node.labels.vote {
+            VotePreference::Prefer => Vote::Prefer,
+            VotePreference::Auto => Vote::Auto,
+            VotePreference::Avoid => Vote::Avoid,
+        },
         version: node.software.version,
         level: node.software.level,
         state: if node.up { NodeState::Up } else { NodeState::Down },

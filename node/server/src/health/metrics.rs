@@ -1,13 +1,16 @@
 //! `/metrics`: the figures of this node, in the text format of Prometheus.
 
+use std::collections::BTreeMap;
+
 use axum::extract::State;
 use axum::response::{IntoResponse as _, Response};
 use http::{StatusCode, header};
 use mucura_consensus::Role;
+use mucura_runtime::Timing;
 use mucura_sites::PeerStatus;
 use mucura_store::{DriveServiceState, WorkStatus};
 use mucura_telemetry::{
-    DiskSample, DriveSample, Metrics, NodeSample, OtherSiteSample, RaftSample, WorkSample,
+    DiskSample, DriveSample, Metrics, NodeSample, OperationSample, OtherSiteSample, RaftSample, WorkSample,
 };
 use mucura_types::Timestamp;
 
@@ -67,6 +70,16 @@ async fn sample(node: &Node) -> NodeSample {
         certificate_valid: node.store.certificate_is_valid(),
         site: node.counted(),
         other_sites: if raft.leads { other_sites(node).await } else { Vec::new() },
+        drive_operations: node
+            .store
+            .drive_timings()
+            .into_iter()
+            .flat_map(|(drive, timings)| {
+                sample_operations(timings, move |operation| vec![drive.to_string(), operation.to_owned()])
+            })
+            .collect(),
+        mesh_calls: sample_operations(node.store.call_timings(), |method| vec![format!("{method:#06x}")]),
+        admin_calls: sample_operations(node.admin_calls.all(), |call| vec![call.to_owned()]),
         works: node.store.own_works().into_iter().map(|work| sample_work(work, now_ms)).collect(),
     }
 }
@@ -89,6 +102,19 @@ async fn other_sites(node: &Node) -> Vec<OtherSiteSample> {
     peers.into_iter().map(sample).collect()
 }
 
+fn sample_operations<K>(
+    timings: BTreeMap<K, Timing>,
+    labels: impl Fn(K) -> Vec<String>,
+) -> Vec<OperationSample> {
+    let sample = |(kind, Timing { count, failures, time })| OperationSample {
+        labels: labels(kind),
+        count,
+        failures,
+        time,
+    };
+    timings.into_iter().map(sample).collect()
+}
+
 fn sample_work(work: WorkStatus, now_ms: u64) -> WorkSample {
     WorkSample {
         name: work.name,
@@ -96,6 +122,7 @@ fn sample_work(work: WorkStatus, now_ms: u64) -> WorkSample {
         failures: work.failures,
         actions: work.actions.into_iter().collect(),
         done: work.progress.as_ref().map(|progress| progress.done),
+        left_s: work.progress.as_ref().and_then(|progress| progress.left_s),
         total: work.progress.and_then(|progress| progress.total),
         completed_age_s: work.completed_ms.map(|at_ms| now_ms.saturating_sub(at_ms) / 1000),
     }

@@ -67,6 +67,7 @@ async fn open_dir(runtime: &Runtime, dir: NodeDir) -> anyhow::Result<LockedDir> 
     LockedDir::open(runtime, dir).await.map_err(|error| {
         let context = match &error {
             MemberError::Directory(NodeDirError::MetadataLost { .. }) => "the node does not start",
+            MemberError::Directory(NodeDirError::InUse { .. }) => "the node runs already",
             _ => "this is not the directory of a node; `mucura init` or `mucura join` makes one",
         };
         anyhow::Error::new(error).context(context)

@@ -9,7 +9,7 @@ use anyhow::Context as _;
 use mucura_consensus::Consensus;
 use mucura_member::{LockedDir, Member, Membership};
 use mucura_mesh::SocketFactory;
-use mucura_runtime::Runtime;
+use mucura_runtime::{Runtime, Timings};
 use mucura_s3::{OldSignatures, S3, S3Config, operation_names};
 use mucura_store::{Next, Pausing, RunsOn, StepFailed, Store, Work, WorkKind, WorkRun};
 use mucura_telemetry::{Metrics, SiteSample};
@@ -30,6 +30,8 @@ const CLOSE_S3_TIMEOUT: Duration = Duration::from_secs(10);
 const CLOSE_MEMBER_TIMEOUT: Duration = Duration::from_secs(30);
 /// Time between two counts of the stripes at risk. It is long because a count may read every chunk record.
 const COUNT_PERIOD: Duration = Duration::from_secs(30);
+/// The rest between two turns of a count that is not finished.
+const COUNT_REST: Duration = Duration::from_secs(4);
 
 /// A running node, with all that the handlers of the admin API use.
 pub(crate) struct Node {
@@ -49,6 +51,7 @@ pub(crate) struct Node {
     /// SHA-256 of the certificate of the admin API, in hexadecimal digits.
     pub(crate) certificate: String,
     pub(crate) nonces: Nonces,
+    pub(crate) admin_calls: Timings<&'static str>,
     counted: RwLock<Option<SiteSample>>,
     ending: AtomicBool,
 }
@@ -96,6 +99,7 @@ impl Node {
             audit,
             certificate,
             nonces: Nonces::default(),
+            admin_calls: Timings::default(),
             counted: RwLock::default(),
             ending: AtomicBool::new(false),
         })
@@ -171,14 +175,15 @@ impl Work for CountSite {
             stripes_at_risk: status.stripes_at_risk,
             unreadable_stripes: status.safety.unreadable,
             stripes_by_spare: status.safety.by_spare.clone(),
+            bytes_waiting: status.safety.bytes_waiting,
+            slow_drives: status.drives.iter().filter(|drive| drive.slow).count() as u64,
             events_waiting: status.events_waiting,
             events_lost: status.events_lost,
             clock_jumped: status.clock_jumped,
         });
         // After a failed count the metrics lack these figures; old ones would hide that they are not known.
         *self.0.counted.write().unwrap_or_else(PoisonError::into_inner) = counted;
-        status?;
-        Ok(Next::after(COUNT_PERIOD))
+        Ok(Next::after(if status?.safety.is_outdated { COUNT_REST } else { COUNT_PERIOD }))
     }
 }
 

@@ -239,7 +239,7 @@ mod tests {
     fn a_record_lists_what_is_missing_or_not_at_its_mapped_drive() {
         let at = |drive| Some(Target { drive: DriveId(drive), node: NodeId(1), store: StoreId([0; 16]) });
         let mapped = [DriveId(1), DriveId(2), DriveId(3)];
-        let seats = mapped.map(|drive| DriveSeat { drive, node: NodeId(1), weight: 1 });
+        let seats = mapped.map(|drive| DriveSeat { drive, node: NodeId(1), rack: None, weight: 1 });
         let table = plan_table(TableId(1), Profile::new(2, 1), &seats, None).unwrap();
         let record = record(0, 10, &table, &mapped, &[at(1), at(9), None]);
         let exceptions: Vec<_> = record.exceptions.iter().map(|e| (e.position, e.at.map(|d| d.0))).collect();

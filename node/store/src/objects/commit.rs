@@ -122,7 +122,12 @@ mod tests {
     fn shards_on_replaced_drives_do_not_count_and_a_quorum_of_others_is_enough() {
         let store = |n: u32| StoreId([u8::try_from(n).unwrap(); 16]);
         let drives = [1, 2, 3, 4];
-        let seats = drives.map(|n| DriveSeat { drive: DriveId(n), node: NodeId(u64::from(n)), weight: 1 });
+        let seats = drives.map(|n| DriveSeat {
+            drive: DriveId(n),
+            node: NodeId(u64::from(n)),
+            rack: None,
+            weight: 1,
+        });
         let table = plan_table(TableId(1), Profile::new(2, 2), &seats, None).unwrap();
         let chunk = ChunkId::default();
         let written: Vec<_> = (0u8..)
@@ -168,11 +173,16 @@ mod tests {
 
     #[test]
     fn a_body_whose_places_became_weak_while_it_was_written_is_placed_anew() {
-        let seat = |n: u32| DriveSeat { drive: DriveId(n), node: NodeId(u64::from(n.max(2))), weight: 1 };
+        let seat = |n: u32| DriveSeat {
+            drive: DriveId(n),
+            node: NodeId(u64::from(n.max(2))),
+            rack: None,
+            weight: 1,
+        };
         let mut topology = Topology::default();
         let mut grow = |table, drives: &[u32]| {
             for &drive in drives {
-                let DriveSeat { drive, node, weight } = seat(drive);
+                let DriveSeat { drive, node, weight, .. } = seat(drive);
                 let store = StoreId([1; 16]);
                 topology.drives.insert(
                     drive,

@@ -7,6 +7,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::future::join_all;
 use mucura_chunks::{AbandonedWrites, BufferPool, ChunkError, Drive, DriveIdentity, DriveState};
 use mucura_mesh::{BulkRecv, BulkSend, CallError};
 use mucura_types::{CELL_BYTES, DriveId};
@@ -46,7 +47,6 @@ pub(crate) struct Keeper {
     pub(crate) found_damage: Bell,
 }
 
-#[derive(Clone)]
 struct ServedDrive {
     drive: Drive,
     audit: DriveAudit,
@@ -307,11 +307,14 @@ impl Keeper {
 
     /// The health of this node's drives, without those that do not answer in time.
     pub(crate) async fn health(&self) -> Vec<DriveHealth> {
-        let in_service: Vec<ServedDrive> = self.in_service().values().cloned().collect();
+        let drives = self.drives();
         let mut all: Vec<DriveHealth> = self.failed().values().map(FailedDrive::health).collect();
-        for ServedDrive { drive, audit } in in_service {
-            // A disk that hangs must not hold back the report on the others.
-            let Ok(stats) = timeout(STATS_TIMEOUT, drive.stats()).await else { continue };
+        // Disks that hang must not hold back the report on the others.
+        let stats = join_all(drives.iter().map(|drive| timeout(STATS_TIMEOUT, drive.stats()))).await;
+        for (drive, stats) in drives.iter().zip(stats) {
+            let audit =
+                self.with_audit(drive.identity().drive, |audit| (audit.missing.len(), audit.complete));
+            let (Ok(stats), Some((missing, audited))) = (stats, audit) else { continue };
             all.push(DriveHealth {
                 drive: drive.identity().drive,
                 store: drive.identity().store,
@@ -323,8 +326,9 @@ impl Keeper {
                 shards: stats.shards,
                 bytes_total: stats.space_total_bytes,
                 bytes_free: stats.space_free_bytes,
-                missing: audit.missing.len() as u64,
-                audited: audit.complete,
+                missing: missing as u64,
+                audited,
+                latency: drive.latency(),
             });
         }
         all
@@ -350,6 +354,7 @@ impl FailedDrive {
             bytes_free: 0,
             missing: 0,
             audited: false,
+            latency: None,
         }
     }
 }

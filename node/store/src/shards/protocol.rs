@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
+use std::time::Duration;
 
 use bytes::Bytes;
 use mucura_chunks::{ChunkError, ChunkLayout, ShardHeader, ShardName};
@@ -253,6 +254,8 @@ pub struct DriveHealth {
     pub missing: u64,
     /// Whether the drive was compared with the metadata since it was opened.
     pub audited: bool,
+    /// How long its slowest kind of operation has taken lately, on average; none if the drive was idle.
+    pub latency: Option<Duration>,
 }
 
 pub(crate) fn encode<T: Serialize>(message: &T) -> Vec<u8> {
@@ -262,4 +265,21 @@ pub(crate) fn encode<T: Serialize>(message: &T) -> Vec<u8> {
 
 pub(crate) fn decode<T: serde::de::DeserializeOwned>(bytes: &[u8]) -> Result<T, ShardFault> {
     postcard::from_bytes(bytes).map_err(|_| ShardFault::Malformed)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::body::note::BodyNote;
+    use crate::site::drives::ReplaceRequest;
+    use crate::site::status::NodeReport;
+    use crate::{KeysStatus, WorkStatus};
+
+    #[test]
+    fn the_messages_of_version_1_are_understood() {
+        mucura_recorded::replay!("store", Postcard:
+            ShardFault, NodeHealth, ShardNames, WriteHeader, WritePart, ReadHeader, RemoveRequest,
+            ReplaceRequest, NodeReport, KeysStatus, WorkStatus, BodyNote,
+        );
+    }
 }

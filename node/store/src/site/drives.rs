@@ -8,7 +8,6 @@ use std::time::Duration;
 use mucura_chunks::{AbandonedWrites, ChunkError, Drive, DriveIdentity, DriveOptions};
 use mucura_mesh::CallError;
 use mucura_metadata::{Command, DriveRecord, Rejection, Reply, rebuild};
-use mucura_runtime::Space;
 use mucura_types::{DriveId, NodeId, SiteId};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
@@ -28,6 +27,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(3600);
 /// A drive that has served for so long has no earlier failures any more.
 const GOOD_STRETCH: Duration = Duration::from_secs(6 * 3600);
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a node may take to replace a drive. It makes all directories of the new one.
 const REPLACE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -180,9 +180,11 @@ impl Work for ServeDrives {
                     tracing::info!(%drive, dir = %dir.display(), "drive in service");
                     self.waiting.remove(&dir);
                 }
-                // In the first moments of a new site, the metadata does not list its nodes yet. A node that
-                // starts may not have caught up with the metadata.
-                Err(StoreError::Rejected(Rejection::NoSuchNode) | StoreError::TimedOut) => {}
+                // In the first moments of a new site, the metadata does not list its nodes yet. The later drives wait,
+                // too, so that they get their numbers in order.
+                Err(StoreError::Rejected(Rejection::NoSuchNode)) => break,
+                // A node that starts may not have caught up with the metadata.
+                Err(StoreError::TimedOut) => {}
                 Err(error) => {
                     let error = error.to_string();
                     // Each reason is logged once, not at every try.
@@ -215,8 +217,8 @@ enum Seat {
 }
 
 /// The share of the shards that a drive gets: its size in GiB.
-fn weight_of(space: Space) -> u64 {
-    (space.total >> 30).max(1)
+pub(crate) fn weight_of(bytes: u64) -> u64 {
+    (bytes >> 30).max(1)
 }
 
 impl Inner {
@@ -232,7 +234,7 @@ impl Inner {
             let command = Command::AddDrive {
                 node: self.config.node,
                 store: identity.store,
-                weight: weight_of(space),
+                weight: weight_of(space.total),
                 path: dir.display().to_string(),
             };
             let Reply::Drive(number) =
@@ -258,7 +260,7 @@ impl Inner {
             drive: identity.drive,
             store: identity.store,
             node: self.config.node,
-            weight: weight_of(space),
+            weight: weight_of(space.total),
             path: dir.display().to_string(),
         };
         self.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
@@ -281,7 +283,7 @@ impl Inner {
         for id in is_removed(&self.topology().await?.drives) {
             tracing::info!(drive = %id, "the drive is no longer one of this node, and is out of service");
             if let Some(drive) = self.keeper.forget(id)
-                && let Err(error) = drive.close().await
+                && let Ok(Err(error)) = tokio::time::timeout(CLOSE_TIMEOUT, drive.close()).await
             {
                 tracing::info!(%error, "close the drive that was removed");
             }
@@ -414,8 +416,14 @@ impl Inner {
             }
             Err(error) => return Err(StoreError::unavailable(error)),
         };
+        let weight = weight_of(self.runtime.disk.space(&dir).map_err(StoreError::unavailable)?.total);
+        if weight != record.weight {
+            let command = Command::WeighDrive { drive: request.drive, weight };
+            self.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
+        }
         if let Some(old) = self.keeper.remove_drive(request.drive)
-            && let Err(error) = old.close().await
+            // The old disk may hang, which must not keep the new one out.
+            && let Ok(Err(error)) = tokio::time::timeout(CLOSE_TIMEOUT, old.close()).await
         {
             tracing::info!(%error, "close the drive that is replaced");
         }

@@ -15,6 +15,10 @@ use crate::site::topology::{Target, Topology};
 const STALE: Duration = Duration::from_secs(5);
 /// How long a drive is passed over after it failed a request.
 const SUSPECT: Duration = Duration::from_secs(2);
+/// No drive whose operations take less than this is slow, however fast the others are: it may be a disk among SSDs.
+const SLOW_LATENCY: Duration = Duration::from_millis(200);
+/// A slow drive takes this many times as long as the median of the others. If all take long, the site is only busy.
+const SLOW_FACTOR: u32 = 10;
 
 /// The last report of every drive of the site, and which drives have failed since. These are only hints, and
 /// may be wrong: a drive that is passed over is tried again soon, and one that is wrongly used fails the
@@ -114,6 +118,17 @@ impl HealthBoard {
             && self.health(target).is_some_and(|health| health.audited && health.missing == 0)
     }
 
+    /// Whether a drive has lately been much slower than the other drives of the site.
+    pub(crate) fn is_slow(&self, target: Target) -> bool {
+        let own = self.health(target).and_then(|health| health.latency);
+        let Some(own) = own.filter(|own| *own >= SLOW_LATENCY) else { return false };
+        let is_peer = |entry: &&Entry| entry.health.drive != target.drive && entry.heard.elapsed() < STALE;
+        let mut others: Vec<Duration> =
+            self.board().values().filter(is_peer).filter_map(|entry| entry.health.latency).collect();
+        others.sort_unstable();
+        others.get(others.len() / 2).is_some_and(|median| own / SLOW_FACTOR >= *median)
+    }
+
     /// Returns the last report of a drive, unless it is stale or of a drive that was replaced.
     pub(crate) fn health(&self, target: Target) -> Option<DriveHealth> {
         let board = self.board();
@@ -162,9 +177,12 @@ impl HealthBoard {
             .filter(|target| !mapped.contains(&target.drive) && !taken(target) && self.writable(*target))
             .min_by_key(|target| {
                 let beside = chosen.iter().flatten().filter(|other| other.node == target.node).count();
+                let rack = topology.rack(target.node);
+                let in_rack =
+                    chosen.iter().flatten().filter(|other| topology.rack(other.node) == rack).count();
                 let free = self.health(*target).map_or(0, |health| health.bytes_free);
                 let leaves = topology.drives.get(&target.drive).is_some_and(|record| record.leaves);
-                (leaves, beside, u64::MAX - free, target.drive)
+                (leaves, beside, in_rack, u64::MAX - free, target.drive)
             })
     }
 }
@@ -206,6 +224,7 @@ mod tests {
                     bytes_free: 50,
                     missing: 0,
                     audited: true,
+                    latency: None,
                 });
             }
             board.heard(NodeId(node), healths);
@@ -271,6 +290,22 @@ mod tests {
             board.heard(NodeId(1), vec![state]);
             assert!(board.readable(target) && !board.is_whole(target));
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_drive_is_slow_only_if_it_takes_long_and_the_others_do_not() {
+        let (topology, board) = site();
+        let slow = |latencies_ms: [u64; 6]| -> Vec<u32> {
+            for (target, ms) in topology.targets().zip(latencies_ms) {
+                let latency = (ms > 0).then(|| Duration::from_millis(ms));
+                board.heard(target.node, vec![DriveHealth { latency, ..board.health(target).unwrap() }]);
+            }
+            topology.targets().filter(|target| board.is_slow(*target)).map(|target| target.drive.0).collect()
+        };
+        assert_eq!(slow([10, 900, 12, 0, 30, 8]), [2]);
+        assert!(slow([1, 40, 1, 1, 1, 1]).is_empty(), "a disk among SSDs");
+        assert!(slow([400, 900, 300, 500, 700, 20]).is_empty(), "a busy site");
+        assert!(slow([0, 900, 0, 0, 0, 0]).is_empty(), "nothing to compare with");
     }
 
     #[tokio::test(start_paused = true)]

@@ -12,7 +12,6 @@ use tokio::time::Instant;
 use crate::error::StoreError;
 use crate::shards::{Method, decode, encode};
 use crate::store::{Inner, Store};
-use crate::upkeep::audit::PAGE;
 
 /// How long the node may take to show that it is alive.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
@@ -146,21 +145,14 @@ impl Inner {
     /// Counts the chunks of which too few shards can be read on the other nodes now. Of a drive that is not compared
     /// with the metadata yet, or that lacks shards, it is not known which ones can be read.
     async fn count_lost_without(self: &Arc<Self>, node: NodeId) -> Result<u64, StoreError> {
-        let (mut after, mut lost) = (None, 0);
-        loop {
-            let rows = self.chunk_rows(after).await?;
-            for (chunk, record) in &rows.chunks {
-                let is_left = |position: &usize| {
-                    let at = rows.topology.location(*chunk, record, *position);
-                    at.is_some_and(|target| target.node != node && self.health.is_whole(target))
-                };
-                let left = (0..record.profile.shards()).filter(is_left).count();
-                lost += u64::from(left < record.profile.data());
-            }
-            match rows.chunks.last() {
-                Some((chunk, _)) if rows.chunks.len() == PAGE => after = Some(*chunk),
-                _ => return Ok(lost),
-            }
-        }
+        let mut lost = 0;
+        self.each_chunk(|chunk, record, topology| {
+            let places = (0..record.profile.shards())
+                .filter_map(|position| topology.location(chunk, record, position));
+            let left = places.filter(|target| target.node != node && self.health.is_whole(*target));
+            lost += u64::from(left.count() < record.profile.data());
+        })
+        .await?;
+        Ok(lost)
     }
 }

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mucura_metadata::{chunk, chunks_at_risk};
-use mucura_types::{DriveId, Profile};
+use mucura_chunks::ChunkLayout;
+use mucura_metadata::ChunkRecord;
+use mucura_types::{ChunkId, DriveId};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
@@ -13,10 +14,12 @@ use crate::error::StoreError;
 use crate::site::topology::Topology;
 use crate::site::unreadable::Damage;
 use crate::store::Inner;
-use crate::upkeep::audit::PAGE;
+use crate::upkeep::audit::ChunkRows;
 
 /// How long a count of all chunks is used while nothing fails and no drive comes or goes.
 const COUNT_PERIOD: Duration = Duration::from_secs(600);
+/// How long one caller counts. On a large site the next caller goes on from there, so that none waits for minutes.
+const TURN: Duration = Duration::from_secs(4);
 
 /// How safe the chunks of the site are.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,32 +35,122 @@ pub struct DataSafety {
     pub nodes: Option<usize>,
     /// The same for drives.
     pub drives: Option<usize>,
+    /// The same for racks; none also if no node is in a rack.
+    pub racks: Option<usize>,
+    /// The bytes of all shards that are still to be rebuilt or moved.
+    pub bytes_waiting: u64,
+    /// Whether drives have changed or shards were lost since the chunks were counted, and the new count is not finished.
+    pub is_outdated: bool,
 }
 
-/// A count of all chunks that is used again.
-pub(crate) struct Counted {
-    at: Instant,
-    took: Duration,
+/// The last count of all chunks, and the one that is under way.
+#[derive(Default)]
+pub(crate) struct Counts {
+    last: Option<Count>,
+    next: Option<Count>,
+}
+
+/// A count of all chunks, with the epoch and the damage that the site had when it began.
+struct Count {
     epoch: u64,
     damage: Damage,
     safety: DataSafety,
+    /// The last chunk that was counted, and when.
+    after: Option<ChunkId>,
+    at: Instant,
+    took: Duration,
 }
 
-impl Counted {
+impl Count {
+    fn new(epoch: u64, damage: Damage) -> Self {
+        Self {
+            epoch,
+            damage,
+            safety: DataSafety::default(),
+            after: None,
+            at: Instant::now(),
+            took: Duration::ZERO,
+        }
+    }
+
     /// Whether the count still holds, but for chunks that were written or displaced since. While something is wrong, a site of many
     /// chunks counts again after ten times as long as it took.
     fn holds(&self, epoch: u64, damage: &Damage) -> bool {
-        let period = match *damage == Damage::default() && self.safety.at_risk == 0 {
-            true => COUNT_PERIOD,
-            false => Duration::ZERO,
-        };
+        let period = if self.is_calm() { COUNT_PERIOD } else { Duration::ZERO };
         self.epoch == epoch && self.damage == *damage && self.at.elapsed() < period.max(self.took * 10)
+    }
+
+    fn is_calm(&self) -> bool {
+        self.damage == Damage::default() && self.safety.at_risk == 0 && self.safety.bytes_waiting == 0
+    }
+
+    /// Whether no drive has come, gone or failed since the count began, and no other shard was lost.
+    fn covers(&self, epoch: u64, damage: &Damage) -> bool {
+        self.epoch == epoch
+            && self.damage.drives == damage.drives
+            && damage.shards.is_subset(&self.damage.shards)
     }
 }
 
+impl Counts {
+    /// Goes on counting pages, if the last count does not hold, until all are counted or the time is over. Gives what is known then.
+    async fn update<F>(
+        &mut self,
+        (epoch, damage): (u64, &Damage),
+        until: Instant,
+        page: impl Fn(Option<ChunkId>) -> F,
+    ) -> Result<DataSafety, StoreError>
+    where
+        F: Future<Output = Result<ChunkRows, StoreError>>,
+    {
+        let mut is_due = !self.last.as_ref().is_some_and(|last| last.holds(epoch, damage));
+        // A count that has begun goes on to its end: with a drive that comes and goes, none would ever finish otherwise.
+        self.next.take_if(|_| !is_due);
+        while is_due && Instant::now() < until {
+            let (count, begun) =
+                (self.next.get_or_insert_with(|| Count::new(epoch, damage.clone())), Instant::now());
+            let rows = page(count.after).await?;
+            count.safety.add_page(&rows, &count.damage);
+            (count.after, count.at, count.took) = (rows.next(), Instant::now(), count.took + begun.elapsed());
+            if count.after.is_none() {
+                is_due = !count.covers(epoch, damage);
+                self.last = self.next.take();
+            }
+        }
+        let mut safety = self.last.as_ref().map(|last| last.safety.clone()).unwrap_or_default();
+        safety.is_outdated = !self.last.as_ref().is_some_and(|last| last.covers(epoch, damage));
+        if safety.is_outdated {
+            // Scripts wait for nothing to be at risk before they stop the next node, so an old count must not say that.
+            let so_far = self.next.as_ref().map(|next| next.safety.clone()).unwrap_or_default();
+            safety.at_risk = safety.at_risk.max(so_far.at_risk).max(1);
+            safety.unreadable = safety.unreadable.max(so_far.unreadable);
+        }
+        Ok(safety)
+    }
+}
+
+/// The length of each shard of a chunk.
+pub(crate) fn shard_bytes(record: &ChunkRecord) -> u64 {
+    ChunkLayout::new(u64::from(record.len), record.profile).map_or(0, |layout| layout.shard_len())
+}
+
 impl DataSafety {
-    /// Adds a chunk of this profile that has shards on these drives.
-    fn add(&mut self, places: &[DriveId], profile: Profile, topology: &Topology) {
+    fn add_page(&mut self, rows: &ChunkRows, damage: &Damage) {
+        for (chunk, record) in &rows.chunks {
+            self.add(*chunk, record, &damage.places_of(*chunk, record, &rows.topology), &rows.topology);
+        }
+    }
+
+    /// Adds a chunk whose shards can be read on these drives.
+    fn add(&mut self, chunk: ChunkId, record: &ChunkRecord, places: &[DriveId], topology: &Topology) {
+        let is_settled = |&(position, home): &(usize, &DriveId)| {
+            record.location(position, topology.mapped(chunk, record)) == Some(*home)
+                && places.contains(home)
+                && topology.drives.get(home).is_some_and(|drive| !drive.leaves)
+        };
+        let waiting = topology.destination(chunk, record).iter().enumerate().filter(|home| !is_settled(home));
+        self.bytes_waiting += waiting.count() as u64 * shard_bytes(record);
+        let profile = record.profile;
         let is_at_risk = places.len() < profile.shards() || topology.weakness(places).is_serious(profile);
         self.at_risk += u64::from(is_at_risk);
         let Some(spare) = places.len().checked_sub(profile.data()) else {
@@ -72,6 +165,9 @@ impl DataSafety {
     fn allow(&mut self, places: &[DriveId], spare: usize, topology: &Topology) {
         let nodes = places.iter().filter_map(|drive| topology.drives.get(drive)).map(|record| record.node);
         let least = |known: Option<usize>, new: usize| Some(known.map_or(new, |known| known.min(new)));
+        if !topology.racks.is_empty() {
+            self.racks = least(self.racks, bearable(nodes.clone().map(|node| topology.rack(node)), spare));
+        }
         self.nodes = least(self.nodes, bearable(nodes, spare));
         self.drives = least(self.drives, bearable(places.iter(), spare));
     }
@@ -91,26 +187,19 @@ fn bearable<T: Ord>(units: impl Iterator<Item = T>, spare: usize) -> usize {
 }
 
 impl Inner {
-    /// Counts how safe all chunks are with this damage.
+    /// Says how safe all chunks are with this damage, within seconds however many there are.
     pub(crate) async fn safety(self: &Arc<Self>, damage: Damage) -> Result<DataSafety, StoreError> {
-        let mut counted = self.counted.lock().await;
-        let topology = self.topology().await?;
-        let mut safety = match counted.as_ref().filter(|counted| counted.holds(topology.epoch, &damage)) {
-            Some(counted) => counted.safety.clone(),
-            None => {
-                let begun = Instant::now();
-                let safety = self.count_all(&damage).await?;
-                let (at, took, epoch) = (Instant::now(), begun.elapsed(), topology.epoch);
-                *counted = Some(Counted { at, took, epoch, damage: damage.clone(), safety: safety.clone() });
-                safety
-            }
-        };
+        let (until, topology) = (Instant::now() + TURN, self.topology().await?);
+        let page = |after| self.chunk_rows(after);
+        let mut safety = self.counted.lock().await.update((topology.epoch, &damage), until, page).await?;
         if damage == Damage::default() && safety.at_risk == 0 {
             // Since the count, chunks were written and shards handed off.
             let displaced = self.count_displaced().await?;
             (safety.at_risk, safety.unreadable) = (displaced.at_risk, displaced.unreadable);
+            safety.bytes_waiting = safety.bytes_waiting.max(displaced.bytes_waiting);
             safety.nodes = safety.nodes.into_iter().chain(displaced.nodes).min();
             safety.drives = safety.drives.into_iter().chain(displaced.drives).min();
+            safety.racks = safety.racks.into_iter().chain(displaced.racks).min();
         }
         if let Some(table) = topology.table() {
             for group in &table.groups {
@@ -124,39 +213,13 @@ impl Inner {
         Ok(safety)
     }
 
-    async fn count_all(self: &Arc<Self>, damage: &Damage) -> Result<DataSafety, StoreError> {
-        let (mut after, mut safety) = (None, DataSafety::default());
-        loop {
-            let rows = self.chunk_rows(after).await?;
-            for (chunk, record) in &rows.chunks {
-                safety.add(&damage.places_of(*chunk, record, &rows.topology), record.profile, &rows.topology);
-            }
-            match rows.chunks.last() {
-                Some((chunk, _)) if rows.chunks.len() == PAGE => after = Some(*chunk),
-                _ => return Ok(safety),
-            }
-        }
-    }
-
     /// Counts only the chunks that have shards elsewhere than their table says, or lack some.
     async fn count_displaced(self: &Arc<Self>) -> Result<DataSafety, StoreError> {
         let (mut after, mut safety) = (None, DataSafety::default());
         loop {
-            let inner = self.clone();
-            let page = self.read(move |view| {
-                let (topology, ids) = (inner.topology.of(view)?, chunks_at_risk(view, after, PAGE)?);
-                let last = ids.last().copied().filter(|_| ids.len() == PAGE);
-                let mut found = Vec::new();
-                for id in ids {
-                    if let Some(record) = chunk(view, id)? {
-                        found.push((Damage::default().places_of(id, &record, &topology), record.profile));
-                    }
-                }
-                Ok((topology, found, last))
-            });
-            let (topology, found, last) = page.await?;
-            found.iter().for_each(|(places, profile)| safety.add(places, *profile, &topology));
-            after = last;
+            let rows = self.displaced_rows(after).await?;
+            safety.add_page(&rows, &Damage::default());
+            after = rows.next();
             if after.is_none() {
                 return Ok(safety);
             }
@@ -166,7 +229,38 @@ impl Inner {
 
 #[cfg(test)]
 mod tests {
+    use mucura_types::{Profile, TableId};
+
     use super::*;
+    use crate::upkeep::audit::PAGE;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_long_count_takes_several_turns_and_says_until_then_that_it_is_not_finished() {
+        let record = ChunkRecord {
+            start: 0,
+            len: 1,
+            profile: Profile::new(2, 1),
+            table: TableId(1),
+            exceptions: Vec::new(),
+        };
+        let chunks = u32::try_from(9 * PAGE + 5).unwrap();
+        let page = async |after: Option<ChunkId>| {
+            tokio::time::advance(TURN / 4).await;
+            let numbers = (after.map_or(0, |chunk| chunk.number + 1)..chunks).take(PAGE);
+            let chunks = numbers.map(|number| (ChunkId { number, ..ChunkId::default() }, record.clone()));
+            Ok(ChunkRows { topology: Arc::default(), chunks: chunks.collect() })
+        };
+        let (mut counts, damage) = (Counts::default(), Damage::default());
+        for (epoch, is_outdated) in
+            [(1, true), (1, true), (1, false), (2, true), (3, true), (3, true), (3, true), (3, false)]
+        {
+            let until = Instant::now() + TURN;
+            let safety = counts.update((epoch, &damage), until, &page).await.unwrap();
+            assert!(Instant::now() <= until && safety.at_risk > 0);
+            assert_eq!(safety.is_outdated, is_outdated);
+            assert!(is_outdated || safety.unreadable == u64::from(chunks), "each chunk counts once");
+        }
+    }
 
     #[test]
     fn the_units_with_the_most_shards_count_first() {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use mucura_metadata::{Command, ExecuteError, View, settings};
+use mucura_types::Profile;
 use tokio::time::Instant;
 
 use crate::error::StoreError;
@@ -16,6 +17,8 @@ pub enum Values {
     Switch,
     /// A whole number within these bounds.
     Number { min: u64, max: u64 },
+    /// An erasure code k+m, kept as 256 k + m, or "auto", kept as 0.
+    Profile,
 }
 
 /// A setting of the whole site.
@@ -48,6 +51,19 @@ pub(crate) const LOST_AFTER_S: Setting = Setting {
     default: 7200,
     about: "Seconds that a drive may be silent before its data is rebuilt on others.",
 };
+pub(crate) const SLOW_AFTER_S: Setting = Setting {
+    name: "storage.slow_after_s",
+    values: Values::Number { min: 10, max: 365 * DAY_S },
+    default: 1800,
+    about: "Seconds that a drive may be ten times slower than the others before it is emptied.",
+};
+const PROFILE: Setting = Setting {
+    name: "storage.profile",
+    values: Values::Profile,
+    default: 0,
+    about: "The erasure code of new data: k data shards and m parity shards. With auto, or when too few drives are left for \
+            it, the site chooses. Old data keeps its code.",
+};
 pub(crate) const ENCRYPT_ALL: Setting = Setting {
     name: "storage.encrypt",
     values: Values::Switch,
@@ -59,7 +75,7 @@ pub(crate) const REPAIR_PERCENT: Setting = Setting {
     name: "repair.percent",
     values: Values::Number { min: 1, max: 100 },
     default: 50,
-    about: "How fast shards are rebuilt and moved while clients read or write, in percent of full speed. Chunks that could \
+    about: "How fast shards are rebuilt, moved, scrubbed and removed while clients read or write, in percent of full speed. Chunks that could \
             lose no further shard are always rebuilt at full speed.",
 };
 pub(crate) const LOOKS_PER_S: Setting = Setting {
@@ -76,8 +92,17 @@ pub(crate) const CHANGES_PER_S: Setting = Setting {
 };
 
 /// All settings, in the order in which operators see them.
-pub const SETTINGS: [Setting; 7] =
-    [ENCRYPT_ALL, GC_GRACE_S, SCRUB_DAYS, LOST_AFTER_S, REPAIR_PERCENT, LOOKS_PER_S, CHANGES_PER_S];
+pub const SETTINGS: [Setting; 9] = [
+    ENCRYPT_ALL,
+    PROFILE,
+    GC_GRACE_S,
+    SCRUB_DAYS,
+    LOST_AFTER_S,
+    SLOW_AFTER_S,
+    REPAIR_PERCENT,
+    LOOKS_PER_S,
+    CHANGES_PER_S,
+];
 
 /// Why a setting is not changed.
 #[derive(Debug, thiserror::Error)]
@@ -86,8 +111,36 @@ pub enum SettingError {
     NotFound(String),
     #[error("{name} is {allowed}, not {value:?}")]
     Value { name: &'static str, allowed: String, value: String },
+    #[error(
+        "the site has too few nodes or drives for {0}: the loss of one node would stop writes or cost data"
+    )]
+    Unsuitable(Profile),
     #[error(transparent)]
     Store(#[from] StoreError),
+}
+
+impl Setting {
+    fn read(&self, text: &str) -> Result<u64, SettingError> {
+        let wrong = || SettingError::Value {
+            name: self.name,
+            allowed: self.values.allowed(),
+            value: text.to_owned(),
+        };
+        self.values.parse(text).ok_or_else(wrong)
+    }
+}
+
+/// Reads a value of `storage.profile`; none for "auto".
+///
+/// # Errors
+/// `Value`: it is neither that nor an allowed k+m.
+pub fn parse_profile(text: &str) -> Result<Option<Profile>, SettingError> {
+    PROFILE.read(text).map(as_profile)
+}
+
+fn as_profile(value: u64) -> Option<Profile> {
+    let [.., data, parity] = value.to_be_bytes();
+    (data > 0).then_some(Profile::new(data, parity))
 }
 
 impl Values {
@@ -96,6 +149,12 @@ impl Values {
         match self {
             Self::Switch => ["off", "on"].iter().position(|word| *word == text).map(|at| at as u64),
             Self::Number { min, max } => text.parse().ok().filter(|value| (min..=max).contains(value)),
+            Self::Profile if text == "auto" => Some(0),
+            Self::Profile => match text.split_once('+').map(|(k, m)| (k.parse::<u64>(), m.parse::<u64>()))? {
+                // The pools of memory are sized for the stripes of 8+3.
+                (Ok(data @ 1..=8), Ok(parity @ 1..=3)) => Some(256 * data + parity),
+                _ => None,
+            },
         }
     }
 
@@ -104,6 +163,9 @@ impl Values {
         match self {
             Self::Switch => if value == 0 { "off" } else { "on" }.to_owned(),
             Self::Number { .. } => value.to_string(),
+            Self::Profile => {
+                as_profile(value).map_or_else(|| "auto".to_owned(), |profile| profile.to_string())
+            }
         }
     }
 
@@ -112,6 +174,7 @@ impl Values {
         match self {
             Self::Switch => "off or on".to_owned(),
             Self::Number { min, max } => format!("a whole number from {min} to {max}"),
+            Self::Profile => "auto, or k+m with k from 1 to 8 and m from 1 to 3".to_owned(),
         }
     }
 }
@@ -134,6 +197,11 @@ impl SiteSettings {
 
     pub(crate) fn seconds(&self, setting: &Setting) -> Duration {
         Duration::from_secs(self.get(setting))
+    }
+
+    /// The profile that operators want for new data; none if they leave it to the site.
+    pub(crate) fn profile(&self) -> Option<Profile> {
+        as_profile(self.get(&PROFILE))
     }
 
     pub(crate) fn is_on(&self, setting: &Setting) -> bool {
@@ -169,14 +237,13 @@ impl Store {
     ) -> Result<&'static Setting, SettingError> {
         let setting = SETTINGS.iter().find(|setting| setting.name == name);
         let setting = setting.ok_or_else(|| SettingError::NotFound(name.to_owned()))?;
-        let read = |text: &str| {
-            setting.values.parse(text).ok_or_else(|| SettingError::Value {
-                name: setting.name,
-                allowed: setting.values.allowed(),
-                value: text.to_owned(),
-            })
-        };
-        let command = Command::ChangeSetting { name: name.to_owned(), value: value.map(read).transpose()? };
+        let number = value.map(|text| setting.read(text)).transpose()?;
+        if let Some(profile) = number.filter(|_| *setting == PROFILE).and_then(as_profile)
+            && !profile.suits(&self.inner().topology().await?.seats())
+        {
+            return Err(SettingError::Unsuitable(profile));
+        }
+        let command = Command::ChangeSetting { name: name.to_owned(), value: number };
         self.inner().gateway.repeatable(command, deadline).await?;
         tracing::info!(name, value = value.unwrap_or("the default"), "an operator changed a setting");
         Ok(setting)
@@ -206,6 +273,10 @@ mod tests {
             assert_eq!(setting.values.parse(&shown), Some(setting.default), "{}", setting.name);
         }
         assert_eq!(ENCRYPT_ALL.values.parse("on"), Some(1));
+        assert_eq!(parse_profile("6+3").unwrap(), Some(Profile::new(6, 3)));
+        for wrong in ["4", "4+0", "0+2", "9+3", "4+2+1", "260+2"] {
+            assert!(parse_profile(wrong).is_err(), "{wrong}");
+        }
         for wrong in ["yes", "1", "", "ON"] {
             assert_eq!(ENCRYPT_ALL.values.parse(wrong), None);
         }

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use mucura_consensus::Member;
 use mucura_mesh::PeerState;
-use mucura_metadata::{NodeRecord, Software, nodes, queues, site};
+use mucura_metadata::{LEVEL, NodeLabels, NodeRecord, Software, node_labels, nodes, queues, site};
+use mucura_runtime::Timing;
 use mucura_types::{DriveId, NodeId, Timestamp};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -60,6 +61,7 @@ pub struct SiteStatus {
 pub struct NodeStatus {
     pub id: NodeId,
     pub name: String,
+    pub labels: NodeLabels,
     /// The program that it runs, or ran when it was last up.
     pub software: Software,
     /// The address at which other nodes reach it, `HOST:PORT`.
@@ -127,6 +129,8 @@ pub struct DriveStatus {
     pub leaves: bool,
     /// Whether the site does that by itself, because the drive has been silent for long.
     pub given_up: bool,
+    /// Whether it is much slower than the others, or was emptied for that.
+    pub slow: bool,
     /// The last report of its node; none if that does not answer.
     pub health: Option<DriveHealth>,
 }
@@ -142,6 +146,7 @@ impl Store {
         let (record, known, queues): (_, BTreeMap<NodeId, NodeRecord>, _) =
             inner.read(|view| Ok((site(view)?, nodes(view)?, queues(view)?))).await?;
         let maintained = inner.maintained().await?;
+        let (mut labels, emptied_as_slow) = (inner.read(node_labels).await?, inner.emptied_as_slow().await?);
         let drives: Vec<DriveStatus> = topology
             .drives
             .iter()
@@ -151,6 +156,8 @@ impl Store {
                 path: record.path.clone(),
                 leaves: record.leaves,
                 given_up: record.given_up,
+                slow: (record.leaves && emptied_as_slow.contains(&id))
+                    || topology.target(id).is_some_and(|target| inner.health.is_slow(target)),
                 health: topology.target(id).and_then(|target| inner.health.health(target)),
             })
             .collect();
@@ -165,6 +172,7 @@ impl Store {
                 id,
                 maintenance: maintained.get(&id).copied(),
                 name: node.name,
+                labels: labels.remove(&id).unwrap_or_default(),
                 software: node.software,
                 mesh: node.mesh,
                 s3: node.s3,
@@ -219,6 +227,16 @@ impl Store {
     /// Returns the health of this node's own drives. This is cheap, unlike the status of the site.
     pub async fn own_drives(&self) -> Vec<DriveHealth> {
         self.inner().keeper.health().await
+    }
+
+    /// What each drive of this node has done since it was opened, by operation.
+    pub fn drive_timings(&self) -> Vec<(DriveId, BTreeMap<&'static str, Timing>)> {
+        self.inner().keeper.drives().iter().map(|drive| (drive.identity().drive, drive.timings())).collect()
+    }
+
+    /// The calls that this node has made to the others, by the number of the method.
+    pub fn call_timings(&self) -> BTreeMap<u16, Timing> {
+        self.inner().mesh.timings()
     }
 
     /// The directories of this node's drives, also of those that have failed.
@@ -309,6 +327,11 @@ impl Inner {
         }
         if self.topology().await.is_ok_and(|topology| topology.table().is_none()) {
             reasons.push("the site has no drives yet that take new data".to_owned());
+        }
+        if self.read(site).await.ok().flatten().is_some_and(|site| site.level > LEVEL) {
+            reasons.push(
+                "its program is older than what the site uses already: install the newer one".to_owned(),
+            );
         }
         if self.room.is_short() {
             reasons

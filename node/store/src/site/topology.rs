@@ -1,10 +1,12 @@
 //! Where the drives of a site are, and on which of them the shards of a chunk belong.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use mucura_metadata::{ChunkRecord, DriveRecord, ExecuteError, View, drives, site, tables};
-use mucura_types::{ChunkId, DriveId, DriveSeat, NodeId, PlacementTable, Profile, StoreId, TableId};
+use mucura_metadata::{ChunkRecord, DriveRecord, ExecuteError, View, drives, node_labels, site, tables};
+use mucura_types::{
+    ChunkId, DriveId, DriveSeat, NodeId, PlacementTable, Profile, StoreId, TableId, plan_table,
+};
 use serde::{Deserialize, Serialize};
 
 /// The drives and placement tables of a site as they are in one epoch. Each change to them begins a new
@@ -16,6 +18,16 @@ pub(crate) struct Topology {
     pub(crate) current: Option<TableId>,
     pub(crate) tables: BTreeMap<TableId, PlacementTable>,
     pub(crate) drives: BTreeMap<DriveId, DriveRecord>,
+    /// The rack of each node that an operator has put into one.
+    pub(crate) racks: BTreeMap<NodeId, String>,
+}
+
+/// The nodes that may fail together.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Rack<'a> {
+    Named(&'a str),
+    /// A node that is in no rack counts as one of its own.
+    Alone(NodeId),
 }
 
 /// The address of a drive. When the hardware of a drive is replaced, `store` changes, so that nothing is sent
@@ -67,10 +79,49 @@ impl Topology {
 
     /// The drives that take new data.
     pub(crate) fn seats(&self) -> Vec<DriveSeat> {
-        let takes_data = self.drives.iter().filter(|(_, record)| !record.leaves);
-        takes_data
-            .map(|(&drive, record)| DriveSeat { drive, node: record.node, weight: record.weight })
-            .collect()
+        let numbers: BTreeMap<&String, u64> = self.racks.values().zip(0..).collect();
+        let seat = |(&drive, record): (&DriveId, &DriveRecord)| {
+            let rack = self.racks.get(&record.node).and_then(|name| numbers.get(name)).copied();
+            DriveSeat { drive, node: record.node, rack, weight: record.weight }
+        };
+        self.drives.iter().filter(|(_, record)| !record.leaves).map(seat).collect()
+    }
+
+    pub(crate) fn rack(&self, node: NodeId) -> Rack<'_> {
+        self.racks.get(&node).map_or(Rack::Alone(node), |name| Rack::Named(name))
+    }
+
+    /// Whether the loss of one named rack would cost a chunk on these drives more shards than it can lose.
+    pub(crate) fn depends_on_a_rack(&self, places: &[DriveId], profile: Profile) -> bool {
+        let racks: Vec<&String> =
+            places.iter().filter_map(|drive| self.racks.get(&self.drives.get(drive)?.node)).collect();
+        racks.iter().any(|rack| racks.iter().filter(|other| *other == rack).count() > profile.parity())
+    }
+
+    /// Plans the tables that the drives call for and the site does not have yet, with the next ids: for the profiles of old
+    /// chunks, and last for new chunks of the profile `new`. This computes for up to seconds.
+    pub(crate) fn due_tables(&self, new: Profile) -> Vec<PlacementTable> {
+        let seats = self.seats();
+        let is_for_seats =
+            |table: &&PlacementTable| table.made_for.iter().eq(seats.iter().map(|seat| &seat.drive));
+        let old: BTreeSet<Profile> = self.tables.values().map(|table| table.profile).collect();
+        let (mut due, mut last_id) = (Vec::new(), self.tables.keys().next_back().map_or(0, |id| id.0));
+        for profile in old.into_iter().filter(|old| *old != new).chain([new]) {
+            // When a drain is cancelled, the table from before it comes back, so that nothing moves that has not moved yet.
+            let earlier = self.tables.values().filter(is_for_seats).rfind(|table| table.profile == profile);
+            let newest = self.newest_table(profile);
+            let Some(table) = plan_table(TableId(last_id + 1), profile, &seats, earlier.or(newest)) else {
+                continue;
+            };
+            let in_force = if profile == new { self.table().filter(is_for_seats) } else { newest };
+            let has_same_places =
+                |known: &PlacementTable| known.profile == profile && known.groups == table.groups;
+            if !(in_force.is_some_and(has_same_places) && newest.is_some_and(has_same_places)) {
+                last_id += 1;
+                due.push(table);
+            }
+        }
+        due
     }
 
     pub(crate) fn table(&self) -> Option<&PlacementTable> {
@@ -135,6 +186,12 @@ impl Topology {
         is_better.then_some((reason, table))
     }
 
+    /// The drives that will hold the shards of a chunk, by position, once rebalance and repair are done.
+    pub(crate) fn destination(&self, chunk: ChunkId, record: &ChunkRecord) -> &[DriveId] {
+        self.better_table(chunk, record)
+            .map_or_else(|| self.mapped(chunk, record), |(_, table)| table.drives(chunk))
+    }
+
     /// Returns the drives that a chunk's placement table maps its shards to, by position; empty if the table
     /// is unknown.
     pub(crate) fn mapped(&self, chunk: ChunkId, record: &ChunkRecord) -> &[DriveId] {
@@ -170,6 +227,10 @@ impl TopologyCache {
             current: site.table,
             tables: tables(view)?,
             drives: drives(view)?,
+            racks: node_labels(view)?
+                .into_iter()
+                .filter_map(|(node, labels)| Some((node, labels.rack?)))
+                .collect(),
         });
         let mut last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if last.epoch < topology.epoch {

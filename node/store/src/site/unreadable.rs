@@ -120,19 +120,14 @@ impl Inner {
     /// The writes of which a chunk has too few shards that can be read.
     async fn unreadable_writes(self: &Arc<Self>) -> Result<BTreeSet<WriteId>, StoreError> {
         let damage = self.damage().await?;
-        let (mut after, mut writes) = (None, BTreeSet::new());
-        loop {
-            let rows = self.chunk_rows(after).await?;
-            for (chunk, record) in &rows.chunks {
-                if damage.places_of(*chunk, record, &rows.topology).len() < record.profile.data() {
-                    writes.insert(chunk.write);
-                }
+        let mut writes = BTreeSet::new();
+        self.each_chunk(|chunk, record, topology| {
+            if damage.places_of(chunk, record, topology).len() < record.profile.data() {
+                writes.insert(chunk.write);
             }
-            match rows.chunks.last() {
-                Some((chunk, _)) if rows.chunks.len() == PAGE => after = Some(*chunk),
-                _ => return Ok(writes),
-            }
-        }
+        })
+        .await?;
+        Ok(writes)
     }
 }
 

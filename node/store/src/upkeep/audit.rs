@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mucura_chunks::{ChunkError, Drive, ShardName};
-use mucura_metadata::{ChunkRecord, chunk, chunks_from, rebuild, session};
+use mucura_metadata::{ChunkRecord, chunk, chunks_at_risk, chunks_from, rebuild, session};
 use mucura_types::{ChunkId, DriveId, PlantedBug, is_planted};
 
 use crate::error::StoreError;
@@ -122,6 +122,38 @@ impl Inner {
         .await
     }
 
+    /// Visits the record of every chunk, with the topology of the state that it was read from.
+    pub(crate) async fn each_chunk(
+        self: &Arc<Self>,
+        mut visit: impl FnMut(ChunkId, &ChunkRecord, &Topology),
+    ) -> Result<(), StoreError> {
+        let mut after = None;
+        loop {
+            let rows = self.chunk_rows(after).await?;
+            rows.chunks.iter().for_each(|(chunk, record)| visit(*chunk, record, &rows.topology));
+            after = rows.next();
+            if after.is_none() {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Reads the next page of the chunks that have shards elsewhere than their table says, or lack some.
+    pub(crate) async fn displaced_rows(
+        self: &Arc<Self>,
+        after: Option<ChunkId>,
+    ) -> Result<ChunkRows, StoreError> {
+        let inner = self.clone();
+        self.read(move |view| {
+            let mut chunks = Vec::new();
+            for id in chunks_at_risk(view, after, PAGE)? {
+                chunks.extend(chunk(view, id)?.map(|record| (id, record)));
+            }
+            Ok(ChunkRows { topology: inner.topology.of(view)?, chunks })
+        })
+        .await
+    }
+
     /// Removes shards that other drives have taken over, if the metadata says so too. This runs in turn with
     /// the repair of the drive: otherwise a repair that finds the shard here could report it as being at home
     /// just before it is removed.
@@ -168,6 +200,13 @@ impl Inner {
 pub(crate) struct ChunkRows {
     pub(crate) topology: Arc<Topology>,
     pub(crate) chunks: Vec<(ChunkId, ChunkRecord)>,
+}
+
+impl ChunkRows {
+    /// The chunk behind which the next page begins; none if this is the last page.
+    pub(crate) fn next(&self) -> Option<ChunkId> {
+        self.chunks.last().map(|(chunk, _)| *chunk).filter(|_| self.chunks.len() == PAGE)
+    }
 }
 
 /// Returns the shards of a chunk that the metadata places on a drive.

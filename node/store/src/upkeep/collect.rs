@@ -47,6 +47,7 @@ impl Work for CollectGarbage {
 
     async fn step(&mut self, run: &WorkRun) -> Result<Next, StepFailed> {
         let (mut left, mut failure) = (0, None);
+        run.begin("items", 0, Some(0));
         for class in [GarbageClass::AtOnce, GarbageClass::AfterGrace, GarbageClass::Tombstone] {
             // An item that fails again and again must not keep the garbage of the other classes.
             match self.0.collect_class(class, run).await {
@@ -104,6 +105,10 @@ impl Inner {
             let before = Self::due_before(class, settled, &self.settings().await?);
             let items = self.read(move |view| garbage(view, class, after, before, PAGE)).await?;
             let last = (items.len() == PAGE).then(|| items.last().copied()).flatten();
+            if after.is_none() {
+                run.expect(items.len() as u64 + self.count_garbage_behind(last, before).await?);
+            }
+            let begun = Instant::now();
             let mut collected = stream::iter(items)
                 .map(|item| {
                     let inner = self.clone();
@@ -111,6 +116,7 @@ impl Inner {
                 })
                 .buffer_unordered(AT_ONCE);
             while let Some(is_gone) = collected.next().await {
+                run.advance(1);
                 match is_gone? {
                     true => run.count("remove_garbage"),
                     false => left += 1,
@@ -120,7 +126,25 @@ impl Inner {
                 Some(last) => after = Some(last),
                 None => return Ok(left),
             }
+            // While a drive is full, clients need the space more than the speed.
+            if self.topology().await?.targets().all(|target| self.health.writable(target)) {
+                tokio::time::sleep(self.rest_for_clients(begun.elapsed(), run).await).await;
+            }
         }
+    }
+
+    /// Counts the garbage that follows an item in its class, and arose before a time.
+    async fn count_garbage_behind(
+        &self,
+        mut last: Option<GarbageItem>,
+        before: HybridTime,
+    ) -> Result<u64, StoreError> {
+        let mut count = 0;
+        while let Some(item) = last {
+            let items = self.read(move |view| garbage(view, item.class, Some(item), before, PAGE)).await?;
+            (count, last) = (count + items.len() as u64, items.last().copied());
+        }
+        Ok(count)
     }
 
     /// Dates garbage anew that arose while the site's clock was far ahead. Once the clock is set back, it would

@@ -9,6 +9,7 @@ use mucura_types::{DriveId, NodeId, Timestamp};
 use tokio::time::Instant;
 
 use crate::error::StoreError;
+use crate::site::plan::Change;
 use crate::site::settings::LOST_AFTER_S;
 use crate::site::topology::Target;
 use crate::store::{Inner, Store};
@@ -135,10 +136,10 @@ impl Work for GiveUpLostDrives {
         }
         // Nothing but space speaks against it: chunks are less safe as they are now than on fewer nodes, and what cannot be read
         // stays where it is.
-        let plan = self.inner.plan_emptying(&overdue).await?;
-        if !plan.lacking.is_empty() {
+        let plan = self.inner.plan(&Change::Drain(overdue.clone())).await?;
+        let shortages = plan.shortages();
+        if !shortages.is_empty() {
             let drives: Vec<String> = overdue.iter().map(DriveId::to_string).collect();
-            let shortages: Vec<String> = plan.shortages().collect();
             let reason = format!(
                 "drives {} have been silent for long, and their data cannot be rebuilt: {}",
                 drives.join(", "),

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mucura_metadata::{Command, Reply};
-use mucura_types::{DriveId, DriveSeat, Profile, TableId, choose_profile, plan_table};
+use mucura_metadata::Command;
+use mucura_types::{DriveId, DriveSeat, PlacementTable, Profile, choose_profile};
 use tokio::time::Instant;
 
 use crate::error::StoreError;
@@ -22,67 +22,64 @@ const SETTLED: Duration = Duration::from_secs(2);
 const PATIENCE: Duration = Duration::from_secs(30);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Makes new placement tables when other drives take new data than before, and only then: a drive that is down for a while
-/// changes nothing.
+/// Makes new placement tables when other drives take new data than before, when their nodes, racks or sizes change, and when
+/// operators want another profile. A drive that is down for a while changes nothing.
 pub(crate) struct PlanPlacement {
     inner: Arc<Inner>,
     /// The drives that take new data, and the moment since when they have been the same.
-    drives: (BTreeSet<DriveId>, Instant),
+    seats: (Vec<DriveSeat>, Instant),
+    /// The epoch and the profile for which the tables were last planned.
+    laid_out: Option<(u64, Profile)>,
 }
 
 impl PlanPlacement {
     pub(crate) fn new(inner: Arc<Inner>) -> Self {
-        Self { inner, drives: (BTreeSet::new(), Instant::now()) }
-    }
-
-    fn serves(&self, topology: &Topology, drive: DriveId) -> bool {
-        topology.target(drive).is_some_and(|target| self.inner.health.readable(target))
+        Self { inner, seats: (Vec::new(), Instant::now()), laid_out: None }
     }
 
     /// Sets the table for new chunks. Before it, each other profile gets one, too, by which its chunks move to drives that
     /// joined, and away from those that left or are being emptied.
-    async fn lay_out(&self, topology: &Topology) -> Result<(), StoreError> {
-        let seats = topology.seats();
-        let Some(profile) = choose_profile(&seats, |drive| self.serves(topology, drive)) else {
-            return Ok(());
-        };
-        let mut last = topology.tables.keys().next_back().copied();
-        let profiles: BTreeSet<Profile> = topology.tables.values().map(|table| table.profile).collect();
-        for old in profiles.into_iter().filter(|old| *old != profile) {
-            last = self.set_table(topology, &seats, old, last, false).await?;
-        }
-        let table = self.set_table(topology, &seats, profile, last, true).await?;
-        match profile.parity {
-            0 => tracing::warn!(%profile, "new data has no redundancy: there is one drive"),
-            _ => tracing::info!(%profile, drives = seats.len(), ?table, "new data is laid out"),
+    async fn lay_out(&self, topology: &Topology, profile: Profile) -> Result<(), StoreError> {
+        let mut replaces = topology.tables.keys().next_back().copied();
+        for table in self.inner.due_tables(topology.clone(), profile).await? {
+            let (id, drives, for_new_chunks) = (table.id, table.made_for.len(), table.profile == profile);
+            let command = Command::SetTable { table, replaces, for_new_chunks };
+            self.inner.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
+            replaces = Some(id);
+            match profile.parity {
+                _ if !for_new_chunks => {}
+                0 => tracing::warn!(%profile, "new data has no redundancy: there is one drive"),
+                _ => tracing::info!(%profile, drives, table = id.0, "new data is laid out"),
+            }
         }
         Ok(())
     }
+}
 
-    /// Sets the next table, which changes as little as possible in the last one of its profile. Returns the
-    /// table's id.
-    async fn set_table(
+impl Inner {
+    /// [`Topology::due_tables`], away from the threads that serve clients.
+    pub(crate) async fn due_tables(
         &self,
-        topology: &Topology,
-        seats: &[DriveSeat],
-        profile: Profile,
-        replaces: Option<TableId>,
-        for_new_chunks: bool,
-    ) -> Result<Option<TableId>, StoreError> {
-        let id = TableId(replaces.map_or(1, |table| table.0 + 1));
-        let last = topology.newest_table(profile);
-        let Some(table) = plan_table(id, profile, seats, last) else {
-            return Ok(replaces);
-        };
-        if !for_new_chunks && last.is_some_and(|last| last.groups == table.groups) {
-            return Ok(replaces);
-        }
-        let command = Command::SetTable { table, replaces, for_new_chunks };
-        match self.inner.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await? {
-            Reply::Table(id) => Ok(Some(id)),
-            other => Err(StoreError::internal(format!("a table was answered {other:?}"))),
-        }
+        topology: Topology,
+        new: Profile,
+    ) -> Result<Vec<PlacementTable>, StoreError> {
+        self.runtime.blocking.run(move || topology.due_tables(new)).await.map_err(StoreError::internal)
     }
+}
+
+/// The profile for new data: the one that operators want if it suits the drives, else the site's own choice. That is not made
+/// anew only because drives are down. None without drives.
+pub(crate) fn profile_for(
+    topology: &Topology,
+    wanted: Option<Profile>,
+    serves: impl Fn(DriveId) -> bool,
+) -> Option<Profile> {
+    let seats = topology.seats();
+    let drives = || seats.iter().map(|seat| &seat.drive);
+    let stays =
+        |table: &&PlacementTable| table.made_for.iter().eq(drives()) && !drives().all(|drive| serves(*drive));
+    let present = topology.table().filter(stays).map(|table| table.profile);
+    wanted.filter(|profile| profile.suits(&seats)).or(present).or_else(|| choose_profile(&seats, &serves))
 }
 
 impl Work for PlanPlacement {
@@ -95,16 +92,22 @@ impl Work for PlanPlacement {
 
     async fn step(&mut self, _: &WorkRun) -> Result<Next, StepFailed> {
         let topology = self.inner.topology().await?;
-        let drives: BTreeSet<DriveId> = topology.seats().into_iter().map(|seat| seat.drive).collect();
-        if drives != self.drives.0 {
-            self.drives = (drives, Instant::now());
+        let seats = topology.seats();
+        if seats != self.seats.0 {
+            self.seats = (seats, Instant::now());
             return Ok(Next::after(PERIOD));
         }
-        let is_laid_out = topology.table().is_some_and(|table| table.made_for.iter().eq(&drives));
-        let all_serve = drives.iter().all(|drive| self.serves(&topology, *drive));
-        let wait = if all_serve { SETTLED } else { PATIENCE };
-        if !is_laid_out && self.drives.1.elapsed() >= wait {
-            self.lay_out(&topology).await?;
+        let wanted = self.inner.settings().await?.profile();
+        // The health of each drive is read once: one that failed between two looks would else change the profile.
+        let serving = topology.targets().filter(|target| self.inner.health.readable(*target));
+        let serving: BTreeSet<DriveId> = serving.map(|target| target.drive).collect();
+        let wait = if seats.iter().all(|seat| serving.contains(&seat.drive)) { SETTLED } else { PATIENCE };
+        if let Some(profile) = profile_for(&topology, wanted, |drive| serving.contains(&drive))
+            && self.laid_out != Some((topology.epoch, profile))
+            && self.seats.1.elapsed() >= wait
+        {
+            self.lay_out(&topology, profile).await?;
+            self.laid_out = Some((topology.epoch, profile));
         }
         Ok(Next::after(PERIOD))
     }

@@ -246,7 +246,10 @@ impl Work for Rebalance {
             if self.left_any {
                 self.left_any = !self.inner.read(|view| chunks_at_risk(view, None, 1)).await?.is_empty();
             }
-            if self.under_way.is_empty() && !self.left_any && self.finished.is_some() {
+            if !self.under_way.is_empty() {
+                return Ok(Next::More(Instant::now() + ARRIVALS));
+            }
+            if !self.left_any && self.finished.is_some() {
                 run.completed(self.inner.runtime.clock.now_ms());
             }
             return Ok(Next::after(LOOK));

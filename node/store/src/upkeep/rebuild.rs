@@ -83,16 +83,19 @@ impl Inner {
         // A rebuild first looks for a copy of the shard itself, which a hand-off drive may hold: that costs
         // one read instead of k. Reads of objects do not, as the drive of the shard has just failed them or
         // does not answer.
-        for copy in copies.into_iter().filter(|(_, target)| except.is_some() && self.health.readable(*target))
-        {
+        let is_fast = |target: Target| self.health.readable(target) && !self.health.is_slow(target);
+        let can_compute =
+            || others.iter().filter(|(_, other)| self.health.is_whole(*other)).count() >= profile.data();
+        let is_worth_a_try = |target| is_fast(target) || (self.health.readable(target) && !can_compute());
+        for copy in copies.into_iter().filter(|(_, target)| except.is_some() && is_worth_a_try(*target)) {
             if let (_, _, Ok(bytes)) = self.read_cell(place, copy, range.clone()).await {
                 return Ok(bytes);
             }
         }
-        // `pop` takes from the end: drives that answer come before the others, and this node's own before
-        // those of other nodes.
+        // `pop` takes from the end: drives that answer come before the others, fast before slow, and
+        // this node's own before those of other nodes.
         others.sort_by_key(|(position, target)| {
-            (self.health.readable(*target), target.node == self.config.node, *position)
+            (self.health.readable(*target), is_fast(*target), target.node == self.config.node, *position)
         });
         let mut reads = FuturesUnordered::new();
         let mut got: Vec<(usize, Bytes)> = Vec::new();

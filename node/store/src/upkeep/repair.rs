@@ -1,21 +1,20 @@
 //! Background work that rebuilds shards which this node's drives should hold and do not.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::join_all;
-use futures_util::stream::{self, StreamExt};
+use futures_util::stream::{self, FuturesUnordered, StreamExt};
 use mucura_chunks::{Drive, DriveState, ShardHeader};
-use mucura_metadata::{ChunkRecord, Command, Rejection, chunks_at_risk, sessions};
-use mucura_types::{ChunkId, DriveId, SessionId};
-use tokio::time::Instant;
+use mucura_metadata::{ChunkRecord, Command, Rejection, chunk, sessions};
+use mucura_types::{ChunkId, DriveId, SessionId, StoreId};
+use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::error::StoreError;
 use crate::shards::{DriveAudit, DriveRef, ShardFault, ShardRef};
-use crate::site::settings::REPAIR_PERCENT;
 use crate::site::topology::{Target, Topology};
 use crate::store::Inner;
+use crate::upkeep::audit::{ChunkRows, PAGE};
 use crate::upkeep::rebuild::ChunkPlace;
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
@@ -23,16 +22,13 @@ use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 const PERIOD: Duration = Duration::from_secs(2);
 /// Time between two comparisons of a whole drive with the metadata.
 const AUDIT_PERIOD: Duration = Duration::from_secs(600);
-/// Chunks at risk that one read of the metadata returns at most.
-const PAGE: usize = 256;
 /// Shards of a drive that are rebuilt at once.
 const AT_ONCE: usize = 4;
 /// Failed repairs of one step that are logged one by one.
 const LOGGED_MAX: usize = 8;
-/// The longest rest after a shard was rebuilt, while clients use the site.
-const MAKE_WAY_MAX: Duration = Duration::from_secs(60);
 /// The longest rest after a step in which repairs failed.
 const REST_MAX: Duration = Duration::from_secs(60);
+const NOT_NOW: &str = "some shards cannot be rebuilt now";
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
 const HEADER_TIMEOUT: Duration = Duration::from_secs(5);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -50,6 +46,37 @@ pub(crate) struct RepairDrives {
 impl RepairDrives {
     pub(crate) fn new(inner: Arc<Inner>) -> Self {
         Self { inner, audited: Instant::now(), sessions: BTreeSet::new() }
+    }
+
+    /// Repairs the drives side by side, until none is at work. While one is filled for hours, the others are looked at again
+    /// and again, so that their new damage does not wait for it.
+    async fn repair_drives(&mut self, run: &WorkRun) -> Repaired {
+        let (inner, mut all, mut repairs) = (&self.inner, Repaired::default(), FuturesUnordered::new());
+        let (mut at_work, mut failed_at) = (BTreeSet::new(), BTreeMap::<StoreId, Instant>::new());
+        loop {
+            if self.audited.elapsed() > AUDIT_PERIOD {
+                inner.reopen_audits();
+                self.audited = Instant::now();
+            }
+            let drives = inner.keeper.drives();
+            if !repairs.is_empty() && drives.iter().all(|drive| !at_work.contains(&drive.identity().store)) {
+                // What is left hangs on disks that were replaced or removed.
+                return all;
+            }
+            for drive in drives {
+                let id = drive.identity().store;
+                if failed_at.get(&id).is_none_or(|at| at.elapsed() > REST_MAX) && at_work.insert(id) {
+                    repairs.push(async move { (id, inner.repair_drive(&drive, run).await) });
+                }
+            }
+            let next_look = Instant::now() + PERIOD;
+            while let Ok(ended) = timeout_at(next_look, repairs.next()).await {
+                let Some((id, Repaired { done, failed })) = ended else { return all };
+                at_work.remove(&id);
+                failed_at.extend((failed > 0 && done == 0).then(|| (id, Instant::now())));
+                all = Repaired { done: all.done + done, failed: all.failed + failed };
+            }
+        }
     }
 }
 
@@ -69,30 +96,19 @@ impl Work for RepairDrives {
         }
         let sessions = inner.read(|view| Ok(sessions(view)?.into_keys().collect::<BTreeSet<_>>())).await;
         if let Ok(sessions) = sessions {
-            if sessions != self.sessions || self.audited.elapsed() > AUDIT_PERIOD || run.is_requested() {
+            if sessions != self.sessions || run.is_requested() {
                 inner.reopen_audits();
                 self.audited = Instant::now();
             }
             self.sessions = sessions;
         }
-        // Drives are repaired side by side, so that a slow one does not delay the others.
-        let repairs = inner
-            .keeper
-            .drives()
-            .into_iter()
-            .map(|drive| async move { inner.repair_drive(&drive, run).await });
-        let (mut done, mut failed) = (0, 0);
-        for repaired in join_all(repairs).await {
-            done += repaired.done;
-            failed += repaired.failed;
-        }
-        let reason = "some shards cannot be rebuilt now";
+        let Repaired { done, failed } = self.repair_drives(run).await;
         match (done, failed) {
             (_, 0) => Ok(Next::after(PERIOD)),
-            (0, _) => Err(StepFailed::new(reason)),
+            (0, _) => Err(StepFailed::new(NOT_NOW)),
             // What cannot be repaired must not slow down the repair of everything else.
             _ => {
-                run.note_failure(reason);
+                run.note_failure(NOT_NOW);
                 Ok(Next::after(PERIOD))
             }
         }
@@ -104,12 +120,6 @@ impl Work for RepairDrives {
 struct Repaired {
     done: usize,
     failed: usize,
-}
-
-/// How long to rest after work that took some time, to come to this percentage of full speed.
-fn rest(took: Duration, percent: u64) -> Duration {
-    let percent = u32::try_from(percent.clamp(1, 100)).unwrap_or(100);
-    (took * (100 - percent) / percent).min(MAKE_WAY_MAX)
 }
 
 impl Inner {
@@ -183,7 +193,7 @@ impl Inner {
         // If this node's rows lagged behind the log, a chunk could seem not to exist, and its shard would be
         // dropped from the list of missing ones.
         self.consensus.linearize(READ_TIMEOUT).await.map_err(StoreError::unavailable)?;
-        let repairs = stream::iter(missing).map(|shard| {
+        let repairs = stream::iter(self.by_risk(missing).await?).map(|shard| {
             let (inner, drive) = (self.clone(), drive.clone());
             async move { (shard, inner.repair_shard(&drive, shard, run).await) }
         });
@@ -206,6 +216,25 @@ impl Inner {
         Ok(all)
     }
 
+    /// Sorts shards by how many more their chunks could lose, the most endangered first.
+    async fn by_risk(self: &Arc<Self>, shards: BTreeSet<ShardRef>) -> Result<Vec<ShardRef>, StoreError> {
+        let mut ranked = Vec::new();
+        for page in Vec::from_iter(shards).chunks(PAGE) {
+            let (inner, page) = (self.clone(), page.to_vec());
+            let read = self.read(move |view| {
+                let topology = inner.topology.of(view)?;
+                let rank = |shard: ShardRef| {
+                    let record = chunk(view, shard.chunk)?;
+                    Ok((record.map(|record| inner.sure_spare(&topology, shard.chunk, &record)), shard))
+                };
+                page.into_iter().map(rank).collect::<Result<Vec<_>, _>>()
+            });
+            ranked.extend(read.await?);
+        }
+        ranked.sort_unstable();
+        Ok(ranked.into_iter().map(|(_, shard)| shard).collect())
+    }
+
     /// Rebuilds a shard on a drive if its chunk still exists and the metadata places the shard on this drive.
     async fn repair_shard(
         self: &Arc<Self>,
@@ -223,7 +252,7 @@ impl Inner {
         }
         let begun = Instant::now();
         self.restore(&topology, shard, &record, target).await?;
-        self.make_way(self.has_spare(&topology, shard.chunk, &record), begun, run).await;
+        self.make_way(self.sure_spare(&topology, shard.chunk, &record), begun, run).await;
         Ok(())
     }
 
@@ -233,15 +262,27 @@ impl Inner {
         let target = self.own_target(drive);
         let (mut after, mut all) = (None, Repaired::default());
         loop {
-            let page = self.read(move |view| chunks_at_risk(view, after, PAGE)).await?;
-            after = page.last().copied().filter(|_| page.len() == PAGE);
-            let chunks = stream::iter(page).map(|chunk| {
+            let rows = self.displaced_rows(after).await?;
+            after = rows.next();
+            let ChunkRows { topology, chunks: mut page } = rows;
+            page.retain(|(chunk, record)| {
+                let homes = topology.mapped(*chunk, record);
+                record
+                    .exceptions
+                    .iter()
+                    .any(|away| homes.get(usize::from(away.position)) == Some(&target.drive))
+            });
+            page.sort_by_cached_key(|(chunk, record)| self.sure_spare(&topology, *chunk, record));
+            run.expect(page.len() as u64);
+            let chunks = stream::iter(page).map(|(chunk, _)| {
                 let (inner, run) = (self.clone(), run.clone());
                 async move { inner.bring_chunk_home(chunk, target, &run).await }
             });
             let mut chunks = chunks.buffer_unordered(AT_ONCE);
             while let Some(repaired) = chunks.next().await {
-                for result in repaired? {
+                let results = repaired?;
+                run.advance(u64::from(results.iter().all(Result::is_ok)));
+                for result in results {
                     match result {
                         Ok(()) => all.done += 1,
                         Err(error) => {
@@ -276,31 +317,32 @@ impl Inner {
         {
             let shard = ShardRef { chunk, position: exception.position };
             let at = exception.at.and_then(|drive| topology.target(drive));
-            run.expect(1);
             let begun = Instant::now();
             let result = self.bring_one_home(&topology, shard, &record, target, at).await;
-            run.advance(u64::from(result.is_ok()));
-            self.make_way(self.has_spare(&topology, chunk, &record), begun, run).await;
+            self.make_way(self.sure_spare(&topology, chunk, &record), begun, run).await;
             results.push(result);
         }
         Ok(results)
     }
 
-    /// Whether a shard that moves must stay where it is until others of its chunk have moved: a node would else hold more shards of
-    /// it for a while than the chunk can lose.
+    /// Whether a shard that moves must stay where it is until others of its chunk have moved: a node or rack would else hold more
+    /// shards of it for a while than the chunk can lose.
     fn must_wait(&self, topology: &Topology, chunk: ChunkId, record: &ChunkRecord, position: u8) -> bool {
         let homes = topology.mapped(chunk, record);
-        let endangers = |moved: Option<u8>| {
+        let has_enough_racks = !topology.depends_on_a_rack(homes, record.profile);
+        let danger = |moved: Option<u8>| {
             let place = |at: u8| match moved == Some(at) {
                 true => homes.get(usize::from(at)).copied(),
                 false => topology.location(chunk, record, usize::from(at)).map(|target| target.drive),
             };
             let places: Vec<DriveId> =
                 (0..record.profile.data + record.profile.parity).filter_map(place).collect();
-            topology.weakness(&places).is_serious(record.profile)
+            let by_node = topology.weakness(&places).is_serious(record.profile);
+            (by_node, !by_node && has_enough_racks && topology.depends_on_a_rack(&places, record.profile))
         };
+        let endangers = |moved: u8| danger(Some(moved)) > danger(None);
         let is_stored = topology.location(chunk, record, usize::from(position)).is_some();
-        if !is_stored || endangers(None) || !endangers(Some(position)) {
+        if !is_stored || !endangers(position) {
             return false;
         }
         let can_move = |position: &u8| {
@@ -309,7 +351,7 @@ impl Inner {
         };
         let moving: Vec<u8> = record.exceptions.iter().map(|e| e.position).filter(can_move).collect();
         // If each of them would do harm, as when two drives change places, the first goes nevertheless.
-        moving.iter().any(|other| !endangers(Some(*other))) || moving.first() != Some(&position)
+        moving.iter().any(|other| !endangers(*other)) || moving.first() != Some(&position)
     }
 
     async fn bring_one_home(
@@ -363,24 +405,18 @@ impl Inner {
         Ok(())
     }
 
-    /// Whether a chunk could lose another shard, even if drives that lack any shard lack those of this chunk.
-    fn has_spare(&self, topology: &Topology, chunk: ChunkId, record: &ChunkRecord) -> bool {
+    /// How many more shards a chunk could lose, even if drives that lack any shard lack those of this chunk.
+    fn sure_spare(&self, topology: &Topology, chunk: ChunkId, record: &ChunkRecord) -> usize {
         let locations =
             (0..record.profile.shards()).filter_map(|position| topology.location(chunk, record, position));
-        locations.filter(|target| self.health.is_whole(*target)).count() > record.profile.data()
+        locations.filter(|target| self.health.is_whole(*target)).count().saturating_sub(record.profile.data())
     }
 
     /// Rests after a shard was brought to its place, so that clients get their part of the drives. There is no rest if its chunk
     /// could lose no other shard, as the next chunk may be as endangered.
-    async fn make_way(&self, has_spare: bool, begun: Instant, run: &WorkRun) {
-        let took = begun.elapsed();
-        if !has_spare || !self.clients.is_anywhere() {
-            return;
-        }
-        let percent = self.settings().await.unwrap_or_default().get(&REPAIR_PERCENT);
-        if percent < 100 {
-            run.count("make_way");
-            tokio::time::sleep(rest(took, percent)).await;
+    async fn make_way(&self, spare: usize, begun: Instant, run: &WorkRun) {
+        if spare > 0 {
+            sleep(self.rest_for_clients(begun.elapsed(), run).await).await;
         }
     }
 
@@ -401,18 +437,5 @@ impl Inner {
     fn own_target(&self, drive: &Drive) -> Target {
         let identity = drive.identity();
         Target { drive: identity.drive, node: self.config.node, store: identity.store }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn work_at_a_quarter_of_the_speed_rests_three_quarters_of_the_time() {
-        let took = Duration::from_millis(100);
-        assert_eq!(rest(took, 25), Duration::from_millis(300));
-        assert_eq!(rest(took, 100), Duration::ZERO);
-        assert_eq!(rest(Duration::from_secs(10), 1), MAKE_WAY_MAX);
     }
 }

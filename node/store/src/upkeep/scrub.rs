@@ -13,6 +13,7 @@ use tokio::time::Instant;
 use crate::shards::{Keeper, ShardRef};
 use crate::site::settings::SCRUB_DAYS;
 use crate::store::Inner;
+use crate::upkeep::audit::expected_on;
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
 /// Shards that a drive lists at once.
@@ -45,7 +46,7 @@ struct Round {
     /// How many shards the node had when the round began.
     shards: u64,
     /// Time between two shards. None if an operator asked for the round: then it goes as fast as the drives
-    /// allow.
+    /// and the clients allow.
     pace: Option<Duration>,
     begun: Instant,
     verified: u64,
@@ -141,7 +142,7 @@ impl Work for Scrub {
         }
         let Some(mut round) = self.round.take().filter(|_| !run.is_requested()) else {
             let round = self.round.insert(self.begin(run).await);
-            return Ok(round.next());
+            return Ok(round.next(Duration::ZERO));
         };
         let Some((drive, shard)) = round.shard(&self.inner.keeper).await else {
             if round.pace.is_none() {
@@ -152,7 +153,9 @@ impl Work for Scrub {
             self.note(Note { completed_ms: Some(now_ms), place: None }).await;
             return Ok(Next::after(WAIT_MAX));
         };
+        let begun = Instant::now();
         self.inner.scrub_shard(&drive, shard).await;
+        let rest = self.inner.rest_for_clients(begun.elapsed(), run).await;
         run.advance(1);
         round.verified += 1;
         if round.pace.is_some() && round.noted.elapsed() >= NOTE_PERIOD {
@@ -162,15 +165,15 @@ impl Work for Scrub {
             round.noted = Instant::now();
             round.pace = Some(self.pace(round.shards).await);
         }
-        let next = round.next();
+        let next = round.next(rest);
         self.round = Some(round);
         Ok(next)
     }
 }
 
 impl Round {
-    fn next(&self) -> Next {
-        Next::More(Instant::now() + self.pace.unwrap_or_default())
+    fn next(&self, rest: Duration) -> Next {
+        Next::More(Instant::now() + self.pace.unwrap_or_default().max(rest))
     }
 
     /// Returns the next shard to verify, and its drive; none if the round is over.
@@ -208,10 +211,17 @@ impl Round {
 }
 
 impl Inner {
-    async fn scrub_shard(&self, drive: &Drive, shard: ShardName) {
+    async fn scrub_shard(self: &Arc<Self>, drive: &Drive, shard: ShardName) {
         let Err(error) = drive.verify(shard).await else { return };
         let id = drive.identity().drive;
+        let is_wanted = self.wanted_chunk(shard.chunk).await.map(|found| {
+            found.is_some_and(|(topology, record)| {
+                expected_on(&topology, shard.chunk, &record, id).contains(&shard.into())
+            })
+        });
         match error {
+            // The shard was collected as garbage, or has moved, since the drive listed it.
+            ChunkError::NotFound { .. } if matches!(is_wanted, Ok(false)) => {}
             ChunkError::Corrupt { .. } | ChunkError::NotFound { .. } => {
                 tracing::warn!(drive = %id, %error, "scrub found damage; it will be rebuilt");
                 self.keeper.with_audit(id, |audit| audit.missing.insert(ShardRef::from(shard)));

@@ -1,11 +1,18 @@
 //! What a node knows of each background work: its state, how far it came, and what went wrong last.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
+
+/// The speed of a work is that since the oldest of so many marks of its progress, so that the time left follows when
+/// clients come or an operator changes the pace.
+const MARKS: usize = 12;
+/// The least time between two marks. A slow work has them further apart, as only progress sets one.
+const MARK_PERIOD: Duration = Duration::from_secs(10);
 
 /// A background work of one node, as operators see it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,7 +68,7 @@ pub struct WorkProgress {
     pub total: Option<u64>,
     /// What is counted, in the plural.
     pub unit: String,
-    /// Units in an hour, at the speed since this node took the work over; none until a speed can be told.
+    /// Units in an hour, at the speed of the last minutes; none until a speed can be told.
     pub per_hour: Option<u64>,
     /// Seconds until all units are done at this speed.
     pub left_s: Option<u64>,
@@ -93,8 +100,8 @@ struct Progress {
     unit: &'static str,
     done: u64,
     total: Option<u64>,
-    /// When this node began to count, and how many units were done before.
-    begun: (Instant, u64),
+    /// Recent moments, the newest first, and how many units were done by then.
+    marks: VecDeque<(Instant, u64)>,
 }
 
 impl Journal {
@@ -103,7 +110,7 @@ impl Journal {
     }
 
     pub(super) fn begin_progress(&self, unit: &'static str, done: u64, total: Option<u64>) {
-        self.notes().progress = Some(Progress { unit, done, total, begun: (Instant::now(), done) });
+        self.notes().progress = Some(Progress { unit, done, total, marks: [(Instant::now(), done)].into() });
     }
 
     pub(super) fn expect(&self, units: u64) {
@@ -115,6 +122,10 @@ impl Journal {
     pub(super) fn advance(&self, units: u64) {
         if let Some(progress) = &mut self.notes().progress {
             progress.done = progress.done.saturating_add(units);
+            if units > 0 && progress.marks.front().is_none_or(|(at, _)| at.elapsed() >= MARK_PERIOD) {
+                progress.marks.push_front((Instant::now(), progress.done));
+                progress.marks.truncate(MARKS);
+            }
         }
     }
 
@@ -167,8 +178,8 @@ impl Journal {
 
 impl Progress {
     fn status(&self) -> WorkProgress {
-        let (since, before) = self.begun;
-        let elapsed_s = since.elapsed().as_secs();
+        let (elapsed_s, before) =
+            self.marks.back().map_or((0, 0), |(at, done)| (at.elapsed().as_secs(), *done));
         let by_now = self.done.saturating_sub(before);
         let per_hour = by_now.saturating_mul(3600).checked_div(elapsed_s).filter(|speed| *speed > 0);
         let left = self.total.map(|total| total.saturating_sub(self.done));
@@ -184,7 +195,20 @@ impl Progress {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::time::Duration;
+
+    #[tokio::test(start_paused = true)]
+    async fn the_time_left_follows_a_change_of_pace_within_minutes() {
+        let journal = Journal::default();
+        journal.set_state(WorkState::Running);
+        journal.begin_progress("shards", 0, Some(361_180));
+        for (seconds, per_second) in [(3600, 100), (180, 1)] {
+            for _ in 0..seconds {
+                tokio::time::advance(Duration::from_secs(1)).await;
+                journal.advance(per_second);
+            }
+        }
+        assert_eq!(journal.status("w", 0).unwrap().progress.unwrap().left_s, Some(1000));
+    }
 
     #[tokio::test(start_paused = true)]
     async fn the_time_left_follows_from_the_speed_since_this_node_took_over() {

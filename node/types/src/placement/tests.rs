@@ -11,7 +11,10 @@ use super::*;
 fn site(nodes: &[Vec<u64>]) -> Vec<DriveSeat> {
     let nodes = nodes.iter().zip(1..);
     let drives = nodes.flat_map(|(drives, node)| drives.iter().map(move |&weight| (NodeId(node), weight)));
-    drives.zip(1..).map(|((node, weight), id)| DriveSeat { drive: DriveId(id), node, weight }).collect()
+    drives
+        .zip(1..)
+        .map(|((node, weight), id)| DriveSeat { drive: DriveId(id), node, rack: None, weight })
+        .collect()
 }
 
 /// The drives of a site, and the same with one more drive.
@@ -19,7 +22,7 @@ fn grown(nodes: Vec<Vec<u64>>, node: usize, weight: u64) -> (Vec<DriveSeat>, Vec
     let small = site(&nodes);
     let node = NodeId((node % (nodes.len() + 1)) as u64 + 1);
     let drive = DriveId(u32::try_from(small.len()).unwrap() + 1);
-    let large = small.iter().copied().chain([DriveSeat { drive, node, weight }]).collect();
+    let large = small.iter().copied().chain([DriveSeat { drive, node, rack: None, weight }]).collect();
     (small, large)
 }
 
@@ -85,6 +88,27 @@ proptest! {
                     let room = drives.iter().filter(|s| s.node == node).count() > on(node);
                     prop_assert!(on(node) + 1 >= most || !room, "{:?}", group);
                 }
+            }
+        }
+    }
+
+    #[test]
+    fn any_rack_may_fail_if_there_are_enough_and_else_racks_change_nothing(
+        (plain, _) in roomy_site(),
+        racks in 1..7u64,
+        profile in prop::sample::select(vec![ROOMY, Profile::new(4, 2), Profile::new(8, 3)]),
+    ) {
+        let labelled: Vec<_> = plain.iter().map(|s| DriveSeat { rack: Some(s.node.0 % racks), ..*s }).collect();
+        let before = plan(profile, &plain, None);
+        for table in [plan(profile, &labelled, None), plan(profile, &labelled, Some(&before))] {
+            prop_assert_eq!(&plan(profile, &labelled, Some(&table)), &table);
+            if racks * u64::from(profile.parity) < profile.shards() as u64 {
+                prop_assert_eq!(&table, &before);
+                continue;
+            }
+            for (group, rack) in table.groups.iter().flat_map(|group| (0..racks).map(move |rack| (group, rack))) {
+                let held = labelled.iter().filter(|s| s.rack == Some(rack) && group.contains(&s.drive));
+                prop_assert!(held.count() <= profile.parity(), "rack {} in {:?}", rack, group);
             }
         }
     }

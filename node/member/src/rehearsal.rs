@@ -1,0 +1,119 @@
+//! Rebuilds the metadata from a copy in a scratch directory, and compares the result with what the site has now.
+
+use std::cmp::Ordering;
+use std::collections::{BTreeMap, VecDeque};
+use std::path::Path;
+
+use mucura_consensus::Consensus;
+use mucura_metadata::{Entry, EntryKind, ExecuteError, bucket_name, entries};
+use mucura_runtime::Runtime;
+
+use crate::error::MemberError;
+use crate::node_dir::NodeDir;
+use crate::rebuild::{CLOSE, KeptFiles, SiteCopy};
+
+const PAGE: usize = 1024;
+/// The most entries of one kind and fate that are named. All are counted.
+const NAMED_MAX: usize = 20;
+
+/// What a rebuild from the copy would do to an object, a bucket, a user or a setting.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Fate {
+    Same,
+    /// It is newer than the copy, and would be looked for on the drives.
+    InShards,
+    /// It is newer than the copy, and nothing else tells of it.
+    Lost,
+    /// It was changed after the copy, and would be as before.
+    Reverted,
+    /// It was deleted or overwritten after the copy, and would be there again.
+    Revived,
+}
+
+/// For each fate and kind: how many entries have it, and the names of the first.
+pub type Difference = BTreeMap<(Fate, EntryKind), (u64, Vec<String>)>;
+
+impl SiteCopy {
+    /// Rebuilds from this copy and from `live`, which the site has just given, both below `scratch`, and compares the two.
+    /// Nothing else is written, and no node is called.
+    ///
+    /// # Errors
+    /// Those of [`SiteCopy::rebuild`]: a real rebuild would fail, too.
+    pub async fn rehearse(
+        &self,
+        runtime: &Runtime,
+        live: &Self,
+        scratch: &Path,
+        kept: &KeptFiles,
+    ) -> Result<Difference, MemberError> {
+        let own = live.nodes().values().next().filter(|_| live.site() == self.site());
+        let own = own.ok_or_else(|| MemberError::Rebuild("the copy is of another site".to_owned()))?;
+        let (_, old) = self.restore(runtime, own.clone(), &NodeDir::at(scratch.join("old")), kept).await?;
+        let compared = async {
+            let (_, new) =
+                live.restore(runtime, own.clone(), &NodeDir::at(scratch.join("new")), kept).await?;
+            let compared = compare(&old, &new).await;
+            new.shutdown(CLOSE).await?;
+            compared
+        };
+        let compared = compared.await;
+        old.shutdown(CLOSE).await?;
+        compared
+    }
+}
+
+async fn compare(copy: &Consensus, live: &Consensus) -> Result<Difference, MemberError> {
+    let [mut old, mut new] =
+        [copy, live].map(|log| Entries { log, page: VecDeque::new(), after: Some(Vec::new()) });
+    let (mut was, mut is, mut difference) = (old.next().await?, new.next().await?, Difference::new());
+    loop {
+        let (order, fate, entry) = match (&was, &is) {
+            (None, None) => return Ok(difference),
+            (Some(was), Some(is)) if was.row == is.row => {
+                (Ordering::Equal, if was.value == is.value { Fate::Same } else { Fate::Reverted }, is)
+            }
+            (Some(was), Some(is)) if was.row < is.row => (Ordering::Less, Fate::Revived, was),
+            (Some(was), None) => (Ordering::Less, Fate::Revived, was),
+            (_, Some(is)) => (Ordering::Greater, fate_of_new(is, copy).await?, is),
+        };
+        let (count, names) = difference.entry((fate, entry.kind)).or_default();
+        *count += 1;
+        names.extend((fate != Fate::Same && names.len() < NAMED_MAX).then(|| entry.name.clone()));
+        if order.is_le() {
+            was = old.next().await?;
+        }
+        if order.is_ge() {
+            is = new.next().await?;
+        }
+    }
+}
+
+/// Shards bring an object back only into a bucket that the copy has.
+async fn fate_of_new(entry: &Entry, copy: &Consensus) -> Result<Fate, MemberError> {
+    let Some(id) = entry.found_in_bucket else { return Ok(Fate::Lost) };
+    let known = copy.read(move |view, _| bucket_name(view, id)).await?.map_err(unreadable)?;
+    Ok(if known.is_some() { Fate::InShards } else { Fate::Lost })
+}
+
+fn unreadable(error: ExecuteError) -> MemberError {
+    MemberError::Rebuild(error.to_string())
+}
+
+/// Reads all entries of a log in order.
+struct Entries<'a> {
+    log: &'a Consensus,
+    page: VecDeque<Entry>,
+    /// The row behind which the next page begins; none after the last page.
+    after: Option<Vec<u8>>,
+}
+
+impl Entries<'_> {
+    async fn next(&mut self) -> Result<Option<Entry>, MemberError> {
+        if let Some(after) = self.after.take_if(|_| self.page.is_empty()) {
+            self.page =
+                self.log.scan(move |view, _| entries(view, &after, PAGE)).await?.map_err(unreadable)?.into();
+            self.after = self.page.back().map(|last| last.row.clone());
+        }
+        Ok(self.page.pop_front())
+    }
+}

@@ -1,0 +1,92 @@
+//! Lists all that users and operators have made, so that two states of the metadata can be compared.
+
+use std::ops::ControlFlow;
+
+use mucura_types::BucketId;
+
+use super::{Found, bucket_name, each};
+use crate::codec::decode;
+use crate::keys;
+use crate::record::{Body, EncryptionMethod, VersionRecord};
+use crate::view::View;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum EntryKind {
+    Setting,
+    User,
+    AccessKey,
+    Bucket,
+    /// A page of a bucket's policy, lifecycle rules or the like.
+    BucketDocument,
+    Webhook,
+    /// A version of an object, or a delete marker.
+    Version,
+}
+
+/// A row that stands for something that people know by name.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Entry {
+    /// The key of the row, by which entries are sorted. That of a version stays the same when a newer one comes.
+    pub row: Vec<u8>,
+    pub kind: EntryKind,
+    /// For a version, `bucket/key`.
+    pub name: String,
+    /// The row as it is stored.
+    pub value: Vec<u8>,
+    /// The bucket of a version that a rebuilt site can find on its drives without the row; none for all else.
+    pub found_in_bucket: Option<BucketId>,
+}
+
+/// The tables that hold entries.
+const TABLES: [(u8, EntryKind); 8] = [
+    (keys::SETTING, EntryKind::Setting),
+    (keys::USER_NAME, EntryKind::User),
+    (keys::ACCESS_KEY, EntryKind::AccessKey),
+    (keys::BUCKET, EntryKind::Bucket),
+    (keys::BUCKET_DOCUMENT, EntryKind::BucketDocument),
+    (keys::CURRENT_VERSION, EntryKind::Version),
+    (keys::OTHER_VERSION, EntryKind::Version),
+    (keys::WEBHOOK, EntryKind::Webhook),
+];
+
+/// The next `limit` entries behind the row `after`, which is empty for the first page.
+///
+/// # Errors
+/// Rows cannot be read.
+pub fn entries(view: &dyn View, after: &[u8], limit: usize) -> Found<Vec<Entry>> {
+    let mut rows = Vec::new();
+    for (table, kind) in TABLES {
+        let sorts_as = if kind == EntryKind::Version { keys::CURRENT_VERSION } else { table };
+        let from = match after.split_first() {
+            Some((first, _)) if *first > sorts_as => continue,
+            Some((first, rest)) if *first == sorts_as => [&[table], rest, &[0]].concat(),
+            _ => vec![table],
+        };
+        let full = rows.len() + limit;
+        each(view, (from, vec![table + 1]), |row, value| {
+            rows.push(([&[sorts_as], row.get(1..).unwrap_or_default()].concat(), kind, value.to_vec()));
+            Ok(if rows.len() < full { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
+        })?;
+    }
+    rows.sort();
+    rows.into_iter().take(limit).map(|(row, kind, value)| entry(view, kind, row, value)).collect()
+}
+
+fn entry(view: &dyn View, kind: EntryKind, row: Vec<u8>, value: Vec<u8>) -> Found<Entry> {
+    let rest = row.get(1..).unwrap_or_default();
+    let id = BucketId(rest.first_chunk().copied().map_or(0, u64::from_be_bytes));
+    let bucket = || bucket_name(view, id).map(Option::unwrap_or_default);
+    let (name, found_in_bucket) = match kind {
+        EntryKind::Version => {
+            let (key, _) = keys::parse_version(&row).unwrap_or_default();
+            let version: VersionRecord = decode("version", &value)?;
+            let method = version.attributes.encryption.map(|encryption| encryption.method);
+            let needs_client_key = matches!(method, Some(EncryptionMethod::SseC { .. }));
+            let name = format!("{}/{}", bucket()?, String::from_utf8_lossy(&key));
+            (name, (matches!(version.body, Body::Chunks(_)) && !needs_client_key).then_some(id))
+        }
+        EntryKind::BucketDocument => (bucket()?, None),
+        _ => (String::from_utf8_lossy(rest).into_owned(), None),
+    };
+    Ok(Entry { row, kind, name, value, found_in_bucket })
+}
