@@ -44,6 +44,13 @@ groups:
         annotations:
           summary: "drive {{ $labels.drive }} of {{ $labels.instance }} is out of service"
           runbook: docs/runbooks/failed-drive.md
+      - alert: MucuraDriveSlow
+        expr: max by (site) (mucura_site_slow_drives) > 0
+        for: 20m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} drives of {{ $labels.site }} are much slower than the others"
+          runbook: docs/runbooks/slow-drive.md
       - alert: MucuraDrivesFill
         expr: sum by (site) (mucura_drive_free_bytes) < 0.15 * sum by (site) (mucura_drive_size_bytes)
         for: 1h

@@ -42,6 +42,7 @@ def test_the_dashboard_and_the_alerts_work_on_real_sites(folder: Path) -> None:
     with far_apart(folder) as (lyon, beijing, _):
         s3 = client(lyon, user_of(lyon))
         s3.create_bucket(Bucket="runs")
+        lyon.ctl().run("scrub")
         port = PortBlock().first
         config = (DEPLOY / "prometheus" / "prometheus.yml").read_text().replace("scrape_interval: 15s", "scrape_interval: 1s\n  evaluation_interval: 1s")
         config, found = re.subn(r"targets: \[.*\]", f"targets: {json.dumps(addresses(lyon.health))}", config)
@@ -56,7 +57,7 @@ def test_the_dashboard_and_the_alerts_work_on_real_sites(folder: Path) -> None:
                 return json.loads(get(f"http://127.0.0.1:{port}/api/v1/{path}", timeout_s=5).body)["data"]
 
             def lacking() -> list[str]:
-                s3.put_object(Bucket="runs", Key="a", Body=b"data")
+                s3.put_object(Bucket="runs", Key="a", Body=b"data" * 5000)
                 s3.get_object(Bucket="runs", Key="a")["Body"].read()
                 queries = [(title, query) for title, of in expressions().items() for query in of]
                 answers = [(title, ask(f"query?query={urllib.parse.quote(query)}")["result"]) for title, query in queries]

@@ -26,6 +26,7 @@ def test_machines_and_disks_come_and_go(new_demo: Callable[..., Demo], workload:
 
     with workload(demo, largest=1_000_000) as load:
         load.writes_progress(100)
+        assert page.run(demo, "plan add --drives 4 --size 16TiB")["shards"] > 0
         newcomer = Newcomer(demo)
         fingerprint = newcomer.fingerprint()
         joining = subprocess.Popen(newcomer.join_command(page.run(demo, "node token")["token"]), env=demo.environment)
@@ -39,7 +40,8 @@ def test_machines_and_disks_come_and_go(new_demo: Callable[..., Demo], workload:
             assert not page.run(demo, "plan drain node2")["objections"]
             page.run(demo, "node drain node2")
             page.run(demo, "node undrain node2")
-            page.run(demo, "node drain node2")
+            assert page.run(demo, "plan remove node2")["least_spare_shards"] == 0
+            page.run(demo, "node replace node2 node13", node13="newcomer")
             wait_for(lambda: ways_made(page.run(demo, "work")["works"]), MOVED_S, "clients get their part of the drives")
             demo.ctl().json("config", "set", "repair.percent", "100")
             wait_for(lambda: shards(drives(2)) == 0, MOVED_S, "the old machine is empty")
