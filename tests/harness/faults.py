@@ -1,6 +1,10 @@
-"""Damages files on purpose."""
+"""Damages files and slows disks on purpose."""
 
 import random
+import subprocess
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 
@@ -24,3 +28,24 @@ def used_length(path: Path) -> int:
     """The length of a preallocated file up to its last byte that is not zero."""
     data = path.read_bytes()
     return len(data.rstrip(b"\0"))
+
+
+@contextmanager
+def stalling(mount: Path, stall_s: float) -> Iterator[None]:
+    """Freezes a file system again and again, so that writes to it take long and none fails."""
+    assert mount.is_mount() and mount != Path("/"), f"{mount} is no volume of a test"
+    ends = threading.Event()
+
+    def stall() -> None:
+        while not ends.is_set():
+            subprocess.run(["fsfreeze", "--freeze", mount], check=True)
+            ends.wait(stall_s)
+            subprocess.run(["fsfreeze", "--unfreeze", mount], check=True)
+
+    thread = threading.Thread(target=stall)
+    thread.start()
+    try:
+        yield
+    finally:
+        ends.set()
+        thread.join()

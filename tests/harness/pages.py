@@ -4,6 +4,7 @@ import re
 from typing import Any
 
 from .demo import REPOSITORY, Demo
+from .fleet import Fleet
 
 
 class Pages:
@@ -14,7 +15,7 @@ class Pages:
         self._shown = {command for text in texts for command in re.findall(r"^    mucuractl (.+)$", text, re.M)}
         self._left = set(self._shown)
 
-    def run(self, demo: Demo, command: str, *more: str, **values: str) -> Any:
+    def run(self, demo: Demo | Fleet, command: str, *more: str, **values: str) -> Any:
         """Runs a command as a page shows it, but with these values in place of words in it."""
         assert command in self._shown, f"no page shows {command}"
         self._left.discard(command)

@@ -49,6 +49,8 @@ GIVEN_UP = Provoked(
     ("drives have been silent for long",),
 )
 
+DRIVE_SLOW = Provoked("a disk was made slow", ("a drive has been slow for long", *_REQUESTS_FAIL))
+
 NODE_REMOVED = Provoked("a node was started that was removed from the site", ("the node was removed from the site",))
 
 LINK_ENDED = Provoked(
@@ -112,6 +114,10 @@ CERTIFICATES_EXPIRED = Provoked(
     "the clocks of all nodes are ahead by more than the life of their certificates",
     ("the certificate of a node has expired",),
 )
+
+CLOCK_WRONG = Provoked("a node was given a wrong clock", ("the clock of this node",))
+
+OFF_FOR_LONG = Provoked("a site was off for years, and its drives are in other places now", ("drive not in service",))
 
 BAD_CERTIFICATE = Provoked("the certificate's files were spoilt", ("the certificate in the files cannot be used",))
 

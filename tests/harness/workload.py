@@ -62,12 +62,14 @@ class Workload:
         keys_each: int = 12,
         timeout_s: float = 10,
         largest: int = 6 * MIB,
+        think_s: float = 0,
     ):
         self.site = site
         self.bucket = bucket
         self.seed = seed
         self._timeout_s = timeout_s
         self._largest = largest
+        self._think_s = think_s
         self._keys = [[f"w{writer}/k{key:03}" for key in range(keys_each)] for writer in range(writers)]
         # The last number given to a write of each key. A key has one writer.
         self._sequences = {key: 0 for keys in self._keys for key in keys}
@@ -134,6 +136,10 @@ class Workload:
                 raise Wrong(f"seed {self.seed}: {len(self.wrong)} wrong answers, the first:\n{self.wrong[0]}")
 
     @property
+    def keys(self) -> list[str]:
+        return list(self._sequences)
+
+    @property
     def acknowledged(self) -> int:
         with self._lock:
             return self._acked_writes
@@ -198,7 +204,7 @@ class Workload:
     def _run(self, loop: Loop, name: str) -> None:
         chance = random.Random(f"{self.seed}/{name}")
         clients = {node: RawS3.of(self.site, node, self._timeout_s) for node in range(len(self.site.endpoints))}
-        while not self._stop.is_set():
+        while not self._stop.wait(self._think_s):
             if not self._go.wait(0.1):
                 continue
             with self._lock:

@@ -1,0 +1,110 @@
+"""Today's program serves from the log, snapshot, rows, shards and copies that version 1 left on its disks.
+
+The site was recorded by running this file as a program, under a clock that was two years behind: so its certificates have
+expired, and the test goes the same way in any year. A later version records a site of its own beside it.
+"""
+
+import json
+import shutil
+import sys
+import tarfile
+import tempfile
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from harness import layout
+from harness.clients import boto3_client
+from harness.demo import REPOSITORY
+from harness.fleet import Fleet
+from harness.provoked import CERTIFICATES_EXPIRED, OFF_FOR_LONG, POWER_CUT
+from harness.site import Keys
+from harness.waiting import wait_for
+
+RECORDED = REPOSITORY / "tests" / "recorded" / "v1" / "site.tar.xz"
+DRIVES = 6
+# Bytes that repeat keep the archive small.
+BODY = bytes(range(256)) * 40
+
+
+@pytest.mark.parametrize("source", ["rows", "log", "copy"])
+def test_a_site_of_version_1_is_served_and_repaired(folder: Path, source: str) -> None:
+    with tarfile.open(RECORDED) as archive:
+        archive.extractall(folder, filter="data")
+    recorded = json.loads((folder / "answers.json").read_text())
+    # Under another boot id the node distrusts its rows, and makes them anew from snapshot and log.
+    with Fleet(folder, 1, DRIVES, MUCURA_BOOT_ID="recorded" if source == "rows" else "another") as fleet:
+        fleet.log.announce(CERTIFICATES_EXPIRED, OFF_FOR_LONG, *([POWER_CUT] if source == "log" else []))
+        (machine,) = fleet.machines
+        machine.environment |= {f"MUCURA_{kind.upper()}_LISTEN": address for kind, address in machine.addresses.items()}
+        machine.environment["MUCURA_STORAGE_DRIVES"] = ",".join(map(str, machine.drives))
+        lost = {shard: shard.read_bytes() for drive in machine.drives[:2] for shard in layout.shards(drive)}
+        for shard in lost:
+            shard.unlink()
+        if source == "copy":
+            shutil.rmtree(machine.folder)
+            machine.make_node("rebuild-metadata", "--kept", fleet.kept)
+        machine.start()
+        wait_for(lambda: all(shard.read_bytes() == was for shard, was in lost.items()), 60, "repair writes the same shards")
+        assert answers(boto3_client(fleet.site(), keys=Keys(*recorded["keys"]))) == recorded["answers"]
+        fleet.assert_holds(fleet.fill(2))
+
+
+def answers(s3: Any) -> dict[str, Any]:
+    """What a client sees of the recorded bucket."""
+    versions, seen = s3.list_object_versions(Bucket="recorded"), {}
+    for version in versions["Versions"]:
+        named = {"Bucket": "recorded", "Key": version["Key"], "VersionId": version["VersionId"]}
+        got = s3.get_object(**named)
+        size = got["ContentLength"]
+        assert got["Body"].read() == (BODY * (size // len(BODY) + 1))[:size]
+        fields = ("ETag", "ContentLength", "LastModified", "Metadata", "ServerSideEncryption", "ObjectLockLegalHoldStatus")
+        seen[version["VersionId"]] = [version["Key"], *(str(got.get(field)) for field in fields), s3.get_object_tagging(**named)["TagSet"]]
+    return {
+        "versions": seen,
+        "markers": [marker["Key"] for marker in versions["DeleteMarkers"]],
+        "uploads": [upload["UploadId"] for upload in s3.list_multipart_uploads(Bucket="recorded")["Uploads"]],
+        "cors": s3.get_bucket_cors(Bucket="recorded")["CORSRules"],
+    }
+
+
+def write_examples(s3: Any, prefix: str) -> None:
+    def named(key: str) -> dict[str, str]:
+        return {"Bucket": "recorded", "Key": f"{prefix}/{key}"}
+
+    s3.put_object(**named("small"), Body=BODY[:100], Metadata={"run": "42"}, Tagging="kind=raw")
+    s3.put_object(**named("small"), Body=b"")
+    s3.put_object(**named("múcura"), Body=BODY, ObjectLockLegalHoldStatus="ON")
+    s3.put_object(**named("encrypted"), Body=BODY, ServerSideEncryption="AES256")
+    s3.delete_object(**named("encrypted"))
+    s3.create_multipart_upload(**named("open"))
+    upload = named("parts") | {"UploadId": s3.create_multipart_upload(**named("parts"))["UploadId"]}
+    bodies = enumerate((BODY * 512, BODY), 1)
+    parts = [{"PartNumber": n, "ETag": s3.upload_part(**upload, PartNumber=n, Body=body)["ETag"]} for n, body in bodies]
+    s3.complete_multipart_upload(**upload, MultipartUpload={"Parts": parts})
+
+
+def record(folder: Path, to: Path) -> None:
+    with Fleet(folder, 1, DRIVES, MUCURA_BOOT_ID="recorded", MUCURA_METADATA_SNAPSHOT_LOG_MIB="1") as fleet:
+        fleet.found(1)
+        user = fleet.ctl().create_user("ada")
+        keys = [user["access_key"], user["secret_key"]]
+        s3 = boto3_client(fleet.site(), keys=Keys(*keys))
+        s3.create_bucket(Bucket="recorded", ObjectLockEnabledForBucket=True)
+        write_examples(s3, "in-snapshot")
+        cors = {"CORSRules": [{"AllowedMethods": ["GET"], "AllowedOrigins": ["https://example.org"] * 500}]}
+        while not layout.snapshots(fleet.machines[0].folder):
+            s3.put_bucket_cors(Bucket="recorded", CORSConfiguration=cors)
+        write_examples(s3, "in-log")
+        (folder / "answers.json").write_text(json.dumps({"keys": keys, "answers": answers(s3)}))
+        # A back-up waits until the copies on the drives have everything.
+        fleet.ctl().run("metadata", "backup", str(folder / "backup"))
+    with tarfile.open(to, "x:xz") as archive:
+        for name in ("answers.json", "kept", "node1"):
+            archive.add(folder / name, name)
+
+
+if __name__ == "__main__":
+    with tempfile.TemporaryDirectory() as scratch:
+        record(Path(scratch), Path(sys.argv[1]))
