@@ -25,7 +25,7 @@ def test_an_operator_sees_what_is_wrong(new_demo: Callable[..., Demo]) -> None:
     def may_fail() -> Any:
         return page.run(demo, "status")["may_fail"]
 
-    wait_for(lambda: may_fail() == {"nodes": 1, "drives": 1, "voters": 1}, 30, "any node may fail")
+    wait_for(lambda: may_fail() == {"nodes": 1, "drives": 1, "racks": None, "voters": 1}, 30, "any node may fail")
     assert page.run(demo, "upgrade check")["obstacles"] == []
     assert page.run(demo, "work")["works"] and page.run(demo, "drive list")["drives"]
     examined = page.run(demo, "doctor")["nodes"]
@@ -35,7 +35,7 @@ def test_an_operator_sees_what_is_wrong(new_demo: Callable[..., Demo]) -> None:
     assert "May fail now: any 1 node" in screen and "node3" in screen, screen
 
     demo.kill(2)
-    wait_for(lambda: may_fail() == {"nodes": 0, "drives": 0, "voters": 0}, 30, "no other node may fail")
+    wait_for(lambda: may_fail() == {"nodes": 0, "drives": 0, "racks": None, "voters": 0}, 30, "no other node may fail")
     with pytest.raises(CtlFailed, match="faults were found") as failed:
         demo.ctl().json("doctor")
     findings = json.loads(str(failed.value).splitlines()[1])["nodes"][0]["findings"]

@@ -1,5 +1,6 @@
 """Nodes that do not simply die: they hang, limp, have a wrong clock, or are set up wrongly."""
 
+import re
 import signal
 import threading
 from datetime import UTC, datetime, timedelta
@@ -46,6 +47,7 @@ def test_clients_go_on_while_the_leader_limps_and_then_hangs(folder: Path, seed:
             load.writes_progress(20)
         fleet.wait_until_whole()
         load.verify()
+        assert re.search(r"^mucura_mesh_call_failures_total{method=\"0x0211\"} [1-9]", fleet.machines[0].metrics(), re.M)
 
 
 def test_a_node_whose_clock_is_200_days_ahead_is_shown_and_does_no_harm(folder: Path) -> None:

@@ -250,7 +250,8 @@ fn plan(new_node: NewNode) -> anyhow::Result<NodePlan> {
     settings.storage.drives =
         new_node.drives.iter().map(|drive| absolute(drive)).collect::<anyhow::Result<_>>()?;
     for drive in settings.storage.drives.iter().filter(|drive| is_on_system_disk(drive)) {
-        say!("Note: {} is on the disk of the system. Is its own disk mounted?", drive.display());
+        let drive = drive.display();
+        writeln!(std::io::stderr(), "Note: {drive} is on the system disk. Is its own disk mounted?").ok();
     }
     Ok(NodePlan { name, dir, settings })
 }
