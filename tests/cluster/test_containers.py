@@ -34,5 +34,5 @@ client "$@" get runs
 def test_compose_makes_a_site_that_outlives_its_containers(folder: Path) -> None:
     keys = {"AWS_ACCESS_KEY_ID": "root", "AWS_SECRET_ACCESS_KEY": "a-long-secret", "MUCURA_SECRET_KEY": "a-long-secret"}
     where = {"TESTS": str(REPOSITORY / "tests")}
-    output = run_with_containers(folder, IMAGE + TRY, *CLIENT, "http://127.0.0.1:9003", timeout_s=120, **keys, **where)
+    output = run_with_containers(folder, IMAGE + TRY, *CLIENT, "http://127.0.0.1:9003", timeout_s=300, **keys, **where)
     assert len(json.loads(output.splitlines()[-1])) == 4

@@ -73,9 +73,12 @@ def test_what_a_stolen_machine_knew_opens_nothing_after_a_rotation(new_demo: Cal
     operator = Ctl(binary("mucuractl"), demo.admin[0], keys)
     newcomer = Newcomer(demo)
     with subprocess.Popen(newcomer.join_command(token), env=demo.environment, stdout=subprocess.PIPE, text=True) as join:
-        assert join.stdout is not None and "waits" in join.stdout.readline()
-        operator.run("node", "admit", "newcomer")
-        assert join.wait(30) == 0
+        try:
+            assert join.stdout is not None and "waits" in join.stdout.readline()
+            operator.run("node", "admit", "newcomer")
+            assert join.wait(30) == 0
+        finally:
+            join.kill()
     newcomer.start()
     wait_for(lambda: len(operator.status()["nodes"]) == 4, 30, "the machine is a node")
     newcomer.kill()

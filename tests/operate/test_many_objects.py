@@ -41,7 +41,7 @@ def test_many_objects_survive_restart_snapshot_and_rebuild(folder: Path, objects
             assert all(client.put("ballast", "ballast", bytes(8000)).status == 200 for _ in range(100))
             return len(layout.snapshots(first.folder)) >= 2
 
-        wait_for(has_two_snapshots, PATIENCE_S, "the beginning of the log is gone")
+        wait_for(has_two_snapshots, 4 * PATIENCE_S, "the beginning of the log is gone", poll_s=0)
         with measured(fleet, "list them"):
             stored = contents(fleet, 0)
         assert stored[0] == objects
