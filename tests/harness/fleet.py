@@ -9,7 +9,7 @@ from typing import Any
 from .ctl import Ctl
 from .demo import binary
 from .ports import PortBlock
-from .provoked import NODE_DOWN, ONE_NODE, SMALL_MACHINE
+from .provoked import ADDRESS_REUSED, NODE_DOWN, ONE_NODE, SMALL_MACHINE
 from .raw import RawS3
 from .site import Keys, Site
 from .site_log import SiteLog
@@ -57,6 +57,9 @@ class Machine:
         command = [self.program, "serve", "--config", self.folder / "mucura.toml", "--until-stdin-ends"]
         with self._log.open("ab") as log:
             self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=log, stderr=log, env=self.environment)
+
+    def has_run(self) -> bool:
+        return self._log.exists()
 
     def wait_until_ready(self) -> None:
         def is_ready() -> bool:
@@ -128,6 +131,8 @@ class Fleet:
 
     def join(self, *machines: Machine) -> None:
         for machine in machines:
+            if machine.has_run():
+                self.log.announce(ADDRESS_REUSED)
             self.mount_disks(machine)
             fingerprint = machine.mucura("fingerprint", "--dir", machine.folder).strip()
             machine.make_node("join", "--token", self.ctl().json("node", "token", "--machine", fingerprint)["token"])

@@ -53,6 +53,11 @@ DRIVE_SLOW = Provoked("a disk was made slow", ("a drive has been slow for long",
 
 NODE_REMOVED = Provoked("a node was started that was removed from the site", ("the node was removed from the site",))
 
+ADDRESS_REUSED = Provoked(
+    "a machine joined under a new number, and the others still call the old number at its address",
+    ("peer refused the connection or is not the expected node",),
+)
+
 LINK_ENDED = Provoked(
     "one of two sites has ended their link, and nodes of the other still connect",
     ("TLS handshake failed", "peer refused the connection"),
