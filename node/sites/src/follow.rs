@@ -18,8 +18,8 @@ use tokio::time::{Instant, sleep};
 
 use crate::error::SitesError;
 use crate::protocol::{
-    AskBuckets, AskDirectory, BUCKETS, BucketNews, DIRECTORY, DirectoryNews, Position, ROOM_MAX, decode,
-    encode,
+    AskBuckets, AskDirectory, BUCKETS, BucketNews, DIRECTORY, DirectoryNews, NODES, Position, ROOM_MAX,
+    decode, encode,
 };
 use crate::sites::{PROPOSE, Sites};
 
@@ -54,12 +54,15 @@ const COUNT_HOLDS: Duration = Duration::from_secs(60);
 const IN_STEP_MS: u64 = 10_000;
 /// A site that did not answer for so long was away.
 const AWAY: Duration = Duration::from_secs(45);
+/// How often the other site is told where the nodes of this one are.
+const ANNOUNCE_PERIOD: Duration = Duration::from_secs(15);
 
 /// What is asked of a site, each in a task of its own: a revocation never waits behind objects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Lane {
     Directory,
     Buckets,
+    Nodes,
 }
 
 /// Has a task for each other site and each lane, as long as this node leads.
@@ -105,7 +108,7 @@ impl Work for FollowSites {
             if *looks < LOOKS_FIRST {
                 continue;
             }
-            for lane in [Lane::Directory, Lane::Buckets] {
+            for lane in [Lane::Directory, Lane::Buckets, Lane::Nodes] {
                 let (sites, run) = (self.sites.clone(), run.clone());
                 self.running.entry((site, lane)).or_insert_with(|| {
                     self.tasks.spawn(async move {
@@ -163,6 +166,7 @@ impl Follower {
             let done = match lane {
                 Lane::Directory => self.take_directory().await,
                 Lane::Buckets => self.take_buckets().await,
+                Lane::Nodes => self.announce_nodes().await,
             };
             match done {
                 Ok(()) => {
@@ -184,6 +188,14 @@ impl Follower {
                 }
             }
         }
+    }
+
+    async fn announce_nodes(&mut self) -> Result<(), SitesError> {
+        sleep(ANNOUNCE_PERIOD).await;
+        let nodes = self.sites.about().await?.record.nodes;
+        // The other lanes report a site that does not answer, and one with an older program does not know this call.
+        self.turn += usize::from(self.sites.ask(self.site, self.turn, NODES, encode(&nodes)).await.is_err());
+        Ok(())
     }
 
     async fn take_directory(&mut self) -> Result<(), SitesError> {

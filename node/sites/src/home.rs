@@ -63,13 +63,17 @@ impl Sites {
 
     /// Whether any node of another site answers.
     async fn answers(&self, site: SiteId, peer: &PeerRecord) -> bool {
+        self.ping(site, peer).await.iter().any(|answer| matches!(answer, Ok(_) | Err(CallError::Refused(_))))
+    }
+
+    /// Asks each known node of another site a question that changes nothing.
+    pub(crate) async fn ping(&self, site: SiteId, peer: &PeerRecord) -> Vec<Result<bytes::Bytes, CallError>> {
         let request = encode(&AskHandedOver { bucket: BucketId(0), change: 0 });
         let deadline = Instant::now() + ANSWER;
         let ask = |(node, _): &(NodeId, String)| {
             self.mesh().call(NodeId::at_site(site, *node), HANDED_OVER, request.clone(), deadline)
         };
-        let answers = join_all(peer.nodes.iter().map(ask)).await;
-        answers.iter().any(|answer| matches!(answer, Ok(_) | Err(CallError::Refused(_))))
+        join_all(peer.nodes.iter().map(ask)).await
     }
 
     /// Makes another site the home of a bucket, once it has everything that was written at this one. Until then clients of this

@@ -11,6 +11,7 @@
 //! - No site waits for another: while the line is cut, each serves its clients with what it has.
 
 mod address_book;
+mod announce;
 mod audit;
 mod audits;
 mod buckets;

@@ -21,6 +21,8 @@ pub(crate) const OWN_DIRECTORY: u16 = 3;
 pub(crate) const TELL_AGAIN: u16 = 4;
 /// Asks whether another site has a version, but waits for its bytes, too.
 pub(crate) const LACKS_BODY: u16 = 5;
+/// Tells where the nodes of the caller's site are.
+pub(crate) const NODES: u16 = 6;
 /// Asks for what has changed in the buckets that both sites have.
 pub(crate) const BUCKETS: u16 = 256;
 

@@ -20,8 +20,8 @@ use crate::audit::AskDigest;
 use crate::error::SitesError;
 use crate::protocol::{
     AskBody, AskBuckets, AskDirectory, AskHandedOver, AskRead, AskVersion, BODY, BUCKETS, BucketNews, DIGEST,
-    DIRECTORY, DirectoryNews, HANDED_OVER, LACKS_BODY, OWN_DIRECTORY, Position, READ, ROOM_MAX, TELL_AGAIN,
-    decode, encode,
+    DIRECTORY, DirectoryNews, HANDED_OVER, LACKS_BODY, NODES, OWN_DIRECTORY, Position, READ, ROOM_MAX,
+    TELL_AGAIN, decode, encode,
 };
 use crate::share::ANSWER;
 use crate::sites::Sites;
@@ -287,6 +287,7 @@ impl Service for ServeSites {
                 OWN_DIRECTORY => self.own_directory(peer, &payload).await,
                 TELL_AGAIN => self.tell_again(peer, &payload).await,
                 LACKS_BODY => self.lacks_body(peer, &payload).await,
+                NODES => self.0.take_nodes(peer, &payload).await,
                 DIGEST => self.digest(peer, &payload).await,
                 _ => return Err(Refusal::UnknownMethod),
             };

@@ -1,0 +1,48 @@
+//! Takes the new numbers of the nodes of another site, after a rebuild of its metadata has changed them all.
+//!
+//! A site usually learns of new nodes by asking the old ones, but then none of these is left to ask.
+
+use bytes::Bytes;
+use mucura_metadata::{Command, PeerRecord, peers};
+use mucura_types::{NodeId, SiteId};
+
+use crate::error::SitesError;
+use crate::protocol::decode;
+use crate::sites::Sites;
+
+type Nodes = [(NodeId, String)];
+
+impl Sites {
+    /// The caller may be a stolen machine that its site has removed. So an announcement never changes an address or an authority,
+    /// and is ignored while any known node answers.
+    pub(crate) async fn take_nodes(&self, site: SiteId, request: &[u8]) -> Result<Bytes, SitesError> {
+        let known = self.read(peers).await?.remove(&site).ok_or(SitesError::NoSuchSite)?;
+        let nodes = renumbered(&known.nodes, &decode::<Vec<_>>(request)?);
+        if known.nodes != nodes && self.ping(site, &known).await.iter().all(Result::is_err) {
+            tracing::info!(%site, ?nodes, "the nodes of another site have new numbers");
+            self.propose(Command::NotePeer { site, peer: PeerRecord { nodes, ..known } }).await?;
+        }
+        Ok(Bytes::new())
+    }
+}
+
+/// Gives each known address the newest node that is announced there.
+fn renumbered(known: &Nodes, announced: &Nodes) -> Vec<(NodeId, String)> {
+    let newest =
+        |old: &(NodeId, String)| announced.iter().filter(|new| new.1 == old.1).max().unwrap_or(old).clone();
+    known.iter().map(newest).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_announcement_neither_adds_nor_removes_an_address() {
+        let nodes = |list: &[(u64, &str)]| {
+            list.iter().map(|(node, at)| (NodeId(*node), (*at).to_owned())).collect::<Vec<_>>()
+        };
+        let taken = renumbered(&nodes(&[(1, "a"), (2, "b")]), &nodes(&[(1, "a"), (4, "a"), (5, "thief")]));
+        assert_eq!(taken, nodes(&[(4, "a"), (2, "b")]));
+    }
+}
