@@ -43,7 +43,7 @@ class Shape:
     "shape",
     [
         pytest.param(Shape(3, 3, "4+2", 100, deadline_s=240), id="small"),
-        pytest.param(Shape(3, 3, "4+2", 3600, percent=1), id="paced", marks=[pytest.mark.full, pytest.mark.alone]),
+        pytest.param(Shape(3, 3, "4+2", 6500, percent=1), id="paced", marks=[pytest.mark.full, pytest.mark.alone]),
         pytest.param(Shape(12, 4, "8+3", 300), id="twelve", marks=[pytest.mark.full, pytest.mark.alone]),
     ],
 )
@@ -73,7 +73,7 @@ class Life:
         self.spares = fleet.machines[shape.nodes :]
         self.load = Workload(fleet.site(), "load", seed, fleet.root / "load.jsonl", largest=200 * KIB, think_s=0.5)
         self.forecasts: list[tuple[float, list[float]]] = []
-        sizes = [9 * MIB, *(self.chance.randint(INLINE_BYTES + 1, 100 * KIB) for _ in range(shape.objects))]
+        sizes = [9 * MIB, *(self.chance.randint(INLINE_BYTES + 1, 40 * KIB) for _ in range(shape.objects))]
         self.archive = {f"run/{number}": self.chance.randbytes(size) for number, size in enumerate(sizes)}
         self.set("storage.gc_grace_s", 10)
         self.set("repair.percent", 100)
@@ -88,7 +88,7 @@ class Life:
     def grow(self) -> None:
         new = [self.spares.pop(0), self.spares.pop(0)]
         # Only the few new drives write here, which takes three times as long as a drain at the same pace.
-        with self.watched("rebalance", faster=2):
+        with self.watched("rebalance", faster=3):
             self.fleet.join(*new)
             self.fleet.wait_until_laid_out()
         assert all(layout.shards(drive) for machine in new for drive in machine.drives)

@@ -2,7 +2,7 @@
 //! site, or are being emptied. It changes only the records: repair then brings the shards to the drives that the new table
 //! gives.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -29,6 +29,8 @@ const GIVEN_UP: Duration = Duration::from_secs(120);
 /// The same of other chunks. They wait for each other, so that never many are between two places: repair looks at all of these
 /// in any order.
 const GIVEN_UP_LATE: Duration = Duration::from_secs(3600);
+/// The most chunks that are no longer waited for, and whose arrival still counts as progress.
+const LATE_MAX: usize = 1 << 20;
 /// Time between two notes in the metadata of how far the walk is.
 const NOTE_PERIOD: Duration = Duration::from_secs(10);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -38,6 +40,8 @@ pub(crate) struct Rebalance {
     walk: Option<Walk>,
     /// The chunks that got another table and whose shards are not all at home yet, and until when they are waited for.
     under_way: BTreeMap<ChunkId, Instant>,
+    /// The chunks that are no longer waited for. If they were never counted, slow repair would show far too much time left.
+    late: VecDeque<ChunkId>,
     /// Whether chunks were left to repair whose shards could not go to their drives.
     left_any: bool,
     /// The epoch of the last walk that came to its end. A write that began before is placed anew when it is
@@ -94,8 +98,8 @@ enum Spare {
 
 impl Rebalance {
     pub(crate) fn new(inner: Arc<Inner>) -> Self {
-        let under_way = BTreeMap::new();
-        Self { inner, walk: None, under_way, left_any: false, finished: None, noted: Instant::now() }
+        let (under_way, late) = Default::default();
+        Self { inner, walk: None, under_way, late, left_any: false, finished: None, noted: Instant::now() }
     }
 
     /// The walk to go on with: the one under way, one that an earlier leader has noted, or a new one. None if
@@ -109,6 +113,7 @@ impl Rebalance {
             return Ok(None);
         }
         self.left_any = false;
+        self.late.clear();
         let new = Walk { epoch, found: BTreeMap::new(), moved: 0, moves: None, after: None };
         match self.inner.noted_or_anew(Self::KIND.name).await? {
             Some(Noted::UnderWay(walk)) if walk.epoch == epoch => {
@@ -126,10 +131,12 @@ impl Rebalance {
     /// Counts the chunks that have arrived or were deleted, and forgets them. It also leaves to repair those whose
     /// shards cannot go to their drives now, so that they do not hold up others.
     async fn count_arrivals(&mut self, run: &WorkRun) -> Result<(), StoreError> {
-        if self.under_way.is_empty() {
+        if self.under_way.is_empty() && self.late.is_empty() {
             return Ok(());
         }
-        let (inner, ids) = (self.inner.clone(), self.under_way.keys().copied().collect::<Vec<_>>());
+        let late: Vec<ChunkId> = self.late.iter().take(PAGE).copied().collect();
+        let (inner, ids) =
+            (self.inner.clone(), self.under_way.keys().chain(&late).copied().collect::<Vec<_>>());
         let look = self.inner.read(move |view| {
             let topology = inner.topology.of(view)?;
             let (mut arrived, mut stuck) = (BTreeSet::new(), BTreeSet::new());
@@ -150,10 +157,16 @@ impl Rebalance {
         });
         let (arrived, stuck) = look.await?;
         run.advance(arrived.len() as u64);
-        let before = self.under_way.len() - arrived.len();
-        self.under_way
-            .retain(|id, until| !arrived.contains(id) && !stuck.contains(id) && Instant::now() < *until);
-        self.left_any |= self.under_way.len() < before;
+        self.late.drain(..late.len());
+        self.late.extend(late.into_iter().filter(|id| !arrived.contains(id)));
+        self.under_way.retain(|id, _| !arrived.contains(id));
+        for (id, _) in
+            self.under_way.extract_if(.., |id, until| stuck.contains(id) || *until <= Instant::now())
+        {
+            self.left_any = true;
+            self.late.push_back(id);
+        }
+        self.late.truncate(LATE_MAX);
         Ok(())
     }
 
