@@ -105,6 +105,7 @@ fn may_fail(status: &SiteStatus) -> String {
             let racks = racks.map(|racks| any(&racks, "rack") + ", ").unwrap_or_default();
             format!("{racks}{} or {} without loss of data", any(nodes, "node"), any(drives, "drive"))
         }
+        _ if !unreadable.is_empty() => "no node or drive".to_owned(),
         _ => "there is no data".to_owned(),
     };
     format!("May fail now: {data}; {} without a stop{unreadable}", any(voters, "voter"))
