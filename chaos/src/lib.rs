@@ -5,17 +5,35 @@
 //! - What its own slowness causes is an error of its own, and never looks like a fault of a site.
 
 mod check;
+mod deployment;
+mod faults;
 mod history;
-mod line;
+mod judge;
 mod machines;
-mod relay;
+mod plan;
+mod program;
+mod report;
+mod request;
+mod run;
+mod seed;
+mod shrink;
 mod stage;
+mod testbed;
+mod timing;
 mod volume;
+mod workload;
 
 pub use check::{Verdict, check_key, contradiction};
+pub use deployment::{Deployment, Inventory, Refusal};
+pub use faults::{FAULT_GROUPS, Fault, Radius};
 pub use history::{Action, Operation, read_history};
-pub use line::{Direction, Fate, Quality};
+pub use judge::Promise;
 pub use machines::Machines;
-pub use relay::{Counts, Relay, RelayError, Way};
+pub use plan::{Drill, DrillPlan, Limits, Programs, Step};
+pub use report::{Conclusion, Report, timestamp};
+pub use run::hold_drill;
+pub use seed::fresh_seed;
+pub use shrink::shrink;
 pub use stage::{Access, Plan, Stage};
+pub use testbed::{ensure_testbed_possible, start_sandbox};
 pub use volume::Volume;

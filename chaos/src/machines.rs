@@ -31,9 +31,10 @@ const KEEP: &str = r#"ip link set lo up
 for address in "$@"; do ip addr add "$address/32" dev lo; done
 echo
 exec cat"#;
-/// Runs the shell line `$2` with the disks that are in the directory `$1`.
+/// Runs the shell line `$2` with the disks that are in the directory `$1`, and with its name as the host name.
 const RUN: &str = r#"mount --bind "$1/srv" /srv
 mount --bind "$1/mnt" /mnt
+hostname "${1##*/}"
 exec sh -ec "$2""#;
 
 /// They have the addresses 10.0.0.1 and so on, which only they can reach. Needs root. Dropping this kills all processes
@@ -128,7 +129,11 @@ impl Machines {
         path.push(":");
         path.push(std::env::var_os("PATH").unwrap_or_default());
         let mut command = Command::new("nsenter");
-        command.arg(net).args(["unshare", "--mount", "sh", "-ec", RUN, "sh"]).arg(disks).arg(shell_line);
+        command
+            .arg(net)
+            .args(["unshare", "--mount", "--uts", "sh", "-ec", RUN, "sh"])
+            .arg(disks)
+            .arg(shell_line);
         command.env("PATH", path);
         Ok(command)
     }

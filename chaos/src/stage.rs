@@ -8,14 +8,12 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
+use mucura_line::{Counts, Quality, Relay, Way};
 use rustix::process::{Pid, Signal, kill_process};
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::{Child, Command};
 use tokio::time::{sleep, timeout};
-
-use crate::line::Quality;
-use crate::relay::{Counts, Relay, Way};
 
 /// Where the lines to all sites begin. Each has the port of the node to which it leads.
 const LINES: IpAddr = IpAddr::V4(Ipv4Addr::new(127, 0, 0, 2));

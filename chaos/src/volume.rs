@@ -4,15 +4,12 @@ use std::fs::File;
 use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use tokio::process::Command;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 
-/// How long one program may take, such as the one that copies a folder.
-const PROGRAM_TIME_MAX: Duration = Duration::from_secs(180);
 /// How long files may stay open on a volume that is to be unmounted.
 const UNMOUNT_TIME_MAX: Duration = Duration::from_secs(30);
 const UNMOUNT_RETRY: Duration = Duration::from_millis(100);
@@ -122,18 +119,6 @@ impl Volume {
     }
 }
 
-/// Runs a program that must succeed. The error has the command and what it printed.
 async fn run(command: &mut Command) -> anyhow::Result<()> {
-    let words: Vec<_> = std::iter::once(command.as_std().get_program())
-        .chain(command.as_std().get_args())
-        .map(|word| word.to_string_lossy().into_owned())
-        .collect();
-    let line = words.join(" ");
-    let output = command.stdin(Stdio::null()).kill_on_drop(true).output();
-    let done = timeout(PROGRAM_TIME_MAX, output).await.with_context(|| format!("{line}: takes too long"))?;
-    let done = done.with_context(|| format!("start {line}"))?;
-    if !done.status.success() {
-        bail!("{line}: {}: {}", done.status, String::from_utf8_lossy(&done.stderr).trim());
-    }
-    Ok(())
+    crate::program::output(command, "").await.map(drop)
 }

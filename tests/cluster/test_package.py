@@ -17,7 +17,7 @@ done
 """
 TRY = """
 dpkg --install "$1"
-mucura --version && mucuractl --version
+mucura --version && mucuractl --version && mucura-chaos --version && test ! -e /usr/bin/mucura-planted
 runuser -u mucura -- test -w /srv/mucura
 systemd-analyze verify mucura.service
 test -f /usr/lib/sysctl.d/90-mucura.conf

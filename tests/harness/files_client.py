@@ -20,6 +20,9 @@ def contents(key: str) -> bytes:
 def main(endpoint: str, action: str, prefix: str) -> None:
     keys = Keys(os.environ["AWS_ACCESS_KEY_ID"], os.environ["AWS_SECRET_ACCESS_KEY"])
     s3 = boto3_client(Site((endpoint,), keys, "us-east-1"))
+    if action == "buckets":
+        print(json.dumps([bucket["Name"] for bucket in s3.list_buckets(Prefix=prefix)["Buckets"]]))
+        return
     if action == "put":
         if BUCKET not in [bucket["Name"] for bucket in s3.list_buckets()["Buckets"]]:
             s3.create_bucket(Bucket=BUCKET)

@@ -90,7 +90,7 @@ class InstalledSite:
     def ctl(self, command: str) -> Any:
         """Runs a command of `mucuractl` on the first machine, and gives its answer."""
         (address,) = re.findall(r"MUCURA_ADMIN=(\S+)", " ".join(self.page.commands))
-        access, secret = self._keys()
+        access, secret = self.root_key()
         environment = {"MUCURA_ADMIN": address, "MUCURA_ACCESS_KEY": access, "MUCURA_SECRET_KEY": secret}
         return json.loads(self.machines.run(1, f"{command} --json", **environment))
 
@@ -102,12 +102,12 @@ class InstalledSite:
 
     def client(self, action: str, prefix: str, machine: int = 1) -> list[str]:
         """Stores files of some sizes, or gives the names of those that are there and right (`harness/files_client.py`)."""
-        access, secret = self._keys()
+        access, secret = self.root_key()
         command = " ".join([*CLIENT, f"http://10.0.0.{machine}:9000", action, prefix])
         path = str(REPOSITORY / "tests")
         answer = self.machines.run(1, command, AWS_ACCESS_KEY_ID=access, AWS_SECRET_ACCESS_KEY=secret, PYTHONPATH=path)
         return list(json.loads(answer))
 
-    def _keys(self) -> list[str]:
+    def root_key(self) -> list[str]:
         lines = self.machines.run(1, "cat /srv/mucura/root.key").splitlines()
         return [line for line in lines if not line.startswith("#")]

@@ -25,6 +25,7 @@ mod join;
 mod machine_memory;
 mod notify;
 mod open_files;
+mod program;
 mod proxies;
 mod rebuild;
 mod rehearsal;
@@ -37,6 +38,8 @@ mod tls;
 mod wire;
 
 pub use commands::run;
+
+pub use program::main;
 
 // Tests run a build that can have the bugs which the simulation plants on purpose. Shipped programs are built
 // without debug assertions, and such a build must not be able to have them.

@@ -1,28 +1,5 @@
 //! The binary `mucura`. All of it is in the library beside it.
 
-use std::process::ExitCode;
-
-use clap::Parser as _;
-use mucura_server::cli::Arguments;
-
-/// Each drive and each pool bounds its own threads. This is above their sum, so that disks which hang take none from others.
-const THREADS_MAX: usize = 4096;
-
-fn main() -> ExitCode {
-    let arguments = Arguments::parse();
-    // No other user of the machine may open the keys, certificates and data that this process writes.
-    rustix::process::umask(rustix::fs::Mode::RWXG | rustix::fs::Mode::RWXO);
-    let runtime =
-        tokio::runtime::Builder::new_multi_thread().max_blocking_threads(THREADS_MAX).enable_all().build();
-    let result = match runtime {
-        Ok(runtime) => runtime.block_on(mucura_server::run(arguments)),
-        Err(error) => Err(anyhow::Error::new(error).context("start the async runtime")),
-    };
-    match result {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            eprintln!("mucura: {error:#}");
-            ExitCode::FAILURE
-        }
-    }
+fn main() -> std::process::ExitCode {
+    mucura_server::main()
 }

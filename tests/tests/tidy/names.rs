@@ -28,13 +28,13 @@ const CRATES: [Restricted; 9] = [
 const PATHS: [Restricted; 9] = [
     Restricted {
         name: "std::fs",
-        owners: &["runtime", "telemetry", "cluster-tools", "tests", "sim", "chaos", "recorded"],
+        owners: &["runtime", "telemetry", "cluster-tools", "tests", "sim", "chaos", "line", "recorded"],
     },
     Restricted { name: "tokio::fs", owners: &["cluster-tools"] },
     Restricted { name: "std::thread", owners: &["runtime", "telemetry", "cluster-tools", "tests", "sim"] },
     Restricted { name: "spawn_blocking", owners: &["runtime"] },
     Restricted { name: "block_in_place", owners: &["runtime"] },
-    Restricted { name: "SystemTime", owners: &["runtime", "cluster-tools", "tests"] },
+    Restricted { name: "SystemTime", owners: &["runtime", "chaos", "cluster-tools", "tests"] },
     // quinn hands these to the congestion control in `mesh`, which must not make any itself.
     Restricted { name: "std::time::Instant", owners: &["runtime", "cluster-tools", "tests", "mesh"] },
     Restricted { name: "SystemRandom", owners: &["runtime", "cluster-tools"] },

@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use anyhow::Context as _;
 use futures_util::future::{join_all, try_join_all};
 use mucura_admin_api::calls::sites::{AcceptSite, InviteSite, ListSites, Site};
-use mucura_chaos::{Quality, Relay};
+use mucura_line::{Quality, Relay};
 use mucura_runtime::Runtime;
 
 use crate::demo::hints;

@@ -2,6 +2,7 @@
 
 use std::io::Write as _;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use anyhow::Context as _;
 use mucura_chaos::{Plan, Stage};
@@ -9,7 +10,7 @@ use serde_json::json;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::signal::unix::{SignalKind, signal};
 
-use crate::LineQuality;
+use super::line::LineQuality;
 
 pub(crate) const EXAMPLES: &str = "Examples:
   mucura-chaos up                                            Lyon and Beijing, with 250 ms between them
@@ -33,8 +34,6 @@ pub(crate) struct UpArguments {
     /// First port; each node takes five [default: those that are free]
     #[arg(long)]
     s3_port: Option<u16>,
-    #[arg(long, default_value_t = 250)]
-    round_trip_ms: u64,
     #[command(flatten)]
     line: LineQuality,
     /// Print the sites as one line of JSON, and answer each word with another one
@@ -51,7 +50,7 @@ pub(crate) async fn run(arguments: UpArguments) -> anyhow::Result<()> {
         nodes: arguments.nodes,
         drives: arguments.drives,
         first_port: arguments.s3_port,
-        quality: arguments.line.quality(arguments.round_trip_ms),
+        quality: arguments.line.quality(Duration::from_millis(250)),
     };
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;

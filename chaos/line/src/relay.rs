@@ -8,14 +8,14 @@ use std::time::Duration;
 
 use rand::SeedableRng;
 use rand::rngs::SmallRng;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::net::UdpSocket;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
-use crate::line::{Direction, Fate, Quality};
+use crate::direction::{Direction, Fate, Quality};
 
 /// The longest packet that UDP carries.
 const PACKET_BYTES_MAX: usize = 65_535;
@@ -38,11 +38,17 @@ pub enum Way {
 }
 
 /// What became of the packets of one direction.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counts {
     pub carried: u64,
     pub carried_bytes: u64,
+    /// Lost on the way, for whichever reason. The next three counters are parts of it.
     pub lost: u64,
+    pub lost_in_bursts: u64,
+    pub lost_in_cuts: u64,
+    pub too_large: u64,
+    pub reordered: u64,
+    pub duplicated: u64,
     /// Lost because too many waited for their turn.
     pub queue_full: u64,
     /// Lost or late because the relay was too slow. What was measured meanwhile says nothing about the sites.
@@ -56,6 +62,11 @@ impl Counts {
             carried: self.carried + other.carried,
             carried_bytes: self.carried_bytes + other.carried_bytes,
             lost: self.lost + other.lost,
+            lost_in_bursts: self.lost_in_bursts + other.lost_in_bursts,
+            lost_in_cuts: self.lost_in_cuts + other.lost_in_cuts,
+            too_large: self.too_large + other.too_large,
+            reordered: self.reordered + other.reordered,
+            duplicated: self.duplicated + other.duplicated,
             queue_full: self.queue_full + other.queue_full,
             faults_of_the_relay: self.faults_of_the_relay + other.faults_of_the_relay,
         }
@@ -106,6 +117,24 @@ struct Packet {
     bytes: Box<[u8]>,
 }
 
+/// The packets under way in one direction. Each queue is in the order of arrival, so those that are overtaken have their own.
+#[derive(Clone)]
+struct Queues {
+    direct: mpsc::Sender<Packet>,
+    overtaken: mpsc::Sender<Packet>,
+}
+
+impl Queues {
+    fn start(lane: &Arc<Mutex<Lane>>, tasks: &mut JoinSet<()>) -> Self {
+        let mut queue = || {
+            let (queue, packets) = mpsc::channel(UNDER_WAY_MAX);
+            tasks.spawn(deliver(packets, lane.clone()));
+            queue
+        };
+        Self { direct: queue(), overtaken: queue() }
+    }
+}
+
 impl Relay {
     /// Carries what comes to `listen` to `target`, and the answers back. The same seed loses the same packets, if they
     /// come in the same order.
@@ -127,11 +156,8 @@ impl Relay {
         };
         let there = lane(there, seed, vec![front.local_addr()?.port()]);
         let back = lane(back, !seed, Vec::new());
-        let (out, packets) = mpsc::channel(UNDER_WAY_MAX);
-        let (answers_out, answers) = mpsc::channel(UNDER_WAY_MAX);
         let mut tasks = JoinSet::new();
-        tasks.spawn(deliver(packets, there.clone()));
-        tasks.spawn(deliver(answers, back.clone()));
+        let (out, answers_out) = (Queues::start(&there, &mut tasks), Queues::start(&back, &mut tasks));
         let carrier = Carrier {
             front: front.clone(),
             target,
@@ -188,8 +214,8 @@ struct Carrier {
     target: SocketAddr,
     there: Arc<Mutex<Lane>>,
     back: Arc<Mutex<Lane>>,
-    out: mpsc::Sender<Packet>,
-    answers_out: mpsc::Sender<Packet>,
+    out: Queues,
+    answers_out: Queues,
 }
 
 struct SenderSocket {
@@ -249,24 +275,31 @@ impl Carrier {
     }
 }
 
-fn carry(
-    lane: &Mutex<Lane>,
-    out: &mpsc::Sender<Packet>,
-    by: &Arc<UdpSocket>,
-    to: Option<SocketAddr>,
-    bytes: &[u8],
-) {
+fn carry(lane: &Mutex<Lane>, out: &Queues, by: &Arc<UdpSocket>, to: Option<SocketAddr>, bytes: &[u8]) {
     let mut lane = lock(lane);
     let Lane { direction, random, counts, .. } = &mut *lane;
+    let mut send = |queue: &mpsc::Sender<Packet>, arrives| {
+        let packet = Packet { arrives, by: by.clone(), to, bytes: bytes.into() };
+        counts.faults_of_the_relay += u64::from(queue.try_send(packet).is_err());
+    };
     match direction.send(Instant::now(), bytes.len(), random) {
-        Fate::Arrives(arrives) => {
-            let packet = Packet { arrives, by: by.clone(), to, bytes: bytes.into() };
-            if out.try_send(packet).is_err() {
-                counts.faults_of_the_relay += 1;
-            }
+        Fate::Arrives(at) => send(&out.direct, at),
+        Fate::ArrivesTwice(at) => {
+            send(&out.direct, at);
+            send(&out.direct, at);
+            counts.duplicated += 1;
         }
-        Fate::Lost => counts.lost += 1,
+        Fate::ArrivesOvertaken(at) => {
+            send(&out.overtaken, at);
+            counts.reordered += 1;
+        }
         Fate::QueueIsFull => counts.queue_full += 1,
+        fate @ (Fate::Lost | Fate::LostInBurst | Fate::LineIsCut | Fate::TooLarge) => {
+            counts.lost += 1;
+            counts.lost_in_bursts += u64::from(fate == Fate::LostInBurst);
+            counts.lost_in_cuts += u64::from(fate == Fate::LineIsCut);
+            counts.too_large += u64::from(fate == Fate::TooLarge);
+        }
     }
 }
 
@@ -361,6 +394,24 @@ mod tests {
         assert!(start.elapsed() >= 2 * delay);
         let counts = relay.counts(Way::Back);
         assert_eq!((counts.carried_bytes, counts.lost), (8 * 200, 0));
+    }
+
+    #[tokio::test]
+    async fn packets_are_reordered_and_duplicated_as_the_counters_say() {
+        let (relay, client) = echo(Quality::default()).await;
+        let (reordered_per_million, duplicated_per_million) = (200_000, 200_000);
+        relay
+            .set(Way::There, Quality { reordered_per_million, duplicated_per_million, ..Quality::default() });
+        for number in 0..100u64 {
+            client.send(&number.to_be_bytes()).await.unwrap();
+        }
+        let mut received = Vec::new();
+        while (received.len() as u64) < 100 + relay.counts(Way::There).duplicated {
+            received.push(receive(&client, Duration::from_secs(10)).await.unwrap());
+        }
+        assert!(received.len() > 105 && relay.counts(Way::There).reordered > 5);
+        assert!(!received.is_sorted());
+        assert!((0..100).all(|number| received.contains(&number)));
     }
 
     #[tokio::test]

@@ -6,16 +6,28 @@ use rand::Rng;
 use tokio::time::Instant;
 
 const MILLION: u32 = 1_000_000;
+/// How much later than its neighbours a reordered packet arrives.
+const DETOUR: Duration = Duration::from_millis(20);
 
 /// How one direction of a line treats packets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Quality {
     /// The time from one end to the other.
     pub delay: Duration,
-    /// The most time that a packet may take beyond that. Packets do not overtake each other.
+    /// The most time that a packet may take beyond that. It does not change the order of packets.
     pub jitter: Duration,
     /// How many of a million packets are lost, on average.
     pub lost_per_million: u32,
+    /// At how many of a million packets a burst of losses begins (the model of Gilbert).
+    pub bursts_per_million: u32,
+    /// How many packets in a row a burst loses, on average.
+    pub burst_packets: u32,
+    /// How many of a million packets are overtaken by those of the next 20 ms.
+    pub reordered_per_million: u32,
+    /// How many of a million packets arrive twice.
+    pub duplicated_per_million: u32,
+    /// Packets with a longer UDP payload vanish, and the sender is not told: an MTU black hole.
+    pub payload_bytes_max: Option<usize>,
     /// `None`: as fast as they come.
     pub bits_per_second: Option<u64>,
     /// The most bytes that may wait for their turn. Packets beyond that are lost.
@@ -31,6 +43,11 @@ impl Default for Quality {
             delay: Duration::ZERO,
             jitter: Duration::ZERO,
             lost_per_million: 0,
+            bursts_per_million: 0,
+            burst_packets: 10,
+            reordered_per_million: 0,
+            duplicated_per_million: 0,
+            payload_bytes_max: None,
             bits_per_second: None,
             queue_bytes: 4 << 20,
             is_cut: false,
@@ -40,41 +57,50 @@ impl Default for Quality {
 
 /// What becomes of a packet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fate {
+pub(crate) enum Fate {
     Arrives(Instant),
+    ArrivesTwice(Instant),
+    ArrivesOvertaken(Instant),
     Lost,
+    LostInBurst,
+    LineIsCut,
+    TooLarge,
     /// It came when too many others waited.
     QueueIsFull,
 }
 
 /// What one direction of a line is doing.
 #[derive(Debug)]
-pub struct Direction {
+pub(crate) struct Direction {
     quality: Quality,
     /// When all packets that wait have left.
     free_at: Instant,
     last_arrival: Instant,
+    is_in_burst: bool,
 }
 
 impl Direction {
-    pub fn new(quality: Quality, now: Instant) -> Self {
-        Self { quality, free_at: now, last_arrival: now }
+    pub(crate) fn new(quality: Quality, now: Instant) -> Self {
+        Self { quality, free_at: now, last_arrival: now, is_in_burst: false }
     }
 
     /// Changes how packets are treated that are sent from now on.
-    pub fn set_quality(&mut self, quality: Quality) {
+    pub(crate) fn set_quality(&mut self, quality: Quality) {
         self.quality = quality;
     }
 
-    pub fn quality(&self) -> Quality {
+    pub(crate) fn quality(&self) -> Quality {
         self.quality
     }
 
     /// Says what becomes of a packet that is sent now.
-    pub fn send(&mut self, now: Instant, bytes: usize, random: &mut impl Rng) -> Fate {
+    pub(crate) fn send(&mut self, now: Instant, bytes: usize, random: &mut impl Rng) -> Fate {
         let quality = self.quality;
         if quality.is_cut {
-            return Fate::Lost;
+            return Fate::LineIsCut;
+        }
+        if quality.payload_bytes_max.is_some_and(|max| bytes > max) {
+            return Fate::TooLarge;
         }
         let bytes = u64::try_from(bytes).unwrap_or(u64::MAX);
         let begins = self.free_at.max(now);
@@ -88,14 +114,31 @@ impl Direction {
             self.free_at = now;
         }
         // A packet that is lost on the way has taken its turn all the same.
-        if random.random_range(0..MILLION) < quality.lost_per_million {
+        self.is_in_burst = match self.is_in_burst {
+            true => !happens(MILLION / quality.burst_packets.clamp(1, MILLION), random),
+            false => happens(quality.bursts_per_million, random),
+        };
+        if self.is_in_burst {
+            return Fate::LostInBurst;
+        }
+        if happens(quality.lost_per_million, random) {
             return Fate::Lost;
         }
         let jitter = random.random_range(0.0..=1.0);
         let arrival = self.free_at.max(now) + quality.delay + quality.jitter.mul_f64(jitter);
         self.last_arrival = self.last_arrival.max(arrival);
-        Fate::Arrives(self.last_arrival)
+        if happens(quality.reordered_per_million, random) {
+            Fate::ArrivesOvertaken(self.last_arrival + DETOUR)
+        } else if happens(quality.duplicated_per_million, random) {
+            Fate::ArrivesTwice(self.last_arrival)
+        } else {
+            Fate::Arrives(self.last_arrival)
+        }
     }
+}
+
+fn happens(per_million: u32, random: &mut impl Rng) -> bool {
+    per_million > 0 && random.random_range(0..MILLION) < per_million
 }
 
 fn time_to_send(bytes: u64, bits_per_second: u64) -> Duration {
@@ -151,8 +194,27 @@ mod tests {
             arrivals(Quality { is_cut: true, ..quality }, 9, Duration::ZERO)
                 .1
                 .iter()
-                .all(|fate| *fate == Fate::Lost)
+                .all(|fate| *fate == Fate::LineIsCut)
         );
+    }
+
+    #[test]
+    fn bursts_lose_as_many_packets_in_a_row_as_was_asked_for() {
+        let quality = Quality { bursts_per_million: 5000, burst_packets: 20, ..Quality::default() };
+        let (_, fates) = arrivals(quality, 100_000, Duration::ZERO);
+        let runs = fates.split(|fate| *fate != Fate::LostInBurst).map(<[Fate]>::len);
+        let bursts: Vec<usize> = runs.filter(|packets| *packets > 0).collect();
+        assert!((380..530).contains(&bursts.len()), "{} bursts", bursts.len());
+        assert!((17..23).contains(&(bursts.iter().sum::<usize>() / bursts.len())));
+    }
+
+    #[test]
+    fn a_black_hole_takes_only_packets_that_are_too_large() {
+        let fate = |max| {
+            arrivals(Quality { payload_bytes_max: Some(max), ..Quality::default() }, 1, Duration::ZERO).1[0]
+        };
+        assert_eq!(fate(PACKET - 1), Fate::TooLarge);
+        assert!(matches!(fate(PACKET), Fate::Arrives(_)));
     }
 
     proptest! {

@@ -104,7 +104,7 @@ pub(crate) async fn machines(arguments: MachinesArguments) -> anyhow::Result<()>
     Ok(())
 }
 
-async fn input_ends() {
+pub(super) async fn input_ends() {
     let mut input = tokio::io::stdin();
     while input.read(&mut [0; 64]).await.is_ok_and(|bytes| bytes > 0) {}
 }

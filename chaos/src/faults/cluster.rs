@@ -1,0 +1,286 @@
+//! Changes to a site that operators make while clients work. Each leaves the site with as many nodes as it had.
+
+use anyhow::{Context as _, ensure};
+
+use super::{Fault, Injection, Need, Radius, process};
+use crate::deployment::{Machine, Site};
+use crate::program::quoted;
+use crate::testbed::{PATIENCE, PROFILE, insist, options, shards, wait_until_laid_out};
+use crate::timing::wait_until;
+
+pub(super) const FAULTS: &[Fault] = &[
+    Fault {
+        name: "add-node",
+        about: "A machine joins and gets its share of the data. Then it is drained and removed again.",
+        radius: Radius::Node,
+        needs: &[Need::Testbed],
+        inject: |fault| Box::pin(add(fault)),
+    },
+    Fault {
+        name: "remove-node",
+        about: "A machine joins. Another one dies, and is taken out with `mucuractl node remove`.",
+        radius: Radius::Node,
+        needs: &[Need::Testbed],
+        inject: |fault| Box::pin(remove(fault)),
+    },
+    Fault {
+        name: "replace-node",
+        about: "A machine dies for good. An empty one joins, and takes its place by `mucuractl node replace`.",
+        radius: Radius::Node,
+        needs: &[Need::Testbed],
+        inject: |fault| Box::pin(replace(fault)),
+    },
+    Fault {
+        name: "drain-node",
+        about: "A machine joins. Another one is emptied with `mucuractl node drain`, and removed.",
+        radius: Radius::Node,
+        needs: &[Need::Testbed],
+        inject: |fault| Box::pin(drain(fault)),
+    },
+    Fault {
+        name: "transfer-leader",
+        about: "The leader hands over to another node, three times.",
+        radius: Radius::Node,
+        needs: &[],
+        inject: |fault| Box::pin(transfer_leader(fault)),
+    },
+    Fault {
+        name: "profile-change",
+        about: "New data is stored with the erasure code 2+1 for a while, in place of 4+2.",
+        radius: Radius::Drive,
+        needs: &[Need::Testbed],
+        inject: |fault| Box::pin(profile_change(fault)),
+    },
+    Fault {
+        name: "takeover",
+        about: "A site goes down, and the other takes over its buckets. It returns, and gets them back.",
+        radius: Radius::Site,
+        needs: &[Need::TwoSites, Need::Testbed],
+        inject: |fault| Box::pin(takeover(fault)),
+    },
+    Fault {
+        name: "restore",
+        about: "Clients pause, a back-up is made, and all nodes of a site lose their metadata. The site is rebuilt from the back-up.",
+        radius: Radius::Site,
+        needs: &[Need::Testbed],
+        inject: |fault| Box::pin(restore(fault)),
+    },
+];
+
+/// The others call a machine's old node at its address for a while after it has become a new one.
+const ADDRESS_REUSED: &[&str] = &["peer refused the connection", "the peer is not a valid node of this site"];
+const LOSE_METADATA: &str = r#"kill_node; rm -r "$DIR/system/node""#;
+
+async fn add(fault: &Injection<'_>) -> anyhow::Result<()> {
+    let new = grow(fault).await?;
+    fault.hold().await;
+    retire(fault, new).await
+}
+
+async fn remove(fault: &Injection<'_>) -> anyhow::Result<()> {
+    let [old] = fault.choose()?;
+    grow(fault).await?;
+    fault.wait_until_healthy().await?;
+    destroy(fault, fault.hit(old)).await?;
+    fault.hold().await;
+    take_out(fault.site, node_id(fault.site, old).await?, &format!("node remove {}", old.name)).await
+}
+
+async fn replace(fault: &Injection<'_>) -> anyhow::Result<()> {
+    let (old, new) = (fault.hit_one()?, fault.site.spare()?);
+    destroy(fault, old).await?;
+    fault.hold().await;
+    join(fault, new).await?;
+    take_out(fault.site, node_id(fault.site, old).await?, &format!("node replace {} {}", old.name, new.name))
+        .await
+}
+
+async fn drain(fault: &Injection<'_>) -> anyhow::Result<()> {
+    let [old] = fault.choose()?;
+    grow(fault).await?;
+    retire(fault, old).await
+}
+
+async fn transfer_leader(fault: &Injection<'_>) -> anyhow::Result<()> {
+    for _ in 0..3 {
+        let before = fault.leader().await?;
+        insist(fault.site, "node transfer-leader").await?;
+        let has_changed =
+            async || (fault.leader().await?.name != before.name).then_some(()).context("the same does");
+        fault.verify("another node leads", has_changed).await;
+        fault.hold_part(3).await;
+    }
+    Ok(())
+}
+
+async fn profile_change(fault: &Injection<'_>) -> anyhow::Result<()> {
+    for profile in ["2+1", PROFILE] {
+        insist(fault.site, &format!("config set storage.profile {profile}")).await?;
+        let is_used = async || {
+            fault
+                .site
+                .status()
+                .await?
+                .placement
+                .filter(|now| now.profile == profile)
+                .context("it shows another")
+        };
+        fault.verify(&format!("the site shows the profile {profile}"), is_used).await;
+        fault.hold_part(2).await;
+    }
+    Ok(())
+}
+
+async fn takeover(fault: &Injection<'_>) -> anyhow::Result<()> {
+    let (away, other) = (fault.site, fault.other_site()?);
+    move_home(fault, other, away).await?;
+    process::kill(fault, &fault.hit_all()).await?;
+    insist(other, &format!("site takeover --yes {}", away.name)).await?;
+    fault
+        .verify(&format!("{} is the home of the buckets", other.name), async || {
+            ensure_home(fault, other, other).await
+        })
+        .await;
+    fault.hold_apart().await;
+    fault.undo().await?;
+    wait_until("the site that returns hears of the takeover", PATIENCE, async || {
+        ensure_home(fault, away, other).await
+    })
+    .await?;
+    move_home(fault, other, away).await
+}
+
+async fn move_home(fault: &Injection<'_>, from: &Site, to: &Site) -> anyhow::Result<()> {
+    let has_moved = async || {
+        for shared in
+            from.shared_buckets(&fault.workload.prefix).await?.iter().filter(|shared| shared.home != to.name)
+        {
+            from.command(&format!("bucket home {} --to {}", shared.bucket, to.name)).await?;
+        }
+        ensure_home(fault, to, to).await
+    };
+    Ok(wait_until(&format!("{} is the home of the buckets", to.name), PATIENCE, has_moved).await?)
+}
+
+async fn ensure_home(fault: &Injection<'_>, witness: &Site, home: &Site) -> anyhow::Result<()> {
+    for shared in witness.shared_buckets(&fault.workload.prefix).await? {
+        ensure!(shared.home == home.name, "{} says that {} is", witness.name, shared.home);
+    }
+    Ok(())
+}
+
+/// Clients pause, as nothing that is newer than a back-up is promised to come back from it.
+async fn restore(fault: &Injection<'_>) -> anyhow::Result<()> {
+    let (testbed, machines) = (fault.testbed()?, fault.hit_all());
+    let (first, others) = machines.split_first().context("no machine")?;
+    let (safe, backup) = (testbed.safe(fault.site), testbed.safe(fault.site).join("backup"));
+    fault.logs.expect(&["the metadata has one copy", "this site was set back to an old state"]);
+    fault.workload.pause().await;
+    wait_until("the sites are in step", fault.patience, async || fault.workload.ensure_replicated(0).await)
+        .await?;
+    insist(fault.site, &format!("metadata backup {}", backup.display())).await?;
+    for machine in &machines {
+        machine.run(LOSE_METADATA).await?;
+        fault
+            .verify_on(machine, "the directories of the nodes are gone", r#"[ ! -e "$DIR/system/node" ]"#)
+            .await;
+    }
+    fault.end();
+    let (safe, backup) = (quoted(safe), quoted(backup));
+    first
+        .run(&format!(
+            r#""$DIR/mucura" rebuild-metadata --kept {safe} --copy {backup} {}; rm -r {backup}; start_node"#,
+            options(first)
+        ))
+        .await?;
+    fault.workload.resume();
+    for machine in others {
+        join(fault, machine).await?;
+    }
+    let has_searched = async || {
+        let metadata: serde_json::Value = fault.site.query("metadata").await?;
+        metadata["rebuilt"]["searched_ms"].as_u64().context("it still does")
+    };
+    wait_until("the site has compared its drives with the back-up", fault.patience, has_searched).await?;
+    Ok(())
+}
+
+/// Makes a new node of a machine whose metadata is of no use, as `docs/operators/recover.md` says.
+pub(super) async fn rejoin<'a>(fault: &Injection<'a>, machine: &'a Machine) -> anyhow::Result<()> {
+    let old = node_id(fault.site, machine).await?;
+    machine.run(LOSE_METADATA).await?;
+    join(fault, machine).await?;
+    let are_taken = async || {
+        ensure!(
+            fault.site.status().await?.drives.iter().all(|drive| drive.node != old),
+            "the old one has some"
+        );
+        Ok(())
+    };
+    wait_until("the new node has the drives", PATIENCE, are_taken).await?;
+    take_out(fault.site, old, &format!("node remove {old}")).await
+}
+
+pub(super) async fn join<'a>(fault: &Injection<'a>, machine: &'a Machine) -> anyhow::Result<()> {
+    fault.logs.expect(ADDRESS_REUSED);
+    fault.testbed()?.join(fault.site, fault.hit(machine)).await
+}
+
+async fn grow<'a>(fault: &Injection<'a>) -> anyhow::Result<&'a Machine> {
+    let new = fault.site.spare()?;
+    join(fault, new).await?;
+    wait_until_laid_out(fault.site).await?;
+    fault
+        .verify("the new machine holds shards", async || {
+            (shard_count(new) > 0).then_some(()).context("it has none")
+        })
+        .await;
+    Ok(new)
+}
+
+/// Drains a machine and removes it, after which it is the spare.
+pub(super) async fn retire<'a>(fault: &Injection<'a>, machine: &'a Machine) -> anyhow::Result<()> {
+    insist(fault.site, &format!("node drain {}", machine.name)).await?;
+    fault.end();
+    let is_empty = async || {
+        let (status, count) = (fault.site.status().await?, shard_count(machine));
+        ensure!(
+            status.placement.as_ref().is_some_and(|now| now.drives < status.drives.len()),
+            "it still gets new data"
+        );
+        status.ensure_healthy().with_context(|| format!("it holds {count} shards"))
+    };
+    wait_until(&format!("{} is drained", machine.name), fault.patience, is_empty).await?;
+    fault.hit(machine).run("stop_node").await?;
+    take_out(fault.site, node_id(fault.site, machine).await?, &format!("node remove {}", machine.name))
+        .await?;
+    destroy(fault, machine).await
+}
+
+async fn destroy(fault: &Injection<'_>, machine: &Machine) -> anyhow::Result<()> {
+    machine.is_member.set(false);
+    machine.run(&format!(r#"{LOSE_METADATA}; find "$DIR"/disk? -mindepth 1 -delete"#)).await?;
+    process::verify_gone(fault, machine).await;
+    Ok(())
+}
+
+/// Repeats a command until the node is gone. The command may fail after it has taken effect.
+async fn take_out(site: &Site, node: u64, command: &str) -> anyhow::Result<()> {
+    let is_gone = async || {
+        if site.status().await?.nodes.iter().any(|listed| listed.id == node) {
+            site.command(command).await?;
+            anyhow::bail!("it is still listed");
+        }
+        Ok(())
+    };
+    Ok(wait_until(&format!("node {node} is removed"), PATIENCE, is_gone).await?)
+}
+
+async fn node_id(site: &Site, machine: &Machine) -> anyhow::Result<u64> {
+    Ok(wait_until("the site lists its nodes", PATIENCE, async || Ok(site.status().await?.node(machine)?.id))
+        .await?)
+}
+
+fn shard_count(machine: &Machine) -> usize {
+    machine.drives.iter().map(|drive| shards::paths(drive).len()).sum()
+}

@@ -1,0 +1,200 @@
+//! Changes bytes in the files of a node behind its back, and watches on the disks that the damage is mended.
+
+use std::fs::File;
+use std::os::unix::fs::FileExt as _;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, ensure};
+use rand::Rng as _;
+use rand::seq::IteratorRandom as _;
+
+use super::{Fault, Injection, Need, Radius, cluster, process};
+use crate::deployment::Machine;
+use crate::testbed::shards::{self, ShardFile};
+use crate::testbed::{PATIENCE, insist};
+use crate::timing::wait_until;
+
+pub(super) const FAULTS: &[Fault] = &[
+    Fault {
+        name: "shard-flips",
+        about: "A bit flips in some shards of one disk. Clients read half of them, and `mucuractl scrub` must find the rest.",
+        radius: Radius::Drive,
+        needs: &[Need::Testbed],
+        inject: |fault| Box::pin(rot(fault, Damage::Flip)),
+    },
+    Fault {
+        name: "shard-truncated",
+        about: "Some shards of one disk lose their end.",
+        radius: Radius::Drive,
+        needs: &[Need::Testbed],
+        inject: |fault| Box::pin(rot(fault, Damage::Truncate)),
+    },
+    Fault {
+        name: "shard-swapped",
+        about: "Some shard files of one disk get the contents of each other.",
+        radius: Radius::Drive,
+        needs: &[Need::Testbed],
+        inject: |fault| Box::pin(rot(fault, Damage::Swap)),
+    },
+    Fault {
+        name: "log-flips",
+        about: "Bits flip in the metadata log of one node. Its machine then joins anew, with the disks that it has.",
+        radius: Radius::Node,
+        needs: &[Need::Testbed],
+        inject: |fault| Box::pin(log_flips(fault)),
+    },
+    Fault {
+        name: "state-flips",
+        about: "Bits flip in the state store of one node while it is stopped.",
+        radius: Radius::Node,
+        needs: &[Need::Testbed],
+        inject: |fault| Box::pin(state_flips(fault)),
+    },
+];
+
+pub(super) const SHARDS_DAMAGED: &[&str] = &["damaged shard moved to quarantine", "scrub found damage"];
+/// sled may panic on a damaged file, which the node catches.
+const STATE_DAMAGED: &[&str] =
+    &["state store is damaged", "state store failed", "state store does not open", "/sled-0."];
+const SHARDS_MAX: usize = 24;
+const METADATA_FLIPS: usize = 40;
+
+#[derive(Clone, Copy)]
+pub(super) enum Damage {
+    Flip,
+    Truncate,
+    Swap,
+}
+
+/// Damaged shards, each with the bytes that it had before.
+pub(super) struct Rot(Vec<(ShardFile, Vec<u8>)>);
+
+async fn rot(fault: &Injection<'_>, damage: Damage) -> anyhow::Result<()> {
+    let [machine] = fault.choose()?;
+    Rot::cause(fault, machine, damage).await?.hold(fault).await.wait_until_mended(fault).await
+}
+
+impl Rot {
+    /// Takes shards of objects that stay, as only these must be mended, and of chunks that can lose one more.
+    pub(super) async fn cause<'a>(
+        fault: &Injection<'a>,
+        machine: &'a Machine,
+        damage: Damage,
+    ) -> anyhow::Result<Self> {
+        fault.logs.expect(SHARDS_DAMAGED);
+        let archive = fault.workload.archive_keys(fault.site_number());
+        let files = fault
+            .shuffled(shards::paths(fault.hit_drive(machine, 2)?))
+            .into_iter()
+            .filter_map(ShardFile::read);
+        let files = files.filter(|shard| shard.parity_shards > 1 && archive.contains(&shard.key));
+        let shards: Vec<_> = files
+            .filter_map(|shard| std::fs::read(&shard.path).ok().map(|bytes| (shard, bytes)))
+            .take(SHARDS_MAX)
+            .collect();
+        let mut changed = 0;
+        for ((shard, bytes), (_, next)) in shards.iter().zip(shards.iter().cycle().skip(1)) {
+            let done = match damage {
+                Damage::Flip => flip_bits(fault, &shard.path, 1),
+                Damage::Truncate => std::fs::write(
+                    &shard.path,
+                    &bytes[..fault.random.borrow_mut().random_range(0..bytes.len().max(1))],
+                ),
+                Damage::Swap => std::fs::write(&shard.path, next),
+            };
+            changed += usize::from(done.is_ok() && std::fs::read(&shard.path).is_ok_and(|now| now != *bytes));
+        }
+        fault.record.borrow_mut().damaged_shards = shards.len();
+        let sign = format!("{changed} shard files have other bytes");
+        fault
+            .verify(&sign, async || (changed > 0).then_some(()).context("the drive has no shard to damage"))
+            .await;
+        Ok(Self(shards))
+    }
+
+    pub(super) async fn hold(self, fault: &Injection<'_>) -> Self {
+        let is_read = |key: &str| self.0.iter().step_by(2).any(|(shard, _)| shard.key == key);
+        tokio::join!(fault.hold(), fault.workload.read_archive(fault.site_number(), is_read));
+        self
+    }
+
+    pub(super) async fn wait_until_mended(&self, fault: &Injection<'_>) -> anyhow::Result<()> {
+        insist(fault.site, "scrub").await?;
+        let is_mended = |(shard, bytes): &&(ShardFile, Vec<u8>)| {
+            // A shard may be rebuilt on another drive, under the same name.
+            let name = shard.path.ancestors().nth(3).and_then(|drive| shard.path.strip_prefix(drive).ok());
+            let drives = fault.site.machines.iter().flat_map(|machine| &machine.drives);
+            let copies: Vec<Vec<u8>> =
+                drives.filter_map(|drive| std::fs::read(drive.join(name?)).ok()).collect();
+            !copies.is_empty() && copies.iter().all(|copy| copy == bytes)
+        };
+        let are_mended = async || {
+            let mended = self.0.iter().filter(is_mended).count();
+            fault.record.borrow_mut().mended_shards = mended;
+            ensure!(mended == self.0.len(), "{mended} of {} do", self.0.len());
+            Ok(())
+        };
+        Ok(wait_until("the damaged shards have their old bytes again", fault.patience, are_mended).await?)
+    }
+}
+
+async fn log_flips(fault: &Injection<'_>) -> anyhow::Result<()> {
+    let machine = fault.hit_one()?;
+    fault.logs.expect(&["node ends"]);
+    process::kill(fault, &[machine]).await?;
+    flip_in_metadata(fault, machine, "wal/*.wal").await?;
+    fault.undo().await?;
+    fault.hold().await;
+    cluster::rejoin(fault, machine).await
+}
+
+async fn state_flips(fault: &Injection<'_>) -> anyhow::Result<()> {
+    let machine = fault.hit_one()?;
+    fault.logs.expect(STATE_DAMAGED);
+    fault.install(machine, "stop_node", "is_running || start_node").await?;
+    flip_in_metadata(fault, machine, "state/sled-*/db").await?;
+    fault.undo().await?;
+    wait_until("the node answers", PATIENCE, async || {
+        fault.workload.ensure_answers(fault.site, machine).await
+    })
+    .await?;
+    fault.hold().await;
+    Ok(())
+}
+
+async fn flip_in_metadata(fault: &Injection<'_>, machine: &Machine, pattern: &str) -> anyhow::Result<()> {
+    let files = format!(r#""$DIR"/system/node/meta/{pattern}"#);
+    let checksum = format!("cat {files} | cksum");
+    let before = machine.run(&checksum).await?;
+    for path in machine.run(&format!("ls {files}")).await?.lines().map(PathBuf::from) {
+        flip_bits(fault, &path, METADATA_FLIPS).with_context(|| format!("change {}", path.display()))?;
+    }
+    fault
+        .verify_on(
+            machine,
+            "the files have another checksum",
+            &format!(r#"[ "$({checksum})" != "{}" ]"#, before.trim()),
+        )
+        .await;
+    Ok(())
+}
+
+/// Leaves out zeros, which fill the unused parts of files.
+fn flip_bits(fault: &Injection<'_>, path: &Path, count: usize) -> std::io::Result<()> {
+    let (bytes, file) = (std::fs::read(path)?, File::options().write(true).open(path)?);
+    let random = &mut *fault.random.borrow_mut();
+    let used = (0..).zip(bytes).filter(|(_, byte)| *byte != 0);
+    let mut places = vec![(0, 0); count];
+    let found = used.choose_multiple_fill(random, &mut places);
+    places[..found].iter().try_for_each(|(offset, byte)| {
+        file.write_all_at(&[byte ^ (1u8 << random.random_range(0..8))], *offset)
+    })
+}
+
+/// Makes the next read of each shard go to the disk.
+pub(super) fn evict_from_cache(drive: &Path) {
+    for file in shards::paths(drive).into_iter().filter_map(|path| File::open(path).ok()) {
+        // A shard that stays in the cache is merely read without an error.
+        rustix::fs::fadvise(file, 0, None, rustix::fs::Advice::DontNeed).ok();
+    }
+}

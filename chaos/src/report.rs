@@ -1,0 +1,308 @@
+//! What a drill leaves behind: its verdict with all that led to it, as JSON, as a page, and as text.
+
+mod chart;
+mod page;
+mod text;
+mod wording;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use std::io::{BufWriter, Write as _};
+use std::path::Path;
+
+use anyhow::{Context as _, ensure};
+use mucura_line::Counts;
+use serde::{Deserialize, Serialize};
+use tokio::process::Command;
+
+use crate::faults::FaultRecord;
+use crate::judge::{Findings, Promise, availability, judge};
+use crate::plan::DrillPlan;
+use crate::program::output;
+use crate::request::{Phase, Request, Verb};
+
+/// It rises when a field of `report.json` goes or changes its meaning. New fields may come at any time.
+const SCHEMA_VERSION: u32 = 1;
+/// If the drill's own clients began later than this, its machine was too busy to blame a site for being slow.
+const OWN_DELAY_MAX_S: f64 = 3.0;
+
+/// The numbers are the exit codes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Conclusion {
+    Passed = 0,
+    Violated = 1,
+    Inconclusive = 2,
+    HarnessFailed = 3,
+}
+
+/// `docs/reference/drill-report.md` describes the fields.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Report {
+    schema_version: u32,
+    pub verdict: Conclusion,
+    pub plan: DrillPlan,
+    pub began: String,
+    pub(crate) duration_s: f64,
+    pub is_real: bool,
+    commit: Option<String>,
+    pub(crate) sites: Vec<SiteSummary>,
+    pub(crate) failures: Vec<String>,
+    pub(crate) findings: Findings,
+    figures: Vec<Figure>,
+    requests: BTreeMap<Verb, usize>,
+    pub(crate) faults: Vec<FaultRecord>,
+    pub(crate) line: Option<Counts>,
+    pub(crate) own_delay_s: f64,
+    pub(crate) samples: Vec<Sample>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct SiteSummary {
+    pub(crate) name: String,
+    pub(crate) nodes: usize,
+    pub(crate) drives: usize,
+    pub(crate) profile: String,
+    pub(crate) versions: BTreeSet<String>,
+}
+
+/// What a site said of itself at one moment. A field is None if it did not say.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Sample {
+    pub(crate) at_s: f64,
+    pub(crate) site: usize,
+    /// The name of the leader, and its term.
+    pub(crate) leader: Option<(String, u64)>,
+    pub(crate) stripes_at_risk: Option<u64>,
+    pub(crate) lag_s: Option<u64>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Measure {
+    OutageS,
+    ErrorsPercent,
+    RecoveryS,
+    LostDataS,
+    MedianLatencyMs,
+    P99LatencyMs,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct Figure {
+    measure: Measure,
+    value: f64,
+    limit: Option<u16>,
+}
+
+impl Figure {
+    fn is_exceeded(&self) -> bool {
+        self.limit.is_some_and(|limit| self.value > limit.into())
+    }
+}
+
+/// The time in UTC, such as `2026-12-25T10:15:00Z`.
+pub fn timestamp() -> String {
+    let now = time::OffsetDateTime::from(crate::timing::wall_time());
+    format!("{}T{:02}:{:02}:{:02}Z", now.date(), now.hour(), now.minute(), now.second())
+}
+
+impl Report {
+    pub(crate) async fn begin(plan: &DrillPlan, is_real: bool) -> Self {
+        let (sites, failures, findings, figures, requests, faults, samples) = Default::default();
+        Self {
+            schema_version: SCHEMA_VERSION,
+            verdict: Conclusion::HarnessFailed,
+            plan: plan.clone(),
+            began: timestamp(),
+            duration_s: 0.0,
+            is_real,
+            commit: commit_of(&plan.programs.server).await,
+            sites,
+            failures,
+            findings,
+            figures,
+            requests,
+            faults,
+            line: None,
+            own_delay_s: 0.0,
+            samples,
+        }
+    }
+
+    /// # Errors
+    /// The folder has no report of a version that this program knows.
+    pub fn read(folder: &Path) -> anyhow::Result<Self> {
+        let path = folder.join("report.json");
+        let read = || {
+            let json: serde_json::Value = serde_json::from_slice(&std::fs::read(&path)?)?;
+            let version = &json["schema_version"];
+            ensure!(
+                *version == SCHEMA_VERSION,
+                "it has schema version {version}, and this program reads {SCHEMA_VERSION}"
+            );
+            Ok(serde_json::from_value(json)?)
+        };
+        read().with_context(|| format!("read {}", path.display()))
+    }
+
+    pub fn broken_promises(&self) -> Vec<Promise> {
+        self.findings.broken()
+    }
+
+    pub(crate) fn conclude(&mut self, history: &[Request]) {
+        judge(history, &self.faults, &mut self.findings);
+        for request in history.iter().filter(|request| request.phase == Phase::Load) {
+            *self.requests.entry(request.verb).or_default() += 1;
+        }
+        self.check_faults();
+        self.measure(history);
+        let has_wrong_data = self.findings.broken().iter().any(|promise| *promise <= Promise::Convergence);
+        self.verdict = if !self.failures.is_empty() && !has_wrong_data {
+            Conclusion::HarnessFailed
+        } else if !self.findings.broken().is_empty() {
+            Conclusion::Violated
+        } else if self.findings.0.values().any(|finding| !finding.doubts.is_empty()) {
+            Conclusion::Inconclusive
+        } else {
+            Conclusion::Passed
+        };
+    }
+
+    fn check_faults(&mut self) {
+        let has_overdue = self.findings.broken().contains(&Promise::Recovery);
+        for fault in &self.faults {
+            let FaultRecord { name, damaged_shards, mended_shards, .. } = fault;
+            self.findings.checked(Promise::Coverage, 1);
+            if fault.evidence.is_empty() || !fault.doubts.is_empty() {
+                self.findings.doubt(
+                    Promise::Coverage,
+                    format!("The fault {name} was not seen to be in force. {}", fault.doubts.join(" ")),
+                );
+            }
+            self.findings.checked(Promise::Rot, *mended_shards);
+            if mended_shards < damaged_shards && has_overdue {
+                self.findings.violated(
+                    Promise::Rot,
+                    format!("{name}: {mended_shards} of {damaged_shards} damaged shards were mended."),
+                );
+            }
+        }
+    }
+
+    fn measure(&mut self, history: &[Request]) {
+        let limits = self.plan.drill.limits;
+        let promised = history.iter().filter(|request| request.is_promised());
+        let count = promised.clone().count();
+        if count == 0 {
+            return self.findings.doubt(Promise::Coverage, "No client has worked.".to_owned());
+        }
+        self.findings.checked(Promise::Availability, count);
+        let recovery_s =
+            self.faults.iter().filter_map(|fault| Some(fault.recovered_s? - fault.ended_s)).reduce(f64::max);
+        let figures = [
+            (Measure::OutageS, Some(availability::longest_outage_s(history)), Some(limits.outage_s)),
+            (
+                Measure::ErrorsPercent,
+                Some(availability::errors_percent(history)),
+                Some(limits.errors_percent),
+            ),
+            (Measure::RecoveryS, recovery_s, Some(limits.recovery_s)),
+            (
+                Measure::LostDataS,
+                availability::lost_data_window_s(history, &self.faults),
+                Some(limits.lost_data_s),
+            ),
+            (Measure::MedianLatencyMs, latency_ms(promised.clone(), 50), None),
+            (Measure::P99LatencyMs, latency_ms(promised, 99), None),
+        ];
+        self.figures = figures
+            .into_iter()
+            .filter_map(|(measure, value, limit)| Some(Figure { measure, value: value?, limit }))
+            .collect();
+        for figure in self.figures.iter().filter(|figure| figure.is_exceeded()) {
+            let promise = match figure.measure {
+                Measure::RecoveryS | Measure::LostDataS => Promise::Recovery,
+                _ => Promise::Availability,
+            };
+            let text = format!(
+                "{}: {}, and the limit is {}.",
+                figure.measure.wording().name,
+                figure.value_text(),
+                figure.limit_text()
+            );
+            if self.own_delay_s > OWN_DELAY_MAX_S {
+                self.findings.doubt(
+                    promise,
+                    format!("{text} But the drill itself stood still for {:.0} s.", self.own_delay_s),
+                );
+            } else {
+                self.findings.violated(promise, text);
+            }
+        }
+    }
+
+    pub(crate) fn write(&self, folder: &Path, history: &[Request]) -> anyhow::Result<()> {
+        let mut lines = BufWriter::new(File::create(folder.join("history.jsonl"))?);
+        for request in history {
+            serde_json::to_writer(&mut lines, request)?;
+            writeln!(lines)?;
+        }
+        lines.flush()?;
+        std::fs::write(folder.join("report.html"), page::render(self, history, folder).into_string())?;
+        Ok(std::fs::write(folder.join("report.json"), serde_json::to_string_pretty(self)?)?)
+    }
+}
+
+/// The time within which so many percent of the successful requests were answered.
+fn latency_ms<'a>(requests: impl Iterator<Item = &'a Request>, percent: usize) -> Option<f64> {
+    let mut times: Vec<f64> = requests
+        .filter(|request| !request.has_failed())
+        .map(|request| (request.ended_s - request.began_s) * 1000.0)
+        .collect();
+    times.sort_by(f64::total_cmp);
+    times.get(times.len().checked_sub(1)? * percent / 100).copied()
+}
+
+/// The commit of the checkout in which a program lies. An installed program has none.
+async fn commit_of(program: &Path) -> Option<String> {
+    let mut git = Command::new("git");
+    git.current_dir(program.parent()?).args(["--no-optional-locks", "rev-parse", "--short=12", "HEAD"]);
+    Some(output(&mut git, "").await.ok()?.trim().to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::{Drill, Programs};
+
+    /// The verdict on a run with one fault, and one write that took so long.
+    async fn verdict(write_s: f64, spoil: impl FnOnce(&mut Report)) -> Conclusion {
+        let plan = DrillPlan::new(Drill::find("lose-node").unwrap(), 1, 1, Programs::default()).unwrap();
+        let mut report = Report::begin(&plan, false).await;
+        report.faults.push(FaultRecord {
+            evidence: vec!["gone".into()],
+            recovered_s: Some(5.0),
+            ..FaultRecord::default()
+        });
+        spoil(&mut report);
+        report.conclude(&[Request { verb: Verb::Put, ended_s: write_s, ..Request::default() }]);
+        report.verdict
+    }
+
+    #[tokio::test]
+    async fn a_run_passes_only_within_its_limits_and_with_every_fault_in_force() {
+        assert_eq!(verdict(1.0, |_| {}).await, Conclusion::Passed);
+        assert_eq!(verdict(16.0, |_| {}).await, Conclusion::Violated);
+        assert_eq!(
+            verdict(1.0, |report| report.faults[0].recovered_s = Some(181.0)).await,
+            Conclusion::Violated
+        );
+        assert_eq!(verdict(16.0, |report| report.own_delay_s = 10.0).await, Conclusion::Inconclusive);
+        assert_eq!(verdict(1.0, |report| report.faults[0].evidence.clear()).await, Conclusion::Inconclusive);
+        assert_eq!(
+            verdict(1.0, |report| report.failures.push("no nft".into())).await,
+            Conclusion::HarnessFailed
+        );
+    }
+}

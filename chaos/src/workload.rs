@@ -1,0 +1,212 @@
+//! The clients of a drill: one at each node. They begin operations at a fixed rate, whether or not earlier ones are answered.
+
+mod body;
+mod buckets;
+mod client;
+mod mix;
+mod s3;
+
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeSet, HashMap};
+use std::time::Duration;
+
+use futures_util::StreamExt as _;
+use futures_util::future::join_all;
+use futures_util::stream::{FuturesUnordered, iter};
+use rand::rngs::SmallRng;
+use rand::{Rng as _, SeedableRng as _};
+use tokio::time::{Instant, sleep, sleep_until};
+
+use self::body::Body;
+use self::client::Client;
+use self::s3::{Call, S3};
+use crate::deployment::{Deployment, Machine, Site};
+use crate::request::{Bucket, Phase, Request};
+use crate::timing::Clock;
+
+pub(crate) const BUCKET_PREFIX: &str = "mucura-drill-";
+/// The most operations of one client that may wait for answers.
+const UNDER_WAY_MAX: usize = 64;
+/// Requests at once when many objects are stored, read or deleted in one go.
+const AT_ONCE: usize = 6;
+/// How many of its newest objects are looked for at the other site when a site goes away.
+const PROBES: usize = 30;
+
+pub(crate) struct Workload<'a> {
+    deployment: &'a Deployment,
+    pub(crate) clock: Clock,
+    /// The names of all buckets of this run begin with it.
+    pub(crate) prefix: String,
+    s3: S3,
+    /// All bodies that were sent, by ETag.
+    bodies: RefCell<HashMap<String, Body>>,
+    archive: RefCell<Vec<Archived>>,
+    history: RefCell<Vec<Request>>,
+    last_id: Cell<u64>,
+    is_paused: Cell<bool>,
+    under_way: Cell<usize>,
+    /// The longest that an operation began after its time, because the drill itself got no processor.
+    pub(crate) delay_max: Cell<Duration>,
+}
+
+/// An object that a site has acknowledged, and that nobody changes or deletes.
+#[derive(Clone)]
+struct Archived {
+    site: usize,
+    bucket: Bucket,
+    key: String,
+    size: usize,
+}
+
+impl<'a> Workload<'a> {
+    /// The clients are paused at first.
+    pub(crate) fn new(deployment: &'a Deployment, clock: Clock) -> anyhow::Result<Self> {
+        let prefix = format!("{BUCKET_PREFIX}{:08x}", deployment.run_id);
+        let (bodies, archive, history, last_id, under_way, delay_max) = Default::default();
+        Ok(Self {
+            deployment,
+            clock,
+            prefix,
+            s3: S3::new()?,
+            bodies,
+            archive,
+            history,
+            last_id,
+            is_paused: true.into(),
+            under_way,
+            delay_max,
+        })
+    }
+
+    /// Runs for as long as it is polled. Each client begins `rate` operations a second, on average.
+    pub(crate) async fn run(&self, seed: u64, rate: u16) {
+        let sites = self.deployment.sites.iter().enumerate();
+        let machines =
+            sites.flat_map(|(number, site)| site.machines.iter().map(move |machine| (number, machine)));
+        join_all(machines.map(|(site, machine)| self.run_client(site, machine, seed, rate))).await;
+    }
+
+    async fn run_client(&self, site: usize, machine: &Machine, seed: u64, rate: u16) {
+        let bucket = Bucket { site: Some(site), is_versioned: false };
+        let client = Client { workload: self, site, machine, bucket, phase: Phase::Load };
+        let mut random = crate::seed::stream(seed, &format!("client of {} at site {site}", machine.name));
+        let (mut operations, mut due) = (FuturesUnordered::new(), Instant::now());
+        loop {
+            tokio::select! {
+                Some(()) = operations.next() => self.under_way.update(|count| count - 1),
+                () = sleep_until(due) => {
+                    if !self.is_paused.get() && machine.is_member.get() {
+                        self.delay_max.update(|max| max.max(due.elapsed()));
+                        if operations.len() < UNDER_WAY_MAX {
+                            self.under_way.update(|count| count + 1);
+                            operations.push(Box::pin(mix::act(client, SmallRng::from_rng(&mut random))));
+                        } else {
+                            client.skip();
+                        }
+                    }
+                    due += Duration::from_secs_f64(random.random_range(0.0..2.0) / f64::from(rate));
+                }
+            }
+        }
+    }
+
+    pub(crate) fn resume(&self) {
+        self.is_paused.set(false);
+    }
+
+    /// Returns once no operation is under way, which the time limit of each request bounds.
+    pub(crate) async fn pause(&self) {
+        self.is_paused.set(true);
+        while self.under_way.get() > 0 {
+            sleep(Duration::from_millis(50)).await;
+        }
+    }
+
+    pub(crate) fn take_history(&self) -> Vec<Request> {
+        self.history.take()
+    }
+
+    pub(crate) fn acknowledged_writes(&self, site: usize) -> u64 {
+        let counts = |request: &Request| request.site == site && request.verb.writes() && request.is_done();
+        self.history.borrow().iter().map(|request| u64::from(counts(request))).sum()
+    }
+
+    /// The keys of the objects of a site whose shards must stay until the end of the drill.
+    pub(crate) fn archive_keys(&self, site: usize) -> BTreeSet<String> {
+        self.archive
+            .borrow()
+            .iter()
+            .filter(|object| object.site == site)
+            .map(|object| object.key.clone())
+            .collect()
+    }
+
+    /// Reads some of these objects now, so that clients meet a fault on the drives for sure.
+    pub(crate) async fn read_archive(&self, site: usize, is_wanted: impl Fn(&str) -> bool) {
+        let objects = self.newest(|object| {
+            object.site == site && object.size <= mix::WHOLE_READ_BYTES_MAX && is_wanted(&object.key)
+        });
+        let read = async |object: &Archived| {
+            drop(self.client(site, object.bucket, Phase::Load).get(&object.key).await)
+        };
+        iter(&objects).for_each_concurrent(AT_ONCE, |object| read(object)).await;
+    }
+
+    /// Asks the other site for what `origin` has stored last. What it cannot give would be lost if `origin` never came back.
+    pub(crate) async fn probe_replicas(&self, origin: usize) {
+        let objects = self.newest(|object| object.site == origin && object.bucket.site.is_none());
+        let probe = async |object: &Archived| {
+            self.client(origin, object.bucket, Phase::Probe).head(&object.key).await;
+            let read = async || self.client(1 - origin, object.bucket, Phase::Probe).get(&object.key).await;
+            // A busy site answers with the same 503 as one that lacks the bytes.
+            if read().await.has_failed() {
+                sleep(Duration::from_secs(2)).await;
+                read().await;
+            }
+        };
+        join_all(objects.iter().map(probe)).await;
+    }
+
+    /// Fails if a node gives no answer at all, not even an error.
+    pub(crate) async fn ensure_answers(&self, site: &Site, machine: &Machine) -> anyhow::Result<()> {
+        Ok(self.s3.send(site, machine, Call::new(http::Method::OPTIONS, "/")).await.map(drop)?)
+    }
+
+    async fn add_to_archive(&self, client: Client<'_>, size: usize) {
+        let stored = client.put(&format!("archive/{}", self.next_id()), size).await;
+        if stored.is_done() {
+            self.archive.borrow_mut().push(Archived {
+                site: stored.site,
+                bucket: stored.bucket,
+                key: stored.key,
+                size,
+            });
+        }
+    }
+
+    fn newest(&self, is_wanted: impl Fn(&Archived) -> bool) -> Vec<Archived> {
+        self.archive.borrow().iter().rev().filter(|object| is_wanted(object)).take(PROBES).cloned().collect()
+    }
+
+    /// The clients of the nodes that no fault has hit take turns.
+    fn client(&self, site: usize, bucket: Bucket, phase: Phase) -> Client<'_> {
+        let machines = &self.deployment.sites[site].machines;
+        let turn = crate::seed::stream(self.next_id(), "turn").random_range(0..machines.len());
+        let in_turn = machines[turn..].iter().chain(machines);
+        let machine = in_turn.min_by_key(|machine| (!machine.is_member.get(), machine.is_hit.get()));
+        Client { workload: self, site, machine: machine.unwrap_or(&machines[turn]), bucket, phase }
+    }
+
+    fn bucket_name(&self, bucket: Bucket) -> String {
+        format!("{}-{bucket}", self.prefix)
+    }
+
+    fn next_id(&self) -> u64 {
+        self.last_id.update(|id| id + 1);
+        self.last_id.get()
+    }
+
+    fn record(&self, request: &Request) {
+        self.history.borrow_mut().push(request.clone());
+    }
+}

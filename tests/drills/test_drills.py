@@ -1,0 +1,55 @@
+"""Sites keep their promises through the drills."""
+
+import json
+import re
+from collections import Counter
+from pathlib import Path
+
+import pytest
+import tomllib
+
+from harness.demo import REPOSITORY
+from harness.drills import KEPT_REPORTS, chaos, hold
+
+DRILLS = [drill["name"] for drill in tomllib.loads((REPOSITORY / "chaos/src/drills.toml").read_text())["drill"]]
+REGRESSIONS = sorted((REPOSITORY / "tests/regressions/drills").glob("*.json"))
+
+
+def test_a_mix_of_faults_passes_and_leaves_a_whole_report() -> None:
+    report = hold(KEPT_REPORTS, "run", "mix", "--seed=1")
+    folder = report.pop("folder")
+    assert len([finding for finding in report["findings"].values() if finding["checked"]]) == 15, "a promise was not tested"
+    assert len(report["requests"]) == 12, "a kind of request was never sent"
+    assert all(report["line"][counter] for counter in ("carried", "lost", "reordered", "duplicated"))
+    assert len((folder / "history.jsonl").read_text().splitlines()) > sum(report["requests"].values())
+    assert len(list(folder.glob("logs/*.log"))) == 8
+
+    reference = (REPOSITORY / "docs/reference/drill-report.md").read_text()
+    assert re.findall(r"^\| `(\w+)` \|", reference, re.M) == list(report)
+    page = (folder / "report.html").read_text()
+    assert page.count("<svg") == 10 and page.count('<rect class="fault"') == 10 * len(report["faults"])
+    assert not re.search(r"<script|<link|src=|href=|url\(|NaN", page)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("name", [name for name in DRILLS if name not in ("mix", "random")])
+def test_every_drill_passes(name: str, seed: int) -> None:
+    hold(KEPT_REPORTS, "run", name, f"--seed={seed}")
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("plan", REGRESSIONS, ids=lambda plan: plan.stem)
+def test_a_regression_stays_mended(plan: Path) -> None:
+    hold(KEPT_REPORTS, "replay", plan)
+
+
+@pytest.mark.full
+@pytest.mark.alone
+def test_two_hours_of_random_faults(seed: int) -> None:
+    seconds, requests, in_force = 0.0, 0, Counter[str]()
+    kinds = [fault["name"] for fault in json.loads(chaos("list", "--faults", "--json").stdout)["faults"]]
+    while seconds < 2 * 3600 or requests < 100_000 or min(in_force[kind] for kind in kinds) < 5:
+        report = hold(KEPT_REPORTS, "run", "random", f"--seed={seed + requests}")
+        seconds, requests = seconds + report["duration_s"], requests + sum(report["requests"].values())
+        in_force.update(fault["name"] for fault in report["faults"])
+        print(f"{seconds / 60:.0f} minutes, {requests} requests, {in_force.total()} faults")

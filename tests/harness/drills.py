@@ -1,0 +1,37 @@
+"""Runs `mucura-chaos` as people do, and reads its reports."""
+
+import json
+import os
+import subprocess
+from pathlib import Path
+from typing import Any
+
+from .demo import REPOSITORY, binary
+
+PASSED, VIOLATED, INCONCLUSIVE, HARNESS_FAILED, USAGE = range(5)
+# Reports of drills that should pass stay here, as they are all that tells why one did not.
+KEPT_REPORTS = REPOSITORY / "target" / "test-logs" / "drills"
+_TIME_MAX_S = 4 * 3600 if os.environ.get("MUCURA_FULL") == "1" else 1200
+
+
+def chaos(*arguments: str | Path, status: int = PASSED, cwd: Path | None = None, **variables: str) -> subprocess.CompletedProcess[str]:
+    command = [binary("mucura-chaos"), *arguments]
+    done = subprocess.run(
+        command, cwd=cwd, env=os.environ | variables, input="", capture_output=True, text=True, timeout=_TIME_MAX_S, check=False
+    )
+    assert done.returncode == status, f"{done.stderr[-4000:]}{done.stdout[-4000:]}"
+    return done
+
+
+def hold(reports: Path, *arguments: str | Path, status: int = PASSED, **variables: str) -> dict[str, Any]:
+    """Runs a command that holds a drill, and gives its last report."""
+    printed = chaos(*arguments, "--reports", reports, status=status, **variables).stdout
+    return read_report(Path(printed.rpartition("Report: ")[2].strip()).parent)
+
+
+def read_report(folder: Path) -> dict[str, Any]:
+    return dict(json.loads((folder / "report.json").read_text()), folder=folder)
+
+
+def broken(report: dict[str, Any]) -> set[str]:
+    return {promise for promise, finding in report["findings"].items() if finding["violated"]}
