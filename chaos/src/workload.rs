@@ -149,7 +149,7 @@ impl<'a> Workload<'a> {
         let read = async |object: &Archived| {
             drop(self.client(site, object.bucket, Phase::Load).get(&object.key).await)
         };
-        iter(&objects).for_each_concurrent(AT_ONCE, |object| read(object)).await;
+        iter(&objects).for_each_concurrent(AT_ONCE, read).await;
     }
 
     /// Asks the other site for what `origin` has stored last. What it cannot give would be lost if `origin` never came back.
