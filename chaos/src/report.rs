@@ -157,6 +157,7 @@ impl Report {
         }
         self.check_faults();
         self.measure(history);
+        self.excuse_slowness();
         let has_wrong_data = self.findings.broken().iter().any(|promise| *promise <= Promise::Convergence);
         self.verdict = if !self.failures.is_empty() && !has_wrong_data {
             Conclusion::HarnessFailed
@@ -231,14 +232,24 @@ impl Report {
                 figure.value_text(),
                 figure.limit_text()
             );
-            if self.own_delay_s > OWN_DELAY_MAX_S {
-                self.findings.doubt(
-                    promise,
-                    format!("{text} But the drill itself stood still for {:.0} s.", self.own_delay_s),
-                );
-            } else {
-                self.findings.violated(promise, text);
-            }
+            self.findings.violated(promise, text);
+        }
+    }
+
+    /// Turns the violations that are only about time into doubts, if the drill's own machine was too busy.
+    fn excuse_slowness(&mut self) {
+        let timed = [Promise::Availability, Promise::Recovery, Promise::Rot, Promise::Garbage];
+        let delay_s = self.own_delay_s;
+        for (_, finding) in self
+            .findings
+            .0
+            .iter_mut()
+            .filter(|(promise, _)| delay_s > OWN_DELAY_MAX_S && timed.contains(promise))
+        {
+            finding.violated = 0;
+            finding.doubts.extend(finding.violations.drain(..).map(|violation| {
+                format!("The machine of the drill was so busy that its clients began up to {delay_s:.0} s late. {}", violation.summary)
+            }));
         }
     }
 

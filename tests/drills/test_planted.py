@@ -55,7 +55,8 @@ def test_a_violation_is_shown_and_shrunk_and_is_gone_with_its_bug(folder: Path) 
     planted, bug = f"--server={binary('mucura-planted')}", "UncheckedCells"
     drill = "run bit-rot --faults=transfer-leader,shard-flips --hold-s=1 --rate=1 --recovery-s=30 --seed=1".split()
     first = hold(folder, *drill, planted, status=VIOLATED, PLANTED_BUG=bug)
-    assert {"integrity", "rot"} <= broken(first)
+    assert "integrity" in broken(first)
+    assert "damaged shards were mended" in str(first["findings"]["rot"])
     assert "is not what was stored" in (first["folder"] / "report.html").read_text()
 
     shrunk = hold(folder, "shrink", first["folder"], planted, status=VIOLATED, PLANTED_BUG=bug)

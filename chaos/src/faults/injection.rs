@@ -33,6 +33,7 @@ pub(crate) const POWER_CUT: &[&str] = &["state store was not closed in order"];
 
 /// Times are seconds since the start of the drill.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
 pub(crate) struct FaultRecord {
     pub(crate) name: String,
     pub(crate) about: String,
