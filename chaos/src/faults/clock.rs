@@ -32,7 +32,9 @@ pub(super) const FAULTS: &[Fault] = &[
 const YEAR_S: i32 = 365 * 86_400;
 const DRIFT_S: u16 = 30;
 const TOLERANCE_MS: u64 = 1500;
-const CLOCK_WRONG: &[&str] = &["the clock of this node", "the clocks of the nodes differ"];
+/// A node whose date is far off takes all certificates of the other site for invalid.
+const CLOCK_WRONG: &[&str] =
+    &["the clock of this node", "the clocks of the nodes differ", "certificate not accepted"];
 
 async fn jump(fault: &Injection<'_>) -> anyhow::Result<()> {
     let machine = fault.hit(fault.leader().await?);

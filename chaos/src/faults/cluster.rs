@@ -67,8 +67,21 @@ pub(super) const FAULTS: &[Fault] = &[
     },
 ];
 
-/// The others call a machine's old node at its address for a while after it has become a new one.
-const ADDRESS_REUSED: &[&str] = &["peer refused the connection", "the peer is not a valid node of this site"];
+/// The others call a machine's old node at its address for a while after it has become a new one, and a join may have to wait
+/// for a leader.
+const JOINED: &[&str] = &[
+    "peer refused the connection",
+    "the peer is not a valid node of this site",
+    "a machine has to ask again",
+];
+/// A back-up lists deleted objects whose shards are collected after it, and lacks failed writes that left shards. The audit would
+/// show a real loss.
+const REBUILT: &[&str] = &[
+    "the metadata has one copy",
+    "this site was set back to an old state",
+    "too few shards of a chunk are left",
+    "newer than the copy",
+];
 const LOSE_METADATA: &str = r#"kill_node; rm -r "$DIR/system/node""#;
 
 async fn add(fault: &Injection<'_>) -> anyhow::Result<()> {
@@ -174,7 +187,7 @@ async fn restore(fault: &Injection<'_>) -> anyhow::Result<()> {
     let (testbed, machines) = (fault.testbed()?, fault.hit_all());
     let (first, others) = machines.split_first().context("no machine")?;
     let (safe, backup) = (testbed.safe(fault.site), testbed.safe(fault.site).join("backup"));
-    fault.logs.expect(&["the metadata has one copy", "this site was set back to an old state"]);
+    fault.logs.expect(REBUILT);
     fault.workload.pause().await;
     wait_until("the sites are in step", fault.patience, async || fault.workload.ensure_replicated(0).await)
         .await?;
@@ -222,7 +235,7 @@ pub(super) async fn rejoin<'a>(fault: &Injection<'a>, machine: &'a Machine) -> a
 }
 
 pub(super) async fn join<'a>(fault: &Injection<'a>, machine: &'a Machine) -> anyhow::Result<()> {
-    fault.logs.expect(ADDRESS_REUSED);
+    fault.logs.expect(JOINED);
     fault.testbed()?.join(fault.site, fault.hit(machine)).await
 }
 
