@@ -247,8 +247,13 @@ impl Run<'_> {
                 .collect::<Vec<_>>()
         };
         let count = files().len();
+        let mut before = 0;
         let are_empty = async || {
             let left = files();
+            if std::mem::replace(&mut before, left.len()) == left.len() {
+                // What failed writes left goes when a node compares its drives, which it does only every ten minutes unless asked.
+                join_all(sites.iter().map(|site| site.command("work run repair"))).await;
+            }
             let example = left
                 .iter()
                 .cloned()
