@@ -25,6 +25,8 @@ pub struct FoundCopy {
     path: PathBuf,
     last: LogId,
     digest: RowDigest,
+    /// How many items the file had for this digest. A node that runs goes on appending to it.
+    items: usize,
     rows: BTreeMap<Bytes, Bytes>,
 }
 
@@ -49,8 +51,9 @@ impl FoundCopy {
         let (meta, digest): (WireSnapshotMeta, RowDigest) =
             encoding::decode("the meta of a copy", reader.meta()).map_err(|e| e.to_string())?;
         let last = meta.last.map(LogId::from).ok_or("the copy is empty")?;
-        let mut rows = BTreeMap::new();
+        let (mut rows, mut items) = (BTreeMap::new(), 0);
         for item in reader.items() {
+            items += 1;
             match item.map_err(text)? {
                 SnapshotItem::Row { key, value } | SnapshotItem::Redo(Redo::Put { key, value }) => {
                     if wanted(&key) {
@@ -62,7 +65,7 @@ impl FoundCopy {
                 }
             }
         }
-        Ok(Self { path, last, digest, rows })
+        Ok(Self { path, last, digest, items, rows })
     }
 
     pub fn path(&self) -> &Path {
@@ -104,7 +107,7 @@ impl FoundCopy {
         let meta = encoding::encode(&(WireSnapshotMeta::from(&meta), self.digest));
 
         let (disk, dir, group, copy) =
-            (runtime.disk.clone(), config.dir.clone(), config.group, self.path.clone());
+            (runtime.disk.clone(), config.dir.clone(), config.group, (self.path.clone(), self.items));
         let write = move || write_snapshot(&disk, &dir, group, &copy, last.index(), meta);
         runtime.blocking.run(write).await.map_err(|e| FatalError::Io(e.to_string()))??;
 
@@ -118,12 +121,12 @@ impl FoundCopy {
     }
 }
 
-/// Writes the rows of a copy as a snapshot up to `index`, in a directory that has no log yet.
+/// Writes the first items of a copy as a snapshot up to `index`, in a directory that has no log yet.
 fn write_snapshot(
     disk: &Arc<dyn Disk>,
     dir: &Path,
     group: GroupId,
-    copy: &Path,
+    (copy, items): &(PathBuf, usize),
     index: u64,
     meta: Bytes,
 ) -> Result<(), FatalError> {
@@ -141,7 +144,7 @@ fn write_snapshot(
     let reader = SnapshotReader::open_grown(&**disk, copy).map_err(bad)?;
     let path = snapshot_path(&snapshots, group, index);
     let mut file = SnapshotWriter::create(disk.clone(), &path, group, Bytes::new()).map_err(bad)?;
-    for item in reader.items() {
+    for item in reader.items().take(*items) {
         match item.map_err(bad)? {
             SnapshotItem::Row { key, value } => file.row(&key, &value),
             SnapshotItem::Redo(redo) => file.redo(&redo),

@@ -41,7 +41,7 @@ async fn recover(cluster: &mut Cluster, copy: &FoundCopy, runtime: &Runtime, nod
     let file = new.runtime.disk.open(copy.path(), mucura_runtime::OpenMode::Truncate).unwrap();
     file.write_at(&bytes, 0).unwrap();
     let (runtime, config) = (new.runtime.clone(), cluster.config(node));
-    newest(&runtime).restore(&config, &runtime, format!("node-{node}:7")).await.unwrap();
+    copy.restore(&config, &runtime, format!("node-{node}:7")).await.unwrap();
     cluster.start(node).await;
 }
 
@@ -84,6 +84,25 @@ async fn a_site_whose_nodes_all_lost_their_metadata_goes_on_from_a_copy() {
     }
     assert!(cluster.sees(8, "later").await);
     cluster.agree().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_copy_that_grows_after_it_was_found_is_restored_as_it_was_found() {
+    let mut cluster = Cluster::simulated(1, 35);
+    cluster.begin().await;
+    let (runtime, _) = machine(&cluster, 1);
+    let mut copy = cluster.node(1).begin_copy(&runtime, Path::new(DRIVE)).await.unwrap();
+    cluster.put(1, "before").await.1.unwrap();
+    catch_up(&mut copy).await;
+    let found = newest(&runtime);
+    cluster.put(1, "after").await.1.unwrap();
+    catch_up(&mut copy).await;
+    cluster.cut_power(Unsynced::Lost).await;
+
+    cluster.nodes.clear();
+    recover(&mut cluster, &found, &runtime, 7).await;
+    cluster.node(7).linearize(LONG).await.unwrap();
+    assert!(cluster.sees(7, "before").await && !cluster.sees(7, "after").await);
 }
 
 #[tokio::test(start_paused = true)]
