@@ -99,7 +99,9 @@ async fn accept(
                 CallError::Busy => codes::TOO_MANY,
                 _ => codes::MALFORMED,
             };
-            if shared.notices.is_due(Notice::Accepted(from.ip())) {
+            if matches!(error, CallError::PeerClosed) {
+                debug!(%from, "the peer went away before it was admitted");
+            } else if shared.notices.is_due(Notice::Accepted(from.ip())) {
                 warn!(%from, %error, "connection refused: the peer is not a valid node of this site");
             }
             return connection.close(code, error.to_string().as_bytes());
