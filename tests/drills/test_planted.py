@@ -16,6 +16,9 @@ CAUGHT = {
     "UncheckedCells": ("bit-rot --recovery-s=30", "integrity"),
     "LostUpdate": ("lose-node", "conditions"),
     "ForgottenResult": ("lose-node --faults=one-way,flapping,transfer-leader,kill-leader --rate=20 --hold-s=4 --rounds=4", "listings"),
+    "CollectedInFlight": ("lose-node --faults=restart-loop --rate=12 --hold-s=5 --rounds=8", "recovery"),
+    "SnapshotMissesWrites": ("power-cut --rate=20 --rounds=4", "recovery logs"),
+    "AbsenceTakenForRemoval": ("site-cut --faults=restore", "durability convergence"),
     "BadRepair": ("lose-drive", "integrity"),
     "ConflictNotReplaced": ("site-cut", "convergence"),
     "UnseenRemoved": ("site-cut", "convergence"),
@@ -30,10 +33,7 @@ LEFT_TO_THE_SIMULATION = {
     "PositionWithoutRows": "a site must refuse changes of another, and no fault makes it",
     "OrderedByClock": "no checker looks at the order of versions that two sites wrote",
     "MarkerAtOwnTime": "no checker looks at what a delete marker of another site hides",
-    "AbsenceTakenForRemoval": "no drill is known yet that catches it",
     "WholeWithoutBytes": "no drill is known yet that catches it",
-    "CollectedInFlight": "no drill is known yet that catches it",
-    "SnapshotMissesWrites": "no drill is known yet that catches it",
     "LogPurgedAhead": "no drill is known yet that catches it",
 }
 

@@ -21,8 +21,9 @@ CPU_CGROUP=$(make_cgroup cpu)
 MEMORY_CGROUP=$(make_cgroup memory)
 export TESTBED CPU_CGROUP MEMORY_CGROUP
 
-# The inner shell stays as process 1, where it reaps nodes that have ended.
-unshare --net --mount --pid --fork --kill-child --mount-proc sh -c '"$@"; exit $?' sh "$@"
+# The inner shell stays as process 1, where it reaps nodes that have ended. What the machine unmounts meanwhile goes here,
+# too, if its mounts are shared, as under systemd.
+unshare --net --mount --propagation slave --pid --fork --kill-child --mount-proc sh -c '"$@"; exit $?' sh "$@"
 status=$?
 
 for group in "$CPU_CGROUP" "$MEMORY_CGROUP"; do
