@@ -33,7 +33,7 @@ esac
 class Centre:
     def __init__(self, folder: Path, machines: Machines):
         self.folder, self.machines, self.site = folder, machines, InstalledSite(machines).install()
-        self.files = self.site.client("put", "users")
+        self.files = wait_for(lambda: self.site.client("put", "users"), 120, "users have stored files")
         for name, script in {"systemctl": SYSTEMCTL, "journalctl": "#!/bin/sh\ncat /srv/log"}.items():
             (folder / "bin" / name).write_text(script)
             (folder / "bin" / name).chmod(0o755)

@@ -62,6 +62,7 @@ class InstalledSite:
             join = self.page.shown("runuser -u mucura -- mucura join")
             self.join(machine, join.replace("10.0.0.2", f"10.0.0.{machine}"))
         wait_for(lambda: self.ready() == 3, 60, "all machines serve")
+        wait_for(lambda: self.status()["placement"]["drives"] == 6, 60, "new data goes to all drives")
         return self
 
     def start(self, machine: int) -> None:
