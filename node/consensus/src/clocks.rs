@@ -19,7 +19,7 @@ use mucura_types::{NodeId, PlantedBug, Timestamp, is_planted};
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-pub(crate) use compare::compare_clocks;
+pub(crate) use compare::{compare_clocks, read_clock};
 use judgement::{Judgement, Offset, judge};
 pub(crate) use leadership::guard_leadership;
 

@@ -18,7 +18,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::batcher::measure;
-use crate::clocks::ClockStatus;
+use crate::clocks::{ClockStatus, read_clock};
 use crate::config::ConsensusConfig;
 use crate::error::{ConsensusError, FatalError};
 use crate::inbound::ProposeRequest;
@@ -377,11 +377,11 @@ impl Consensus {
     }
 
     /// Hands over leadership to the voter `to`, or to the one with the longest
-    /// log, and waits until another node is the leader. Does nothing if this
+    /// log that can lead, and waits until that is done. Does nothing if this
     /// node is not the leader.
     ///
     /// # Errors
-    /// `CannotTransfer`, `WrongClock`, `Timeout`, `NotReady`, `Stopped`.
+    /// `CannotTransfer`, `Silent`, `WrongClock`, `Timeout`, `NotReady`, `Stopped`.
     pub async fn transfer_leader(&self, to: Option<NodeId>, limit: Duration) -> Result<(), ConsensusError> {
         let running = self.shared.require_running()?;
         let me = self.shared.parts.config.node;
@@ -390,30 +390,44 @@ impl Consensus {
             return Ok(());
         }
         let replicated = metrics.replication.unwrap_or_default();
-        let voters = metrics.membership_config.voter_ids().filter(|id| *id != me.0);
-        let clocks = &self.shared.parts.clocks;
-        let to = match to {
-            Some(to) => {
-                let to =
-                    voters.into_iter().find(|id| *id == to.0).ok_or(ConsensusError::CannotTransfer { to })?;
-                if !clocks.is_right(NodeId(to)) {
-                    return Err(ConsensusError::WrongClock { to: NodeId(to) });
-                }
-                to
+        let is_wanted =
+            |node: NodeId| to.map_or_else(|| self.shared.parts.clocks.can_lead(node), |to| to == node);
+        let voters = metrics.membership_config.voter_ids().map(NodeId);
+        let mut candidates: Vec<NodeId> = voters.filter(|node| *node != me && is_wanted(*node)).collect();
+        candidates.sort_by_key(|node| replicated.get(&node.0).cloned().flatten());
+        let transfer = async {
+            let mut successor = Err(ConsensusError::CannotTransfer { to: to.unwrap_or(me) });
+            while successor.is_err()
+                && let Some(node) = candidates.pop()
+            {
+                successor = self.check_successor(node).await.map(|()| node);
             }
-            None => voters
-                .filter(|id| clocks.can_lead(NodeId(*id)))
-                .max_by_key(|id| replicated.get(id).cloned().flatten())
-                .ok_or(ConsensusError::CannotTransfer { to: me })?,
+            let mut leader = self.leader();
+            running
+                .raft
+                .trigger()
+                .transfer_leader(successor?.0)
+                .await
+                .map_err(|_| ConsensusError::Stopped)?;
+            let moved = leader.wait_for(|leader| leader.is_some_and(|leader| leader != me));
+            match (to, *moved.await.map_err(|_| ConsensusError::Stopped)?) {
+                (Some(to), Some(leader)) if leader != to => Err(ConsensusError::CannotTransfer { to }),
+                _ => Ok(()),
+            }
         };
-        let mut leader = self.leader();
-        running.raft.trigger().transfer_leader(to).await.map_err(|_| ConsensusError::Stopped)?;
-        let moved = leader.wait_for(|leader| leader.is_some_and(|leader| leader != me));
-        match timeout(limit, moved).await {
-            Ok(Ok(_)) => Ok(()),
-            Ok(Err(_)) => Err(ConsensusError::Stopped),
-            Err(_) => Err(ConsensusError::Timeout),
+        timeout(limit, transfer).await.unwrap_or(Err(ConsensusError::Timeout))
+    }
+
+    /// Asks the node anew, as it may have died or restarted with another clock since it answered last. If it then refused the
+    /// lead, the site would have no leader until an election.
+    async fn check_successor(&self, to: NodeId) -> Result<(), ConsensusError> {
+        if !read_clock(&self.shared, to).await {
+            return Err(ConsensusError::Silent { to });
         }
+        if !self.shared.parts.clocks.is_right(to) {
+            return Err(ConsensusError::WrongClock { to });
+        }
+        Ok(())
     }
 }
 

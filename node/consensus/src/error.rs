@@ -32,6 +32,9 @@ pub enum ConsensusError {
     /// There is no voter that could take over leadership.
     #[error("node {to} cannot take over")]
     CannotTransfer { to: NodeId },
+    /// The voter that is to take over is down, cut off, or still starting.
+    #[error("node {to} cannot lead, as it does not answer")]
+    Silent { to: NodeId },
     /// The clock of the voter that is to take over is wrong.
     #[error("node {to} cannot lead, as its clock is wrong")]
     WrongClock { to: NodeId },

@@ -21,7 +21,7 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) async fn compare_clocks(shared: Arc<Shared>) {
     loop {
         let begun = Instant::now();
-        join_all(shared.parts.clocks.others().into_iter().map(|node| ask(&shared, node))).await;
+        join_all(shared.parts.clocks.others().into_iter().map(|node| read_clock(&shared, node))).await;
         let clocks = &shared.parts.clocks;
         let is_judged = clocks.status().ahead_ms.is_some();
         let next = begun + if is_judged { PERIOD } else { FIRST_PERIOD };
@@ -30,10 +30,9 @@ pub(crate) async fn compare_clocks(shared: Arc<Shared>) {
     }
 }
 
-async fn ask(shared: &Shared, node: NodeId) {
+/// Notes the time of another node. False if that node does not answer, in which case it keeps its last reading.
+pub(crate) async fn read_clock(shared: &Shared, node: NodeId) -> bool {
     let asked = Instant::now();
-    // A node that does not answer keeps its last reading.
-    if let Ok(time) = shared.call::<(), Timestamp>(node, Method::Clock, &(), TIMEOUT).await {
-        shared.parts.clocks.note(node, time, asked);
-    }
+    let answer = shared.call::<(), Timestamp>(node, Method::Clock, &(), TIMEOUT).await;
+    answer.map(|time| shared.parts.clocks.note(node, time, asked)).is_ok()
 }

@@ -112,6 +112,31 @@ async fn a_leader_whose_clock_becomes_wrong_stamps_nothing_and_gives_the_lead_aw
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_lead_is_not_handed_to_a_node_that_has_just_died_or_got_a_wrong_clock() {
+    let mut cluster = Cluster::simulated(3, 24);
+    cluster.begin().await;
+    let (leader, to) = (cluster.leader().await, NodeId(cluster.follower().await));
+    let seems_fit = |cluster: &Cluster| cluster.node(leader).shared.parts.clocks.can_lead(to).then_some(());
+
+    until(|| seems_fit(&cluster)).await;
+    set_clock(&cluster, to.0, 200 * DAY_MS);
+    assert_eq!(
+        cluster.node(leader).transfer_leader(Some(to), LONG).await,
+        Err(ConsensusError::WrongClock { to })
+    );
+
+    set_clock(&cluster, to.0, 0);
+    until(|| seems_fit(&cluster)).await;
+    cluster.kill(to.0).await;
+    assert_eq!(
+        cluster.node(leader).transfer_leader(Some(to), LONG).await,
+        Err(ConsensusError::Silent { to })
+    );
+    assert_eq!(cluster.leader().await, leader);
+    cluster.node(leader).transfer_leader(None, LONG).await.unwrap();
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_node_that_starts_with_a_wrong_clock_does_not_lead() {
     let mut cluster = Cluster::simulated(3, 22);
     cluster.begin().await;

@@ -85,9 +85,9 @@ impl From<ConsensusError> for AdminError {
     fn from(error: ConsensusError) -> Self {
         let code = match error {
             ConsensusError::Timeout => ErrorCode::TimedOut,
-            ConsensusError::CannotTransfer { .. } | ConsensusError::WrongClock { .. } => {
-                ErrorCode::CannotTransfer
-            }
+            ConsensusError::CannotTransfer { .. }
+            | ConsensusError::Silent { .. }
+            | ConsensusError::WrongClock { .. } => ErrorCode::CannotTransfer,
             _ => ErrorCode::ServiceUnavailable,
         };
         Self::new(code, error.to_string())
