@@ -24,7 +24,7 @@ use crate::error::{ConsensusError, FatalError};
 use crate::inbound::ProposeRequest;
 use crate::incoming::Incoming;
 use crate::long_read::ReadError;
-use crate::message::MemberChange;
+use crate::message::{MemberChange, Method, ReadIndex, ReadIndexReply};
 use crate::rounds::Rounds;
 use crate::running::Running;
 use crate::shared::{Phase, Shared};
@@ -421,7 +421,10 @@ impl Consensus {
     /// Asks the node anew, as it may have died or restarted with another clock since it answered last. If it then refused the
     /// lead, the site would have no leader until an election.
     async fn check_successor(&self, to: NodeId) -> Result<(), ConsensusError> {
-        if !read_clock(&self.shared, to).await {
+        // A node tells its time even while it starts, but answers a call for the read index only once its log runs.
+        let request = ReadIndex { timeout_ms: 0 };
+        let log_runs = self.shared.call::<_, ReadIndexReply>(to, Method::ReadIndex, &request, TRANSFER / 2);
+        if !matches!(tokio::join!(read_clock(&self.shared, to), log_runs), (true, Ok(_))) {
             return Err(ConsensusError::Silent { to });
         }
         if !self.shared.parts.clocks.is_right(to) {

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use mucura_mesh::{BulkRecv, CallError};
 use mucura_metadata::Checksum;
 use mucura_store::{Body, BodyBytes, BodyFailed, BodyPlan, Digests, SentBody};
-use mucura_types::NodeId;
+use mucura_types::{NodeId, PlantedBug, is_planted};
 use tokio::time::{Instant, sleep};
 
 use crate::error::SitesError;
@@ -141,9 +141,15 @@ impl Body for FarBody<'_, '_> {
     }
 
     fn check(&mut self, digests: &Digests) -> Result<Option<Checksum>, BodyFailed> {
-        match self.md5 {
-            Some(_) if digests.md5 != self.md5 => Err(BodyFailed),
-            _ => Ok(None),
+        if self.md5.is_some() && digests.md5 != self.md5 && !is_planted(PlantedBug::PeerBytesUnchecked) {
+            let AskBody { bucket, key, .. } = &self.bodies.request;
+            tracing::warn!(
+                ?bucket,
+                ?key,
+                "another site sent bytes that do not match their MD5; they are asked for again"
+            );
+            return Err(BodyFailed);
         }
+        Ok(None)
     }
 }

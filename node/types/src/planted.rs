@@ -1,5 +1,5 @@
-//! Bugs that are planted on purpose, to test the simulation: if it did not find them, it would not find real
-//! ones either.
+//! Bugs that are planted on purpose, to test the simulation and the drills: if these did not find them, they would
+//! not find real ones either.
 //!
 //! They are compiled in only with the feature `planted-bugs`, with which no release of `mucura` can be built.
 //! Even then none has an effect until [`plant`] chooses it.
@@ -53,10 +53,12 @@ pub enum PlantedBug {
     WholeWithoutBytes,
     /// A legal hold gives a version no new name, so that a deletion reaches it whose maker had not seen the hold.
     HoldOverlooked,
+    /// A site stores and serves the bytes that another site sends, without comparing them with their MD5.
+    PeerBytesUnchecked,
 }
 
 impl PlantedBug {
-    pub const ALL: [Self; 23] = [
+    pub const ALL: [Self; 24] = [
         Self::LogAckBeforeSync,
         Self::ShardAckBeforeSync,
         Self::VoteNotSynced,
@@ -80,7 +82,11 @@ impl PlantedBug {
         Self::DecidedAnywhere,
         Self::WholeWithoutBytes,
         Self::HoldOverlooked,
+        Self::PeerBytesUnchecked,
     ];
+
+    /// Those that only a drill of `mucura-chaos` catches, as the simulation lacks the fault that shows them.
+    pub const FOR_DRILLS: [Self; 1] = [Self::PeerBytesUnchecked];
 
     /// Those that only clients of linked sites can meet.
     pub const BETWEEN_SITES: [Self; 10] = [

@@ -7,9 +7,13 @@ use crate::scenario::Scenario;
 /// For each bug, seeds that caught it before.
 const KNOWN: &str = include_str!("../../regressions/planted.txt");
 
-/// The names of all bugs that can be planted.
+/// The names of all bugs that the simulation must catch.
 pub(crate) fn names() -> Vec<String> {
-    PlantedBug::ALL.iter().map(|bug| format!("{bug:?}")).collect()
+    PlantedBug::ALL
+        .iter()
+        .filter(|bug| !PlantedBug::FOR_DRILLS.contains(bug))
+        .map(|bug| format!("{bug:?}"))
+        .collect()
 }
 
 /// The scenario that can show a bug.

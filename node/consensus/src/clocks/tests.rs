@@ -8,6 +8,7 @@ use tokio::time::sleep;
 
 use super::judgement::{Judgement, Offset, judge};
 use crate::ConsensusError;
+use crate::shared::Phase;
 use crate::tests::cluster::{Cluster, LONG, Machine, until};
 
 const DAY_MS: i64 = 86_400_000;
@@ -112,7 +113,7 @@ async fn a_leader_whose_clock_becomes_wrong_stamps_nothing_and_gives_the_lead_aw
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_lead_is_not_handed_to_a_node_that_has_just_died_or_got_a_wrong_clock() {
+async fn the_lead_is_not_handed_to_a_node_that_has_just_become_unfit() {
     let mut cluster = Cluster::simulated(3, 24);
     cluster.begin().await;
     let (leader, to) = (cluster.leader().await, NodeId(cluster.follower().await));
@@ -127,6 +128,14 @@ async fn the_lead_is_not_handed_to_a_node_that_has_just_died_or_got_a_wrong_cloc
 
     set_clock(&cluster, to.0, 0);
     until(|| seems_fit(&cluster)).await;
+    let phase = &cluster.node(to.0).shared.phase;
+    let running = phase.send_replace(Phase::Stopped);
+    assert_eq!(
+        cluster.node(leader).transfer_leader(Some(to), LONG).await,
+        Err(ConsensusError::Silent { to })
+    );
+    phase.send_replace(running);
+
     cluster.kill(to.0).await;
     assert_eq!(
         cluster.node(leader).transfer_leader(Some(to), LONG).await,
