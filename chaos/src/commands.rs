@@ -6,6 +6,7 @@ pub(crate) mod hardware;
 pub(crate) mod hold;
 pub(crate) mod line;
 pub(crate) mod list;
+pub(crate) mod load;
 pub(crate) mod schedule;
 pub(crate) mod up;
 

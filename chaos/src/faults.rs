@@ -6,22 +6,26 @@ mod compound;
 mod drive;
 mod injection;
 mod line;
+mod metadata;
 mod network;
 mod process;
+mod replication;
 mod rot;
 
 use futures_util::future::LocalBoxFuture;
 pub(crate) use injection::{FaultRecord, Injection, POWER_CUT, REQUESTS_FAIL};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-pub const FAULT_GROUPS: [(&str, &[Fault]); 8] = [
+pub const FAULT_GROUPS: [(&str, &[Fault]); 10] = [
     ("network", network::FAULTS),
     ("line", line::FAULTS),
     ("process", process::FAULTS),
     ("drive", drive::FAULTS),
     ("rot", rot::FAULTS),
+    ("metadata", metadata::FAULTS),
     ("clock", clock::FAULTS),
     ("cluster", cluster::FAULTS),
+    ("replication", replication::FAULTS),
     ("compound", compound::FAULTS),
 ];
 

@@ -121,15 +121,28 @@ impl<'a> Key<'a> {
     }
 
     fn reads(&self) -> impl Iterator<Item = &'a Request> + Clone {
-        self.all().filter(|request| !request.verb.writes() && request.is_done())
+        self.all().filter(|request| request.verb.reads() && request.is_done())
     }
 
-    /// Whether another site than this one has deleted a version other than `version`. That may have made `version` current there,
-    /// which protects it from deletions that had not seen this.
+    /// The legal holds on a version that took effect or may have.
+    fn holds(&self, version: &Request) -> impl Iterator<Item = &'a Request> {
+        self.all().filter(|hold| {
+            hold.verb == Verb::Hold && hold.target == version.etag && hold.outcome != Outcome::Failed
+        })
+    }
+
+    /// If so, an older version can become the current one again.
+    fn loses_versions(&self) -> bool {
+        self.writes().any(|write| write.verb == Verb::DeleteVersion)
+    }
+
+    /// Whether another site than this one has held `version`, or has deleted another version, which may have made `version`
+    /// current there. Either protects it from deletions that had not seen this.
     fn may_be_restored(&self, version: &Request, site: usize) -> bool {
         let mut deletions =
             self.writes().filter(|write| write.verb == Verb::DeleteVersion && write.site != site);
         deletions.any(|deletion| deletion.target != version.etag && deletion.settled_s() >= version.began_s)
+            || self.holds(version).any(|hold| hold.site != site)
     }
 
     fn violation(&self, summary: &str, requests: impl IntoIterator<Item = &'a Request>) -> Violation {
@@ -157,7 +170,7 @@ impl Moment {
         let answer = match (&request.error, request.outcome) {
             (Some(error), Outcome::Unknown) => format!("{error} (it may have been done)"),
             (Some(error), _) => error.clone(),
-            (None, _) if request.verb.writes() => "acknowledged".to_owned(),
+            (None, _) if !request.verb.reads() => "acknowledged".to_owned(),
             (None, _) if seen.is_empty() => "not there".to_owned(),
             (None, _) => seen.join(", "),
         };

@@ -8,7 +8,7 @@ use std::process::ExitCode;
 use clap::{Parser, Subcommand};
 use mucura_chaos::{Conclusion, Refusal};
 
-use crate::commands::{Usage, check, compare, hardware, hold, line, list, schedule, up};
+use crate::commands::{Usage, check, compare, hardware, hold, line, list, load, schedule, up};
 
 const USAGE: u8 = 4;
 const EXAMPLES: &str = "Examples:
@@ -49,6 +49,9 @@ enum Command {
     Shrink(hold::ReplayArguments),
     #[command(hide = true)]
     InSandbox { folder: PathBuf },
+    /// Runs the clients and checkers of a drill against a site, while you work on it by hand
+    #[command(after_help = load::EXAMPLES)]
+    Load(load::LoadArguments),
     /// Carries UDP packets between two addresses as a long line would, until it is stopped
     #[command(after_help = line::EXAMPLES)]
     Line(line::LineArguments),
@@ -101,6 +104,7 @@ async fn run(command: Command) -> anyhow::Result<ExitCode> {
         Command::Replay(arguments) => return hold::replay(arguments).await.map(exit_code),
         Command::Shrink(arguments) => return hold::shrink(arguments).await.map(exit_code),
         Command::InSandbox { folder } => return hold::in_sandbox(&folder).await.map(exit_code),
+        Command::Load(arguments) => return load::run(arguments).await.map(exit_code),
         Command::Check(arguments) => return check::run(&arguments),
         Command::List(arguments) => list::run(&arguments),
         Command::Compare(arguments) => compare::run(&arguments),

@@ -101,6 +101,18 @@ impl Figure {
     }
 }
 
+impl Findings {
+    pub(crate) fn verdict(&self) -> Conclusion {
+        if !self.broken().is_empty() {
+            Conclusion::Violated
+        } else if self.0.values().any(|finding| !finding.doubts.is_empty()) {
+            Conclusion::Inconclusive
+        } else {
+            Conclusion::Passed
+        }
+    }
+}
+
 /// The time in UTC, such as `2026-12-25T10:15:00Z`.
 pub fn timestamp() -> String {
     let now = time::OffsetDateTime::from(crate::timing::wall_time());
@@ -161,12 +173,8 @@ impl Report {
         let has_wrong_data = self.findings.broken().iter().any(|promise| *promise <= Promise::Convergence);
         self.verdict = if !self.failures.is_empty() && !has_wrong_data {
             Conclusion::HarnessFailed
-        } else if !self.findings.broken().is_empty() {
-            Conclusion::Violated
-        } else if self.findings.0.values().any(|finding| !finding.doubts.is_empty()) {
-            Conclusion::Inconclusive
         } else {
-            Conclusion::Passed
+            self.findings.verdict()
         };
     }
 

@@ -19,6 +19,8 @@ pub(crate) enum Verb {
     PutIf,
     Delete,
     DeleteVersion,
+    /// It puts a legal hold on a version, and so neither writes nor reads an object.
+    Hold,
     #[default]
     Get,
     GetRange,
@@ -46,7 +48,7 @@ pub(crate) enum Outcome {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Phase {
-    /// Objects are stored before the first fault.
+    /// The drill stores objects before the first fault, or a fault stores those that it needs.
     Fill,
     #[default]
     Load,
@@ -106,6 +108,15 @@ impl Verb {
         self.stores() || matches!(self, Self::Delete | Self::DeleteVersion)
     }
 
+    pub(crate) fn reads(self) -> bool {
+        !self.writes() && self != Self::Hold
+    }
+
+    /// Whether it reads which version of a key is the current one.
+    pub(crate) fn reads_current(self) -> bool {
+        matches!(self, Self::Get | Self::GetRange | Self::Head | Self::List)
+    }
+
     pub(crate) fn lists(self) -> bool {
         matches!(self, Self::List | Self::ListVersions)
     }
@@ -118,6 +129,7 @@ impl Verb {
             Self::PutIf => "conditional PUT",
             Self::Delete => "DELETE",
             Self::DeleteVersion => "DELETE of a version",
+            Self::Hold => "legal hold on a version",
             Self::Get => "GET",
             Self::GetRange => "ranged GET",
             Self::Head => "HEAD",

@@ -8,7 +8,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use futures_util::future::join_all;
+use futures_util::future::{join_all, try_join_all};
+use rand::seq::IteratorRandom as _;
 use tokio::time::sleep;
 
 use crate::deployment::{Deployment, Logs, Site};
@@ -148,6 +149,7 @@ impl Run<'_> {
         }
         self.say(&format!("Filling the buckets {}-*.", self.workload.prefix));
         self.workload.create_buckets().await?;
+        self.workload.fill_buckets().await?;
         self.settle(0).await?;
         for site in &self.deployment.sites {
             let status = site.status().await?;
@@ -216,18 +218,14 @@ impl Run<'_> {
         let sites = &self.deployment.sites;
         for (number, site) in sites.iter().enumerate() {
             let live = self.workload.archive_keys(number);
-            let is_complete = async || {
-                shards::ensure_complete(site.machines.iter().flat_map(|machine| &machine.drives), |key| {
-                    live.contains(key)
-                })
-            };
+            let is_complete = async || shards::ensure_complete(site, |key| live.contains(key));
             let chunks =
                 wait_until("the disks hold all shards of every object", PATIENCE / 4, is_complete).await;
             self.holds(Promise::Redundancy, chunks.map_err(Into::into))?;
             // Whatever the site takes for garbage goes now, so the next audit would miss a live chunk among it.
             insist(site, "config set storage.gc_grace_s 0").await?;
         }
-        self.say("Cutting the power of all machines, and reading everything again.");
+        self.say("Cutting the power of all machines, and reading everything again without one node.");
         self.logs.collect(self.deployment).await?;
         self.logs.expect(POWER_CUT);
         let machines: Vec<_> = sites.iter().flat_map(Site::members).collect();
@@ -236,7 +234,7 @@ impl Run<'_> {
         if !self.holds(Promise::ColdRestart, self.settle(0).await.map(|()| 0))? {
             return Ok(());
         }
-        self.workload.audit(Phase::AfterRestart).await;
+        self.audit_without_one_node().await?;
 
         self.say("Deleting everything, and waiting for empty disks.");
         let files = || {
@@ -276,6 +274,18 @@ impl Run<'_> {
             )?;
         }
         Ok(())
+    }
+
+    /// Only reads that lack a node need parity, and so show whether repair has made it right.
+    async fn audit_without_one_node(&self) -> anyhow::Result<()> {
+        let mut random = crate::seed::stream(self.plan.seed, "audit");
+        let sites = self.deployment.sites.iter();
+        let stopped: Vec<_> =
+            sites.filter_map(|site| site.members().into_iter().choose(&mut random)).collect();
+        stopped.iter().for_each(|machine| machine.is_hit.set(true));
+        try_join_all(stopped.iter().map(|machine| machine.run("stop_node"))).await?;
+        self.workload.audit(Phase::AfterRestart).await;
+        try_join_all(stopped.iter().map(|machine| machine.run("start_node"))).await.map(drop)
     }
 
     async fn clean_up(&self) {

@@ -274,6 +274,19 @@ pub(crate) async fn insist(site: &Site, line: &str) -> anyhow::Result<()> {
     .await?)
 }
 
+/// Pauses a kind of background work, and waits until every node has heard of that.
+pub(crate) async fn pause_work(site: &Site, name: &str) -> anyhow::Result<()> {
+    insist(site, &format!("work pause {name}")).await?;
+    let is_paused = async || {
+        let answer: serde_json::Value = site.query("work").await?;
+        let works = answer["works"].as_array().into_iter().flatten();
+        let paused = works.filter(|work| work["name"] == name && work["state"] == "paused").count();
+        ensure!(paused == site.members().len(), "it is on {paused}");
+        Ok(())
+    };
+    Ok(wait_until(&format!("{name} is paused on all nodes"), PATIENCE, is_paused).await?)
+}
+
 pub(crate) async fn wait_until_laid_out(site: &Site) -> anyhow::Result<()> {
     let is_laid_out = async || {
         let drives = site.status().await?.placement.map_or(0, |placement| placement.drives);

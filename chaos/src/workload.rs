@@ -6,7 +6,7 @@ mod client;
 mod mix;
 mod s3;
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, Ref, RefCell};
 use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
@@ -18,10 +18,10 @@ use rand::{Rng as _, SeedableRng as _};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use self::body::Body;
-use self::client::Client;
+pub(crate) use self::client::Client;
 use self::s3::{Call, S3};
 use crate::deployment::{Deployment, Machine, Site};
-use crate::request::{Bucket, Phase, Request};
+use crate::request::{Bucket, Phase, Request, Verb};
 use crate::timing::Clock;
 
 pub(crate) const BUCKET_PREFIX: &str = "mucura-drill-";
@@ -31,6 +31,10 @@ const UNDER_WAY_MAX: usize = 64;
 const AT_ONCE: usize = 6;
 /// How many of its newest objects are looked for at the other site when a site goes away.
 const PROBES: usize = 30;
+/// An object of this size is too large for the metadata, and gets one chunk.
+pub(crate) const SHARDED_BYTES: usize = 40_000;
+/// The largest object that goes into the metadata log.
+const INLINE_BYTES: usize = 8192;
 
 pub(crate) struct Workload<'a> {
     deployment: &'a Deployment,
@@ -122,6 +126,10 @@ impl<'a> Workload<'a> {
         }
     }
 
+    pub(crate) fn history(&self) -> Ref<'_, Vec<Request>> {
+        self.history.borrow()
+    }
+
     pub(crate) fn take_history(&self) -> Vec<Request> {
         self.history.take()
     }
@@ -141,15 +149,29 @@ impl<'a> Workload<'a> {
             .collect()
     }
 
-    /// Reads some of these objects now, so that clients meet a fault on the drives for sure.
-    pub(crate) async fn read_archive(&self, site: usize, is_wanted: impl Fn(&str) -> bool) {
+    /// Stores some more such objects now, so that a fault does not depend on what the clients happen to do.
+    pub(crate) async fn extend_archive(&self, site: usize, bucket: Bucket) {
+        let store = |_| self.add_to_archive(self.client(site, bucket, Phase::Fill), SHARDED_BYTES);
+        join_all((0..AT_ONCE).map(store)).await;
+    }
+
+    /// Adds 400 KiB to the metadata log of a site, and little to what the site holds.
+    pub(crate) async fn grow_log(&self, site: usize) {
+        let bucket = Bucket { site: Some(site), is_versioned: false };
+        let store = async |number| {
+            self.client(site, bucket, Phase::Fill).put(&format!("padding/{number}"), INLINE_BYTES).await;
+        };
+        iter(0..50).for_each_concurrent(AT_ONCE, store).await;
+    }
+
+    /// Reads some of the objects that stay now, so that clients meet a fault on the drives for sure. Gives how many reads failed.
+    pub(crate) async fn read_archive(&self, site: usize, is_wanted: impl Fn(&str) -> bool) -> usize {
         let objects = self.newest(|object| {
             object.site == site && object.size <= mix::WHOLE_READ_BYTES_MAX && is_wanted(&object.key)
         });
-        let read = async |object: &Archived| {
-            drop(self.client(site, object.bucket, Phase::Load).get(&object.key).await)
-        };
-        iter(&objects).for_each_concurrent(AT_ONCE, read).await;
+        let reads =
+            iter(&objects).map(|object| self.client(site, object.bucket, Phase::Load).get(&object.key));
+        reads.buffer_unordered(AT_ONCE).filter(|read| std::future::ready(read.has_failed())).count().await
     }
 
     /// Asks the other site for what `origin` has stored last. What it cannot give would be lost if `origin` never came back.
@@ -172,6 +194,13 @@ impl<'a> Workload<'a> {
         Ok(self.s3.send(site, machine, Call::new(http::Method::OPTIONS, "/")).await.map(drop)?)
     }
 
+    /// Fails unless a node gives a listing, for which it needs its metadata.
+    pub(crate) async fn ensure_serves(&self, site: usize, machine: &Machine) -> anyhow::Result<()> {
+        let bucket = Bucket { site: Some(site), is_versioned: false };
+        let client = Client { workload: self, site, machine, bucket, phase: Phase::Fill };
+        client.list(Verb::List, "", 1000).await.error.map_or(Ok(()), |error| Err(anyhow::anyhow!(error)))
+    }
+
     async fn add_to_archive(&self, client: Client<'_>, size: usize) {
         let stored = client.put(&format!("archive/{}", self.next_id()), size).await;
         if stored.is_done() {
@@ -189,7 +218,7 @@ impl<'a> Workload<'a> {
     }
 
     /// The clients of the nodes that no fault has hit take turns.
-    fn client(&self, site: usize, bucket: Bucket, phase: Phase) -> Client<'_> {
+    pub(crate) fn client(&self, site: usize, bucket: Bucket, phase: Phase) -> Client<'_> {
         let machines = &self.deployment.sites[site].machines;
         let turn = crate::seed::stream(self.next_id(), "turn").random_range(0..machines.len());
         let in_turn = machines[turn..].iter().chain(machines);
@@ -197,11 +226,11 @@ impl<'a> Workload<'a> {
         Client { workload: self, site, machine: machine.unwrap_or(&machines[turn]), bucket, phase }
     }
 
-    fn bucket_name(&self, bucket: Bucket) -> String {
+    pub(crate) fn bucket_name(&self, bucket: Bucket) -> String {
         format!("{}-{bucket}", self.prefix)
     }
 
-    fn next_id(&self) -> u64 {
+    pub(crate) fn next_id(&self) -> u64 {
         self.last_id.update(|id| id + 1);
         self.last_id.get()
     }

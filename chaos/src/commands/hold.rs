@@ -206,7 +206,7 @@ async fn on_testbed(
     Ok((report, folder))
 }
 
-fn interrupt() -> anyhow::Result<Interrupt> {
+pub(super) fn interrupt() -> anyhow::Result<Interrupt> {
     let mut signals =
         [signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?, signal(SignalKind::hangup())?];
     Ok(async move { drop(select_all(signals.iter_mut().map(|signal| Box::pin(signal.recv()))).await) }

@@ -120,8 +120,8 @@ async fn ensure_ready(plan: &DrillPlan, deployment: &Deployment) -> anyhow::Resu
             );
         }
     }
-    let fills_drives = plan.steps.iter().any(|step| step.fault.name == "drive-full");
-    let check = async |machine: &Machine| {
+    let check = async |site: usize, machine: &Machine| {
+        let fills_drives = plan.steps.iter().any(|step| step.site == site && step.fault.name == "drive-full");
         let drives: Vec<String> = machine.drives.iter().filter(|_| fills_drives).map(quoted).collect();
         let problems = machine
             .run(&format!(
@@ -133,6 +133,9 @@ async fn ensure_ready(plan: &DrillPlan, deployment: &Deployment) -> anyhow::Resu
         ensure!(problems.is_empty(), "on {}, {}", machine.name, problems.trim().replace('\n', "; "));
         Ok(())
     };
-    futures_util::future::try_join_all(deployment.machines().map(check)).await?;
+    for (number, site) in deployment.sites.iter().enumerate() {
+        futures_util::future::try_join_all(site.machines.iter().map(|machine| check(number, machine)))
+            .await?;
+    }
     deployment.lease(deployment.dead_man).await
 }

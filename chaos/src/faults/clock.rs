@@ -41,6 +41,8 @@ async fn jump(fault: &Injection<'_>) -> anyhow::Result<()> {
     let ahead_s = if fault.random.borrow_mut().random() { YEAR_S } else { -YEAR_S };
     shift(fault, machine, ahead_s).await?;
     verify(fault, machine, ahead_s).await;
+    // Lifecycle rules run once an hour, which a drill does not wait for. The node that is hit may refuse the call.
+    fault.site.command("work run lifecycle").await.ok();
     fault.hold().await;
     Ok(())
 }
@@ -65,7 +67,7 @@ async fn drift(fault: &Injection<'_>) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn shift(fault: &Injection<'_>, machine: &Machine, ahead_s: i32) -> anyhow::Result<()> {
+pub(super) async fn shift(fault: &Injection<'_>, machine: &Machine, ahead_s: i32) -> anyhow::Result<()> {
     fault.logs.expect(CLOCK_WRONG);
     fault.install(machine, &format!("set_clock {ahead_s:+}"), "set_clock +0").await
 }

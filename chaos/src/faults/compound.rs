@@ -3,8 +3,10 @@
 use anyhow::ensure;
 
 use super::rot::{Damage, Rot};
-use super::{Fault, Injection, Need, Radius, cluster, drive, network};
-use crate::testbed::{insist, shards, wait_until_laid_out};
+use super::{Fault, Injection, Need, Radius, cluster, drive, network, process};
+use crate::request::Bucket;
+use crate::testbed::{PATIENCE, insist, pause_work, shards, wait_until_laid_out};
+use crate::timing::wait_until;
 
 pub(super) const FAULTS: &[Fault] = &[
     Fault {
@@ -20,6 +22,13 @@ pub(super) const FAULTS: &[Fault] = &[
         radius: Radius::Site,
         needs: &[Need::Testbed],
         inject: |fault| Box::pin(power_cut_in_repair(fault)),
+    },
+    Fault {
+        name: "drive-gone-in-repair",
+        about: "A node comes back after it has missed writes, and a disk of another dies before these are repaired.",
+        radius: Radius::Minority,
+        needs: &[Need::Testbed],
+        inject: |fault| Box::pin(drive_gone_in_repair(fault)),
     },
     Fault {
         name: "rot-and-lost-drive",
@@ -69,6 +78,33 @@ async fn power_cut_in_repair(fault: &Injection<'_>) -> anyhow::Result<()> {
     fault.verify("some shards of the dead disk are back, and some are not", is_under_way).await;
     drive::power_cut_site(fault).await?;
     insist(fault.site, "config set repair.percent 100").await
+}
+
+async fn drive_gone_in_repair(fault: &Injection<'_>) -> anyhow::Result<()> {
+    let ([away, other], site) = (fault.choose()?, fault.site_number());
+    pause_work(fault.site, "repair").await?;
+    process::kill(fault, &[fault.hit(away)]).await?;
+    fault.hold().await;
+    fault.workload.extend_archive(site, Bucket { site: Some(site), is_versioned: false }).await;
+    fault.undo().await?;
+    let is_back = async || {
+        ensure!(
+            fault.site.status().await?.drives.iter().all(|drive| drive.state == "online"),
+            "some are not"
+        );
+        Ok(())
+    };
+    wait_until("the drives of the node are online again", PATIENCE, is_back).await?;
+    let pulled = drive::pull(fault, other).await?;
+    let is_readable = async || {
+        let failed = fault.workload.read_archive(site, |_| true).await;
+        ensure!(failed == 0, "{failed} cannot");
+        Ok(())
+    };
+    wait_until("the newest objects can be read without the disk", PATIENCE / 4, is_readable).await?;
+    fault.end();
+    insist(fault.site, "work resume repair").await?;
+    pulled.replace(fault).await
 }
 
 async fn rot_and_lost_drive(fault: &Injection<'_>) -> anyhow::Result<()> {

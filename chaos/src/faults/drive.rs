@@ -19,6 +19,13 @@ pub(super) const FAULTS: &[Fault] = &[
         inject: |fault| Box::pin(power_cut_node(fault)),
     },
     Fault {
+        name: "power-cut-leader",
+        about: "The machine of the leader loses power, and with it all that it had not synced.",
+        radius: Radius::Node,
+        needs: &[Need::Testbed],
+        inject: |fault| Box::pin(power_cut_leader(fault)),
+    },
+    Fault {
         name: "power-cut-site",
         about: "All machines of a site lose power at once, and with it all that they had not synced.",
         radius: Radius::Site,
@@ -82,6 +89,10 @@ setsid sh -c 'while [ -e "$0" ]; do sleep 0.2; done' "$STATE/undo" >/dev/null 2>
 
 async fn power_cut_node(fault: &Injection<'_>) -> anyhow::Result<()> {
     power_cut(fault, &[fault.hit_one()?]).await
+}
+
+async fn power_cut_leader(fault: &Injection<'_>) -> anyhow::Result<()> {
+    power_cut(fault, &[fault.hit(fault.leader().await?)]).await
 }
 
 pub(super) async fn power_cut_site(fault: &Injection<'_>) -> anyhow::Result<()> {

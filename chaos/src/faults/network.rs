@@ -121,15 +121,19 @@ async fn flapping(fault: &Injection<'_>) -> anyhow::Result<()> {
 }
 
 async fn site_cut(fault: &Injection<'_>) -> anyhow::Result<()> {
+    cut_sites(fault).await?;
+    fault.hold_apart().await;
+    Ok(())
+}
+
+pub(super) async fn cut_sites(fault: &Injection<'_>) -> anyhow::Result<()> {
     let mut rules = Vec::new();
     for site in &fault.deployment.sites {
         rules.extend(
             site.members().into_iter().map(|machine| (machine, format!("udp dport {}", site.sites_port))),
         );
     }
-    drop_packets(fault, &rules).await?;
-    fault.hold_apart().await;
-    Ok(())
+    drop_packets(fault, &rules).await
 }
 
 /// Cuts some nodes off from the others, in both directions.

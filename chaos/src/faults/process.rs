@@ -22,10 +22,24 @@ pub(super) const FAULTS: &[Fault] = &[
         inject: |fault| Box::pin(kill_leader(fault)),
     },
     Fault {
+        name: "stop-leader",
+        about: "The leader is stopped in order, and started again later.",
+        radius: Radius::Node,
+        needs: &[],
+        inject: |fault| Box::pin(stop_leader(fault)),
+    },
+    Fault {
+        name: "kill-majority",
+        about: "All nodes but the leader are killed, and started again later.",
+        radius: Radius::Site,
+        needs: &[],
+        inject: |fault| Box::pin(kill_majority(fault)),
+    },
+    Fault {
         name: "kill-site",
         about: "All processes of one site are killed, and started again later.",
         radius: Radius::Site,
-        needs: &[Need::TwoSites],
+        needs: &[],
         inject: |fault| Box::pin(kill_site(fault)),
     },
     Fault {
@@ -66,7 +80,7 @@ pub(super) const FAULTS: &[Fault] = &[
 ];
 
 const START: &str = "is_running || start_node";
-const NO_PROCESS: &str = "if is_running; then exit 1; fi";
+pub(super) const NO_PROCESS: &str = "if is_running; then exit 1; fi";
 
 async fn kill_any(fault: &Injection<'_>) -> anyhow::Result<()> {
     kill(fault, &[fault.hit_one()?]).await?;
@@ -74,8 +88,22 @@ async fn kill_any(fault: &Injection<'_>) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn kill_leader(fault: &Injection<'_>) -> anyhow::Result<()> {
+pub(super) async fn kill_leader(fault: &Injection<'_>) -> anyhow::Result<()> {
     kill(fault, &[fault.hit(fault.leader().await?)]).await?;
+    fault.hold().await;
+    Ok(())
+}
+
+async fn stop_leader(fault: &Injection<'_>) -> anyhow::Result<()> {
+    stop(fault, fault.hit(fault.leader().await?)).await?;
+    fault.hold().await;
+    Ok(())
+}
+
+async fn kill_majority(fault: &Injection<'_>) -> anyhow::Result<()> {
+    let (leader, mut others) = (fault.leader().await?, fault.hit_all());
+    others.retain(|machine| machine.name != leader.name);
+    kill(fault, &others).await?;
     fault.hold().await;
     Ok(())
 }
@@ -91,6 +119,12 @@ pub(super) async fn kill(fault: &Injection<'_>, machines: &[&Machine]) -> anyhow
     for machine in machines {
         verify_gone(fault, machine).await;
     }
+    Ok(())
+}
+
+pub(super) async fn stop(fault: &Injection<'_>, machine: &Machine) -> anyhow::Result<()> {
+    fault.install(machine, "stop_node", START).await?;
+    verify_gone(fault, machine).await;
     Ok(())
 }
 
@@ -136,8 +170,7 @@ async fn rolling_upgrade(fault: &Injection<'_>) -> anyhow::Result<()> {
         if let Some(testbed) = &fault.deployment.testbed {
             machine.run(&format!(r#"ln -sf {} "$DIR/mucura""#, quoted(&testbed.programs.server))).await?;
         }
-        fault.install(fault.hit(machine), "stop_node", START).await?;
-        verify_gone(fault, machine).await;
+        stop(fault, fault.hit(machine)).await?;
         fault.hold_part(5).await;
         fault.undo().await?;
         fault.wait_until_healthy().await?;

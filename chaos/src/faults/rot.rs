@@ -1,17 +1,17 @@
-//! Changes bytes in the files of a node behind its back, and watches on the disks that the damage is mended.
+//! Changes bytes in the shard files of a node behind its back, and watches on the disks that the damage is mended.
 
 use std::fs::File;
 use std::os::unix::fs::FileExt as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::{Context as _, ensure};
 use rand::Rng as _;
 use rand::seq::IteratorRandom as _;
 
-use super::{Fault, Injection, Need, Radius, cluster, process};
+use super::{Fault, Injection, Need, Radius};
 use crate::deployment::Machine;
+use crate::testbed::insist;
 use crate::testbed::shards::{self, ShardFile};
-use crate::testbed::{PATIENCE, insist};
 use crate::timing::wait_until;
 
 pub(super) const FAULTS: &[Fault] = &[
@@ -37,33 +37,23 @@ pub(super) const FAULTS: &[Fault] = &[
         inject: |fault| Box::pin(rot(fault, Damage::Swap)),
     },
     Fault {
-        name: "log-flips",
-        about: "Bits flip in the metadata log of one node. Its machine then joins anew, with the disks that it has.",
-        radius: Radius::Node,
+        name: "shard-deleted",
+        about: "Some shard files of one disk vanish.",
+        radius: Radius::Drive,
         needs: &[Need::Testbed],
-        inject: |fault| Box::pin(log_flips(fault)),
-    },
-    Fault {
-        name: "state-flips",
-        about: "Bits flip in the state store of one node while it is stopped.",
-        radius: Radius::Node,
-        needs: &[Need::Testbed],
-        inject: |fault| Box::pin(state_flips(fault)),
+        inject: |fault| Box::pin(rot(fault, Damage::Delete)),
     },
 ];
 
 pub(super) const SHARDS_DAMAGED: &[&str] = &["damaged shard moved to quarantine", "scrub found damage"];
-/// sled may panic on a damaged file, which the node catches.
-const STATE_DAMAGED: &[&str] =
-    &["state store is damaged", "state store failed", "state store does not open", "/sled-0."];
 const SHARDS_MAX: usize = 24;
-const METADATA_FLIPS: usize = 40;
 
 #[derive(Clone, Copy)]
 pub(super) enum Damage {
     Flip,
     Truncate,
     Swap,
+    Delete,
 }
 
 /// Damaged shards, each with the bytes that it had before.
@@ -101,11 +91,13 @@ impl Rot {
                     &bytes[..fault.random.borrow_mut().random_range(0..bytes.len().max(1))],
                 ),
                 Damage::Swap => std::fs::write(&shard.path, next),
+                Damage::Delete => std::fs::remove_file(&shard.path),
             };
-            changed += usize::from(done.is_ok() && std::fs::read(&shard.path).is_ok_and(|now| now != *bytes));
+            changed +=
+                usize::from(done.is_ok() && !std::fs::read(&shard.path).is_ok_and(|now| now == *bytes));
         }
         fault.record.borrow_mut().damaged_shards = shards.len();
-        let sign = format!("{changed} shard files have other bytes");
+        let sign = format!("{changed} shard files lack their bytes");
         fault
             .verify(&sign, async || (changed > 0).then_some(()).context("the drive has no shard to damage"))
             .await;
@@ -138,49 +130,8 @@ impl Rot {
     }
 }
 
-async fn log_flips(fault: &Injection<'_>) -> anyhow::Result<()> {
-    let machine = fault.hit_one()?;
-    fault.logs.expect(&["node ends"]);
-    process::kill(fault, &[machine]).await?;
-    flip_in_metadata(fault, machine, "wal/*.wal").await?;
-    fault.undo().await?;
-    fault.hold().await;
-    cluster::rejoin(fault, machine).await
-}
-
-async fn state_flips(fault: &Injection<'_>) -> anyhow::Result<()> {
-    let machine = fault.hit_one()?;
-    fault.logs.expect(STATE_DAMAGED);
-    fault.install(machine, "stop_node", "is_running || start_node").await?;
-    flip_in_metadata(fault, machine, "state/sled-*/db").await?;
-    fault.undo().await?;
-    wait_until("the node answers", PATIENCE, async || {
-        fault.workload.ensure_answers(fault.site, machine).await
-    })
-    .await?;
-    fault.hold().await;
-    Ok(())
-}
-
-async fn flip_in_metadata(fault: &Injection<'_>, machine: &Machine, pattern: &str) -> anyhow::Result<()> {
-    let files = format!(r#""$DIR"/system/node/meta/{pattern}"#);
-    let checksum = format!("cat {files} | cksum");
-    let before = machine.run(&checksum).await?;
-    for path in machine.run(&format!("ls {files}")).await?.lines().map(PathBuf::from) {
-        flip_bits(fault, &path, METADATA_FLIPS).with_context(|| format!("change {}", path.display()))?;
-    }
-    fault
-        .verify_on(
-            machine,
-            "the files have another checksum",
-            &format!(r#"[ "$({checksum})" != "{}" ]"#, before.trim()),
-        )
-        .await;
-    Ok(())
-}
-
 /// Leaves out zeros, which fill the unused parts of files.
-fn flip_bits(fault: &Injection<'_>, path: &Path, count: usize) -> std::io::Result<()> {
+pub(super) fn flip_bits(fault: &Injection<'_>, path: &Path, count: usize) -> std::io::Result<()> {
     let (bytes, file) = (std::fs::read(path)?, File::options().write(true).open(path)?);
     let random = &mut *fault.random.borrow_mut();
     let used = (0..).zip(bytes).filter(|(_, byte)| *byte != 0);

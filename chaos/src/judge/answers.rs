@@ -46,7 +46,9 @@ fn is_well_formed(request: &Request) -> bool {
 fn check_audits(history: &[Request], findings: &mut Findings) {
     let mut met = BTreeSet::new();
     for read in history.iter().rev().filter(|request| request.is_audit()) {
-        if !met.insert((read.phase, read.site, read.bucket, &read.key, read.verb, &read.target)) {
+        // Each node must give the listings, and any node the objects.
+        let node = read.verb.lists().then_some(&read.node);
+        if !met.insert((read.phase, read.site, node, read.bucket, &read.key, read.verb, &read.target)) {
             continue;
         }
         findings.checked(promise_of_audit(read.phase), usize::from(!read.verb.lists()));

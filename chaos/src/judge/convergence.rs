@@ -8,6 +8,8 @@ pub(super) fn check(key: &Key<'_>, apart: &[(f64, f64)], findings: &mut Findings
     findings.checked(Promise::Convergence, 1);
     let found = difference(key)
         .or_else(|| loss(key, apart))
+        .or_else(|| broken_hold(key))
+        .or_else(|| hidden_unseen(key, apart))
         .or_else(|| resurrection(key))
         .or_else(|| false_completion(key));
     if let Some(violation) = found {
@@ -37,13 +39,20 @@ fn is_aimed_at(remover: &Request, version: &Request) -> bool {
     }
 }
 
+/// Whether a cut between the sites lasted from before `version` was written until after `remover` was done at the other site.
+fn is_beyond_cut(remover: &Request, version: &Request, apart: &[(f64, f64)]) -> bool {
+    remover.site != version.site
+        && apart
+            .iter()
+            .any(|(from, to)| *from <= version.began_s && (*from..=*to).contains(&remover.settled_s()))
+}
+
 /// A version may be missing if a chain of writes, each of which can have seen the one before, leads from it to a deletion or to a
 /// version that stayed.
 fn loss(key: &Key<'_>, apart: &[(f64, f64)]) -> Option<Violation> {
     let last = audits(key, Verb::ListVersions).next()?;
     let can_have_seen = |remover: &Request, version: &Request| {
-        let was_apart = apart.iter().any(|(from, to)| *from <= version.began_s && remover.settled_s() <= *to);
-        remover.settled_s() >= version.began_s && (remover.site == version.site || !was_apart)
+        remover.settled_s() >= version.began_s && !is_beyond_cut(remover, version, apart)
     };
     let (mut missing, mut removers): (Vec<_>, Vec<_>) =
         key.writes().partition(|write| write.verb.stores() && !last.saw(write));
@@ -61,14 +70,52 @@ fn loss(key: &Key<'_>, apart: &[(f64, f64)]) -> Option<Violation> {
     ))
 }
 
+fn broken_hold(key: &Key<'_>) -> Option<Violation> {
+    let last = audits(key, Verb::ListVersions).next()?;
+    let mut missing = key.writes().filter(|write| write.verb.stores() && !last.saw(write));
+    missing.find_map(|version| {
+        let hold = key.holds(version).find(|hold| hold.is_done())?;
+        let deletions = key.writes().filter(|write| is_aimed_at(write, version));
+        Some(key.violation("a version under a legal hold is gone.", deletions.chain([version, hold, last])))
+    })
+}
+
+/// A delete marker lies right above the version that its maker saw, so it leaves a newer one from beyond a cut in sight. The
+/// marker of a site that had no version of the key may hide any.
+fn hidden_unseen(key: &Key<'_>, apart: &[(f64, f64)]) -> Option<Violation> {
+    let current = audits(key, Verb::List).next().filter(|listing| listing.seen(key.name).is_empty())?;
+    let newest = *audits(key, Verb::ListVersions).next()?.seen(key.name).first()?;
+    let newest = key.writes().find(|write| write.etag.as_deref() == Some(newest))?;
+    let (versions, deletions): (Vec<_>, Vec<_>) = key.writes().partition(|write| write.verb.stores());
+    let spares_it = |deletion: &&Request| {
+        is_beyond_cut(deletion, newest, apart)
+            && versions.iter().any(|older| proof_of_arrival(key, older, deletion).is_some())
+    };
+    // Two versions of the same millisecond both lie below a marker.
+    let may_tie = versions.iter().any(|other| {
+        other.site != newest.site
+            && other.began_s <= newest.settled_s()
+            && newest.began_s <= other.settled_s()
+    });
+    (!key.loses_versions() && !may_tie && deletions.iter().all(spares_it)).then(|| {
+        let timeline = deletions.iter().copied().chain([newest, current]);
+        key.violation("the newest version is hidden, and nobody who can have seen it deleted it.", timeline)
+    })
+}
+
+/// No read shows what was removed. In a bucket with versions, no read shows as current what a later write has covered.
 fn resurrection(key: &Key<'_>) -> Option<Violation> {
+    let stays_covered = !key.loses_versions();
     for version in key.writes().filter(|write| write.verb.stores()) {
-        for remover in key.writes().filter(|write| write.is_done() && is_aimed_at(write, version)) {
+        for remover in key.writes().filter(|write| write.is_done() && write.id != version.id) {
+            let must_miss = |read: &Request| {
+                is_aimed_at(remover, version) || (stays_covered && read.verb.reads_current())
+            };
             if key.may_be_restored(version, remover.site) {
                 continue;
             }
             let Some(proof) = proof_of_arrival(key, version, remover) else { continue };
-            for read in key.reads().filter(|read| read.saw(version)) {
+            for read in key.reads().filter(|read| must_miss(read) && read.saw(version)) {
                 let arrival = proof_of_arrival(key, remover, read);
                 if arrival.is_some() || read.is_audit() {
                     let between = arrival.filter(|arrival| arrival.id != remover.id);
@@ -95,8 +142,11 @@ fn false_completion(key: &Key<'_>) -> Option<Violation> {
     let promise = key.reads().find(|read| read.is_replicated && key.writes().count() == 1)?;
     let later = key.all().filter(|read| read.began_s > promise.ended_s && read.site != promise.site);
     // A site that has an object without its bytes answers a probe and its repetition with 503.
-    let lacks_bytes =
-        later.clone().filter(|read| read.phase == Phase::Probe && read.status == Some(503)).nth(1);
+    let probes = later.clone().filter(|read| read.phase == Phase::Probe);
+    let mut in_a_row = probes.clone().zip(probes.skip(1));
+    let lacks_bytes = in_a_row
+        .find(|(one, next)| one.status == Some(503) && next.status == Some(503))
+        .map(|(_, next)| next);
     let miss = later.clone().find(|read| read.is_done() && read.seen(key.name).is_empty()).or(lacks_bytes)?;
     Some(key.violation("one site said that all have the object, and another lacks it.", [promise, miss]))
 }

@@ -11,8 +11,8 @@ type Access<'a> = (&'a Request, Option<&'a str>);
 
 pub(super) fn check(key: &Key<'_>, findings: &mut Findings) {
     // Deleting a version makes an older one current again, which no register does.
-    if key.writes().all(|write| write.verb != Verb::DeleteVersion) {
-        let reads = key.reads().filter(|read| !matches!(read.verb, Verb::GetVersion | Verb::ListVersions));
+    if !key.loses_versions() {
+        let reads = key.reads().filter(|read| read.verb.reads_current());
         let reads = reads.map(|read| (read, read.seen(key.name).first().copied()));
         check_register(
             key,

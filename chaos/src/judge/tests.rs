@@ -7,6 +7,7 @@ use crate::request::{Entry, Phase};
 const LOCAL: Bucket = Bucket { site: Some(0), is_versioned: false };
 const VERSIONED: Bucket = Bucket { site: Some(0), is_versioned: true };
 const SHARED: Bucket = Bucket { site: None, is_versioned: false };
+const SHARED_VERSIONED: Bucket = Bucket { site: None, is_versioned: true };
 
 /// Reads requests to one key, such as "put a, get a far". Request n lasts from second n to n + 0.5. Single letters are ETags,
 /// and `=a` is the version or condition.
@@ -125,13 +126,16 @@ fn sites_that_differ_lose_or_resurrect_are_caught() {
     caught("put a, get a far, delete far", "get a, list-versions audit", "list-versions a audit");
     caught("put a, put b, get b far", "get b far", "get a far");
     caught("put a, get far, head a completed", "get a far", "get far");
-    caught("put a, head a completed, get 503 far probe", "get a far probe", "get 503 far probe");
+    caught(
+        "put a, head a completed, get 503 far probe",
+        "get a far probe, get 503 far probe",
+        "get 503 far probe",
+    );
 }
 
 #[test]
 fn a_deleted_version_comes_back_only_if_another_site_made_it_current() {
-    let (bucket, beginning) =
-        (Bucket { is_versioned: true, ..SHARED }, "put a, put b far, delete-version =a");
+    let (bucket, beginning) = (SHARED_VERSIONED, "put a, put b far, delete-version =a");
     assert_caught(
         Promise::Convergence,
         bucket,
@@ -149,6 +153,40 @@ fn a_deletion_does_not_remove_what_was_written_beyond_a_cut() {
     };
     assert_eq!(broken(1.2), []);
     assert_eq!(broken(1.7), [Promise::Convergence]);
+}
+
+#[test]
+fn a_version_is_newer_than_all_that_its_site_had() {
+    let caught = |beginning, right, spoiled| {
+        assert_caught(Promise::Convergence, SHARED_VERSIONED, beginning, right, spoiled)
+    };
+    caught("put a, head a far, put b far", "get-version =a a far, head b far", "head a far");
+    caught("put a, head a far, delete far", "head a, list audit", "list a audit");
+    caught("put a, head a far, put b far", "delete-version =b far, head a far", "head a far");
+}
+
+#[test]
+fn a_legal_hold_undoes_a_deletion_at_another_site() {
+    let beginning = "put a far, hold =a, delete-version =a far";
+    assert_caught(
+        Promise::Convergence,
+        SHARED_VERSIONED,
+        beginning,
+        "list-versions a audit far",
+        "list-versions audit far",
+    );
+}
+
+#[test]
+fn a_delete_marker_does_not_hide_what_was_written_beyond_a_cut() {
+    let broken = |look, current| {
+        let cut = FaultRecord { apart_s: Some((1.7, 3.7)), ..FaultRecord::default() };
+        let text = format!("put a, {look} far, put b, delete far, {current} audit, list-versions b a audit");
+        findings(SHARED_VERSIONED, &text, &[cut]).broken()
+    };
+    assert_eq!(broken("head a", "list b"), []);
+    assert_eq!(broken("head", "list"), []);
+    assert_eq!(broken("head a", "list"), [Promise::Convergence]);
 }
 
 #[test]

@@ -1,13 +1,12 @@
 //! Reports for the terminal: one by itself, or two side by side.
 
 use super::Report;
-use crate::judge::{Finding, Promise};
+use crate::judge::{Finding, Findings, Promise};
 
-impl Report {
-    pub fn summary(&self) -> String {
+impl Findings {
+    pub(crate) fn table(&self) -> Vec<String> {
         let mut lines = vec![String::new(), format!("{:<20}{:<10}CHECKED", "PROMISE", "RESULT")];
-        for (promise, finding) in self.findings.0.iter().filter(|(_, finding)| finding.result() != "untested")
-        {
+        for (promise, finding) in self.0.iter().filter(|(_, finding)| finding.result() != "untested") {
             lines.push(format!(
                 "{:<20}{:<10}{}",
                 promise.wording().name,
@@ -18,6 +17,13 @@ impl Report {
                 finding.violations.iter().map(|violation| &violation.summary).chain(&finding.doubts);
             lines.extend(reasons.take(3).map(|reason| format!("    {reason}")));
         }
+        lines
+    }
+}
+
+impl Report {
+    pub fn summary(&self) -> String {
+        let mut lines = self.findings.table();
         lines.push(format!("\n{:<20}{:>10}{:>8}", "FIGURE", "MEASURED", "LIMIT"));
         for figure in &self.figures {
             lines.push(format!(

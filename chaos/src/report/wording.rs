@@ -53,9 +53,11 @@ impl Promise {
                 "objects",
                 "After the faults, every acknowledged object that nobody removed can be read.",
             ),
-            Self::ColdRestart => {
-                ("Cold restart", "objects", "The same holds after a power cut of all machines.")
-            }
+            Self::ColdRestart => (
+                "Cold restart",
+                "objects",
+                "The same holds after a power cut of all machines, and with one node stopped.",
+            ),
             Self::Convergence => (
                 "Convergence",
                 "keys",
@@ -80,7 +82,7 @@ impl Promise {
             Self::Redundancy => (
                 "Redundancy",
                 "chunks",
-                "The disks, read without the nodes, hold all shards of the objects that stay.",
+                "The disks, read without the nodes, hold all shards of the objects that stay, and enough of them without any one machine.",
             ),
             Self::Garbage => {
                 ("Garbage", "shards", "Once all objects are deleted, no shard is left on any disk.")

@@ -2,7 +2,7 @@
 
 use std::cell::Cell;
 
-use anyhow::ensure;
+use anyhow::{Context as _, ensure};
 use futures_util::StreamExt as _;
 use futures_util::future::join_all;
 use futures_util::stream::iter;
@@ -11,11 +11,16 @@ use http::Method;
 use super::client::Client;
 use super::s3::{Call, Failure};
 use super::{AT_ONCE, Workload, body};
-use crate::request::{Bucket, Phase, Request, Verb};
+use crate::request::{Bucket, Entry, Phase, Request, Verb};
 use crate::testbed::{PATIENCE, insist};
 use crate::timing::wait_until;
 
 const VERSIONING: &str = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>";
+const OBJECT_LOCK: &str =
+    "<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled></ObjectLockConfiguration>";
+/// A site that trusts a wrong clock deletes all objects by this rule, which the audit then reports.
+const LIFECYCLE: &str = "<LifecycleConfiguration><Rule><ID>drill</ID><Filter/><Status>Enabled</Status>\
+    <Expiration><Days>30</Days></Expiration></Rule></LifecycleConfiguration>";
 const PAGE_KEYS: usize = 100;
 /// An audit repeats a read that fails, as lost data and a busy machine give the same 503.
 const TRIES: usize = 4;
@@ -23,14 +28,25 @@ const TRIES: usize = 4;
 const UNREADABLE_MAX: usize = 20;
 
 impl Workload<'_> {
+    /// Fails at once for a wrong URL or key, which the making of buckets would try for minutes.
+    pub(crate) async fn ensure_access(&self) -> anyhow::Result<()> {
+        let client = self.client(0, Bucket::default(), Phase::Fill);
+        let listed = manage(client, Call::new(Method::GET, "/"), "ServiceUnavailable").await;
+        listed.with_context(|| format!("list the buckets at {}", client.machine.name))
+    }
+
     pub(crate) async fn create_buckets(&self) -> anyhow::Result<()> {
         for bucket in self.buckets() {
             let client = self.client(bucket.site.unwrap_or(0), bucket, Phase::Load);
             let create = async || {
                 manage(client, client.call(Method::PUT, ""), "BucketAlreadyOwnedByYou").await?;
+                let set = |name, xml| manage(client, client.call(Method::PUT, "").setting(name, xml), "");
+                set("lifecycle", LIFECYCLE).await?;
                 if bucket.is_versioned {
-                    manage(client, client.call(Method::PUT, "").query("versioning", "").body(VERSIONING), "")
-                        .await?;
+                    set("versioning", VERSIONING).await?;
+                }
+                if bucket.is_versioned && bucket.site.is_none() {
+                    set("object-lock", OBJECT_LOCK).await?;
                 }
                 Ok(())
             };
@@ -47,6 +63,11 @@ impl Workload<'_> {
                 .await?;
             }
         }
+        Ok(())
+    }
+
+    /// Stores objects of all sizes at which a site changes how it stores, for the first fault to damage.
+    pub(crate) async fn fill_buckets(&self) -> anyhow::Result<()> {
         for site in 0..self.deployment.sites.len() {
             let bucket = Bucket { site: Some(site), is_versioned: false };
             let store = |size| self.add_to_archive(self.client(site, bucket, Phase::Fill), size);
@@ -78,17 +99,26 @@ impl Workload<'_> {
         Ok(())
     }
 
-    /// Lists every bucket at every site that has it, and reads every version.
+    /// Lists every bucket through every node that should serve it, and reads every version.
     pub(crate) async fn audit(&self, phase: Phase) {
         let unreadable = &Cell::new(0);
         let of_site = async |site| {
             for bucket in self.buckets().filter(|bucket| bucket.site.is_none_or(|own| own == site)) {
                 let client = || self.client(site, bucket, phase);
-                let list = async |verb| {
-                    persist(unreadable, async || client().list(verb, "", PAGE_KEYS).await).await.listing
-                };
-                let (current, versions) = (list(Verb::List).await, list(Verb::ListVersions).await);
-                let read = async |entry: crate::request::Entry| {
+                let (mut current, mut versions) = (Vec::new(), Vec::new());
+                for machine in
+                    self.deployment.sites[site].members().into_iter().filter(|machine| !machine.is_hit.get())
+                {
+                    let list = async |verb| {
+                        persist(unreadable, async || {
+                            Client { machine, ..client() }.list(verb, "", PAGE_KEYS).await
+                        })
+                        .await
+                        .listing
+                    };
+                    (current, versions) = (list(Verb::List).await, list(Verb::ListVersions).await);
+                }
+                let read = async |entry: Entry| {
                     let found = current.binary_search_by(|other| other.key.cmp(&entry.key));
                     if found.is_ok_and(|place| current[place].etag == entry.etag) {
                         persist(unreadable, async || client().get(&entry.key).await).await;
@@ -137,16 +167,21 @@ async fn empty_and_remove(client: Client<'_>) -> Result<(), Failure> {
     let mut listed = client.begin(Verb::ListVersions, "");
     // Whatever fails here or in a deletion makes the removal of the bucket fail, too.
     client.list_pages(&mut listed, 1000).await.ok();
-    let deletions =
-        iter(&listed.listing).map(|entry| manage(client, client.call_version(Method::DELETE, entry), ""));
-    deletions.buffer_unordered(AT_ONCE).count().await;
+    let delete = async |entry: &Entry| {
+        if let Err(Failure::Error { status: 403, .. }) =
+            manage(client, client.call_version(Method::DELETE, entry), "").await
+        {
+            manage(client, client.call_hold(entry, "OFF"), "").await.ok();
+        }
+    };
+    iter(&listed.listing).for_each_concurrent(AT_ONCE, delete).await;
     manage(client, client.call(Method::DELETE, ""), "NoSuchBucket").await
 }
 
-/// Sends a call that is no part of the history. The error `done_before` says that an earlier try has succeeded.
-async fn manage(client: Client<'_>, call: Call, done_before: &str) -> Result<(), Failure> {
+/// Sends a call that is no part of the history. The error `harmless` counts as success.
+async fn manage(client: Client<'_>, call: Call, harmless: &str) -> Result<(), Failure> {
     match client.send(&mut Request::default(), call).await {
-        Err(Failure::Error { code, .. }) if !code.is_empty() && code == done_before => Ok(()),
+        Err(Failure::Error { code, .. }) if !code.is_empty() && code == harmless => Ok(()),
         result => result.map(drop),
     }
 }

@@ -15,7 +15,7 @@ const ALL: Range<usize> = 0..usize::MAX;
 const PAGES_MAX: usize = 10_000;
 
 #[derive(Clone, Copy)]
-pub(super) struct Client<'a> {
+pub(crate) struct Client<'a> {
     pub(super) workload: &'a Workload<'a>,
     pub(super) site: usize,
     pub(super) machine: &'a Machine,
@@ -50,7 +50,7 @@ struct Upload {
 }
 
 impl Client<'_> {
-    pub(super) async fn put(self, key: &str, size: usize) -> Request {
+    pub(crate) async fn put(self, key: &str, size: usize) -> Request {
         let mut request = self.begin(Verb::Put, key);
         let bytes = self.new_body(&mut request, size, body::etag);
         self.write(request, self.call(Method::PUT, key).body(bytes)).await
@@ -101,13 +101,18 @@ impl Client<'_> {
         Ok(call(Method::POST).body(format!("<CompleteMultipartUpload>{parts}</CompleteMultipartUpload>")))
     }
 
-    pub(super) async fn delete(self, key: &str) -> Request {
+    pub(crate) async fn delete(self, key: &str) -> Request {
         self.write(self.begin(Verb::Delete, key), self.call(Method::DELETE, key)).await
     }
 
-    pub(super) async fn delete_version(self, entry: &Entry) -> Request {
+    pub(crate) async fn delete_version(self, entry: &Entry) -> Request {
         let request = Request { target: entry.etag.clone(), ..self.begin(Verb::DeleteVersion, &entry.key) };
         self.write(request, self.call_version(Method::DELETE, entry)).await
+    }
+
+    pub(crate) async fn hold(self, entry: &Entry) -> Request {
+        let request = Request { target: entry.etag.clone(), ..self.begin(Verb::Hold, &entry.key) };
+        self.write(request, self.call_hold(entry, "ON")).await
     }
 
     pub(super) async fn get(self, key: &str) -> Request {
@@ -120,7 +125,7 @@ impl Client<'_> {
         self.read(self.begin(Verb::GetRange, key), call, range).await
     }
 
-    pub(super) async fn head(self, key: &str) -> Request {
+    pub(crate) async fn head(self, key: &str) -> Request {
         self.read(self.begin(Verb::Head, key), self.call(Method::HEAD, key), ALL).await
     }
 
@@ -129,7 +134,7 @@ impl Client<'_> {
         self.read(request, self.call_version(Method::GET, entry), ALL).await
     }
 
-    pub(super) async fn list(self, verb: Verb, prefix: &str, page_keys: usize) -> Request {
+    pub(crate) async fn list(self, verb: Verb, prefix: &str, page_keys: usize) -> Request {
         let mut request = self.begin(verb, prefix);
         let result = self.list_pages(&mut request, page_keys).await;
         self.finish(request, result, Outcome::Failed)
@@ -176,7 +181,13 @@ impl Client<'_> {
     }
 
     async fn write(self, mut request: Request, call: Call) -> Request {
-        let result = self.send(&mut request, call).await.map(drop);
+        let result = self.send(&mut request, call).await.map(|answer| {
+            if matches!(request.verb, Verb::Put | Verb::PutIf)
+                && answer.header("etag").map(unquoted) != request.etag
+            {
+                request.flaw = Some("the ETag in the answer is not the MD5 of the bytes".to_owned());
+            }
+        });
         // `docs/CONSISTENCY.md`, section 5, says which failures leave the outcome open.
         let outcome = match &result {
             Err(Failure::NoAnswer(_) | Failure::Error { status: 503, .. }) => Outcome::Unknown,
@@ -231,6 +242,11 @@ impl Client<'_> {
 
     pub(super) fn call_version(self, method: Method, entry: &Entry) -> Call {
         self.call(method, &entry.key).query("versionId", entry.version.as_deref().unwrap_or("null"))
+    }
+
+    pub(super) fn call_hold(self, entry: &Entry, status: &str) -> Call {
+        let hold = format!("<LegalHold><Status>{status}</Status></LegalHold>");
+        self.call_version(Method::PUT, entry).setting("legal-hold", &hold)
     }
 
     pub(super) async fn send(self, request: &mut Request, call: Call) -> Result<Answer, Failure> {

@@ -8,6 +8,7 @@ use aws_sigv4::http_request::{
     PayloadChecksumKind, PercentEncodingMode, SignableBody, SignableRequest, SigningSettings, sign,
 };
 use aws_sigv4::sign::v4::SigningParams;
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use bytes::Bytes;
 use http::Method;
 use http_body_util::{BodyExt as _, Full, Limited};
@@ -15,6 +16,7 @@ use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
 use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::TokioExecutor;
+use md5::{Digest as _, Md5};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -67,6 +69,13 @@ impl Call {
 
     pub(super) fn body(self, body: impl Into<Bytes>) -> Self {
         Self { body: body.into(), ..self }
+    }
+
+    /// Sends one setting of a bucket or an object, with the checksum that S3 demands for most of them.
+    pub(super) fn setting(self, name: &str, xml: &str) -> Self {
+        self.query(name, "")
+            .header("content-md5", BASE64_STANDARD.encode(Md5::digest(xml)))
+            .body(xml.to_owned())
     }
 
     fn signed(self, site: &Site, endpoint: &str) -> anyhow::Result<http::Request<Full<Bytes>>> {
