@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::history::{Action, Operation};
 
-/// How many states a key may have at one moment before the check gives up. Only writes without an answer can make so many.
+/// How many states a key may have at one moment before the check gives up. It takes a dozen writes at once that are all read later.
 const STATES_MAX: usize = 20_000;
 
 /// What the answers about a key show.
@@ -19,7 +19,7 @@ pub enum Verdict {
     Explained,
     /// There is none.
     Violated,
-    /// So many writes have no answer that the check gave up.
+    /// So many writes were under way at once that the check gave up.
     Undecided,
 }
 
@@ -77,15 +77,15 @@ struct State<'a> {
 }
 
 fn follow(operations: &[&Operation]) -> Followed {
-    let seen: BTreeSet<&str> = operations
-        .iter()
-        .filter(|operation| operation.action == Action::Read)
-        .filter_map(|read| read.value.as_deref())
-        .collect();
+    let mut last_reads: BTreeMap<Option<&str>, u64> = BTreeMap::new();
+    for read in operations.iter().filter(|operation| operation.action == Action::Read) {
+        let began = last_reads.entry(read.value.as_deref()).or_default();
+        *began = read.began.max(*began);
+    }
     // Nobody saw the value of such a write, so it may as well not have been done.
     let is_idle = |operation: &Operation| {
         operation.ended.is_none()
-            && operation.value.as_deref().is_none_or(|value| !seen.contains(value))
+            && operation.value.as_deref().is_none_or(|value| !last_reads.contains_key(&Some(value)))
             && operation.action != Action::Delete
     };
     let mut moments = Vec::new();
@@ -102,7 +102,9 @@ fn follow(operations: &[&Operation]) -> Followed {
             under_way.insert(operation.id, operation);
             continue;
         }
-        let Some(mut after) = states_after(operation, states, &under_way) else {
+        let is_read_later =
+            |put: &Operation| last_reads.get(&put.value.as_deref()).is_some_and(|began| *began > at);
+        let Some(mut after) = states_after(operation, states, &under_way, is_read_later) else {
             return Followed::TooManyStates;
         };
         if after.is_empty() {
@@ -120,6 +122,7 @@ fn states_after<'a>(
     ended: &'a Operation,
     before: BTreeSet<State<'a>>,
     under_way: &BTreeMap<u64, &'a Operation>,
+    is_read_later: impl Fn(&Operation) -> bool,
 ) -> Option<BTreeSet<State<'a>>> {
     let mut after = BTreeSet::new();
     let mut met = before.clone();
@@ -130,19 +133,23 @@ fn states_after<'a>(
             after.insert(state);
             continue;
         }
-        let mut has_lost_delete = false;
-        for (id, write) in under_way.iter().filter(|(_, write)| write.action != Action::Read) {
-            // Deletions without an answer are all alike, so that one of them stands for the others.
-            let is_lost_delete = write.action == Action::Delete && write.ended.is_none();
-            if state.done.contains(id) || (is_lost_delete && has_lost_delete) {
-                continue;
-            }
-            has_lost_delete |= is_lost_delete;
-            let mut next = State { value: write.value.as_deref(), done: state.done.clone() };
-            next.done.insert(*id);
-            // Reads change nothing, so all that can have given the old value have done so before the write.
-            let reads = under_way.values().filter(|read| read.action == Action::Read);
-            next.done.extend(reads.filter(|read| read.value.as_deref() == state.value).map(|read| read.id));
+        let pending = |action| {
+            let done = &state.done;
+            under_way.values().copied().filter(move |one| one.action == action && !done.contains(&one.id))
+        };
+        // Right before any write, the old value can be read, and so can every put whose readers have all begun. Doing all that
+        // now rules out no later answer, and spares the check each order of it.
+        let spent: Vec<&Operation> = pending(Action::Put).filter(|put| !is_read_later(put)).collect();
+        let is_given = |read: &&Operation| {
+            read.value.as_deref() == state.value || spent.iter().any(|put| put.value == read.value)
+        };
+        let mut done = state.done.clone();
+        done.extend(pending(Action::Read).filter(is_given).chain(spent.iter().copied()).map(|one| one.id));
+        // Deletions are all alike, so the one that ends first stands for the others.
+        let deletion = pending(Action::Delete).min_by_key(|deletion| deletion.ended.unwrap_or(u64::MAX));
+        for write in pending(Action::Put).chain(deletion) {
+            let mut next = State { value: write.value.as_deref(), done: done.clone() };
+            next.done.insert(write.id);
             if met.insert(next.clone()) {
                 open.push(next);
             }

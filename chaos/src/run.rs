@@ -29,6 +29,8 @@ const WARM_UP: Duration = Duration::from_secs(20);
 const SAMPLE_PERIOD: Duration = Duration::from_millis(1500);
 /// While clients write, sites count as caught up if neither is further behind than this.
 const LAG_S: u64 = 5;
+/// The only node of a site warns of this at every start.
+const ONE_NODE: &[&str] = &["the metadata has one copy", "new data has no redundancy"];
 const INTERRUPTED: &str = "The drill was stopped before its end.";
 
 /// Holds a drill on real sites, or with None on a testbed, for which this process must run in a sandbox. Once `interrupt` is
@@ -153,6 +155,9 @@ impl Run<'_> {
         self.settle(0).await?;
         for site in &self.deployment.sites {
             let status = site.status().await?;
+            if status.nodes.len() == 1 {
+                self.logs.expect(ONE_NODE);
+            }
             let versions = status.nodes.iter().filter_map(|node| node.version.clone()).collect();
             let profile = status.placement.map(|placement| placement.profile).unwrap_or_default();
             let summary = SiteSummary {

@@ -100,6 +100,22 @@ fn many_deletions_without_an_answer_do_not_stop_the_check() {
     assert!(is_explained(&lost.chain(seen).collect::<Vec<_>>()));
 }
 
+#[test]
+fn many_requests_that_wait_for_a_slow_site_do_not_stop_the_check() {
+    let waiting = (0..30).flat_map(|n| {
+        let value = n.to_string();
+        [
+            put(3 * n, &value, n, 100 + n),
+            read(3 * n + 1, Some(&value), n, 200 - n),
+            operation(3 * n + 2, Action::Delete, None, n, Some(110 + n)),
+        ]
+    });
+    let mut history: Vec<Operation> = waiting.chain([read(100, Some("29"), 300, 310)]).collect();
+    assert!(is_explained(&history));
+    history.push(read(101, None, 320, 330));
+    assert_eq!(check_key(&history), Verdict::Violated);
+}
+
 /// Tries every order, and leaves out any writes without an answer.
 fn has_an_order(left: &[&Operation], value: Option<&str>) -> bool {
     let Some(first_end) = left.iter().filter_map(|operation| operation.ended).min() else { return true };
@@ -131,7 +147,7 @@ fn history() -> impl Strategy<Value = Vec<Operation>> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(5000) })]
+    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(50_000) })]
 
     #[test]
     fn an_answer_is_explained_if_any_order_explains_it(history in history()) {

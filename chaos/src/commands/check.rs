@@ -72,7 +72,7 @@ pub(crate) fn run(arguments: &CheckArguments) -> anyhow::Result<ExitCode> {
 fn summary(violated: usize, undecided: usize) -> String {
     match (violated, undecided) {
         (0, 0) => "All answers are explained.".to_owned(),
-        (0, _) => format!("{undecided} keys have so many writes without an answer that nothing can be said."),
+        (0, _) => format!("{undecided} keys have so many writes under way at once that nothing can be said."),
         _ => format!("{violated} keys have answers that cannot be."),
     }
 }
