@@ -1,23 +1,35 @@
 """What all suites share: a folder and a site for each test, logs that are kept when it fails,
 and the rule that no site warns of what its test did not provoke."""
 
+import ctypes
+import json
 import os
 import random
 import re
 import shutil
+import subprocess
 import tempfile
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 from harness.demo import REPOSITORY, Demo
+from harness.drills import KEPT_REPORTS, Drill, hold
 from harness.site_log import UnannouncedLines, check_all_sites, logs_of_all_sites
-from harness.workload import Workload
 
 FULL = os.environ.get("MUCURA_FULL") == "1"
 KEPT_LOGS = Path(os.environ.get("MUCURA_TEST_LOGS", REPOSITORY / "target" / "test-logs"))
+CLONE_NEWNS = 0x20000
+
+
+def pytest_configure() -> None:
+    """Gives each process of pytest mounts of its own. A testbed copies all mounts that it sees when it starts, and would otherwise
+    keep alive what a test beside it unmounts."""
+    if os.geteuid() == 0 and ctypes.CDLL(None).unshare(CLONE_NEWNS) == 0:
+        subprocess.run(["mount", "--make-rslave", "/"], check=True)
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
@@ -148,10 +160,18 @@ def seed() -> int:
 
 
 @pytest.fixture
-def workload(seed: int) -> Callable[..., Workload]:
-    """Makes verifying loads on a demo."""
+def drill(request: pytest.FixtureRequest, folder: Path, seed: int) -> Drill:
+    """Holds a drill of the faults that it is given, which must pass, and gives its report. The other arguments are the keys of
+    `chaos/src/drills.toml`."""
+    if os.geteuid() != 0:
+        pytest.skip("a testbed needs root")
+    # Beside other tests, the time that a site takes says little about the site.
+    limits = "" if request.node.get_closest_marker("alone") else "outage_s = 60, errors_percent = 50, lost_data_s = 120"
 
-    def make(demo: Demo, bucket: str = "load", **options: int) -> Workload:
-        return Workload(demo.site(), bucket, seed, demo.root / f"{bucket}.jsonl", **options)
+    def hold_faults(*faults: str, **keys: int) -> dict[str, Any]:
+        name = re.sub("[^a-z0-9]+", "-", request.node.name)
+        lines = [f"{key} = {json.dumps(value)}" for key, value in {"name": name, "faults": faults, "hold_s": 3, **keys}.items()]
+        (folder / "drill.toml").write_text("\n".join([*lines, f"limits = {{ {limits} }}"]))
+        return hold(KEPT_REPORTS, "run", folder / "drill.toml", f"--seed={seed}")
 
-    return make
+    return hold_faults

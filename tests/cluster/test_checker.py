@@ -1,28 +1,41 @@
-"""The check of what clients are answered finds a lost write, and says which."""
+"""The checkers of `mucura-chaos`, as tests and people use them outside of drills, find a lost write and say which."""
 
+import json
+import re
+from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 
-from harness.history import History, Wrong
-from harness.values import Value
+from harness.clients import boto3_client
+from harness.demo import Demo
+from harness.drills import HARNESS_FAILED, VIOLATED, chaos
+from harness.waiting import wait_for
+from harness.workload import Workload
 
 
-def test_a_lost_write_is_found(folder: Path) -> None:
-    history = History(folder / "history.jsonl")
-    for number in range(3):
-        value = Value(1, "run1", number, 300)
-        history.acknowledge(history.begin("anna", "run1", value, f"etag{number}"))
-    assert history.read("bert", "run1", "etag2", 0) == Value(1, "run1", 2, 300)
-    history.check()
-    began = history.begin("bert", "run1", None, None)["began"]  # No answer comes, so it may have been done.
-    history.read("bert", "run1", None, began)
-    history.check()
-    history.read("anna", "run1", "etag1", began)
-    with pytest.raises(Wrong, match=r"(?s)run1: the last answer cannot be.*etag2.*etag1"):
-        history.check()
+def test_a_stale_read_is_found_in_a_history_of_other_clients(folder: Path) -> None:
+    def history(last_read: str) -> Path:
+        steps = enumerate([("put", "etag1"), ("put", "etag2"), ("read", last_read)])
+        lines = (dict(id=n, client="anna", key="run1", action=action, value=value, began=2 * n, ended=2 * n + 1) for n, (action, value) in steps)
+        (folder / "history.jsonl").write_text("\n".join(map(json.dumps, lines)))
+        return folder / "history.jsonl"
+
+    chaos("check", history("etag2"))
+    assert re.search(r"(?s)run1: the last answer cannot be.*etag2.*etag1", chaos("check", history("etag1"), status=VIOLATED).stdout)
 
 
-def test_bytes_that_nobody_stored_are_found_at_once(folder: Path) -> None:
-    with pytest.raises(Wrong):
-        History(folder / "history.jsonl").read("anna", "run1", "etag", 0)
+def test_a_load_notices_an_object_that_was_deleted_behind_its_back(new_demo: Callable[..., Demo], seed: int) -> None:
+    site = new_demo(nodes=1).site()
+    s3 = boto3_client(site)
+    with pytest.raises(AssertionError, match="the last read misses a write"), Workload(site, seed, rate=20) as load:
+        listed = wait_for(lambda: s3.list_objects_v2(Bucket=load.bucket, Prefix="archive/")["Contents"], 60, "an object is stored")
+        s3.delete_object(Bucket=load.bucket, Key=listed[0]["Key"])
+
+
+def test_a_load_names_a_wrong_key_and_removes_its_buckets_at_its_end(new_demo: Callable[..., Demo]) -> None:
+    site = new_demo(nodes=1).site()
+    wrong = site.environment() | {"AWS_SECRET_ACCESS_KEY": "wrong"}
+    assert "SignatureDoesNotMatch" in chaos("load", *site.endpoints, status=HARNESS_FAILED, **wrong).stderr
+    assert re.search("Listings +held", chaos("load", *site.endpoints, **site.environment()).stdout)
+    assert not [bucket for bucket in boto3_client(site).list_buckets()["Buckets"] if "drill" in bucket["Name"]]

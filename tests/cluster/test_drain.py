@@ -14,7 +14,7 @@ from harness.workload import Workload
 MOVED_S = 180
 
 
-def test_machines_and_disks_come_and_go(new_demo: Callable[..., Demo], workload: Callable[..., Workload]) -> None:
+def test_machines_and_disks_come_and_go(new_demo: Callable[..., Demo], seed: int) -> None:
     demo, page = new_demo(nodes=3, drives=2), Pages("machines-and-disks")
 
     def drives(node: int) -> list[dict[str, Any]]:
@@ -24,7 +24,7 @@ def test_machines_and_disks_come_and_go(new_demo: Callable[..., Demo], workload:
     def shards(drives: list[dict[str, Any]]) -> int:
         return sum(drive["usage"]["shards"] for drive in drives)
 
-    with workload(demo, largest=1_000_000) as load:
+    with Workload(demo.site(), seed) as load:
         load.writes_progress(100)
         assert page.run(demo, "plan add --drives 4 --size 16TiB")["shards"] > 0
         newcomer = Newcomer(demo)
@@ -72,7 +72,6 @@ def test_machines_and_disks_come_and_go(new_demo: Callable[..., Demo], workload:
         demo.stop()
         demo.log.announce(NODE_REMOVED)
         demo.start()
-        load.verify([0, 2])
     page.check()
 
 

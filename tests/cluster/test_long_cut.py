@@ -3,11 +3,14 @@
 `MUCURA_FULL=1 tests/run cluster -- -k long_cut` cuts the line for an hour.
 """
 
+import random
+import threading
 import time
 from pathlib import Path
 from typing import Any
 
-from cluster.test_site_histories import ARRIVES_S, KEYS, History
+from botocore.exceptions import BotoCoreError, ClientError
+
 from cluster.test_sites import arrives, client, far_apart, user_of
 from conftest import FULL
 from harness.demo import Demo
@@ -16,9 +19,71 @@ from harness.demo import Demo
 CUT_S = 3600 if FULL else 70
 # How long each of the clients waits between two requests.
 PAUSE_S = 4.0 if FULL else 1.0
+KEYS, WRITERS, ARRIVES_S = (1000, 6, 600) if FULL else (40, 3, 90)
+# Most fit the metadata, and some need chunks.
+SIZES = [10, 1000, 5000, 200_000]
 BUCKETS = ("versions", "plain")
 # A version, by what does not change when another one takes its place, and its length; none of a delete marker.
 Known = dict[tuple[str, str, str], int | None]
+
+
+class Writers:
+    """Clients of one site that store and delete versions of a few keys of a bucket."""
+
+    def __init__(self, s3: Any, bucket: str, seed: int):
+        self.writes = 0
+        self.ends = threading.Event()
+        self._s3, self._bucket = s3, bucket
+        self._threads = [threading.Thread(target=self._write, args=(seed * WRITERS + n,)) for n in range(WRITERS)]
+        for thread in self._threads:
+            thread.start()
+
+    def end(self) -> None:
+        self.ends.set()
+        for thread in self._threads:
+            thread.join()
+
+    def _write(self, seed: int) -> None:
+        chance = random.Random(seed)
+        while not self.ends.wait(PAUSE_S):
+            key = f"key{chance.randrange(KEYS)}"
+            try:
+                self._step(chance, key)
+            except (BotoCoreError, ClientError):
+                # Whether it happened is not known. A version that nobody was told of may be there.
+                self.ends.wait(0.1)
+
+    def _step(self, chance: random.Random, key: str) -> None:
+        what = chance.random()
+        if what < 0.7:
+            size = chance.choice(SIZES)
+            self._s3.put_object(Bucket=self._bucket, Key=key, Body=chance.randbytes(size))
+            self.writes += 1
+        elif what < 0.85:
+            self._s3.delete_object(Bucket=self._bucket, Key=key)
+        else:
+            found = self._s3.list_object_versions(Bucket=self._bucket, Prefix=key).get("Versions", [])
+            if found:
+                version = chance.choice(found)
+                self._s3.delete_object(Bucket=self._bucket, Key=version["Key"], VersionId=version["VersionId"])
+
+
+def listing(s3: Any, bucket: str) -> list[tuple[Any, ...]]:
+    """All that clients see of the versions of a bucket."""
+    found: list[tuple[Any, ...]] = []
+    for page in s3.get_paginator("list_object_versions").paginate(Bucket=bucket):
+        found += [(v["Key"], v["VersionId"], v["ETag"], v["Size"], v["IsLatest"]) for v in page.get("Versions", [])]
+        found += [(v["Key"], v["VersionId"], v["IsLatest"]) for v in page.get("DeleteMarkers", [])]
+    return found
+
+
+def heads(s3: Any, bucket: str) -> dict[str, tuple[Any, ...]]:
+    """What clients are told of the current object of each key."""
+    found = {}
+    for key in sorted({entry[0] for entry in listing(s3, bucket) if entry[-1] and len(entry) == 5}):
+        head = s3.head_object(Bucket=bucket, Key=key)
+        found[key] = (head["ETag"], head["ContentLength"], head["LastModified"], head["Metadata"])
+    return found
 
 
 def known(s3: Any) -> Known:
@@ -76,19 +141,20 @@ def test_the_report_of_a_return_says_what_clients_did(folder: Path) -> None:
         arrives("both know it", lambda: all(in_step(demo) > at for demo, at in zip(demos, earlier, strict=True)))
         with lines.cut():
             begun = time.monotonic()
-            histories = [
-                History(s3, bucket, seed, PAUSE_S)
+            groups = [
+                Writers(s3, bucket, seed)
                 for seed, (s3, bucket) in enumerate((s3, bucket) for s3 in clients for bucket in BUCKETS)
             ]
             try:
                 while time.monotonic() - begun < CUT_S:
-                    assert not histories[0].ends.wait(1)
+                    assert not groups[0].ends.wait(1)
             finally:
-                for history in histories:
-                    history.end()
+                for writers in groups:
+                    writers.end()
             after = [known(s3) for s3 in clients]
         arrives("both report the return", lambda: all(reported(demo) for demo in demos), ARRIVES_S)
-        assert known(here) == known(there)
+        for bucket in BUCKETS:
+            assert (listing(here, bucket), heads(here, bucket)) == (listing(there, bucket), heads(there, bucket))
 
         last = known(here)
         new = [{version: size for version, size in of.items() if version not in before} for of in after]
@@ -105,4 +171,4 @@ def test_the_report_of_a_return_says_what_clients_did(folder: Path) -> None:
                 lost = len(removed[giver] - removed[taker])
                 check(reported(demo)[way], gone, new[giver], lost, len(unseen))
         report = reported(lyon)
-        print(f"{len(before)} versions before; {[history.writes for history in histories]} writes in {CUT_S} s; {report}")
+        print(f"{len(before)} versions before; {[writers.writes for writers in groups]} writes in {CUT_S} s; {report}")

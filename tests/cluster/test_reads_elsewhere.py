@@ -4,6 +4,8 @@ import itertools
 import random
 from collections.abc import Callable
 
+import pytest
+
 from harness.demo import Demo
 from harness.raw import RawS3, object_path
 from harness.workload import Workload
@@ -28,23 +30,9 @@ def test_any_node_answers_with_what_another_acknowledged(new_demo: Callable[...,
         assert clients[reader].request("HEAD", object_path(name)).status == 200
 
 
-def test_a_load_without_faults_sees_no_error_and_no_wrong_answer(
-    new_demo: Callable[..., Demo], workload: Callable[..., Workload]
-) -> None:
-    demo = new_demo()
-    with workload(demo) as load:
-        load.writes_progress(300, deadline_s=120)
-        load.stop()
-        assert load.failures == [], load.report()
+@pytest.mark.parametrize(("nodes", "drives"), [(3, 2), (1, 1), (1, 3), (2, 1)])
+def test_a_load_without_faults_sees_no_error_and_no_wrong_answer(new_demo: Callable[..., Demo], seed: int, nodes: int, drives: int) -> None:
+    with Workload(new_demo(nodes, drives).site(), seed, rate=5) as load:
+        load.writes_progress(50 * nodes, deadline_s=120)
         load.verify()
-
-
-def test_smaller_sites_work_too(new_demo: Callable[..., Demo], workload: Callable[..., Workload]) -> None:
-    for nodes, drives in ((1, 1), (1, 3), (2, 1)):
-        demo = new_demo(nodes, drives)
-        with workload(demo, largest=2_000_000) as load:
-            load.writes_progress(40)
-            load.stop()
-            assert load.failures == [], load.report()
-            load.verify()
-        demo.stop()
+        load.assert_no_failure()

@@ -23,18 +23,19 @@ CAUGHT = {
     "ConflictNotReplaced": ("site-cut", "convergence"),
     "UnseenRemoved": ("site-cut", "convergence"),
     "DecidedAnywhere": ("site-cut", "conditions"),
+    "PositionWithoutRows": ("site-cut --faults=new-users --hold-s=10 --rate=2 --recovery-s=30", "convergence"),
+    "PeerBytesUnchecked": ("site-cut --faults=wrong-bytes --rate=1", "integrity"),
+    "OrderedByClock": ("site-cut --faults=site-clock-behind --hold-s=5 --rate=1", "convergence"),
+    "MarkerAtOwnTime": ("site-cut --faults=cut-and-conflicts --hold-s=5 --rate=1", "convergence"),
+    "HoldOverlooked": ("site-cut --faults=cut-and-conflicts --hold-s=5 --rate=1", "convergence"),
+    "WholeWithoutBytes": ("site-cut --faults=cut-in-backlog --hold-s=10 --rate=1", "convergence"),
+    "UnrecordedHandOff": ("lose-node --faults=drive-gone-in-repair --hold-s=5 --rate=2", "recovery"),
+    "LogPurgedAhead": ("lose-node --faults=snapshot-flips --hold-s=5 --rate=2 --rounds=2 --recovery-s=30", "recovery"),
+    "ClockNotCompared": ("clock-drift --faults=clock-jump --hold-s=5 --rate=2 --rounds=2", "durability errors"),
 }
 LEFT_TO_THE_SIMULATION = {
     "VoteNotSynced": "a voter must lose power within milliseconds of its vote, and be back within the same election",
-    "UnrecordedHandOff": "repair makes up for it, unless a second fault comes before that; drills wait for recovery",
-    "ClockNotCompared": "its harm is done by lifecycle rules and retention, which the clients of drills do not use",
-    "HoldOverlooked": "the clients of drills set no legal holds",
     "EarlyRemovalForgotten": "a removal must overtake its version, which takes three sites",
-    "PositionWithoutRows": "a site must refuse changes of another, and no fault makes it",
-    "OrderedByClock": "no checker looks at the order of versions that two sites wrote",
-    "MarkerAtOwnTime": "no checker looks at what a delete marker of another site hides",
-    "WholeWithoutBytes": "no drill is known yet that catches it",
-    "LogPurgedAhead": "no drill is known yet that catches it",
 }
 
 
@@ -48,6 +49,7 @@ def test_no_bug_is_forgotten() -> None:
 def test_a_planted_bug_is_caught(folder: Path, bug: str) -> None:
     arguments, promises = CAUGHT[bug]
     report = hold(folder, "run", *arguments.split(), "--server", binary("mucura-planted"), status=VIOLATED, PLANTED_BUG=bug)
+    print(f"{bug}: {sorted(broken(report))} after {report['duration_s']:.0f} s")
     assert broken(report) & set(promises.split())
 
 

@@ -1,6 +1,7 @@
 """Drills through ssh, on a site that was installed by the pages for operators. Two scripts stand in for systemd."""
 
 import json
+import re
 import shutil
 import signal
 import subprocess
@@ -19,8 +20,24 @@ from harness.waiting import wait_for
 MACHINES = (1, 2, 3)
 # The drill runs on a machine without a node.
 DESK = 4
+# The only machine of the second site.
+FAR = 5
+FOUND_BEIJING = """set -e
+for disk in /mnt/disk1 /mnt/disk2 /mnt/disk3 /mnt/disk4; do
+    truncate --size 2G $disk.img; mkfs.ext4 -q $disk.img; mkdir $disk; mount -o loop $disk.img $disk; chown nobody $disk
+    drives="$drives --drive $disk"
+done
+install -d -o nobody /srv/mucura
+runuser -u nobody -- mucura init --site beijing --dir /srv/mucura --mesh 10.0.0.5:7400 --s3 10.0.0.5:9000 --admin 10.0.0.5:9400 $drives
+systemctl start mucura"""
+BEIJING = """[[site]]
+name = "beijing"
+profile = "beijing.toml"
+machines = { machine5 = "root@10.0.0.5" }
+"""
 SYSTEMCTL = """#!/bin/sh
 pid=$(cat /srv/pid 2>/dev/null || echo 0)
+export MUCURA_SITES_LISTEN="10.0.0.$(hostname | tr -dc 0-9):7500"
 case $1 in
 start) setsid sh -c 'setpriv --reuid=nobody mucura serve --config /srv/mucura/mucura.toml & echo $! >/srv/pid; wait; rm /srv/pid' >>/srv/log 2>&1 & ;;
 kill) [ $pid != 0 ] && kill -KILL $pid ;;
@@ -43,10 +60,21 @@ class Centre:
         for machine in MACHINES:
             self.site.kill(machine)
             self._start_sshd(machine)
-            wait_for(lambda: self.on(machine, "systemctl start mucura; echo started"), 60, "sshd lets the operator in")
-        access, secret = self.site.root_key()
-        urls = json.dumps([f"https://10.0.0.{machine}:9400" for machine in MACHINES])
-        (folder / "lyon.toml").write_text(f'admin = {urls}\naccess_key = "{access}"\nsecret_key = "{secret}"')
+            self.on(machine, "systemctl start mucura")
+        self._write_profile("lyon", *MACHINES)
+
+    def link_second_site(self) -> None:
+        self._start_sshd(FAR)
+        self.on(FAR, FOUND_BEIJING)
+        self._write_profile("beijing", FAR)
+        accept = f"mucuractl --profile {self.folder}/beijing.toml site accept --yes"
+        wait_for(lambda: self.machines.run(DESK, f"{accept} {self.site.ctl('mucuractl site invite')['invitation']}"), 120, "the link", 1)
+
+    def _write_profile(self, site: str, *machines: int) -> None:
+        access, secret = self.site.root_key(machines[0])
+        urls = json.dumps([f"https://10.0.0.{machine}:9400" for machine in machines])
+        (self.folder / f"{site}.toml").touch(0o600)
+        (self.folder / f"{site}.toml").write_text(f'admin = {urls}\naccess_key = "{access}"\nsecret_key = "{secret}"')
 
     def _start_sshd(self, machine: int) -> None:
         keys = f"-h {self.folder}/key -oAuthorizedKeysFile={self.folder}/key.pub -oStrictModes=no"
@@ -54,6 +82,7 @@ class Centre:
         variables = f"'-oSetEnv=PATH={self.folder}/bin:/usr/sbin:/usr/bin HOME=/srv'"
         sshd = f"/usr/sbin/sshd -D -e -f /dev/null -oListenAddress=10.0.0.{machine} {keys} {variables}"
         self.machines.start(machine, f"mount -t tmpfs tmpfs /run; mkdir -m 755 /run/sshd; exec {sshd}")
+        wait_for(lambda: self.on(machine, "hostname"), 60, "sshd lets the operator in")
 
     def on(self, machine: int, line: str) -> str:
         return self.machines.run(DESK, f"ssh -n {' '.join(self.ssh)} root@10.0.0.{machine} '{line}'")
@@ -88,7 +117,7 @@ def drill(words: str) -> str:
 
 @pytest.fixture(scope="module")
 def installed() -> Iterator[Centre]:
-    with tempfile.TemporaryDirectory(prefix="mucura-centre-") as folder, Machines(Path(folder), DESK) as machines:
+    with tempfile.TemporaryDirectory(prefix="mucura-centre-") as folder, Machines(Path(folder), FAR) as machines:
         yield Centre(Path(folder), machines)
 
 
@@ -179,3 +208,14 @@ def test_machines_undo_the_fault_of_a_drill_that_died(centre: Centre, fault: str
     running.kill()
     wait_for(lambda: not is_in_force(), 60, "the dead-man timers undo it", 0.5)
     centre.wait_until_healthy()
+
+
+def test_drills_of_two_sites_and_of_a_disk_pass_and_leave_nothing_behind(centre: Centre) -> None:
+    centre.link_second_site()
+    centre.write_inventory(('blast_radius = "node"', 'blast_radius = "site"'), ("# Shell commands", f"{BEIJING}# Shell commands"))
+    buckets = centre.site.client("buckets", "mucura-drill-")
+    line = drill("site-cut --site beijing --confirm beijing --faults site-cut,kill-site,drive-full --hold-s 4 --rate 2")
+    wait_for(lambda: centre.run(f"{line} --check"), 120, "the pre-flight check agrees", 1)
+    assert re.search("Convergence +held", centre.run(line))
+    wait_for(lambda: centre.site.client("buckets", "mucura-drill-") == buckets, 60, "the copies of the drill's buckets are gone", 1)
+    assert not centre.firewall() and not centre.on(FAR, "find /mnt -name drill.*")

@@ -3,6 +3,7 @@
 import json
 import os
 import subprocess
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -12,6 +13,8 @@ PASSED, VIOLATED, INCONCLUSIVE, HARNESS_FAILED, USAGE = range(5)
 # Reports of drills that should pass stay here, as they are all that tells why one did not.
 KEPT_REPORTS = REPOSITORY / "target" / "test-logs" / "drills"
 _TIME_MAX_S = 4 * 3600 if os.environ.get("MUCURA_FULL") == "1" else 1200
+
+Drill = Callable[..., dict[str, Any]]
 
 
 def chaos(*arguments: str | Path, status: int = PASSED, cwd: Path | None = None, **variables: str) -> subprocess.CompletedProcess[str]:
@@ -35,3 +38,19 @@ def read_report(folder: Path) -> dict[str, Any]:
 
 def broken(report: dict[str, Any]) -> set[str]:
     return {promise for promise, finding in report["findings"].items() if finding["violated"]}
+
+
+def requests_of(report: dict[str, Any]) -> list[dict[str, Any]]:
+    """What the clients sent around and under the faults."""
+    history = map(json.loads, (report["folder"] / "history.jsonl").read_text().splitlines())
+    return [request for request in history if request["phase"] == "load"]
+
+
+def errors_lasted_s(report: dict[str, Any], fault: dict[str, Any]) -> float:
+    """The time from the start of a fault to the last failure, while it was in force, at a node that it had not hit."""
+    failed = [request for request in requests_of(report) if request["outcome"] in ("failed", "unknown") and not request["is_excused"]]
+    return max([0, *(request["ended_s"] - fault["began_s"] for request in failed if fault["began_s"] - 1 < request["began_s"] < fault["ended_s"])])
+
+
+def logs_of(report: dict[str, Any]) -> str:
+    return "".join(log.read_text() for log in report["folder"].glob("logs/*.log"))

@@ -24,12 +24,6 @@ def flip_bytes(path: Path, count: int, seed: int, start: float = 0.0, end: float
     return places
 
 
-def used_length(path: Path) -> int:
-    """The length of a preallocated file up to its last byte that is not zero."""
-    data = path.read_bytes()
-    return len(data.rstrip(b"\0"))
-
-
 @contextmanager
 def stalling(mount: Path, stall_s: float) -> Iterator[None]:
     """Freezes a file system again and again, so that writes to it take long and none fails."""

@@ -109,6 +109,6 @@ class InstalledSite:
         answer = self.machines.run(1, command, AWS_ACCESS_KEY_ID=access, AWS_SECRET_ACCESS_KEY=secret, PYTHONPATH=path)
         return list(json.loads(answer))
 
-    def root_key(self) -> list[str]:
-        lines = self.machines.run(1, "cat /srv/mucura/root.key").splitlines()
+    def root_key(self, machine: int = 1) -> list[str]:
+        lines = self.machines.run(machine, "cat /srv/mucura/root.key").splitlines()
         return [line for line in lines if not line.startswith("#")]

@@ -25,16 +25,6 @@ def shards(drive: Path) -> list[Path]:
     return _files(drive / "shards")
 
 
-def log_segments(node: Path) -> list[Path]:
-    """Segments of the write-ahead log, oldest first."""
-    return sorted((node / "meta" / "wal").glob("*.wal"))
-
-
 def snapshots(node: Path) -> list[Path]:
     """Finished snapshots, oldest first."""
     return sorted((node / "meta" / "snapshots").rglob("*.snap"), key=lambda path: path.stat().st_mtime)
-
-
-def state_files(node: Path) -> list[Path]:
-    """The files that sled writes."""
-    return sorted((node / "meta" / "state").glob("sled-*/db"))

@@ -73,6 +73,11 @@ SET_BACK = Provoked(
     ("this site was set back to an old state", "no site has the bytes of an object any more"),
 )
 
+UPLOADS_LEFT = Provoked(
+    "the metadata was rebuilt while the drives held parts of uploads that had failed",
+    ("newer than the copy",),
+)
+
 POWER_CUT = Provoked(
     "the power of a node was cut, which was announced as a node that is down too",
     ("state store was not closed in order",),
@@ -88,17 +93,6 @@ DRIVES_FULL = Provoked("the drives were filled", ("drive became full, or has roo
 METADATA_FULL = Provoked(
     "the disk of the metadata was filled",
     ("the disk of the metadata is nearly full", "a request could not be served"),
-)
-
-STATE_DAMAGED = Provoked(
-    "bytes of the state store or of a snapshot were changed",
-    (
-        "state store is bad",
-        "state store is damaged",
-        "state store failed",
-        "state store does not open",
-        "snapshot is damaged",
-    ),
 )
 
 REFUSES_TO_START = Provoked(

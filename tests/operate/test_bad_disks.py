@@ -37,12 +37,12 @@ def test_a_slow_disk_is_noticed_and_emptied(fleet: Fleet, seed: int) -> None:
     bodies, slow = fleet.fill(30), fleet.machines[1].drives[0]
     fleet.log.announce(DRIVE_SLOW)
     fleet.ctl().run("config", "set", "storage.slow_after_s", "10")
-    with Workload(fleet.site(), "load", seed, fleet.root / "load.jsonl", largest=50_000, think_s=0.1) as load:
+    with Workload(fleet.site(), seed) as load:
         with stalling(slow, 0.8):
             wait_for(lambda: fleet.drive(slow)["draining"], 120, "the site empties the slow drive", 1)
             others = [drive for drive in fleet.drives() if drive != slow]
             wait_for(lambda: not not_whole(others, bodies), 120, "the other drives hold all", 1)
-        assert not load.failures, load.report()
+        load.assert_no_failure()
     wait_for(lambda: "online, slow, empty" in fleet.ctl().run("status"), 60, "the drive is shown as slow and empty", 1)
     assert [drive["path"] for drive in fleet.status()["drives"] if drive["draining"]] == [str(slow)]
     fleet.ctl().run("work", "run", "site-count")

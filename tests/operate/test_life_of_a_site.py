@@ -14,14 +14,16 @@ from pathlib import Path
 import pytest
 
 from harness import layout
+from harness.clients import boto3_client
 from harness.faults import flip_bytes
 from harness.fleet import Fleet, Machine
-from harness.provoked import DRIVE_LOST, DRIVES_FULL
+from harness.provoked import DRIVE_LOST, DRIVES_FULL, UPLOADS_LEFT
 from harness.raw import RawS3
 from harness.shard_files import not_whole
 from harness.waiting import wait_for
-from harness.workload import KIB, MIB, Workload
+from harness.workload import Workload
 
+KIB, MIB = 1 << 10, 1 << 20
 INLINE_BYTES = 8 * KIB
 CLIENTS = 4
 LONG_WORK_S = 180
@@ -51,16 +53,16 @@ def test_a_site_stays_whole_through_its_life(folder: Path, seed: int, shape: Sha
     with Fleet(folder, shape.nodes + 3, shape.drives, drive_mib=512) as fleet:
         fleet.found(shape.nodes)
         assert fleet.status()["placement"]["profile"] == shape.profile
-        life = Life(fleet, shape, seed)
-        with life.load:
+        with Workload(fleet.site(), seed, rate=1) as load:
+            life = Life(fleet, load, shape, seed)
             for event in life.events():
                 begun = time.monotonic()
                 event()
                 life.check()
                 print(f"{event.__name__}: whole after {time.monotonic() - begun:.0f} s")
-            life.load.stop()
+            load.stop()
             life.read_with_each_node_stopped()
-            print(life.load.report())
+            print(load.tally())
     if shape.percent < 100:
         long = [ratios for took_s, ratios in life.forecasts if took_s > LONG_WORK_S]
         assert len(long) >= 3, f"this machine needs more objects for works that last: {life.forecasts}"
@@ -68,10 +70,9 @@ def test_a_site_stays_whole_through_its_life(folder: Path, seed: int, shape: Sha
 
 
 class Life:
-    def __init__(self, fleet: Fleet, shape: Shape, seed: int):
-        self.fleet, self.shape, self.chance = fleet, shape, random.Random(seed)
+    def __init__(self, fleet: Fleet, load: Workload, shape: Shape, seed: int):
+        self.fleet, self.load, self.shape, self.chance = fleet, load, shape, random.Random(seed)
         self.spares = fleet.machines[shape.nodes :]
-        self.load = Workload(fleet.site(), "load", seed, fleet.root / "load.jsonl", largest=200 * KIB, think_s=0.5)
         self.forecasts: list[tuple[float, list[float]]] = []
         sizes = [9 * MIB, *(self.chance.randint(INLINE_BYTES + 1, 40 * KIB) for _ in range(shape.objects))]
         self.archive = {f"run/{number}": self.chance.randbytes(size) for number, size in enumerate(sizes)}
@@ -157,6 +158,7 @@ class Life:
         with self.load.paused():
             now_ms = time.time() * 1000
             self.wait(lambda: self.fleet.ctl().json("metadata")["copies"][0]["current_ms"] > now_ms + 2000, "the copy has all")
+            self.fleet.log.announce(UPLOADS_LEFT)
             self.fleet.rebuild()
 
     def read_with_each_node_stopped(self) -> None:
@@ -174,8 +176,9 @@ class Life:
         with self.load.paused():
             self.load.verify([0])
             client = self.fleet.client()
-            bodies = {key: client.get("load", key).body for key in self.load.keys}
-            objects = self.archive | {key: body for key, body in bodies.items() if len(body) > INLINE_BYTES}
+            listed = boto3_client(self.fleet.site()).list_objects_v2(Bucket=self.load.bucket, Prefix="archive/").get("Contents", [])
+            keys = [row["Key"] for row in listed if row["Size"] > INLINE_BYTES]
+            objects = self.archive | {key: client.get(self.load.bucket, key).body for key in keys}
 
             def is_on_drives() -> bool:
                 assert not not_whole(self.fleet.drives(), objects)

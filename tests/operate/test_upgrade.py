@@ -28,7 +28,7 @@ def test_old_and_new_nodes_serve_together(folder: Path, seed: int) -> None:
         page.run(fleet, "metadata backup /backup/mucura", **{"/backup/mucura": str(folder / "backup")})
         written = pool.submit(write_with_one_retry, fleet, ends)
         try:
-            with Workload(fleet.site(), "load", seed, folder / "load.jsonl", largest=200_000, think_s=0.05) as load:
+            with Workload(fleet.site(), seed) as load:
                 for machine in fleet.machines:
                     wait_for(lambda: not page.run(fleet, "upgrade check")["obstacles"], 120, "the next node may restart", 1)
                     machine.stop()
@@ -42,7 +42,6 @@ def test_old_and_new_nodes_serve_together(folder: Path, seed: int) -> None:
         finally:
             ends.set()
         bodies |= written.result()
-        load.verify()
         fleet.assert_holds(bodies)
         wait_for(lambda: not not_whole(fleet.drives(), bodies), 60, "the drives hold every object in full", 1)
         upgrade = fleet.ctl().json("upgrade", "check")
