@@ -25,6 +25,8 @@ use crate::request::{Phase, Request, Verb};
 const SCHEMA_VERSION: u32 = 1;
 /// If the drill's own clients began later than this, its machine was too busy to blame a site for being slow.
 const OWN_DELAY_MAX_S: f64 = 3.0;
+/// The same holds if the machine of a testbed had no processor time to spare for longer than this.
+const SATURATED_MAX_S: u64 = 20;
 
 /// The numbers are the exit codes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -54,6 +56,8 @@ pub struct Report {
     pub(crate) faults: Vec<FaultRecord>,
     pub(crate) line: Option<Counts>,
     pub(crate) own_delay_s: f64,
+    #[serde(default)]
+    pub(crate) saturated_s: u64,
     pub(crate) samples: Vec<Sample>,
 }
 
@@ -138,6 +142,7 @@ impl Report {
             faults,
             line: None,
             own_delay_s: 0.0,
+            saturated_s: 0,
             samples,
         }
     }
@@ -247,17 +252,20 @@ impl Report {
     /// Turns the violations that are only about time into doubts, if the drill's own machine was too busy.
     fn excuse_slowness(&mut self) {
         let timed = [Promise::Availability, Promise::Recovery, Promise::Rot, Promise::Garbage];
-        let delay_s = self.own_delay_s;
-        for (_, finding) in self
-            .findings
-            .0
-            .iter_mut()
-            .filter(|(promise, _)| delay_s > OWN_DELAY_MAX_S && timed.contains(promise))
-        {
+        let sign = if self.own_delay_s > OWN_DELAY_MAX_S {
+            format!("its clients began up to {:.0} s late", self.own_delay_s)
+        } else if self.saturated_s > SATURATED_MAX_S {
+            format!("no processor was idle for {} s", self.saturated_s)
+        } else {
+            return;
+        };
+        for (_, finding) in self.findings.0.iter_mut().filter(|(promise, _)| timed.contains(promise)) {
             finding.violated = 0;
-            finding.doubts.extend(finding.violations.drain(..).map(|violation| {
-                format!("The machine of the drill was so busy that its clients began up to {delay_s:.0} s late. {}", violation.summary)
-            }));
+            let summaries = finding.violations.drain(..).map(|violation| violation.summary);
+            finding.doubts.extend(
+                summaries
+                    .map(|summary| format!("The machine of the drill was so busy that {sign}. {summary}")),
+            );
         }
     }
 
@@ -318,6 +326,8 @@ mod tests {
             Conclusion::Violated
         );
         assert_eq!(verdict(16.0, |report| report.own_delay_s = 10.0).await, Conclusion::Inconclusive);
+        assert_eq!(verdict(16.0, |report| report.saturated_s = 60).await, Conclusion::Inconclusive);
+        assert_eq!(verdict(1.0, |report| report.saturated_s = 60).await, Conclusion::Passed);
         assert_eq!(verdict(1.0, |report| report.faults[0].evidence.clear()).await, Conclusion::Inconclusive);
         assert_eq!(
             verdict(1.0, |report| report.failures.push("no nft".into())).await,

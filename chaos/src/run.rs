@@ -18,7 +18,7 @@ use crate::judge::Promise;
 use crate::plan::{DrillPlan, Step};
 use crate::report::{Report, Sample, SiteSummary};
 use crate::request::{Phase, Request};
-use crate::testbed::{PATIENCE, Testbed, insist, shards};
+use crate::testbed::{PATIENCE, Testbed, Ticks, insist, shards};
 use crate::timing::{Clock, Overdue, wait_until};
 use crate::workload::Workload;
 
@@ -27,6 +27,7 @@ const CALM: Duration = Duration::from_secs(4);
 /// The same before the first fault on two sites. No lost-data window that is longer could be measured.
 const WARM_UP: Duration = Duration::from_secs(20);
 const SAMPLE_PERIOD: Duration = Duration::from_millis(1500);
+const PROCESSOR_PERIOD: Duration = Duration::from_secs(5);
 /// While clients write, sites count as caught up if neither is further behind than this.
 const LAG_S: u64 = 5;
 /// The only node of a site warns of this at every start.
@@ -87,6 +88,7 @@ impl Run<'_> {
             tokio::join!(
                 self.workload.run(self.plan.seed, self.plan.drill.rate),
                 self.deployment.send_heartbeats(),
+                self.watch_processors(),
                 samples
             )
         };
@@ -355,6 +357,19 @@ impl Run<'_> {
                 sample.lag_s = buckets.iter().filter_map(|shared| shared.behind.seconds).max();
             }
             self.report.borrow_mut().samples.push(sample);
+        }
+    }
+
+    /// Notes for how long on end the machine of a testbed has had no processor time to spare while a fault was under way.
+    async fn watch_processors(&self) {
+        let mut saturated = Duration::ZERO;
+        while self.deployment.testbed.is_some() {
+            let before = Ticks::now();
+            sleep(PROCESSOR_PERIOD).await;
+            let counts = Ticks::now().is_saturated_since(before) && !self.fault.borrow().name.is_empty();
+            saturated = if counts { saturated + PROCESSOR_PERIOD } else { Duration::ZERO };
+            let mut report = self.report.borrow_mut();
+            report.saturated_s = report.saturated_s.max(saturated.as_secs());
         }
     }
 

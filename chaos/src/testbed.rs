@@ -3,6 +3,7 @@
 //! Each node has a network namespace, cgroups, and file systems whose power can be cut. Node n of site s has the address
 //! 10.s.0.n, and the other site reaches it through a line that begins at 10.s.1.n.
 
+mod processors;
 mod sandbox;
 pub(crate) mod shards;
 
@@ -13,6 +14,7 @@ use std::time::Duration;
 use anyhow::{Context as _, ensure};
 use futures_util::future::try_join_all;
 use mucura_line::{Counts, Quality, Relay, Way};
+pub(crate) use processors::Ticks;
 use rand::Rng as _;
 pub use sandbox::{ensure_testbed_possible, start_sandbox};
 use tokio::process::Command;
