@@ -17,6 +17,7 @@ def test_a_site_bears_one_more_loss_after_a_dead_machine_is_replaced(new_demo: C
         client.put_object(Bucket="data", Key=key, Body=body)
 
     demo.kill(3)
+    wait_for(lambda: client.head_bucket(Bucket="data"), 30, "the others have a leader")
     removed = demo.ctl(0).json("node", "remove", "4")
     assert removed == {"node": 4, "lost_chunks": 0}
     newcomer = Newcomer(demo)

@@ -4,6 +4,7 @@ lost."""
 import os
 import socket
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 
 from harness import layout
@@ -70,7 +71,10 @@ def test_an_upload_that_dies_with_its_node_leaves_nothing(new_demo: Callable[...
     demo.kill(0)
     for connection in connections:
         connection.close()
-    assert not any(mark in path.read_bytes() for path in _files(demo)), "bytes lie in the clear"
+    for path in _files(demo):
+        # The other nodes remove the unfinished shards meanwhile.
+        with suppress(FileNotFoundError):
+            assert mark not in path.read_bytes(), "bytes lie in the clear"
 
     def answers() -> bool:
         return other.list_objects_v2(Bucket="sealed")["KeyCount"] == 0

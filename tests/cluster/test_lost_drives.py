@@ -26,7 +26,7 @@ def test_data_of_a_node_that_stays_away_is_rebuilt_and_the_node_used_again(new_d
     until = demo.ctl(0).json("node", "maintenance", "5", "--for", "1h")["until_ms"]
     assert until > 0
     demo.kill(4)
-    demo.ctl(0).json("node", "maintenance", "5", "--end")
+    wait_for(lambda: demo.ctl(0).json("node", "maintenance", "5", "--end"), 30, "the maintenance ends")
     wait_for(lambda: drive(5)["draining"], SAFE_S, "the drive is given up")
     demo.wait_until_whole(SAFE_S)
     for key, body in bodies.items():

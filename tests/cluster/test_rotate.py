@@ -35,7 +35,8 @@ def test_what_a_stolen_machine_knew_opens_nothing_after_a_rotation(new_demo: Cal
     ctl = demo.ctl(1)
     assert demo.status()["authority"] == [1]
     authority = Path(ctl.json("rotate", "authority")["file"])
-    assert authority == demo.path(1) / "recovery.pem" and demo.status()["authority"] == [2]
+    assert authority == demo.path(1) / "recovery.pem"
+    wait_for(lambda: demo.status()["authority"] == [2], 10, "only the second node has the key")
     assert ctl.json("rotate", "site-key")["waits_for"] == []
     new = ctl.json("rotate", "root-key")
     keys = Keys(new["access_key"], new["secret_key"])

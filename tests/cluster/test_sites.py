@@ -367,7 +367,7 @@ def test_mistakes_at_one_site_are_held_at_the_other_and_undone(new_demo: Callabl
     for s3 in (here, there):
         arrives("all objects are back", lambda s3=s3: body(s3, "large") == LARGE)
         arrives("and the new one stays", lambda s3=s3: body(s3, names[0]) == b"new")
-        assert body(s3, names[7]) == names[7].encode()
+        arrives("also the last ones", lambda s3=s3: body(s3, names[7]) == names[7].encode())
     # In a bucket with versions, what a delete marker hides comes back as it was.
     here.put_bucket_versioning(Bucket=BUCKET, VersioningConfiguration={"Status": "Enabled"})
     here.delete_object(Bucket=BUCKET, Key="large")

@@ -58,6 +58,11 @@ ADDRESS_REUSED = Provoked(
     ("peer refused the connection or is not the expected node",),
 )
 
+LINK_BEGUN = Provoked(
+    "two sites were linked over a long line, and one may call before the other knows of the link",
+    ("TLS handshake failed", "peer refused the connection"),
+)
+
 LINK_ENDED = Provoked(
     "one of two sites has ended their link, and nodes of the other still connect",
     ("TLS handshake failed", "peer refused the connection"),
@@ -116,7 +121,10 @@ CERTIFICATES_EXPIRED = Provoked(
 
 CLOCK_WRONG = Provoked("a node was given a wrong clock", ("the clock of this node",))
 
-OFF_FOR_LONG = Provoked("a site was off for years, and its drives are in other places now", ("drive not in service",))
+OFF_FOR_LONG = Provoked(
+    "a site was off for years, and its drives are in other places now",
+    ("drive not in service", "the site's time has jumped"),
+)
 
 BAD_CERTIFICATE = Provoked("the certificate's files were spoilt", ("the certificate in the files cannot be used",))
 

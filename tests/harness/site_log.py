@@ -6,7 +6,6 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import ClassVar
-from weakref import WeakSet
 
 _ALARMS = re.compile(r"^\S+ +(WARN|ERROR) |\bpanicked at\b")
 _SHOWN_LINES = 20
@@ -30,14 +29,14 @@ class UnannouncedLines(AssertionError):
 class SiteLog:
     """The logs of one site: of its nodes, and of the demo that starts them."""
 
-    # Every site that exists now, so that one check after each test covers them all.
-    all: ClassVar["WeakSet[SiteLog]"] = WeakSet()
+    # Every site whose folder exists, so that the check after a test also covers those that the test has let go of.
+    all: ClassVar[list["SiteLog"]] = []
 
     def __init__(self, root: Path):
         self.root = root
         self._read_bytes: dict[Path, int] = {}
         self._announced: list[Provoked] = []
-        self.all.add(self)
+        self.all.append(self)
 
     def announce(self, *faults: Provoked) -> None:
         """From now on and for as long as the site lives, lines about these faults are expected."""
@@ -67,7 +66,8 @@ class SiteLog:
 def check_all_sites() -> None:
     """Checks every site that exists now. Raises for the first one with lines that nobody announced."""
     wrong: list[UnannouncedLines] = []
-    for site in list(SiteLog.all):
+    SiteLog.all[:] = [site for site in SiteLog.all if site.root.exists()]
+    for site in SiteLog.all:
         try:
             site.check()
         except UnannouncedLines as lines:
@@ -78,5 +78,4 @@ def check_all_sites() -> None:
 
 def logs_of_all_sites() -> dict[Path, str]:
     """The log files of all sites, each with a short name that tells sites and nodes apart."""
-    sites = list(SiteLog.all)
-    return {file: f"{site.root.name}/{file.relative_to(site.root)}" for site in sites for file in site.files()}
+    return {file: f"{site.root.name}/{file.relative_to(site.root)}" for site in SiteLog.all for file in site.files()}

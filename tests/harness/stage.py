@@ -11,6 +11,7 @@ from typing import Any
 
 from .demo import ALLOWED, READY_S, Demo, binary, first_line
 from .ports import PortBlock
+from .provoked import LINK_BEGUN
 
 ROUND_TRIP_MS = 250
 LOSS_PERCENT = 0.1
@@ -39,6 +40,8 @@ class Stage:
             self.close()
             raise
         self.demos = [Demo.running_as(folder / site["name"], site, environment) for site in described]
+        for demo in self.demos:
+            demo.log.announce(LINK_BEGUN)
 
     def close(self) -> None:
         """Stops all sites."""

@@ -7,7 +7,7 @@ import pytest
 from harness import provoked
 from harness.demo import REPOSITORY
 from harness.ports import PortBlock
-from harness.site_log import Provoked, SiteLog, UnannouncedLines
+from harness.site_log import Provoked, SiteLog, UnannouncedLines, check_all_sites
 
 TIME = "2026-12-17T18:22:10.341069Z"
 LOST_DRIVE = Provoked("a drive was lost", ("drive d1 is gone",))
@@ -57,6 +57,13 @@ def test_a_line_that_is_still_being_written_is_told_when_it_is_whole(tmp_path: P
     add(log, "lf\n")
     with pytest.raises(UnannouncedLines, match="mucura: half"):
         site.check()
+
+
+def test_a_site_that_its_test_has_let_go_of_is_checked_all_the_same(tmp_path: Path, log: Path) -> None:
+    SiteLog(tmp_path)
+    add(log, f"{TIME} ERROR mucura: bad\n")
+    with pytest.raises(UnannouncedLines):
+        check_all_sites()
 
 
 def test_no_two_sites_have_a_port_in_common() -> None:
