@@ -34,7 +34,8 @@ pub(crate) struct Overdue {
     last: String,
 }
 
-/// Repeats `attempt`, which must end by itself, until it succeeds.
+/// Repeats `attempt`, which must end by itself, until it succeeds. The last one begins after the time is over, as one that takes
+/// long may fail by what it saw at its start.
 pub(crate) async fn wait_until<T>(
     condition: &str,
     patience: Duration,
@@ -42,13 +43,31 @@ pub(crate) async fn wait_until<T>(
 ) -> Result<T, Overdue> {
     let end = Instant::now() + patience;
     loop {
+        let is_last = Instant::now() >= end;
         match Box::pin(attempt()).await {
             Ok(result) => return Ok(result),
-            Err(_) if Instant::now() < end => sleep(POLL).await,
+            Err(_) if !is_last => sleep(POLL).await,
             Err(error) => {
                 let (condition, last) = (condition.to_owned(), format!("{error:#}"));
                 return Err(Overdue { seconds: patience.as_secs(), condition, last });
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn an_attempt_that_outlasts_the_patience_is_followed_by_one_more() {
+        let (patience, mut attempts) = (Duration::from_secs(1), 0);
+        let slow = async || {
+            attempts += 1;
+            sleep(patience).await;
+            anyhow::bail!("not yet")
+        };
+        wait_until::<()>("it is done", patience, slow).await.unwrap_err();
+        assert_eq!(attempts, 2);
     }
 }

@@ -163,10 +163,8 @@ impl Workload<'_> {
     }
 }
 
+/// It takes several passes: a hold must be lifted first, and of two conflicting versions one gets another id when the other goes.
 async fn empty_and_remove(client: Client<'_>) -> Result<(), Failure> {
-    let mut listed = client.begin(Verb::ListVersions, "");
-    // Whatever fails here or in a deletion makes the removal of the bucket fail, too.
-    client.list_pages(&mut listed, 1000).await.ok();
     let delete = async |entry: &Entry| {
         if let Err(Failure::Error { status: 403, .. }) =
             manage(client, client.call_version(Method::DELETE, entry), "").await
@@ -174,7 +172,17 @@ async fn empty_and_remove(client: Client<'_>) -> Result<(), Failure> {
             manage(client, client.call_hold(entry, "OFF"), "").await.ok();
         }
     };
-    iter(&listed.listing).for_each_concurrent(AT_ONCE, delete).await;
+    let mut before = usize::MAX;
+    loop {
+        let mut listed = client.begin(Verb::ListVersions, "");
+        // Whatever fails here or in a deletion makes the removal of the bucket fail, too.
+        client.list_pages(&mut listed, 1000).await.ok();
+        if !(1..before).contains(&listed.listing.len()) {
+            break;
+        }
+        before = listed.listing.len();
+        iter(&listed.listing).for_each_concurrent(AT_ONCE, &delete).await;
+    }
     manage(client, client.call(Method::DELETE, ""), "NoSuchBucket").await
 }
 
