@@ -132,7 +132,7 @@ async fn write_until(
         fault.workload.grow_log(fault.site_number()).await;
         machine.run(script).await.map(drop)
     };
-    Ok(wait_until(condition, PATIENCE, holds).await?)
+    Ok(wait_until(condition, fault.patience.max(PATIENCE), holds).await?)
 }
 
 async fn start_and_hold(fault: &Injection<'_>, machine: &Machine) -> anyhow::Result<()> {
