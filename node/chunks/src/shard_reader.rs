@@ -100,13 +100,17 @@ impl ShardReader {
         let start = index(range.start - touched.start);
         let memory = &mut memory[..index(touched.end - touched.start)];
         read_exact_at(&*self.file, memory, self.layout.cells_offset() + touched.start)?;
+        let wanted = start..start + index(range.end - range.start);
+        if is_planted(PlantedBug::UncheckedCells) {
+            return Ok(wanted);
+        }
         let hashes = &self.table[index(touched.start / GROUP)..];
         for (group, hash) in memory.chunks(HASH_GROUP_BYTES).zip(hashes) {
-            if blake3::hash(group).as_bytes() != hash && !is_planted(PlantedBug::UncheckedCells) {
+            if blake3::hash(group).as_bytes() != hash {
                 return Err(ReadFault::Corrupt("a cell does not match its hash"));
             }
         }
-        Ok(start..start + index(range.end - range.start))
+        Ok(wanted)
     }
 }
 

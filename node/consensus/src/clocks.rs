@@ -120,12 +120,13 @@ impl Clocks {
             .readings
             .iter()
             .map(|(node, reading)| {
-                let ahead_ms = reading.lead_ms.saturating_sub(own_lead_ms);
-                let mut ahead_ms = ahead_ms.signum() * (ahead_ms.saturating_abs() - reading.error_ms).max(0);
+                let answers = reading.answered.elapsed() < SILENT;
                 if is_planted(PlantedBug::ClockNotCompared) {
-                    ahead_ms = 0;
+                    return (*node, Offset { ahead_ms: 0, answers });
                 }
-                (*node, Offset { ahead_ms, answers: reading.answered.elapsed() < SILENT })
+                let ahead_ms = reading.lead_ms.saturating_sub(own_lead_ms);
+                let ahead_ms = ahead_ms.signum() * (ahead_ms.saturating_abs() - reading.error_ms).max(0);
+                (*node, Offset { ahead_ms, answers })
             })
             .collect();
         if known.voters.contains(&self.own_node) {

@@ -152,10 +152,15 @@ impl RaftLogStorage<Types> for LogStore {
         self.wal.truncate_after(self.group, after).await.map_err(io_error)
     }
 
-    async fn purge(&mut self, mut upto: LogId) -> io::Result<()> {
+    async fn purge(&mut self, upto: LogId) -> io::Result<()> {
         if is_planted(PlantedBug::LogPurgedAhead) {
             let (start, end) = self.clip(&(upto.index() + 1..upto.index() + 9));
-            upto = self.read(start, end, usize::MAX).await?.last().map_or(upto, |entry| entry.log_id);
+            let upto = self.read(start, end, usize::MAX).await?.last().map_or(upto, |entry| entry.log_id);
+            return self
+                .wal
+                .purge(self.group, upto.index(), encoding::encode_log_id(&upto))
+                .await
+                .map_err(io_error);
         }
         let id = encoding::encode_log_id(&upto);
         self.wal.purge(self.group, upto.index(), id).await.map_err(io_error)

@@ -236,7 +236,17 @@ impl Segment {
     fn write_frame(&mut self, frame: &[u8]) -> Result<(), WalError> {
         if is_planted(PlantedBug::LogAckBeforeSync) {
             self.file.sync().map_err(WalError::io("sync", &self.path))?;
+            self.end = self.write_unsynced(frame)?;
+            return Ok(());
         }
+        let end = self.write_unsynced(frame)?;
+        self.file.sync().map_err(WalError::io("sync", &self.path))?;
+        self.end = end;
+        Ok(())
+    }
+
+    /// Writes a frame behind the last one, and returns the offset at which it ends.
+    fn write_unsynced(&mut self, frame: &[u8]) -> Result<u64, WalError> {
         self.file.write_at(frame, self.end).map_err(WalError::io("write", &self.path))?;
         let end = self.end + frame.len() as u64;
         if end > self.allocated {
@@ -245,11 +255,7 @@ impl Segment {
             self.file.write_at(&zeros, end).map_err(WalError::io("extend", &self.path))?;
             self.allocated = ahead;
         }
-        if !is_planted(PlantedBug::LogAckBeforeSync) {
-            self.file.sync().map_err(WalError::io("sync", &self.path))?;
-        }
-        self.end = end;
-        Ok(())
+        Ok(end)
     }
 }
 
