@@ -6,8 +6,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use http::uri::PathAndQuery;
 use http::{HeaderMap, Method, StatusCode, Uri};
-use mucura_runtime::{Entropy as _, OsEntropy};
+use mucura_runtime::{BoxFuture, Entropy as _, OsEntropy};
 use mucura_s3_wire::sigv4::{Credentials, PayloadMode, SignError, sign};
+use serde::de::DeserializeOwned;
 use sha2::{Digest as _, Sha256};
 use tokio::time::timeout;
 
@@ -93,31 +94,37 @@ impl Client {
     /// # Errors
     /// `TimedOut` and `Broken` leave the outcome unknown; after all others nothing was done.
     pub async fn call<C: Call>(&self, request: &C) -> Result<C::Answer, ClientError> {
-        let mut reasons = Vec::new();
-        for url in &self.urls {
-            let called = timeout(C::PATIENCE, self.call_node(url, request)).await;
-            match called
-                .unwrap_or_else(|_| Err(ClientError::TimedOut { url: url.clone(), patience: C::PATIENCE }))
-            {
-                Err(error @ (ClientError::Unreachable { .. } | ClientError::NoTls { .. })) => {
-                    reasons.push(error.to_string())
-                }
-                Err(ClientError::Refused(refusal))
-                    if matches!(refusal.code, ErrorCode::ServiceUnavailable | ErrorCode::NotLeader) =>
-                {
-                    reasons.push(format!("{url}: {refusal}"));
-                }
-                done => return done,
-            }
-        }
-        Err(ClientError::NoNode { reasons })
+        self.call_any_node(EncodedCall::of(request)?).await?.parse()
     }
 
-    async fn call_node<C: Call>(&self, url: &str, request: &C) -> Result<C::Answer, ClientError> {
+    fn call_any_node(&self, call: EncodedCall) -> BoxFuture<'_, Result<Response, ClientError>> {
+        Box::pin(async move {
+            let mut reasons = Vec::new();
+            for url in &self.urls {
+                let called = timeout(call.timeout, self.call_node(url, &call)).await;
+                match called.unwrap_or_else(|_| {
+                    Err(ClientError::TimedOut { url: url.clone(), patience: call.timeout })
+                }) {
+                    Err(error @ (ClientError::Unreachable { .. } | ClientError::NoTls { .. })) => {
+                        reasons.push(error.to_string())
+                    }
+                    Err(ClientError::Refused(refusal))
+                        if matches!(refusal.code, ErrorCode::ServiceUnavailable | ErrorCode::NotLeader) =>
+                    {
+                        reasons.push(format!("{url}: {refusal}"));
+                    }
+                    done => return done,
+                }
+            }
+            Err(ClientError::NoNode { reasons })
+        })
+    }
+
+    async fn call_node(&self, url: &str, call: &EncodedCall) -> Result<Response, ClientError> {
         let mut connection = Connection::open(url).await?;
         let nonce = self.prove(&mut connection, url).await?;
-        let query = if C::METHOD == Method::GET { String::new() } else { format!("?nonce={nonce}") };
-        self.exchange(&mut connection, url, request, &query).await
+        let query = if call.method == Method::GET { String::new() } else { format!("?nonce={nonce}") };
+        self.exchange(&mut connection, url, call, &query).await
     }
 
     /// Has the node prove that it knows the secret key and that there is nobody between, and gets a nonce.
@@ -128,7 +135,8 @@ impl Client {
         OsEntropy.fill(&mut random).map_err(ClientError::Entropy)?;
         let challenge = hex::encode(random);
         let ask = GetNonce { certificate: Some(certificate.clone()), challenge: Some(challenge.clone()) };
-        let Nonce { nonce, proof } = self.exchange(connection, url, &ask, "").await?;
+        let Nonce { nonce, proof } =
+            self.exchange(connection, url, &EncodedCall::of(&ask)?, "").await?.parse()?;
         let expected = NodeProof { certificate: &certificate, challenge: &challenge, nonce: &nonce };
         if !proof.is_some_and(|proof| expected.is_signed(&self.credentials.secret_key, &proof)) {
             return Err(ClientError::Impostor { url: url.to_owned() });
@@ -137,39 +145,65 @@ impl Client {
     }
 
     /// Sends one request and reads its answer.
-    async fn exchange<C: Call>(
+    async fn exchange(
         &self,
         connection: &mut Connection,
         url: &str,
-        request: &C,
+        call: &EncodedCall,
         query: &str,
-    ) -> Result<C::Answer, ClientError> {
+    ) -> Result<Response, ClientError> {
+        let uri = format!("{}{PATH_PREFIX}{}{query}", url.trim_end_matches('/'), call.name);
+        let uri: Uri = uri.parse().map_err(|_| ClientError::BadUrl { url: url.to_owned() })?;
+        let headers = signed(&self.credentials, &call.method, &uri, &call.body, (self.now_ms)())?;
+        let target = uri.path_and_query().cloned().unwrap_or_else(|| PathAndQuery::from_static("/"));
+        let (status, body) = connection.send(call.method.clone(), target, headers, call.body.clone()).await?;
+        let response = Response { url: url.to_owned(), status, body };
+        if status.is_success() { Ok(response) } else { Err(response.parse::<Refusal>()?.into()) }
+    }
+}
+
+/// A call without its types, so that the code which sends it is compiled once for all calls.
+struct EncodedCall {
+    name: &'static str,
+    method: Method,
+    timeout: Duration,
+    body: Bytes,
+}
+
+impl EncodedCall {
+    fn of<C: Call>(request: &C) -> Result<Self, ClientError> {
         let body = match C::METHOD {
             Method::GET => Bytes::new(),
             _ => serde_json::to_vec(request).map_err(ClientError::Encode)?.into(),
         };
-        let uri = format!("{}{PATH_PREFIX}{}{query}", url.trim_end_matches('/'), C::NAME);
-        let uri: Uri = uri.parse().map_err(|_| ClientError::BadUrl { url: url.to_owned() })?;
-        let headers = signed(&self.credentials, &C::METHOD, &uri, &body, (self.now_ms)())?;
-        let target = uri.path_and_query().cloned().unwrap_or_else(|| PathAndQuery::from_static("/"));
-        let (status, answer) = connection.send(C::METHOD, target, headers, body).await?;
-        let not_understood = |source| ClientError::NotUnderstood { url: url.to_owned(), status, source };
-        if status.is_success() {
-            return serde_json::from_slice(&answer).map_err(not_understood);
-        }
-        let refusal: Refusal = serde_json::from_slice(&answer).map_err(not_understood)?;
-        Err(refusal.into())
+        Ok(Self { name: C::NAME, method: C::METHOD, timeout: C::PATIENCE, body })
+    }
+}
+
+/// What the node at `url` responded.
+struct Response {
+    url: String,
+    status: StatusCode,
+    body: Bytes,
+}
+
+impl Response {
+    fn parse<T: DeserializeOwned>(self) -> Result<T, ClientError> {
+        let Self { url, status, body } = self;
+        serde_json::from_slice(&body).map_err(|source| ClientError::NotUnderstood { url, status, source })
     }
 }
 
 /// Whether the node whose health checks have this URL can serve clients. This needs no key.
-pub async fn is_ready(url: &str) -> bool {
-    let ask = async {
-        let mut connection = Connection::open(url).await?;
-        let target = PathAndQuery::from_static("/health/ready");
-        connection.send(Method::GET, target, HeaderMap::new(), Bytes::new()).await
-    };
-    matches!(timeout(READY_TIMEOUT, ask).await, Ok(Ok((StatusCode::OK, _))))
+pub fn is_ready(url: &str) -> BoxFuture<'_, bool> {
+    Box::pin(async move {
+        let ask = async {
+            let mut connection = Connection::open(url).await?;
+            let target = PathAndQuery::from_static("/health/ready");
+            connection.send(Method::GET, target, HeaderMap::new(), Bytes::new()).await
+        };
+        matches!(timeout(READY_TIMEOUT, ask).await, Ok(Ok((StatusCode::OK, _))))
+    })
 }
 
 /// The headers of a request, its signature among them.

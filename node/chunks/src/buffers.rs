@@ -6,6 +6,7 @@ use std::ops::{Deref, DerefMut};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
+use mucura_runtime::BoxFuture;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
@@ -65,17 +66,19 @@ impl BufferPool {
     /// # Errors
     /// [`PoolExhausted`]: no buffer came free before `deadline`, or the pool is
     /// too small.
-    pub async fn acquire(&self, len: usize, deadline: Instant) -> Result<Buffer, PoolExhausted> {
-        let exhausted = || PoolExhausted { requested: len, budget: self.0.budget_units * UNIT_BYTES };
-        let class = size_class(len);
-        let permits = u32::try_from(class).map_err(|_| exhausted())?;
-        if class > self.0.budget_units {
-            return Err(exhausted());
-        }
-        let turn = tokio::time::timeout_at(deadline, self.0.units.clone().acquire_many_owned(permits));
-        let permit = turn.await.map_err(|_| exhausted())?.map_err(|_| exhausted())?;
-        let memory = self.0.take(class);
-        Ok(Buffer { memory, len, class, pool: self.0.clone(), _permit: permit })
+    pub fn acquire(&self, len: usize, deadline: Instant) -> BoxFuture<'_, Result<Buffer, PoolExhausted>> {
+        Box::pin(async move {
+            let exhausted = || PoolExhausted { requested: len, budget: self.0.budget_units * UNIT_BYTES };
+            let class = size_class(len);
+            let permits = u32::try_from(class).map_err(|_| exhausted())?;
+            if class > self.0.budget_units {
+                return Err(exhausted());
+            }
+            let turn = tokio::time::timeout_at(deadline, self.0.units.clone().acquire_many_owned(permits));
+            let permit = turn.await.map_err(|_| exhausted())?.map_err(|_| exhausted())?;
+            let memory = self.0.take(class);
+            Ok(Buffer { memory, len, class, pool: self.0.clone(), _permit: permit })
+        })
     }
 
     pub fn used(&self) -> usize {

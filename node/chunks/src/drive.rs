@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use mucura_runtime::{Runtime, Timing};
+use mucura_runtime::{BoxFuture, Runtime, Timing};
 use mucura_types::{CHUNK_BYTES_MAX, DriveId, HASH_GROUP_BYTES, MIB, SiteId, StoreId};
 use tokio::time::Instant;
 
@@ -184,9 +184,11 @@ impl Drive {
     /// `Busy`: another task is writing or removing this shard; `Invalid`: the
     /// position is not in the profile, the key is too long, or the drive has
     /// another shard under this name.
-    pub async fn begin_write(&self, header: ShardHeader) -> Result<ShardWrite, ChunkError> {
-        let writer = self.timed("create", move |volume| ShardWriter::begin(volume, &header)).await?;
-        Ok(ShardWrite::new(writer, self.workers.clone()))
+    pub fn begin_write(&self, header: ShardHeader) -> BoxFuture<'_, Result<ShardWrite, ChunkError>> {
+        Box::pin(async move {
+            let writer = self.timed("create", move |volume| ShardWriter::begin(volume, &header)).await?;
+            Ok(ShardWrite::new(writer, self.workers.clone()))
+        })
     }
 
     /// Reads bytes of a shard and checks them against the hashes written with
@@ -197,26 +199,28 @@ impl Drive {
     /// `NotFound`; `Corrupt`: the shard was damaged and is now in quarantine;
     /// `Failed`; `Busy`: no memory came free before `deadline`; `Invalid`: the
     /// range is past the end of the shard, or longer than [`READ_BYTES_MAX`].
-    pub async fn read(
+    pub fn read(
         &self,
         shard: ShardName,
         range: Range<u64>,
         deadline: Instant,
-    ) -> Result<Bytes, ChunkError> {
-        const GROUP: u64 = HASH_GROUP_BYTES as u64;
-        if range.start > range.end || range.end > CHUNK_BYTES_MAX as u64 {
-            return Err(ChunkError::invalid("no shard has this range"));
-        }
-        if range.end - range.start > READ_BYTES_MAX as u64 {
-            return Err(ChunkError::invalid("a read of more than 4 MiB"));
-        }
-        // The buffer must hold whole hash groups, because only these can be
-        // checked.
-        let touched = range.end.next_multiple_of(GROUP) - range.start / GROUP * GROUP;
-        let len = usize::try_from(touched).map_err(|_| ChunkError::invalid("no shard has this range"))?;
-        let buffer = self.pool.acquire(len, deadline).await;
-        let buffer = buffer.map_err(|_| ChunkError::Busy { what: "no buffer came free in time" })?;
-        self.timed("read", move |volume| volume.read(shard, range, buffer)).await
+    ) -> BoxFuture<'_, Result<Bytes, ChunkError>> {
+        Box::pin(async move {
+            const GROUP: u64 = HASH_GROUP_BYTES as u64;
+            if range.start > range.end || range.end > CHUNK_BYTES_MAX as u64 {
+                return Err(ChunkError::invalid("no shard has this range"));
+            }
+            if range.end - range.start > READ_BYTES_MAX as u64 {
+                return Err(ChunkError::invalid("a read of more than 4 MiB"));
+            }
+            // The buffer must hold whole hash groups, because only these can be
+            // checked.
+            let touched = range.end.next_multiple_of(GROUP) - range.start / GROUP * GROUP;
+            let len = usize::try_from(touched).map_err(|_| ChunkError::invalid("no shard has this range"))?;
+            let buffer = self.pool.acquire(len, deadline).await;
+            let buffer = buffer.map_err(|_| ChunkError::Busy { what: "no buffer came free in time" })?;
+            self.timed("read", move |volume| volume.read(shard, range, buffer)).await
+        })
     }
 
     /// Reads the header of a shard.
@@ -285,45 +289,49 @@ impl Drive {
     ///
     /// # Errors
     /// `NotFound`; `Corrupt`: now in quarantine and reported; `Failed`; `Busy`.
-    pub async fn verify(&self, shard: ShardName) -> Result<(), ChunkError> {
-        let open = self
-            .run(move |volume| {
-                volume.ready()?;
-                volume.reopen_shard(shard)
-            })
-            .await?;
-        let mut memory = vec![0; VERIFY_BYTES];
-        for start in (0..open.reader.shard_len()).step_by(VERIFY_BYTES) {
-            let range = start..open.reader.shard_len().min(start + VERIFY_BYTES as u64);
-            let open = open.clone();
-            memory = self
-                .timed("read", move |volume| {
+    pub fn verify(&self, shard: ShardName) -> BoxFuture<'_, Result<(), ChunkError>> {
+        Box::pin(async move {
+            let open = self
+                .run(move |volume| {
                     volume.ready()?;
-                    volume.read_checked(&open, &range, &mut memory).map(|_| memory)
+                    volume.reopen_shard(shard)
                 })
                 .await?;
-        }
-        Ok(())
+            let mut memory = vec![0; VERIFY_BYTES];
+            for start in (0..open.reader.shard_len()).step_by(VERIFY_BYTES) {
+                let range = start..open.reader.shard_len().min(start + VERIFY_BYTES as u64);
+                let open = open.clone();
+                memory = self
+                    .timed("read", move |volume| {
+                        volume.ready()?;
+                        volume.read_checked(&open, &range, &mut memory).map(|_| memory)
+                    })
+                    .await?;
+            }
+            Ok(())
+        })
     }
 
     /// Checks that the drive is still there and how full it is, and removes
     /// what unfinished writes left behind. The store calls this regularly.
-    pub async fn stats(&self) -> DriveStats {
-        let space = self
-            .run(|volume| {
-                let space = volume.check()?;
-                volume.sweep();
-                Ok(space)
-            })
-            .await;
-        let space = space.ok();
-        DriveStats {
-            state: self.volume.state(),
-            shards: self.volume.inventory().len() as u64,
-            space_total_bytes: space.map_or(0, |space| space.total),
-            space_free_bytes: space.map_or(0, |space| space.free),
-            quarantined: self.volume.quarantined() as u64,
-        }
+    pub fn stats(&self) -> BoxFuture<'_, DriveStats> {
+        Box::pin(async move {
+            let space = self
+                .run(|volume| {
+                    let space = volume.check()?;
+                    volume.sweep();
+                    Ok(space)
+                })
+                .await;
+            let space = space.ok();
+            DriveStats {
+                state: self.volume.state(),
+                shards: self.volume.inventory().len() as u64,
+                space_total_bytes: space.map_or(0, |space| space.total),
+                space_free_bytes: space.map_or(0, |space| space.free),
+                quarantined: self.volume.quarantined() as u64,
+            }
+        })
     }
 
     async fn run<T, W>(&self, work: W) -> Result<T, ChunkError>

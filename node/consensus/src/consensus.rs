@@ -9,7 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use mucura_metadata::{ClockReading, Envelope, Outcome, View};
-use mucura_runtime::{Blocking, Clock, Runtime, Space};
+use mucura_runtime::{AnyResult, Blocking, BoxFuture, Clock, Runtime, Space, Typed};
 use mucura_types::{NodeId, PlantedBug, is_planted};
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::errors::RaftError;
@@ -52,6 +52,13 @@ pub struct Proposed {
     pub outcomes: Vec<Outcome>,
 }
 
+/// A caller's read with its types erased, so that the code which runs it is compiled once.
+type BoxedRead = Box<dyn FnOnce(&dyn View, LogIndex) -> AnyResult + Send>;
+
+fn erase<T: Send + 'static>(read: impl FnOnce(&dyn View, LogIndex) -> T + Send + 'static) -> BoxedRead {
+    Box::new(move |view, index| Box::new(read(view, index)))
+}
+
 /// The metadata log on this node. Clones share it. If the last one is dropped
 /// without [`Consensus::shutdown`], the log ends as if the process had been
 /// killed.
@@ -68,43 +75,48 @@ impl Consensus {
     ///
     /// # Errors
     /// [`FatalError`]: the node cannot run. The text says what to do.
-    pub async fn open(
+    pub fn open(
         config: ConsensusConfig,
         runtime: Runtime,
         transport: Arc<dyn Transport>,
-    ) -> Result<Self, FatalError> {
-        let (parts, lock) = open_parts(config, runtime, transport).await?;
-        let started = Running::start(&parts, false).await?;
-        let phase = watch::Sender::new(Phase::Running(started.running.clone()));
-        let shared = Arc::new(Shared { parts, phase, incoming: Incoming::default() });
-        let reader = Arc::downgrade(&shared);
-        let (read_rounds, reading) = Rounds::new(move || {
-            let reader = reader.upgrade();
-            async move {
-                match reader {
-                    Some(shared) => shared.read_index(Instant::now() + READ_ROUND).await,
-                    None => Err(ConsensusError::Stopped),
+    ) -> BoxFuture<'static, Result<Self, FatalError>> {
+        Box::pin(async move {
+            let (parts, lock) = open_parts(config, runtime, transport).await?;
+            let started = Running::start(&parts, false).await?;
+            let phase = watch::Sender::new(Phase::Running(started.running.clone()));
+            let shared = Arc::new(Shared { parts, phase, incoming: Incoming::default() });
+            let reader = Arc::downgrade(&shared);
+            let (read_rounds, reading) = Rounds::new(move || {
+                let reader = reader.upgrade();
+                async move {
+                    match reader {
+                        Some(shared) => shared.read_index(Instant::now() + READ_ROUND).await,
+                        None => Err(ConsensusError::Stopped),
+                    }
                 }
-            }
-            .boxed()
-        });
-        let supervisor = Arc::new(Supervisor::spawn(shared.clone(), started, reading, lock));
-        Ok(Self { shared, supervisor, read_rounds })
+                .boxed()
+            });
+            let supervisor = Arc::new(Supervisor::spawn(shared.clone(), started, reading, lock));
+            Ok(Self { shared, supervisor, read_rounds })
+        })
     }
 
     /// The size and free space of the disk that holds log and state; none if it cannot be read.
-    pub async fn space(&self) -> Option<Space> {
-        space_of(&self.shared).await
+    pub fn space(&self) -> BoxFuture<'_, Option<Space>> {
+        Box::pin(async move { space_of(&self.shared).await })
     }
 
     /// Answers a call that another node made with [`Transport::call`].
     ///
     /// # Errors
     /// [`HandleError`].
-    pub async fn handle(&self, from: NodeId, method: u16, payload: Bytes) -> Result<Bytes, HandleError> {
-        // Boxed because the futures below are large, and callers have many of
-        // them.
-        self.shared.handle(from, method, payload).boxed().await
+    pub fn handle(
+        &self,
+        from: NodeId,
+        method: u16,
+        payload: Bytes,
+    ) -> BoxFuture<'_, Result<Bytes, HandleError>> {
+        Box::pin(self.shared.handle(from, method, payload))
     }
 
     /// Sets up a new group with these members. Call it on one node, once in the
@@ -112,13 +124,15 @@ impl Consensus {
     ///
     /// # Errors
     /// `CannotInitialise`, `NotReady`, `Stopped`.
-    pub async fn initialize(&self, members: Vec<(NodeId, String)>) -> Result<(), ConsensusError> {
-        let running = self.shared.require_running()?;
-        let members: BTreeMap<u64, BasicNode> =
-            members.into_iter().map(|(node, addr)| (node.0, BasicNode { addr })).collect();
-        running.raft.initialize(members).await.map_err(|error| match error {
-            RaftError::APIError(error) => ConsensusError::CannotInitialise(error.to_string()),
-            RaftError::Fatal(_) => ConsensusError::Stopped,
+    pub fn initialize(&self, members: Vec<(NodeId, String)>) -> BoxFuture<'_, Result<(), ConsensusError>> {
+        Box::pin(async move {
+            let running = self.shared.require_running()?;
+            let members: BTreeMap<u64, BasicNode> =
+                members.into_iter().map(|(node, addr)| (node.0, BasicNode { addr })).collect();
+            running.raft.initialize(members).await.map_err(|error| match error {
+                RaftError::APIError(error) => ConsensusError::CannotInitialise(error.to_string()),
+                RaftError::Fatal(_) => ConsensusError::Stopped,
+            })
         })
     }
 
@@ -134,8 +148,7 @@ impl Consensus {
         address: String,
         limit: Duration,
     ) -> Result<(), ConsensusError> {
-        let change = MemberChange::AddVoter { node: node.0, address };
-        self.shared.ask_leader(&change, Instant::now() + limit).await?
+        self.change_members(MemberChange::AddVoter { node: node.0, address }, limit).await
     }
 
     /// Has a node follow the log without a vote. It then has all rows, and reads and writes as voters do. Works through any
@@ -149,8 +162,7 @@ impl Consensus {
         address: String,
         limit: Duration,
     ) -> Result<(), ConsensusError> {
-        let change = MemberChange::AddLearner { node: node.0, address };
-        self.shared.ask_leader(&change, Instant::now() + limit).await?
+        self.change_members(MemberChange::AddLearner { node: node.0, address }, limit).await
     }
 
     /// Takes a node's vote, and has it go on following the log. Works through any node, and may be repeated.
@@ -158,8 +170,7 @@ impl Consensus {
     /// # Errors
     /// `MembersRefused`, `NoLeader`, `Timeout`, `Stopped`.
     pub async fn take_vote(&self, node: NodeId, limit: Duration) -> Result<(), ConsensusError> {
-        let change = MemberChange::TakeVote { node: node.0 };
-        self.shared.ask_leader(&change, Instant::now() + limit).await?
+        self.change_members(MemberChange::TakeVote { node: node.0 }, limit).await
     }
 
     /// Removes a node from the group, whether it votes or not. Works through any node, and may be
@@ -168,8 +179,7 @@ impl Consensus {
     /// # Errors
     /// `MembersRefused`, `NoLeader`, `Timeout`, `Stopped`.
     pub async fn remove_member(&self, node: NodeId, limit: Duration) -> Result<(), ConsensusError> {
-        let change = MemberChange::Remove { node: node.0 };
-        self.shared.ask_leader(&change, Instant::now() + limit).await?
+        self.change_members(MemberChange::Remove { node: node.0 }, limit).await
     }
 
     /// Ends a change of the voters that broke off because its leader failed. Until then, every decision needs a
@@ -178,7 +188,15 @@ impl Consensus {
     /// # Errors
     /// `MembersRefused`: the change is still under way; `NoLeader`, `Timeout`, `Stopped`.
     pub async fn finish_change(&self, limit: Duration) -> Result<(), ConsensusError> {
-        self.shared.ask_leader(&MemberChange::Finish, Instant::now() + limit).await?
+        self.change_members(MemberChange::Finish, limit).await
+    }
+
+    fn change_members(
+        &self,
+        change: MemberChange,
+        limit: Duration,
+    ) -> BoxFuture<'_, Result<(), ConsensusError>> {
+        Box::pin(async move { self.shared.ask_leader(&change, Instant::now() + limit).await? })
     }
 
     /// Proposes commands in one log entry, through the leader, and returns once
@@ -188,14 +206,16 @@ impl Consensus {
     /// # Errors
     /// `TooLarge`, `NoLeader`: nothing was proposed; `Timeout`, `Stopped`:
     /// whether the commands take effect is unknown.
-    pub async fn propose(
+    pub fn propose(
         &self,
         commands: Vec<Envelope>,
         limit: Duration,
-    ) -> Result<Proposed, ConsensusError> {
-        measure(&commands)?;
-        let request = ProposeRequest { commands, were_sent: AtomicBool::new(false) };
-        self.shared.ask_leader(&request, Instant::now() + limit).await
+    ) -> BoxFuture<'_, Result<Proposed, ConsensusError>> {
+        Box::pin(async move {
+            measure(&commands)?;
+            let request = ProposeRequest { commands, were_sent: AtomicBool::new(false) };
+            self.shared.ask_leader(&request, Instant::now() + limit).await
+        })
     }
 
     /// Waits until the rows of this node contain everything that any node
@@ -204,26 +224,28 @@ impl Consensus {
     ///
     /// # Errors
     /// `NoLeader`, `Timeout`, `Stopped`.
-    pub async fn linearize(&self, limit: Duration) -> Result<LogIndex, ConsensusError> {
-        let deadline = Instant::now() + limit;
-        if is_planted(PlantedBug::StaleRead) {
-            let applied = self.shared.require_running()?.state.applied().index();
-            return Ok(LogIndex(applied.unwrap_or(0)));
-        }
-        loop {
-            match timeout_at(deadline, self.read_rounds.join()).await {
-                Err(_) => return Err(ConsensusError::Timeout),
-                Ok(None) => return Err(ConsensusError::Stopped),
-                Ok(Some(Ok(index))) => {
-                    let running = self.shared.applied(index, deadline).await?;
-                    running.recovered.send_replace(true);
-                    return Ok(LogIndex(index));
-                }
-                Ok(Some(Err(ConsensusError::Stopped))) => return Err(ConsensusError::Stopped),
-                Ok(Some(Err(error))) if Instant::now() >= deadline => return Err(error),
-                Ok(Some(Err(_))) => {}
+    pub fn linearize(&self, limit: Duration) -> BoxFuture<'_, Result<LogIndex, ConsensusError>> {
+        Box::pin(async move {
+            let deadline = Instant::now() + limit;
+            if is_planted(PlantedBug::StaleRead) {
+                let applied = self.shared.require_running()?.state.applied().index();
+                return Ok(LogIndex(applied.unwrap_or(0)));
             }
-        }
+            loop {
+                match timeout_at(deadline, self.read_rounds.join()).await {
+                    Err(_) => return Err(ConsensusError::Timeout),
+                    Ok(None) => return Err(ConsensusError::Stopped),
+                    Ok(Some(Ok(index))) => {
+                        let running = self.shared.applied(index, deadline).await?;
+                        running.recovered.send_replace(true);
+                        return Ok(LogIndex(index));
+                    }
+                    Ok(Some(Err(ConsensusError::Stopped))) => return Err(ConsensusError::Stopped),
+                    Ok(Some(Err(error))) if Instant::now() >= deadline => return Err(error),
+                    Ok(Some(Err(_))) => {}
+                }
+            }
+        })
     }
 
     /// Waits until the rows of this node have reached `index`, such as that of
@@ -231,8 +253,12 @@ impl Consensus {
     ///
     /// # Errors
     /// `Timeout`, `Stopped`.
-    pub async fn wait_applied(&self, index: LogIndex, limit: Duration) -> Result<(), ConsensusError> {
-        self.shared.applied(index.0, Instant::now() + limit).await.map(drop)
+    pub fn wait_applied(
+        &self,
+        index: LogIndex,
+        limit: Duration,
+    ) -> BoxFuture<'_, Result<(), ConsensusError>> {
+        Box::pin(async move { self.shared.applied(index.0, Instant::now() + limit).await.map(drop) })
     }
 
     /// Reads rows of this node. All are as of one log index, which `read` gets
@@ -244,11 +270,11 @@ impl Consensus {
     /// # Errors
     /// `NotReady`, `Overtaken`, `Stopped`. The caller must then ignore what
     /// `read` has seen.
-    pub async fn read<T: Send + 'static>(
+    pub fn read<T: Send + 'static>(
         &self,
         read: impl FnOnce(&dyn View, LogIndex) -> T + Send + 'static,
-    ) -> Result<T, ConsensusError> {
-        self.read_on(&self.shared.parts.readers.short, read).await
+    ) -> Typed<'_, T, ConsensusError> {
+        Typed::new(self.read_on(&self.shared.parts.readers.short, erase(read)))
     }
 
     /// As [`Consensus::read`], for reads that may look at thousands of rows. They
@@ -256,42 +282,44 @@ impl Consensus {
     ///
     /// # Errors
     /// As [`Consensus::read`].
-    pub async fn scan<T: Send + 'static>(
+    pub fn scan<T: Send + 'static>(
         &self,
         read: impl FnOnce(&dyn View, LogIndex) -> T + Send + 'static,
-    ) -> Result<T, ConsensusError> {
-        self.read_on(&self.shared.parts.readers.long, read).await
+    ) -> Typed<'_, T, ConsensusError> {
+        Typed::new(self.read_on(&self.shared.parts.readers.long, erase(read)))
     }
 
-    async fn read_on<T: Send + 'static>(
-        &self,
-        threads: &Blocking,
-        read: impl FnOnce(&dyn View, LogIndex) -> T + Send + 'static,
-    ) -> Result<T, ConsensusError> {
-        let running = self.shared.require_running()?;
-        if !*running.recovered.borrow() {
-            return Err(ConsensusError::NotReady(
-                "it has not caught up with the other nodes since it started".into(),
-            ));
-        }
-        let state = running.state.clone();
-        drop(running);
-        // It is dropped with this future, by which the read knows that nobody
-        // waits for it any more.
-        let caller = Arc::new(());
-        let waiting = Arc::downgrade(&caller);
-        let work = move || {
-            let is_wanted = || waiting.strong_count() > 0;
-            state.read(&is_wanted, |view, index| read(view, LogIndex(index.unwrap_or(0))))
-        };
-        match threads.run(work).await {
-            Ok(Err(ReadError::Overtaken)) => Err(ConsensusError::Overtaken),
-            Ok(result) => result.map_err(|e| ConsensusError::NotReady(e.to_string())),
-            Err(error) => {
-                tracing::error!(%error, "a read of metadata rows panicked or was cancelled");
-                Err(ConsensusError::NotReady(error.to_string()))
+    fn read_on<'a>(
+        &'a self,
+        threads: &'a Blocking,
+        read: BoxedRead,
+    ) -> BoxFuture<'a, Result<AnyResult, ConsensusError>> {
+        Box::pin(async move {
+            let running = self.shared.require_running()?;
+            if !*running.recovered.borrow() {
+                return Err(ConsensusError::NotReady(
+                    "it has not caught up with the other nodes since it started".into(),
+                ));
             }
-        }
+            let state = running.state.clone();
+            drop(running);
+            // It is dropped with this future, by which the read knows that nobody
+            // waits for it any more.
+            let caller = Arc::new(());
+            let waiting = Arc::downgrade(&caller);
+            let work = move || {
+                let is_wanted = || waiting.strong_count() > 0;
+                state.read(&is_wanted, |view, index| read(view, LogIndex(index.unwrap_or(0))))
+            };
+            match threads.run(work).await {
+                Ok(Err(ReadError::Overtaken)) => Err(ConsensusError::Overtaken),
+                Ok(result) => result.map_err(|e| ConsensusError::NotReady(e.to_string())),
+                Err(error) => {
+                    tracing::error!(%error, "a read of metadata rows panicked or was cancelled");
+                    Err(ConsensusError::NotReady(error.to_string()))
+                }
+            }
+        })
     }
 
     /// A hash over all replicated rows, and their log index. All nodes have the
@@ -310,12 +338,14 @@ impl Consensus {
     ///
     /// # Errors
     /// `NotReady`, also when the rows were damaged; `Stopped`.
-    pub async fn verify(&self) -> Result<(), ConsensusError> {
-        let state = self.shared.require_running()?.state.clone();
-        let verified = self.shared.parts.runtime.blocking.run(move || state.verify()).await;
-        verified
-            .map_err(|e| ConsensusError::NotReady(e.to_string()))?
-            .map_err(|e| ConsensusError::NotReady(e.to_string()))
+    pub fn verify(&self) -> BoxFuture<'_, Result<(), ConsensusError>> {
+        Box::pin(async move {
+            let state = self.shared.require_running()?.state.clone();
+            let verified = self.shared.parts.runtime.blocking.run(move || state.verify()).await;
+            verified
+                .map_err(|e| ConsensusError::NotReady(e.to_string()))?
+                .map_err(|e| ConsensusError::NotReady(e.to_string()))
+        })
     }
 
     /// Follows the current leader, as far as this node knows it.
@@ -341,8 +371,8 @@ impl Consensus {
     }
 
     /// The state of the log on this node.
-    pub async fn status(&self) -> Status {
-        status_of(&self.shared).await
+    pub fn status(&self) -> BoxFuture<'_, Status> {
+        Box::pin(async move { status_of(&self.shared).await })
     }
 
     /// Waits until the log fails on this node, and returns why. The process
@@ -366,14 +396,16 @@ impl Consensus {
     ///
     /// # Errors
     /// `Stopped`: the log has stopped, but not in order. No data is lost.
-    pub async fn shutdown(&self, limit: Duration) -> Result<(), ConsensusError> {
-        let deadline = Instant::now() + limit;
-        if *self.leader().borrow() == Some(self.shared.parts.config.node)
-            && let Err(error) = self.transfer_leader(None, limit.min(TRANSFER)).await
-        {
-            tracing::info!(%error, "could not hand over leadership before the shutdown");
-        }
-        timeout_at(deadline, self.supervisor.stop()).await.unwrap_or(Err(ConsensusError::Stopped))
+    pub fn shutdown(&self, limit: Duration) -> BoxFuture<'_, Result<(), ConsensusError>> {
+        Box::pin(async move {
+            let deadline = Instant::now() + limit;
+            if *self.leader().borrow() == Some(self.shared.parts.config.node)
+                && let Err(error) = self.transfer_leader(None, limit.min(TRANSFER)).await
+            {
+                tracing::info!(%error, "could not hand over leadership before the shutdown");
+            }
+            timeout_at(deadline, self.supervisor.stop()).await.unwrap_or(Err(ConsensusError::Stopped))
+        })
     }
 
     /// Hands over leadership to the voter `to`, or to the one with the longest
@@ -382,40 +414,46 @@ impl Consensus {
     ///
     /// # Errors
     /// `CannotTransfer`, `Silent`, `WrongClock`, `Timeout`, `NotReady`, `Stopped`.
-    pub async fn transfer_leader(&self, to: Option<NodeId>, limit: Duration) -> Result<(), ConsensusError> {
-        let running = self.shared.require_running()?;
-        let me = self.shared.parts.config.node;
-        let metrics = running.raft.metrics().borrow_watched().clone();
-        if metrics.state != ServerState::Leader {
-            return Ok(());
-        }
-        let replicated = metrics.replication.unwrap_or_default();
-        let is_wanted =
-            |node: NodeId| to.map_or_else(|| self.shared.parts.clocks.can_lead(node), |to| to == node);
-        let voters = metrics.membership_config.voter_ids().map(NodeId);
-        let mut candidates: Vec<NodeId> = voters.filter(|node| *node != me && is_wanted(*node)).collect();
-        candidates.sort_by_key(|node| replicated.get(&node.0).cloned().flatten());
-        let transfer = async {
-            let mut successor = Err(ConsensusError::CannotTransfer { to: to.unwrap_or(me) });
-            while successor.is_err()
-                && let Some(node) = candidates.pop()
-            {
-                successor = self.check_successor(node).await.map(|()| node);
+    pub fn transfer_leader(
+        &self,
+        to: Option<NodeId>,
+        limit: Duration,
+    ) -> BoxFuture<'_, Result<(), ConsensusError>> {
+        Box::pin(async move {
+            let running = self.shared.require_running()?;
+            let me = self.shared.parts.config.node;
+            let metrics = running.raft.metrics().borrow_watched().clone();
+            if metrics.state != ServerState::Leader {
+                return Ok(());
             }
-            let mut leader = self.leader();
-            running
-                .raft
-                .trigger()
-                .transfer_leader(successor?.0)
-                .await
-                .map_err(|_| ConsensusError::Stopped)?;
-            let moved = leader.wait_for(|leader| leader.is_some_and(|leader| leader != me));
-            match (to, *moved.await.map_err(|_| ConsensusError::Stopped)?) {
-                (Some(to), Some(leader)) if leader != to => Err(ConsensusError::CannotTransfer { to }),
-                _ => Ok(()),
-            }
-        };
-        timeout(limit, transfer).await.unwrap_or(Err(ConsensusError::Timeout))
+            let replicated = metrics.replication.unwrap_or_default();
+            let is_wanted =
+                |node: NodeId| to.map_or_else(|| self.shared.parts.clocks.can_lead(node), |to| to == node);
+            let voters = metrics.membership_config.voter_ids().map(NodeId);
+            let mut candidates: Vec<NodeId> = voters.filter(|node| *node != me && is_wanted(*node)).collect();
+            candidates.sort_by_key(|node| replicated.get(&node.0).cloned().flatten());
+            let transfer = async {
+                let mut successor = Err(ConsensusError::CannotTransfer { to: to.unwrap_or(me) });
+                while successor.is_err()
+                    && let Some(node) = candidates.pop()
+                {
+                    successor = self.check_successor(node).await.map(|()| node);
+                }
+                let mut leader = self.leader();
+                running
+                    .raft
+                    .trigger()
+                    .transfer_leader(successor?.0)
+                    .await
+                    .map_err(|_| ConsensusError::Stopped)?;
+                let moved = leader.wait_for(|leader| leader.is_some_and(|leader| leader != me));
+                match (to, *moved.await.map_err(|_| ConsensusError::Stopped)?) {
+                    (Some(to), Some(leader)) if leader != to => Err(ConsensusError::CannotTransfer { to }),
+                    _ => Ok(()),
+                }
+            };
+            timeout(limit, transfer).await.unwrap_or(Err(ConsensusError::Timeout))
+        })
     }
 
     /// Asks the node anew, as it may have died or restarted with another clock since it answered last. If it then refused the

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Buf, Bytes};
+use mucura_runtime::BoxFuture;
 use mucura_types::NodeId;
 use quinn::{RecvStream, SendStream, VarInt};
 use tokio::sync::OwnedSemaphorePermit;
@@ -147,17 +148,22 @@ impl BulkSend {
         self.stream.reset(code).ok();
     }
 
-    pub(crate) async fn send_all(&mut self, pieces: &mut [Bytes]) -> Result<(), CallError> {
-        // The stall time-out holds for each part of 1 MiB: a large piece needs
-        // many windows of the peer, and may take longer.
-        for piece in pieces {
-            while !piece.is_empty() {
-                let part = piece.split_to(piece.len().min(SEND_STEP));
-                let write = async { self.stream.write_chunk(part).await.map_err(write_error) };
-                self.time.bound(write).await?;
+    pub(crate) fn send_all<'a>(
+        &'a mut self,
+        pieces: &'a mut [Bytes],
+    ) -> BoxFuture<'a, Result<(), CallError>> {
+        Box::pin(async move {
+            // The stall time-out holds for each part of 1 MiB: a large piece needs
+            // many windows of the peer, and may take longer.
+            for piece in pieces {
+                while !piece.is_empty() {
+                    let part = piece.split_to(piece.len().min(SEND_STEP));
+                    let write = async { self.stream.write_chunk(part).await.map_err(write_error) };
+                    self.time.bound(write).await?;
+                }
             }
-        }
-        Ok(())
+            Ok(())
+        })
     }
 }
 
@@ -181,14 +187,21 @@ impl BulkRecv {
     /// As [`BulkSend::send`].
     pub async fn recv(&mut self) -> Result<Option<Bytes>, CallError> {
         if self.pieces.is_empty() && !self.ended {
+            self.read_pieces().await?;
+        }
+        Ok(self.pieces.pop_front())
+    }
+
+    fn read_pieces(&mut self) -> BoxFuture<'_, Result<(), CallError>> {
+        Box::pin(async move {
             let mut bufs: [Bytes; PIECES] = Default::default();
             let read = async { self.stream.read_chunks(&mut bufs).await.map_err(read_error) };
             match self.time.bound(read).await? {
                 None => self.ended = true,
                 Some(count) => self.pieces.extend(bufs.into_iter().take(count)),
             }
-        }
-        Ok(self.pieces.pop_front())
+            Ok(())
+        })
     }
 
     /// Waits until more bytes have come, and leaves them to be read. Returns `false` at the end of the
@@ -210,18 +223,20 @@ impl BulkRecv {
     ///
     /// # Errors
     /// As [`BulkSend::send`]; [`CallError::PeerClosed`] if the stream ends first.
-    pub async fn recv_into(&mut self, mut bytes: &mut [u8]) -> Result<(), CallError> {
-        while !bytes.is_empty() {
-            let mut piece = self.recv().await?.ok_or(CallError::PeerClosed)?;
-            let count = piece.len().min(bytes.len());
-            let (now, later) = bytes.split_at_mut(count);
-            piece.copy_to_slice(now);
-            if !piece.is_empty() {
-                self.pieces.push_front(piece);
+    pub fn recv_into<'a>(&'a mut self, mut bytes: &'a mut [u8]) -> BoxFuture<'a, Result<(), CallError>> {
+        Box::pin(async move {
+            while !bytes.is_empty() {
+                let mut piece = self.recv().await?.ok_or(CallError::PeerClosed)?;
+                let count = piece.len().min(bytes.len());
+                let (now, later) = bytes.split_at_mut(count);
+                piece.copy_to_slice(now);
+                if !piece.is_empty() {
+                    self.pieces.push_front(piece);
+                }
+                bytes = later;
             }
-            bytes = later;
-        }
-        Ok(())
+            Ok(())
+        })
     }
 
     /// Reads one message that was sent with [`BulkSend::send_message`], of at
@@ -229,20 +244,22 @@ impl BulkRecv {
     ///
     /// # Errors
     /// As [`BulkRecv::recv_into`]; [`CallError::TooLarge`] past `max`.
-    pub async fn recv_message(&mut self, max: usize) -> Result<Option<Vec<u8>>, CallError> {
-        match self.recv().await? {
-            None => return Ok(None),
-            Some(piece) => self.pieces.push_front(piece),
-        }
-        let mut len = [0; 4];
-        self.recv_into(&mut len).await?;
-        let len = usize::try_from(u32::from_be_bytes(len)).unwrap_or(usize::MAX);
-        if len > max {
-            return Err(CallError::TooLarge);
-        }
-        let mut body = vec![0; len];
-        self.recv_into(&mut body).await?;
-        Ok(Some(body))
+    pub fn recv_message(&mut self, max: usize) -> BoxFuture<'_, Result<Option<Vec<u8>>, CallError>> {
+        Box::pin(async move {
+            match self.recv().await? {
+                None => return Ok(None),
+                Some(piece) => self.pieces.push_front(piece),
+            }
+            let mut len = [0; 4];
+            self.recv_into(&mut len).await?;
+            let len = usize::try_from(u32::from_be_bytes(len)).unwrap_or(usize::MAX);
+            if len > max {
+                return Err(CallError::TooLarge);
+            }
+            let mut body = vec![0; len];
+            self.recv_into(&mut body).await?;
+            Ok(Some(body))
+        })
     }
 
     /// Tells the peer to stop sending.

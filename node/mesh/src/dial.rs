@@ -34,7 +34,7 @@ pub(crate) async fn connection(
         NextStep::Fail(error) => return Err(error),
         NextStep::Wait(attempt) => attempt,
         NextStep::Dial(sender, attempt) => {
-            shared.spawn(run(shared.clone(), peer.clone(), kind, lane, sender));
+            shared.spawn(Box::pin(run(shared.clone(), peer.clone(), kind, lane, sender)));
             attempt
         }
     };

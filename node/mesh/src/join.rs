@@ -4,7 +4,7 @@ use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use mucura_runtime::Runtime;
+use mucura_runtime::{BoxFuture, Runtime};
 use quinn::{Connection, Endpoint};
 use tokio::time::{Instant, timeout, timeout_at};
 use tracing::debug;
@@ -50,48 +50,51 @@ pub async fn join(
 ///
 /// # Errors
 /// As [`join`].
-pub async fn ask(
+pub fn ask<'a>(
     contact: SocketAddr,
     ca_fingerprint: [u8; 32],
     request: Bytes,
-    runtime: &Runtime,
-    sockets: &SocketFactory,
+    runtime: &'a Runtime,
+    sockets: &'a SocketFactory,
     deadline: Instant,
-) -> Result<Bytes, CallError> {
-    let unready = |e: StartError| CallError::Unreachable { reason: e.to_string() };
-    let limits = Limits::default();
-    let seeds = Seeds::draw(runtime.entropy.as_ref()).map_err(unready)?;
-    let mut secret = [0; 32];
-    runtime.entropy.fill(&mut secret).map_err(|e| unready(StartError::Entropy(e)))?;
-    let any = match contact {
-        SocketAddr::V4(_) => SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0)),
-        SocketAddr::V6(_) => SocketAddr::from((Ipv6Addr::UNSPECIFIED, 0)),
-    };
-    let in_bind = |source| unready(StartError::Socket { addr: any, source });
-    let socket = sockets.bind(any, limits.socket_buffer).map_err(in_bind)?;
-    let config = seeds.endpoint(limits.mtu, &secret).map_err(unready)?;
-    let endpoint = Endpoint::new_with_abstract_socket(config, None, socket, Arc::new(quinn::TokioRuntime))
-        .map_err(in_bind)?;
-    let crypto = tls::joiner(ca_fingerprint, runtime.clock.clone()).map_err(|e| unready(e.into()))?;
-    let transports = Transports::new(&limits, sockets.is_simulated()).map_err(unready)?;
-    let mut client = seeds.client(crypto);
-    client.transport_config(transports.towards(contact));
+) -> BoxFuture<'a, Result<Bytes, CallError>> {
+    Box::pin(async move {
+        let unready = |e: StartError| CallError::Unreachable { reason: e.to_string() };
+        let limits = Limits::default();
+        let seeds = Seeds::draw(runtime.entropy.as_ref()).map_err(unready)?;
+        let mut secret = [0; 32];
+        runtime.entropy.fill(&mut secret).map_err(|e| unready(StartError::Entropy(e)))?;
+        let any = match contact {
+            SocketAddr::V4(_) => SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0)),
+            SocketAddr::V6(_) => SocketAddr::from((Ipv6Addr::UNSPECIFIED, 0)),
+        };
+        let in_bind = |source| unready(StartError::Socket { addr: any, source });
+        let socket = sockets.bind(any, limits.socket_buffer).map_err(in_bind)?;
+        let config = seeds.endpoint(limits.mtu, &secret).map_err(unready)?;
+        let endpoint =
+            Endpoint::new_with_abstract_socket(config, None, socket, Arc::new(quinn::TokioRuntime))
+                .map_err(in_bind)?;
+        let crypto = tls::joiner(ca_fingerprint, runtime.clock.clone()).map_err(|e| unready(e.into()))?;
+        let transports = Transports::new(&limits, sockets.is_simulated()).map_err(unready)?;
+        let mut client = seeds.client(crypto);
+        client.transport_config(transports.towards(contact));
 
-    let ask = async {
-        // The name is not checked, because it is not known here; the
-        // fingerprint is.
-        let connecting = endpoint
-            .connect_with(client, contact, "contact.mucura")
-            .map_err(|e| CallError::Unreachable { reason: e.to_string() })?;
-        let connection = connecting.await.map_err(|e| connect_error(&e))?;
-        exchange(&connection, JOIN_METHOD, request, deadline, JOIN_BYTES_MAX).await
-    };
-    let answer = timeout_at(deadline, ask).await.unwrap_or(Err(CallError::Timeout));
-    endpoint.close(codes::SHUTDOWN, b"done");
-    // Waits until the close has been sent. It does not matter whether it
-    // arrives.
-    timeout_at(deadline.min(Instant::now() + limits.connect_timeout), endpoint.wait_idle()).await.ok();
-    answer
+        let ask = async {
+            // The name is not checked, because it is not known here; the
+            // fingerprint is.
+            let connecting = endpoint
+                .connect_with(client, contact, "contact.mucura")
+                .map_err(|e| CallError::Unreachable { reason: e.to_string() })?;
+            let connection = connecting.await.map_err(|e| connect_error(&e))?;
+            exchange(&connection, JOIN_METHOD, request, deadline, JOIN_BYTES_MAX).await
+        };
+        let answer = timeout_at(deadline, ask).await.unwrap_or(Err(CallError::Timeout));
+        endpoint.close(codes::SHUTDOWN, b"done");
+        // Waits until the close has been sent. It does not matter whether it
+        // arrives.
+        timeout_at(deadline.min(Instant::now() + limits.connect_timeout), endpoint.wait_idle()).await.ok();
+        answer
+    })
 }
 
 /// Serves one request of a machine that has no certificate.

@@ -65,6 +65,7 @@ pub use identity::NodeIdentity;
 pub use join::{ask, join};
 pub use join_token::JoinToken;
 pub use mesh::Mesh;
-pub use service::{BoxFuture, JoinHandler, Refusal, Service};
+pub use mucura_runtime::BoxFuture;
+pub use service::{JoinHandler, Refusal, Service};
 pub use socket::{SocketFactory, datagrams};
 pub use trace::{current_trace, with_trace};

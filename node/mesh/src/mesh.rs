@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, PoisonError, RwLock};
 
 use bytes::Bytes;
-use mucura_runtime::{Runtime, Timing, Timings};
+use mucura_runtime::{BoxFuture, Runtime, Timing, Timings};
 use mucura_types::{NodeId, SiteId};
 use quinn::Endpoint;
 use tokio::time::{Instant, timeout_at};
@@ -89,7 +89,7 @@ impl Mesh {
             cancel: CancellationToken::new(),
             stopped: CancellationToken::new(),
         });
-        shared.spawn(admission::run(shared.clone()));
+        shared.spawn(Box::pin(admission::run(shared.clone())));
         Ok(Self(Arc::new(Owner(shared))))
     }
 
@@ -157,15 +157,17 @@ impl Mesh {
     ///
     /// # Errors
     /// [`CallError`], at the deadline at the latest.
-    pub async fn call(
+    pub fn call(
         &self,
         to: NodeId,
         method: u16,
         payload: Bytes,
         deadline: Instant,
-    ) -> Result<Bytes, CallError> {
-        let (shared, begun) = (self.shared(), Instant::now());
-        shared.timings.ended(method, begun, call::call(shared, to, method, payload, deadline).await)
+    ) -> BoxFuture<'_, Result<Bytes, CallError>> {
+        Box::pin(async move {
+            let (shared, begun) = (self.shared(), Instant::now());
+            shared.timings.ended(method, begun, call::call(shared, to, method, payload, deadline).await)
+        })
     }
 
     /// Opens a bulk stream to a peer, with a header of at most 64 KiB. The
@@ -174,15 +176,17 @@ impl Mesh {
     ///
     /// # Errors
     /// [`CallError`], at the deadline at the latest.
-    pub async fn open(
+    pub fn open(
         &self,
         to: NodeId,
         method: u16,
         header: Bytes,
         deadline: Instant,
-    ) -> Result<(BulkSend, BulkRecv), CallError> {
-        let (shared, begun) = (self.shared(), Instant::now());
-        shared.timings.ended(method, begun, bulk::open(shared, to, method, header, deadline).await)
+    ) -> BoxFuture<'_, Result<(BulkSend, BulkRecv), CallError>> {
+        Box::pin(async move {
+            let (shared, begun) = (self.shared(), Instant::now());
+            shared.timings.ended(method, begun, bulk::open(shared, to, method, header, deadline).await)
+        })
     }
 
     /// The calls that this node has made, by method. Of a bulk stream, only the opening counts.
@@ -230,22 +234,24 @@ impl Mesh {
 
     /// Closes all connections, so that peers notice at once, and ends all
     /// tasks. Waits for this until the deadline. Calls in progress fail.
-    pub async fn shutdown(&self, deadline: Instant) {
-        let shared = self.shared();
-        shared.cancel.cancel();
-        shared.endpoint.close(codes::SHUTDOWN, b"shutdown");
-        shared.tasks.close();
-        // These may hold clones of this mesh, which would otherwise never be
-        // dropped.
-        *shared.service.write().unwrap_or_else(PoisonError::into_inner) = None;
-        *shared.join_handler.write().unwrap_or_else(PoisonError::into_inner) = None;
-        let ended = async {
-            shared.tasks.wait().await;
-            shared.endpoint.wait_idle().await;
-        };
-        if timeout_at(deadline, ended).await.is_err() {
-            tracing::debug!("not all peers confirmed the shutdown before its deadline");
-        }
+    pub fn shutdown(&self, deadline: Instant) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let shared = self.shared();
+            shared.cancel.cancel();
+            shared.endpoint.close(codes::SHUTDOWN, b"shutdown");
+            shared.tasks.close();
+            // These may hold clones of this mesh, which would otherwise never be
+            // dropped.
+            *shared.service.write().unwrap_or_else(PoisonError::into_inner) = None;
+            *shared.join_handler.write().unwrap_or_else(PoisonError::into_inner) = None;
+            let ended = async {
+                shared.tasks.wait().await;
+                shared.endpoint.wait_idle().await;
+            };
+            if timeout_at(deadline, ended).await.is_err() {
+                tracing::debug!("not all peers confirmed the shutdown before its deadline");
+            }
+        })
     }
 
     pub(crate) fn shared(&self) -> &Arc<Shared> {

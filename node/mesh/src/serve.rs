@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use mucura_runtime::BoxFuture;
 use mucura_types::NodeId;
 use quinn::{Connection, ConnectionError, RecvStream, SendStream, VarInt};
 use tokio::sync::Semaphore;
@@ -19,7 +20,7 @@ use crate::frame::{
     read_rest, with_deadline, write,
 };
 use crate::hello::Kind;
-use crate::service::{BoxFuture, Refusal};
+use crate::service::Refusal;
 use crate::shared::Shared;
 use crate::trace::with_trace;
 

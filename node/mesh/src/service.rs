@@ -1,17 +1,13 @@
 //! The traits that a node implements to serve its peers and joining machines.
 
-use std::future::Future;
 use std::net::SocketAddr;
-use std::pin::Pin;
 
 use bytes::Bytes;
+use mucura_runtime::BoxFuture;
 use mucura_types::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::bulk::{BulkRecv, BulkSend};
-
-/// A boxed future, which a trait method can return.
-pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
 /// Why a service refused or failed a call. The order of the variants is part of
 /// the protocol: add new ones at the end.

@@ -1,10 +1,9 @@
 //! What all tasks of one mesh endpoint share.
 
-use std::future::Future;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 
-use mucura_runtime::{Runtime, Timings};
+use mucura_runtime::{BoxFuture, Runtime, Timings};
 use mucura_types::{NodeId, SiteId, StoreId};
 use quinn::Endpoint;
 use tokio_util::sync::CancellationToken;
@@ -49,7 +48,7 @@ pub(crate) struct Shared {
 
 impl Shared {
     /// Spawns a task that ends with the mesh.
-    pub(crate) fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
+    pub(crate) fn spawn(&self, work: BoxFuture<'static, ()>) {
         let cancel = self.cancel.clone();
         self.tasks.spawn(async move {
             // The result only says whether the work was cancelled, which does

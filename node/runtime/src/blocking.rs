@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use tokio::sync::Semaphore;
 
+use crate::boxed::{AnyResult, BoxFuture, Typed};
+
 /// Runs blocking and CPU-heavy work on a bounded number of threads, or inline
 /// in a simulation.
 #[derive(Clone)]
@@ -69,39 +71,49 @@ impl Blocking {
     ///
     /// # Errors
     /// [`BlockingError`]: the work panicked, or the process is ending.
-    #[allow(clippy::disallowed_methods)] // The only call that hands work to threads.
-    pub async fn run<T, W>(&self, work: W) -> Result<T, BlockingError>
+    pub fn run<T, W>(&self, work: W) -> Typed<'_, T, BlockingError>
     where
         T: Send + 'static,
         W: FnOnce() -> T + Send + 'static,
     {
-        match &self.0 {
-            Mode::Inline => Ok(work()),
-            Mode::Paced(pace) => {
-                let (before, after) = (pace(), pace());
-                if before.is_zero() && after.is_zero() {
-                    return Ok(work());
+        Typed::new(self.run_boxed(Box::new(move || Box::new(work()))))
+    }
+
+    /// [`Blocking::run`] for a caller that has erased the types already.
+    #[allow(clippy::disallowed_methods)] // The only call that hands work to threads.
+    pub fn run_boxed(
+        &self,
+        work: Box<dyn FnOnce() -> AnyResult + Send>,
+    ) -> BoxFuture<'_, Result<AnyResult, BlockingError>> {
+        Box::pin(async move {
+            match &self.0 {
+                Mode::Inline => Ok(work()),
+                Mode::Paced(pace) => {
+                    let (before, after) = (pace(), pace());
+                    if before.is_zero() && after.is_zero() {
+                        return Ok(work());
+                    }
+                    // In a task of its own, because the work must run to its end
+                    // even if the caller drops this future.
+                    let job = tokio::spawn(async move {
+                        wait(before).await;
+                        let result = work();
+                        wait(after).await;
+                        result
+                    });
+                    job.await.map_err(ended)
                 }
-                // In a task of its own, because the work must run to its end
-                // even if the caller drops this future.
-                let job = tokio::spawn(async move {
-                    wait(before).await;
-                    let result = work();
-                    wait(after).await;
-                    result
-                });
-                job.await.map_err(ended)
+                Mode::Threads(limit) => {
+                    let permit = limit.clone().acquire_owned().await.map_err(|_| BlockingError::Ending)?;
+                    let job = tokio::task::spawn_blocking(move || {
+                        let result = work();
+                        drop(permit);
+                        result
+                    });
+                    job.await.map_err(ended)
+                }
             }
-            Mode::Threads(limit) => {
-                let permit = limit.clone().acquire_owned().await.map_err(|_| BlockingError::Ending)?;
-                let job = tokio::task::spawn_blocking(move || {
-                    let result = work();
-                    drop(permit);
-                    result
-                });
-                job.await.map_err(ended)
-            }
-        }
+        })
     }
 }
 

@@ -10,6 +10,7 @@
 //! `spawn_blocking`, `SystemTime` or the system's randomness.
 
 mod blocking;
+mod boxed;
 mod clock;
 mod disk;
 mod entropy;
@@ -21,6 +22,7 @@ mod timings;
 use std::sync::Arc;
 
 pub use blocking::{Blocking, BlockingError, block_for};
+pub use boxed::{AnyResult, BoxFuture, Typed};
 pub use clock::{Clock, SystemClock};
 pub use disk::{DirEntry, Disk, File, OpenMode, Space, read_exact_at, read_file, replace_file};
 pub use entropy::{Entropy, OsEntropy};
