@@ -25,7 +25,7 @@ const fn key(section: &'static str, name: &'static str, default: &'static str, a
 }
 
 /// Every key, in the order of the example file.
-pub const KEYS: [Key; 38] = [
+pub const KEYS: [Key; 39] = [
     key(
         "node",
         "dir",
@@ -197,6 +197,14 @@ pub const KEYS: [Key; 38] = [
         "snapshot_log_mib",
         "256",
         "MiB of log after which a snapshot of the metadata is taken, at least 1.",
+    ),
+    key(
+        "metadata",
+        "election_timeout_ms",
+        "800",
+        "Milliseconds without a heartbeat from the leader after which a node may start an election, 800 to \
+         10000. A longer timeout avoids needless elections on overloaded machines, but requests wait longer \
+         when the leader fails. The same on all nodes of a site.",
     ),
     key(
         "encryption",

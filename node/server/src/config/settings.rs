@@ -91,7 +91,11 @@ section!(StorageSettings {
     buffers_mib: u32 = 0,
 });
 section!(LifecycleSettings { day_s: u32 = 86_400 });
-section!(MetadataSettings { cache_mib: u32 = 64, snapshot_log_mib: u32 = 256 });
+section!(MetadataSettings {
+    cache_mib: u32 = 64,
+    snapshot_log_mib: u32 = 256,
+    election_timeout_ms: u32 = 800,
+});
 section!(EncryptionSettings {
     key_file: PathBuf = PathBuf::new(),
     key_command: String = String::new(),
@@ -362,6 +366,7 @@ impl Settings {
             ("audit.requests", self.audit.requests, 0, 1),
             ("metadata.cache_mib", self.metadata.cache_mib, 8, 65_536),
             ("metadata.snapshot_log_mib", self.metadata.snapshot_log_mib, 1, 65_536),
+            ("metadata.election_timeout_ms", self.metadata.election_timeout_ms, 800, 10_000),
         ] {
             if !(least..=most).contains(&value) {
                 faults.push((key, format!("{value} is not between {least} and {most}")));

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mucura_consensus::{ConsensusConfig, StoreKind};
+use mucura_consensus::{ConsensusConfig, StoreKind, Timing};
 use mucura_member::{CERTIFICATE_LIFE, KnownNode, LockedDir, MemberConfig, Membership};
 use mucura_store::{PART_BYTES_MIN, SiteSettings, StoreConfig};
 use mucura_types::MIB;
@@ -33,6 +33,7 @@ pub(super) fn member_config(
         log: ConsensusConfig {
             store: StoreKind::Sled { cache_bytes: mebibytes(settings.metadata.cache_mib) },
             snapshot_log_bytes: mebibytes(settings.metadata.snapshot_log_mib),
+            timing: timing(settings),
             ..ConsensusConfig::new(membership.node, dir.dir().meta())
         },
         store: store_config(settings, membership, root),
@@ -40,6 +41,12 @@ pub(super) fn member_config(
         certificate_life: CERTIFICATE_LIFE,
         observer: None,
     })
+}
+
+fn timing(settings: &Settings) -> Timing {
+    let election_min = Duration::from_millis(settings.metadata.election_timeout_ms.into());
+    // Each node waits for a random time in this range, so that two rarely start an election at once.
+    Timing { election_min, election_max: election_min * 3 / 2, ..Timing::default() }
 }
 
 fn store_config(settings: &Settings, membership: &Membership, root: &RootKey) -> StoreConfig {
@@ -81,4 +88,18 @@ fn own_record(settings: &Settings, membership: &Membership) -> KnownNode {
 
 fn mebibytes(count: u32) -> u64 {
     u64::from(count) << 20
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_election_timeout_follows_its_setting_and_defaults_to_that_of_the_log() {
+        let range = |timing: Timing| (timing.election_min.as_millis(), timing.election_max.as_millis());
+        let mut settings = Settings::default();
+        assert_eq!(range(timing(&settings)), range(Timing::default()));
+        settings.metadata.election_timeout_ms = 5000;
+        assert_eq!(range(timing(&settings)), (5000, 7500));
+    }
 }
