@@ -49,7 +49,7 @@ use crate::seeds::Run;
 
 /// Replays a simulated site from a seed, or runs many seeds.
 ///
-/// Without arguments it runs the seeds that once failed, and as many others as take a few minutes.
+/// Without arguments it runs the seeds that once failed, and as many others as take about a minute.
 #[derive(Parser)]
 struct Arguments {
     /// Simulates two or three sites that share a bucket.
@@ -61,6 +61,10 @@ struct Arguments {
     /// Runs the seeds from A up to, but without, B, written as `A..B`.
     #[arg(long, value_parser = range)]
     seeds: Option<std::ops::Range<u64>>,
+    /// Fails if a fault, an operation or a rare path was never met. Without `--seeds`, runs enough
+    /// seeds to meet them all.
+    #[arg(long)]
+    coverage: bool,
     /// Runs each seed twice, and fails if the two runs differ.
     #[arg(long)]
     twice: bool,
@@ -75,15 +79,11 @@ struct Arguments {
     bugs: bool,
 }
 
-/// The seeds that run if the command line names none.
-const SEEDS: std::ops::Range<u64> = 1..251;
-/// The same for linked sites.
-const SEEDS_OF_SITES: std::ops::Range<u64> = 1..61;
 /// Each planted bug must be caught by one of these seeds.
 const SEEDS_FOR_A_BUG: std::ops::Range<u64> = 1..301;
 
 fn main() -> ExitCode {
-    let Arguments { sites, seed, seeds, twice, quiet, bug, bugs } = Arguments::parse();
+    let Arguments { sites, seed, seeds, coverage, twice, quiet, bug, bugs } = Arguments::parse();
     let bug = bug.as_deref();
     let scenario = match bug {
         None if sites => Scenario::LinkedSites,
@@ -95,7 +95,13 @@ fn main() -> ExitCode {
             report::play(Run { scenario, seed, bug }, quiet)
         }
         Some(seed) if !twice => report::one_aloud(Run { scenario, seed, bug }, quiet),
-        Some(seed) => report::all(&Wanted { scenario, regressions: false, seeds: seed..seed + 1, twice }),
+        Some(seed) => report::all(&Wanted {
+            scenario,
+            regressions: false,
+            seeds: seed..seed + 1,
+            twice,
+            must_cover: false,
+        }),
         None if bugs || bug.is_some() => {
             let is_wanted = |name: &String| match bug {
                 Some(bug) => name == bug,
@@ -106,8 +112,14 @@ fn main() -> ExitCode {
         }
         None => {
             let regressions = seeds.is_none();
-            let usual = if sites { SEEDS_OF_SITES } else { SEEDS };
-            report::all(&Wanted { scenario, regressions, seeds: seeds.unwrap_or(usual), twice })
+            let usual = if coverage { scenario.covering_seeds() } else { scenario.default_seeds() };
+            report::all(&Wanted {
+                scenario,
+                regressions,
+                seeds: seeds.unwrap_or(usual),
+                twice,
+                must_cover: coverage,
+            })
         }
     };
     if well { ExitCode::SUCCESS } else { ExitCode::FAILURE }

@@ -81,17 +81,17 @@ pub(crate) struct Wanted {
     pub(crate) seeds: Range<u64>,
     /// Whether to run each seed twice, to see that both runs go the same way.
     pub(crate) twice: bool,
+    /// Whether to fail if a fault, an operation or a rare path was never met.
+    pub(crate) must_cover: bool,
 }
 
-/// Runs seeds. Gives whether all was well and, if there were enough seeds to judge, whether they met
-/// everything.
+/// Runs seeds. Gives whether all was well.
 pub(crate) fn all(wanted: &Wanted) -> bool {
     let (mut passed, mut failed) = (0, 0);
     let coverage = Coverage::default();
     let Wanted { scenario, twice, .. } = *wanted;
     let known = if wanted.regressions { known_seeds(scenario) } else { Vec::new() };
     let seeds = known.into_iter().chain(wanted.seeds.clone());
-    let judged = wanted.seeds.end.saturating_sub(wanted.seeds.start) >= scenario.seeds_to_judge();
     let ran = seeds::run_all(seeds.map(|seed| Run { scenario, seed, bug: None }), |played| {
         let judged = if twice { once_more(scenario, played) } else { Ok(played) };
         let (text, well) = match judged {
@@ -111,10 +111,7 @@ pub(crate) fn all(wanted: &Wanted) -> bool {
     let (runs, to_meet) = (passed + failed, scenario.to_meet());
     println!("\n{}", coverage.table(&to_meet));
     let missed = coverage.missed(&to_meet);
-    if !judged {
-        let enough = scenario.seeds_to_judge();
-        println!("{runs} seeds are too few to ask whether all was met: {enough} are not");
-    } else if !missed.is_empty() {
+    if wanted.must_cover && !missed.is_empty() {
         println!("never met: {}", missed.join(", "));
         failed += 1;
     }

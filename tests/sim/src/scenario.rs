@@ -1,5 +1,6 @@
 //! What can be simulated: one site, or several that are linked.
 
+use std::ops::Range;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -33,12 +34,20 @@ impl Scenario {
         }
     }
 
-    /// So many seeds must meet everything at least once.
-    pub(crate) fn seeds_to_judge(self) -> u64 {
+    /// The seeds that run if the command line names none.
+    pub(crate) fn default_seeds(self) -> Range<u64> {
         match self {
-            Self::OneSite => 60,
+            Self::OneSite => 1..31,
+            Self::LinkedSites => 1..11,
+        }
+    }
+
+    /// Seeds that together must meet everything at least once.
+    pub(crate) fn covering_seeds(self) -> Range<u64> {
+        match self {
+            Self::OneSite => 1..251,
             // Some of it takes two rare choices, such as a hold and then the deletion of the same version.
-            Self::LinkedSites => 200,
+            Self::LinkedSites => 1..201,
         }
     }
 
