@@ -4,7 +4,6 @@ and the rule that no site warns of what its test did not provoke."""
 import ctypes
 import json
 import os
-import random
 import re
 import shutil
 import subprocess
@@ -16,11 +15,12 @@ from typing import Any
 
 import pytest
 
-from harness.demo import REPOSITORY, Demo
+from harness import tiers
+from harness.demo import REPOSITORY, STEADY_LEADER, Demo
 from harness.drills import KEPT_REPORTS, Drill, hold
 from harness.site_log import UnannouncedLines, check_all_sites, logs_of_all_sites
 
-FULL = os.environ.get("MUCURA_FULL") == "1"
+FULL = os.environ.get("MUCURA_FULL_SIZE") == "1"
 KEPT_LOGS = Path(os.environ.get("MUCURA_TEST_LOGS", REPOSITORY / "target" / "test-logs"))
 CLONE_NEWNS = 0x20000
 
@@ -32,11 +32,10 @@ def pytest_configure() -> None:
         subprocess.run(["mount", "--make-rslave", "/"], check=True)
 
 
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    if not FULL:
-        for item in items:
-            if item.get_closest_marker("full"):
-                item.add_marker(pytest.mark.skip(reason="runs with MUCURA_FULL=1"))
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """Runs before pytest selects tests by their markers."""
+    tiers.select(config, items)
 
 
 @pytest.hookimpl(wrapper=True)
@@ -85,9 +84,9 @@ def _keep_logs(name: str, logs: Mapping[Path, str]) -> Path:
 
 
 @contextmanager
-def _work_folder(name: str) -> Iterator[Path]:
-    """An empty folder, which is gone afterwards."""
-    base = os.environ.get("MUCURA_TEST_DIR")
+def _work_folder(name: str, on_disk: bool = False) -> Iterator[Path]:
+    """An empty folder, which is gone afterwards. `tests/run` sets `MUCURA_TEST_DIR` to a folder in memory."""
+    base = None if on_disk else os.environ.get("MUCURA_TEST_DIR")
     if base:
         Path(base).mkdir(parents=True, exist_ok=True)
     made = Path(tempfile.mkdtemp(prefix=f"mucura-{name[:40]}-", dir=base))
@@ -104,7 +103,9 @@ def _work_folder(name: str) -> Iterator[Path]:
 @pytest.fixture
 def folder(request: pytest.FixtureRequest) -> Iterator[Path]:
     """An empty folder of this test's own."""
-    with _work_folder(_plain(request.node.name)) as made:
+    # These tests mount file systems, or measure what a real disk is part of.
+    on_disk = any(request.node.get_closest_marker(marker) for marker in ("root", "alone"))
+    with _work_folder(_plain(request.node.name), on_disk) as made:
         yield made
 
 
@@ -131,7 +132,7 @@ def shared_demo() -> Iterator[Demo]:
     # One lies within the other, so that they must be told apart.
     domains = {"MUCURA_S3_DOMAINS": "localhost", "MUCURA_S3_WEBSITE_DOMAINS": "web.localhost"}
     with _work_folder("shared") as root:
-        demo = Demo(root, environment=domains)
+        demo = Demo(root, environment=domains | STEADY_LEADER)
         try:
             yield demo.start()
             demo.stop()
@@ -142,9 +143,9 @@ def shared_demo() -> Iterator[Demo]:
 
 @pytest.fixture(scope="module")
 def demo_of_module(request: pytest.FixtureRequest) -> Iterator[Demo]:
-    """One demo for the tests of a file, which may harm it."""
+    """One demo for the tests of a file, which may harm it. It is slow to replace a leader."""
     with _work_folder(request.module.__name__.rsplit(".", 1)[-1]) as root:
-        demo = Demo(root)
+        demo = Demo(root, environment=STEADY_LEADER)
         try:
             yield demo.start()
         finally:
@@ -153,8 +154,8 @@ def demo_of_module(request: pytest.FixtureRequest) -> Iterator[Demo]:
 
 @pytest.fixture
 def seed() -> int:
-    """`MUCURA_SEED` replays a run; it is printed with every failure."""
-    value = int(os.environ.get("MUCURA_SEED", random.randrange(2**32)))
+    """The same in every run, unless `MUCURA_SEED` names another. It is printed with every failure."""
+    value = int(os.environ.get("MUCURA_SEED", "1"))
     print(f"MUCURA_SEED={value}")
     return value
 
@@ -163,9 +164,7 @@ def seed() -> int:
 def drill(request: pytest.FixtureRequest, folder: Path, seed: int) -> Drill:
     """Holds a drill of the faults that it is given, which must pass, and gives its report. The other arguments are the keys of
     `chaos/src/drills.toml`."""
-    if os.geteuid() != 0:
-        pytest.skip("a testbed needs root")
-    # Beside other tests, the time that a site takes says little about the site.
+    # Only a test that is about timing, and therefore marked `alone`, holds the site to the usual limits.
     limits = "" if request.node.get_closest_marker("alone") else "outage_s = 60, errors_percent = 50, lost_data_s = 120"
 
     def hold_faults(*faults: str, **keys: int) -> dict[str, Any]:

@@ -9,12 +9,13 @@ from harness.programs import aws
 from harness.site import Site
 from harness.trees import MIB, digest_of_file, digests, grow, large_file
 
-FULL = os.environ.get("MUCURA_FULL") == "1"
+FULL = os.environ.get("MUCURA_FULL_SIZE") == "1"
 LARGE_BYTES = (1024 if FULL else 160) * MIB
 TREE_FILES = 2000 if FULL else 200
 TREE_LARGEST = (64 if FULL else 17) * MIB
 
 
+@pytest.mark.full
 def test_a_large_file_goes_up_and_comes_down_the_same(site: Site, bucket: str, folder: Path) -> None:
     there, back = folder / "there", folder / "back"
     large_file(there, LARGE_BYTES + 12_345, seed=1)
@@ -25,6 +26,7 @@ def test_a_large_file_goes_up_and_comes_down_the_same(site: Site, bucket: str, f
         back.unlink()
 
 
+@pytest.mark.full
 def test_a_tree_is_synced_both_ways(site: Site, bucket: str, folder: Path) -> None:
     there = folder / "there"
     grow(there, TREE_FILES, TREE_LARGEST, seed=2)

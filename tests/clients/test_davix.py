@@ -9,6 +9,8 @@ from harness.programs import pipe
 from harness.site import Site, host_and_port
 from harness.trees import MIB, large_file
 
+pytestmark = [pytest.mark.full, pytest.mark.needs("davix-get")]
+
 SIZE = 20 * MIB + 7
 
 

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from harness.clients import boto3_client
-from harness.demo import Demo
+from harness.demo import STEADY_LEADER, Demo
 from harness.errors import assert_refused
 from harness.raw import RawS3, object_path
 from harness.site_keys import KeyFile, SiteKey
@@ -31,7 +31,11 @@ def demo(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Demo]:
     keys = KeyFile(folder / "site.keys", SiteKey.random(1))
     made = Demo(
         folder / "site",
-        environment={"MUCURA_ENCRYPTION_KEY_FILE": str(keys.path), "MUCURA_ENCRYPTION_KMS_KEYS": "one,arn:aws:kms:two"},
+        environment={
+            "MUCURA_ENCRYPTION_KEY_FILE": str(keys.path),
+            "MUCURA_ENCRYPTION_KMS_KEYS": "one,arn:aws:kms:two",
+            **STEADY_LEADER,
+        },
     )
     try:
         made.start()

@@ -14,7 +14,7 @@ import pytest
 
 from harness import layout
 from harness.clients import boto3_client
-from harness.demo import Demo
+from harness.demo import STEADY_LEADER, Demo
 from harness.programs import aws, rclone
 from harness.provoked import BAD_CERTIFICATE
 from harness.site import host_and_port
@@ -34,7 +34,7 @@ TAKEN_S = 30
 def demo(new_demo: Callable[..., Demo]) -> Demo:
     """A demo for each test, as its certificates change. The second node is there for its certificate, which
     is another one."""
-    made: Demo = new_demo(nodes=2, drives=1, options=["--tls"])
+    made: Demo = new_demo(nodes=2, drives=1, environment=STEADY_LEADER, options=["--tls"])
     return made
 
 
@@ -99,6 +99,7 @@ def warnings(demo: Demo) -> list[str]:
     return [line for line in log_lines(demo, "WARN") if "certificate" in line]
 
 
+@pytest.mark.needs("rclone")
 def test_clients_that_trust_the_authority_are_served(demo: Demo, s3: Any, folder: Path) -> None:
     site = demo.site()
     assert all(endpoint.startswith("https://") for endpoint in site.endpoints)
@@ -146,6 +147,7 @@ def test_a_new_certificate_is_for_new_connections(demo: Demo, keep: Callable[...
     assert keep().works()
 
 
+@pytest.mark.full
 def test_a_broken_file_changes_nothing(demo: Demo, s3: Any, folder: Path, keep: Callable[..., Kept]) -> None:
     demo.log.announce(BAD_CERTIFICATE)
     first, key = (path.read_text() for path in papers(demo, 0))

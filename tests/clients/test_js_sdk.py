@@ -10,6 +10,8 @@ import pytest
 from harness.programs import run
 from harness.site import Site
 
+pytestmark = [pytest.mark.full, pytest.mark.needs("npm")]
+
 SCRIPT = Path(__file__).with_name("js") / "client.mjs"
 
 

@@ -114,6 +114,7 @@ def test_objects_that_a_rule_covers_expire_and_no_others(s3: Any, bucket: str) -
     assert _keys(s3, bucket) == ["date/to-come", "disabled/a", "plain", "small", "tagged-half"]
 
 
+@pytest.mark.full
 def test_where_versions_are_kept_an_expired_object_is_hidden_and_can_be_restored(s3: Any, bucket: str) -> None:
     _keep_versions(s3, bucket)
     version = s3.put_object(Bucket=bucket, Key="k", Body=b"kept")["VersionId"]
@@ -125,6 +126,7 @@ def test_where_versions_are_kept_an_expired_object_is_hidden_and_can_be_restored
     assert s3.get_object(Bucket=bucket, Key="k", VersionId=version)["Body"].read() == b"kept"
 
 
+@pytest.mark.full
 def test_of_old_versions_the_newest_are_kept_as_asked(s3: Any, bucket: str) -> None:
     _keep_versions(s3, bucket)
     versions = [s3.put_object(Bucket=bucket, Key="k", Body=b"%d" % n)["VersionId"] for n in range(8)]
@@ -134,6 +136,7 @@ def test_of_old_versions_the_newest_are_kept_as_asked(s3: Any, bucket: str) -> N
     assert _versions(s3, bucket) == [("version", version) for version in reversed(versions[4:])]
 
 
+@pytest.mark.full
 def test_a_delete_marker_goes_when_nothing_is_behind_it_any_more(s3: Any, bucket: str) -> None:
     _keep_versions(s3, bucket)
     for key in ("alone/a", "other/a"):
@@ -244,6 +247,7 @@ def test_a_storage_class_that_there_is_not_is_refused(s3: Any, bucket: str) -> N
     assert _keys(s3, bucket) == []
 
 
+@pytest.mark.full
 def test_versions_move_from_class_to_class_and_keep_their_bytes(s3: Any, bucket: str) -> None:
     s3.put_object(Bucket=bucket, Key="old", Body=b"0")
     _keep_versions(s3, bucket)

@@ -277,6 +277,7 @@ def test_a_webhook_is_told_in_order_and_signed(s3: Any, bucket: str, new_webhook
     assert all(1 <= len(message["Records"]) <= 10 for message in others)
 
 
+@pytest.mark.full
 def test_nothing_is_lost_while_a_webhook_is_down_and_a_leader_falls(new_demo: Callable[..., Demo]) -> None:
     demo = new_demo()
     receiver = Receiver()

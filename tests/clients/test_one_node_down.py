@@ -22,6 +22,8 @@ from clients import (
 from harness.clients import boto3_client
 from harness.site import Site
 
+pytestmark = pytest.mark.full
+
 EXERCISES = {
     module.__name__.removeprefix("clients.test_"): module.exercise
     for module in (
@@ -38,9 +40,14 @@ EXERCISES = {
         test_uproot,
     )
 }
+PROGRAMS = {"davix": "davix-get", "js_sdk": "npm", "rclone": "rclone", "restic": "restic", "s3fs": "s3fs"}
+CLIENTS = [
+    pytest.param(client, marks=pytest.mark.needs(PROGRAMS[client])) if client in PROGRAMS else client
+    for client in EXERCISES
+]
 
 
-@pytest.mark.parametrize("client", EXERCISES)
+@pytest.mark.parametrize("client", CLIENTS)
 def test_everything_goes_on_without_a_node(crippled: Site, folder: Path, client: str) -> None:
     bucket = f"down-{client.replace('_', '-')}"
     boto3_client(crippled).create_bucket(Bucket=bucket)

@@ -4,6 +4,7 @@ import os
 import shutil
 from pathlib import Path
 
+import pytest
 import requests
 
 from harness.clients import boto3_client
@@ -12,7 +13,9 @@ from harness.programs import pipe, rclone, rclone_environment
 from harness.site import Site
 from harness.trees import KIB, MIB, digests, grow
 
-FULL = os.environ.get("MUCURA_FULL") == "1"
+pytestmark = [pytest.mark.full, pytest.mark.needs("rclone")]
+
+FULL = os.environ.get("MUCURA_FULL_SIZE") == "1"
 FILES = 2000 if FULL else 120
 LARGEST = (300 if FULL else 40) * MIB
 # Parts are so small that the large file goes up in several.
@@ -84,6 +87,7 @@ def test_unfinished_uploads_are_cleaned_up(site: Site, bucket: str) -> None:
     assert "Uploads" not in s3.list_multipart_uploads(Bucket=bucket)
 
 
+@pytest.mark.root
 def test_a_mounted_bucket_behaves(site: Site, bucket: str, folder: Path) -> None:
     need_fuse()
     options = ("--vfs-cache-mode", "writes", "--vfs-write-back", "0s", "--cache-dir", str(folder / "cache"))

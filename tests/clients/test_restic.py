@@ -3,11 +3,15 @@
 import os
 from pathlib import Path
 
+import pytest
+
 from harness.programs import finished
 from harness.site import Site
 from harness.trees import KIB, MIB, digests, grow
 
-FULL = os.environ.get("MUCURA_FULL") == "1"
+pytestmark = [pytest.mark.full, pytest.mark.needs("restic")]
+
+FULL = os.environ.get("MUCURA_FULL_SIZE") == "1"
 FILES = 2000 if FULL else 40
 LARGEST = (300 if FULL else 8) * MIB
 

@@ -1,5 +1,4 @@
-"""Runs the AWS SDK for Rust, with the program in `rust/`. Only with `MUCURA_RUST_SDK=1`, as it takes minutes
-to build."""
+"""Runs the AWS SDK for Rust, with the program in `rust/`. It takes minutes to build."""
 
 import os
 from pathlib import Path
@@ -16,7 +15,7 @@ MANIFEST = Path(__file__).with_name("rust") / "Cargo.toml"
 TARGET = Path(os.environ.get("CARGO_TARGET_DIR", REPOSITORY / "target")) / "rust-sdk-client"
 
 
-@pytest.mark.skipif(os.environ.get("MUCURA_RUST_SDK") != "1", reason="runs with MUCURA_RUST_SDK=1")
+@pytest.mark.long
 def test_everyday_calls(site: Site, bucket: str, folder: Path) -> None:
     environment = {"CARGO_TARGET_DIR": str(TARGET)}
     run("cargo", "build", "--manifest-path", str(MANIFEST), environment=environment, timeout_s=1800)

@@ -13,6 +13,8 @@ from harness.mounts import mounted, need_fuse, use_files
 from harness.site import Site
 from harness.trees import KIB, digest_of_file, digests, grow
 
+pytestmark = [pytest.mark.root, pytest.mark.needs("s3fs")]
+
 
 @pytest.fixture(autouse=True)
 def _fuse() -> None:

@@ -18,9 +18,11 @@ from harness.site import host_and_port
 from harness.slow_clients import SlowReaders, SlowUploads
 from harness.waiting import wait_for
 
+pytestmark = pytest.mark.full
+
 KIB = 1024
 MIB = 1024 * KIB
-FULL = os.environ.get("MUCURA_FULL") == "1"
+FULL = os.environ.get("MUCURA_FULL_SIZE") == "1"
 # In full, as the slowest lines of the grid are.
 SLOW_CLIENTS = 500 if FULL else 100
 SLOW_BODY = MIB if FULL else 256 * KIB

@@ -3,9 +3,13 @@
 import re
 from collections.abc import Callable
 
+import pytest
+
 from harness.clients import boto3_client
 from harness.demo import Demo
 from harness.waiting import wait_for
+
+pytestmark = pytest.mark.full
 
 
 def move(demo: Demo, node: int, port: int) -> str:

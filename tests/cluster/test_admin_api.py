@@ -13,14 +13,14 @@ import pytest
 
 from harness.admin_api import any_certificate, get, get_nonce, post
 from harness.ctl import Ctl, CtlFailed
-from harness.demo import Demo, binary
+from harness.demo import STEADY_LEADER, Demo, binary
 from harness.newcomer import Newcomer
 from harness.site import host_and_port
 from harness.waiting import wait_for
 
 
 def test_a_request_that_was_seen_changes_nothing_when_it_is_sent_again(new_demo: Callable[..., Demo]) -> None:
-    demo = new_demo(nodes=2)
+    demo = new_demo(nodes=2, environment=STEADY_LEADER)
     first, second = demo.admin
     seen = post(first, demo.keys, "CreateJoinToken", {}, get_nonce(first, demo.keys))
     status, answer = seen.send(first)
@@ -102,7 +102,7 @@ def test_who_stands_between_an_operator_and_a_node_learns_nothing(new_demo: Call
 def test_a_machine_with_a_token_gets_neither_keys_nor_a_number_before_it_is_admitted(
     new_demo: Callable[..., Demo],
 ) -> None:
-    demo = new_demo(nodes=2)
+    demo = new_demo(nodes=2, environment=STEADY_LEADER)
     newcomer = Newcomer(demo)
     # The second node makes the token, and the first is asked to admit the machine.
     command = newcomer.join_command(demo.ctl(1).json("node", "token")["token"])

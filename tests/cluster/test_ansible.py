@@ -13,6 +13,8 @@ from harness.installed import build_package
 from harness.machines import can_have_machines
 from harness.programs import beside_python
 
+pytestmark = [pytest.mark.full, pytest.mark.needs("podman", "dh")]
+
 # The machines have the addresses of the inventory, and the files of this machine, each with a layer of its own above. In place of SSH,
 # Ansible calls a program whose last two arguments are the machine and a command.
 MACHINES = r"""
@@ -51,6 +53,7 @@ def test_the_playbook_is_tidy(folder: Path) -> None:
     assert done.returncode == 0, f"{done.stdout}\n{done.stderr}"
 
 
+@pytest.mark.root
 @pytest.mark.skipif(not can_have_machines(), reason="needs root")
 def test_a_second_run_changes_nothing(folder: Path) -> None:
     build_package(folder)
@@ -60,7 +63,8 @@ def test_a_second_run_changes_nothing(folder: Path) -> None:
     assert first and second and again == [0, 0], output
 
 
-@pytest.mark.full
+@pytest.mark.long
+@pytest.mark.root
 @pytest.mark.skipif(not can_have_machines(), reason="needs root")
 def test_a_change_restarts_each_node_once(folder: Path) -> None:
     build_package(folder)

@@ -3,12 +3,16 @@
 import subprocess
 from collections.abc import Callable
 
+import pytest
+
 from harness.demo import Demo, binary
 from harness.fake_clock import ahead, seconds
 from harness.provoked import CERTIFICATES_EXPIRED
 from harness.raw import RawS3, object_path
 from harness.waiting import wait_for
 from harness.wire import get
+
+pytestmark = [pytest.mark.full, pytest.mark.needs("faketime")]
 
 # Certificates last a year.
 DAYS = 400

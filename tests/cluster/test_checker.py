@@ -25,6 +25,7 @@ def test_a_stale_read_is_found_in_a_history_of_other_clients(folder: Path) -> No
     assert re.search(r"(?s)run1: the last answer cannot be.*etag2.*etag1", chaos("check", history("etag1"), status=VIOLATED).stdout)
 
 
+@pytest.mark.full
 def test_a_load_notices_an_object_that_was_deleted_behind_its_back(new_demo: Callable[..., Demo], seed: int) -> None:
     site = new_demo(nodes=1).site()
     s3 = boto3_client(site)
@@ -33,6 +34,7 @@ def test_a_load_notices_an_object_that_was_deleted_behind_its_back(new_demo: Cal
         s3.delete_object(Bucket=load.bucket, Key=listed[0]["Key"])
 
 
+@pytest.mark.full
 def test_a_load_names_a_wrong_key_and_removes_its_buckets_at_its_end(new_demo: Callable[..., Demo]) -> None:
     site = new_demo(nodes=1).site()
     wrong = site.environment() | {"AWS_SECRET_ACCESS_KEY": "wrong"}

@@ -8,7 +8,7 @@ from botocore.exceptions import ClientError
 from harness import layout
 from harness.clients import boto3_client
 from harness.ctl import CtlFailed
-from harness.demo import Demo
+from harness.demo import STEADY_LEADER, Demo
 from harness.pages import Pages
 from harness.waiting import wait_for
 
@@ -25,7 +25,7 @@ def lies_open(demo: Demo) -> bool:
 
 
 def test_all_new_objects_are_encrypted_if_the_site_says_so(new_demo: Callable[..., Demo]) -> None:
-    demo, page = new_demo(), Pages("settings")
+    demo, page = new_demo(environment=STEADY_LEADER), Pages("settings")
     clients = [boto3_client(demo.site(), node) for node in range(demo.nodes)]
     clients[0].create_bucket(Bucket="data")
 

@@ -10,6 +10,8 @@ from harness.demo import REPOSITORY
 from harness.installed import CLIENT
 from harness.machines import can_have_machines
 
+pytestmark = [pytest.mark.full, pytest.mark.needs("podman")]
+
 TRY = """
 compose() { podman-compose --file deploy/container/compose.yaml "$@"; }
 all_ready() { for node in 1 2 3; do until podman healthcheck run "mucura_node${node}_1"; do sleep 0.5; done; done; }
@@ -30,6 +32,7 @@ client "$@" get runs
 """
 
 
+@pytest.mark.root
 @pytest.mark.skipif(not can_have_machines(), reason="needs root")
 def test_compose_makes_a_site_that_outlives_its_containers(folder: Path) -> None:
     keys = {"AWS_ACCESS_KEY_ID": "root", "AWS_SECRET_ACCESS_KEY": "a-long-secret", "MUCURA_SECRET_KEY": "a-long-secret"}

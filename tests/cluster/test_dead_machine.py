@@ -2,10 +2,14 @@
 
 from collections.abc import Callable
 
+import pytest
+
 from harness.clients import boto3_client
 from harness.demo import Demo
 from harness.newcomer import Newcomer
 from harness.waiting import wait_for
+
+pytestmark = pytest.mark.full
 
 
 def test_a_site_bears_one_more_loss_after_a_dead_machine_is_replaced(new_demo: Callable[..., Demo]) -> None:

@@ -21,6 +21,8 @@ from harness.proxies import addresses, proxy_before, running
 from harness.waiting import wait_for
 from harness.wire import get
 
+pytestmark = pytest.mark.full
+
 DEPLOY = REPOSITORY / "deploy"
 LARGE = os.urandom(20 << 20)
 
@@ -38,6 +40,7 @@ def expressions() -> dict[str, list[str]]:
     return {panel["title"]: [sent(target["expr"]) for target in panel["targets"]] for panel in panels}
 
 
+@pytest.mark.needs("prometheus", "promtool")
 def test_the_dashboard_and_the_alerts_work_on_real_sites(folder: Path) -> None:
     with far_apart(folder) as (lyon, beijing, _):
         s3 = client(lyon, user_of(lyon))
@@ -87,6 +90,7 @@ def test_each_alert_has_a_page_that_says_what_to_do() -> None:
     assert listed == names()
 
 
+@pytest.mark.needs("systemd-analyze")
 def test_the_unit_is_sound(folder: Path) -> None:
     unit = (DEPLOY / "systemd" / "mucura.service").read_text().replace("/usr/bin/mucura", str(binary("mucura")))
     (folder / "mucura.service").write_text(unit.replace("User=mucura\nGroup=mucura", "User=root"))
@@ -96,6 +100,7 @@ def test_the_unit_is_sound(folder: Path) -> None:
 
 
 @pytest.mark.parametrize("proxy", ["nginx", "haproxy"])
+@pytest.mark.needs("nginx", "haproxy")
 def test_clients_work_through_a_proxy_while_a_node_is_down(
     folder: Path, new_demo: Callable[..., Demo], proxy: str
 ) -> None:

@@ -4,12 +4,16 @@ import subprocess
 from collections.abc import Callable
 from typing import Any
 
+import pytest
+
 from harness.demo import Demo
 from harness.newcomer import Newcomer
 from harness.pages import Pages
 from harness.provoked import NODE_REMOVED
 from harness.waiting import wait_for
 from harness.workload import Workload
+
+pytestmark = pytest.mark.full
 
 MOVED_S = 180
 

@@ -21,6 +21,7 @@ def test_a_lost_drive_is_replaced_under_load(drill: Drill) -> None:
     assert any(sample["stripes_at_risk"] for sample in report["samples"]), "the loss is not shown"
 
 
+@pytest.mark.full
 def test_an_empty_folder_is_not_taken_for_the_drive(new_demo: Callable[..., Demo]) -> None:
     demo = new_demo()
     demo.log.announce(DRIVE_LOST)

@@ -26,6 +26,7 @@ def test_without_a_majority_nothing_is_answered_wrongly(drill: Drill) -> None:
     assert {request["status"] for request in meanwhile} == {None, 503}
 
 
+@pytest.mark.full
 def test_a_demo_keeps_its_data_when_it_is_killed_and_ends_with_all_its_nodes(new_demo: Callable[..., Demo], seed: int) -> None:
     demo = new_demo()
     keys = demo.keys

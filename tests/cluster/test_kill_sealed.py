@@ -7,6 +7,8 @@ from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
+import pytest
+
 from harness import layout
 from harness.clients import boto3_client
 from harness.demo import Demo
@@ -15,6 +17,8 @@ from harness.signing import UNSIGNED, query_string
 from harness.site import host_and_port
 from harness.waiting import wait_for
 from harness.workload import Workload
+
+pytestmark = pytest.mark.full
 
 MIB = 1 << 20
 PART = 5 * MIB

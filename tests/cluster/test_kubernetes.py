@@ -4,13 +4,14 @@ import shlex
 from pathlib import Path
 from typing import Any
 
-import kubernetes_validate
 import pytest
 import yaml
 
 from harness.containers import IMAGE, run_with_containers
 from harness.demo import REPOSITORY
 from harness.machines import can_have_machines
+
+pytestmark = pytest.mark.full
 
 FOLDER = REPOSITORY / "deploy" / "kubernetes"
 TRY = """
@@ -35,13 +36,17 @@ def manifests() -> list[dict[str, Any]]:
 
 
 def test_the_manifests_are_valid() -> None:
+    # The default tier collects this file too, and does not install the package.
+    import kubernetes_validate
+
     for manifest in manifests():
         kubernetes_validate.validate(manifest, "1.37", strict=True)
     (file,) = yaml.safe_load((FOLDER / "kustomization.yaml").read_text())["resources"]
     assert file == "mucura.yaml"
 
 
-@pytest.mark.full
+@pytest.mark.long
+@pytest.mark.root
 @pytest.mark.skipif(not can_have_machines(), reason="needs root")
 def test_the_pods_become_a_site(folder: Path) -> None:
     (stateful_set,) = (manifest["spec"] for manifest in manifests() if manifest["kind"] == "StatefulSet")

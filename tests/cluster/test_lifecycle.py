@@ -3,9 +3,13 @@
 from collections.abc import Callable
 from typing import Any
 
+import pytest
+
 from harness.clients import boto3_client
 from harness.demo import Demo
 from harness.waiting import wait_for
+
+pytestmark = pytest.mark.full
 
 BUCKET = "rules"
 OBJECTS = 300

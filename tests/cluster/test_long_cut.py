@@ -1,6 +1,6 @@
 """Both sites work on for a long time without each other. What they say of it afterwards must be what their clients did.
 
-`MUCURA_FULL=1 tests/run cluster -- -k long_cut` cuts the line for an hour.
+`MUCURA_FULL_SIZE=1 tests/run cluster -- -k long_cut` cuts the line for an hour.
 """
 
 import random
@@ -9,11 +9,14 @@ import time
 from pathlib import Path
 from typing import Any
 
+import pytest
 from botocore.exceptions import BotoCoreError, ClientError
 
 from cluster.test_sites import arrives, client, far_apart, user_of
 from conftest import FULL
 from harness.demo import Demo
+
+pytestmark = pytest.mark.full
 
 # Sites report what came after a minute or more.
 CUT_S = 3600 if FULL else 70

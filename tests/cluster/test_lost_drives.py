@@ -2,10 +2,14 @@
 
 from collections.abc import Callable
 
+import pytest
+
 from harness.clients import boto3_client
 from harness.demo import Demo
 from harness.provoked import GIVEN_UP
 from harness.waiting import wait_for
+
+pytestmark = pytest.mark.full
 
 SAFE_S = 90
 

@@ -2,9 +2,13 @@
 
 from collections.abc import Callable
 
+import pytest
+
 from harness.clients import boto3_client
 from harness.demo import Demo
 from harness.waiting import wait_for
+
+pytestmark = pytest.mark.full
 
 NODES, VOTERS = 7, 5
 

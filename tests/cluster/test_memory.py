@@ -7,13 +7,13 @@ from collections.abc import Callable, Iterator
 import pytest
 
 from harness import processes
-from harness.demo import Demo
+from harness.demo import STEADY_LEADER, Demo
 from harness.raw import RawS3, object_path
 from harness.signing import UNSIGNED
 from harness.wire import Response, exchange_stream
 
 MIB = 1024 * 1024
-FULL = os.environ.get("MUCURA_FULL") == "1"
+FULL = os.environ.get("MUCURA_FULL_SIZE") == "1"
 CLIENTS = 16
 UPLOAD_BYTES = (1024 if FULL else 48) * MIB
 LIMIT_BYTES = 400 * MIB
@@ -33,7 +33,7 @@ def _upload(raw: RawS3, key: str) -> Response:
 
 @pytest.mark.alone
 def test_sixteen_uploads_at_once_fit_into_400_mib(new_demo: Callable[..., Demo]) -> None:
-    demo = new_demo()
+    demo = new_demo(environment=STEADY_LEADER)
     site = demo.site()
     RawS3.of(site).request("PUT", object_path("memory"))
     answers: list[Response] = []

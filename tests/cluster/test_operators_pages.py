@@ -3,12 +3,16 @@
 from collections.abc import Callable
 from typing import Any
 
+import pytest
+
 from harness.clients import boto3_client
 from harness.demo import Demo
 from harness.pages import Pages
 from harness.provoked import LINK_ENDED
 from harness.site import Keys, Site
 from harness.waiting import wait_for
+
+pytestmark = pytest.mark.full
 
 BUCKET = "runs"
 ARRIVES_S = 90.0

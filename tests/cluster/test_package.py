@@ -7,6 +7,8 @@ import pytest
 
 from harness.installed import build_package
 
+pytestmark = [pytest.mark.full, pytest.mark.needs("dh")]
+
 # What is installed goes to a layer above this machine's own files, which is gone afterwards.
 ABOVE = """
 mount -t tmpfs tmpfs /mnt
@@ -31,6 +33,7 @@ def can_layer() -> bool:
     return subprocess.run(["unshare", "--mount", "sh", "-ec", ABOVE], capture_output=True).returncode == 0
 
 
+@pytest.mark.root
 @pytest.mark.skipif(not can_layer(), reason="needs root and overlay file systems")
 def test_the_package_installs_a_node(folder: Path) -> None:
     package = str(build_package(folder))

@@ -6,13 +6,13 @@ from collections.abc import Callable
 
 import pytest
 
-from harness.demo import Demo
+from harness.demo import STEADY_LEADER, Demo
 from harness.raw import RawS3, object_path
 from harness.workload import Workload
 
 
 def test_any_node_answers_with_what_another_acknowledged(new_demo: Callable[..., Demo], seed: int) -> None:
-    demo = new_demo()
+    demo = new_demo(environment=STEADY_LEADER)
     clients = [RawS3.of(demo.site(), node) for node in range(demo.nodes)]
     clients[0].request("PUT", object_path("elsewhere"))
     chance = random.Random(seed)
@@ -31,8 +31,9 @@ def test_any_node_answers_with_what_another_acknowledged(new_demo: Callable[...,
 
 
 @pytest.mark.parametrize(("nodes", "drives"), [(3, 2), (1, 1), (1, 3), (2, 1)])
+@pytest.mark.full
 def test_a_load_without_faults_sees_no_error_and_no_wrong_answer(new_demo: Callable[..., Demo], seed: int, nodes: int, drives: int) -> None:
-    with Workload(new_demo(nodes, drives).site(), seed, rate=5) as load:
+    with Workload(new_demo(nodes, drives, STEADY_LEADER).site(), seed, rate=5) as load:
         load.writes_progress(50 * nodes, deadline_s=120)
         load.verify()
         load.assert_no_failure()

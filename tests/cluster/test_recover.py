@@ -11,6 +11,8 @@ from harness.installed import InstalledSite, Page
 from harness.machines import Machines, can_have_machines
 from harness.waiting import wait_for
 
+pytestmark = pytest.mark.full
+
 
 needs_root = pytest.mark.skipif(not can_have_machines(), reason="needs root")
 PAGE = Page("recover")
@@ -19,6 +21,7 @@ REBUILD = PAGE.shown("runuser -u mucura -- mucura rebuild-metadata")
 STATE = PAGE.shown("mucuractl metadata")
 
 
+@pytest.mark.root
 @needs_root
 def test_a_site_is_back_after_its_machines_lost_their_metadata(folder: Path) -> None:
     with Machines(folder, 3) as machines:
@@ -56,6 +59,7 @@ def test_a_site_is_back_after_its_machines_lost_their_metadata(folder: Path) -> 
         wait_for(lambda: all(copies["current"] == copies["wanted"] == 1 for copies in copies_of(site)), 30, "new copies")
 
 
+@pytest.mark.root
 @needs_root
 def test_what_is_newer_than_a_backup_is_found_on_the_disks(folder: Path) -> None:
     with Machines(folder, 3) as machines:

@@ -6,6 +6,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
+import pytest
 from botocore.exceptions import BotoCoreError, ClientError
 
 from harness.clients import boto3_client
@@ -14,6 +15,8 @@ from harness.pages import Pages
 from harness.proxies import proxy_before
 from harness.site import Site
 from harness.waiting import wait_for
+
+pytestmark = [pytest.mark.full, pytest.mark.needs("haproxy")]
 
 CLIENTS = 3
 BODY = b"x" * 300_000

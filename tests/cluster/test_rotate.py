@@ -15,6 +15,8 @@ from harness.raw import RawS3, object_path
 from harness.site import Keys
 from harness.waiting import wait_for
 
+pytestmark = pytest.mark.full
+
 SMALL = b"s" * 1000
 
 

@@ -6,6 +6,8 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from cluster.test_sites import (
     ARRIVES_S,
     BUCKET,
@@ -25,6 +27,8 @@ from harness.demo import Demo
 from harness.provoked import SET_BACK
 from harness.site import Keys
 from harness.waiting import wait_for
+
+pytestmark = pytest.mark.full
 
 
 def copy_disks(demo: Demo) -> Path:

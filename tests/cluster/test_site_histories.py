@@ -6,6 +6,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+import pytest
 from botocore.exceptions import ClientError
 
 from cluster.test_sites import arrives, client, far_apart, names, user_of
@@ -13,6 +14,8 @@ from conftest import FULL
 from harness.demo import Demo
 from harness.drills import Drill
 from harness.site import Keys
+
+pytestmark = pytest.mark.full
 
 FAULTS = ["cut-and-conflicts", "kill-in-catch-up", "new-users", "wrong-bytes", "site-clock-behind", "cut-in-backlog"]
 

@@ -17,6 +17,8 @@ from harness.provoked import BAD_KEYS, REFUSES_TO_START
 from harness.site_keys import KeyFile, SiteKey
 from harness.waiting import wait_for
 
+pytestmark = pytest.mark.full
+
 MIB = 1 << 20
 BUCKET = "sealed"
 SITE = {"ServerSideEncryption": "AES256"}

@@ -1,6 +1,6 @@
 """Measures how fast objects come to another site over a long line: 250 ms round trip, 0.1 % loss, 200 Mbit/s.
 
-`MUCURA_FULL=1 tests/run cluster -- -k site_speed -s` does it at full size, and prints the figures.
+`MUCURA_FULL_SIZE=1 tests/run cluster -- -k site_speed -s` does it at full size, and prints the figures.
 """
 
 import os

@@ -5,10 +5,14 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from cluster.test_sites import arrives, client, far_apart, user_of
 from harness.demo import Demo
 from harness.programs import aws
 from harness.site import Keys
+
+pytestmark = pytest.mark.full
 
 # Versions that are not current go after a day, and a day is short here. The other site has the same rules.
 DAYS = {"MUCURA_LIFECYCLE_DAY_S": "5"}

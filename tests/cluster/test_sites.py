@@ -143,6 +143,7 @@ def far_apart(folder: Path, **more: Any) -> Iterator[tuple[Demo, Demo, Stage]]:
         yield lyon, beijing, stage
 
 
+@pytest.mark.full
 def test_a_long_line_that_loses_datagrams_is_enough(folder: Path) -> None:
     with far_apart(folder) as (lyon, beijing, lines):
         keys = user_of(lyon)
@@ -160,6 +161,7 @@ def test_a_long_line_that_loses_datagrams_is_enough(folder: Path) -> None:
         assert versions(there) == versions(here) and body(there, "while cut") == LARGE
 
 
+@pytest.mark.full
 def test_an_object_goes_on_where_its_sender_was_killed(folder: Path) -> None:
     size = 16 << 20
     with far_apart(folder, mbit=16) as (lyon, beijing, lines):
@@ -175,6 +177,7 @@ def test_an_object_goes_on_where_its_sender_was_killed(folder: Path) -> None:
         assert lines.count("carried_bytes") < size * 1.3, "what had come did not come again"
 
 
+@pytest.mark.full
 def test_a_link_ends_and_can_be_made_again(new_demo: Callable[..., Demo]) -> None:
     lyon = new_demo(nodes=1, drives=2, options=["--name", "lyon"])
     beijing = new_demo(nodes=1, drives=2, options=["--name", "beijing"])
@@ -268,6 +271,7 @@ def test_both_sites_write_while_the_line_between_them_is_cut(folder: Path) -> No
         assert body(here, lost["key"]).decode() == lost["site"]
 
 
+@pytest.mark.full
 def test_buckets_get_another_home(new_demo: Callable[..., Demo]) -> None:
     """By a move in order, by a takeover while the home is down, and for good."""
     lyon = new_demo(nodes=1, drives=2, options=["--name", "lyon"])
@@ -313,6 +317,7 @@ def test_buckets_get_another_home(new_demo: Callable[..., Demo]) -> None:
     assert body(client(beijing, Keys(new["access_key"], new["secret_key"])), "new") == SMALL
 
 
+@pytest.mark.full
 def test_a_demo_has_several_sites(folder: Path) -> None:
     ports = PortBlock()
     command = [str(binary("mucura")), "demo", "--sites", "2", "--nodes", "1", "--wan", "50ms", "--json"]
@@ -333,6 +338,7 @@ def test_a_demo_has_several_sites(folder: Path) -> None:
             demo.terminate()
 
 
+@pytest.mark.full
 def test_mistakes_at_one_site_are_held_at_the_other_and_undone(new_demo: Callable[..., Demo]) -> None:
     lyon = new_demo(nodes=1, drives=2, options=["--name", "lyon"])
     beijing = new_demo(nodes=1, drives=2, options=["--name", "beijing"])
@@ -376,6 +382,7 @@ def test_mistakes_at_one_site_are_held_at_the_other_and_undone(new_demo: Callabl
     assert body(here, "large") == LARGE
 
 
+@pytest.mark.full
 def test_s3_clients_share_buckets(new_demo: Callable[..., Demo]) -> None:
     """Whoever may set the replication of a bucket needs no operator."""
     lyon = new_demo(nodes=1, drives=2, options=["--name", "lyon"])

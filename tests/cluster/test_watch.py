@@ -10,10 +10,12 @@ import pytest
 from harness import layout
 from harness.clients import boto3_client
 from harness.ctl import CtlFailed
-from harness.demo import Demo
+from harness.demo import STEADY_LEADER, Demo
 from harness.pages import Pages
 from harness.provoked import SHARDS_DAMAGED
 from harness.waiting import wait_for
+
+pytestmark = pytest.mark.full
 
 
 def test_an_operator_sees_what_is_wrong(new_demo: Callable[..., Demo]) -> None:
@@ -45,7 +47,7 @@ def test_an_operator_sees_what_is_wrong(new_demo: Callable[..., Demo]) -> None:
 
 
 def test_objects_that_cannot_be_read_are_named(new_demo: Callable[..., Demo]) -> None:
-    demo = new_demo(drives=1)
+    demo = new_demo(drives=1, environment=STEADY_LEADER)
     client = boto3_client(demo.site())
     client.create_bucket(Bucket="data")
     client.put_object(Bucket="data", Key="small", Body=b"in the metadata")

@@ -7,8 +7,10 @@ import pytest
 
 from harness.clients import boto3_client
 from harness.ctl import CtlFailed
-from harness.demo import Demo
+from harness.demo import STEADY_LEADER, Demo
 from harness.waiting import wait_for
+
+pytestmark = pytest.mark.full
 
 # Objects expire a few seconds after they were written.
 SHORT_DAY = {"MUCURA_LIFECYCLE_DAY_S": "1"}
@@ -50,7 +52,7 @@ def test_a_paused_work_stays_paused_under_another_leader_until_it_is_resumed(new
 
 
 def test_operators_see_every_work_and_can_begin_one(new_demo: Callable[..., Demo]) -> None:
-    demo = new_demo()
+    demo = new_demo(environment=STEADY_LEADER)
     s3 = boto3_client(demo.site(), 0)
     s3.create_bucket(Bucket="data")
     s3.put_object(Bucket="data", Key="k", Body=bytes(1 << 20))

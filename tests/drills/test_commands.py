@@ -22,6 +22,8 @@ def test_the_list_explains_every_drill_and_fault() -> None:
         assert drill["blast_radius"] and all(f" {fault} " in faults for fault in drill["faults"])
 
 
+@pytest.mark.full
+@pytest.mark.needs("systemd-analyze")
 def test_systemd_takes_the_units_and_would_hold_the_drill_once_a_month(folder: Path) -> None:
     printed = chaos("schedule", "lose-leader", "--inventory", INVENTORY).stdout
     chaos("schedule", "lose-leader", "--inventory", INVENTORY, "--write", folder)
@@ -55,11 +57,13 @@ def test_wrong_usage_is_explained_and_does_nothing(folder: Path, line: str, mess
     assert not list(folder.iterdir())
 
 
+@pytest.mark.drill
 def test_a_testbed_that_cannot_be_built_is_a_failure_of_the_harness(folder: Path) -> None:
     report = hold(folder, "run", "lose-node", "--server=/bin/false", status=HARNESS_FAILED)
     assert report["failures"] and not broken(report)
 
 
+@pytest.mark.drill
 def test_a_fault_that_is_not_in_force_makes_the_run_inconclusive(folder: Path) -> None:
     (folder / "nft").write_text("#!/bin/sh\n")
     (folder / "nft").chmod(0o755)
@@ -68,6 +72,7 @@ def test_a_fault_that_is_not_in_force_makes_the_run_inconclusive(folder: Path) -
     assert "isolate was not seen to be in force" in report["findings"]["coverage"]["doubts"][0]
 
 
+@pytest.mark.drill
 def test_a_killed_drill_leaves_a_report_and_nothing_else(folder: Path) -> None:
     command = [binary("mucura-chaos"), "run", "lose-node", "--faults=pause,drive-slow", "--hold-s=600", "--reports", folder / "drills"]
     with subprocess.Popen(command, env=os.environ | {"TMPDIR": str(folder)}) as drill:

@@ -11,6 +11,8 @@ import tomllib
 from harness.demo import REPOSITORY
 from harness.drills import KEPT_REPORTS, chaos, hold
 
+pytestmark = pytest.mark.drill
+
 DRILLS = [drill["name"] for drill in tomllib.loads((REPOSITORY / "chaos/src/drills.toml").read_text())["drill"]]
 REGRESSIONS = sorted((REPOSITORY / "tests/regressions/drills").glob("*.json"))
 
@@ -31,19 +33,19 @@ def test_a_mix_of_faults_passes_and_leaves_a_whole_report() -> None:
     assert not re.search(r"<script|<link|src=|href=|url\(|NaN", page)
 
 
-@pytest.mark.full
+@pytest.mark.long
 @pytest.mark.parametrize("name", [name for name in DRILLS if name not in ("mix", "random")])
 def test_every_drill_passes(name: str, seed: int) -> None:
     hold(KEPT_REPORTS, "run", name, f"--seed={seed}")
 
 
-@pytest.mark.full
+@pytest.mark.long
 @pytest.mark.parametrize("plan", REGRESSIONS, ids=lambda plan: plan.stem)
 def test_a_regression_stays_mended(plan: Path) -> None:
     hold(KEPT_REPORTS, "replay", plan)
 
 
-@pytest.mark.full
+@pytest.mark.long
 @pytest.mark.alone
 def test_two_hours_of_random_faults(seed: int) -> None:
     seconds, requests, in_force = 0.0, 0, Counter[str]()

@@ -44,8 +44,9 @@ def test_no_bug_is_forgotten() -> None:
     assert sorted(bugs) == sorted([*CAUGHT, *LEFT_TO_THE_SIMULATION])
 
 
-@pytest.mark.full
+@pytest.mark.long
 @pytest.mark.parametrize("bug", CAUGHT)
+@pytest.mark.drill
 def test_a_planted_bug_is_caught(folder: Path, bug: str) -> None:
     arguments, promises = CAUGHT[bug]
     report = hold(folder, "run", *arguments.split(), "--server", binary("mucura-planted"), status=VIOLATED, PLANTED_BUG=bug)
@@ -53,6 +54,7 @@ def test_a_planted_bug_is_caught(folder: Path, bug: str) -> None:
     assert broken(report) & set(promises.split())
 
 
+@pytest.mark.drill
 def test_a_violation_is_shown_and_shrunk_and_is_gone_with_its_bug(folder: Path) -> None:
     planted, bug = f"--server={binary('mucura-planted')}", "UncheckedCells"
     drill = "run bit-rot --faults=transfer-leader,shard-flips --hold-s=1 --rate=1 --recovery-s=30 --seed=1".split()

@@ -17,6 +17,8 @@ from harness.installed import InstalledSite, Page
 from harness.machines import Machines
 from harness.waiting import wait_for
 
+pytestmark = [pytest.mark.drill, pytest.mark.needs("ssh", "/usr/sbin/sshd")]
+
 MACHINES = (1, 2, 3)
 # The drill runs on a machine without a node.
 DESK = 4

@@ -16,7 +16,7 @@ _TIMEOUT_S = 20.0
 
 def any_certificate() -> ssl.SSLContext:
     """For clients that take every certificate."""
-    context = ssl.create_default_context()
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False
     context.verify_mode = ssl.CERT_NONE
     return context

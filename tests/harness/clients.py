@@ -1,5 +1,6 @@
 """Real clients, set up so that they hide no failure: no retries, short time-outs."""
 
+import threading
 from typing import Any
 
 import boto3
@@ -8,6 +9,9 @@ from botocore.config import Config
 from .site import Keys, Site
 
 _TIMEOUT_S = 60
+# A session parses the description of S3 once, which takes a tenth of a second. It is not thread-safe.
+_SESSION = boto3.session.Session()
+_SESSION_LOCK = threading.Lock()
 
 
 def boto3_client(
@@ -22,12 +26,13 @@ def boto3_client(
         read_timeout=_TIMEOUT_S,
         s3={"addressing_style": "path", **s3},
     )
-    return boto3.session.Session().client(
-        "s3",
-        endpoint_url=site.endpoints[node],
-        aws_access_key_id=keys.access_key,
-        aws_secret_access_key=keys.secret_key,
-        region_name=site.region,
-        verify=site.ca_certificate,
-        config=config,
-    )
+    with _SESSION_LOCK:
+        return _SESSION.client(
+            "s3",
+            endpoint_url=site.endpoints[node],
+            aws_access_key_id=keys.access_key,
+            aws_secret_access_key=keys.secret_key,
+            region_name=site.region,
+            verify=site.ca_certificate,
+            config=config,
+        )

@@ -23,6 +23,8 @@ REPOSITORY = Path(__file__).resolve().parents[2]
 # What operators must allow. Some of the clients that are tested still use signatures of version 2, among them boto3
 # when it makes links.
 ALLOWED = {"MUCURA_S3_SIGNATURE_V2": "2", "MUCURA_S3_USER_DIRECTORY": "1"}
+# For sites whose test kills no node: on a busy machine, a late heartbeat must not start an election.
+STEADY_LEADER = {"MUCURA_METADATA_ELECTION_TIMEOUT_MS": "5000"}
 # The demo itself waits two minutes for its nodes.
 READY_S = 150.0
 STOP_S = 60.0
@@ -143,12 +145,13 @@ class Demo:
     # One node. Nodes count from 0.
 
     def kill(self, node: int) -> None:
-        """Kills a node with SIGKILL, and waits until its process is gone."""
+        """Kills a node with SIGKILL, and waits until its process is gone and the others have a leader."""
         self.log.announce(NODE_DOWN)
         pid = self.pid(node)
         if pid is not None:
             processes.kill(pid)
             wait_for(lambda: not processes.alive(pid), 20, f"node {node} is gone")
+            self._recover_from_loss()
 
     def terminate(self, node: int) -> None:
         """Shuts one node down in an orderly way."""
@@ -157,6 +160,13 @@ class Demo:
         assert pid is not None, f"node {node} does not run"
         os.kill(pid, signal.SIGTERM)
         wait_for(lambda: not processes.alive(pid), STOP_S, f"node {node} has shut down")
+        self._recover_from_loss()
+
+    def _recover_from_loss(self) -> None:
+        """Waits for a leader if the site has lost only one node of three or more. After a greater loss, only
+        the test knows whether a majority of the voters is left."""
+        if self.nodes >= 3 and len(self.running()) == self.nodes - 1:
+            self.wait_for_leader()
 
     def start_node(self, node: int, ready_s: float = READY_S) -> None:
         """Starts a node that was killed, and waits until it is ready."""
@@ -248,6 +258,13 @@ class Demo:
             return [node["id"] for node in status["nodes"]].index(status["leader"]) + 1
 
         return wait_for(known, 20, "a leader is known") - 1
+
+    def wait_for_leader(self) -> None:
+        """Waits until every running node can read the metadata."""
+        for node in self.running():
+            # A node needs a leader to learn that there is no such bucket. The request needs no key.
+            url = f"{self.endpoints[node]}/no-such-bucket"
+            wait_for(lambda url=url: get(url, timeout_s=20).status < 500, 60, f"node {node} has a leader")
 
     def wait_until_whole(self, deadline_s: float = 120) -> None:
         """Waits until no stripe is at risk any more."""

@@ -12,15 +12,15 @@ from .demo import REPOSITORY, binary
 PASSED, VIOLATED, INCONCLUSIVE, HARNESS_FAILED, USAGE = range(5)
 # Reports of drills that should pass stay here, as they are all that tells why one did not.
 KEPT_REPORTS = REPOSITORY / "target" / "test-logs" / "drills"
-_TIME_MAX_S = 4 * 3600 if os.environ.get("MUCURA_FULL") == "1" else 1200
 
 Drill = Callable[..., dict[str, Any]]
 
 
 def chaos(*arguments: str | Path, status: int = PASSED, cwd: Path | None = None, **variables: str) -> subprocess.CompletedProcess[str]:
     command = [binary("mucura-chaos"), *arguments]
+    # The time limit of the test ends a drill that hangs.
     done = subprocess.run(
-        command, cwd=cwd, env=os.environ | variables, input="", capture_output=True, text=True, timeout=_TIME_MAX_S, check=False
+        command, cwd=cwd, env=os.environ | variables, input="", capture_output=True, text=True, check=False
     )
     assert done.returncode == status, f"{done.stderr[-4000:]}{done.stdout[-4000:]}"
     return done

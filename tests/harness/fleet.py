@@ -14,13 +14,12 @@ from .raw import RawS3
 from .site import Keys, Site
 from .site_log import SiteLog
 from .volumes import Volume
-from .waiting import Final, wait_for
+from .waiting import WAIT_MAX_S, Final, wait_for
 from .wire import get
 
 KEYS = Keys("MUCURATESTROOTKEY000", "the-secret-key-of-sites-that-tests-make0")
 KEPT_FILES = ("recovery.pem", "site.key", "root.key")
-# Long enough for a node with a million objects on a busy machine.
-PATIENCE_S = 900
+PATIENCE_S = WAIT_MAX_S
 
 
 class Machine:
@@ -221,5 +220,5 @@ class Fleet:
         drives = len(self.drives())
         wait_for(lambda: self.status()["placement"]["drives"] == drives, 120, f"new data goes to {drives} drives", 0.5)
 
-    def wait_until_whole(self, deadline_s: float = 300) -> None:
+    def wait_until_whole(self, deadline_s: float = WAIT_MAX_S) -> None:
         wait_for(lambda: self.status()["stripes_at_risk"] == 0, deadline_s, "no stripe is at risk", 1)

@@ -1,10 +1,7 @@
 """Reserves ports for sites that run side by side, in this process and in others."""
 
-import fcntl
 import random
 import socket
-import tempfile
-from pathlib import Path
 
 FIRST_PORT = 20_000
 # No site of the suites needs more ports. They lie below those that the kernel gives to clients.
@@ -16,27 +13,26 @@ class PortBlock:
     """A row of ports that belong to one site for as long as this object lives.
 
     It is not enough to look whether ports are free: a killed node leaves its ports free until it is started
-    again, and another site would take them. So the owner of the ports holds a lock on a file, which the
-    kernel releases however the process ends.
+    again, and another site would take them. So the owner of the ports binds an abstract Unix socket,
+    which needs no file, and which the kernel releases however the process ends.
     """
 
     def __init__(self) -> None:
-        folder = Path(tempfile.gettempdir()) / "mucura-test-ports"
-        folder.mkdir(exist_ok=True)
         for block in random.sample(range(BLOCKS), BLOCKS):
-            self._lock = (folder / str(block)).open("w")
+            self._lock = socket.socket(socket.AF_UNIX)
             self.first = FIRST_PORT + block * BLOCK_PORTS
-            if _take_lock(self._lock.fileno()) and all(map(_is_free, range(self.first, self.first + BLOCK_PORTS))):
+            ports = range(self.first, self.first + BLOCK_PORTS)
+            if _take_lock(self._lock, block) and all(map(_is_free, ports)):
                 return
             self._lock.close()
         raise RuntimeError("no free ports")
 
 
-def _take_lock(file: int) -> bool:
+def _take_lock(lock: socket.socket, block: int) -> bool:
     """Takes the lock. Gives false if another site has it."""
     try:
-        fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except BlockingIOError:
+        lock.bind(f"\0mucura-test-ports/{block}")
+    except OSError:
         return False
     return True
 

@@ -6,14 +6,15 @@ import sys
 from pathlib import Path
 
 from .site import Site
+from .waiting import WAIT_MAX_S
 
 
-def run(*command: str, environment: dict[str, str], timeout_s: float = 900) -> str:
+def run(*command: str, environment: dict[str, str], timeout_s: float = WAIT_MAX_S) -> str:
     """Runs a program that must succeed, and gives its output."""
     return pipe(*command, given=b"", environment=environment, timeout_s=timeout_s).decode()
 
 
-def pipe(*command: str, given: bytes, environment: dict[str, str], timeout_s: float = 900) -> bytes:
+def pipe(*command: str, given: bytes, environment: dict[str, str], timeout_s: float = WAIT_MAX_S) -> bytes:
     """Runs a program that must succeed with `given` as its input, and gives its output."""
     return finished(*command, given=given, environment=environment, timeout_s=timeout_s).stdout
 
@@ -23,7 +24,7 @@ def finished(
     given: bytes = b"",
     environment: dict[str, str],
     within: Path | None = None,
-    timeout_s: float = 900,
+    timeout_s: float = WAIT_MAX_S,
 ) -> "subprocess.CompletedProcess[bytes]":
     """Runs a program in the folder `within`. It must succeed."""
     done = subprocess.run(
@@ -52,12 +53,12 @@ def beside_python(name: str) -> str:
     return str(Path(sys.executable).with_name(name))
 
 
-def aws(site: Site, node: int, *arguments: str, timeout_s: float = 900) -> str:
+def aws(site: Site, node: int, *arguments: str, timeout_s: float = WAIT_MAX_S) -> str:
     """Runs aws-cli against one node."""
     return aws_pipe(site, node, *arguments, given=b"", timeout_s=timeout_s).decode()
 
 
-def aws_pipe(site: Site, node: int, *arguments: str, given: bytes, timeout_s: float = 900) -> bytes:
+def aws_pipe(site: Site, node: int, *arguments: str, given: bytes, timeout_s: float = WAIT_MAX_S) -> bytes:
     """Runs aws-cli with `given` as its input."""
     environment = {**site.environment(), "AWS_CONFIG_FILE": "/dev/null", "AWS_SHARED_CREDENTIALS_FILE": "/dev/null"}
     # A retry would hide a wrong or missing answer.
@@ -67,7 +68,7 @@ def aws_pipe(site: Site, node: int, *arguments: str, given: bytes, timeout_s: fl
     return pipe(*command, given=given, environment=environment, timeout_s=timeout_s)
 
 
-def rclone(site: Site, *arguments: str, timeout_s: float = 900) -> str:
+def rclone(site: Site, *arguments: str, timeout_s: float = WAIT_MAX_S) -> str:
     """Runs rclone, which knows every node as a remote: `node0:`, `node1:` and so on."""
     return run("rclone", *arguments, environment=rclone_environment(site), timeout_s=timeout_s)
 

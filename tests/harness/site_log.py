@@ -1,5 +1,5 @@
-"""The rule for every site under test: its logs hold no warning, no error and no panic
-that the test did not announce."""
+"""The rule for every site under test: its logs hold no error and no panic that the test did not announce.
+Until the test announces a fault, they hold no warning either."""
 
 import re
 from collections.abc import Iterator
@@ -8,15 +8,24 @@ from pathlib import Path
 from typing import ClassVar
 
 _ALARMS = re.compile(r"^\S+ +(WARN|ERROR) |\bpanicked at\b")
+_WARNING = re.compile(r"^\S+ \S+ +WARN (?!.*\bpanicked at\b)")
 _SHOWN_LINES = 20
 
 
 @dataclass(frozen=True)
 class Provoked:
-    """A fault that a test causes, and messages that nodes rightly log about it."""
+    """A fault that a test causes, and the errors that nodes rightly log about it. It explains any warning,
+    because the warnings that follow a fault depend on timing."""
 
     fault: str
-    messages: tuple[str, ...]
+    messages: tuple[str, ...] = ()
+
+    def explains(self, line: str) -> bool:
+        return bool(_WARNING.search(line)) or any(message in line for message in self.messages)
+
+
+class Circumstance(Provoked):
+    """A property of a healthy site, which explains only its own messages."""
 
     def explains(self, line: str) -> bool:
         return any(message in line for message in self.messages)

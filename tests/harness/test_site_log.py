@@ -50,6 +50,18 @@ def test_only_lines_of_the_announced_fault_pass(tmp_path: Path, log: Path) -> No
         site.check()
 
 
+def test_after_a_fault_only_errors_and_panics_fail_a_test(tmp_path: Path, log: Path) -> None:
+    site = SiteLog(tmp_path)
+    site.announce(provoked.SMALL_MACHINE)
+    add(log, f"{TIME}  WARN mucura: UDP send buffer is too small\n{TIME}  WARN mucura: odd\n")
+    with pytest.raises(UnannouncedLines, match="1 log lines .*\n.*odd$"):
+        site.check()
+    site.announce(LOST_DRIVE)
+    add(log, f"{TIME}  WARN mucura: odd\n{TIME} ERROR mucura: bad\nthread 'x' panicked at src/x.rs:1:2:\n")
+    with pytest.raises(UnannouncedLines, match="2 log lines .*\n.*bad\n.*panicked"):
+        site.check()
+
+
 def test_a_line_that_is_still_being_written_is_told_when_it_is_whole(tmp_path: Path, log: Path) -> None:
     site = SiteLog(tmp_path)
     add(log, f"{TIME}  WARN mucura: ha")

@@ -1,6 +1,7 @@
 """Waits for conditions, with a deadline. The suites never just sleep until something has probably happened.
 """
 
+import os
 import time
 from collections.abc import Callable
 from typing import TypeVar
@@ -8,6 +9,10 @@ from typing import TypeVar
 T = TypeVar("T")
 
 POLL_S = 0.1
+# Whether tests run with their largest inputs, which takes hours.
+FULL_SIZE = os.environ.get("MUCURA_FULL_SIZE") == "1"
+# The deadline for anything that has no shorter one of its own.
+WAIT_MAX_S = 900 if FULL_SIZE else 180
 
 
 class Late(AssertionError):

@@ -9,10 +9,10 @@ from typing import Any
 
 from .demo import binary, first_line
 from .site import Site
-from .waiting import wait_for
+from .waiting import WAIT_MAX_S, wait_for
 
 # An audit of a large site on a busy machine takes longest.
-ANSWER_S = 600
+ANSWER_S = WAIT_MAX_S
 
 
 class Workload:

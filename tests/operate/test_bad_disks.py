@@ -1,6 +1,5 @@
 """Disks that do not simply die: they get slow or read-only, mix up files, or come back with old contents."""
 
-import os
 import shutil
 import subprocess
 from collections.abc import Iterator
@@ -17,7 +16,7 @@ from harness.volumes import Volume
 from harness.waiting import wait_for
 from harness.workload import Workload
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+pytestmark = [pytest.mark.root, pytest.mark.needs("mkfs.ext4", "xfs_io")]
 
 
 @pytest.fixture

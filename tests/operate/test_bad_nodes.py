@@ -17,6 +17,8 @@ from harness.provoked import CLOCK_WRONG
 from harness.waiting import wait_for
 from harness.workload import Workload
 
+pytestmark = pytest.mark.full
+
 
 def test_clients_go_on_while_the_leader_limps_and_then_hangs(folder: Path, seed: int) -> None:
     with Fleet(folder, 3, 2) as fleet:
@@ -50,6 +52,7 @@ def test_clients_go_on_while_the_leader_limps_and_then_hangs(folder: Path, seed:
         assert re.search(r"^mucura_mesh_call_failures_total{method=\"0x0211\"} [1-9]", fleet.machines[0].metrics(), re.M)
 
 
+@pytest.mark.needs("faketime")
 def test_a_node_whose_clock_is_200_days_ahead_is_shown_and_does_no_harm(folder: Path) -> None:
     with Fleet(folder, 3, 1) as fleet:
         fleet.found(3)

@@ -40,13 +40,14 @@ class Shape:
     deadline_s: int = 1500
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+@pytest.mark.root
+@pytest.mark.needs("mkfs.ext4", "xfs_io")
 @pytest.mark.parametrize(
     "shape",
     [
         pytest.param(Shape(3, 3, "4+2", 100, deadline_s=240), id="small"),
-        pytest.param(Shape(3, 3, "4+2", 6500, percent=1), id="paced", marks=[pytest.mark.full, pytest.mark.alone]),
-        pytest.param(Shape(12, 4, "8+3", 300), id="twelve", marks=[pytest.mark.full, pytest.mark.alone]),
+        pytest.param(Shape(3, 3, "4+2", 6500, percent=1), id="paced", marks=[pytest.mark.long, pytest.mark.alone]),
+        pytest.param(Shape(12, 4, "8+3", 300), id="twelve", marks=[pytest.mark.long, pytest.mark.alone]),
     ],
 )
 def test_a_site_stays_whole_through_its_life(folder: Path, seed: int, shape: Shape) -> None:

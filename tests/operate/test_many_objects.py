@@ -15,6 +15,8 @@ from harness.provoked import POWER_CUT
 from harness.raw import RawS3
 from harness.waiting import wait_for
 
+pytestmark = pytest.mark.full
+
 BUCKET = "mucura-bench"
 
 
@@ -22,7 +24,7 @@ BUCKET = "mucura-bench"
     ("objects", "log_mib"),
     [
         pytest.param(3000, 1, id="small"),
-        pytest.param(1_000_000, 256, id="million", marks=[pytest.mark.full, pytest.mark.alone]),
+        pytest.param(1_000_000, 256, id="million", marks=[pytest.mark.long, pytest.mark.alone]),
     ],
 )
 def test_many_objects_survive_restart_snapshot_and_rebuild(folder: Path, objects: int, log_mib: int) -> None:

@@ -10,6 +10,8 @@ from harness.ctl import CtlFailed
 from harness.fleet import Fleet
 from harness.waiting import wait_for
 
+pytestmark = pytest.mark.full
+
 OBJECTS = 120
 
 

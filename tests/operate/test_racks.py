@@ -12,6 +12,8 @@ from harness.fleet import Fleet
 from harness.pages import Pages
 from harness.waiting import wait_for
 
+pytestmark = pytest.mark.full
+
 
 def voters(fleet: Fleet) -> list[int]:
     return [node["id"] for node in fleet.status()["nodes"] if node["log"] and node["log"]["voter"]]

@@ -17,7 +17,7 @@ from harness.provoked import DRIVE_LOST, DRIVES_FULL, METADATA_FULL
 from harness.volumes import Volume
 from harness.waiting import wait_for
 
-pytestmark = pytest.mark.alone
+pytestmark = [pytest.mark.alone, pytest.mark.root, pytest.mark.needs("mkfs.ext4", "xfs_io")]
 BODY = b"x" * 100_000
 LARGE = os.urandom(10 << 20)
 DRIVE_MIB = 600

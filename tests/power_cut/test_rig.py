@@ -8,7 +8,7 @@ import pytest
 
 from harness.volumes import Volume
 
-pytestmark = pytest.mark.alone
+pytestmark = [pytest.mark.alone, pytest.mark.root, pytest.mark.needs("mkfs.ext4", "xfs_io")]
 
 
 @pytest.fixture

@@ -1,0 +1,154 @@
+# Part of tests/run: one function for each suite. `set -e` has no effect in them, because their caller tests
+# their status. A failure that `check` or `count` has counted fails the suite whatever it returns.
+
+# All suites share this one build, so that nothing is compiled twice.
+BUILD=(--locked --profile checked --workspace --features planted-bugs --all-targets)
+TARGET=$(realpath -m "${CARGO_TARGET_DIR:-target}")
+# How many test programs, or files of Python tests, run at a time.
+WORKERS=${MUCURA_WORKERS:-2}
+SIMULATION_LIMIT_S=1800
+# The status of pytest when it has found no test to run.
+NO_TESTS=5
+# These make the compiler record coverage and comparisons for libFuzzer.
+FUZZER_FLAGS="-Cpasses=sancov-module -Cllvm-args=-sanitizer-coverage-level=4 \
+-Cllvm-args=-sanitizer-coverage-inline-8bit-counters -Cllvm-args=-sanitizer-coverage-pc-table \
+-Cllvm-args=-sanitizer-coverage-trace-compares -Ccodegen-units=1"
+
+# The default tier.
+
+suite_lint() {
+    install_python || return 1
+    check "$PYTHON" -m ruff check --config tests/ruff.toml --no-cache .
+    check "$PYTHON" -m ruff format --config tests/ruff.toml --no-cache --diff .
+    if ! has_pinned_rust; then
+        skip "rustfmt and clippy: they need Rust $RUST_VERSION (rustup toolchain install $RUST_VERSION)"
+        return
+    fi
+    check cargo fmt --all --check
+    # Without the planted bugs, like the code that is shipped.
+    check cargo clippy --locked --profile checked --workspace --all-targets -- -D warnings
+}
+
+suite_unit() {
+    build || return 1
+    PROPTEST_RNG_SEED=${MUCURA_SEED:-1} RUST_BACKTRACE=0 TMPDIR=$scratch \
+        count python3 tests/runner/rust_tests.py "$WORKERS" "$scratch/build.json" "$@"
+}
+
+suite_sites() {
+    install_python && build && pytest_side_by_side -m "not full" "$@"
+}
+
+suite_sim() {
+    build || return 1
+    if (($#)); then simulate "$@"; else simulate && simulate --sites; fi
+}
+
+# The suites that the full tier adds.
+
+suite_advisories() {
+    if ! command -v cargo-audit >/dev/null; then
+        skip "advisories: cargo-audit is missing (cargo install --locked cargo-audit)"
+        return
+    fi
+    local database=${MUCURA_ADVISORY_DB:-${XDG_CACHE_HOME:-$HOME/.cache}/mucura/advisory-db}
+    if [[ -z ${MUCURA_ADVISORY_DB:-} ]] && ! fetch_advisories "$database"; then
+        skip "advisories: the RustSec database cannot be fetched; set MUCURA_ADVISORY_DB to a copy of it"
+        return
+    fi
+    echo "advisory database: $database, last changed $(git -C "$database" log -1 --format=%cs 2>&1)"
+    check cargo-audit audit --db "$database" --no-fetch --deny warnings
+}
+
+fetch_advisories() {
+    if [[ -d $1/.git ]]; then
+        timeout 120 git -C "$1" pull --quiet --ff-only
+    else
+        timeout 120 git clone --quiet --depth 1 https://github.com/RustSec/advisory-db "$1"
+    fi
+}
+
+suite_seeds() {
+    build && simulate --coverage && simulate --sites --seeds 1..61
+}
+
+suite_bugs() {
+    build && simulate --bugs
+}
+
+# An input that makes a target fail belongs into tests/fuzz/examples, which `unit` reads.
+suite_fuzz() {
+    local target folder=$TARGET/fuzz platform
+    # With an explicit target, build scripts and macros are compiled without the fuzzer's flags.
+    platform=$(rustc --print host-tuple)
+    RUSTFLAGS=$FUZZER_FLAGS cargo build --locked --profile fuzz --target "$platform" --target-dir "$folder" \
+        --package mucura-fuzz --features libfuzzer || return 1
+    for target in tests/fuzz/examples/*; do
+        mkdir -p "$folder/found/${target##*/}"
+        MUCURA_FUZZ=${target##*/} check "$folder/$platform/fuzz/mucura-fuzz" \
+            -max_total_time="${MUCURA_FUZZ_S:-8}" -timeout=10 -rss_limit_mb=1024 -verbosity=0 \
+            -print_final_stats=1 -artifact_prefix="$folder/" "$folder/found/${target##*/}" "$target"
+    done
+}
+
+suite_extended() {
+    prepare_full_tier && pytest_side_by_side --ignore compat -m "full and not alone and not drill" "$@"
+}
+
+# These tests compile the last release, which would starve the nodes of a test beside them.
+suite_upgrade() {
+    install_python && build && pytest compat -m full "$@"
+}
+
+suite_alone() {
+    prepare_full_tier && pytest --ignore compat -m "alone and not drill" "$@"
+}
+
+suite_drills() {
+    prepare_full_tier && pytest --ignore compat -m drill "$@"
+}
+
+# Folders of Python tests.
+
+suite_clients() { pytest_folder clients "$@"; }
+suite_cluster() { pytest_folder cluster "$@"; }
+suite_compat() { pytest_folder compat "$@"; }
+suite_operate() { pytest_folder operate "$@"; }
+suite_power_cut() { pytest_folder power_cut "$@"; }
+
+pytest_folder() {
+    local together=0 alone=0
+    prepare_full_tier || return 1
+    pytest_side_by_side -m "not alone and not drill" "$@" || together=$?
+    pytest -m "alone or drill" "$@" || alone=$?
+    [[ "$together $alone" =~ ^(0 0|0 $NO_TESTS|$NO_TESTS 0)$ ]]
+}
+
+# What the suites share.
+
+# Cargo's messages name the test programs, which `unit` runs.
+build() {
+    [[ -e $scratch/built ]] && return
+    cargo build "${BUILD[@]}" --message-format json-render-diagnostics >"$scratch/build.json" &&
+        touch "$scratch/built"
+}
+
+prepare_full_tier() {
+    install_python && install_python tests/requirements-full.txt && install_js && build
+}
+
+simulate() {
+    # Whoever passes options may ask for any number of seeds.
+    local limit_s=$((${#arguments[@]} ? 0 : SIMULATION_LIMIT_S))
+    count timeout --foreground --verbose $limit_s "$TARGET/checked/mucura-sim" "$@"
+}
+
+pytest_side_by_side() {
+    pytest --numprocesses "$WORKERS" --dist loadfile --no-loadscope-reorder "$@"
+}
+
+pytest() {
+    # Without cached bytecode, every call of aws-cli takes several times as long.
+    count env --chdir tests --unset PYTHONDONTWRITEBYTECODE MUCURA_TEST_DIR="$scratch" \
+        "$PYTHON" -m pytest --basetemp "$scratch/pytest" "$@"
+}

@@ -1,0 +1,83 @@
+# Part of tests/run: chooses the Rust toolchain and installs what the tests use.
+# Only `install_packages` changes anything outside the checkout and the user's caches.
+
+# The version whose rustfmt and clippy the code is held to.
+RUST_VERSION=1.95.0
+VENV=${MUCURA_VENV:-.venv}
+PYTHON=$(realpath -m "$VENV")/bin/python
+
+# Programs, each with the Debian package that has it.
+DEFAULT_TIER_PROGRAMS=(git:git rclone:rclone)
+FULL_TIER_PROGRAMS=(
+    # Clients.
+    fusermount3:fuse3 s3fs:s3fs restic:restic davix-get:davix node:nodejs npm:npm
+    # What operators run beside a site, or run it with.
+    prometheus:prometheus nginx:nginx haproxy:haproxy systemd-analyze:systemd dh:debhelper iptables:iptables
+    podman:podman runc:runc /usr/lib/podman/netavark:netavark /usr/lib/podman/aardvark-dns:aardvark-dns
+    # The disks, networks and clocks of a testbed.
+    mkfs.ext4:e2fsprogs xfs_io:xfsprogs ip:iproute2 nft:nftables nbdkit:nbdkit nbdfuse:libnbd-bin
+    faketime:faketime ssh:openssh-client /usr/sbin/sshd:openssh-server
+)
+
+# Selects the pinned Rust version if rustup has it, and never downloads one. Any other version runs the tests
+# too, but its rustfmt and clippy may have other rules, so `lint` does not use them.
+choose_rust() {
+    if ! has_pinned_rust && [[ -z ${RUSTUP_TOOLCHAIN:-} ]] &&
+        [[ $(rustup toolchain list 2>/dev/null) == *"$RUST_VERSION-"* ]]; then
+        export RUSTUP_TOOLCHAIN=$RUST_VERSION
+    fi
+}
+
+has_pinned_rust() {
+    [[ $(rustc --version) == "rustc $RUST_VERSION "* ]]
+}
+
+# Installs the Debian packages that these suites use and this machine lacks.
+install_packages() {
+    local programs=("${DEFAULT_TIER_PROGRAMS[@]}") missing=() suite program
+    for suite in "$@"; do
+        [[ " ${DEFAULT_TIER[*]} " == *" $suite "* ]] ||
+            programs=("${DEFAULT_TIER_PROGRAMS[@]}" "${FULL_TIER_PROGRAMS[@]}")
+    done
+    for program in "${programs[@]}"; do
+        command -v "${program%:*}" >/dev/null || missing+=("${program#*:}")
+    done
+    can_make_venv || missing+=(python3-venv)
+    ((${#missing[@]})) || return 0
+    echo "installing ${missing[*]}"
+    apt-get update >/dev/null
+    DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends "${missing[@]}" >/dev/null
+}
+
+can_make_venv() {
+    python3 -c 'import venv, ensurepip, tomllib' 2>/dev/null
+}
+
+# Installs the packages of a requirements file into the virtual environment, in their pinned versions.
+install_python() {
+    local requirements=${1:-tests/requirements.txt} wanted stamp
+    wanted=$(cat "$requirements" tests/constraints.txt | sha256sum)
+    stamp=$VENV/installed-${requirements##*/}
+    [[ -x $PYTHON && $(cat "$stamp" 2>/dev/null) == "$wanted" ]] && return
+    if ! can_make_venv; then
+        echo "the tests need Python 3.11 or later with its venv module (Debian: python3-venv)"
+        return 1
+    fi
+    echo "installing the Python packages of $requirements into $VENV"
+    { [[ -x $PYTHON ]] || python3 -m venv "$VENV"; } &&
+        "$PYTHON" -m pip install --quiet --disable-pip-version-check --no-compile \
+            --requirement "$requirements" --constraint tests/constraints.txt &&
+        echo "$wanted" >"$stamp"
+}
+
+# Installs the AWS SDK for JavaScript into the user's cache. Without npm, its tests are skipped.
+install_js() {
+    local folder=${MUCURA_JS:-${XDG_CACHE_HOME:-$HOME/.cache}/mucura/js-sdk} wanted
+    command -v npm >/dev/null || return 0
+    wanted=$(sha256sum tests/clients/js/package.json | cut -c1-64)
+    export MUCURA_JS_MODULES=$folder/node_modules
+    [[ $(cat "$folder/installed" 2>/dev/null) == "$wanted" ]] && return
+    mkdir -p "$folder" && cp tests/clients/js/package.json "$folder" &&
+        npm install --prefix "$folder" --silent --no-audit --no-fund --no-package-lock --ignore-scripts &&
+        echo "$wanted" >"$folder/installed"
+}
