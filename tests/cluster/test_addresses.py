@@ -39,10 +39,11 @@ def test_a_node_moves_alone_and_then_all_do(new_demo: Callable[..., Demo]) -> No
     for node in range(demo.nodes):
         demo.kill(node)
     all_new = [move(demo, node, demo.spare_port(node + 1)) for node in range(demo.nodes)]
-    others = ", ".join(f'"node{node + 1} {all_new[node]}"' for node in (1, 2))
-    first = demo.path(0) / "mucura.toml"
-    first.write_text(first.read_text().replace("[mesh]\n", f"[mesh]\nmoved = [{others}]\n"))
     for node in range(demo.nodes):
+        # Any node may become the leader, and the leader must know where all the others are.
+        others = [f'"node{other + 1} {new}"' for other, new in enumerate(all_new) if other != node]
+        file = demo.path(node) / "mucura.toml"
+        file.write_text(file.read_text().replace("[mesh]\n", f"[mesh]\nmoved = [{', '.join(others)}]\n"))
         demo.launch_node(node)
     wait_for(lambda: all(demo.ready(node) for node in range(demo.nodes)), 60, "all nodes found each other")
     wait_for(lambda: known(demo) == all_new, 30, "the site knows all new addresses")

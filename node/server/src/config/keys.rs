@@ -57,8 +57,8 @@ pub const KEYS: [Key; 39] = [
         "mesh",
         "moved",
         "[]",
-        "Only after all nodes got other addresses at once: where the others are now, as \"NAME HOST:PORT\". One node needs it, \
-         until all are up again.",
+        "Only after all nodes got other addresses at once: where the others are now, as \
+         \"NAME HOST:PORT\". Every node needs it, until all are up again.",
     ),
     key(
         "sites",
