@@ -103,8 +103,8 @@ def _work_folder(name: str, on_disk: bool = False) -> Iterator[Path]:
 @pytest.fixture
 def folder(request: pytest.FixtureRequest) -> Iterator[Path]:
     """An empty folder of this test's own."""
-    # These tests mount file systems, or measure what a real disk is part of.
-    on_disk = any(request.node.get_closest_marker(marker) for marker in ("root", "alone"))
+    # Tests that need root mount file systems, and those that run alone measure times that include the disk.
+    on_disk = any(request.node.get_closest_marker(marker) for marker in ("disk", "root", "alone"))
     with _work_folder(_plain(request.node.name), on_disk) as made:
         yield made
 

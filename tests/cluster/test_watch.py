@@ -18,6 +18,7 @@ from harness.waiting import wait_for
 pytestmark = pytest.mark.full
 
 
+@pytest.mark.disk
 def test_an_operator_sees_what_is_wrong(new_demo: Callable[..., Demo]) -> None:
     demo, page = new_demo(), Pages("watch")
     client = boto3_client(demo.site())
