@@ -75,7 +75,7 @@ impl Answer {
         if payload.wants_drain() {
             // The answer goes out meanwhile; a connection that is closed while
             // its client still sends would take the answer with it.
-            drop(tasks.spawn(payload.drain()));
+            drop(tasks.spawn(Box::pin(payload.drain())));
         } else if payload.ends_connection() {
             self.headers.insert(header::CONNECTION, HeaderValue::from_static("close"));
         }

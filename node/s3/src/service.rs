@@ -5,6 +5,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::extract::{Request, State};
 use axum::response::Response;
+use futures_util::future::BoxFuture;
 use http::{HeaderMap, Method, header};
 use mucura_runtime::Runtime;
 use mucura_s3_wire::auth::{Claim, Plus, with_plus_as_space};
@@ -88,7 +89,8 @@ async fn take(State(s3): State<S3>, request: Request) -> Response {
         error: None,
     }));
     let reads = matches!(*request.method(), Method::GET | Method::HEAD);
-    let serving = serve(shared.clone(), request, id.clone(), sender, account).instrument(span);
+    let serving: BoxFuture<'static, Response> =
+        Box::pin(serve(shared.clone(), request, id.clone(), sender, account).instrument(span));
     if reads {
         return serving.await;
     }

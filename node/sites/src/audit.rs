@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use mucura_metadata as metadata;
 use mucura_metadata::{
     Command, ExecuteError, Lock, Rejection, Scope, View, bucket_by_id, exchange, is_shared, peers, scope,
@@ -81,22 +82,24 @@ impl Sites {
     ///
     /// # Errors
     /// `NoSuchSite`; `NotInStep`; `Unreachable`; `Store`: the two do not share such a bucket.
-    pub async fn audit(
-        &self,
-        bucket: &str,
-        with: &str,
+    pub fn audit<'a>(
+        &'a self,
+        bucket: &'a str,
+        with: &'a str,
         after: Option<(Bytes, Order)>,
-    ) -> Result<Audited, SitesError> {
-        let name = bucket.to_owned();
-        let (known, record) =
-            self.read(move |view| Ok((peers(view)?, metadata::bucket(view, &name)?))).await?;
-        let record = record.ok_or(StoreError::Rejected(Rejection::NoSuchBucket))?;
-        let (site, peer) = find(&known, with)?;
-        self.check_shared(record.id, site).await?;
-        let nodes = peer.nodes.iter().map(|(node, _)| NodeId::at_site(site, *node));
-        // One that is connected answers at once.
-        let node = nodes.clone().find(|node| self.mesh().is_reachable(*node)).or(nodes.clone().next());
-        self.audit_part(record.id, node.ok_or(SitesError::NoSuchSite)?, after).await
+    ) -> BoxFuture<'a, Result<Audited, SitesError>> {
+        Box::pin(async move {
+            let name = bucket.to_owned();
+            let (known, record) =
+                self.read(move |view| Ok((peers(view)?, metadata::bucket(view, &name)?))).await?;
+            let record = record.ok_or(StoreError::Rejected(Rejection::NoSuchBucket))?;
+            let (site, peer) = find(&known, with)?;
+            self.check_shared(record.id, site).await?;
+            let nodes = peer.nodes.iter().map(|(node, _)| NodeId::at_site(site, *node));
+            // One that is connected answers at once.
+            let node = nodes.clone().find(|node| self.mesh().is_reachable(*node)).or(nodes.clone().next());
+            self.audit_part(record.id, node.ok_or(SitesError::NoSuchSite)?, after).await
+        })
     }
 
     async fn audit_part(

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use mucura_metadata as metadata;
 use mucura_metadata::{
     BucketRecord, COUNTED_CHANGES_MAX, Command, Lag, MissingBytes, Rejection, Replication, ReturnReport,
@@ -39,41 +40,45 @@ impl Sites {
     ///
     /// # Errors
     /// `Store`.
-    pub async fn buckets(&self) -> Result<Vec<SharedBucket>, SitesError> {
-        let (own, names) = (self.inner().site, self.names().await?);
-        self.scan(move |view| {
-            let mut found = Vec::new();
-            for (name, bucket) in buckets_from(view, "", usize::MAX)? {
-                if let Some(replication) = bucket.replication.clone().filter(Replication::has_peers) {
-                    for site in replication.sites.iter().filter(|site| **site != own) {
-                        found.push(status(view, (&name, &bucket), &replication, *site, &names)?);
+    pub fn buckets(&self) -> BoxFuture<'_, Result<Vec<SharedBucket>, SitesError>> {
+        Box::pin(async move {
+            let (own, names) = (self.inner().site, self.names().await?);
+            self.scan(move |view| {
+                let mut found = Vec::new();
+                for (name, bucket) in buckets_from(view, "", usize::MAX)? {
+                    if let Some(replication) = bucket.replication.clone().filter(Replication::has_peers) {
+                        for site in replication.sites.iter().filter(|site| **site != own) {
+                            found.push(status(view, (&name, &bucket), &replication, *site, &names)?);
+                        }
                     }
                 }
-            }
-            Ok(found)
+                Ok(found)
+            })
+            .await
         })
-        .await
     }
 
     /// Takes over what other sites deleted in a bucket, though it is so much that it may be a mistake.
     ///
     /// # Errors
     /// `Store`: there is no such bucket.
-    pub async fn release(&self, bucket: &str) -> Result<(), SitesError> {
-        let name = bucket.to_owned();
-        let record = self.read(move |view| metadata::bucket(view, &name)).await?;
-        let bucket = record.ok_or(StoreError::Rejected(Rejection::NoSuchBucket))?.id;
-        let released_ms = u64::try_from(RELEASED.as_millis()).unwrap_or(u64::MAX);
-        let until = Timestamp(self.now().0.saturating_add(released_ms));
-        self.propose(Command::ReleaseChanges { bucket, until }).await
+    pub fn release<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), SitesError>> {
+        Box::pin(async move {
+            let name = bucket.to_owned();
+            let record = self.read(move |view| metadata::bucket(view, &name)).await?;
+            let bucket = record.ok_or(StoreError::Rejected(Rejection::NoSuchBucket))?.id;
+            let released_ms = u64::try_from(RELEASED.as_millis()).unwrap_or(u64::MAX);
+            let until = Timestamp(self.now().0.saturating_add(released_ms));
+            self.propose(Command::ReleaseChanges { bucket, until }).await
+        })
     }
 
     /// What was exchanged after each time in which sites could not reach each other, the oldest first.
     ///
     /// # Errors
     /// `Store`.
-    pub async fn reports(&self) -> Result<Vec<ReturnReport>, SitesError> {
-        self.read(return_reports).await
+    pub fn reports(&self) -> BoxFuture<'_, Result<Vec<ReturnReport>, SitesError>> {
+        Box::pin(async move { self.read(return_reports).await })
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use mucura_mesh::CallError;
 use mucura_metadata::peers;
 use mucura_types::{BucketId, NodeId};
@@ -37,25 +38,28 @@ impl Sites {
     ///
     /// # Errors
     /// `NoSuchSite`; `Store`.
-    pub async fn check(&self, wanted: &str) -> Result<Vec<CheckedLine>, SitesError> {
-        let known = self.read(peers).await?;
-        let (site, peer) = find(&known, wanted)?;
-        let mut lines = Vec::new();
-        for (node, address) in &peer.nodes {
-            let far = NodeId::at_site(site, *node);
-            let (round_trip, failure) = self.ask_often(far).await;
-            let state = self.mesh().peers().into_iter().find(|state| state.node == far && state.connected);
-            lines.push(CheckedLine {
-                node: *node,
-                address: address.clone(),
-                round_trip,
-                mtu: state.as_ref().and_then(|state| state.mtu),
-                sent: state.as_ref().map_or(0, |state| state.sent),
-                lost: state.as_ref().map_or(0, |state| state.lost),
-                failure,
-            });
-        }
-        Ok(lines)
+    pub fn check<'a>(&'a self, wanted: &'a str) -> BoxFuture<'a, Result<Vec<CheckedLine>, SitesError>> {
+        Box::pin(async move {
+            let known = self.read(peers).await?;
+            let (site, peer) = find(&known, wanted)?;
+            let mut lines = Vec::new();
+            for (node, address) in &peer.nodes {
+                let far = NodeId::at_site(site, *node);
+                let (round_trip, failure) = self.ask_often(far).await;
+                let state =
+                    self.mesh().peers().into_iter().find(|state| state.node == far && state.connected);
+                lines.push(CheckedLine {
+                    node: *node,
+                    address: address.clone(),
+                    round_trip,
+                    mtu: state.as_ref().and_then(|state| state.mtu),
+                    sent: state.as_ref().map_or(0, |state| state.sent),
+                    lost: state.as_ref().map_or(0, |state| state.lost),
+                    failure,
+                });
+            }
+            Ok(lines)
+        })
     }
 
     async fn ask_often(&self, node: NodeId) -> (Option<(Duration, Duration)>, Option<String>) {

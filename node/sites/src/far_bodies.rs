@@ -141,7 +141,10 @@ impl Body for FarBody<'_, '_> {
     }
 
     fn check(&mut self, digests: &Digests) -> Result<Option<Checksum>, BodyFailed> {
-        if self.md5.is_some() && digests.md5 != self.md5 && !is_planted(PlantedBug::PeerBytesUnchecked) {
+        if is_planted(PlantedBug::PeerBytesUnchecked) {
+            return Ok(None);
+        }
+        if self.md5.is_some() && digests.md5 != self.md5 {
             let AskBody { bucket, key, .. } = &self.bodies.request;
             tracing::warn!(
                 ?bucket,

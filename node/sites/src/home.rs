@@ -1,6 +1,6 @@
 //! Moves the homes of buckets to another site: in order, or because the old one is gone.
 
-use futures_util::future::join_all;
+use futures_util::future::{BoxFuture, join_all};
 use mucura_mesh::CallError;
 use mucura_metadata as metadata;
 use mucura_metadata::{
@@ -30,35 +30,39 @@ impl Sites {
     ///
     /// # Errors
     /// `NoSuchSite`; `StillThere`: the other site is connected, and `is_forced` is not set; `Store`.
-    pub async fn take_over(
-        &self,
-        wanted: &str,
+    pub fn take_over<'a>(
+        &'a self,
+        wanted: &'a str,
         is_lost: bool,
         is_forced: bool,
-    ) -> Result<TakenOver, SitesError> {
-        let known = self.read(peers).await?;
-        let (site, peer) = find(&known, wanted)?;
-        let name = peer.name.clone();
-        let is_there = self.answers(site, peer).await;
-        if is_there && !is_forced {
-            return Err(SitesError::StillThere { site: name });
-        }
-        let buckets = self.read(move |view| {
-            let mut count = 0;
-            for (bucket, _) in shared_with(view, site)? {
-                let replication = bucket_by_id(view, bucket)?.and_then(|bucket| bucket.replication);
-                count += usize::from(replication.is_some_and(|replication| replication.home == site));
+    ) -> BoxFuture<'a, Result<TakenOver, SitesError>> {
+        Box::pin(async move {
+            let known = self.read(peers).await?;
+            let (site, peer) = find(&known, wanted)?;
+            let name = peer.name.clone();
+            let is_there = self.answers(site, peer).await;
+            if is_there && !is_forced {
+                return Err(SitesError::StillThere { site: name });
             }
-            Ok(count)
-        });
-        let buckets = buckets.await?;
-        let store = &self.inner().store;
-        while store.about_sites(Command::TakeOver { site }, Instant::now() + PROPOSE).await? == Reply::More {}
-        if is_lost {
-            self.propose(Command::ClosePeer { site, end: LinkEnd::Lost }).await?;
-        }
-        tracing::info!(%site, name, buckets, is_lost, "took over the buckets of another site");
-        Ok(TakenOver { site, name, buckets })
+            let buckets = self.read(move |view| {
+                let mut count = 0;
+                for (bucket, _) in shared_with(view, site)? {
+                    let replication = bucket_by_id(view, bucket)?.and_then(|bucket| bucket.replication);
+                    count += usize::from(replication.is_some_and(|replication| replication.home == site));
+                }
+                Ok(count)
+            });
+            let buckets = buckets.await?;
+            let store = &self.inner().store;
+            while store.about_sites(Command::TakeOver { site }, Instant::now() + PROPOSE).await?
+                == Reply::More
+            {}
+            if is_lost {
+                self.propose(Command::ClosePeer { site, end: LinkEnd::Lost }).await?;
+            }
+            tracing::info!(%site, name, buckets, is_lost, "took over the buckets of another site");
+            Ok(TakenOver { site, name, buckets })
+        })
     }
 
     /// Whether any node of another site answers.
@@ -81,9 +85,11 @@ impl Sites {
     ///
     /// # Errors
     /// `NoSuchSite`; `NotHandedOver`: something did not come in time, and all is as before; `Store`.
-    pub async fn move_home(&self, bucket: String, wanted: String) -> Result<String, SitesError> {
-        let sites = self.clone();
-        self.finish(async move { sites.move_home_now(&bucket, &wanted).await }).await
+    pub fn move_home(&self, bucket: String, wanted: String) -> BoxFuture<'_, Result<String, SitesError>> {
+        Box::pin(async move {
+            let sites = self.clone();
+            self.finish(Box::pin(async move { sites.move_home_now(&bucket, &wanted).await })).await
+        })
     }
 
     async fn move_home_now(&self, bucket: &str, wanted: &str) -> Result<String, SitesError> {

@@ -47,53 +47,64 @@ impl Sites {
     ///
     /// # Errors
     /// `NoAddress`, `Store`.
-    pub async fn invite(&self, life: Duration) -> Result<(String, u64), SitesError> {
-        let AboutSite { record: PeerRecord { ca_certificates, nodes, .. }, .. } = self.about().await?;
-        if nodes.is_empty() {
-            return Err(SitesError::NoAddress);
-        }
-        let authority = ca_certificates.first().ok_or(SitesError::Malformed)?;
-        let mut secret = [0; 16];
-        let entropy = &self.inner().runtime.entropy;
-        entropy.fill(&mut secret).map_err(|_| SitesError::Invitation("this machine has no randomness"))?;
-        let life_ms = u64::try_from(life.as_millis()).unwrap_or(u64::MAX);
-        let until = self.inner().consensus.clock().now_ms().saturating_add(life_ms);
-        let command = Command::InviteSite { invitation: Invitation::hash(&secret), until: Timestamp(until) };
-        self.propose(command).await?;
-        let invitation = Invitation {
-            secret,
-            ca_fingerprint: identity::fingerprint(authority)?,
-            contacts: nodes.into_iter().map(|(_, address)| address).collect(),
-        };
-        Ok((invitation.to_string(), until))
+    pub fn invite(&self, life: Duration) -> BoxFuture<'_, Result<(String, u64), SitesError>> {
+        Box::pin(async move {
+            let AboutSite { record: PeerRecord { ca_certificates, nodes, .. }, .. } = self.about().await?;
+            if nodes.is_empty() {
+                return Err(SitesError::NoAddress);
+            }
+            let authority = ca_certificates.first().ok_or(SitesError::Malformed)?;
+            let mut secret = [0; 16];
+            let entropy = &self.inner().runtime.entropy;
+            entropy
+                .fill(&mut secret)
+                .map_err(|_| SitesError::Invitation("this machine has no randomness"))?;
+            let life_ms = u64::try_from(life.as_millis()).unwrap_or(u64::MAX);
+            let until = self.inner().consensus.clock().now_ms().saturating_add(life_ms);
+            let command =
+                Command::InviteSite { invitation: Invitation::hash(&secret), until: Timestamp(until) };
+            self.propose(command).await?;
+            let invitation = Invitation {
+                secret,
+                ca_fingerprint: identity::fingerprint(authority)?,
+                contacts: nodes.into_iter().map(|(_, address)| address).collect(),
+            };
+            Ok((invitation.to_string(), until))
+        })
     }
 
     /// Asks who has made an invitation. If `links`, then also links the two sites.
     ///
     /// # Errors
     /// `Invitation`, `Unreachable`, `NoAddress`, `Store`.
-    pub async fn accept(&self, invitation: &str, links: bool) -> Result<OtherSite, SitesError> {
-        let Invitation { secret, ca_fingerprint, contacts } = invitation.parse()?;
-        let own = self.about().await?;
-        if links && own.record.nodes.is_empty() {
-            return Err(SitesError::NoAddress);
-        }
-        let manages = self.read(lost_sites).await?.into_keys().collect();
-        let request = encode(&AskLink { secret, from: links.then_some(own), manages });
-        let mut last = CallError::Unreachable { reason: "the invitation names no node".to_owned() };
-        for contact in contacts {
-            let Some(address) = resolve(&contact).await else { continue };
-            let (runtime, deadline) = (&self.inner().runtime, Instant::now() + ANSWER);
-            match ask(address, ca_fingerprint, request.clone(), runtime, &self.inner().sockets, deadline)
-                .await
-            {
-                Ok(answer) => return self.take_link(decode(&answer)?, links).await,
-                // The site has refused; its other nodes would say the same.
-                Err(error @ CallError::Refused(_)) => return Err(SitesError::Unreachable(error)),
-                Err(error) => last = error,
+    pub fn accept<'a>(
+        &'a self,
+        invitation: &'a str,
+        links: bool,
+    ) -> BoxFuture<'a, Result<OtherSite, SitesError>> {
+        Box::pin(async move {
+            let Invitation { secret, ca_fingerprint, contacts } = invitation.parse()?;
+            let own = self.about().await?;
+            if links && own.record.nodes.is_empty() {
+                return Err(SitesError::NoAddress);
             }
-        }
-        Err(SitesError::Unreachable(last))
+            let manages = self.read(lost_sites).await?.into_keys().collect();
+            let request = encode(&AskLink { secret, from: links.then_some(own), manages });
+            let mut last = CallError::Unreachable { reason: "the invitation names no node".to_owned() };
+            for contact in contacts {
+                let Some(address) = resolve(&contact).await else { continue };
+                let (runtime, deadline) = (&self.inner().runtime, Instant::now() + ANSWER);
+                match ask(address, ca_fingerprint, request.clone(), runtime, &self.inner().sockets, deadline)
+                    .await
+                {
+                    Ok(answer) => return self.take_link(decode(&answer)?, links).await,
+                    // The site has refused; its other nodes would say the same.
+                    Err(error @ CallError::Refused(_)) => return Err(SitesError::Unreachable(error)),
+                    Err(error) => last = error,
+                }
+            }
+            Err(SitesError::Unreachable(last))
+        })
     }
 
     async fn take_link(&self, linked: Linked, links: bool) -> Result<OtherSite, SitesError> {
@@ -107,9 +118,11 @@ impl Sites {
         Ok(other)
     }
 
-    pub(crate) async fn propose(&self, command: Command) -> Result<(), SitesError> {
-        self.inner().store.about_sites(command, Instant::now() + PROPOSE).await?;
-        Ok(())
+    pub(crate) fn propose(&self, command: Command) -> BoxFuture<'_, Result<(), SitesError>> {
+        Box::pin(async move {
+            self.inner().store.about_sites(command, Instant::now() + PROPOSE).await?;
+            Ok(())
+        })
     }
 
     async fn answer_link(&self, request: &[u8]) -> Result<Bytes, SitesError> {

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use mucura_metadata::{
     Command, DirectoryRange, Replication, Scope, TakeBack, View, bucket_by_id, buckets_from, directory_of,
     followed_directory, last_start, lost_sites, peers, recovery, scope, site_clock, was_set_back,
@@ -107,23 +108,26 @@ impl Sites {
     ///
     /// # Errors
     /// `Store`.
-    pub async fn recovery(&self) -> Result<Recovery, SitesError> {
-        let names = self.names().await?;
-        self.read(move |view| {
-            let pending = recovery(view)?.pending;
-            let sites =
-                pending.into_iter().map(|site| names.get(&site).cloned().unwrap_or_else(|| site.to_string()));
-            let mut buckets = Vec::new();
-            for (name, bucket) in buckets_from(view, "", usize::MAX)? {
-                let replication = bucket_by_id(view, bucket.id)?.and_then(|bucket| bucket.replication);
-                let is_shared = replication.as_ref().is_some_and(Replication::has_peers);
-                if is_shared && scope(view, Scope::Bucket(bucket.id))?.lost_through > 0 {
-                    buckets.push(name);
+    pub fn recovery(&self) -> BoxFuture<'_, Result<Recovery, SitesError>> {
+        Box::pin(async move {
+            let names = self.names().await?;
+            self.read(move |view| {
+                let pending = recovery(view)?.pending;
+                let sites = pending
+                    .into_iter()
+                    .map(|site| names.get(&site).cloned().unwrap_or_else(|| site.to_string()));
+                let mut buckets = Vec::new();
+                for (name, bucket) in buckets_from(view, "", usize::MAX)? {
+                    let replication = bucket_by_id(view, bucket.id)?.and_then(|bucket| bucket.replication);
+                    let is_shared = replication.as_ref().is_some_and(Replication::has_peers);
+                    if is_shared && scope(view, Scope::Bucket(bucket.id))?.lost_through > 0 {
+                        buckets.push(name);
+                    }
                 }
-            }
-            Ok(Recovery { sites: sites.collect(), buckets })
+                Ok(Recovery { sites: sites.collect(), buckets })
+            })
+            .await
         })
-        .await
     }
 
     /// Goes on with what this site has, though it could not get back all that it has lost.

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use mucura_metadata as metadata;
 use mucura_metadata::{
     BucketChange, Command, PeerRecord, Rejection, Replication, WritingSites, bucket_by_id, is_handed_over,
@@ -51,15 +52,17 @@ impl Sites {
     ///
     /// # Errors
     /// `NoSuchSite`; `NotHandedOver`; `Store`: there is no such bucket, or it belongs to another site.
-    pub async fn share(&self, wanted: Sharing) -> Result<Shared, SitesError> {
-        let sites = self.clone();
-        self.finish(async move { sites.share_now(&wanted).await }).await
+    pub fn share(&self, wanted: Sharing) -> BoxFuture<'_, Result<Shared, SitesError>> {
+        Box::pin(async move {
+            let sites = self.clone();
+            self.finish(Box::pin(async move { sites.share_now(&wanted).await })).await
+        })
     }
 
     /// Carries out a task to its end, also if who asked for it goes away: a bucket must not be left half-way.
     pub(crate) async fn finish<T: Send + 'static>(
         &self,
-        task: impl Future<Output = Result<T, SitesError>> + Send + 'static,
+        task: BoxFuture<'static, Result<T, SitesError>>,
     ) -> Result<T, SitesError> {
         tokio::spawn(task).await.map_err(|_| SitesError::Malformed)?
     }

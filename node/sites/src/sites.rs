@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use mucura_consensus::Consensus;
 use mucura_mesh::{Mesh, SocketFactory};
 use mucura_metadata as metadata;
@@ -11,7 +12,7 @@ use mucura_metadata::{
     COUNTED_CHANGES_MAX, Command, ConflictVersion, ExecuteError, Lag, LinkEnd, PeerRecord, Rejection,
     VersionPlace, View, conflicts, exchange, followed_directory, lag, nodes, peers, shared_with, site,
 };
-use mucura_runtime::Runtime;
+use mucura_runtime::{AnyResult, Runtime, Typed};
 use mucura_store::{Store, StoreError};
 use mucura_types::{NodeId, SiteId, Timestamp};
 use tokio::sync::Semaphore;
@@ -32,6 +33,9 @@ pub(crate) const PROPOSE: Duration = Duration::from_secs(10);
 
 /// How many versions one read of the metadata looks at.
 const SCANNED: usize = 5000;
+
+/// A read of the metadata whose types are erased, so that the code which runs it is compiled once.
+type Query = Box<dyn FnOnce(&dyn View) -> Result<AnyResult, ExecuteError> + Send>;
 
 /// A node's part in the exchange with other sites. Clones share it.
 #[derive(Clone)]
@@ -130,35 +134,45 @@ impl Sites {
     }
 
     /// Reads this node's copy of the metadata, which may lag behind what was committed.
-    pub(crate) async fn read<T, R>(&self, read: R) -> Result<T, SitesError>
+    pub(crate) fn read<T, R>(&self, read: R) -> Typed<'_, T, SitesError>
     where
         T: Send + 'static,
         R: FnOnce(&dyn View) -> Result<T, ExecuteError> + Send + 'static,
     {
-        Ok(self.0.consensus.read(move |view, _| read(view)).await??)
+        Typed::new(self.run_read(Box::new(move |view| Ok(Box::new(read(view)?)))))
     }
 
     /// As [`Sites::read`], for reads that may look at thousands of rows.
-    pub(crate) async fn scan<T, R>(&self, read: R) -> Result<T, SitesError>
+    pub(crate) fn scan<T, R>(&self, read: R) -> Typed<'_, T, SitesError>
     where
         T: Send + 'static,
         R: FnOnce(&dyn View) -> Result<T, ExecuteError> + Send + 'static,
     {
-        Ok(self.0.consensus.scan(move |view, _| read(view)).await??)
+        Typed::new(self.run_scan(Box::new(move |view| Ok(Box::new(read(view)?)))))
+    }
+
+    fn run_read(&self, query: Query) -> BoxFuture<'_, Result<AnyResult, SitesError>> {
+        Box::pin(async move { Ok(self.0.consensus.read(move |view, _| query(view)).await??) })
+    }
+
+    fn run_scan(&self, query: Query) -> BoxFuture<'_, Result<AnyResult, SitesError>> {
+        Box::pin(async move { Ok(self.0.consensus.scan(move |view, _| query(view)).await??) })
     }
 
     /// What other sites are to know of this one.
-    pub(crate) async fn about(&self) -> Result<AboutSite, SitesError> {
-        let (site, nodes) = self.read(|view| Ok((site(view)?, nodes(view)?))).await?;
-        let site = site.ok_or(SitesError::NoSuchSite)?;
-        let reachable = nodes.into_iter().filter(|(_, node)| !node.sites.is_empty());
-        Ok(AboutSite {
-            site: site.site,
-            record: PeerRecord {
-                name: site.name,
-                ca_certificates: vec![site.ca_certificate],
-                nodes: reachable.map(|(id, node)| (id, node.sites)).collect(),
-            },
+    pub(crate) fn about(&self) -> BoxFuture<'_, Result<AboutSite, SitesError>> {
+        Box::pin(async move {
+            let (site, nodes) = self.read(|view| Ok((site(view)?, nodes(view)?))).await?;
+            let site = site.ok_or(SitesError::NoSuchSite)?;
+            let reachable = nodes.into_iter().filter(|(_, node)| !node.sites.is_empty());
+            Ok(AboutSite {
+                site: site.site,
+                record: PeerRecord {
+                    name: site.name,
+                    ca_certificates: vec![site.ca_certificate],
+                    nodes: reachable.map(|(id, node)| (id, node.sites)).collect(),
+                },
+            })
         })
     }
 
@@ -167,13 +181,19 @@ impl Sites {
     /// # Errors
     /// `NoSuchSite`; `Store`: both have buckets in common, and `is_forced` is not set. Else copies of the other site's
     /// buckets are removed.
-    pub async fn close(&self, wanted: &str, is_forced: bool) -> Result<(SiteId, String), SitesError> {
-        let known = self.read(peers).await?;
-        let (site, peer) = find(&known, wanted)?;
-        let end = if is_forced { LinkEnd::Forced } else { LinkEnd::InOrder };
-        self.propose(Command::ClosePeer { site, end }).await?;
-        tracing::info!(%site, name = peer.name, "the link with another site was ended");
-        Ok((site, peer.name.clone()))
+    pub fn close<'a>(
+        &'a self,
+        wanted: &'a str,
+        is_forced: bool,
+    ) -> BoxFuture<'a, Result<(SiteId, String), SitesError>> {
+        Box::pin(async move {
+            let known = self.read(peers).await?;
+            let (site, peer) = find(&known, wanted)?;
+            let end = if is_forced { LinkEnd::Forced } else { LinkEnd::InOrder };
+            self.propose(Command::ClosePeer { site, end }).await?;
+            tracing::info!(%site, name = peer.name, "the link with another site was ended");
+            Ok((site, peer.name.clone()))
+        })
     }
 
     /// The names of this site and of those that it is linked with.
@@ -191,58 +211,63 @@ impl Sites {
     ///
     /// # Errors
     /// `Store`: there is no such bucket.
-    pub async fn conflicts(
-        &self,
-        bucket: &str,
+    pub fn conflicts<'a>(
+        &'a self,
+        bucket: &'a str,
         mut start: Option<VersionPlace>,
         max: usize,
-    ) -> Result<(Vec<ConflictVersion>, Option<VersionPlace>), SitesError> {
-        let name = bucket.to_owned();
-        let bucket = self.read(move |view| metadata::bucket(view, &name)).await?;
-        let bucket = bucket.ok_or(StoreError::Rejected(Rejection::NoSuchBucket))?.id;
-        let mut all = Vec::new();
-        loop {
-            let from = start.take();
-            let page = self.read(move |view| conflicts(view, bucket, from.as_ref(), SCANNED)).await?;
-            all.extend(page.0);
-            start = page.1;
-            if start.is_none() || all.len() >= max {
-                return Ok((all, start));
+    ) -> BoxFuture<'a, Result<(Vec<ConflictVersion>, Option<VersionPlace>), SitesError>> {
+        Box::pin(async move {
+            let name = bucket.to_owned();
+            let bucket = self.read(move |view| metadata::bucket(view, &name)).await?;
+            let bucket = bucket.ok_or(StoreError::Rejected(Rejection::NoSuchBucket))?.id;
+            let mut all = Vec::new();
+            loop {
+                let from = start.take();
+                let page = self.read(move |view| conflicts(view, bucket, from.as_ref(), SCANNED)).await?;
+                all.extend(page.0);
+                start = page.1;
+                if start.is_none() || all.len() >= max {
+                    return Ok((all, start));
+                }
             }
-        }
+        })
     }
 
     /// All other sites that this one is linked with.
     ///
     /// # Errors
     /// `Store`.
-    pub async fn peers(&self) -> Result<Vec<PeerStatus>, SitesError> {
-        let known = self.read(move |view| {
+    pub fn peers(&self) -> BoxFuture<'_, Result<Vec<PeerStatus>, SitesError>> {
+        Box::pin(async move {
+            let known = self.read(move |view| {
+                let mut found = Vec::new();
+                for (site, record) in peers(view)? {
+                    let has_directory = followed_directory(view, site)?.is_some_and(|of| of.next.is_none());
+                    let in_step =
+                        Some(exchange(view, site)?.in_step).filter(|at| *at != Timestamp::default());
+                    found.push((site, record, shared_with(view, site)?.len(), has_directory, in_step));
+                }
+                Ok(found)
+            });
+            let connections = self.0.mesh.peers();
             let mut found = Vec::new();
-            for (site, record) in peers(view)? {
-                let has_directory = followed_directory(view, site)?.is_some_and(|of| of.next.is_none());
-                let in_step = Some(exchange(view, site)?.in_step).filter(|at| *at != Timestamp::default());
-                found.push((site, record, shared_with(view, site)?.len(), has_directory, in_step));
+            for (site, record, buckets, has_directory, in_step) in known.await? {
+                let of_site =
+                    connections.iter().filter(|peer| peer.connected && peer.node.site_and_node().0 == site);
+                found.push(PeerStatus {
+                    site,
+                    record,
+                    connected: of_site.clone().map(|peer| peer.node.site_and_node().1).collect(),
+                    round_trip: of_site.filter_map(|peer| peer.rtt).min(),
+                    buckets,
+                    behind: self.behind(site, COUNTED_CHANGES_MAX).await?,
+                    in_step,
+                    has_directory,
+                });
             }
             Ok(found)
-        });
-        let connections = self.0.mesh.peers();
-        let mut found = Vec::new();
-        for (site, record, buckets, has_directory, in_step) in known.await? {
-            let of_site =
-                connections.iter().filter(|peer| peer.connected && peer.node.site_and_node().0 == site);
-            found.push(PeerStatus {
-                site,
-                record,
-                connected: of_site.clone().map(|peer| peer.node.site_and_node().1).collect(),
-                round_trip: of_site.filter_map(|peer| peer.rtt).min(),
-                buckets,
-                behind: self.behind(site, COUNTED_CHANGES_MAX).await?,
-                in_step,
-                has_directory,
-            });
-        }
-        Ok(found)
+        })
     }
 
     /// What another site lacks of this one's changes, in all buckets that both have. In each, at most `max` changes are counted.

@@ -9,6 +9,7 @@ mod key_file;
 pub(crate) mod key_keeper;
 mod keys;
 mod layout;
+pub(crate) mod node_keys;
 mod opening;
 pub(crate) mod sealed;
 mod sealing;

@@ -1,6 +1,7 @@
 //! Reads for a request: they see everything that was committed before the request arrived.
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use mucura_consensus::ConsensusError;
 use mucura_metadata as metadata;
 use mucura_metadata::{AccessKeyRecord, BucketDocument, BucketRecord, ExecuteError, VersionId, View};
@@ -10,6 +11,7 @@ use tokio::time::Instant;
 use crate::error::StoreError;
 use crate::objects::object::ObjectInfo;
 use crate::objects::users::{ROOT_NAME, ROOT_USER};
+use crate::site::metadata::Read;
 use crate::site::settings::{ENCRYPT_ALL, SiteSettings};
 use crate::store::Store;
 
@@ -46,15 +48,19 @@ impl Store {
     ///
     /// # Errors
     /// `Unavailable`: no quorum answered before the deadline.
-    pub async fn fresh(&self, deadline: Instant) -> Result<Fresh, StoreError> {
-        // Nothing was changed, so every error here is `Unavailable`: the client may try again.
-        let limit = deadline.saturating_duration_since(Instant::now());
-        let no_quorum = |error| match error {
-            ConsensusError::Timeout => StoreError::unavailable("no majority of the voters answered in time"),
-            other => StoreError::unavailable(other),
-        };
-        self.inner().consensus.linearize(limit).await.map_err(no_quorum)?;
-        Ok(Fresh { store: self.clone(), deadline, found: FoundRows::default() })
+    pub fn fresh(&self, deadline: Instant) -> BoxFuture<'_, Result<Fresh, StoreError>> {
+        Box::pin(async move {
+            // Nothing was changed, so every error here is `Unavailable`: the client may try again.
+            let limit = deadline.saturating_duration_since(Instant::now());
+            let no_quorum = |error| match error {
+                ConsensusError::Timeout => {
+                    StoreError::unavailable("no majority of the voters answered in time")
+                }
+                other => StoreError::unavailable(other),
+            };
+            self.metadata().consensus.linearize(limit).await.map_err(no_quorum)?;
+            Ok(Fresh { store: self.clone(), deadline, found: FoundRows::default() })
+        })
     }
 }
 
@@ -70,27 +76,35 @@ impl Fresh {
     ///
     /// # Errors
     /// `Unavailable`, `Internal`.
-    pub async fn look_up(&mut self, names: Names<'_>) -> Result<Option<Principal>, StoreError> {
-        let access_key = names.access_key.map(str::to_owned);
-        let (bucket, key) = (names.bucket.map(str::to_owned), names.key.map(str::to_owned));
-        let (signer, found) = self
-            .read(move |view| {
-                let signer = access_key.map(|key| signer(view, &key)).transpose()?.flatten();
-                Ok((signer, FoundRows::read(view, bucket, key)?))
+    pub fn look_up<'a>(
+        &'a mut self,
+        names: Names<'a>,
+    ) -> BoxFuture<'a, Result<Option<Principal>, StoreError>> {
+        Box::pin(async move {
+            let access_key = names.access_key.map(str::to_owned);
+            let (bucket, key) = (names.bucket.map(str::to_owned), names.key.map(str::to_owned));
+            let (signer, found) = self
+                .read(move |view| {
+                    let signer = access_key.map(|key| signer(view, &key)).transpose()?.flatten();
+                    Ok((signer, FoundRows::read(view, bucket, key)?))
+                })
+                .await?;
+            self.found = found;
+            let (Some(signer), Some(access_key)) = (signer, names.access_key) else { return Ok(None) };
+            Ok(match signer {
+                Signer::Known { user, name, sealed_secret } => Some(Principal {
+                    user,
+                    name,
+                    secret: self.store.node_keys().open_secret(access_key, &sealed_secret)?,
+                }),
+                Signer::AsConfigured => {
+                    (access_key == self.store.config().root_access_key).then(|| Principal {
+                        user: ROOT_USER,
+                        name: ROOT_NAME.to_owned(),
+                        secret: self.store.config().root_secret_key.clone(),
+                    })
+                }
             })
-            .await?;
-        self.found = found;
-        let (Some(signer), Some(access_key)) = (signer, names.access_key) else { return Ok(None) };
-        let inner = self.store.inner();
-        Ok(match signer {
-            Signer::Known { user, name, sealed_secret } => {
-                Some(Principal { user, name, secret: inner.open_secret(access_key, &sealed_secret)? })
-            }
-            Signer::AsConfigured => (access_key == inner.config.root_access_key).then(|| Principal {
-                user: ROOT_USER,
-                name: ROOT_NAME.to_owned(),
-                secret: inner.config.root_secret_key.clone(),
-            }),
         })
     }
 
@@ -107,7 +121,7 @@ impl Fresh {
     /// # Errors
     /// `Unavailable`, `Internal`.
     pub async fn settings(&self) -> Result<SiteSettings, StoreError> {
-        self.store.inner().settings().await
+        self.store.metadata().settings().await
     }
 
     /// The record of a bucket. It costs no read if [`Fresh::look_up`] found it.
@@ -157,12 +171,12 @@ impl Fresh {
         self.read(move |view| object_of(view, bucket, &key, version)).await
     }
 
-    pub(crate) async fn read<T, R>(&self, read: R) -> Result<T, StoreError>
+    pub(crate) fn read<T, R>(&self, read: R) -> Read<'_, T>
     where
         T: Send + 'static,
         R: FnOnce(&dyn View) -> Result<T, ExecuteError> + Send + 'static,
     {
-        self.store.inner().read(read).await
+        self.store.metadata().read(read)
     }
 }
 

@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use futures_util::future::BoxFuture;
 use mucura_consensus::{Consensus, ConsensusError};
 use mucura_metadata::{Command, Envelope, Origin, Outcome, Rejection, Reply, SEQUENCE_WINDOW};
 use mucura_runtime::Entropy;
@@ -112,94 +113,112 @@ impl Gateway {
     }
 
     /// The session for a write that begins. If there is none, one is opened.
-    pub(crate) async fn session(&self, deadline: Instant) -> Result<Arc<Session>, StoreError> {
-        if let Some(session) = self.current() {
-            return Ok(session);
-        }
-        let mut opening = tokio::time::timeout_at(deadline, self.opening.lock())
-            .await
-            .map_err(|_| StoreError::unavailable("no session could be opened in time"))?;
-        if let Some(session) = self.current() {
-            return Ok(session);
-        }
-        // Send the same nonce until an answer comes: if an earlier attempt is carried out late, it then does
-        // not open a second session.
-        let (nonce, takes_over) = match *opening {
-            Opening::Begun { nonce, takes_over } => (nonce, takes_over),
-            Opening::Idle { first } => {
-                let mut nonce = [0; 16];
-                self.entropy.fill(&mut nonce).map_err(StoreError::internal)?;
-                *opening = Opening::Begun { nonce, takes_over: first };
-                (nonce, first)
+    pub(crate) fn session(&self, deadline: Instant) -> BoxFuture<'_, Result<Arc<Session>, StoreError>> {
+        Box::pin(async move {
+            if let Some(session) = self.current() {
+                return Ok(session);
             }
-        };
-        let command = Command::OpenSession { node: self.node, nonce, takes_over };
-        match self.repeatable(command, deadline).await? {
-            Reply::Session(id) => {
-                *opening = Opening::Idle { first: false };
-                let session = Arc::new(Session::new(id));
-                *self.current.lock().unwrap_or_else(PoisonError::into_inner) = Some(session.clone());
-                Ok(session)
+            let mut opening = tokio::time::timeout_at(deadline, self.opening.lock())
+                .await
+                .map_err(|_| StoreError::unavailable("no session could be opened in time"))?;
+            if let Some(session) = self.current() {
+                return Ok(session);
             }
-            other => Err(StoreError::internal(format!("a session was answered {other:?}"))),
-        }
+            // Send the same nonce until an answer comes: if an earlier attempt is carried out late, it then
+            // does not open a second session.
+            let (nonce, takes_over) = match *opening {
+                Opening::Begun { nonce, takes_over } => (nonce, takes_over),
+                Opening::Idle { first } => {
+                    let mut nonce = [0; 16];
+                    self.entropy.fill(&mut nonce).map_err(StoreError::internal)?;
+                    *opening = Opening::Begun { nonce, takes_over: first };
+                    (nonce, first)
+                }
+            };
+            let command = Command::OpenSession { node: self.node, nonce, takes_over };
+            match self.repeatable(command, deadline).await? {
+                Reply::Session(id) => {
+                    *opening = Opening::Idle { first: false };
+                    let session = Arc::new(Session::new(id));
+                    *self.current.lock().unwrap_or_else(PoisonError::into_inner) = Some(session.clone());
+                    Ok(session)
+                }
+                other => Err(StoreError::internal(format!("a session was answered {other:?}"))),
+            }
+        })
     }
 
     /// Carries out a command exactly once. Its origin is the store itself.
-    pub(crate) async fn once(&self, command: Command, deadline: Instant) -> Result<Reply, StoreError> {
-        self.once_from(Origin::default(), command, deadline).await
+    pub(crate) fn once(
+        &self,
+        command: Command,
+        deadline: Instant,
+    ) -> BoxFuture<'_, Result<Reply, StoreError>> {
+        self.once_from(Origin::default(), command, deadline)
     }
 
     /// Carries out a command exactly once. Notifications report `origin`, the request that it comes from.
-    pub(crate) async fn once_from(
+    pub(crate) fn once_from(
         &self,
         origin: Origin,
         command: Command,
         deadline: Instant,
-    ) -> Result<Reply, StoreError> {
-        let session = self.session(deadline).await?;
-        let _permit = tokio::time::timeout_at(deadline, session.in_flight.acquire())
-            .await
-            .map_err(|_| StoreError::Busy)?
-            .map_err(|_| StoreError::Busy)?;
-        let sequence = session.open_number().ok_or(StoreError::Busy)?;
-        let _number = OpenNumber(&session, sequence);
-        let envelope =
-            Envelope { session: session.id, sequence, ..Envelope::repeatable_from(origin, command) };
-        let outcome = self.propose(envelope, deadline).await?;
-        if outcome == Err(Rejection::SessionEnded) {
-            self.forget(&session);
-        }
-        Ok(outcome?)
+    ) -> BoxFuture<'_, Result<Reply, StoreError>> {
+        Box::pin(async move {
+            let session = self.session(deadline).await?;
+            let _permit = tokio::time::timeout_at(deadline, session.in_flight.acquire())
+                .await
+                .map_err(|_| StoreError::Busy)?
+                .map_err(|_| StoreError::Busy)?;
+            let sequence = session.open_number().ok_or(StoreError::Busy)?;
+            let _number = OpenNumber(&session, sequence);
+            let envelope =
+                Envelope { session: session.id, sequence, ..Envelope::repeatable_from(origin, command) };
+            let outcome = self.propose(envelope, deadline).await?;
+            if outcome == Err(Rejection::SessionEnded) {
+                self.forget(&session);
+            }
+            Ok(outcome?)
+        })
     }
 
     /// Carries out a command at least once. It must be one that does no harm if it is repeated. Its origin is
     /// the store itself.
-    pub(crate) async fn repeatable(&self, command: Command, deadline: Instant) -> Result<Reply, StoreError> {
-        self.repeatable_from(Origin::default(), command, deadline).await
+    pub(crate) fn repeatable(
+        &self,
+        command: Command,
+        deadline: Instant,
+    ) -> BoxFuture<'_, Result<Reply, StoreError>> {
+        self.repeatable_from(Origin::default(), command, deadline)
     }
 
     /// Like [`Gateway::repeatable`], for a command that comes from a request, which notifications report as
     /// `origin`.
-    pub(crate) async fn repeatable_from(
+    pub(crate) fn repeatable_from(
         &self,
         origin: Origin,
         command: Command,
         deadline: Instant,
-    ) -> Result<Reply, StoreError> {
-        Ok(self.propose(Envelope::repeatable_from(origin, command), deadline).await??)
+    ) -> BoxFuture<'_, Result<Reply, StoreError>> {
+        Box::pin(
+            async move { Ok(self.propose(Envelope::repeatable_from(origin, command), deadline).await??) },
+        )
     }
 
     /// Like [`Gateway::repeatable_from`], for a command that is due to time alone. The site refuses it if its
     /// clock is not at `due` yet.
-    pub(crate) async fn when_due(
+    pub(crate) fn when_due(
         &self,
         due: Timestamp,
         origin: Origin,
         command: Command,
         deadline: Instant,
-    ) -> Result<Reply, StoreError> {
-        Ok(self.propose(Envelope { due, ..Envelope::repeatable_from(origin, command) }, deadline).await??)
+    ) -> BoxFuture<'_, Result<Reply, StoreError>> {
+        Box::pin(async move {
+            Ok(self
+                .propose(Envelope { due, ..Envelope::repeatable_from(origin, command) }, deadline)
+                .await??)
+        })
     }
 
     /// Ends the current session, at the end of the process. What was written under it and not committed is
@@ -222,13 +241,15 @@ impl Gateway {
         self.forget(session);
     }
 
-    async fn propose(&self, envelope: Envelope, deadline: Instant) -> Result<Outcome, StoreError> {
-        if envelope.command.stores_data() {
-            self.room.check()?;
-        }
-        let limit = deadline.saturating_duration_since(Instant::now());
-        let mut proposed = self.consensus.propose(vec![envelope], limit).await?;
-        proposed.outcomes.pop().ok_or_else(|| ConsensusError::Stopped.into())
+    fn propose(&self, envelope: Envelope, deadline: Instant) -> BoxFuture<'_, Result<Outcome, StoreError>> {
+        Box::pin(async move {
+            if envelope.command.stores_data() {
+                self.room.check()?;
+            }
+            let limit = deadline.saturating_duration_since(Instant::now());
+            let mut proposed = self.consensus.propose(vec![envelope], limit).await?;
+            proposed.outcomes.pop().ok_or_else(|| ConsensusError::Stopped.into())
+        })
     }
 
     fn current(&self) -> Option<Arc<Session>> {

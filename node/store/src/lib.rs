@@ -15,11 +15,13 @@
 //!   and evaluate. Its errors are kinds that a front end turns into codes.
 
 mod body;
+mod chunk_io;
 pub mod encryption;
 mod error;
 mod fresh;
 mod gateway;
 mod objects;
+mod service;
 mod shards;
 mod site;
 mod store;

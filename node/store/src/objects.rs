@@ -1,4 +1,6 @@
-//! The use cases of clients: objects, uploads, buckets, users and events.
+//! Object operations: objects, uploads, buckets, users and events.
+//!
+//! Invariant: this part is built on chunk I/O, and knows nothing of maintenance.
 
 pub(crate) mod buckets;
 pub(crate) mod commit;
@@ -8,3 +10,21 @@ pub(crate) mod replicas;
 pub(crate) mod undelete;
 pub(crate) mod uploads;
 pub(crate) mod users;
+
+use std::sync::Arc;
+
+use crate::body::remote::RemoteSources;
+use crate::chunk_io::ChunkIo;
+use crate::encryption::node_keys::NodeKeys;
+use crate::site::metadata::SiteMetadata;
+use crate::work::Bell;
+
+/// Stores, commits and reads the bodies of objects, encrypted or not.
+pub(crate) struct Objects {
+    pub(crate) metadata: Arc<SiteMetadata>,
+    pub(crate) keys: Arc<NodeKeys>,
+    pub(crate) chunks: Arc<ChunkIo>,
+    pub(crate) remote: RemoteSources,
+    /// Wakes the garbage collection.
+    pub(crate) garbage: Bell,
+}

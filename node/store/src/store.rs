@@ -1,43 +1,46 @@
-//! One node's part of the store: how it is put together, started and ended, and what it answers other nodes.
+//! One node's part of the store: how it is put together, started and ended.
 
+use std::convert::identity;
 use std::path::PathBuf;
-use std::sync::{Arc, OnceLock, PoisonError, RwLock};
+use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use mucura_chunks::BufferPool;
 use mucura_consensus::Consensus;
-use mucura_mesh::{BoxFuture, BulkRecv, BulkSend, Mesh, Refusal, Service};
-use mucura_metadata::{ExecuteError, View};
+use mucura_mesh::{BoxFuture, Mesh};
 use mucura_runtime::Runtime;
 use mucura_types::{NodeId, SiteId};
 use tokio::time::Instant;
 
-use crate::body::pools::Pools;
-use crate::encryption::key_keeper::KeyKeeper;
+use crate::body::remote::RemoteSources;
+use crate::chunk_io::ChunkIo;
+use crate::chunk_io::pools::Pools;
+use crate::chunk_io::written_shards::{GivenUp, cleanup};
+use crate::encryption::node_keys::NodeKeys;
 use crate::encryption::sealed::SiteKeyRing;
 use crate::error::StoreError;
 use crate::gateway::Gateway;
-use crate::objects::replicas::OtherSites;
-use crate::shards::{Keeper, METHODS, Method, NodeHealth, ShardClient, decode, encode};
-use crate::site::drives::ServeDrives;
+use crate::objects::Objects;
+use crate::shards::{Keeper, METHODS, ShardClient};
+use crate::site::drives::{LocalDrives, ServeDrives};
 use crate::site::fetches::Fetches;
 use crate::site::health::HealthBoard;
-use crate::site::load::ClientLoad;
+use crate::site::metadata::SiteMetadata;
+use crate::site::nodes::Nodes;
 use crate::site::room::MetadataRoom;
-use crate::site::safety::Counts;
 use crate::site::settings::SiteSettings;
-use crate::site::topology::{Topology, TopologyCache};
-use crate::upkeep::cleanup::{Cleanup, GivenUp, RemoveGivenUp, cleanup};
+use crate::site::survey::Survey;
+use crate::upkeep::cleanup::RemoveGivenUp;
 use crate::upkeep::collect::CollectGarbage;
 use crate::upkeep::copies::{CopyMetadata, WholeCopies};
-use crate::upkeep::find_shards::FindShards;
-use crate::upkeep::lifecycle::Lifecycle;
+use crate::upkeep::find_shards::{FindShards, ShardFinder};
+use crate::upkeep::lifecycle::{Lifecycle, RuleRunner};
 use crate::upkeep::lost_drives::GiveUpLostDrives;
+use crate::upkeep::pace::Throttle;
 use crate::upkeep::planner::PlanPlacement;
 use crate::upkeep::poll::PollDrives;
 use crate::upkeep::rebalance::Rebalance;
-use crate::upkeep::repair::RepairDrives;
+use crate::upkeep::repair::{RepairDrives, Repairer};
 use crate::upkeep::rewrap::RewrapKeys;
 use crate::upkeep::scrub::Scrub;
 use crate::upkeep::session::KeepSession;
@@ -47,8 +50,6 @@ use crate::work::{SiteLog, Work, Works};
 
 /// How long a node that stops tries to end its session. Without a majority it cannot, and its next start does.
 const END_SESSION_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long this node may take to send a peer a range of a shard.
-const SERVE_READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The configuration of a node's part of the store.
 #[derive(Clone, Debug)]
@@ -82,31 +83,23 @@ pub struct StoreConfig {
 
 /// One node's part of the store. Clones share it.
 #[derive(Clone)]
-pub struct Store(Arc<Inner>);
+pub struct Store(Arc<Parts>);
 
-pub(crate) struct Inner {
-    pub(crate) config: StoreConfig,
-    pub(crate) runtime: Runtime,
-    pub(crate) consensus: Consensus,
-    pub(crate) mesh: Mesh,
-    pub(crate) site_keys: RwLock<Arc<SiteKeyRing>>,
-    pub(crate) keys: KeyKeeper,
-    pub(crate) gateway: Gateway,
-    pub(crate) pools: Pools,
-    /// How safe all chunks are. Only one caller counts at a time, and the others use its result.
-    pub(crate) counted: tokio::sync::Mutex<Counts>,
-    pub(crate) keeper: Arc<Keeper>,
-    pub(crate) shards: ShardClient,
-    pub(crate) health: HealthBoard,
-    pub(crate) room: Arc<MetadataRoom>,
-    pub(crate) fetches: Fetches,
-    pub(crate) clients: ClientLoad,
-    pub(crate) topology: Arc<TopologyCache>,
-    pub(crate) cleanup: Cleanup,
-    pub(crate) works: Works,
-    pub(crate) copies: WholeCopies,
-    /// None if the node takes no part in the exchange with other sites.
-    pub(crate) other_sites: OnceLock<Arc<dyn OtherSites>>,
+/// The parts of the store. Each holds only parts that are listed before it, and no part or background job
+/// holds this struct.
+struct Parts {
+    config: StoreConfig,
+    runtime: Runtime,
+    works: Works,
+    metadata: Arc<SiteMetadata>,
+    keys: Arc<NodeKeys>,
+    chunks: Arc<ChunkIo>,
+    objects: Arc<Objects>,
+    survey: Arc<Survey>,
+    drives: Arc<LocalDrives>,
+    nodes: Nodes,
+    fetches: Arc<Fetches>,
+    copies: Arc<WholeCopies>,
 }
 
 impl Store {
@@ -122,10 +115,7 @@ impl Store {
         mesh: Mesh,
         site_keys: SiteKeyRing,
     ) -> Result<Self, StoreError> {
-        // Bodies have three pools of memory, so that no work waits for memory that is held by work which
-        // waits for it in turn: an upload that copies an object waits for reads, a read waits for the
-        // recovery of shards, and a recovery waits for neither.
-        let pools = Pools::new(config.gateway_buffer_bytes);
+        let keys = Arc::new(NodeKeys::new(site_keys, runtime.entropy.clone())?);
         let health = HealthBoard::default();
         let log = Arc::new(SiteLog { node: config.node, consensus: consensus.clone() });
         let works = Works::new(log, runtime.clock.clone(), health.returns());
@@ -134,30 +124,71 @@ impl Store {
         let shards = ShardClient::new(config.node, keeper.clone(), mesh.clone());
         let (cleanup, given_up) = cleanup(works.bell(RemoveGivenUp::KIND.name));
         let room = Arc::new(MetadataRoom::new(config.node, config.metadata_reserve_bytes));
-        let inner = Arc::new(Inner {
+        let metadata = Arc::new(SiteMetadata {
+            site: config.site,
+            node: config.node,
+            clock: runtime.clock.clone(),
             gateway: Gateway::new(config.node, consensus.clone(), runtime.entropy.clone(), room.clone()),
+            consensus,
             room,
-            fetches: Fetches::default(),
-            clients: ClientLoad::default(),
+            topology: Arc::default(),
+            default_settings: config.settings.clone(),
+        });
+        let chunks = Arc::new(ChunkIo {
+            metadata: metadata.clone(),
+            blocking: runtime.blocking.clone(),
+            shards: shards.clone(),
+            health: health.clone(),
+            // Bodies have three pools of memory, so that no work waits for memory that is held by work which
+            // waits for it in turn: an upload that copies an object waits for reads, a read waits for the
+            // recovery of shards, and a recovery waits for neither.
+            pools: Pools::new(config.gateway_buffer_bytes),
+            clients: Arc::default(),
+            cleanup,
+            health_poll: works.waiter(PollDrives::KIND.name),
+        });
+        let objects = Arc::new(Objects {
+            metadata: metadata.clone(),
+            keys: keys.clone(),
+            chunks: chunks.clone(),
+            remote: RemoteSources::default(),
+            garbage: works.bell(CollectGarbage::KIND.name),
+        });
+        let survey = Arc::new(Survey {
+            metadata: metadata.clone(),
+            health,
+            shards,
+            blocking: runtime.blocking.clone(),
+            drive_reserve_bytes: config.drive_reserve_bytes,
+            counted: tokio::sync::Mutex::default(),
+        });
+        let drives = Arc::new(LocalDrives {
+            metadata: metadata.clone(),
+            runtime: runtime.clone(),
+            mesh: mesh.clone(),
+            keeper: keeper.clone(),
+            dirs: config.drives.clone(),
+            reserve_bytes: config.drive_reserve_bytes,
+        });
+        let has_drives = !config.drives.is_empty();
+        let nodes = Nodes { metadata: metadata.clone(), mesh, keys: keys.clone(), keeper, has_drives };
+        let (fetches, copies) = (Arc::default(), Arc::default());
+        let parts = Parts {
             config,
             runtime,
-            consensus,
-            mesh,
-            keys: KeyKeeper::new(&site_keys)?,
-            site_keys: RwLock::new(Arc::new(site_keys)),
-            pools,
-            counted: tokio::sync::Mutex::default(),
-            keeper,
-            shards,
-            health,
-            topology: Arc::default(),
-            cleanup,
             works,
-            copies: WholeCopies::default(),
-            other_sites: OnceLock::new(),
-        });
-        inner.run_works(given_up);
-        Ok(Self(inner))
+            metadata,
+            keys,
+            chunks,
+            objects,
+            survey,
+            drives,
+            nodes,
+            fetches,
+            copies,
+        };
+        parts.start_jobs(given_up);
+        Ok(Self(Arc::new(parts)))
     }
 
     /// Whether the store serves this method of the mesh.
@@ -167,161 +198,138 @@ impl Store {
 
     /// Ends the background work and the gateway's session. What is under way
     /// at the deadline is given up.
-    pub async fn shutdown(&self, deadline: Instant) {
-        if !self.0.works.end(deadline).await {
-            tracing::warn!("background work did not end in time");
-        }
-        if let Err(error) = self.0.gateway.close(deadline.min(Instant::now() + END_SESSION_TIMEOUT)).await {
-            tracing::info!(%error, "the session stays open; the next start ends it");
-        }
-        for drive in self.0.keeper.drives() {
-            if let Err(error) = drive.close().await {
-                tracing::warn!(%error, "close a drive");
-            }
-        }
-    }
-
-    pub(crate) fn of(inner: Arc<Inner>) -> Self {
-        Self(inner)
-    }
-
-    pub(crate) fn inner(&self) -> &Arc<Inner> {
-        &self.0
-    }
-}
-
-impl Inner {
-    /// Starts all background works of the store. Layers above start theirs with [`Store::run`].
-    fn run_works(self: &Arc<Self>, given_up: GivenUp) {
-        self.run_work(ServeDrives::new);
-        self.run_work(PollDrives);
-        self.run_work(KeepSession::new);
-        self.run_work(PlanPlacement::new);
-        self.run_work(RepairDrives::new);
-        self.run_work(Rebalance::new);
-        self.run_work(GiveUpLostDrives::new);
-        self.run_work(EmptySlowDrives::new);
-        self.run_work(Scrub::new);
-        self.run_work(CopyMetadata::new);
-        self.run_work(FindShards::new);
-        self.run_work(CollectGarbage);
-        self.run_work(EmptyTrash::new);
-        self.run_work(Lifecycle::new);
-        self.run_work(RewrapKeys);
-        self.run_work(move |inner| RemoveGivenUp::new(inner, given_up.clone()));
-    }
-
-    fn run_work<W: Work>(self: &Arc<Self>, make: impl Fn(Arc<Self>) -> W + Send + Sync + 'static) {
-        let inner = self.clone();
-        self.works.run(move || make(inner.clone()));
-    }
-
-    pub(crate) fn site_keys(&self) -> Arc<SiteKeyRing> {
-        self.site_keys.read().unwrap_or_else(PoisonError::into_inner).clone()
-    }
-
-    /// Reads this node's copy of the metadata, which may lag behind what was committed.
-    pub(crate) async fn read<T, R>(&self, read: R) -> Result<T, StoreError>
-    where
-        T: Send + 'static,
-        R: FnOnce(&dyn View) -> Result<T, ExecuteError> + Send + 'static,
-    {
-        Ok(self.consensus.read(move |view, _| read(view)).await.map_err(StoreError::unavailable)??)
-    }
-
-    /// As [`Inner::read`], for reads that may look at thousands of rows.
-    pub(crate) async fn scan<T, R>(&self, read: R) -> Result<T, StoreError>
-    where
-        T: Send + 'static,
-        R: FnOnce(&dyn View) -> Result<T, ExecuteError> + Send + 'static,
-    {
-        Ok(self.consensus.scan(move |view, _| read(view)).await.map_err(StoreError::unavailable)??)
-    }
-
-    /// The drives of the site and the placement of chunks, by this node's copy of the metadata.
-    pub(crate) async fn topology(&self) -> Result<Arc<Topology>, StoreError> {
-        let cache = self.topology.clone();
-        self.read(move |view| cache.of(view)).await
-    }
-}
-
-impl Service for Store {
-    fn call(&self, _from: NodeId, method: u16, payload: Bytes) -> BoxFuture<'_, Result<Bytes, Refusal>> {
+    pub fn shutdown(&self, deadline: Instant) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            match Method::of(method) {
-                Some(Method::Remove) => {
-                    let request = decode(&payload).map_err(|_| Refusal::Malformed)?;
-                    Ok(encode(&self.0.keeper.remove(&request).await).into())
+            if !self.0.works.end(deadline).await {
+                tracing::warn!("background work did not end in time");
+            }
+            if let Err(error) =
+                self.0.metadata.gateway.close(deadline.min(Instant::now() + END_SESSION_TIMEOUT)).await
+            {
+                tracing::info!(%error, "the session stays open; the next start ends it");
+            }
+            for drive in self.0.drives.keeper.drives() {
+                if let Err(error) = drive.close().await {
+                    tracing::warn!(%error, "close a drive");
                 }
-                Some(Method::Release) => {
-                    let request = decode(&payload).map_err(|_| Refusal::Malformed)?;
-                    Ok(encode(&self.0.keeper.release(&request)).into())
-                }
-                Some(Method::Health) => {
-                    let metadata_is_short = self.0.room.is_short();
-                    let drives = self.0.keeper.health().await;
-                    let fetches = self.0.fetches.of(self.0.config.node);
-                    let serves_clients = self.0.clients.is_here();
-                    Ok(encode(&NodeHealth { drives, metadata_is_short, fetches, serves_clients }).into())
-                }
-                Some(Method::Header) => {
-                    let (drive, shard) = decode(&payload).map_err(|_| Refusal::Malformed)?;
-                    Ok(encode(&self.0.keeper.header(drive, shard).await).into())
-                }
-                Some(Method::List) => {
-                    let (drive, after) = decode(&payload).map_err(|_| Refusal::Malformed)?;
-                    Ok(encode(&self.0.keeper.list(drive, after).await).into())
-                }
-                Some(Method::Missing) => {
-                    let (drive, after) = decode(&payload).map_err(|_| Refusal::Malformed)?;
-                    Ok(encode(&self.0.keeper.missing(drive, after)).into())
-                }
-                Some(Method::Works) => Ok(encode(&self.own_works()).into()),
-                Some(Method::Hears) => {
-                    let node = decode(&payload).map_err(|_| Refusal::Malformed)?;
-                    Ok(encode(&self.0.answers(node).await).into())
-                }
-                Some(Method::RunWork) => {
-                    let name: String = decode(&payload).map_err(|_| Refusal::Malformed)?;
-                    let (_, bell) = self.0.works.find(&name).ok_or(Refusal::Malformed)?;
-                    bell.request();
-                    Ok(Bytes::new())
-                }
-                Some(Method::NodeStatus) => Ok(encode(&self.0.own_report().await).into()),
-                Some(Method::Keys) => Ok(encode(&self.own_keys()).into()),
-                Some(Method::ReplaceDrive) => {
-                    let request = decode(&payload).map_err(|_| Refusal::Malformed)?;
-                    let result = self.0.replace_own_drive(request).await.map_err(|e| e.to_string());
-                    Ok(encode(&result).into())
-                }
-                Some(Method::Write | Method::Read) | None => Err(Refusal::UnknownMethod),
             }
         })
     }
 
-    fn bulk(
-        &self,
-        _from: NodeId,
-        method: u16,
-        header: Bytes,
-        send: BulkSend,
-        recv: BulkRecv,
-    ) -> BoxFuture<'_, ()> {
-        Box::pin(async move {
-            match Method::of(method) {
-                Some(Method::Write) => {
-                    if let Ok(head) = decode(&header) {
-                        Box::pin(self.0.keeper.serve_write(head, send, recv)).await;
-                    }
-                }
-                Some(Method::Read) => {
-                    if let Ok(head) = decode(&header) {
-                        self.0.keeper.serve_read(head, Instant::now() + SERVE_READ_TIMEOUT, send).await;
-                    }
-                }
-                // The stream is dropped here, by which the peer learns that the method is not served.
-                _ => {}
-            }
-        })
+    pub(crate) fn config(&self) -> &StoreConfig {
+        &self.0.config
+    }
+
+    pub(crate) fn runtime(&self) -> &Runtime {
+        &self.0.runtime
+    }
+
+    pub(crate) fn runner(&self) -> &Works {
+        &self.0.works
+    }
+
+    pub(crate) fn metadata(&self) -> &Arc<SiteMetadata> {
+        &self.0.metadata
+    }
+
+    pub(crate) fn node_keys(&self) -> &Arc<NodeKeys> {
+        &self.0.keys
+    }
+
+    pub(crate) fn chunk_io(&self) -> &ChunkIo {
+        &self.0.chunks
+    }
+
+    pub(crate) fn objects(&self) -> &Arc<Objects> {
+        &self.0.objects
+    }
+
+    pub(crate) fn survey(&self) -> &Survey {
+        &self.0.survey
+    }
+
+    pub(crate) fn local_drives(&self) -> &LocalDrives {
+        &self.0.drives
+    }
+
+    pub(crate) fn nodes(&self) -> &Nodes {
+        &self.0.nodes
+    }
+
+    pub(crate) fn fetches(&self) -> &Fetches {
+        &self.0.fetches
+    }
+
+    pub(crate) fn copies(&self) -> &WholeCopies {
+        &self.0.copies
+    }
+}
+
+impl Parts {
+    /// Starts the background jobs of the store, each with the parts that it uses. Layers above start theirs
+    /// with [`Store::run`].
+    fn start_jobs(&self, given_up: GivenUp) {
+        let metadata = || self.metadata.clone();
+        let health = || self.chunks.health.clone();
+        let shards = || self.chunks.shards.clone();
+        let keeper = || self.drives.keeper.clone();
+        let clients = || self.chunks.clients.clone();
+        let garbage = || self.objects.garbage.clone();
+        let throttle = || Throttle { metadata: metadata(), clients: clients() };
+
+        self.start(self.drives.clone(), ServeDrives::new);
+        let (mesh, fetches) = (self.nodes.mesh.clone(), self.fetches.clone());
+        let poll = PollDrives {
+            metadata: metadata(),
+            mesh,
+            keeper: keeper(),
+            health: health(),
+            clients: clients(),
+            fetches,
+        };
+        self.start(poll, identity);
+        self.start((metadata(), self.config.session_life), |(metadata, life)| {
+            KeepSession::new(metadata, life)
+        });
+        self.start((metadata(), health(), self.runtime.blocking.clone()), |(metadata, health, blocking)| {
+            PlanPlacement::new(metadata, health, blocking)
+        });
+        let chunks = self.chunks.clone();
+        let repairer = Repairer { metadata: metadata(), chunks, keeper: keeper(), throttle: throttle() };
+        self.start(Arc::new(repairer), RepairDrives::new);
+        self.start((metadata(), health()), |(metadata, health)| Rebalance::new(metadata, health));
+        self.start((metadata(), health(), self.survey.clone()), |(metadata, health, survey)| {
+            GiveUpLostDrives::new(metadata, health, survey)
+        });
+        self.start((metadata(), health(), self.survey.clone()), |(metadata, health, survey)| {
+            EmptySlowDrives::new(metadata, health, survey)
+        });
+        self.start((metadata(), keeper(), throttle()), |(metadata, keeper, throttle)| {
+            Scrub::new(metadata, keeper, throttle)
+        });
+        self.start(
+            (metadata(), self.runtime.clone(), keeper(), self.copies.clone()),
+            |(metadata, runtime, keeper, whole)| CopyMetadata::new(metadata, runtime, keeper, whole),
+        );
+        self.start(ShardFinder { metadata: metadata(), objects: self.objects.clone() }, FindShards::new);
+        let collect = CollectGarbage {
+            metadata: metadata(),
+            health: health(),
+            shards: shards(),
+            throttle: throttle(),
+            garbage: garbage(),
+        };
+        self.start(collect, identity);
+        self.start((metadata(), garbage()), |(metadata, garbage)| EmptyTrash::new(metadata, garbage));
+        let day = self.config.lifecycle_day;
+        self.start(RuleRunner { metadata: metadata(), day, garbage: garbage() }, Lifecycle::new);
+        self.start(RewrapKeys { metadata: metadata(), keys: self.keys.clone() }, identity);
+        self.start((shards(), given_up), |(shards, given_up)| RemoveGivenUp::new(shards, given_up));
+    }
+
+    /// Runs a job that `make` builds from `uses`, again each time that the runner restarts it. `make` is a
+    /// plain function, so it cannot capture anything else.
+    fn start<U: Clone + Send + Sync + 'static, W: Work>(&self, uses: U, make: fn(U) -> W) {
+        self.works.run(move || make(uses.clone()));
     }
 }

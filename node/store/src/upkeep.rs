@@ -13,7 +13,6 @@ pub(crate) mod pace;
 pub(crate) mod planner;
 pub(crate) mod poll;
 pub(crate) mod rebalance;
-pub(crate) mod rebuild;
 pub(crate) mod repair;
 pub(crate) mod rewrap;
 pub(crate) mod scrub;

@@ -24,6 +24,6 @@ pub(crate) mod walk;
 pub(crate) use bell::Bell;
 pub(crate) use control::SiteLog;
 pub use control::{NodeWorks, WorkError};
-pub(crate) use runner::{Log, Works};
+pub(crate) use runner::{Log, StepWaiter, Works};
 pub use status::{WorkFault, WorkProgress, WorkState, WorkStatus};
 pub use step::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};

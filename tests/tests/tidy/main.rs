@@ -16,6 +16,7 @@ mod licences;
 mod links;
 mod names;
 mod planted;
+mod store_parts;
 mod tree;
 mod words;
 

@@ -8,7 +8,7 @@ use mucura_s3_wire::config::attributes::{
 };
 use mucura_s3_wire::request::GetObjectAttributes;
 use mucura_s3_wire::time::http_date;
-use mucura_store::{ObjectInfo, StoreError};
+use mucura_store::ObjectInfo;
 
 use crate::access::grant::{Granted, Object};
 use crate::answer::Answer;
@@ -60,9 +60,7 @@ async fn parts_of(
     object: &ObjectInfo,
     request: &GetObjectAttributes,
 ) -> Result<Option<PartsAttributes>, Failure> {
-    if object.record.body == Body::Elsewhere && object.record.summary.etag.parts.is_some() {
-        return Err(StoreError::Elsewhere.into());
-    }
+    object.check_parts_are_known()?;
     let (Body::Parts(upload), Some(count)) = (&object.record.body, object.record.summary.etag.parts) else {
         return Ok(None);
     };

@@ -28,9 +28,7 @@ pub(crate) async fn part_span(
 ) -> Result<PartOfObject, Failure> {
     let summary = &object.record.summary;
     let count = summary.etag.parts;
-    if object.record.body == Body::Elsewhere && count.is_some() {
-        return Err(StoreError::Elsewhere.into());
-    }
+    object.check_parts_are_known()?;
     let Body::Parts(upload) = &object.record.body else {
         let whole = ByteSpan { start: 0, end: summary.size };
         return match number {

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
 use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
@@ -37,7 +38,7 @@ impl Tasks {
     /// `None` if too many tasks run.
     pub(crate) fn spawn<T: Send + 'static>(
         &self,
-        task: impl Future<Output = T> + Send + 'static,
+        task: BoxFuture<'static, T>,
     ) -> Option<JoinHandle<Option<T>>> {
         let permit = self.free.clone().try_acquire_owned().ok()?;
         let task = self.cancel.clone().run_until_cancelled_owned(task);
@@ -66,8 +67,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_task_that_does_not_end_in_time_is_cancelled() {
         let tasks = Tasks::default();
-        let short = tasks.spawn(tokio::time::sleep(Duration::from_secs(1))).unwrap();
-        let long = tasks.spawn(std::future::pending::<()>()).unwrap();
+        let short = tasks.spawn(Box::pin(tokio::time::sleep(Duration::from_secs(1)))).unwrap();
+        let long = tasks.spawn(Box::pin(std::future::pending::<()>())).unwrap();
         tasks.end(Instant::now() + Duration::from_secs(2)).await;
         assert_eq!(short.await.unwrap(), Some(()));
         assert_eq!(long.await.unwrap(), None);
@@ -76,7 +77,7 @@ mod tests {
     #[tokio::test]
     async fn clients_that_hang_up_cannot_pile_up_tasks() {
         let tasks = Tasks::default();
-        let running = || tasks.spawn(std::future::pending::<()>());
+        let running = || tasks.spawn(Box::pin(std::future::pending::<()>()));
         assert!((0..TASKS_MAX).all(|_| running().is_some()));
         assert!(running().is_none());
         tasks.end(Instant::now()).await;

@@ -15,8 +15,8 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::body::reader::ObjectReader;
 use crate::error::StoreError;
+use crate::objects::Objects;
 use crate::objects::object::ObjectStream;
-use crate::store::Inner;
 
 /// Bytes that are handed to the connection at a time.
 const PIECE_BYTES: usize = 128 << 10;
@@ -53,13 +53,15 @@ impl ObjectReader {
     ///
     /// # Errors
     /// As [`ObjectReader::open`].
-    pub async fn open_for_client(&self, range: Range<u64>) -> Result<ObjectStream, StoreError> {
-        let reader = self.clone();
-        let open = move |range| {
-            let reader = reader.clone();
-            async move { reader.open(range).await }.boxed()
-        };
-        self.inner.stream_slowly(Arc::new(open), range).await
+    pub fn open_for_client(&self, range: Range<u64>) -> BoxFuture<'_, Result<ObjectStream, StoreError>> {
+        Box::pin(async move {
+            let reader = self.clone();
+            let open = move |range| {
+                let reader = reader.clone();
+                async move { reader.open(range).await }.boxed()
+            };
+            self.objects.stream_slowly(Arc::new(open), range).await
+        })
     }
 }
 
@@ -67,7 +69,7 @@ impl ObjectReader {
 pub(crate) type Open =
     Arc<dyn Fn(Range<u64>) -> BoxFuture<'static, Result<ObjectStream, StoreError>> + Send + Sync>;
 
-impl Inner {
+impl Objects {
     /// Streams a range of what `open` reads to somebody who may be slow.
     pub(crate) async fn stream_slowly(
         self: &Arc<Self>,
@@ -84,7 +86,7 @@ impl Inner {
         }
         let (pieces, sent) = mpsc::channel(PIECES_MAX + 1);
         let client = Client {
-            inner: self.clone(),
+            objects: self.clone(),
             open,
             range,
             ahead: Some(ahead),
@@ -100,7 +102,7 @@ impl Inner {
 
 /// A client that reads an object.
 struct Client {
-    inner: Arc<Inner>,
+    objects: Arc<Objects>,
     open: Open,
     /// What is still to be sent.
     range: Range<u64>,
@@ -128,7 +130,7 @@ impl Client {
     /// Waits until the connection has room for another piece. If that takes long, gives back what was read ahead.
     async fn wait(&mut self, window: &Arc<Semaphore>) -> Option<OwnedSemaphorePermit> {
         let mut room = Box::pin(window.clone().acquire_owned());
-        let patience = match self.inner.pools.reads_are_short() {
+        let patience = match self.objects.chunks.pools.reads_are_short() {
             true => PATIENCE_WHEN_SHORT,
             false => PATIENCE,
         };

@@ -1,48 +1,17 @@
 //! Writes bodies: small ones into the metadata, others in chunks whose shards go to a write quorum of drives.
 
-use std::pin::pin;
-use std::sync::Arc;
-use std::time::Duration;
-
+use futures_util::future::BoxFuture;
 use mucura_metadata::Written;
-use mucura_s3_wire::checksum::{BodyHasher, Digests};
-use mucura_types::{BucketId, INLINE_BYTES_MAX, Timestamp, UserId};
-use tokio::time::{Instant, timeout};
+use mucura_s3_wire::checksum::BodyHasher;
+use mucura_types::{INLINE_BYTES_MAX, Timestamp};
 
 use crate::body::note::{BodyNote, BodyOf};
 use crate::body::request_body::{Body, BodyFailed, BodySize};
 use crate::body::source::Source;
-use crate::body::upload::{LOOK_EVERY, Upload};
+use crate::chunk_io::write::{Label, StoredBody};
+use crate::chunk_io::written_shards::WrittenShards;
 use crate::error::StoreError;
-use crate::gateway::Session;
-use crate::store::Inner;
-use crate::upkeep::cleanup::WrittenShards;
-
-/// How long an upload waits for a session, if there is none.
-const SESSION_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// The object that a body belongs to. Every shard has it in its header, so that metadata can be rebuilt from
-/// the drives.
-#[derive(Clone)]
-pub(crate) struct Label {
-    pub(crate) bucket: BucketId,
-    pub(crate) owner: UserId,
-    pub(crate) key: String,
-    pub(crate) note: BodyNote,
-}
-
-/// A body that is on stable storage, but not committed yet. If it is dropped without a call of
-/// [`WrittenShards::hold`], its shards are removed.
-pub(crate) struct StoredBody {
-    pub(crate) written: Written,
-    /// Bytes that the source of the body supplied.
-    pub(crate) size: u64,
-    pub(crate) digests: Digests,
-    pub(crate) shards: WrittenShards,
-    /// The session that the shards were written under. As long as it is held here it is not ended, which must
-    /// not happen before the commit is answered.
-    pub(crate) session: Option<Arc<Session>>,
-}
+use crate::objects::Objects;
 
 impl From<BodyFailed> for StoreError {
     fn from(BodyFailed: BodyFailed) -> Self {
@@ -50,65 +19,39 @@ impl From<BodyFailed> for StoreError {
     }
 }
 
-impl Inner {
+impl Objects {
     /// What the shards of a body that begins now say of it.
     pub(crate) fn body_note(&self, size: BodySize, of: BodyOf) -> BodyNote {
         let size = match size {
             BodySize::Exact(size) => Some(size),
             BodySize::AtMost(_) => None,
         };
-        BodyNote { begun: Timestamp(self.consensus.clock().now_ms()), size, salt: None, of }
+        BodyNote { begun: Timestamp(self.metadata.consensus.clock().now_ms()), size, salt: None, of }
     }
 
     /// Stores a body. A small one will be part of the metadata command; others are in chunks, which are
     /// durable when this returns.
-    pub(crate) async fn write_body(
-        self: &Arc<Self>,
-        body: &mut dyn Body,
+    pub(crate) fn write_body<'a>(
+        &'a self,
+        body: &'a mut dyn Body,
         size: BodySize,
         label: Label,
-    ) -> Result<StoredBody, StoreError> {
-        // The commit would be refused, but only after all bytes have been stored.
-        self.room.check()?;
-        let plan = body.plan();
-        let mut source = Source::new(body, size.most());
-        if let Some(memory) = read_small(&mut source, size).await? {
-            let mut hashing = BodyHasher::new(plan);
-            hashing.update(&memory);
-            let sealed = self.site_keys().seal(BODY_PURPOSE, &memory, &*self.runtime.entropy)?;
-            let shards = WrittenShards::none();
-            let (written, size) = (Written::Inline(sealed.into()), memory.len() as u64);
-            return Ok(StoredBody { written, size, digests: hashing.finish(), shards, session: None });
-        }
-        let session = self.gateway.session(Instant::now() + SESSION_TIMEOUT).await?;
-        let mut upload = Upload::begin(self, &label, &session, size.most(), plan).await?;
-        loop {
-            let piece = {
-                let mut next = pin!(source.next());
-                loop {
-                    let began = Instant::now();
-                    let piece = timeout(LOOK_EVERY, &mut next).await;
-                    upload.note_wait(began.elapsed());
-                    match piece {
-                        Ok(piece) => break piece?,
-                        Err(_) => upload.look().await?,
-                    }
-                }
-            };
-            match piece {
-                Some(piece) => {
-                    upload.take(piece).await?;
-                    // A client that sends a few bytes now and then is never silent for long.
-                    upload.look().await?;
-                }
-                None => break,
+    ) -> BoxFuture<'a, Result<StoredBody, StoreError>> {
+        Box::pin(async move {
+            // The commit would be refused, but only after all bytes have been stored.
+            self.metadata.room.check()?;
+            let plan = body.plan();
+            let mut source = Source::new(body, size.most());
+            if let Some(memory) = read_small(&mut source, size).await? {
+                let mut hashing = BodyHasher::new(plan);
+                hashing.update(&memory);
+                let sealed = self.keys.site_keys().seal(BODY_PURPOSE, &memory, &*self.keys.entropy)?;
+                let shards = WrittenShards::none();
+                let (written, size) = (Written::Inline(sealed.into()), memory.len() as u64);
+                return Ok(StoredBody { written, size, digests: hashing.finish(), shards, session: None });
             }
-        }
-        let stored = upload.finish(session.clone()).await?;
-        match size {
-            BodySize::Exact(size) if size != stored.size => Err(StoreError::Body),
-            _ => Ok(stored),
-        }
+            self.chunks.write(source, size, plan, &label).await
+        })
     }
 }
 

@@ -4,19 +4,21 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use mucura_metadata::{Encryption, EncryptionMethod, Seal};
 use mucura_s3_wire::checksum::Digests;
 use mucura_types::BucketId;
 
 use crate::body::request_body::{Body, BodySize};
-use crate::body::write::{Label, StoredBody};
+use crate::chunk_io::write::{Label, StoredBody};
+use crate::encryption::node_keys::NodeKeys;
 use crate::encryption::{
     BodyKey, BodySalt, CustomerKey, DataKey, KeyContext, KeyError, KeyId, SealedKey, SealedLayout,
     SealingBody, WrappedKey,
 };
 use crate::error::StoreError;
 use crate::fresh::Fresh;
-use crate::store::Inner;
+use crate::objects::Objects;
 
 /// The key that wraps the data key of a new object.
 #[derive(Debug)]
@@ -33,7 +35,7 @@ pub enum SealWith {
     },
 }
 
-impl Inner {
+impl NodeKeys {
     /// A data key for a new object, and its wrapped form, which is stored in the record of the object.
     pub(crate) fn new_data_key(
         &self,
@@ -41,9 +43,9 @@ impl Inner {
         bucket: BucketId,
         key: &str,
     ) -> Result<(DataKey, Encryption), StoreError> {
-        let (context, entropy) = (KeyContext { bucket, key }, &*self.runtime.entropy);
+        let (context, entropy) = (KeyContext { bucket, key }, &*self.entropy);
         let data_key = DataKey::random(entropy).map_err(internal)?;
-        let by_site = || Ok(self.keys.ring().wrap(&data_key, context, entropy)?.to_bytes());
+        let by_site = || Ok(self.encryption.ring().wrap(&data_key, context, entropy)?.to_bytes());
         let (method, wrapped_key) = match with {
             SealWith::Site => (EncryptionMethod::SseS3, by_site()),
             SealWith::Kms { key_id } => (EncryptionMethod::SseKms { key_id: key_id.clone() }, by_site()),
@@ -74,31 +76,35 @@ impl Inner {
             });
         }
         let wrapped = WrappedKey::from_bytes(&encryption.wrapped_key).map_err(internal)?;
-        self.keys.ring().unwrap(&wrapped, context).map_err(|error| match error {
+        self.encryption.ring().unwrap(&wrapped, context).map_err(|error| match error {
             KeyError::UnknownKey(KeyId(number)) => StoreError::NoKey { number },
             other => internal(other),
         })
     }
+}
 
+impl Objects {
     /// Stores a body, encrypted if `data_key` is given. Size and digests are those of the plaintext.
-    pub(crate) async fn store_body(
-        self: &Arc<Self>,
-        body: &mut dyn Body,
+    pub(crate) fn store_body<'a>(
+        &'a self,
+        body: &'a mut dyn Body,
         size: BodySize,
-        data_key: Option<&DataKey>,
+        data_key: Option<&'a DataKey>,
         label: Label,
-    ) -> Result<(StoredBody, Option<Seal>, Digests), StoreError> {
-        if let Some(data_key) = data_key {
-            let (stored, seal, digests) = self.write_sealed(body, size, data_key, label).await?;
-            return Ok((stored, Some(seal), digests));
-        }
-        let stored = self.write_body(body, size, label).await?;
-        let digests = stored.digests.clone();
-        Ok((stored, None, digests))
+    ) -> BoxFuture<'a, Result<(StoredBody, Option<Seal>, Digests), StoreError>> {
+        Box::pin(async move {
+            if let Some(data_key) = data_key {
+                let (stored, seal, digests) = self.write_sealed(body, size, data_key, label).await?;
+                return Ok((stored, Some(seal), digests));
+            }
+            let stored = self.write_body(body, size, label).await?;
+            let digests = stored.digests.clone();
+            Ok((stored, None, digests))
+        })
     }
 
     async fn write_sealed(
-        self: &Arc<Self>,
+        &self,
         body: &mut dyn Body,
         size: BodySize,
         data_key: &DataKey,
@@ -112,10 +118,10 @@ impl Inner {
             BodySize::Exact(size) => BodySize::Exact(sealed_len(size)?),
             BodySize::AtMost(size) => BodySize::AtMost(sealed_len(size)?),
         };
-        let salt = BodySalt::random(&*self.runtime.entropy).map_err(internal)?;
+        let salt = BodySalt::random(&*self.keys.entropy).map_err(internal)?;
         label.note.salt = Some(salt.0);
         let key = Arc::new(BodyKey::derive(data_key, salt).map_err(internal)?);
-        let mut sealing = SealingBody::new(body, size, key, self.runtime.blocking.clone());
+        let mut sealing = SealingBody::new(body, size, key, self.chunks.blocking.clone());
         let stored = self.write_body(&mut sealing, sealed, label).await;
         let mut stored = stored.map_err(|error| sealing.take_error().unwrap_or(error))?;
         let digests = sealing.digests().cloned();
@@ -140,7 +146,7 @@ impl Fresh {
         encryption: &Encryption,
         customer: Option<&CustomerKey>,
     ) -> Result<(), StoreError> {
-        self.store.inner().data_key(encryption, bucket, key, customer).map(|_| ())
+        self.store.node_keys().data_key(encryption, bucket, key, customer).map(|_| ())
     }
 }
 

@@ -110,10 +110,9 @@ impl Store {
     /// # Errors
     /// [`KeysRefused`]: the node goes on with the keys that it had.
     pub fn use_keys(&self, keys: KeyRing) -> Result<(), KeysRefused> {
-        let inner = self.inner();
         // Locked meanwhile, or old site keys could come back into the ring.
-        let site_keys = inner.site_keys.read().unwrap_or_else(PoisonError::into_inner);
-        inner.keys.replace(keys, &site_keys)
+        let site_keys = self.node_keys().site_keys.read().unwrap_or_else(PoisonError::into_inner);
+        self.node_keys().encryption.replace(keys, &site_keys)
     }
 
     /// Replaces the site keys of this node.
@@ -121,21 +120,20 @@ impl Store {
     /// # Errors
     /// `Internal`: the cipher does not take a key. The node goes on with the keys that it had.
     pub fn use_site_keys(&self, ring: SiteKeyRing) -> Result<(), StoreError> {
-        let inner = self.inner();
-        let mut site_keys = inner.site_keys.write().unwrap_or_else(PoisonError::into_inner);
-        inner.keys.follow(&ring)?;
+        let mut site_keys = self.node_keys().site_keys.write().unwrap_or_else(PoisonError::into_inner);
+        self.node_keys().encryption.follow(&ring)?;
         *site_keys = Arc::new(ring);
         Ok(())
     }
 
     /// The site keys of this node.
     pub fn site_keys(&self) -> Arc<SiteKeyRing> {
-        self.inner().site_keys()
+        self.node_keys().site_keys()
     }
 
     /// The encryption keys that this node has.
     pub fn own_keys(&self) -> KeysStatus {
-        self.inner().keys.status()
+        self.node_keys().encryption.status()
     }
 }
 

@@ -30,7 +30,7 @@ impl Store {
         deadline: Instant,
     ) -> Result<BucketId, StoreError> {
         let command = Command::CreateBucket { name: name.to_owned(), owner, limit: BUCKETS_MAX, settings };
-        match self.inner().gateway.once_from(origin, command, deadline).await? {
+        match self.metadata().gateway.once_from(origin, command, deadline).await? {
             Reply::Bucket(id) => Ok(id),
             other => Err(StoreError::internal(format!("a bucket was answered {other:?}"))),
         }
@@ -48,7 +48,7 @@ impl Store {
         deadline: Instant,
     ) -> Result<(), StoreError> {
         let command = Command::DeleteBucket { name: name.to_owned(), id };
-        self.inner().gateway.once_from(origin, command, deadline).await.map(|_| ())
+        self.metadata().gateway.once_from(origin, command, deadline).await.map(|_| ())
     }
 
     /// Changes a setting of a bucket.
@@ -63,7 +63,7 @@ impl Store {
         deadline: Instant,
     ) -> Result<(), StoreError> {
         let command = Command::ChangeBucket { bucket, change };
-        self.inner().gateway.once_from(origin, command, deadline).await.map(|_| ())
+        self.metadata().gateway.once_from(origin, command, deadline).await.map(|_| ())
     }
 }
 
@@ -81,7 +81,7 @@ impl Fresh {
     /// # Errors
     /// `Unavailable`, `Internal`.
     pub async fn list_objects(&self, bucket: BucketId, query: ListQuery) -> Result<ListPage, StoreError> {
-        self.store.inner().scan(move |view| metadata::list_objects(view, bucket, &query)).await
+        self.store.metadata().scan(move |view| metadata::list_objects(view, bucket, &query)).await
     }
 
     /// A page of the versions of a bucket.
@@ -93,7 +93,7 @@ impl Fresh {
         bucket: BucketId,
         query: VersionQuery,
     ) -> Result<VersionPage, StoreError> {
-        self.store.inner().scan(move |view| metadata::list_versions(view, bucket, &query)).await
+        self.store.metadata().scan(move |view| metadata::list_versions(view, bucket, &query)).await
     }
 
     /// A configuration document of a bucket, such as its policy; `None` if it has none.

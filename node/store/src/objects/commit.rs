@@ -1,79 +1,82 @@
 //! Commits stored bodies, by which they become visible.
 
-use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use mucura_metadata::{ChunkRecord, Command, Origin, Rejection, Reply, ShardException, Written};
 use mucura_types::{ChunkId, WriteId};
 use tokio::time::Instant;
 
-use crate::body::write::StoredBody;
+use crate::chunk_io::write::StoredBody;
 use crate::error::StoreError;
+use crate::objects::Objects;
 use crate::shards::ShardRef;
 use crate::site::topology::{Target, Topology};
-use crate::store::Inner;
 
 /// How long the commit of a stored body may take.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(15);
 /// How often a commit is tried at most while drives are added, replaced or removed.
 const EPOCHS_MAX: usize = 4;
 
-impl Inner {
+impl Objects {
     /// Commits a stored body by the command that `command` builds. If the command is refused for certain, the
     /// shards of the body are removed.
-    pub(crate) async fn commit(
-        self: &Arc<Self>,
+    pub(crate) fn commit<'a>(
+        &'a self,
         stored: StoredBody,
-        origin: &Origin,
-        command: impl Fn(Written) -> Command,
-    ) -> Result<Reply, StoreError> {
-        let StoredBody { mut written, mut shards, session: _session, .. } = stored;
-        // The caller may drop this future at any `await`, also when the command is on its way. So from here
-        // on the shards stay, unless the command is clearly refused.
-        shards.hold();
-        let deadline = Instant::now() + COMMIT_TIMEOUT;
-        let mut epochs = 0;
-        let result = loop {
-            let result = self.gateway.once_from(origin.clone(), command(written.clone()), deadline).await;
-            let Err(StoreError::Rejected(Rejection::StaleEpoch { .. })) = &result else {
-                break result;
-            };
-            epochs += 1;
-            // Drives were added, replaced or removed while the body was written. The write is still good if
-            // enough of its shards are on drives that are as they were.
-            let topology = match self.topology().await {
-                Ok(topology) => topology,
-                Err(error) => break Err(error),
-            };
-            let stands = match &mut written {
-                Written::Chunks { write, epoch, chunks } if epochs < EPOCHS_MAX => {
-                    *epoch = topology.epoch;
-                    let stands = strike_lost(chunks, shards.all(), &topology);
-                    place_anew(*write, chunks, &topology);
-                    stands
+        origin: &'a Origin,
+        command: &'a (dyn Fn(Written) -> Command + Sync),
+    ) -> BoxFuture<'a, Result<Reply, StoreError>> {
+        Box::pin(async move {
+            let StoredBody { mut written, mut shards, session: _session, .. } = stored;
+            // The caller may drop this future at any `await`, also when the command is on its way. So from
+            // here on the shards stay, unless the command is clearly refused.
+            shards.hold();
+            let deadline = Instant::now() + COMMIT_TIMEOUT;
+            let mut epochs = 0;
+            let result = loop {
+                let result =
+                    self.metadata.gateway.once_from(origin.clone(), command(written.clone()), deadline).await;
+                let Err(StoreError::Rejected(Rejection::StaleEpoch { .. })) = &result else {
+                    break result;
+                };
+                epochs += 1;
+                // Drives were added, replaced or removed while the body was written. The write is still good
+                // if enough of its shards are on drives that are as they were.
+                let topology = match self.metadata.topology().await {
+                    Ok(topology) => topology,
+                    Err(error) => break Err(error),
+                };
+                let stands = match &mut written {
+                    Written::Chunks { write, epoch, chunks } if epochs < EPOCHS_MAX => {
+                        *epoch = topology.epoch;
+                        let stands = strike_lost(chunks, shards.all(), &topology);
+                        place_anew(*write, chunks, &topology);
+                        stands
+                    }
+                    _ => false,
+                };
+                if !stands {
+                    break Err(StoreError::unavailable("drives changed while the object was written"));
                 }
-                _ => false,
+                tracing::debug!("drives changed under a write; it stands");
             };
-            if !stands {
-                break Err(StoreError::unavailable("drives changed while the object was written"));
+            match &result {
+                // The command can get these answers although an earlier attempt was carried out. So the
+                // shards stay.
+                Err(StoreError::Rejected(
+                    Rejection::SessionEnded | Rejection::WriteSessionEnded | Rejection::SequenceForgotten,
+                )) => {}
+                Err(
+                    StoreError::Rejected(_)
+                    | StoreError::Unavailable { .. }
+                    | StoreError::MetadataFull
+                    | StoreError::Busy,
+                ) => shards.give_up(),
+                Ok(_) | Err(_) => {}
             }
-            tracing::debug!("drives changed under a write; it stands");
-        };
-        match &result {
-            // The command can get these answers although an earlier attempt was carried out. So the shards
-            // stay.
-            Err(StoreError::Rejected(
-                Rejection::SessionEnded | Rejection::WriteSessionEnded | Rejection::SequenceForgotten,
-            )) => {}
-            Err(
-                StoreError::Rejected(_)
-                | StoreError::Unavailable { .. }
-                | StoreError::MetadataFull
-                | StoreError::Busy,
-            ) => shards.give_up(),
-            Ok(_) | Err(_) => {}
-        }
-        result
+            result
+        })
     }
 }
 

@@ -7,10 +7,12 @@ use mucura_metadata::{
 use mucura_types::Timestamp;
 use tokio::time::Instant;
 
+use crate::encryption::node_keys::NodeKeys;
 use crate::error::StoreError;
 use crate::fresh::Fresh;
 use crate::objects::users::ROOT_USER;
-use crate::store::{Inner, Store};
+use crate::site::metadata::SiteMetadata;
+use crate::store::Store;
 
 /// How many events wait for a target, and how many it lost.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,12 +41,13 @@ impl Store {
         others: OtherUsers,
         deadline: Instant,
     ) -> Result<(), StoreError> {
-        let inner = self.inner();
-        let seal = |secret| inner.site_keys().seal(purpose(name).as_bytes(), secret, &*inner.runtime.entropy);
+        let seal = |secret| {
+            self.node_keys().site_keys().seal(purpose(name).as_bytes(), secret, &*self.runtime().entropy)
+        };
         let sealed_secret = secret.map(seal).transpose()?.map(Into::into);
         let users = TargetUsers { owner: ROOT_USER, others };
         let new = NewWebhook { name: name.to_owned(), url: url.to_owned(), sealed_secret, users };
-        inner.gateway.once(Command::AddWebhook(new), deadline).await.map(|_| ())
+        self.metadata().gateway.once(Command::AddWebhook(new), deadline).await.map(|_| ())
     }
 
     /// Replaces the list of users besides the owner whose buckets may send events to a queue or a webhook.
@@ -58,7 +61,7 @@ impl Store {
         deadline: Instant,
     ) -> Result<(), StoreError> {
         let command = Command::SetTargetUsers { target, others };
-        self.inner().gateway.once(command, deadline).await.map(|_| ())
+        self.metadata().gateway.once(command, deadline).await.map(|_| ())
     }
 
     /// Removes a webhook and the events that wait for it.
@@ -68,7 +71,7 @@ impl Store {
     /// what is left.
     pub async fn remove_webhook(&self, name: &str, deadline: Instant) -> Result<(), StoreError> {
         let command = || Command::RemoveWebhook { name: name.to_owned() };
-        while self.inner().gateway.once(command(), deadline).await? == Reply::More {}
+        while self.metadata().gateway.once(command(), deadline).await? == Reply::More {}
         Ok(())
     }
 
@@ -82,11 +85,11 @@ impl Store {
         through: u64,
         deadline: Instant,
     ) -> Result<(), StoreError> {
-        self.inner().drop_events(target, through, deadline).await
+        self.metadata().drop_events(target, through, deadline).await
     }
 }
 
-impl Inner {
+impl SiteMetadata {
     pub(crate) async fn drop_events(
         &self,
         target: &EventTarget,
@@ -97,7 +100,9 @@ impl Inner {
         while self.gateway.repeatable(command(), deadline).await? == Reply::More {}
         Ok(())
     }
+}
 
+impl NodeKeys {
     /// The secret of a webhook, decrypted; `None` if it has none.
     pub(crate) fn webhook_secret(
         &self,

@@ -5,6 +5,7 @@ use std::pin::Pin;
 
 use bytes::Bytes;
 use futures_util::StreamExt;
+use futures_util::future::BoxFuture;
 use mucura_metadata::{
     Attributes, ChangeVersion, Checksum, ChecksumAlgorithm, Command, DeleteObject, ETag, Origin, PutObject,
     Reply, VersionId, VersionRecord, WriteCondition, Written,
@@ -15,10 +16,12 @@ use tokio::time::Instant;
 
 use crate::body::digest::{Sums, checksum_record};
 use crate::body::note::BodyOf;
+use crate::body::remote::Location;
 use crate::body::request_body::{Body, BodyFailed, BodySize};
-use crate::body::write::Label;
+use crate::chunk_io::write::Label;
 use crate::encryption::encrypted::SealWith;
 use crate::error::StoreError;
+use crate::objects::Objects;
 use crate::store::Store;
 
 pub use crate::body::read::ObjectStream;
@@ -39,6 +42,17 @@ impl ObjectInfo {
     /// Whether this is not an object but a delete marker, which hides the versions before it.
     pub fn is_delete_marker(&self) -> bool {
         self.record.summary.delete_marker
+    }
+
+    /// Checks that this site knows the parts of the version, if it was uploaded in parts.
+    ///
+    /// # Errors
+    /// `Elsewhere`: the parts have not arrived from another site yet.
+    pub fn check_parts_are_known(&self) -> Result<(), StoreError> {
+        if self.record.summary.etag.parts.is_some() && !Location::of(&self.record.body).is_held() {
+            return Err(StoreError::Elsewhere);
+        }
+        Ok(())
     }
 }
 
@@ -104,62 +118,12 @@ impl Store {
     /// # Errors
     /// After `TimedOut`, and after a rejection because the session ended, the object may be visible or become
     /// so. After any other [`StoreError`] it is not.
-    pub async fn put_object(
-        &self,
+    pub fn put_object<'a>(
+        &'a self,
         request: PutObjectRequest,
-        body: &mut dyn Body,
-    ) -> Result<Stored, StoreError> {
-        self.store_object(request, None, body).await
-    }
-
-    /// The same for an object that is brought back: `written` is when a client wrote it.
-    pub(crate) async fn store_object(
-        &self,
-        request: PutObjectRequest,
-        written: Option<Timestamp>,
-        body: &mut dyn Body,
-    ) -> Result<Stored, StoreError> {
-        let inner = self.inner();
-        let mut attributes = request.attributes;
-        let data_key = match &request.seal {
-            None => None,
-            Some(with) => {
-                let (data_key, encryption) = inner.new_data_key(with, request.bucket, &request.key)?;
-                attributes.encryption = Some(encryption);
-                Some(data_key)
-            }
-        };
-        let note = inner.body_note(request.size, BodyOf::Object(attributes.clone()));
-        let label = Label { bucket: request.bucket, owner: request.owner, key: request.key.clone(), note };
-        let (stored, seal, digests) = inner.store_body(body, request.size, data_key.as_ref(), label).await?;
-        let Sums { md5, sums, checksum } = Sums::of(&digests, body.check(&digests)?)?;
-        let etag = ETag { md5, parts: None };
-        let size = stored.size;
-        let command = |body: Written| {
-            let put = PutObject {
-                bucket: request.bucket,
-                key: Bytes::from(request.key.clone()),
-                owner: request.owner,
-                size,
-                etag,
-                checksum: Some(checksum.clone()),
-                adler32: sums.adler32,
-                attributes: attributes.clone(),
-                body,
-                seal,
-                condition: request.condition.clone(),
-            };
-            match written {
-                None => Command::PutObject(put),
-                Some(written) => Command::BringBack { put, written },
-            }
-        };
-        match inner.commit(stored, &request.origin, command).await? {
-            Reply::Stored { order, modified, null } => {
-                Ok(Stored { size: Some(size), ..Stored::new(order, modified, null, etag, Some(checksum)) })
-            }
-            other => Err(StoreError::internal(format!("a put was answered {other:?}"))),
-        }
+        body: &'a mut dyn Body,
+    ) -> BoxFuture<'a, Result<Stored, StoreError>> {
+        self.objects().store_object(request, None, body)
     }
 
     /// Deletes an object, or one version of it.
@@ -172,7 +136,7 @@ impl Store {
         origin: Origin,
         deadline: Instant,
     ) -> Result<Deleted, StoreError> {
-        match self.inner().gateway.once_from(origin, Command::DeleteObject(delete), deadline).await? {
+        match self.metadata().gateway.once_from(origin, Command::DeleteObject(delete), deadline).await? {
             Reply::Deleted { existed, version, marker } => Ok(Deleted { existed, version, marker }),
             other => Err(StoreError::internal(format!("a deletion was answered {other:?}"))),
         }
@@ -189,10 +153,67 @@ impl Store {
         origin: Origin,
         deadline: Instant,
     ) -> Result<VersionId, StoreError> {
-        match self.inner().gateway.once_from(origin, Command::ChangeVersion(change), deadline).await? {
+        match self.metadata().gateway.once_from(origin, Command::ChangeVersion(change), deadline).await? {
             Reply::Changed { version } => Ok(version),
             other => Err(StoreError::internal(format!("a change was answered {other:?}"))),
         }
+    }
+}
+
+impl Objects {
+    /// Stores an object. For one that is recovered from its shards, `written` is when a client wrote it.
+    pub(crate) fn store_object<'a>(
+        &'a self,
+        request: PutObjectRequest,
+        written: Option<Timestamp>,
+        body: &'a mut dyn Body,
+    ) -> BoxFuture<'a, Result<Stored, StoreError>> {
+        Box::pin(async move {
+            let mut attributes = request.attributes;
+            let data_key = match &request.seal {
+                None => None,
+                Some(with) => {
+                    let (data_key, encryption) =
+                        self.keys.new_data_key(with, request.bucket, &request.key)?;
+                    attributes.encryption = Some(encryption);
+                    Some(data_key)
+                }
+            };
+            let note = self.body_note(request.size, BodyOf::Object(attributes.clone()));
+            let label =
+                Label { bucket: request.bucket, owner: request.owner, key: request.key.clone(), note };
+            let (stored, seal, digests) =
+                self.store_body(body, request.size, data_key.as_ref(), label).await?;
+            let Sums { md5, sums, checksum } = Sums::of(&digests, body.check(&digests)?)?;
+            let etag = ETag { md5, parts: None };
+            let size = stored.size;
+            let command = |body: Written| {
+                let put = PutObject {
+                    bucket: request.bucket,
+                    key: Bytes::from(request.key.clone()),
+                    owner: request.owner,
+                    size,
+                    etag,
+                    checksum: Some(checksum.clone()),
+                    adler32: sums.adler32,
+                    attributes: attributes.clone(),
+                    body,
+                    seal,
+                    condition: request.condition.clone(),
+                };
+                match written {
+                    None => Command::PutObject(put),
+                    Some(written) => Command::BringBack { put, written },
+                }
+            };
+            match self.commit(stored, &request.origin, &command).await? {
+                Reply::Stored { order, modified, null } => Ok(Stored {
+                    size: Some(size),
+                    ..Stored::new(order, modified, null, etag, Some(checksum))
+                }),
+                other => Err(StoreError::internal(format!("a put was answered {other:?}"))),
+            }
+        })
     }
 }
 

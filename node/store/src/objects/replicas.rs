@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::FutureExt as _;
+use futures_util::future::BoxFuture;
 use mucura_metadata::{
     Body, BucketRecord, COUNTED_CHANGES_MAX, Command, Encryption, EncryptionMethod, Lag, Origin, PartRecord,
     Rejection, Replication, Reply, Scope, Seal, SentItem, SentVersion, TakeBody, TakenPart, VersionRecord,
@@ -21,13 +22,16 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use crate::body::note::BodyOf;
+use crate::body::remote::{Location, NOT_SENT};
 use crate::body::request_body::{Body as RequestBody, BodySize};
-use crate::body::write::{BODY_PURPOSE, Label};
+use crate::body::write::BODY_PURPOSE;
+use crate::chunk_io::write::Label;
+use crate::encryption::node_keys::NodeKeys;
 use crate::encryption::{DataKey, KeyContext, WrappedKey};
 use crate::error::StoreError;
 use crate::fresh::Fresh;
 use crate::objects::object::{ObjectInfo, ObjectStream};
-use crate::store::{Inner, Store};
+use crate::store::Store;
 
 /// How long a part waits for a session, if there is none.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(5);
@@ -41,7 +45,7 @@ impl Store {
     pub fn open_versions(&self, bucket: BucketId, versions: &mut [SentVersion]) -> Result<(), StoreError> {
         for SentVersion { key, version, .. } in versions {
             if let Some(version) = version {
-                self.inner().open_version(bucket, key, version)?;
+                self.node_keys().open_version(bucket, key, version)?;
             }
         }
         Ok(())
@@ -54,7 +58,7 @@ impl Store {
     pub fn seal_versions(&self, bucket: BucketId, versions: &mut [SentVersion]) -> Result<(), StoreError> {
         for SentVersion { key, version, .. } in versions {
             if let Some(version) = version {
-                self.inner().seal_version(bucket, key, version)?;
+                self.node_keys().seal_version(bucket, key, version)?;
             }
         }
         Ok(())
@@ -65,7 +69,7 @@ impl Store {
     /// # Errors
     /// `Internal`.
     pub fn open_secrets(&self, items: &mut [SentItem]) -> Result<(), StoreError> {
-        let ring = self.inner().site_keys();
+        let ring = self.node_keys().site_keys();
         each_secret(items, |access_key, sealed| ring.open(access_key.as_bytes(), sealed))
     }
 
@@ -74,7 +78,7 @@ impl Store {
     /// # Errors
     /// `Internal`.
     pub fn seal_secrets(&self, items: &mut [SentItem]) -> Result<(), StoreError> {
-        let (ring, entropy) = (self.inner().site_keys(), &*self.inner().runtime.entropy);
+        let (ring, entropy) = (self.node_keys().site_keys(), &*self.runtime().entropy);
         each_secret(items, |access_key, secret| ring.seal(access_key.as_bytes(), secret, entropy))
     }
 
@@ -83,7 +87,7 @@ impl Store {
     /// # Errors
     /// `Rejected`: what the other site sent does not follow what was taken of it last.
     pub async fn about_sites(&self, command: Command, deadline: Instant) -> Result<Reply, StoreError> {
-        self.inner().gateway.repeatable(command, deadline).await
+        self.metadata().gateway.repeatable(command, deadline).await
     }
 }
 
@@ -157,7 +161,7 @@ impl Fresh {
         bucket: &BucketRecord,
         order: Option<Order>,
     ) -> Result<(), StoreError> {
-        let own = self.store.inner().config.site;
+        let own = self.store.config().site;
         let Some(replication) = bucket.replication.clone().filter(Replication::has_peers) else {
             return Ok(());
         };
@@ -177,7 +181,7 @@ impl Fresh {
     /// # Errors
     /// `Unavailable`, `Internal`.
     pub async fn behind(&self, bucket: &BucketRecord) -> Result<Option<(Option<u64>, u64)>, StoreError> {
-        let (own, now) = (self.store.inner().config.site, self.store.inner().consensus.clock().now_ms());
+        let (own, now) = (self.store.config().site, self.store.metadata().consensus.clock().now_ms());
         let Some(replication) = bucket.replication.clone().filter(Replication::has_peers) else {
             return Ok(None);
         };
@@ -197,7 +201,7 @@ impl Fresh {
     /// # Errors
     /// `Unavailable`, `Internal`.
     pub async fn other_sites(&self, bucket: &BucketRecord) -> Result<Vec<String>, StoreError> {
-        let own = self.store.inner().config.site;
+        let own = self.store.config().site;
         let sites = bucket.replication.clone().map(|replication| replication.sites).unwrap_or_default();
         self.read(move |view| {
             let known = peers(view)?;
@@ -214,7 +218,7 @@ impl Fresh {
     /// # Errors
     /// `Unavailable`, `Internal`.
     pub async fn peer_lag_s(&self, bucket: &BucketRecord) -> Result<Option<u64>, StoreError> {
-        let (own, now) = (self.store.inner().config.site, self.store.inner().consensus.clock().now_ms());
+        let (own, now) = (self.store.config().site, self.store.metadata().consensus.clock().now_ms());
         let Some(replication) = bucket.replication.clone().filter(Replication::has_peers) else {
             return Ok(None);
         };
@@ -237,7 +241,7 @@ impl Fresh {
         bucket: &BucketRecord,
         order: Order,
     ) -> Result<Option<ReplicationStatus>, StoreError> {
-        let own = self.store.inner().config.site;
+        let own = self.store.config().site;
         let Some(replication) = bucket.replication.clone().filter(Replication::has_peers) else {
             return Ok(None);
         };
@@ -264,7 +268,7 @@ impl Store {
     /// # Errors
     /// `Rejected`: there is no such site, or the bucket belongs to another one; `Unavailable`: a site does not answer.
     pub async fn share(&self, bucket: &str, sites: Vec<String>) -> Result<(), StoreError> {
-        match self.inner().other_sites.get() {
+        match self.objects().remote.other_sites.get() {
             Some(others) => others.share(bucket.to_owned(), sites).await,
             None if sites.is_empty() => Ok(()),
             None => Err(Rejection::NoSuchPeer.into()),
@@ -274,7 +278,7 @@ impl Store {
     /// Asks other sites from now on for what clients want of them.
     pub fn read_through(&self, sites: Arc<dyn OtherSites>) {
         // An error means that it was set before, to the same.
-        self.inner().other_sites.set(sites).ok();
+        self.objects().remote.other_sites.set(sites).ok();
     }
 
     /// Streams a range of a version as clients get it, for another site. None if the version is gone, its bytes are not
@@ -282,21 +286,25 @@ impl Store {
     ///
     /// # Errors
     /// Those of reading an object.
-    pub async fn read_plain(
+    pub fn read_plain(
         &self,
         (bucket, key, order): (BucketId, Bytes, Order),
         range: Range<u64>,
-    ) -> Result<Option<ObjectStream>, StoreError> {
-        let inner = self.inner();
-        let name = text(&key)?.to_owned();
-        let version = inner.read(move |view| version_at(view, bucket, &key, order)).await?;
-        let Some(record) = version.filter(|version| version.body != Body::Elsewhere) else { return Ok(None) };
-        let customers = |encryption: &Encryption| matches!(encryption.method, EncryptionMethod::SseC { .. });
-        if record.attributes.encryption.as_ref().is_some_and(customers) {
-            return Ok(None);
-        }
-        let info = ObjectInfo { order, record };
-        Ok(Some(inner.reader(bucket, &name, &info, None)?.open_for_client(range).await?))
+    ) -> BoxFuture<'_, Result<Option<ObjectStream>, StoreError>> {
+        Box::pin(async move {
+            let name = text(&key)?.to_owned();
+            let version = self.metadata().read(move |view| version_at(view, bucket, &key, order)).await?;
+            let Some(record) = version.filter(|version| Location::of(&version.body).is_held()) else {
+                return Ok(None);
+            };
+            let customers =
+                |encryption: &Encryption| matches!(encryption.method, EncryptionMethod::SseC { .. });
+            if record.attributes.encryption.as_ref().is_some_and(customers) {
+                return Ok(None);
+            }
+            let info = ObjectInfo { order, record };
+            Ok(Some(self.objects().reader(bucket, &name, &info, None)?.open_for_client(range).await?))
+        })
     }
 
     /// The bodies of a version, each with the place of its bytes at this site, without the parts up to the number `after`.
@@ -313,13 +321,13 @@ impl Store {
             let Some(version) = version_at(view, bucket, &key, order)? else { return Ok(None) };
             let stored = |size, seal: Option<Seal>| seal.map_or(size, |seal| seal.stored);
             Ok(match version.body {
-                Body::Elsewhere => None,
+                ref body if !Location::of(body).is_held() => None,
                 Body::Parts(upload) => {
                     let parts = parts_of_upload(view, upload, after, usize::MAX)?;
                     let sent = |(number, part): (u16, PartRecord)| {
                         let stored = stored(part.size, part.seal);
                         let body = part.body.clone();
-                        let record = PartRecord { body: Body::Elsewhere, ..part };
+                        let record = PartRecord { body: NOT_SENT, ..part };
                         (SentBody { part: Some((number, record)), stored }, body)
                     };
                     Some(parts.into_iter().map(sent).collect())
@@ -330,63 +338,70 @@ impl Store {
                 }
             })
         };
-        self.inner().read(read).await
+        self.metadata().read(read).await
     }
 
     /// Streams a range of a body as it is stored, to another site that may be slow.
     ///
     /// # Errors
     /// Those of reading an object.
-    pub async fn read_stored(&self, body: Body, stored: Range<u64>) -> Result<ObjectStream, StoreError> {
-        let (inner, place) = (self.inner().clone(), Arc::new(Mutex::default()));
-        let open = move |range| {
-            let (inner, place, body) = (inner.clone(), place.clone(), body.clone());
-            async move { inner.open_body(body, range, &place).await }.boxed()
-        };
-        self.inner().stream_slowly(Arc::new(open), stored).await
+    pub fn read_stored(
+        &self,
+        body: Body,
+        stored: Range<u64>,
+    ) -> BoxFuture<'_, Result<ObjectStream, StoreError>> {
+        Box::pin(async move {
+            let (objects, place) = (self.objects().clone(), Arc::new(Mutex::default()));
+            let open = move |range| {
+                let (objects, place, body) = (objects.clone(), place.clone(), body.clone());
+                async move { objects.open_body(body, range, &place).await }.boxed()
+            };
+            self.objects().stream_slowly(Arc::new(open), stored).await
+        })
     }
 
     /// Tells the other nodes of the site which versions this one gets from other sites now.
     pub fn note_fetches(&self, versions: BTreeSet<Order>) {
-        self.inner().fetches.heard(self.inner().config.node, versions);
+        self.fetches().heard(self.config().node, versions);
     }
 
     /// The versions that other nodes of the site are getting. One that began within the last seconds may be missing.
     pub fn fetched_by_others(&self) -> BTreeSet<Order> {
-        self.inner().fetches.of_others(self.inner().config.node)
+        self.fetches().of_others(self.config().node)
     }
 
     /// Stores a body that comes from another site. `is_last` tells whether the version is whole with it.
     ///
     /// # Errors
     /// Rejected: the version is gone, or its bytes are here already.
-    pub async fn take_body(
-        &self,
-        version: &TakenVersion,
-        sent: &SentBody,
+    pub fn take_body<'a>(
+        &'a self,
+        version: &'a TakenVersion,
+        sent: &'a SentBody,
         is_last: bool,
-        bytes: &mut dyn RequestBody,
-    ) -> Result<(), StoreError> {
-        let inner = self.inner();
-        let TakenVersion { bucket, key, order, owner } = version.clone();
-        let size = BodySize::Exact(sent.stored);
-        let note = inner.body_note(size, BodyOf::OtherSite);
-        let label = Label { bucket, owner, key: text(&key)?.to_owned(), note };
-        let stored = inner.write_body(bytes, size, label).await?;
-        bytes.check(&stored.digests)?;
-        let part = match &sent.part {
-            None => None,
-            Some((number, record)) => {
-                let session = inner.gateway.session(Instant::now() + SESSION_TIMEOUT).await?;
-                let upload = session.next_write();
-                Some(TakenPart { upload, number: *number, record: record.clone(), is_last })
-            }
-        };
-        let command = |body| {
-            let (key, part) = (key.clone(), part.clone());
-            Command::TakeBody(TakeBody { bucket, key, order, part, body })
-        };
-        inner.commit(stored, &Origin::default(), command).await.map(|_| ())
+        bytes: &'a mut dyn RequestBody,
+    ) -> BoxFuture<'a, Result<(), StoreError>> {
+        Box::pin(async move {
+            let TakenVersion { bucket, key, order, owner } = version.clone();
+            let size = BodySize::Exact(sent.stored);
+            let note = self.objects().body_note(size, BodyOf::OtherSite);
+            let label = Label { bucket, owner, key: text(&key)?.to_owned(), note };
+            let stored = self.objects().write_body(bytes, size, label).await?;
+            bytes.check(&stored.digests)?;
+            let part = match &sent.part {
+                None => None,
+                Some((number, record)) => {
+                    let session = self.metadata().gateway.session(Instant::now() + SESSION_TIMEOUT).await?;
+                    let upload = session.next_write();
+                    Some(TakenPart { upload, number: *number, record: record.clone(), is_last })
+                }
+            };
+            let command = |body| {
+                let (key, part) = (key.clone(), part.clone());
+                Command::TakeBody(TakeBody { bucket, key, order, part, body })
+            };
+            self.objects().commit(stored, &Origin::default(), &command).await.map(|_| ())
+        })
     }
 }
 
@@ -402,17 +417,17 @@ fn each_secret(
     Ok(())
 }
 
-impl Inner {
+impl NodeKeys {
     fn open_version(
         &self,
         bucket: BucketId,
         key: &[u8],
         version: &mut VersionRecord,
     ) -> Result<(), StoreError> {
-        version.body = match &version.body {
-            Body::Inline(sealed) if version.summary.delete_marker => Body::Inline(sealed.clone()),
-            Body::Inline(sealed) => Body::Inline(self.site_keys().open(BODY_PURPOSE, sealed)?.into()),
-            Body::Chunks(_) | Body::Parts(_) | Body::Elsewhere => Body::Elsewhere,
+        version.body = match Location::of(&version.body) {
+            Location::Inline(sealed) if version.summary.delete_marker => Body::Inline(sealed.clone()),
+            Location::Inline(sealed) => Body::Inline(self.site_keys().open(BODY_PURPOSE, sealed)?.into()),
+            Location::Chunks(_) | Location::Parts(_) | Location::Remote(_) => NOT_SENT,
         };
         if let Some(encryption) = by_site(version) {
             let data_key = self.data_key(encryption, bucket, text(key)?, None)?;
@@ -427,7 +442,7 @@ impl Inner {
         key: &[u8],
         version: &mut VersionRecord,
     ) -> Result<(), StoreError> {
-        let entropy = &*self.runtime.entropy;
+        let entropy = &*self.entropy;
         if let Body::Inline(plain) = &version.body
             && !version.summary.delete_marker
         {
@@ -437,7 +452,7 @@ impl Inner {
             let data_key = DataKey::received(&encryption.wrapped_key).map_err(StoreError::internal)?;
             let context = KeyContext { bucket, key: text(key)? };
             let wrapped: WrappedKey =
-                self.keys.ring().wrap(&data_key, context, entropy).map_err(StoreError::internal)?;
+                self.encryption.ring().wrap(&data_key, context, entropy).map_err(StoreError::internal)?;
             encryption.wrapped_key = wrapped.to_bytes().into();
         }
         Ok(())

@@ -1,6 +1,7 @@
 //! Brings back objects that were deleted by mistake from buckets which several sites have.
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use futures_util::stream::{self, StreamExt as _};
 use mucura_metadata as metadata;
 use mucura_metadata::{
@@ -44,53 +45,56 @@ impl Store {
     ///
     /// # Errors
     /// `Rejected`: there is no such bucket, or it is written at another site; `Unavailable`, `TimedOut`.
-    pub async fn undelete(
-        &self,
-        wanted: &Undelete,
+    pub fn undelete<'a>(
+        &'a self,
+        wanted: &'a Undelete,
         deadline: Instant,
-    ) -> Result<(u64, Option<UndeletePlace>), StoreError> {
-        let name = wanted.bucket.clone();
-        let bucket = self.inner().read(move |view| metadata::bucket(view, &name)).await?;
-        let bucket = bucket.ok_or(StoreError::Rejected(Rejection::NoSuchBucket))?.id;
-        let (prefix, since) = (Bytes::from(wanted.prefix.clone()), wanted.since);
-        let (commands, next) = match wanted.place.clone() {
-            UndeletePlace::Markers { after } => {
-                let read = move |view: &dyn metadata::View| {
-                    hiding_markers(view, bucket, &prefix, after.as_deref(), since, PAGE)
-                };
-                let (markers, next) = self.inner().scan(read).await?;
-                let next = match next {
-                    Some(key) => UndeletePlace::Markers { after: Some(key) },
-                    None => UndeletePlace::Removed { after: None },
-                };
-                let commands = markers.into_iter().map(|(key, version)| remove_marker(bucket, key, version));
-                (commands.collect::<Vec<_>>(), Some(next))
+    ) -> BoxFuture<'a, Result<(u64, Option<UndeletePlace>), StoreError>> {
+        Box::pin(async move {
+            let name = wanted.bucket.clone();
+            let bucket = self.metadata().read(move |view| metadata::bucket(view, &name)).await?;
+            let bucket = bucket.ok_or(StoreError::Rejected(Rejection::NoSuchBucket))?.id;
+            let (prefix, since) = (Bytes::from(wanted.prefix.clone()), wanted.since);
+            let (commands, next) = match wanted.place.clone() {
+                UndeletePlace::Markers { after } => {
+                    let read = move |view: &dyn metadata::View| {
+                        hiding_markers(view, bucket, &prefix, after.as_deref(), since, PAGE)
+                    };
+                    let (markers, next) = self.metadata().scan(read).await?;
+                    let next = match next {
+                        Some(key) => UndeletePlace::Markers { after: Some(key) },
+                        None => UndeletePlace::Removed { after: None },
+                    };
+                    let commands =
+                        markers.into_iter().map(|(key, version)| remove_marker(bucket, key, version));
+                    (commands.collect::<Vec<_>>(), Some(next))
+                }
+                UndeletePlace::Removed { after } => {
+                    let read = move |view: &dyn metadata::View| {
+                        last_removed(view, bucket, &prefix, after.as_deref(), PAGE)
+                    };
+                    let removed = self.metadata().scan(read).await?;
+                    let last =
+                        removed.last().filter(|_| removed.len() == PAGE).map(|(place, _)| place.key.clone());
+                    let due = removed.into_iter().filter(|(_, trashed)| trashed.removed >= since);
+                    let restore = |(place, _): (TrashPlace, _)| Command::RestoreVersion { bucket, place };
+                    (due.map(restore).collect(), last.map(|key| UndeletePlace::Removed { after: Some(key) }))
+                }
+            };
+            let mut done = stream::iter(commands)
+                .map(|command| self.metadata().gateway.repeatable(command, deadline))
+                .buffer_unordered(AT_ONCE);
+            let mut count = 0;
+            while let Some(result) = done.next().await {
+                match result {
+                    Ok(_) => count += 1,
+                    // Something stands at the key, or somebody else was faster.
+                    Err(StoreError::Rejected(Rejection::PreconditionFailed | Rejection::NoSuchVersion)) => {}
+                    Err(error) => return Err(error),
+                }
             }
-            UndeletePlace::Removed { after } => {
-                let read = move |view: &dyn metadata::View| {
-                    last_removed(view, bucket, &prefix, after.as_deref(), PAGE)
-                };
-                let removed = self.inner().scan(read).await?;
-                let last =
-                    removed.last().filter(|_| removed.len() == PAGE).map(|(place, _)| place.key.clone());
-                let due = removed.into_iter().filter(|(_, trashed)| trashed.removed >= since);
-                let restore = |(place, _): (TrashPlace, _)| Command::RestoreVersion { bucket, place };
-                (due.map(restore).collect(), last.map(|key| UndeletePlace::Removed { after: Some(key) }))
-            }
-        };
-        let mut done = stream::iter(commands)
-            .map(|command| self.inner().gateway.repeatable(command, deadline))
-            .buffer_unordered(AT_ONCE);
-        let mut count = 0;
-        while let Some(result) = done.next().await {
-            match result {
-                Ok(_) => count += 1,
-                // Something stands at the key, or somebody else was faster.
-                Err(StoreError::Rejected(Rejection::PreconditionFailed | Rejection::NoSuchVersion)) => {}
-                Err(error) => return Err(error),
-            }
-        }
-        Ok((count, next))
+            Ok((count, next))
+        })
     }
 }
 

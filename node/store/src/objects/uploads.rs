@@ -1,6 +1,7 @@
 //! Multipart uploads: begins them, stores their parts, completes, aborts and lists them.
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use mucura_metadata as metadata;
 use mucura_metadata::{
     Attributes, Checksum, Command, CompleteUpload, CreateUpload, ETag, Encryption, Origin, PartPage,
@@ -12,7 +13,7 @@ use tokio::time::{Duration, Instant};
 use crate::body::digest::Sums;
 use crate::body::note::BodyOf;
 use crate::body::request_body::{Body, BodySize};
-use crate::body::write::Label;
+use crate::chunk_io::write::Label;
 use crate::encryption::CustomerKey;
 use crate::encryption::encrypted::SealWith;
 use crate::error::StoreError;
@@ -89,55 +90,69 @@ impl Store {
     ///
     /// # Errors
     /// Rejected: no such bucket.
-    pub async fn create_upload(&self, new: NewUpload, deadline: Instant) -> Result<WriteId, StoreError> {
-        let inner = self.inner();
-        let NewUpload { bucket, key, initiator, owner, mut attributes, checksum, seal } = new;
-        if let Some(with) = seal {
-            attributes.encryption = Some(inner.new_data_key(&with, bucket, &key)?.1);
-        }
-        let upload = inner.gateway.session(deadline).await?.next_write();
-        let key = Bytes::from(key);
-        let create = CreateUpload { bucket, key, upload, initiator, owner, attributes, checksum };
-        inner.gateway.once(Command::CreateUpload(create), deadline).await?;
-        Ok(upload)
+    pub fn create_upload(
+        &self,
+        new: NewUpload,
+        deadline: Instant,
+    ) -> BoxFuture<'_, Result<WriteId, StoreError>> {
+        Box::pin(async move {
+            let NewUpload { bucket, key, initiator, owner, mut attributes, checksum, seal } = new;
+            if let Some(with) = seal {
+                attributes.encryption = Some(self.node_keys().new_data_key(&with, bucket, &key)?.1);
+            }
+            let upload = self.metadata().gateway.session(deadline).await?.next_write();
+            let key = Bytes::from(key);
+            let create = CreateUpload { bucket, key, upload, initiator, owner, attributes, checksum };
+            self.metadata().gateway.once(Command::CreateUpload(create), deadline).await?;
+            Ok(upload)
+        })
     }
 
     /// Stores a part. When this returns, it is durable.
     ///
     /// # Errors
     /// Rejected: there is no such upload. All others of [`StoreError`] can occur too.
-    pub async fn put_part(
-        &self,
+    pub fn put_part<'a>(
+        &'a self,
         request: PutPartRequest,
-        body: &mut dyn Body,
-    ) -> Result<PartInfo, StoreError> {
-        let inner = self.inner();
-        let note =
-            inner.body_note(request.size, BodyOf::Part { upload: request.upload, number: request.number });
-        let label = Label { bucket: request.bucket, owner: request.owner, key: request.key.clone(), note };
-        let unwrap = |encryption| {
-            inner.data_key(encryption, request.bucket, &request.key, request.customer_key.as_ref())
-        };
-        let data_key = request.encryption.as_ref().map(unwrap).transpose()?;
-        let (stored, seal, digests) = inner.store_body(body, request.size, data_key.as_ref(), label).await?;
-        let Sums { md5, sums, checksum } = Sums::of(&digests, body.check(&digests)?)?;
-        let size = stored.size;
-        let command = |body: Written| {
-            Command::PutPart(PutPart {
-                bucket: request.bucket,
-                key: Bytes::from(request.key.clone()),
-                upload: request.upload,
-                number: request.number,
-                size,
-                md5,
-                checksum: Some(checksum.clone()),
-                sums,
-                body,
-                seal,
-            })
-        };
-        inner.commit(stored, &Origin::default(), command).await?;
-        Ok(PartInfo { etag: ETag { md5, parts: None }, checksum })
+        body: &'a mut dyn Body,
+    ) -> BoxFuture<'a, Result<PartInfo, StoreError>> {
+        Box::pin(async move {
+            let note = self
+                .objects()
+                .body_note(request.size, BodyOf::Part { upload: request.upload, number: request.number });
+            let label =
+                Label { bucket: request.bucket, owner: request.owner, key: request.key.clone(), note };
+            let unwrap = |encryption| {
+                self.node_keys().data_key(
+                    encryption,
+                    request.bucket,
+                    &request.key,
+                    request.customer_key.as_ref(),
+                )
+            };
+            let data_key = request.encryption.as_ref().map(unwrap).transpose()?;
+            let (stored, seal, digests) =
+                self.objects().store_body(body, request.size, data_key.as_ref(), label).await?;
+            let Sums { md5, sums, checksum } = Sums::of(&digests, body.check(&digests)?)?;
+            let size = stored.size;
+            let command = |body: Written| {
+                Command::PutPart(PutPart {
+                    bucket: request.bucket,
+                    key: Bytes::from(request.key.clone()),
+                    upload: request.upload,
+                    number: request.number,
+                    size,
+                    md5,
+                    checksum: Some(checksum.clone()),
+                    sums,
+                    body,
+                    seal,
+                })
+            };
+            self.objects().commit(stored, &Origin::default(), &command).await?;
+            Ok(PartInfo { etag: ETag { md5, parts: None }, checksum })
+        })
     }
 
     /// Makes an object of the parts of an upload. If the request is repeated within a day, it gets the same
@@ -146,25 +161,27 @@ impl Store {
     /// # Errors
     /// Rejected: there is no such upload or part, the order or a size is wrong, or the condition does not
     /// hold.
-    pub async fn complete_upload(&self, request: CompleteRequest) -> Result<Stored, StoreError> {
-        let complete = CompleteUpload {
-            bucket: request.bucket,
-            key: Bytes::from(request.key),
-            upload: request.upload,
-            parts: request.parts,
-            etag: request.etag,
-            checksum: request.checksum,
-            condition: request.condition,
-            part_bytes_min: self.inner().config.part_bytes_min,
-        };
-        let deadline = Instant::now() + COMPLETE_TIMEOUT;
-        let command = Command::CompleteUpload(complete);
-        match self.inner().gateway.once_from(request.origin, command, deadline).await? {
-            Reply::Completed { order, modified, null, etag, checksum } => {
-                Ok(Stored::new(order, modified, null, etag, checksum))
+    pub fn complete_upload(&self, request: CompleteRequest) -> BoxFuture<'_, Result<Stored, StoreError>> {
+        Box::pin(async move {
+            let complete = CompleteUpload {
+                bucket: request.bucket,
+                key: Bytes::from(request.key),
+                upload: request.upload,
+                parts: request.parts,
+                etag: request.etag,
+                checksum: request.checksum,
+                condition: request.condition,
+                part_bytes_min: self.config().part_bytes_min,
+            };
+            let deadline = Instant::now() + COMPLETE_TIMEOUT;
+            let command = Command::CompleteUpload(complete);
+            match self.metadata().gateway.once_from(request.origin, command, deadline).await? {
+                Reply::Completed { order, modified, null, etag, checksum } => {
+                    Ok(Stored::new(order, modified, null, etag, checksum))
+                }
+                other => Err(StoreError::internal(format!("a completion was answered {other:?}"))),
             }
-            other => Err(StoreError::internal(format!("a completion was answered {other:?}"))),
-        }
+        })
     }
 
     /// Aborts an upload; its bytes are removed soon after.
@@ -179,8 +196,8 @@ impl Store {
         deadline: Instant,
     ) -> Result<(), StoreError> {
         let command = Command::AbortUpload { bucket, key: Bytes::from(key.to_owned()), upload };
-        self.inner().gateway.once(command, deadline).await?;
-        self.inner().garbage_found();
+        self.metadata().gateway.once(command, deadline).await?;
+        self.objects().garbage.ring();
         Ok(())
     }
 }
@@ -228,6 +245,6 @@ impl Fresh {
     /// # Errors
     /// `Unavailable`, `Internal`.
     pub async fn list_uploads(&self, bucket: BucketId, query: UploadQuery) -> Result<UploadPage, StoreError> {
-        self.store.inner().scan(move |view| metadata::list_uploads(view, bucket, &query)).await
+        self.store.metadata().scan(move |view| metadata::list_uploads(view, bucket, &query)).await
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use futures_util::future::BoxFuture;
 use mucura_metadata as metadata;
 use mucura_metadata::{
     AccessKeyRecord, Command, CreateUser, NewKey, Rejection, Reply, RootKeyRecord, UserRecord,
@@ -9,9 +10,10 @@ use mucura_metadata::{
 use mucura_types::UserId;
 use tokio::time::Instant;
 
+use crate::encryption::node_keys::NodeKeys;
 use crate::error::StoreError;
 use crate::fresh::Fresh;
-use crate::store::{Inner, Store};
+use crate::store::Store;
 
 /// The operator, whose access key is in the configuration file.
 pub const ROOT_USER: UserId = UserId(1);
@@ -41,7 +43,7 @@ pub struct KeyPair {
     pub secret_key: String,
 }
 
-impl Inner {
+impl NodeKeys {
     /// Decrypts the secret key of an access key.
     pub(crate) fn open_secret(&self, access_key: &str, sealed: &[u8]) -> Result<String, StoreError> {
         let secret = self.site_keys().open(access_key.as_bytes(), sealed)?;
@@ -56,13 +58,12 @@ impl Store {
     /// # Errors
     /// `Unavailable`, `Internal`.
     pub async fn root_key(&self) -> Result<KeyPair, StoreError> {
-        let inner = self.inner();
-        let Some(root) = inner.read(|view| Ok(metadata::shared_keys(view)?.root)).await? else {
+        let Some(root) = self.metadata().read(|view| Ok(metadata::shared_keys(view)?.root)).await? else {
             let (access_key, secret_key) =
-                (inner.config.root_access_key.clone(), inner.config.root_secret_key.clone());
+                (self.config().root_access_key.clone(), self.config().root_secret_key.clone());
             return Ok(KeyPair { access_key, secret_key });
         };
-        let secret_key = inner.open_secret(&root.access_key, &root.sealed_secret)?;
+        let secret_key = self.node_keys().open_secret(&root.access_key, &root.sealed_secret)?;
         Ok(KeyPair { access_key: root.access_key, secret_key })
     }
 
@@ -73,7 +74,7 @@ impl Store {
     pub async fn change_root_key(&self, deadline: Instant) -> Result<KeyPair, StoreError> {
         let (NewKey { access_key, sealed_secret }, secret_key) = self.new_key()?;
         let record = RootKeyRecord { access_key: access_key.clone(), sealed_secret };
-        self.inner().gateway.once(Command::ChangeRootKey(record), deadline).await?;
+        self.metadata().gateway.once(Command::ChangeRootKey(record), deadline).await?;
         Ok(KeyPair { access_key, secret_key })
     }
 
@@ -81,27 +82,28 @@ impl Store {
     ///
     /// # Errors
     /// Rejected: the name is taken.
-    pub async fn create_user(
-        &self,
-        name: &str,
-        email: &str,
+    pub fn create_user<'a>(
+        &'a self,
+        name: &'a str,
+        email: &'a str,
         deadline: Instant,
-    ) -> Result<NewUser, StoreError> {
-        let (key, secret_key) = self.new_key()?;
-        let inner = self.inner();
-        for _ in 0..DRAWS_MAX {
-            let random = inner.runtime.entropy.number().map_err(StoreError::internal)?;
-            let (id, key) = (UserId::new(inner.config.site, random), key.clone());
-            let access_key = key.access_key.clone();
-            let create = CreateUser { id, name: name.to_owned(), email: email.to_owned(), key };
-            match inner.gateway.once(Command::CreateUser(create), deadline).await {
-                Ok(Reply::User(id)) => return Ok(NewUser { id, access_key, secret_key }),
-                Ok(other) => return Err(StoreError::internal(format!("a user was answered {other:?}"))),
-                Err(StoreError::Rejected(Rejection::UserIdUnusable)) => {}
-                Err(error) => return Err(error),
+    ) -> BoxFuture<'a, Result<NewUser, StoreError>> {
+        Box::pin(async move {
+            let (key, secret_key) = self.new_key()?;
+            for _ in 0..DRAWS_MAX {
+                let random = self.runtime().entropy.number().map_err(StoreError::internal)?;
+                let (id, key) = (UserId::new(self.config().site, random), key.clone());
+                let access_key = key.access_key.clone();
+                let create = CreateUser { id, name: name.to_owned(), email: email.to_owned(), key };
+                match self.metadata().gateway.once(Command::CreateUser(create), deadline).await {
+                    Ok(Reply::User(id)) => return Ok(NewUser { id, access_key, secret_key }),
+                    Ok(other) => return Err(StoreError::internal(format!("a user was answered {other:?}"))),
+                    Err(StoreError::Rejected(Rejection::UserIdUnusable)) => {}
+                    Err(error) => return Err(error),
+                }
             }
-        }
-        Err(StoreError::internal("all ids that were drawn for a user are taken"))
+            Err(StoreError::internal("all ids that were drawn for a user are taken"))
+        })
     }
 
     /// Gives a user another name. Access keys and policies go on to mean the same user.
@@ -110,7 +112,7 @@ impl Store {
     /// Rejected: there is no such user, or the name is taken.
     pub async fn rename_user(&self, user: UserId, name: &str, deadline: Instant) -> Result<(), StoreError> {
         let rename = Command::RenameUser { user, name: name.to_owned() };
-        self.inner().gateway.once(rename, deadline).await.map(|_| ())
+        self.metadata().gateway.once(rename, deadline).await.map(|_| ())
     }
 
     /// Deletes a user who owns no buckets.
@@ -118,7 +120,7 @@ impl Store {
     /// # Errors
     /// Rejected: there is no such user, or they own buckets.
     pub async fn delete_user(&self, user: UserId, deadline: Instant) -> Result<(), StoreError> {
-        self.inner().gateway.once(Command::DeleteUser { user }, deadline).await.map(|_| ())
+        self.metadata().gateway.once(Command::DeleteUser { user }, deadline).await.map(|_| ())
     }
 
     /// Gives a user another access key.
@@ -128,7 +130,7 @@ impl Store {
     pub async fn create_key(&self, user: UserId, deadline: Instant) -> Result<NewUser, StoreError> {
         let (key, secret_key) = self.new_key()?;
         let access_key = key.access_key.clone();
-        self.inner().gateway.once(Command::CreateKey { user, key }, deadline).await?;
+        self.metadata().gateway.once(Command::CreateKey { user, key }, deadline).await?;
         Ok(NewUser { id: user, access_key, secret_key })
     }
 
@@ -138,7 +140,7 @@ impl Store {
     /// Rejected: no such key.
     pub async fn delete_key(&self, access_key: &str, deadline: Instant) -> Result<(), StoreError> {
         let command = Command::DeleteKey { access_key: access_key.to_owned() };
-        self.inner().gateway.once(command, deadline).await.map(|_| ())
+        self.metadata().gateway.once(command, deadline).await.map(|_| ())
     }
 
     /// Enables or disables an access key.
@@ -152,20 +154,22 @@ impl Store {
         deadline: Instant,
     ) -> Result<(), StoreError> {
         let command = Command::SetKeyEnabled { access_key: access_key.to_owned(), enabled };
-        self.inner().gateway.once(command, deadline).await.map(|_| ())
+        self.metadata().gateway.once(command, deadline).await.map(|_| ())
     }
 
     fn new_key(&self) -> Result<(NewKey, String), StoreError> {
-        let inner = self.inner();
         let mut random = [0u8; 57];
-        inner.runtime.entropy.fill(&mut random).map_err(StoreError::internal)?;
+        self.runtime().entropy.fill(&mut random).map_err(StoreError::internal)?;
         let (for_access, for_secret) = random.split_at(17);
         let pick = |chars: &[u8], byte: &u8| char::from(chars[usize::from(*byte) % chars.len()]);
         let access_key: String =
             "MUC".chars().chain(for_access.iter().map(|b| pick(ACCESS_KEY_CHARS, b))).collect();
         let secret_key: String = for_secret.iter().map(|b| pick(SECRET_CHARS, b)).collect();
-        let sealed =
-            inner.site_keys().seal(access_key.as_bytes(), secret_key.as_bytes(), &*inner.runtime.entropy)?;
+        let sealed = self.node_keys().site_keys().seal(
+            access_key.as_bytes(),
+            secret_key.as_bytes(),
+            &*self.runtime().entropy,
+        )?;
         Ok((NewKey { access_key, sealed_secret: sealed.into() }, secret_key))
     }
 }

@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use crate::error::StoreError;
-use crate::store::{Inner, Store};
+use crate::site::metadata::SiteMetadata;
+use crate::store::Store;
 
 /// The time of the site, by the clocks of all voters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,7 +55,7 @@ impl NodeClock {
     }
 }
 
-impl Inner {
+impl SiteMetadata {
     /// The time of the site.
     ///
     /// # Errors
@@ -79,11 +80,11 @@ impl Store {
     /// # Errors
     /// `Unavailable`: the clock of this node is wrong or was not compared yet, or its metadata cannot be read.
     pub async fn site_time(&self) -> Result<SiteTime, StoreError> {
-        self.inner().site_time().await
+        self.metadata().site_time().await
     }
 
     pub fn own_clock(&self) -> NodeClock {
-        self.inner().consensus.clock_status().into()
+        self.metadata().consensus.clock_status().into()
     }
 
     /// Has the site believe its present time after a jump. `seen` is the time that the operator has seen.
@@ -91,6 +92,6 @@ impl Store {
     /// # Errors
     /// `Rejected`: the site has another time by now; `Unavailable`, `TimedOut`.
     pub async fn accept_clock(&self, seen: Timestamp, deadline: Instant) -> Result<(), StoreError> {
-        self.inner().gateway.repeatable(Command::AcceptClock { seen }, deadline).await.map(drop)
+        self.metadata().gateway.repeatable(Command::AcceptClock { seen }, deadline).await.map(drop)
     }
 }

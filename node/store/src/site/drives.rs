@@ -5,16 +5,21 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use mucura_chunks::{AbandonedWrites, ChunkError, Drive, DriveIdentity, DriveOptions};
-use mucura_mesh::CallError;
+use mucura_mesh::{CallError, Mesh};
 use mucura_metadata::{Command, DriveRecord, Rejection, Reply, rebuild};
+use mucura_runtime::Runtime;
 use mucura_types::{DriveId, NodeId, SiteId};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use crate::error::StoreError;
-use crate::shards::{DriveHealth, DriveServiceState, FailedDrive, Method, NodeHealth, decode, encode};
-use crate::store::{Inner, Store};
+use crate::shards::{
+    DriveHealth, DriveServiceState, FailedDrive, Keeper, Method, NodeHealth, decode, encode,
+};
+use crate::site::metadata::SiteMetadata;
+use crate::store::Store;
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
 /// Levels of directories by which a new drive sorts its shard files.
@@ -31,6 +36,18 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a node may take to replace a drive. It makes all directories of the new one.
 const REPLACE_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Takes this node's drives into and out of service.
+pub(crate) struct LocalDrives {
+    pub(crate) metadata: Arc<SiteMetadata>,
+    pub(crate) runtime: Runtime,
+    pub(crate) mesh: Mesh,
+    pub(crate) keeper: Arc<Keeper>,
+    /// The configured directories of the drives.
+    pub(crate) dirs: Vec<PathBuf>,
+    /// Bytes that are left free on each drive; `None`: the default.
+    pub(crate) reserve_bytes: Option<u64>,
+}
 
 /// Asks the node of a drive to put another directory in its place.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -74,14 +91,16 @@ impl Store {
     ///
     /// # Errors
     /// `Unavailable`: the directory cannot be used, and why.
-    pub async fn add_drive(&self, dir: &Path) -> Result<DriveId, StoreError> {
-        let inner = self.inner();
-        if let Err(error) = Self::format_drive(&inner.runtime, inner.config.site, dir).await {
-            // An earlier call may have formatted the directory and failed before the drive was in service.
-            let found = Drive::identify(&inner.runtime, dir).await.map_err(|_| error)?;
-            inner.check_unused(&found)?;
-        }
-        inner.take_into_service(dir).await
+    pub fn add_drive<'a>(&'a self, dir: &'a Path) -> BoxFuture<'a, Result<DriveId, StoreError>> {
+        Box::pin(async move {
+            if let Err(error) = Self::format_drive(self.runtime(), self.config().site, dir).await {
+                // An earlier call may have formatted the directory and failed before the drive was in
+                // service.
+                let found = Drive::identify(self.runtime(), dir).await.map_err(|_| error)?;
+                self.local_drives().check_unused(&found)?;
+            }
+            self.local_drives().take_into_service(dir).await
+        })
     }
 
     /// Replaces a drive of any node by an empty directory `dir` on that node, or, without `dir`, by the
@@ -90,27 +109,32 @@ impl Store {
     /// # Errors
     /// Rejected: no such drive. `Unavailable`: the directory cannot be used,
     /// or the node cannot be reached.
-    pub async fn replace_drive(&self, drive: DriveId, dir: Option<PathBuf>) -> Result<(), StoreError> {
-        let inner = self.inner();
-        let topology = inner.topology().await?;
-        let target = topology.target(drive).ok_or(Rejection::NoSuchDrive)?;
-        let request = ReplaceRequest { drive, path: dir };
-        if target.node == inner.config.node {
-            return inner.replace_own_drive(request).await;
-        }
-        let deadline = Instant::now() + REPLACE_TIMEOUT;
-        let method = Method::ReplaceDrive as u16;
-        let answer = inner.mesh.call(target.node, method, encode(&request).into(), deadline).await;
-        let answer = answer.map_err(StoreError::unavailable)?;
-        let answer: Result<(), String> = decode(&answer).map_err(StoreError::internal)?;
-        answer.map_err(StoreError::unavailable)
+    pub fn replace_drive(
+        &self,
+        drive: DriveId,
+        dir: Option<PathBuf>,
+    ) -> BoxFuture<'_, Result<(), StoreError>> {
+        Box::pin(async move {
+            let topology = self.metadata().topology().await?;
+            let target = topology.target(drive).ok_or(Rejection::NoSuchDrive)?;
+            let request = ReplaceRequest { drive, path: dir };
+            if target.node == self.config().node {
+                return self.local_drives().replace_own_drive(request).await;
+            }
+            let deadline = Instant::now() + REPLACE_TIMEOUT;
+            let method = Method::ReplaceDrive as u16;
+            let answer = self.nodes().mesh.call(target.node, method, encode(&request).into(), deadline).await;
+            let answer = answer.map_err(StoreError::unavailable)?;
+            let answer: Result<(), String> = decode(&answer).map_err(StoreError::internal)?;
+            answer.map_err(StoreError::unavailable)
+        })
     }
 }
 
 /// Background work that takes the configured drives into service, each as soon as it can be used, also if it
 /// failed and was mended since.
 pub(crate) struct ServeDrives {
-    inner: Arc<Inner>,
+    drives: Arc<LocalDrives>,
     /// The directories that were not in service yet, and the last reason; empty before the first.
     waiting: BTreeMap<PathBuf, String>,
     /// The failures of drives that were in service.
@@ -132,14 +156,14 @@ impl Failures {
 }
 
 impl ServeDrives {
-    pub(crate) fn new(inner: Arc<Inner>) -> Self {
-        let waiting = inner.config.drives.iter().map(|dir| (dir.clone(), String::new())).collect();
-        Self { inner, waiting, failures: BTreeMap::new() }
+    pub(crate) fn new(drives: Arc<LocalDrives>) -> Self {
+        let waiting = drives.dirs.iter().map(|dir| (dir.clone(), String::new())).collect();
+        Self { drives, waiting, failures: BTreeMap::new() }
     }
 
     /// Lets go of drives that have failed, and takes back those that can be used again. Returns why one cannot.
     async fn take_back(&mut self, run: &WorkRun) -> Option<String> {
-        for drive in self.inner.keeper.let_go_of_failed() {
+        for drive in self.drives.keeper.let_go_of_failed() {
             let now = Instant::now();
             let failures =
                 self.failures.entry(drive.identity.drive).or_insert(Failures { count: 0, last: now });
@@ -147,14 +171,14 @@ impl ServeDrives {
             *failures = Failures { count: if is_new { 1 } else { failures.count + 1 }, last: now };
         }
         let mut reason = None;
-        for failed in self.inner.keeper.failed_drives() {
+        for failed in self.drives.keeper.failed_drives() {
             let drive = failed.identity.drive;
             let retry_at = self.failures.get(&drive).map(Failures::retry_at);
             if retry_at.is_some_and(|at| Instant::now() < at) && !run.is_requested() {
                 reason = Some(format!("{}: {}", failed.dir.display(), failed.reason));
                 continue;
             }
-            match self.inner.reopen(&failed).await {
+            match self.drives.reopen(&failed).await {
                 Ok(()) => tracing::info!(%drive, dir = %failed.dir.display(), "drive back in service"),
                 Err(error) => reason = Some(format!("{}: {error}", failed.dir.display())),
             }
@@ -173,9 +197,9 @@ impl Work for ServeDrives {
 
     async fn step(&mut self, run: &WorkRun) -> Result<Next, StepFailed> {
         // The metadata says which drives there are, so a node that starts must read it first.
-        self.inner.topology().await?;
+        self.drives.metadata.topology().await?;
         for dir in self.waiting.keys().cloned().collect::<Vec<_>>() {
-            match self.inner.take_into_service(&dir).await {
+            match self.drives.take_into_service(&dir).await {
                 Ok(drive) => {
                     tracing::info!(%drive, dir = %dir.display(), "drive in service");
                     self.waiting.remove(&dir);
@@ -195,10 +219,10 @@ impl Work for ServeDrives {
                 }
             }
         }
-        self.inner.let_go_of_removed().await?;
+        self.drives.let_go_of_removed().await?;
         let failed = self.take_back(run).await;
-        let left = (self.waiting.len() + self.inner.keeper.failed_drives().len()) as u64;
-        let served = self.inner.keeper.drives().len() as u64;
+        let left = (self.waiting.len() + self.drives.keeper.failed_drives().len()) as u64;
+        let served = self.drives.keeper.drives().len() as u64;
         run.begin("drives", served, Some(served + left));
         let waiting = self.waiting.iter().find(|(_, reason)| !reason.is_empty());
         match waiting.map(|(dir, reason)| format!("{}: {reason}", dir.display())).or(failed) {
@@ -221,34 +245,37 @@ pub(crate) fn weight_of(bytes: u64) -> u64 {
     (bytes >> 30).max(1)
 }
 
-impl Inner {
+impl LocalDrives {
     /// Opens a drive. If it is new, the site gives it a number first.
-    async fn take_into_service(&self, dir: &Path) -> Result<DriveId, StoreError> {
-        let unusable = |error: ChunkError| StoreError::unavailable(error);
-        let mut identity = Drive::identify(&self.runtime, dir).await.map_err(unusable)?;
-        if identity.site != self.config.site {
-            return Err(StoreError::unavailable("the drive belongs to another site"));
-        }
-        if identity.drive == DriveId(0) {
-            let space = self.runtime.disk.space(dir).map_err(StoreError::unavailable)?;
-            let command = Command::AddDrive {
-                node: self.config.node,
-                store: identity.store,
-                weight: weight_of(space.total),
-                path: dir.display().to_string(),
-            };
-            let Reply::Drive(number) =
-                self.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?
-            else {
-                return Err(StoreError::internal("a drive was not answered a number"));
-            };
-            identity = Drive::number(&self.runtime, dir, identity.store, number).await.map_err(unusable)?;
-        }
-        match self.seat_of(&identity).await? {
-            Seat::Here => self.open_drive(dir, &identity, AbandonedWrites::default()).await?,
-            Seat::Free => self.adopt_drive(dir, &identity).await?,
-        }
-        Ok(identity.drive)
+    fn take_into_service<'a>(&'a self, dir: &'a Path) -> BoxFuture<'a, Result<DriveId, StoreError>> {
+        Box::pin(async move {
+            let unusable = |error: ChunkError| StoreError::unavailable(error);
+            let mut identity = Drive::identify(&self.runtime, dir).await.map_err(unusable)?;
+            if identity.site != self.metadata.site {
+                return Err(StoreError::unavailable("the drive belongs to another site"));
+            }
+            if identity.drive == DriveId(0) {
+                let space = self.runtime.disk.space(dir).map_err(StoreError::unavailable)?;
+                let command = Command::AddDrive {
+                    node: self.metadata.node,
+                    store: identity.store,
+                    weight: weight_of(space.total),
+                    path: dir.display().to_string(),
+                };
+                let Reply::Drive(number) =
+                    self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?
+                else {
+                    return Err(StoreError::internal("a drive was not answered a number"));
+                };
+                identity =
+                    Drive::number(&self.runtime, dir, identity.store, number).await.map_err(unusable)?;
+            }
+            match self.seat_of(&identity).await? {
+                Seat::Here => self.open_drive(dir, &identity, AbandonedWrites::default()).await?,
+                Seat::Free => self.adopt_drive(dir, &identity).await?,
+            }
+            Ok(identity.drive)
+        })
     }
 
     /// Takes over a drive with all it holds, whose disk was put into this machine.
@@ -259,11 +286,11 @@ impl Inner {
         let command = Command::AdoptDrive {
             drive: identity.drive,
             store: identity.store,
-            node: self.config.node,
+            node: self.metadata.node,
             weight: weight_of(space.total),
             path: dir.display().to_string(),
         };
-        self.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
+        self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
         tracing::info!(drive = %identity.drive, dir = %dir.display(), "the drive belongs to this node now");
         self.keeper.install(drive);
         Ok(())
@@ -272,15 +299,15 @@ impl Inner {
     /// Takes drives out of service that an operator removed from the site, or that another node has taken over.
     async fn let_go_of_removed(&self) -> Result<(), StoreError> {
         let is_removed = |drives: &BTreeMap<DriveId, DriveRecord>| {
-            let is_here = |id: &DriveId| drives.get(id).is_some_and(|drive| drive.node == self.config.node);
+            let is_here = |id: &DriveId| drives.get(id).is_some_and(|drive| drive.node == self.metadata.node);
             self.keeper.numbers().into_iter().filter(|drive| !is_here(drive)).collect::<Vec<_>>()
         };
-        if is_removed(&self.topology().await?.drives).is_empty() {
+        if is_removed(&self.metadata.topology().await?.drives).is_empty() {
             return Ok(());
         }
         // The rows of this node may be older than the drive.
-        self.consensus.linearize(READ_TIMEOUT).await.map_err(|_| StoreError::TimedOut)?;
-        for id in is_removed(&self.topology().await?.drives) {
+        self.metadata.consensus.linearize(READ_TIMEOUT).await.map_err(|_| StoreError::TimedOut)?;
+        for id in is_removed(&self.metadata.topology().await?.drives) {
             tracing::info!(drive = %id, "the drive is no longer one of this node, and is out of service");
             if let Some(drive) = self.keeper.forget(id)
                 && let Ok(Err(error)) = tokio::time::timeout(CLOSE_TIMEOUT, drive.close()).await
@@ -312,7 +339,7 @@ impl Inner {
             None if self.keeper.drives().iter().any(|drive| drive.identity().store == store) => {
                 format!("the directory is drive {drive} already, which is in service")
             }
-            None if found.site != self.config.site => "the directory is a drive of another site".to_owned(),
+            None if found.site != self.metadata.site => "the directory is a drive of another site".to_owned(),
             None => return Ok(()),
         }))
     }
@@ -320,16 +347,16 @@ impl Inner {
     /// Returns an error unless the drive is one of this node by the metadata, or can become one. What is on any other drive does
     /// not count, and would be removed as garbage.
     async fn seat_of(&self, identity: &DriveIdentity) -> Result<Seat, StoreError> {
-        let mut topology = self.topology().await?;
+        let mut topology = self.metadata.topology().await?;
         if !topology.drives.contains_key(&identity.drive) {
             // The rows of this node may be older than the drive.
-            self.consensus.linearize(READ_TIMEOUT).await.map_err(|_| StoreError::TimedOut)?;
-            topology = self.topology().await?;
+            self.metadata.consensus.linearize(READ_TIMEOUT).await.map_err(|_| StoreError::TimedOut)?;
+            topology = self.metadata.topology().await?;
         }
         let DriveIdentity { drive, store, .. } = identity;
         Err(StoreError::unavailable(match topology.drives.get(drive) {
             Some(record) if record.store != *store => "the drive was replaced by another".to_owned(),
-            Some(record) if record.node != self.config.node => {
+            Some(record) if record.node != self.metadata.node => {
                 if !self.is_served_by(record.node, *drive).await? {
                     return Ok(Seat::Free);
                 }
@@ -337,7 +364,7 @@ impl Inner {
             }
             Some(_) => return Ok(Seat::Here),
             // The site was rebuilt from a copy of its metadata, which may be older than the drive.
-            None if self.read(rebuild).await?.is_some_and(|rebuild| rebuild.ended.is_none()) => {
+            None if self.metadata.read(rebuild).await?.is_some_and(|rebuild| rebuild.ended.is_none()) => {
                 return Ok(Seat::Free);
             }
             None => format!(
@@ -349,7 +376,7 @@ impl Inner {
 
     /// Whether another node has a drive in service, as it may if the disk was cloned.
     async fn is_served_by(&self, node: NodeId, drive: DriveId) -> Result<bool, StoreError> {
-        if self.read(move |view| mucura_metadata::node(view, node)).await?.is_none() {
+        if self.metadata.read(move |view| mucura_metadata::node(view, node)).await?.is_none() {
             return Ok(false);
         }
         let deadline = Instant::now() + READ_TIMEOUT;
@@ -383,54 +410,59 @@ impl Inner {
         identity: &DriveIdentity,
         abandoned: AbandonedWrites,
     ) -> Result<Drive, StoreError> {
-        let (pool, reserve_bytes) = (self.keeper.pool().clone(), self.config.drive_reserve_bytes);
+        let (pool, reserve_bytes) = (self.keeper.pool().clone(), self.reserve_bytes);
         let options = DriveOptions { pool, reserve_bytes, abandoned };
         Drive::open(&self.runtime, dir, identity.store, options).await.map_err(StoreError::unavailable)
     }
 
-    pub(crate) async fn replace_own_drive(&self, request: ReplaceRequest) -> Result<(), StoreError> {
-        let topology = self.topology().await?;
-        let record = topology.drives.get(&request.drive).ok_or(mucura_metadata::Rejection::NoSuchDrive)?;
-        if record.node != self.config.node {
-            return Err(mucura_metadata::Rejection::NoSuchDrive.into());
-        }
-        let dir = request.path.unwrap_or_else(|| PathBuf::from(&record.path));
-        // An earlier call may have formatted the directory and failed before it replaced the drive.
-        let identity = match Drive::identify(&self.runtime, &dir).await {
-            Ok(found) if found.drive == request.drive && found.store != record.store => found,
-            Ok(found) if found.store == record.store => {
-                // An earlier call may have replaced the drive, or taken the old one out of service, and then failed.
-                self.check_unused(&found)?;
-                return self.open_drive(&dir, &found, AbandonedWrites::default()).await;
+    pub(crate) fn replace_own_drive(&self, request: ReplaceRequest) -> BoxFuture<'_, Result<(), StoreError>> {
+        Box::pin(async move {
+            let topology = self.metadata.topology().await?;
+            let record =
+                topology.drives.get(&request.drive).ok_or(mucura_metadata::Rejection::NoSuchDrive)?;
+            if record.node != self.metadata.node {
+                return Err(mucura_metadata::Rejection::NoSuchDrive.into());
             }
-            Ok(found) if found.drive != DriveId(0) => {
-                return Err(StoreError::unavailable(format!(
-                    "the directory is drive {} already",
-                    found.drive
-                )));
+            let dir = request.path.unwrap_or_else(|| PathBuf::from(&record.path));
+            // An earlier call may have formatted the directory and failed before it replaced the drive.
+            let identity = match Drive::identify(&self.runtime, &dir).await {
+                Ok(found) if found.drive == request.drive && found.store != record.store => found,
+                Ok(found) if found.store == record.store => {
+                    // An earlier call may have replaced the drive, or taken the old one out of service, and
+                    // then failed.
+                    self.check_unused(&found)?;
+                    return self.open_drive(&dir, &found, AbandonedWrites::default()).await;
+                }
+                Ok(found) if found.drive != DriveId(0) => {
+                    return Err(StoreError::unavailable(format!(
+                        "the directory is drive {} already",
+                        found.drive
+                    )));
+                }
+                Ok(_) | Err(ChunkError::NotFormatted { .. }) => {
+                    let formatted =
+                        Drive::format(&self.runtime, &dir, self.metadata.site, request.drive, LEVELS).await;
+                    formatted.map_err(StoreError::unavailable)?
+                }
+                Err(error) => return Err(StoreError::unavailable(error)),
+            };
+            let weight = weight_of(self.runtime.disk.space(&dir).map_err(StoreError::unavailable)?.total);
+            if weight != record.weight {
+                let command = Command::WeighDrive { drive: request.drive, weight };
+                self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
             }
-            Ok(_) | Err(ChunkError::NotFormatted { .. }) => {
-                let formatted =
-                    Drive::format(&self.runtime, &dir, self.config.site, request.drive, LEVELS).await;
-                formatted.map_err(StoreError::unavailable)?
+            if let Some(old) = self.keeper.remove_drive(request.drive)
+                // The old disk may hang, which must not keep the new one out.
+                && let Ok(Err(error)) = tokio::time::timeout(CLOSE_TIMEOUT, old.close()).await
+            {
+                tracing::info!(%error, "close the drive that is replaced");
             }
-            Err(error) => return Err(StoreError::unavailable(error)),
-        };
-        let weight = weight_of(self.runtime.disk.space(&dir).map_err(StoreError::unavailable)?.total);
-        if weight != record.weight {
-            let command = Command::WeighDrive { drive: request.drive, weight };
-            self.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
-        }
-        if let Some(old) = self.keeper.remove_drive(request.drive)
-            // The old disk may hang, which must not keep the new one out.
-            && let Ok(Err(error)) = tokio::time::timeout(CLOSE_TIMEOUT, old.close()).await
-        {
-            tracing::info!(%error, "close the drive that is replaced");
-        }
-        let path = dir.display().to_string();
-        let replaces = record.store;
-        let command = Command::ReplaceDrive { drive: request.drive, replaces, store: identity.store, path };
-        self.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
-        self.open_drive(&dir, &identity, AbandonedWrites::default()).await
+            let path = dir.display().to_string();
+            let replaces = record.store;
+            let command =
+                Command::ReplaceDrive { drive: request.drive, replaces, store: identity.store, path };
+            self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
+            self.open_drive(&dir, &identity, AbandonedWrites::default()).await
+        })
     }
 }

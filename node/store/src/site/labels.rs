@@ -18,6 +18,6 @@ impl Store {
         label: NodeLabel,
         deadline: Instant,
     ) -> Result<(), StoreError> {
-        self.inner().gateway.repeatable(Command::LabelNodes { nodes, label }, deadline).await.map(drop)
+        self.metadata().gateway.repeatable(Command::LabelNodes { nodes, label }, deadline).await.map(drop)
     }
 }

@@ -1,17 +1,19 @@
 //! Has drives emptied, after a plan of what that means, and takes them off the books afterwards.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use mucura_metadata::{Command, Rejection, nodes};
 use mucura_types::{DriveId, NodeId};
 use tokio::time::Instant;
 
 use crate::error::StoreError;
+use crate::site::chunk_records::{PAGE, expected_on};
+use crate::site::metadata::SiteMetadata;
 use crate::site::plan::{Change, Plan};
-use crate::store::{Inner, Store};
-use crate::upkeep::audit::{PAGE, expected_on};
+use crate::site::survey::Survey;
+use crate::store::Store;
 
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -35,13 +37,12 @@ impl Store {
     /// # Errors
     /// Rejected: no such node.
     pub async fn drives_of(&self, wanted: &[NodeId]) -> Result<BTreeSet<DriveId>, StoreError> {
-        let inner = self.inner();
         self.fresh(Instant::now() + READ_TIMEOUT).await?;
-        let known = inner.read(nodes).await?;
+        let known = self.metadata().read(nodes).await?;
         if wanted.iter().any(|node| !known.contains_key(node)) {
             return Err(Rejection::NoSuchNode.into());
         }
-        let topology = inner.topology().await?;
+        let topology = self.metadata().topology().await?;
         let drives = topology.drives.iter().filter(|(_, record)| wanted.contains(&record.node));
         Ok(drives.map(|(&drive, _)| drive).collect())
     }
@@ -61,7 +62,7 @@ impl Store {
         if !objections.is_empty() && !accept_risk {
             return Err(LeavingError::Unsafe(objections));
         }
-        self.set_leaving(drives, true).await?;
+        self.metadata().set_leaving(drives, true).await?;
         tracing::info!(?drives, bytes = plan.bytes, "an operator has drives emptied");
         Ok(plan)
     }
@@ -71,49 +72,41 @@ impl Store {
     /// # Errors
     /// Rejected: no such drive.
     pub async fn keep_drives(&self, drives: &BTreeSet<DriveId>) -> Result<(), StoreError> {
-        self.set_leaving(drives, false).await
+        self.metadata().set_leaving(drives, false).await
     }
 
     /// Takes an empty drive off the books. Its node lets go of it.
     ///
     /// # Errors
     /// [`LeavingError`].
-    pub async fn remove_drive(&self, drive: DriveId) -> Result<(), LeavingError> {
-        let inner = self.inner();
-        self.fresh(Instant::now() + READ_TIMEOUT).await?;
-        if !inner.topology().await?.drives.contains_key(&drive) {
-            return Err(StoreError::from(Rejection::NoSuchDrive).into());
-        }
-        let shards = inner.count_shards_on(drive).await?;
-        if shards > 0 {
-            return Err(LeavingError::NotEmpty { drive, shards });
-        }
-        let command = Command::RemoveDrives { drives: vec![drive] };
-        inner.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
-        tracing::info!(%drive, "an operator removed a drive");
-        Ok(())
-    }
-
-    pub(crate) async fn set_leaving(
-        &self,
-        drives: &BTreeSet<DriveId>,
-        leaves: bool,
-    ) -> Result<(), StoreError> {
-        let command = Command::SetLeaving { drives: drives.iter().copied().collect(), leaves };
-        self.inner().gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await.map(drop)
+    pub fn remove_drive(&self, drive: DriveId) -> BoxFuture<'_, Result<(), LeavingError>> {
+        Box::pin(async move {
+            self.fresh(Instant::now() + READ_TIMEOUT).await?;
+            if !self.metadata().topology().await?.drives.contains_key(&drive) {
+                return Err(StoreError::from(Rejection::NoSuchDrive).into());
+            }
+            let shards = self.survey().count_shards_on(drive).await?;
+            if shards > 0 {
+                return Err(LeavingError::NotEmpty { drive, shards });
+            }
+            let command = Command::RemoveDrives { drives: vec![drive] };
+            self.metadata().gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
+            tracing::info!(%drive, "an operator removed a drive");
+            Ok(())
+        })
     }
 }
 
-impl Inner {
+impl Survey {
     /// Counts the shards that the metadata places on a drive.
-    async fn count_shards_on(self: &Arc<Self>, drive: DriveId) -> Result<u64, StoreError> {
+    async fn count_shards_on(&self, drive: DriveId) -> Result<u64, StoreError> {
         let (mut after, mut count) = (None, 0);
         loop {
-            let rows = self.chunk_rows(after).await?;
+            let rows = self.metadata.chunk_rows(after).await?;
             for (chunk, record) in &rows.chunks {
                 let shards = expected_on(&rows.topology, *chunk, record, drive).len() as u64;
                 // Of garbage, the rows stay as long as any drive that held some does not answer.
-                if shards > 0 && self.wanted_chunk(*chunk).await?.is_some() {
+                if shards > 0 && self.metadata.wanted_chunk(*chunk).await?.is_some() {
                     count += shards;
                 }
             }
@@ -122,5 +115,16 @@ impl Inner {
                 _ => return Ok(count),
             }
         }
+    }
+}
+
+impl SiteMetadata {
+    pub(crate) async fn set_leaving(
+        &self,
+        drives: &BTreeSet<DriveId>,
+        leaves: bool,
+    ) -> Result<(), StoreError> {
+        let command = Command::SetLeaving { drives: drives.iter().copied().collect(), leaves };
+        self.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await.map(drop)
     }
 }

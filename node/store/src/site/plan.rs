@@ -1,9 +1,9 @@
 //! Works out what a change of drives, nodes or profile would mean, by the tables that the site would really make.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use mucura_chunks::default_reserve;
 use mucura_metadata::{ChunkRecord, DriveRecord, Rejection, nodes};
 use mucura_types::{ChunkId, DriveId, NodeId, Profile, StoreId};
@@ -14,10 +14,11 @@ use crate::shards::ShardRef;
 use crate::site::drives::weight_of;
 use crate::site::safety::shard_bytes;
 use crate::site::settings::SettingError;
+use crate::site::survey::Survey;
 use crate::site::topology::Topology;
 use crate::site::unreadable::Damage;
-use crate::store::{Inner, Store};
-use crate::upkeep::planner::profile_for;
+use crate::store::Store;
+use crate::upkeep::planner::{due_tables, profile_for};
 
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -108,48 +109,52 @@ impl Store {
     ///
     /// # Errors
     /// Rejected: no such drive or node, or no drive would be left. `Unavailable`: the metadata cannot be read.
-    pub async fn plan(&self, change: &Change) -> Result<Plan, StoreError> {
-        self.fresh(Instant::now() + READ_TIMEOUT).await?;
-        if let Change::Remove(node) | Change::Add { node: Some(node), .. } = change
-            && !self.inner().read(nodes).await?.contains_key(node)
-        {
-            return Err(Rejection::NoSuchNode.into());
-        }
-        self.inner().plan(change).await
+    pub fn plan<'a>(&'a self, change: &'a Change) -> BoxFuture<'a, Result<Plan, StoreError>> {
+        Box::pin(async move {
+            self.fresh(Instant::now() + READ_TIMEOUT).await?;
+            if let Change::Remove(node) | Change::Add { node: Some(node), .. } = change
+                && !self.metadata().read(nodes).await?.contains_key(node)
+            {
+                return Err(Rejection::NoSuchNode.into());
+            }
+            self.survey().plan(change).await
+        })
     }
 }
 
-impl Inner {
-    pub(crate) async fn plan(self: &Arc<Self>, change: &Change) -> Result<Plan, StoreError> {
-        let before = self.topology().await?;
-        let mut after = change.applied_to(&before)?;
-        let wanted = match change {
-            Change::Profile(profile) => *profile,
-            _ => self.settings().await?.profile(),
-        };
-        let serves = |drive| before.target(drive).is_none_or(|target| self.health.readable(target));
-        let profile = profile_for(&after, wanted, serves).ok_or(Rejection::LastDrive)?;
-        let tables = self.due_tables(after.clone(), profile).await?;
-        after.tables.extend(tables.into_iter().map(|table| (table.id, table)));
-        let plan = Plan {
-            profiles: [before.table().map(|table| table.profile), Some(profile)],
-            unsuitable: wanted.filter(|wanted| *wanted != profile),
-            ..Plan::default()
-        };
-        let mut moves = Moves { plan, after, damage: self.damage().await?, ..Moves::default() };
-        self.each_chunk(|chunk, record, _| moves.add(chunk, record, &before)).await?;
+impl Survey {
+    pub(crate) fn plan<'a>(&'a self, change: &'a Change) -> BoxFuture<'a, Result<Plan, StoreError>> {
+        Box::pin(async move {
+            let before = self.metadata.topology().await?;
+            let mut after = change.applied_to(&before)?;
+            let wanted = match change {
+                Change::Profile(profile) => *profile,
+                _ => self.metadata.settings().await?.profile(),
+            };
+            let serves = |drive| before.target(drive).is_none_or(|target| self.health.readable(target));
+            let profile = profile_for(&after, wanted, serves).ok_or(Rejection::LastDrive)?;
+            let tables = due_tables(&self.blocking, after.clone(), profile).await?;
+            after.tables.extend(tables.into_iter().map(|table| (table.id, table)));
+            let plan = Plan {
+                profiles: [before.table().map(|table| table.profile), Some(profile)],
+                unsuitable: wanted.filter(|wanted| *wanted != profile),
+                ..Plan::default()
+            };
+            let mut moves = Moves { plan, after, damage: self.damage().await?, ..Moves::default() };
+            self.metadata.each_chunk(|chunk, record, _| moves.add(chunk, record, &before)).await?;
 
-        let Moves { mut plan, read, freed, written, exposed, .. } = moves;
-        plan.endangered_by_rack =
-            exposed.into_values().filter(|(now, _)| !now).map(|(_, chunks)| chunks).sum();
-        plan.busiest_bytes = read.values().chain(written.values()).copied().max().unwrap_or(0);
-        for (drive, written) in written {
-            let bytes = written.saturating_sub(freed.get(&drive).copied().unwrap_or(0));
-            let room_bytes = self.room_on(drive, &before, change);
-            let drive = before.target(drive).map(|target| (drive, target.node));
-            plan.growth.extend((bytes > 0).then_some(Growth { drive, bytes, room_bytes }));
-        }
-        Ok(plan)
+            let Moves { mut plan, read, freed, written, exposed, .. } = moves;
+            plan.endangered_by_rack =
+                exposed.into_values().filter(|(now, _)| !now).map(|(_, chunks)| chunks).sum();
+            plan.busiest_bytes = read.values().chain(written.values()).copied().max().unwrap_or(0);
+            for (drive, written) in written {
+                let bytes = written.saturating_sub(freed.get(&drive).copied().unwrap_or(0));
+                let room_bytes = self.room_on(drive, &before, change);
+                let drive = before.target(drive).map(|target| (drive, target.node));
+                plan.growth.extend((bytes > 0).then_some(Growth { drive, bytes, room_bytes }));
+            }
+            Ok(plan)
+        })
     }
 
     fn room_on(&self, drive: DriveId, before: &Topology, change: &Change) -> Option<u64> {
@@ -159,7 +164,7 @@ impl Inner {
                 self.health.health(target?).map(|health| (health.bytes_total, health.bytes_free))?
             }
         };
-        Some(free.saturating_sub(self.config.drive_reserve_bytes.unwrap_or_else(|| default_reserve(total))))
+        Some(free.saturating_sub(self.drive_reserve_bytes.unwrap_or_else(|| default_reserve(total))))
     }
 }
 

@@ -31,6 +31,6 @@ impl Store {
             }
             Ok(Some(RebuildReport { record, objects }))
         };
-        self.inner().read(read).await
+        self.metadata().read(read).await
     }
 }

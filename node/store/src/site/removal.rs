@@ -1,9 +1,8 @@
 //! Takes a node that will never come back off the books.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::{join, join_all};
+use futures_util::future::{BoxFuture, join, join_all};
 use mucura_mesh::{CallError, Refused};
 use mucura_metadata::{Command, Rejection, nodes};
 use mucura_types::NodeId;
@@ -11,7 +10,9 @@ use tokio::time::Instant;
 
 use crate::error::StoreError;
 use crate::shards::{Method, decode, encode};
-use crate::store::{Inner, Store};
+use crate::site::nodes::Nodes;
+use crate::site::survey::Survey;
+use crate::store::Store;
 
 /// How long the node may take to show that it is alive.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
@@ -56,42 +57,50 @@ impl Store {
     ///
     /// # Errors
     /// [`RemovalError`].
-    pub async fn remove_node(&self, removal: Removal) -> Result<u64, RemovalError> {
-        let Removal { node, accept_loss, alive } = removal;
-        let inner = self.inner();
-        self.fresh(Instant::now() + READ_TIMEOUT).await?;
-        inner.check_dead(node, alive).await?;
-        let chunks = inner.count_lost_without(node).await?;
-        if chunks > 0 && !accept_loss {
-            return Err(RemovalError::LosesData { chunks });
-        }
-        // The node may have come back meanwhile.
-        inner.check_dead(node, alive).await?;
-        inner.gateway.repeatable(Command::RemoveNode { node }, Instant::now() + PROPOSE_TIMEOUT).await?;
-        match chunks {
-            0 => tracing::info!(%node, "an operator removed a node"),
-            _ => {
-                tracing::warn!(%node, lost_chunks = chunks, "an operator removed a node, and accepted a loss")
+    pub fn remove_node(&self, removal: Removal) -> BoxFuture<'_, Result<u64, RemovalError>> {
+        Box::pin(async move {
+            let Removal { node, accept_loss, alive } = removal;
+            self.fresh(Instant::now() + READ_TIMEOUT).await?;
+            self.nodes().check_dead(node, alive).await?;
+            let chunks = self.survey().count_lost_without(node).await?;
+            if chunks > 0 && !accept_loss {
+                return Err(RemovalError::LosesData { chunks });
             }
-        }
-        Ok(chunks)
+            // The node may have come back meanwhile.
+            self.nodes().check_dead(node, alive).await?;
+            self.metadata()
+                .gateway
+                .repeatable(Command::RemoveNode { node }, Instant::now() + PROPOSE_TIMEOUT)
+                .await?;
+            match chunks {
+                0 => tracing::info!(%node, "an operator removed a node"),
+                _ => {
+                    tracing::warn!(
+                        %node,
+                        lost_chunks = chunks,
+                        "an operator removed a node, and accepted a loss"
+                    )
+                }
+            }
+            Ok(chunks)
+        })
     }
 }
 
-impl Inner {
+impl Nodes {
     /// Returns an error if the node is not known, is this one, or answers any node of the site, unless it may be `alive`.
     async fn check_dead(&self, node: NodeId, alive: bool) -> Result<(), RemovalError> {
-        let known = self.read(nodes).await?;
+        let known = self.metadata.read(nodes).await?;
         if !known.contains_key(&node) {
             return Err(StoreError::from(Rejection::NoSuchNode).into());
         }
-        if alive && node != self.config.node {
+        if alive && node != self.metadata.node {
             return self.check_majority_without(node).await;
         }
-        let others = known.into_keys().filter(|other| *other != node && *other != self.config.node);
+        let others = known.into_keys().filter(|other| *other != node && *other != self.metadata.node);
         let hearsay = join_all(others.map(|other| self.hears(other, node)));
         let (is_heard_here, hearsay) = join(self.answers(node), hearsay).await;
-        match node == self.config.node || is_heard_here || hearsay.contains(&true) {
+        match node == self.metadata.node || is_heard_here || hearsay.contains(&true) {
             true => Err(RemovalError::Alive(node)),
             false => Ok(()),
         }
@@ -100,12 +109,12 @@ impl Inner {
     /// Returns an error unless most voters answer besides this node. From its removal on, the others refuse it, and could not
     /// take its vote without it.
     async fn check_majority_without(&self, node: NodeId) -> Result<(), RemovalError> {
-        let members = self.consensus.status().await.members;
+        let members = self.metadata.consensus.status().await.members;
         let voters: Vec<NodeId> =
             members.iter().filter(|member| member.voter).map(|member| member.node).collect();
         let others = voters.iter().filter(|voter| **voter != node);
         let answers =
-            join_all(others.map(async |voter| *voter == self.config.node || self.answers(*voter).await));
+            join_all(others.map(async |voter| *voter == self.metadata.node || self.answers(*voter).await));
         let answering = answers.await.into_iter().filter(|answers| *answers).count();
         match answering > voters.len() / 2 {
             true => Ok(()),
@@ -141,18 +150,21 @@ impl Inner {
             Ok(_) | Err(CallError::Busy | CallError::TooLarge) => true,
         }
     }
+}
 
+impl Survey {
     /// Counts the chunks of which too few shards can be read on the other nodes now. Of a drive that is not compared
     /// with the metadata yet, or that lacks shards, it is not known which ones can be read.
-    async fn count_lost_without(self: &Arc<Self>, node: NodeId) -> Result<u64, StoreError> {
+    async fn count_lost_without(&self, node: NodeId) -> Result<u64, StoreError> {
         let mut lost = 0;
-        self.each_chunk(|chunk, record, topology| {
-            let places = (0..record.profile.shards())
-                .filter_map(|position| topology.location(chunk, record, position));
-            let left = places.filter(|target| target.node != node && self.health.is_whole(*target));
-            lost += u64::from(left.count() < record.profile.data());
-        })
-        .await?;
+        self.metadata
+            .each_chunk(|chunk, record, topology| {
+                let places = (0..record.profile.shards())
+                    .filter_map(|position| topology.location(chunk, record, position));
+                let left = places.filter(|target| target.node != node && self.health.is_whole(*target));
+                lost += u64::from(left.count() < record.profile.data());
+            })
+            .await?;
         Ok(lost)
     }
 }

@@ -1,7 +1,6 @@
 //! How safe the data of the site is: what is at risk, and how much more may fail.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use mucura_chunks::ChunkLayout;
@@ -11,10 +10,10 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use crate::error::StoreError;
+use crate::site::chunk_records::ChunkRows;
+use crate::site::survey::Survey;
 use crate::site::topology::Topology;
 use crate::site::unreadable::Damage;
-use crate::store::Inner;
-use crate::upkeep::audit::ChunkRows;
 
 /// How long a count of all chunks is used while nothing fails and no drive comes or goes.
 const COUNT_PERIOD: Duration = Duration::from_secs(600);
@@ -186,11 +185,11 @@ fn bearable<T: Ord>(units: impl Iterator<Item = T>, spare: usize) -> usize {
     lost.take_while(|lost| *lost <= spare).count()
 }
 
-impl Inner {
+impl Survey {
     /// Says how safe all chunks are with this damage, within seconds however many there are.
-    pub(crate) async fn safety(self: &Arc<Self>, damage: Damage) -> Result<DataSafety, StoreError> {
-        let (until, topology) = (Instant::now() + TURN, self.topology().await?);
-        let page = |after| self.chunk_rows(after);
+    pub(crate) async fn safety(&self, damage: Damage) -> Result<DataSafety, StoreError> {
+        let (until, topology) = (Instant::now() + TURN, self.metadata.topology().await?);
+        let page = |after| self.metadata.chunk_rows(after);
         let mut safety = self.counted.lock().await.update((topology.epoch, &damage), until, page).await?;
         if damage == Damage::default() && safety.at_risk == 0 {
             // Since the count, chunks were written and shards handed off.
@@ -214,10 +213,10 @@ impl Inner {
     }
 
     /// Counts only the chunks that have shards elsewhere than their table says, or lack some.
-    async fn count_displaced(self: &Arc<Self>) -> Result<DataSafety, StoreError> {
+    async fn count_displaced(&self) -> Result<DataSafety, StoreError> {
         let (mut after, mut safety) = (None, DataSafety::default());
         loop {
-            let rows = self.displaced_rows(after).await?;
+            let rows = self.metadata.displaced_rows(after).await?;
             safety.add_page(&rows, &Damage::default());
             after = rows.next();
             if after.is_none() {
@@ -229,10 +228,12 @@ impl Inner {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use mucura_types::{Profile, TableId};
 
     use super::*;
-    use crate::upkeep::audit::PAGE;
+    use crate::site::chunk_records::PAGE;
 
     #[tokio::test(start_paused = true)]
     async fn a_long_count_takes_several_turns_and_says_until_then_that_it_is_not_finished() {

@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use mucura_metadata::{Command, ExecuteError, View, settings};
 use mucura_types::Profile;
 use tokio::time::Instant;
 
 use crate::error::StoreError;
-use crate::store::{Inner, Store};
+use crate::site::metadata::SiteMetadata;
+use crate::store::Store;
 
 /// Which values a setting can have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -209,18 +211,20 @@ impl SiteSettings {
     }
 }
 
-impl Inner {
+impl SiteMetadata {
     /// The settings in this state of the metadata.
     pub(crate) fn settings_in(&self, view: &dyn View) -> Result<SiteSettings, ExecuteError> {
-        let mut all = self.config.settings.clone();
+        let mut all = self.default_settings.clone();
         all.0.extend(settings(view)?);
         Ok(all)
     }
 
-    pub(crate) async fn settings(&self) -> Result<SiteSettings, StoreError> {
-        let mut all = self.config.settings.clone();
-        all.0.extend(self.read(settings).await?);
-        Ok(all)
+    pub(crate) fn settings(&self) -> BoxFuture<'_, Result<SiteSettings, StoreError>> {
+        Box::pin(async move {
+            let mut all = self.default_settings.clone();
+            all.0.extend(self.read(settings).await?);
+            Ok(all)
+        })
     }
 }
 
@@ -229,24 +233,26 @@ impl Store {
     ///
     /// # Errors
     /// [`SettingError`].
-    pub async fn change_setting(
-        &self,
-        name: &str,
-        value: Option<&str>,
+    pub fn change_setting<'a>(
+        &'a self,
+        name: &'a str,
+        value: Option<&'a str>,
         deadline: Instant,
-    ) -> Result<&'static Setting, SettingError> {
-        let setting = SETTINGS.iter().find(|setting| setting.name == name);
-        let setting = setting.ok_or_else(|| SettingError::NotFound(name.to_owned()))?;
-        let number = value.map(|text| setting.read(text)).transpose()?;
-        if let Some(profile) = number.filter(|_| *setting == PROFILE).and_then(as_profile)
-            && !profile.suits(&self.inner().topology().await?.seats())
-        {
-            return Err(SettingError::Unsuitable(profile));
-        }
-        let command = Command::ChangeSetting { name: name.to_owned(), value: number };
-        self.inner().gateway.repeatable(command, deadline).await?;
-        tracing::info!(name, value = value.unwrap_or("the default"), "an operator changed a setting");
-        Ok(setting)
+    ) -> BoxFuture<'a, Result<&'static Setting, SettingError>> {
+        Box::pin(async move {
+            let setting = SETTINGS.iter().find(|setting| setting.name == name);
+            let setting = setting.ok_or_else(|| SettingError::NotFound(name.to_owned()))?;
+            let number = value.map(|text| setting.read(text)).transpose()?;
+            if let Some(profile) = number.filter(|_| *setting == PROFILE).and_then(as_profile)
+                && !profile.suits(&self.metadata().topology().await?.seats())
+            {
+                return Err(SettingError::Unsuitable(profile));
+            }
+            let command = Command::ChangeSetting { name: name.to_owned(), value: number };
+            self.metadata().gateway.repeatable(command, deadline).await?;
+            tracing::info!(name, value = value.unwrap_or("the default"), "an operator changed a setting");
+            Ok(setting)
+        })
     }
 }
 

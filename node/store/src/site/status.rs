@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use mucura_consensus::Member;
 use mucura_mesh::PeerState;
 use mucura_metadata::{LEVEL, NodeLabels, NodeRecord, Software, node_labels, nodes, queues, site};
@@ -17,8 +18,10 @@ use crate::encryption::key_keeper::KeysStatus;
 use crate::error::StoreError;
 use crate::shards::{DriveHealth, DriveServiceState, Method, decode};
 use crate::site::clock::NodeClock;
+use crate::site::nodes::Nodes;
 use crate::site::safety::DataSafety;
-use crate::store::{Inner, Store};
+use crate::store::Store;
+use crate::upkeep::slow_drives::emptied_as_slow;
 
 const NODE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a node that reports on itself waits for a fresh state of the metadata.
@@ -140,71 +143,74 @@ impl Store {
     ///
     /// # Errors
     /// `Unavailable`: this node's metadata cannot be read.
-    pub async fn status(&self) -> Result<SiteStatus, StoreError> {
-        let inner = self.inner();
-        let topology = inner.topology().await?;
-        let (record, known, queues): (_, BTreeMap<NodeId, NodeRecord>, _) =
-            inner.read(|view| Ok((site(view)?, nodes(view)?, queues(view)?))).await?;
-        let maintained = inner.maintained().await?;
-        let (mut labels, emptied_as_slow) = (inner.read(node_labels).await?, inner.emptied_as_slow().await?);
-        let drives: Vec<DriveStatus> = topology
-            .drives
-            .iter()
-            .map(|(&id, record)| DriveStatus {
-                id,
-                node: record.node,
-                path: record.path.clone(),
-                leaves: record.leaves,
-                given_up: record.given_up,
-                slow: (record.leaves && emptied_as_slow.contains(&id))
-                    || topology.target(id).is_some_and(|target| inner.health.is_slow(target)),
-                health: topology.target(id).and_then(|target| inner.health.health(target)),
+    pub fn status(&self) -> BoxFuture<'_, Result<SiteStatus, StoreError>> {
+        Box::pin(async move {
+            let topology = self.metadata().topology().await?;
+            let (record, known, queues): (_, BTreeMap<NodeId, NodeRecord>, _) =
+                self.metadata().read(|view| Ok((site(view)?, nodes(view)?, queues(view)?))).await?;
+            let maintained = self.metadata().maintained().await?;
+            let (mut labels, slow) =
+                (self.metadata().read(node_labels).await?, emptied_as_slow(self.metadata()).await?);
+            let drives: Vec<DriveStatus> = topology
+                .drives
+                .iter()
+                .map(|(&id, record)| DriveStatus {
+                    id,
+                    node: record.node,
+                    path: record.path.clone(),
+                    leaves: record.leaves,
+                    given_up: record.given_up,
+                    slow: (record.leaves && slow.contains(&id))
+                        || topology.target(id).is_some_and(|target| self.chunk_io().health.is_slow(target)),
+                    health: topology.target(id).and_then(|target| self.chunk_io().health.health(target)),
+                })
+                .collect();
+            let safety = self.survey().safety(self.survey().damage().await?).await?;
+            let requests = known.keys().map(|node| {
+                futures_util::future::join(self.nodes().report_of(*node), self.nodes().keys_of(*node))
+            });
+            let answers = futures_util::future::join_all(requests).await;
+            let nodes: Vec<NodeStatus> = known
+                .into_iter()
+                .zip(answers)
+                .map(|((id, node), (report, keys))| NodeStatus {
+                    id,
+                    maintenance: maintained.get(&id).copied(),
+                    name: node.name,
+                    labels: labels.remove(&id).unwrap_or_default(),
+                    software: node.software,
+                    mesh: node.mesh,
+                    s3: node.s3,
+                    admin: node.admin,
+                    up: report.is_some(),
+                    raft: report.as_ref().map(|report| report.raft.clone()),
+                    clock: report.as_ref().map(|report| report.clock),
+                    certificate_valid: report.as_ref().map(|report| report.certificate_valid),
+                    obstacles: report.map_or_else(Vec::new, |report| report.obstacles),
+                    keys,
+                })
+                .collect();
+            let spare_voters = spare_voters(&self.metadata().consensus.status().await.members, &nodes);
+            let clock_jumped = self.metadata().site_time().await.is_ok_and(|time| time.has_jumped);
+            let table = topology.table();
+            Ok(SiteStatus {
+                level: record.as_ref().map_or(0, |record| record.level),
+                site: record.map_or_else(String::new, |record| record.name),
+                leader: *self.metadata().consensus.leader().borrow(),
+                clock_jumped,
+                stripes_at_risk: safety.at_risk,
+                safety,
+                spare_voters,
+                profile: table.map(|table| table.profile.to_string()),
+                epoch: topology.epoch,
+                placement_groups: table.map_or(0, |table| table.groups.len() as u64),
+                placed_drives: table
+                    .map_or(0, |t| t.groups.iter().flatten().collect::<BTreeSet<_>>().len() as u64),
+                events_waiting: queues.iter().map(|(_, queue)| queue.waiting()).sum(),
+                events_lost: queues.iter().map(|(_, queue)| queue.lost).sum(),
+                nodes,
+                drives,
             })
-            .collect();
-        let safety = inner.safety(inner.damage().await?).await?;
-        let requests =
-            known.keys().map(|node| futures_util::future::join(inner.report_of(*node), inner.keys_of(*node)));
-        let answers = futures_util::future::join_all(requests).await;
-        let nodes: Vec<NodeStatus> = known
-            .into_iter()
-            .zip(answers)
-            .map(|((id, node), (report, keys))| NodeStatus {
-                id,
-                maintenance: maintained.get(&id).copied(),
-                name: node.name,
-                labels: labels.remove(&id).unwrap_or_default(),
-                software: node.software,
-                mesh: node.mesh,
-                s3: node.s3,
-                admin: node.admin,
-                up: report.is_some(),
-                raft: report.as_ref().map(|report| report.raft.clone()),
-                clock: report.as_ref().map(|report| report.clock),
-                certificate_valid: report.as_ref().map(|report| report.certificate_valid),
-                obstacles: report.map_or_else(Vec::new, |report| report.obstacles),
-                keys,
-            })
-            .collect();
-        let spare_voters = spare_voters(&inner.consensus.status().await.members, &nodes);
-        let clock_jumped = inner.site_time().await.is_ok_and(|time| time.has_jumped);
-        let table = topology.table();
-        Ok(SiteStatus {
-            level: record.as_ref().map_or(0, |record| record.level),
-            site: record.map_or_else(String::new, |record| record.name),
-            leader: *inner.consensus.leader().borrow(),
-            clock_jumped,
-            stripes_at_risk: safety.at_risk,
-            safety,
-            spare_voters,
-            profile: table.map(|table| table.profile.to_string()),
-            epoch: topology.epoch,
-            placement_groups: table.map_or(0, |table| table.groups.len() as u64),
-            placed_drives: table
-                .map_or(0, |t| t.groups.iter().flatten().collect::<BTreeSet<_>>().len() as u64),
-            events_waiting: queues.iter().map(|(_, queue)| queue.waiting()).sum(),
-            events_lost: queues.iter().map(|(_, queue)| queue.lost).sum(),
-            nodes,
-            drives,
         })
     }
 
@@ -212,36 +218,42 @@ impl Store {
     ///
     /// # Errors
     /// `Unavailable`: this node's metadata cannot be read.
-    pub async fn keys_of_nodes(&self) -> Result<BTreeMap<NodeId, Option<KeysStatus>>, StoreError> {
-        let inner = self.inner();
-        let known = inner.read(|view| nodes(view)).await?;
-        let ask = |node: NodeId| async move { (node, inner.keys_of(node).await) };
-        Ok(futures_util::future::join_all(known.into_keys().map(ask)).await.into_iter().collect())
+    pub fn keys_of_nodes(&self) -> BoxFuture<'_, Result<BTreeMap<NodeId, Option<KeysStatus>>, StoreError>> {
+        Box::pin(async move {
+            let known = self.metadata().read(|view| nodes(view)).await?;
+            let ask = |node: NodeId| async move { (node, self.nodes().keys_of(node).await) };
+            Ok(futures_util::future::join_all(known.into_keys().map(ask)).await.into_iter().collect())
+        })
     }
 
     /// Returns the reasons why this node cannot serve clients now; an empty list if it can.
     pub async fn obstacles(&self, deadline: Instant) -> Vec<String> {
-        self.inner().obstacles(deadline).await
+        self.nodes().obstacles(deadline).await
     }
 
     /// Returns the health of this node's own drives. This is cheap, unlike the status of the site.
     pub async fn own_drives(&self) -> Vec<DriveHealth> {
-        self.inner().keeper.health().await
+        self.local_drives().keeper.health().await
     }
 
     /// What each drive of this node has done since it was opened, by operation.
     pub fn drive_timings(&self) -> Vec<(DriveId, BTreeMap<&'static str, Timing>)> {
-        self.inner().keeper.drives().iter().map(|drive| (drive.identity().drive, drive.timings())).collect()
+        self.local_drives()
+            .keeper
+            .drives()
+            .iter()
+            .map(|drive| (drive.identity().drive, drive.timings()))
+            .collect()
     }
 
     /// The calls that this node has made to the others, by the number of the method.
     pub fn call_timings(&self) -> BTreeMap<u16, Timing> {
-        self.inner().mesh.timings()
+        self.nodes().mesh.timings()
     }
 
     /// The directories of this node's drives, also of those that have failed.
     pub fn own_drive_dirs(&self) -> Vec<PathBuf> {
-        let keeper = &self.inner().keeper;
+        let keeper = &self.local_drives().keeper;
         let failed = keeper.failed_drives().into_iter().map(|failed| failed.dir);
         keeper.drives().iter().map(|drive| drive.dir().to_owned()).chain(failed).collect()
     }
@@ -251,23 +263,23 @@ impl Store {
     /// # Errors
     /// `Unavailable`: this node's metadata cannot be read.
     pub async fn endpoints(&self) -> Result<BTreeMap<NodeId, [String; 2]>, StoreError> {
-        let nodes = self.inner().read(nodes).await?;
+        let nodes = self.metadata().read(nodes).await?;
         Ok(nodes.into_iter().map(|(id, node)| (id, [node.s3, node.admin])).collect())
     }
 
     /// Returns how many bytes of memory object data uses now, and how many it may use.
     pub fn buffers(&self) -> (usize, usize) {
-        (self.inner().pools.used(), self.inner().pools.budget())
+        (self.chunk_io().pools.used(), self.chunk_io().pools.budget())
     }
 
     /// Whether the certificate by which this node connects to others is valid by its dates.
     pub fn certificate_is_valid(&self) -> bool {
-        self.inner().certificate_is_valid()
+        self.nodes().certificate_is_valid()
     }
 
     /// Returns the state of the connections to other nodes.
     pub fn peers(&self) -> Vec<PeerState> {
-        self.inner().mesh.peers()
+        self.nodes().mesh.peers()
     }
 }
 
@@ -278,17 +290,17 @@ fn spare_voters(members: &[Member], nodes: &[NodeStatus]) -> usize {
     up.saturating_sub(voters.len() / 2 + 1)
 }
 
-impl Inner {
+impl Nodes {
     async fn report_of(&self, node: NodeId) -> Option<NodeReport> {
-        if node == self.config.node {
+        if node == self.metadata.node {
             return Some(self.own_report().await);
         }
         self.ask_status(node, Method::NodeStatus).await
     }
 
     async fn keys_of(&self, node: NodeId) -> Option<KeysStatus> {
-        if node == self.config.node {
-            return Some(self.keys.status());
+        if node == self.metadata.node {
+            return Some(self.keys.encryption.status());
         }
         self.ask_status(node, Method::Keys).await
     }
@@ -299,50 +311,54 @@ impl Inner {
         decode(&answer).ok()
     }
 
-    pub(crate) async fn own_report(&self) -> NodeReport {
-        NodeReport {
-            raft: self.own_raft_status().await,
-            clock: self.consensus.clock_status().into(),
-            certificate_valid: self.certificate_is_valid(),
-            obstacles: self.obstacles(Instant::now() + REPORT_TIMEOUT).await,
-        }
+    pub(crate) fn own_report(&self) -> BoxFuture<'_, NodeReport> {
+        Box::pin(async move {
+            NodeReport {
+                raft: self.own_raft_status().await,
+                clock: self.metadata.consensus.clock_status().into(),
+                certificate_valid: self.certificate_is_valid(),
+                obstacles: self.obstacles(Instant::now() + REPORT_TIMEOUT).await,
+            }
+        })
     }
 
     fn certificate_is_valid(&self) -> bool {
-        self.mesh.certificate_validity().contains(self.consensus.clock().now_ms())
+        self.mesh.certificate_validity().contains(self.metadata.consensus.clock().now_ms())
     }
 
     /// The reasons why this node cannot serve clients now; empty if it can.
-    async fn obstacles(&self, deadline: Instant) -> Vec<String> {
-        let mut reasons = Vec::new();
-        if let Err(error) = self.consensus.linearize(deadline.saturating_duration_since(Instant::now())).await
-        {
-            reasons.push(format!("metadata: {error}"));
-        }
-        let drives = self.keeper.health().await;
-        if drives.iter().all(|drive| drive.state == DriveServiceState::Failed)
-            && !self.config.drives.is_empty()
-        {
-            reasons.push("none of the node's drives is in service".to_owned());
-        }
-        if self.topology().await.is_ok_and(|topology| topology.table().is_none()) {
-            reasons.push("the site has no drives yet that take new data".to_owned());
-        }
-        if self.read(site).await.ok().flatten().is_some_and(|site| site.level > LEVEL) {
-            reasons.push(
-                "its program is older than what the site uses already: install the newer one".to_owned(),
-            );
-        }
-        if self.room.is_short() {
+    fn obstacles(&self, deadline: Instant) -> BoxFuture<'_, Vec<String>> {
+        Box::pin(async move {
+            let mut reasons = Vec::new();
+            if let Err(error) =
+                self.metadata.consensus.linearize(deadline.saturating_duration_since(Instant::now())).await
+            {
+                reasons.push(format!("metadata: {error}"));
+            }
+            let drives = self.keeper.health().await;
+            if drives.iter().all(|drive| drive.state == DriveServiceState::Failed) && self.has_drives {
+                reasons.push("none of the node's drives is in service".to_owned());
+            }
+            if self.metadata.topology().await.is_ok_and(|topology| topology.table().is_none()) {
+                reasons.push("the site has no drives yet that take new data".to_owned());
+            }
+            if self.metadata.read(site).await.ok().flatten().is_some_and(|site| site.level > LEVEL) {
+                reasons.push(
+                    "its program is older than what the site uses already: install the newer one".to_owned(),
+                );
+            }
+            if self.metadata.room.is_short() {
+                reasons.push(
+                    "the disk of the metadata is nearly full: only reads and deletions go on".to_owned(),
+                );
+            }
+            reasons.extend(NodeClock::from(self.metadata.consensus.clock_status()).obstacle());
             reasons
-                .push("the disk of the metadata is nearly full: only reads and deletions go on".to_owned());
-        }
-        reasons.extend(NodeClock::from(self.consensus.clock_status()).obstacle());
-        reasons
+        })
     }
 
     async fn own_raft_status(&self) -> RaftStatus {
-        let status = self.consensus.status().await;
+        let status = self.metadata.consensus.status().await;
         let index = |index: Option<mucura_consensus::LogIndex>| index.map(|index| index.0);
         RaftStatus {
             role: format!("{:?}", status.role).to_lowercase(),

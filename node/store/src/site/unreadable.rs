@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use mucura_metadata::{
     Body, BucketRecord, ChunkRecord, ExecuteError, ListedUpload, ListedVersion, VersionRecord, View,
     parts_of_upload,
@@ -12,11 +13,13 @@ use mucura_metadata::{
 use mucura_types::{ChunkId, DriveId, Timestamp, WriteId};
 use tokio::time::Instant;
 
+use crate::body::remote::Location;
 use crate::error::StoreError;
 use crate::shards::{DriveServiceState, ShardRef};
+use crate::site::chunk_records::PAGE;
+use crate::site::survey::Survey;
 use crate::site::topology::Topology;
-use crate::store::{Inner, Store};
-use crate::upkeep::audit::PAGE;
+use crate::store::Store;
 use crate::work::walk::{Place, VersionPlace, Visitor, Wanted, page};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -66,79 +69,85 @@ impl Store {
     ///
     /// # Errors
     /// `Unavailable`: this node's metadata cannot be read.
-    pub async fn unreadable_objects(&self) -> Result<(u64, Vec<UnreadableObject>), StoreError> {
-        let inner = self.inner();
-        let writes = Arc::new(inner.unreadable_writes().await?);
-        let (mut count, mut named, mut place) = (0, Vec::new(), (!writes.is_empty()).then(Place::default));
-        while let Some(from) = place {
-            let writes = writes.clone();
-            let read = move |view: &dyn View| {
-                let mut found = Collector::default();
-                let next = page(view, from, PAGE, &mut found)?.next;
-                let mut unreadable = Vec::new();
-                for (object, body) in found.versions {
-                    if is_unreadable(view, &body, &writes)? {
-                        unreadable.push(object);
+    pub fn unreadable_objects(&self) -> BoxFuture<'_, Result<(u64, Vec<UnreadableObject>), StoreError>> {
+        Box::pin(async move {
+            let writes = Arc::new(self.survey().unreadable_writes().await?);
+            let (mut count, mut named, mut place) =
+                (0, Vec::new(), (!writes.is_empty()).then(Place::default));
+            while let Some(from) = place {
+                let writes = writes.clone();
+                let read = move |view: &dyn View| {
+                    let mut found = Collector::default();
+                    let next = page(view, from, PAGE, &mut found)?.next;
+                    let mut unreadable = Vec::new();
+                    for (object, body) in found.versions {
+                        if is_unreadable(view, &body, &writes)? {
+                            unreadable.push(object);
+                        }
                     }
-                }
-                Ok((unreadable, next))
-            };
-            let (unreadable, next) = inner.scan(read).await?;
-            count += unreadable.len() as u64;
-            named.extend(unreadable);
-            named.truncate(NAMED_MAX);
-            place = next;
-        }
-        Ok((count, named))
+                    Ok((unreadable, next))
+                };
+                let (unreadable, next) = self.metadata().scan(read).await?;
+                count += unreadable.len() as u64;
+                named.extend(unreadable);
+                named.truncate(NAMED_MAX);
+                place = next;
+            }
+            Ok((count, named))
+        })
     }
 }
 
-impl Inner {
+impl Survey {
     /// The shards that drives lack which can be read, and the drives that cannot be, or that do not know yet what they lack.
-    pub(crate) async fn damage(&self) -> Result<Damage, StoreError> {
-        let mut damage = Damage::default();
-        for target in self.topology().await?.targets() {
-            let health = self.health.health(target);
-            let health = health.filter(|health| health.state != DriveServiceState::Failed && health.audited);
-            let Some(health) = health else {
-                damage.drives.insert(target.drive);
-                continue;
-            };
-            let (mut after, mut is_more) = (None, health.missing > 0);
-            while is_more {
-                let Ok(page) = self.shards.missing(target, after, Instant::now() + TIMEOUT).await else {
+    pub(crate) fn damage(&self) -> BoxFuture<'_, Result<Damage, StoreError>> {
+        Box::pin(async move {
+            let mut damage = Damage::default();
+            for target in self.metadata.topology().await?.targets() {
+                let health = self.health.health(target);
+                let health =
+                    health.filter(|health| health.state != DriveServiceState::Failed && health.audited);
+                let Some(health) = health else {
                     damage.drives.insert(target.drive);
-                    break;
+                    continue;
                 };
-                damage.shards.extend(page.shards);
-                (after, is_more) = (page.next, page.next.is_some());
+                let (mut after, mut is_more) = (None, health.missing > 0);
+                while is_more {
+                    let Ok(page) = self.shards.missing(target, after, Instant::now() + TIMEOUT).await else {
+                        damage.drives.insert(target.drive);
+                        break;
+                    };
+                    damage.shards.extend(page.shards);
+                    (after, is_more) = (page.next, page.next.is_some());
+                }
             }
-        }
-        Ok(damage)
+            Ok(damage)
+        })
     }
 
     /// The writes of which a chunk has too few shards that can be read.
-    async fn unreadable_writes(self: &Arc<Self>) -> Result<BTreeSet<WriteId>, StoreError> {
+    async fn unreadable_writes(&self) -> Result<BTreeSet<WriteId>, StoreError> {
         let damage = self.damage().await?;
         let mut writes = BTreeSet::new();
-        self.each_chunk(|chunk, record, topology| {
-            if damage.places_of(chunk, record, topology).len() < record.profile.data() {
-                writes.insert(chunk.write);
-            }
-        })
-        .await?;
+        self.metadata
+            .each_chunk(|chunk, record, topology| {
+                if damage.places_of(chunk, record, topology).len() < record.profile.data() {
+                    writes.insert(chunk.write);
+                }
+            })
+            .await?;
         Ok(writes)
     }
 }
 
 fn is_unreadable(view: &dyn View, body: &Body, writes: &BTreeSet<WriteId>) -> Result<bool, ExecuteError> {
-    Ok(match body {
-        Body::Chunks(write) => writes.contains(write),
-        Body::Parts(upload) => {
-            let parts = parts_of_upload(view, *upload, 0, usize::MAX)?;
+    Ok(match Location::of(body) {
+        Location::Chunks(write) => writes.contains(&write),
+        Location::Parts(upload) => {
+            let parts = parts_of_upload(view, upload, 0, usize::MAX)?;
             parts.iter().any(|(_, part)| matches!(&part.body, Body::Chunks(write) if writes.contains(write)))
         }
-        Body::Inline(_) | Body::Elsewhere => false,
+        Location::Inline(_) | Location::Remote(_) => false,
     })
 }
 

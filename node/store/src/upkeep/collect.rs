@@ -7,20 +7,21 @@ use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt};
 use mucura_metadata::{
-    ChunkRecord, Command, Garbage, GarbageClass, GarbageItem, Reply, chunk, chunks_of_write, garbage,
-    garbage_of_write, site_clock,
+    Command, Garbage, GarbageClass, GarbageItem, Reply, chunks_of_write, garbage, site_clock,
 };
-use mucura_types::{ChunkId, HybridTime, Timestamp, WriteId};
+use mucura_types::{HybridTime, Timestamp, WriteId};
 use tokio::time::Instant;
 
 use crate::error::StoreError;
-use crate::shards::ShardRef;
-use crate::site::settings::{GC_GRACE_S, SiteSettings};
-use crate::site::topology::{Target, Topology};
-use crate::store::Inner;
-use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
+use crate::shards::{ShardClient, ShardRef};
+use crate::site::chunk_records::due_before;
+use crate::site::health::HealthBoard;
+use crate::site::metadata::SiteMetadata;
+use crate::site::topology::Target;
+use crate::upkeep::pace::Throttle;
+use crate::work::{Bell, Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
-/// Time between two looks for garbage. [`Inner::garbage_found`] begins one at once.
+/// Time between two looks for garbage. Ringing the bell of this job begins one at once.
 const PERIOD: Duration = Duration::from_secs(2);
 /// Garbage items that one read of the metadata returns at most.
 const PAGE: usize = 256;
@@ -29,9 +30,6 @@ const AT_ONCE: usize = 16;
 /// The longest rest after a look that left garbage behind, because its shards are on drives that do not
 /// answer.
 const REST_MAX: Duration = Duration::from_secs(20);
-/// How long the record of a completed multipart upload is kept, so that a repeated `CompleteMultipartUpload`
-/// gets the same answer.
-const TOMBSTONE: Duration = Duration::from_secs(24 * 3600);
 /// Garbage that arose so long after the present time was dated by a wrong clock: 30 days. After a shorter time it may be the
 /// present clock that is wrong.
 const FUTURE_MS: u64 = 30 * 86_400_000;
@@ -39,7 +37,15 @@ const REMOVE_TIMEOUT: Duration = Duration::from_secs(10);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Removes the shards of what the metadata lists as garbage, and then the rows that list it.
-pub(crate) struct CollectGarbage(pub(crate) Arc<Inner>);
+#[derive(Clone)]
+pub(crate) struct CollectGarbage {
+    pub(crate) metadata: Arc<SiteMetadata>,
+    pub(crate) health: HealthBoard,
+    pub(crate) shards: ShardClient,
+    pub(crate) throttle: Throttle,
+    /// Wakes the garbage collection.
+    pub(crate) garbage: Bell,
+}
 
 impl Work for CollectGarbage {
     const KIND: WorkKind =
@@ -50,7 +56,7 @@ impl Work for CollectGarbage {
         run.begin("items", 0, Some(0));
         for class in [GarbageClass::AtOnce, GarbageClass::AfterGrace, GarbageClass::Tombstone] {
             // An item that fails again and again must not keep the garbage of the other classes.
-            match self.0.collect_class(class, run).await {
+            match self.collect_class(class, run).await {
                 Ok(count) => left += count,
                 Err(error) => failure = Some(error),
             }
@@ -60,7 +66,7 @@ impl Work for CollectGarbage {
         }
         match left {
             0 => {
-                run.completed(self.0.runtime.clock.now_ms());
+                run.completed(self.metadata.clock.now_ms());
                 Ok(Next::after(PERIOD))
             }
             _ => Err(StepFailed::new("garbage has shards on drives that do not answer")),
@@ -68,33 +74,14 @@ impl Work for CollectGarbage {
     }
 }
 
-impl Inner {
-    /// Wakes the collection, as there is garbage that may be removed at once.
-    pub(crate) fn garbage_found(&self) {
-        self.works.bell(CollectGarbage::KIND.name).ring();
-    }
-
-    /// Returns the time before which garbage of this class must have arisen to be removed when the site's
-    /// settled time is `settled`.
-    fn due_before(class: GarbageClass, settled: Timestamp, settings: &SiteSettings) -> HybridTime {
-        let age = match class {
-            // Such garbage need not reach any age. The present wall-clock time would not do as the limit, as
-            // the hybrid clock that stamps garbage may run a little ahead of it.
-            GarbageClass::AtOnce => return HybridTime(u64::MAX),
-            GarbageClass::AfterGrace => settings.seconds(&GC_GRACE_S),
-            GarbageClass::Tombstone => TOMBSTONE,
-        };
-        let age_ms = u64::try_from(age.as_millis()).unwrap_or(u64::MAX);
-        HybridTime::default().next(Timestamp(settled.0.saturating_sub(age_ms)))
-    }
-
+impl CollectGarbage {
     /// Removes the garbage of a class that is due. Returns how many items had to be left, for want of a
     /// drive.
-    async fn collect_class(self: &Arc<Self>, class: GarbageClass, run: &WorkRun) -> Result<u32, StoreError> {
+    async fn collect_class(&self, class: GarbageClass, run: &WorkRun) -> Result<u32, StoreError> {
         let settled = match class {
             GarbageClass::AtOnce => Timestamp::default(),
             GarbageClass::AfterGrace | GarbageClass::Tombstone => {
-                let time = self.site_time().await?;
+                let time = self.metadata.site_time().await?;
                 self.redate_future(class, time.now).await?;
                 time.settled
             }
@@ -102,19 +89,15 @@ impl Inner {
         let (mut after, mut left) = (None, 0);
         loop {
             // An operator may have decided meanwhile to keep it for longer.
-            let before = Self::due_before(class, settled, &self.settings().await?);
-            let items = self.read(move |view| garbage(view, class, after, before, PAGE)).await?;
+            let before = due_before(class, settled, &self.metadata.settings().await?);
+            let items = self.metadata.read(move |view| garbage(view, class, after, before, PAGE)).await?;
             let last = (items.len() == PAGE).then(|| items.last().copied()).flatten();
             if after.is_none() {
                 run.expect(items.len() as u64 + self.count_garbage_behind(last, before).await?);
             }
             let begun = Instant::now();
-            let mut collected = stream::iter(items)
-                .map(|item| {
-                    let inner = self.clone();
-                    async move { inner.collect_item(item).await }
-                })
-                .buffer_unordered(AT_ONCE);
+            let mut collected =
+                stream::iter(items).map(|item| self.collect_item(item)).buffer_unordered(AT_ONCE);
             while let Some(is_gone) = collected.next().await {
                 run.advance(1);
                 match is_gone? {
@@ -127,8 +110,8 @@ impl Inner {
                 None => return Ok(left),
             }
             // While a drive is full, clients need the space more than the speed.
-            if self.topology().await?.targets().all(|target| self.health.writable(target)) {
-                tokio::time::sleep(self.rest_for_clients(begun.elapsed(), run).await).await;
+            if self.metadata.topology().await?.targets().all(|target| self.health.writable(target)) {
+                tokio::time::sleep(self.throttle.rest_for_clients(begun.elapsed(), run).await).await;
             }
         }
     }
@@ -141,7 +124,8 @@ impl Inner {
     ) -> Result<u64, StoreError> {
         let mut count = 0;
         while let Some(item) = last {
-            let items = self.read(move |view| garbage(view, item.class, Some(item), before, PAGE)).await?;
+            let items =
+                self.metadata.read(move |view| garbage(view, item.class, Some(item), before, PAGE)).await?;
             (count, last) = (count + items.len() as u64, items.last().copied());
         }
         Ok(count)
@@ -151,39 +135,40 @@ impl Inner {
     /// stay until time has reached its date.
     async fn redate_future(&self, class: GarbageClass, now: Timestamp) -> Result<(), StoreError> {
         // It is dated by the last time that the site gave, which may itself lie in the future.
-        let last = self.read(site_clock).await?.last.timestamp();
+        let last = self.metadata.read(site_clock).await?.last.timestamp();
         let since = HybridTime::default().next(Timestamp(now.max(last).0.saturating_add(FUTURE_MS)));
         let after = GarbageItem { class, since, garbage: Garbage::Write(WriteId::default()) };
         let end = HybridTime(u64::MAX);
-        for item in self.read(move |view| garbage(view, class, Some(after), end, PAGE)).await? {
+        for item in self.metadata.read(move |view| garbage(view, class, Some(after), end, PAGE)).await? {
             let deadline = Instant::now() + PROPOSE_TIMEOUT;
-            self.gateway.repeatable(Command::RedateGarbage { item }, deadline).await?;
+            self.metadata.gateway.repeatable(Command::RedateGarbage { item }, deadline).await?;
         }
         Ok(())
     }
 
     /// Removes the shards of an item, and its row once all of them are gone. Returns whether they are.
-    async fn collect_item(self: &Arc<Self>, item: GarbageItem) -> Result<bool, StoreError> {
+    async fn collect_item(&self, item: GarbageItem) -> Result<bool, StoreError> {
         if !self.remove_shards(item).await? {
             return Ok(false);
         }
         let command = Command::ForgetGarbage { item };
-        if self.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await? == Reply::More {
-            self.garbage_found();
+        if self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await? == Reply::More {
+            self.garbage.ring();
         }
         tracing::debug!(?item, "garbage is gone");
         Ok(true)
     }
 
     /// Removes the shards of an item from every drive that answers. Returns whether all of them are gone.
-    async fn remove_shards(self: &Arc<Self>, item: GarbageItem) -> Result<bool, StoreError> {
+    async fn remove_shards(&self, item: GarbageItem) -> Result<bool, StoreError> {
         let Garbage::Write(write) = item.garbage else {
             return Ok(true);
         };
-        let inner = self.clone();
+        let cache = self.metadata.topology.clone();
         let by_target = self
+            .metadata
             .read(move |view| {
-                let topology = inner.topology.of(view)?;
+                let topology = cache.of(view)?;
                 let mut by_target: BTreeMap<Target, Vec<ShardRef>> = BTreeMap::new();
                 for (chunk, record) in chunks_of_write(view, write)? {
                     for position in 0..record.profile.data + record.profile.parity {
@@ -207,31 +192,5 @@ impl Inner {
             }
         }
         Ok(all)
-    }
-
-    /// Reads the record of a chunk and the topology from the same state of the metadata. Returns none also if
-    /// the chunk is garbage that may be removed now: a repair would write its shards anew while the
-    /// collection removes them.
-    pub(crate) async fn wanted_chunk(
-        self: &Arc<Self>,
-        id: ChunkId,
-    ) -> Result<Option<(Arc<Topology>, ChunkRecord)>, StoreError> {
-        let inner = self.clone();
-        // While the clock of this node is wrong, no garbage counts as due by its age.
-        let reading = self.consensus.clock_reading();
-        self.read(move |view| {
-            let settled = match reading {
-                Some(reading) => site_clock(view)?.settled_at(reading),
-                None => Timestamp::default(),
-            };
-            if let Some(item) = garbage_of_write(view, id.write)?
-                && item.since < Self::due_before(item.class, settled, &inner.settings_in(view)?)
-            {
-                return Ok(None);
-            }
-            let topology = inner.topology.of(view)?;
-            Ok(chunk(view, id)?.map(|record| (topology, record)))
-        })
-        .await
     }
 }

@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use mucura_chunks::{Drive, DriveState};
 use mucura_consensus::{Consensus, CopyProgress, MetadataCopy};
 use mucura_runtime::{OpenMode, Runtime, read_exact_at};
@@ -14,7 +15,9 @@ use mucura_types::{MIB, StoreId};
 use tokio::time::{Instant, timeout};
 
 use crate::error::StoreError;
-use crate::store::{Inner, Store};
+use crate::shards::Keeper;
+use crate::site::metadata::SiteMetadata;
+use crate::store::Store;
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
 /// The name of this work.
@@ -39,7 +42,10 @@ const NODES_FOR_ONE: usize = 3;
 const GROWTH_BYTES: u64 = 64 * MIB as u64;
 
 pub(crate) struct CopyMetadata {
-    inner: Arc<Inner>,
+    metadata: Arc<SiteMetadata>,
+    runtime: Runtime,
+    keeper: Arc<Keeper>,
+    whole: Arc<WholeCopies>,
     /// By the id of the drive's directory: a replacement has another one.
     drives: BTreeMap<StoreId, Copies>,
 }
@@ -86,28 +92,33 @@ impl Store {
     ///
     /// # Errors
     /// `Unavailable`: there is no such copy, perhaps no more.
-    pub async fn read_metadata_copy(&self, name: Option<&str>, offset: u64) -> Result<CopyPiece, StoreError> {
-        let inner = self.inner();
-        if name.is_none() {
-            // A back-up has everything that was acknowledged before it was asked for.
-            inner.consensus.linearize(UP_TO_DATE).await.map_err(StoreError::unavailable)?;
-            inner.works.next_step(METADATA_COPIES, UP_TO_DATE).await;
-        }
-        let is_meant = |copy: &&WholeCopy| name.is_none_or(|name| copy.path.ends_with(name));
-        let found = inner.copies.lock().iter().find(is_meant).cloned();
-        let gone =
-            "this node has no such copy of the metadata, as one is replaced when it has grown: begin anew";
-        let WholeCopy { path, bytes: copy_bytes } = found.ok_or_else(|| StoreError::unavailable(gone))?;
-        let (disk, file) = (inner.runtime.disk.clone(), path.clone());
-        let read = move || {
-            let len = copy_bytes.saturating_sub(offset).min(PIECE_BYTES);
-            let mut memory = vec![0; usize::try_from(len).unwrap_or(0)];
-            read_exact_at(&*disk.open(&file, OpenMode::Read)?, &mut memory, offset)?;
-            Ok::<_, std::io::Error>(memory)
-        };
-        let memory = inner.runtime.blocking.run(read).await.map_err(StoreError::internal)?;
-        let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
-        Ok(CopyPiece { name, copy_bytes, bytes: memory.map_err(StoreError::unavailable)?.into() })
+    pub fn read_metadata_copy<'a>(
+        &'a self,
+        name: Option<&'a str>,
+        offset: u64,
+    ) -> BoxFuture<'a, Result<CopyPiece, StoreError>> {
+        Box::pin(async move {
+            if name.is_none() {
+                // A back-up has everything that was acknowledged before it was asked for.
+                self.metadata().consensus.linearize(UP_TO_DATE).await.map_err(StoreError::unavailable)?;
+                self.runner().next_step(METADATA_COPIES, UP_TO_DATE).await;
+            }
+            let is_meant = |copy: &&WholeCopy| name.is_none_or(|name| copy.path.ends_with(name));
+            let found = self.copies().lock().iter().find(is_meant).cloned();
+            let gone = "this node has no such copy of the metadata, as one is replaced when it has \
+                        grown: begin anew";
+            let WholeCopy { path, bytes: copy_bytes } = found.ok_or_else(|| StoreError::unavailable(gone))?;
+            let (disk, file) = (self.runtime().disk.clone(), path.clone());
+            let read = move || {
+                let len = copy_bytes.saturating_sub(offset).min(PIECE_BYTES);
+                let mut memory = vec![0; usize::try_from(len).unwrap_or(0)];
+                read_exact_at(&*disk.open(&file, OpenMode::Read)?, &mut memory, offset)?;
+                Ok::<_, std::io::Error>(memory)
+            };
+            let memory = self.runtime().blocking.run(read).await.map_err(StoreError::internal)?;
+            let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
+            Ok(CopyPiece { name, copy_bytes, bytes: memory.map_err(StoreError::unavailable)?.into() })
+        })
     }
 }
 
@@ -118,24 +129,29 @@ impl WholeCopies {
 }
 
 impl CopyMetadata {
-    pub(crate) fn new(inner: Arc<Inner>) -> Self {
-        Self { inner, drives: BTreeMap::new() }
+    pub(crate) fn new(
+        metadata: Arc<SiteMetadata>,
+        runtime: Runtime,
+        keeper: Arc<Keeper>,
+        whole: Arc<WholeCopies>,
+    ) -> Self {
+        Self { metadata, runtime, keeper, whole, drives: BTreeMap::new() }
     }
 
     /// Chooses the drives that are to have a copy, and ends the copies on others. Those that have one already come first.
     async fn choose_drives(&mut self) -> Result<Vec<StoreId>, StepFailed> {
-        let topology = self.inner.topology().await?;
+        let topology = self.metadata.topology().await?;
         let nodes: BTreeSet<_> = topology.drives.values().map(|record| record.node).collect();
         let wanted = if nodes.len() < NODES_FOR_ONE { 2 } else { 1 };
         let served: BTreeMap<StoreId, Drive> =
-            self.inner.keeper.drives().into_iter().map(|drive| (drive.identity().store, drive)).collect();
+            self.keeper.drives().into_iter().map(|drive| (drive.identity().store, drive)).collect();
         self.drives.retain(|store, copies| {
             served.contains_key(store) && !matches!(copies.drive.state(), DriveState::Failed { .. })
         });
         for (store, drive) in served {
             self.drives.entry(store).or_insert_with(|| {
-                let blocking = self.inner.runtime.blocking.separate(1);
-                Copies::new(drive, Runtime { blocking, ..self.inner.runtime.clone() })
+                let blocking = self.runtime.blocking.separate(1);
+                Copies::new(drive, Runtime { blocking, ..self.runtime.clone() })
             });
         }
         // A full drive has room for a copy in its reserve, and is better than none.
@@ -286,7 +302,7 @@ impl Work for CopyMetadata {
         let (mut done, mut failed) = (0, None);
         for store in &chosen {
             let Some(copies) = self.drives.get_mut(store) else { continue };
-            match copies.keep_up(&self.inner.consensus).await {
+            match copies.keep_up(&self.metadata.consensus).await {
                 Ok(is_current) => done += u64::from(is_current),
                 Err(error) => failed = Some(error),
             }
@@ -295,7 +311,7 @@ impl Work for CopyMetadata {
         let whole = whole.filter(|copy| copy.progress.reached.is_some());
         let whole = whole
             .map(|Copy { file, progress }| WholeCopy { path: file.path().to_owned(), bytes: progress.bytes });
-        *self.inner.copies.lock() = whole.collect();
+        *self.whole.lock() = whole.collect();
         let wanted = chosen.len() as u64;
         run.begin("copies", done, Some(wanted));
         match failed {
@@ -309,7 +325,7 @@ impl Work for CopyMetadata {
             None if wanted == 0 => Ok(Next::Idle(next)),
             None if done < wanted => Ok(Next::now()),
             None => {
-                run.completed(self.inner.runtime.clock.now_ms());
+                run.completed(self.metadata.clock.now_ms());
                 Ok(Next::Idle(next))
             }
         }

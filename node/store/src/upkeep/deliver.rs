@@ -16,8 +16,10 @@ use mucura_metadata::{Event, EventTarget, QueueRecord, events, queue, queues, we
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
+use crate::encryption::node_keys::NodeKeys;
 use crate::error::StoreError;
-use crate::store::{Inner, Store};
+use crate::site::metadata::SiteMetadata;
+use crate::store::Store;
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
 /// Time between two looks for waiting events.
@@ -78,15 +80,22 @@ enum Delivery {
 impl Store {
     /// Delivers events through `courier` from now on, whenever this node leads the metadata log.
     pub fn deliver_events(&self, courier: Arc<dyn Courier>) {
-        let inner = self.inner().clone();
-        self.run(move || DeliverEvents::new(inner.clone(), courier.clone()));
+        let deliverer =
+            Arc::new(Deliverer { metadata: self.metadata().clone(), keys: self.node_keys().clone() });
+        self.run(move || DeliverEvents::new(deliverer.clone(), courier.clone()));
     }
+}
+
+/// Reads the queue of a webhook and sends its events.
+struct Deliverer {
+    metadata: Arc<SiteMetadata>,
+    keys: Arc<NodeKeys>,
 }
 
 /// Looks for waiting events. Each webhook has a task of its own, so that one that does not answer delays no
 /// other.
 struct DeliverEvents {
-    inner: Arc<Inner>,
+    deliverer: Arc<Deliverer>,
     courier: Arc<dyn Courier>,
     /// One task for each webhook that has waiting events. A task ends with the webhook's name once its queue
     /// is empty.
@@ -97,9 +106,9 @@ struct DeliverEvents {
 }
 
 impl DeliverEvents {
-    fn new(inner: Arc<Inner>, courier: Arc<dyn Courier>) -> Self {
+    fn new(deliverer: Arc<Deliverer>, courier: Arc<dyn Courier>) -> Self {
         let (lanes, busy, losses) = (JoinSet::new(), BTreeSet::new(), Losses::default());
-        Self { inner, courier, lanes, busy, losses }
+        Self { deliverer, courier, lanes, busy, losses }
     }
 }
 
@@ -124,7 +133,7 @@ impl Work for DeliverEvents {
             };
         }
         // This node's rows may lag behind the log. An event that is missed now is found at the next look.
-        let queues = self.inner.read(|view| queues(view)).await?;
+        let queues = self.deliverer.metadata.read(|view| queues(view)).await?;
         self.losses.forget_others(&queues);
         for (target, queue) in queues {
             self.losses.note(&target, queue.lost);
@@ -132,15 +141,15 @@ impl Work for DeliverEvents {
                 && queue.waiting() > 0
                 && self.busy.insert(name.clone())
             {
-                let (inner, courier, run) = (self.inner.clone(), self.courier.clone(), run.clone());
-                self.lanes.spawn(inner.deliver_all(name, courier, run));
+                let (deliverer, courier, run) = (self.deliverer.clone(), self.courier.clone(), run.clone());
+                self.lanes.spawn(deliverer.deliver_all(name, courier, run));
             }
         }
         Ok(Next::after(PERIOD))
     }
 }
 
-impl Inner {
+impl Deliverer {
     /// Delivers messages to a webhook until its queue is empty, and returns the webhook's name.
     async fn deliver_all(self: Arc<Self>, name: String, courier: Arc<dyn Courier>, run: WorkRun) -> String {
         let target = EventTarget::Webhook(name.clone());
@@ -169,9 +178,9 @@ impl Inner {
     ) -> Result<Delivery, DeliveryError> {
         // A node that no longer leads may not know it yet. Its old rows would make it send events again that
         // the new leader has delivered.
-        self.consensus.linearize(METADATA_TIMEOUT).await.map_err(StoreError::from)?;
+        self.metadata.consensus.linearize(METADATA_TIMEOUT).await.map_err(StoreError::from)?;
         let wanted = target.clone();
-        let read = self.read(move |view| {
+        let read = self.metadata.read(move |view| {
             let (Some(record), Some(queue)) = (webhook(view, wanted.name())?, queue(view, &wanted)?) else {
                 return Ok(None);
             };
@@ -181,12 +190,12 @@ impl Inner {
         let (message, last) = message(waiting);
         let Some(last) = last else { return Ok(Delivery::QueueEmpty) };
         let name = target.name().to_owned();
-        let to = Webhook { secret: self.webhook_secret(&name, &record)?, url: record.url, name };
+        let to = Webhook { secret: self.keys.webhook_secret(&name, &record)?, url: record.url, name };
         match timeout(DELIVER_TIMEOUT, courier.deliver(&to, &message)).await {
             Ok(taken) => taken?,
             Err(_) => return Err(NotDelivered("it did not answer in time".to_owned()).into()),
         }
-        self.drop_events(target, last, Instant::now() + METADATA_TIMEOUT).await?;
+        self.metadata.drop_events(target, last, Instant::now() + METADATA_TIMEOUT).await?;
         Ok(Delivery::Done)
     }
 }

@@ -16,10 +16,11 @@ use mucura_types::{ChunkId, DriveId, SessionId, Timestamp, WriteId};
 use tokio::time::Instant;
 
 use crate::error::StoreError;
+use crate::objects::Objects;
 use crate::shards::{ShardFault, ShardRef};
+use crate::site::metadata::SiteMetadata;
 use crate::site::settings::GC_GRACE_S;
 use crate::site::topology::Topology;
-use crate::store::Inner;
 use crate::upkeep::found_bodies::{Brought, FoundBody, Stray, Strays};
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
@@ -36,8 +37,15 @@ const LIST_TIMEOUT: Duration = Duration::from_secs(30);
 const HEADER_TIMEOUT: Duration = Duration::from_secs(5);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// Compares all drives with the metadata, and stores the objects that it finds again.
+#[derive(Clone)]
+pub(crate) struct ShardFinder {
+    pub(crate) metadata: Arc<SiteMetadata>,
+    pub(crate) objects: Arc<Objects>,
+}
+
 pub(crate) struct FindShards {
-    inner: Arc<Inner>,
+    finder: ShardFinder,
     search: Option<Search>,
 }
 
@@ -74,13 +82,13 @@ enum Stage {
 pub(crate) type Holders = BTreeMap<u8, Vec<DriveId>>;
 
 impl FindShards {
-    pub(crate) fn new(inner: Arc<Inner>) -> Self {
-        Self { inner, search: None }
+    pub(crate) fn new(finder: ShardFinder) -> Self {
+        Self { finder, search: None }
     }
 
     async fn begin(&self, record: &RebuildRecord, epoch: u64) -> Result<Search, StoreError> {
         let total = FoundShards { lost: 0, unknown: 0, ..record.found };
-        self.inner.note_found(Vec::new(), &[], total, SearchStage::Begins).await?;
+        self.finder.note_found(Vec::new(), &[], total, SearchStage::Begins).await?;
         Ok(Search {
             epoch,
             left_out: BTreeSet::new(),
@@ -108,14 +116,15 @@ impl Work for FindShards {
     };
 
     async fn step(&mut self, run: &WorkRun) -> Result<Next, StepFailed> {
-        let (state, others) = self.inner.read(|view| Ok((rebuild(view)?, recovery(view)?.pending))).await?;
+        let (state, others) =
+            self.finder.metadata.read(|view| Ok((rebuild(view)?, recovery(view)?.pending))).await?;
         let Some(state) = state.filter(|state| state.ended.is_none()) else { return Ok(Next::Finished) };
         if !others.is_empty() {
             return Err(StepFailed::new("other sites have not told yet what this one lacks"));
         }
-        let topology = self.inner.topology().await?;
+        let topology = self.finder.metadata.topology().await?;
         // Drives that are being emptied may be lost: nobody waits for them.
-        let silent = topology.targets().filter(|target| !self.inner.health.readable(*target));
+        let silent = topology.targets().filter(|target| !self.finder.objects.chunks.health.readable(*target));
         let leaves = |drive: &DriveId| topology.drives.get(drive).is_some_and(|drive| drive.leaves);
         let (silent, absent): (BTreeSet<DriveId>, BTreeSet<DriveId>) =
             silent.map(|target| target.drive).partition(leaves);
@@ -137,21 +146,15 @@ impl Work for FindShards {
         if search.stage == Stage::Compares {
             search.left_out.extend(silent);
         }
-        let done = self.inner.go_on(&mut search, &state, &topology, run).await;
+        let done = self.finder.go_on(&mut search, &state, &topology, run).await;
         self.search = Some(search);
         done
     }
 }
 
-impl Inner {
-    /// Whether the site was rebuilt and does not know yet where all of its shards are. What seems to be missing may then be on
-    /// another drive, and what seems to be garbage may be the only copy.
-    pub(crate) async fn looks_for_shards(&self) -> Result<bool, StoreError> {
-        Ok(self.read(rebuild).await?.is_some_and(|state| state.compared.is_none()))
-    }
-
+impl ShardFinder {
     async fn go_on(
-        self: &Arc<Self>,
+        &self,
         search: &mut Search,
         state: &RebuildRecord,
         topology: &Topology,
@@ -162,9 +165,9 @@ impl Inner {
             Stage::BringsBack => self.bring_next_back(search, state).await?,
             Stage::Done => {
                 // Shards that nothing knows are removed later. Until then, a drive may come that was forgotten.
-                let now = Timestamp(self.consensus.clock().now_ms());
+                let now = Timestamp(self.metadata.consensus.clock().now_ms());
                 let age_ms = state.searched.map_or(0, |searched| now.since_ms(searched));
-                if Duration::from_millis(age_ms) < self.settings().await?.seconds(&GC_GRACE_S) {
+                if Duration::from_millis(age_ms) < self.metadata.settings().await?.seconds(&GC_GRACE_S) {
                     return Ok(Next::after(LOOK));
                 }
                 self.note_found(Vec::new(), &[], state.found, SearchStage::Ends).await?;
@@ -172,7 +175,7 @@ impl Inner {
             }
         }
         if search.stage == Stage::Done {
-            run.completed(self.runtime.clock.now_ms());
+            run.completed(self.metadata.clock.now_ms());
         }
         Ok(Next::now())
     }
@@ -186,12 +189,12 @@ impl Inner {
         stage: SearchStage,
     ) -> Result<(), StoreError> {
         let command = Command::PlaceShards(FoundPlaces { chunks, objects: objects.to_vec(), total, stage });
-        self.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await.map(drop)
+        self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await.map(drop)
     }
 
     /// Compares the next chunks, by their ids, with what the drives hold of them.
     async fn compare(
-        self: &Arc<Self>,
+        &self,
         search: &mut Search,
         state: &RebuildRecord,
         topology: &Topology,
@@ -208,7 +211,7 @@ impl Inner {
             };
             rows.into_iter().map(known).collect::<Result<Vec<_>, ExecuteError>>()
         };
-        let rows = self.scan(read).await?;
+        let rows = self.metadata.scan(read).await?;
         if rows.len() == ROWS_MAX
             && let Some((last, ..)) = rows.last()
         {
@@ -284,11 +287,7 @@ impl Inner {
     }
 
     /// Brings the next object back, or ends the search if there is none.
-    async fn bring_next_back(
-        self: &Arc<Self>,
-        search: &mut Search,
-        state: &RebuildRecord,
-    ) -> Result<(), StepFailed> {
+    async fn bring_next_back(&self, search: &mut Search, state: &RebuildRecord) -> Result<(), StepFailed> {
         let Some(body) = search.bodies.last_mut() else {
             if !search.later.is_empty() {
                 search.bodies = search.later.drain(..).rev().collect();
@@ -336,7 +335,7 @@ impl Inner {
         let deadline = Instant::now() + LIST_TIMEOUT;
         let asked = topology.targets().filter(|target| !search.left_out.contains(&target.drive));
         let lists = asked.map(|target| async move {
-            let names = self.shards.list(target, after, deadline).await;
+            let names = self.objects.chunks.shards.list(target, after, deadline).await;
             names.map(|names| (target.drive, names)).map_err(|fault| {
                 StepFailed::new(format!("list the shards on drive {}: {fault}", target.drive))
             })
@@ -362,7 +361,8 @@ impl Inner {
         for (position, drives) in holders {
             for target in drives.iter().filter_map(|drive| topology.target(*drive)) {
                 let shard = ShardRef { chunk, position: *position };
-                let header = self.shards.header(target, shard, Instant::now() + HEADER_TIMEOUT).await;
+                let header =
+                    self.objects.chunks.shards.header(target, shard, Instant::now() + HEADER_TIMEOUT).await;
                 match header {
                     Ok(header) => return Ok(Some(header)),
                     Err(ShardFault::NotFound | ShardFault::Corrupt) => {}

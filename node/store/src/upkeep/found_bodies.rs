@@ -14,15 +14,14 @@ use tokio::time::Instant;
 
 use crate::body::note::{BodyNote, BodyOf};
 use crate::body::request_body::BodySize;
+use crate::chunk_io::rebuild::ChunkPlace;
 use crate::encryption::encrypted::SealWith;
 use crate::encryption::{BodyKey, BodySalt, SealedLayout, open_sealed};
 use crate::error::StoreError;
 use crate::objects::object::{CopySource, ObjectStream, PutObjectRequest};
 use crate::shards::ShardRef;
 use crate::site::topology::Topology;
-use crate::store::{Inner, Store};
-use crate::upkeep::find_shards::{Holders, object};
-use crate::upkeep::rebuild::ChunkPlace;
+use crate::upkeep::find_shards::{Holders, ShardFinder, object};
 use crate::work::StepFailed;
 
 /// How often an object is tried that cannot be brought back now, as when drives are full, before others get their turn.
@@ -111,7 +110,7 @@ impl FoundBody {
     }
 }
 
-impl Inner {
+impl ShardFinder {
     /// Finds out what writes are that the metadata does not know. An upload that broke off is nothing: nobody was told that it
     /// is stored.
     pub(crate) async fn read_strays(
@@ -167,7 +166,7 @@ impl Inner {
     /// # Errors
     /// It may succeed later.
     pub(crate) async fn bring_back(
-        self: &Arc<Self>,
+        &self,
         body: &mut FoundBody,
         state: &RebuildRecord,
     ) -> Result<Brought, StepFailed> {
@@ -183,7 +182,9 @@ impl Inner {
             };
             Ok(Some((record, is_incomplete(view, bucket)? || lacks_bytes, newest)))
         };
-        let Some((record, waits, newest)) = self.read(read).await? else { return Ok(Brought::Never) };
+        let Some((record, waits, newest)) = self.metadata.read(read).await? else {
+            return Ok(Brought::Never);
+        };
         if waits {
             return Ok(Brought::Later);
         }
@@ -223,7 +224,12 @@ impl Inner {
             for (position, target) in (0u8..).zip(targets) {
                 let Some(target) = target else { continue };
                 let shard = ShardRef { chunk: *chunk, position };
-                let removed = self.shards.remove(*target, vec![shard], Instant::now() + REMOVE_TIMEOUT).await;
+                let removed = self
+                    .objects
+                    .chunks
+                    .shards
+                    .remove(*target, vec![shard], Instant::now() + REMOVE_TIMEOUT)
+                    .await;
                 if let Err(fault) = removed {
                     tracing::debug!(?shard, %fault, "remove a shard of an object that was brought back");
                 }
@@ -231,12 +237,12 @@ impl Inner {
         }
     }
 
-    async fn store_again(self: &Arc<Self>, body: &FoundBody) -> Result<(), StoreError> {
+    async fn store_again(&self, body: &FoundBody) -> Result<(), StoreError> {
         let FoundBody { header, note, chunks, .. } = body;
         let (BodyOf::Object(attributes), Some(size)) = (&note.of, note.size) else {
             return Err(StoreError::internal("the note of a shard contradicts itself"));
         };
-        let stored = self.open_chunks(chunks.clone()).await?;
+        let stored = self.objects.open_chunks(chunks.clone()).await?;
         let (stream, seal) = self.open_found(stored, header, note.salt, size, attributes).await?;
         let request = PutObjectRequest {
             bucket: header.bucket,
@@ -249,7 +255,7 @@ impl Inner {
             seal,
         };
         let mut source = CopySource::new(stream, None);
-        let stored = Store::of(self.clone()).store_object(request, Some(note.begun), &mut source).await;
+        let stored = self.objects.store_object(request, Some(note.begun), &mut source).await;
         stored.map(drop).map_err(|error| source.take_error().unwrap_or(error))
     }
 
@@ -271,11 +277,11 @@ impl Inner {
             // Only the customer has the key.
             EncryptionMethod::SseC { .. } => return Err(StoreError::WrongKey),
         };
-        let data_key = self.data_key(encryption, header.bucket, &header.key, None)?;
+        let data_key = self.objects.keys.data_key(encryption, header.bucket, &header.key, None)?;
         let key = BodyKey::derive(&data_key, BodySalt(salt)).map_err(StoreError::internal)?;
         let span = SealedLayout::of_plain(size).and_then(|layout| layout.span(0..size));
         let span = span.ok_or_else(|| StoreError::internal("the size of a sealed body is impossible"))?;
-        let plain = open_sealed(stored, Arc::new(key), span, self.runtime.blocking.clone()).await?;
+        let plain = open_sealed(stored, Arc::new(key), span, self.objects.chunks.blocking.clone()).await?;
         Ok((plain, Some(seal)))
     }
 }

@@ -26,12 +26,12 @@ use tokio::time::Instant;
 
 use crate::error::StoreError;
 use crate::site::clock::SiteTime;
+use crate::site::metadata::SiteMetadata;
 use crate::site::settings::{CHANGES_PER_S, LOOKS_PER_S};
-use crate::store::Inner;
 use crate::upkeep::lifecycle::due_action::DueAction;
 use crate::upkeep::lifecycle::page::{Look, Page, Section};
 use crate::upkeep::lifecycle::place::{Place, Progress};
-use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
+use crate::work::{Bell, Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
 const REAL_DAY: Duration = Duration::from_secs(86_400);
 /// The longest time from the beginning of one pass to the next.
@@ -64,9 +64,19 @@ fn period(day: Duration) -> Duration {
     (day / 4).clamp(PERIOD_MIN, PERIOD_MAX)
 }
 
+/// Finds the actions of lifecycle rules that are due, and carries them out.
+#[derive(Clone)]
+pub(crate) struct RuleRunner {
+    pub(crate) metadata: Arc<SiteMetadata>,
+    /// The length of a day in lifecycle rules.
+    pub(crate) day: Duration,
+    /// Wakes the garbage collection.
+    pub(crate) garbage: Bell,
+}
+
 /// The background work, with the pass that it is in.
 pub(crate) struct Lifecycle {
-    inner: Arc<Inner>,
+    rules: RuleRunner,
     pass: Option<Pass>,
     /// Whether the site's time has jumped, and an operator has to accept it.
     has_jumped: bool,
@@ -83,8 +93,8 @@ struct Pass {
 }
 
 impl Lifecycle {
-    pub(crate) fn new(inner: Arc<Inner>) -> Self {
-        Self { inner, pass: None, has_jumped: false }
+    pub(crate) fn new(rules: RuleRunner) -> Self {
+        Self { rules, pass: None, has_jumped: false }
     }
 
     /// Whether the site's time has jumped, so that no rule applies until an operator accepts the time.
@@ -102,8 +112,8 @@ impl Lifecycle {
     /// Returns the pass that is under way, perhaps begun by another leader, or a new one if it is time for
     /// one or an operator asked for it.
     async fn due_pass(&self, run: &WorkRun) -> Result<Option<Pass>, StoreError> {
-        let now_ms = self.inner.runtime.clock.now_ms();
-        let period = period(self.inner.config.lifecycle_day);
+        let now_ms = self.rules.metadata.clock.now_ms();
+        let period = period(self.rules.day);
         let period_ms = u64::try_from(period.as_millis()).unwrap_or(u64::MAX);
         let new = |expected| Pass {
             begun_ms: now_ms,
@@ -112,7 +122,7 @@ impl Lifecycle {
             place: Place::default(),
             noted: Instant::now(),
         };
-        Ok(match self.inner.noted_or_anew(Self::KIND.name).await? {
+        Ok(match self.rules.metadata.noted_or_anew(Self::KIND.name).await? {
             Some(Progress::At { begun_ms, looked, expected, place }) => {
                 Some(Pass { begun_ms, looked, expected, place, noted: Instant::now() })
             }
@@ -137,9 +147,9 @@ impl Work for Lifecycle {
 
     /// Continues the pass by one page, or begins one when it is time.
     async fn step(&mut self, run: &WorkRun) -> Result<Next, StepFailed> {
-        let settings = self.inner.settings().await?;
+        let settings = self.rules.metadata.settings().await?;
         let changes_per_s = settings.get(&CHANGES_PER_S);
-        let time = self.inner.site_time().await?;
+        let time = self.rules.metadata.site_time().await?;
         if self.waits_for_operator(time) {
             return Ok(Next::after(LOOK_MAX));
         }
@@ -147,7 +157,7 @@ impl Work for Lifecycle {
             Some(pass) => pass,
             None => {
                 let Some(pass) = self.due_pass(run).await? else {
-                    return Ok(Next::after(LOOK_MAX.min(period(self.inner.config.lifecycle_day) / 2)));
+                    return Ok(Next::after(LOOK_MAX.min(period(self.rules.day) / 2)));
                 };
                 run.begin("rows", pass.looked, pass.expected);
                 self.pass.insert(pass)
@@ -155,17 +165,17 @@ impl Work for Lifecycle {
         };
         let begun = Instant::now();
         let Page { section, looked, next } =
-            self.inner.lifecycle_page(pass.place.clone(), time.settled, burst(changes_per_s)).await?;
+            self.rules.lifecycle_page(pass.place.clone(), time.settled, burst(changes_per_s)).await?;
         let due_actions = section.as_ref().map_or(0, |section| section.due_actions.len());
         if let Some(section) = section {
-            self.inner.carry_out(section, time.settled, run).await?;
+            self.rules.carry_out(section, time.settled, run).await?;
         }
         run.advance(looked as u64);
         pass.looked += looked as u64;
         let Some(place) = next else {
-            let ended_ms = self.inner.runtime.clock.now_ms();
+            let ended_ms = self.rules.metadata.clock.now_ms();
             let done = Progress::Done { begun_ms: pass.begun_ms, ended_ms, looked: pass.looked };
-            self.inner.note(Self::KIND.name, &done).await?;
+            self.rules.metadata.note(Self::KIND.name, &done).await?;
             run.completed(ended_ms);
             self.pass = None;
             return Ok(Next::now());
@@ -174,7 +184,7 @@ impl Work for Lifecycle {
         if pass.noted.elapsed() >= NOTE_PERIOD {
             let Pass { begun_ms, looked, expected, .. } = *pass;
             let at = Progress::At { begun_ms, looked, expected, place: pass.place.clone() };
-            self.inner.note(Self::KIND.name, &at).await?;
+            self.rules.metadata.note(Self::KIND.name, &at).await?;
             pass.noted = Instant::now();
         }
         let pace = share(looked, settings.get(&LOOKS_PER_S)).max(share(due_actions, changes_per_s));
@@ -182,17 +192,17 @@ impl Work for Lifecycle {
     }
 }
 
-impl Inner {
+impl RuleRunner {
     async fn lifecycle_page(
         &self,
         place: Place,
         now: Timestamp,
         actions_max: usize,
     ) -> Result<Page, StoreError> {
-        self.consensus.linearize(READ_TIMEOUT).await?;
-        let day = day_length(self.config.lifecycle_day);
+        self.metadata.consensus.linearize(READ_TIMEOUT).await?;
+        let day = day_length(self.day);
         let look = Look { now_ms: now.0, day, rows: PAGE, actions_max };
-        self.read(move |view| page::read(view, place, look)).await
+        self.metadata.read(move |view| page::read(view, place, look)).await
     }
 
     /// Carries out the actions of a bucket that were due at `due`: those of one key in order, different keys
@@ -232,12 +242,12 @@ impl Inner {
     ) -> Result<(), StoreError> {
         let command = due_action.command(bucket.id, bucket.owner);
         let origin = Origin { kind: OriginKind::Lifecycle, ..Origin::default() };
-        match self.gateway.when_due(due, origin, command, Instant::now() + PROPOSE_TIMEOUT).await {
+        match self.metadata.gateway.when_due(due, origin, command, Instant::now() + PROPOSE_TIMEOUT).await {
             Ok(_) => {
                 tracing::debug!(bucket = %bucket.name, ?due_action, "a lifecycle rule was carried out");
                 run.count(due_action.action.name());
                 if due_action.is_abortion() {
-                    self.garbage_found();
+                    self.garbage.ring();
                 }
                 Ok(())
             }

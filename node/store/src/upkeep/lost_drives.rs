@@ -4,15 +4,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use mucura_metadata::{Command, DriveRecord, maintenance, rebuild};
+use mucura_metadata::{Command, DriveRecord, rebuild};
 use mucura_types::{DriveId, NodeId, Timestamp};
 use tokio::time::Instant;
 
 use crate::error::StoreError;
+use crate::site::health::HealthBoard;
+use crate::site::metadata::SiteMetadata;
 use crate::site::plan::Change;
 use crate::site::settings::LOST_AFTER_S;
+use crate::site::survey::Survey;
 use crate::site::topology::Target;
-use crate::store::{Inner, Store};
+use crate::store::Store;
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
 /// Time between two looks at the drives.
@@ -22,7 +25,9 @@ const PLAN_PERIOD: Duration = Duration::from_secs(1800);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(crate) struct GiveUpLostDrives {
-    inner: Arc<Inner>,
+    metadata: Arc<SiteMetadata>,
+    health: HealthBoard,
+    survey: Arc<Survey>,
     answers: Answers,
     refused: Option<Refused>,
 }
@@ -89,15 +94,15 @@ impl Answers {
 }
 
 impl GiveUpLostDrives {
-    pub(crate) fn new(inner: Arc<Inner>) -> Self {
-        Self { inner, answers: Answers::default(), refused: None }
+    pub(crate) fn new(metadata: Arc<SiteMetadata>, health: HealthBoard, survey: Arc<Survey>) -> Self {
+        Self { metadata, health, survey, answers: Answers::default(), refused: None }
     }
 
     /// The drives that have not answered for longer than `patience`, and that nobody has excused.
     async fn overdue(&mut self, patience: Duration) -> Result<BTreeSet<DriveId>, StoreError> {
-        let (topology, excused) = (self.inner.topology().await?, self.inner.maintained().await?);
+        let (topology, excused) = (self.metadata.topology().await?, self.metadata.maintained().await?);
         let is_silent =
-            |target: &Target| !self.inner.health.readable(*target) && !excused.contains_key(&target.node);
+            |target: &Target| !self.health.readable(*target) && !excused.contains_key(&target.node);
         let silent = topology.targets().filter(is_silent).map(|target| target.drive).collect();
         let mut overdue = self.answers.overdue(&topology.drives.keys().copied().collect(), &silent, patience);
         overdue.retain(|drive| topology.drives.get(drive).is_some_and(|record| !record.leaves));
@@ -115,17 +120,17 @@ impl Work for GiveUpLostDrives {
 
     async fn step(&mut self, _: &WorkRun) -> Result<Next, StepFailed> {
         // The machines of a rebuilt site may need days to join again, and their drives hold what the copy did not know.
-        if self.inner.read(rebuild).await?.is_some_and(|state| state.ended.is_none()) {
+        if self.metadata.read(rebuild).await?.is_some_and(|state| state.ended.is_none()) {
             return Ok(Next::after(PERIOD));
         }
-        let patience = self.inner.settings().await?.seconds(&LOST_AFTER_S);
+        let patience = self.metadata.settings().await?.seconds(&LOST_AFTER_S);
         let overdue = self.overdue(patience).await?;
-        let drives = &self.inner.topology().await?.drives;
+        let drives = &self.metadata.topology().await?.drives;
         let is_back = |(id, record): &(&DriveId, &DriveRecord)| record.given_up && self.answers.is_back(**id);
         let back: Vec<DriveId> = drives.iter().filter(is_back).map(|(id, _)| *id).collect();
         if !back.is_empty() {
             tracing::info!(drives = ?back, "drives that were given up are back, and are used again");
-            self.inner.give_up_drives(back, false).await?;
+            self.give_up_drives(back, false).await?;
             return Ok(Next::after(PERIOD));
         }
         if overdue.is_empty() {
@@ -136,7 +141,7 @@ impl Work for GiveUpLostDrives {
         }
         // Nothing but space speaks against it: chunks are less safe as they are now than on fewer nodes, and what cannot be read
         // stays where it is.
-        let plan = self.inner.plan(&Change::Drain(overdue.clone())).await?;
+        let plan = self.survey.plan(&Change::Drain(overdue.clone())).await?;
         let shortages = plan.shortages();
         if !shortages.is_empty() {
             let drives: Vec<String> = overdue.iter().map(DriveId::to_string).collect();
@@ -155,23 +160,15 @@ impl Work for GiveUpLostDrives {
             return Ok(Next::now());
         }
         tracing::warn!(drives = ?overdue, bytes = plan.bytes, "drives have been silent for long: their data is rebuilt on others");
-        self.inner.give_up_drives(overdue.into_iter().collect(), true).await?;
+        self.give_up_drives(overdue.into_iter().collect(), true).await?;
         Ok(Next::after(PERIOD))
     }
 }
 
-impl Inner {
-    /// The nodes that may be down now, by an operator's word, and until when.
-    pub(crate) async fn maintained(&self) -> Result<BTreeMap<NodeId, Timestamp>, StoreError> {
-        let now = Timestamp(self.consensus.clock().now_ms());
-        let mut nodes = self.read(maintenance).await?;
-        nodes.retain(|_, until| *until > now);
-        Ok(nodes)
-    }
-
+impl GiveUpLostDrives {
     async fn give_up_drives(&self, drives: Vec<DriveId>, given_up: bool) -> Result<(), StoreError> {
         let command = Command::GiveUpDrives { drives, given_up };
-        self.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await.map(drop)
+        self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await.map(drop)
     }
 }
 
@@ -181,11 +178,10 @@ impl Store {
     /// # Errors
     /// Rejected: no such node.
     pub async fn set_maintenance(&self, node: NodeId, time: Duration) -> Result<Timestamp, StoreError> {
-        let inner = self.inner();
         let time_ms = u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
-        let until = Timestamp(inner.consensus.clock().now_ms().saturating_add(time_ms));
+        let until = Timestamp(self.metadata().consensus.clock().now_ms().saturating_add(time_ms));
         let command = Command::SetMaintenance { node, until };
-        inner.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
+        self.metadata().gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
         Ok(until)
     }
 }

@@ -1,21 +1,30 @@
 //! Slows background work on shards down while clients use the site.
 
+use std::sync::Arc;
 use std::time::Duration;
 
+use crate::site::load::ClientLoad;
+use crate::site::metadata::SiteMetadata;
 use crate::site::settings::REPAIR_PERCENT;
-use crate::store::Inner;
 use crate::work::WorkRun;
 
 /// The longest rest after work on one shard.
 const MAKE_WAY_MAX: Duration = Duration::from_secs(60);
 
-impl Inner {
+/// Decides how long background jobs rest while clients use the site.
+#[derive(Clone)]
+pub(crate) struct Throttle {
+    pub(crate) metadata: Arc<SiteMetadata>,
+    pub(crate) clients: Arc<ClientLoad>,
+}
+
+impl Throttle {
     /// How long a work must rest after a piece that took so long, for clients to get their part of the drives.
     pub(crate) async fn rest_for_clients(&self, took: Duration, run: &WorkRun) -> Duration {
         if !self.clients.is_anywhere() {
             return Duration::ZERO;
         }
-        let percent = self.settings().await.unwrap_or_default().get(&REPAIR_PERCENT);
+        let percent = self.metadata.settings().await.unwrap_or_default().get(&REPAIR_PERCENT);
         if percent < 100 {
             run.count("make_way");
         }

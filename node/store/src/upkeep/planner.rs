@@ -5,12 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mucura_metadata::Command;
+use mucura_runtime::Blocking;
 use mucura_types::{DriveId, DriveSeat, PlacementTable, Profile, choose_profile};
 use tokio::time::Instant;
 
 use crate::error::StoreError;
+use crate::site::health::HealthBoard;
+use crate::site::metadata::SiteMetadata;
 use crate::site::topology::Topology;
-use crate::store::Inner;
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
 /// Time between two looks at the drives.
@@ -25,7 +27,9 @@ const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Makes new placement tables when other drives take new data than before, when their nodes, racks or sizes change, and when
 /// operators want another profile. A drive that is down for a while changes nothing.
 pub(crate) struct PlanPlacement {
-    inner: Arc<Inner>,
+    metadata: Arc<SiteMetadata>,
+    health: HealthBoard,
+    blocking: Blocking,
     /// The drives that take new data, and the moment since when they have been the same.
     seats: (Vec<DriveSeat>, Instant),
     /// The epoch and the profile for which the tables were last planned.
@@ -33,18 +37,18 @@ pub(crate) struct PlanPlacement {
 }
 
 impl PlanPlacement {
-    pub(crate) fn new(inner: Arc<Inner>) -> Self {
-        Self { inner, seats: (Vec::new(), Instant::now()), laid_out: None }
+    pub(crate) fn new(metadata: Arc<SiteMetadata>, health: HealthBoard, blocking: Blocking) -> Self {
+        Self { metadata, health, blocking, seats: (Vec::new(), Instant::now()), laid_out: None }
     }
 
     /// Sets the table for new chunks. Before it, each other profile gets one, too, by which its chunks move to drives that
     /// joined, and away from those that left or are being emptied.
     async fn lay_out(&self, topology: &Topology, profile: Profile) -> Result<(), StoreError> {
         let mut replaces = topology.tables.keys().next_back().copied();
-        for table in self.inner.due_tables(topology.clone(), profile).await? {
+        for table in due_tables(&self.blocking, topology.clone(), profile).await? {
             let (id, drives, for_new_chunks) = (table.id, table.made_for.len(), table.profile == profile);
             let command = Command::SetTable { table, replaces, for_new_chunks };
-            self.inner.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
+            self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
             replaces = Some(id);
             match profile.parity {
                 _ if !for_new_chunks => {}
@@ -56,15 +60,13 @@ impl PlanPlacement {
     }
 }
 
-impl Inner {
-    /// [`Topology::due_tables`], away from the threads that serve clients.
-    pub(crate) async fn due_tables(
-        &self,
-        topology: Topology,
-        new: Profile,
-    ) -> Result<Vec<PlacementTable>, StoreError> {
-        self.runtime.blocking.run(move || topology.due_tables(new)).await.map_err(StoreError::internal)
-    }
+/// [`Topology::due_tables`], away from the threads that serve clients.
+pub(crate) async fn due_tables(
+    blocking: &Blocking,
+    topology: Topology,
+    new: Profile,
+) -> Result<Vec<PlacementTable>, StoreError> {
+    blocking.run(move || topology.due_tables(new)).await.map_err(StoreError::internal)
 }
 
 /// The profile for new data: the one that operators want if it suits the drives, else the site's own choice. That is not made
@@ -91,15 +93,15 @@ impl Work for PlanPlacement {
     };
 
     async fn step(&mut self, _: &WorkRun) -> Result<Next, StepFailed> {
-        let topology = self.inner.topology().await?;
+        let topology = self.metadata.topology().await?;
         let seats = topology.seats();
         if seats != self.seats.0 {
             self.seats = (seats, Instant::now());
             return Ok(Next::after(PERIOD));
         }
-        let wanted = self.inner.settings().await?.profile();
+        let wanted = self.metadata.settings().await?.profile();
         // The health of each drive is read once: one that failed between two looks would else change the profile.
-        let serving = topology.targets().filter(|target| self.inner.health.readable(*target));
+        let serving = topology.targets().filter(|target| self.health.readable(*target));
         let serving: BTreeSet<DriveId> = serving.map(|target| target.drive).collect();
         let wait = if seats.iter().all(|seat| serving.contains(&seat.drive)) { SETTLED } else { PATIENCE };
         if let Some(profile) = profile_for(&topology, wanted, |drive| serving.contains(&drive))

@@ -5,23 +5,31 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use mucura_mesh::CallError;
+use mucura_mesh::{CallError, Mesh};
 use mucura_types::NodeId;
 use tokio::time::Instant;
 
-use crate::shards::{Method, NodeHealth, decode};
-use crate::store::Inner;
+use crate::shards::{Keeper, Method, NodeHealth, decode};
+use crate::site::fetches::Fetches;
+use crate::site::health::HealthBoard;
+use crate::site::load::ClientLoad;
+use crate::site::metadata::SiteMetadata;
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
 /// Time from the beginning of one round of polls to the next.
 const PERIOD: Duration = Duration::from_secs(1);
 /// How long a node may take to answer.
 const TIMEOUT: Duration = Duration::from_millis(1500);
-/// How long a write waits for fresh reports: a round that is under way may have to end, and one more to
-/// follow it.
-const NEWS_TIMEOUT: Duration = Duration::from_secs(4);
 
-pub(crate) struct PollDrives(pub(crate) Arc<Inner>);
+#[derive(Clone)]
+pub(crate) struct PollDrives {
+    pub(crate) metadata: Arc<SiteMetadata>,
+    pub(crate) mesh: Mesh,
+    pub(crate) keeper: Arc<Keeper>,
+    pub(crate) health: HealthBoard,
+    pub(crate) clients: Arc<ClientLoad>,
+    pub(crate) fetches: Arc<Fetches>,
+}
 
 impl Work for PollDrives {
     const KIND: WorkKind = WorkKind {
@@ -33,28 +41,22 @@ impl Work for PollDrives {
 
     async fn step(&mut self, _: &WorkRun) -> Result<Next, StepFailed> {
         let next = Instant::now() + PERIOD;
-        self.0.poll_nodes().await;
+        self.poll_nodes().await;
         Ok(Next::Idle(next))
     }
 }
 
-impl Inner {
-    /// Waits until all nodes were asked anew how their drives are, at most for `NEWS_TIMEOUT`. A write that
-    /// finds too few drives calls this before it fails, as the last reports may be a second old.
-    pub(crate) async fn news_of_drives(&self) {
-        self.works.next_step(PollDrives::KIND.name, NEWS_TIMEOUT).await;
-    }
-
+impl PollDrives {
     async fn poll_nodes(&self) {
-        self.health.heard(self.config.node, self.keeper.health().await);
-        if let Some(space) = self.consensus.space().await {
-            self.room.measured(space);
+        self.health.heard(self.metadata.node, self.keeper.health().await);
+        if let Some(space) = self.metadata.consensus.space().await {
+            self.metadata.room.measured(space);
         }
         // This node's rows may lag behind the log. A drive that is missed now is asked in the next round.
-        let Ok(topology) = self.topology().await else { return };
+        let Ok(topology) = self.metadata.topology().await else { return };
         let nodes: BTreeSet<NodeId> =
-            topology.targets().map(|target| target.node).filter(|node| *node != self.config.node).collect();
-        self.room.others_are(&nodes);
+            topology.targets().map(|target| target.node).filter(|node| *node != self.metadata.node).collect();
+        self.metadata.room.others_are(&nodes);
         join_all(nodes.into_iter().map(|node| self.poll_node(node))).await;
     }
 
@@ -69,7 +71,7 @@ impl Inner {
                     }
                     self.fetches.heard(node, fetches);
                     self.health.heard(node, drives);
-                    self.room.heard(node, metadata_is_short);
+                    self.metadata.room.heard(node, metadata_is_short);
                 }
                 Err(fault) => tracing::warn!(%node, %fault, "ask a node how its drives are"),
             },

@@ -12,9 +12,10 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use crate::error::StoreError;
+use crate::site::chunk_records::PAGE;
+use crate::site::health::HealthBoard;
+use crate::site::metadata::SiteMetadata;
 use crate::site::topology::{Reason, Topology};
-use crate::store::Inner;
-use crate::upkeep::audit::PAGE;
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
 /// Time between two looks whether the drives of the site or its tables have changed.
@@ -36,7 +37,8 @@ const NOTE_PERIOD: Duration = Duration::from_secs(10);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(crate) struct Rebalance {
-    inner: Arc<Inner>,
+    metadata: Arc<SiteMetadata>,
+    health: HealthBoard,
     walk: Option<Walk>,
     /// The chunks that got another table and whose shards are not all at home yet, and until when they are waited for.
     under_way: BTreeMap<ChunkId, Instant>,
@@ -97,9 +99,18 @@ enum Spare {
 }
 
 impl Rebalance {
-    pub(crate) fn new(inner: Arc<Inner>) -> Self {
+    pub(crate) fn new(metadata: Arc<SiteMetadata>, health: HealthBoard) -> Self {
         let (under_way, late) = Default::default();
-        Self { inner, walk: None, under_way, late, left_any: false, finished: None, noted: Instant::now() }
+        Self {
+            metadata,
+            health,
+            walk: None,
+            under_way,
+            late,
+            left_any: false,
+            finished: None,
+            noted: Instant::now(),
+        }
     }
 
     /// The walk to go on with: the one under way, one that an earlier leader has noted, or a new one. None if
@@ -115,7 +126,7 @@ impl Rebalance {
         self.left_any = false;
         self.late.clear();
         let new = Walk { epoch, found: BTreeMap::new(), moved: 0, moves: None, after: None };
-        match self.inner.noted_or_anew(Self::KIND.name).await? {
+        match self.metadata.noted_or_anew(Self::KIND.name).await? {
             Some(Noted::UnderWay(walk)) if walk.epoch == epoch => {
                 walk.show(run);
                 Ok(Some(walk))
@@ -135,10 +146,10 @@ impl Rebalance {
             return Ok(());
         }
         let late: Vec<ChunkId> = self.late.iter().take(PAGE).copied().collect();
-        let (inner, ids) =
-            (self.inner.clone(), self.under_way.keys().chain(&late).copied().collect::<Vec<_>>());
-        let look = self.inner.read(move |view| {
-            let topology = inner.topology.of(view)?;
+        let ids: Vec<ChunkId> = self.under_way.keys().chain(&late).copied().collect();
+        let (cache, health) = (self.metadata.topology.clone(), self.health.clone());
+        let look = self.metadata.read(move |view| {
+            let topology = cache.of(view)?;
             let (mut arrived, mut stuck) = (BTreeSet::new(), BTreeSet::new());
             for id in ids {
                 let Some(record) = chunk(view, id)?.filter(|record| !record.exceptions.is_empty()) else {
@@ -149,7 +160,7 @@ impl Rebalance {
                     let home = topology.mapped(id, &record).get(usize::from(exception.position))?;
                     topology.target(*home)
                 });
-                if !homes.any(|home| inner.health.writable(home)) {
+                if !homes.any(|home| health.writable(home)) {
                     stuck.insert(id);
                 }
             }
@@ -172,20 +183,20 @@ impl Rebalance {
 
     /// Looks at the next page of chunks, and moves those whose turn it is.
     async fn go_on(&mut self, walk: &mut Walk) -> Result<Step, StoreError> {
-        let rows = self.inner.chunk_rows(walk.after).await?;
+        let rows = self.metadata.chunk_rows(walk.after).await?;
         let mut is_last = rows.chunks.len() < PAGE;
         let room = UNDER_WAY_MAX.saturating_sub(self.under_way.len());
         let mut moved: BTreeMap<(Reason, TableId), Vec<ChunkId>> = BTreeMap::new();
         let (mut taken, mut after, mut waits) = (0, walk.after, false);
         for (id, record) in &rows.chunks {
             if let Some((reason, table)) = rows.topology.better_table(*id, record) {
-                let turn = (reason, self.inner.spare(&rows.topology, *id, record));
+                let turn = (reason, self.spare(&rows.topology, *id, record));
                 match walk.moves {
                     None => *walk.found.entry(turn).or_default() += 1,
                     Some(now) if turn <= now || walk.is_at_last() => {
                         // A healthy chunk stays where it is until its new drives can take it.
-                        waits = reason == Reason::Uneven
-                            && !self.inner.can_move(&rows.topology, (*id, record), table);
+                        waits =
+                            reason == Reason::Uneven && !self.can_move(&rows.topology, (*id, record), table);
                         if taken == room || waits {
                             is_last = false;
                             break;
@@ -217,7 +228,7 @@ impl Rebalance {
             let patience = if reason == Reason::Endangered { GIVEN_UP } else { GIVEN_UP_LATE };
             for chunks in ids.chunks(MOVED_CHUNKS_MAX) {
                 let command = Command::MoveChunks { chunks: chunks.to_vec(), table };
-                self.inner.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
+                self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
                 self.under_way.extend(chunks.iter().map(|id| (*id, Instant::now() + patience)));
             }
         }
@@ -226,7 +237,7 @@ impl Rebalance {
 
     async fn note(&mut self, noted: Noted) -> Result<(), StoreError> {
         self.noted = Instant::now();
-        self.inner.note(Self::KIND.name, &noted).await
+        self.metadata.note(Self::KIND.name, &noted).await
     }
 }
 
@@ -250,20 +261,20 @@ impl Work for Rebalance {
     };
 
     async fn step(&mut self, run: &WorkRun) -> Result<Next, StepFailed> {
-        if self.inner.looks_for_shards().await? {
+        if self.metadata.looks_for_shards().await? {
             return Ok(Next::after(LOOK));
         }
         self.count_arrivals(run).await?;
-        let topology = self.inner.topology().await?;
+        let topology = self.metadata.topology().await?;
         let Some(mut walk) = self.next_walk(&topology, run).await? else {
             if self.left_any {
-                self.left_any = !self.inner.read(|view| chunks_at_risk(view, None, 1)).await?.is_empty();
+                self.left_any = !self.metadata.read(|view| chunks_at_risk(view, None, 1)).await?.is_empty();
             }
             if !self.under_way.is_empty() {
                 return Ok(Next::More(Instant::now() + ARRIVALS));
             }
             if !self.left_any && self.finished.is_some() {
-                run.completed(self.inner.runtime.clock.now_ms());
+                run.completed(self.metadata.clock.now_ms());
             }
             return Ok(Next::after(LOOK));
         };
@@ -291,7 +302,7 @@ impl Work for Rebalance {
     }
 }
 
-impl Inner {
+impl Rebalance {
     /// Whether all drives can be written now that would get a shard of a chunk by another table.
     fn can_move(
         &self,

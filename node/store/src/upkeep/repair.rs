@@ -10,12 +10,14 @@ use mucura_metadata::{ChunkRecord, Command, Rejection, chunk, sessions};
 use mucura_types::{ChunkId, DriveId, SessionId, StoreId};
 use tokio::time::{Instant, sleep, timeout_at};
 
+use crate::chunk_io::ChunkIo;
+use crate::chunk_io::rebuild::ChunkPlace;
 use crate::error::StoreError;
-use crate::shards::{DriveAudit, DriveRef, ShardFault, ShardRef};
+use crate::shards::{DriveAudit, DriveRef, Keeper, ShardFault, ShardRef};
+use crate::site::chunk_records::{ChunkRows, PAGE};
+use crate::site::metadata::SiteMetadata;
 use crate::site::topology::{Target, Topology};
-use crate::store::Inner;
-use crate::upkeep::audit::{ChunkRows, PAGE};
-use crate::upkeep::rebuild::ChunkPlace;
+use crate::upkeep::pace::Throttle;
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
 /// Time between two steps. Damage that is found meanwhile begins one at once.
@@ -33,9 +35,17 @@ const READ_TIMEOUT: Duration = Duration::from_secs(5);
 const HEADER_TIMEOUT: Duration = Duration::from_secs(5);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// Audits this node's drives and rebuilds their missing shards.
+pub(crate) struct Repairer {
+    pub(crate) metadata: Arc<SiteMetadata>,
+    pub(crate) chunks: Arc<ChunkIo>,
+    pub(crate) keeper: Arc<Keeper>,
+    pub(crate) throttle: Throttle,
+}
+
 /// Every node rebuilds what its own drives lack, from the shards that other drives hold.
 pub(crate) struct RepairDrives {
-    inner: Arc<Inner>,
+    repairer: Arc<Repairer>,
     /// When a comparison of all drives with the metadata was last ordered.
     audited: Instant,
     /// The open sessions of the site's gateways. When one ends, drives may hold shards of its writes that can
@@ -44,21 +54,21 @@ pub(crate) struct RepairDrives {
 }
 
 impl RepairDrives {
-    pub(crate) fn new(inner: Arc<Inner>) -> Self {
-        Self { inner, audited: Instant::now(), sessions: BTreeSet::new() }
+    pub(crate) fn new(repairer: Arc<Repairer>) -> Self {
+        Self { repairer, audited: Instant::now(), sessions: BTreeSet::new() }
     }
 
     /// Repairs the drives side by side, until none is at work. While one is filled for hours, the others are looked at again
     /// and again, so that their new damage does not wait for it.
     async fn repair_drives(&mut self, run: &WorkRun) -> Repaired {
-        let (inner, mut all, mut repairs) = (&self.inner, Repaired::default(), FuturesUnordered::new());
+        let (repairer, mut all, mut repairs) = (&self.repairer, Repaired::default(), FuturesUnordered::new());
         let (mut at_work, mut failed_at) = (BTreeSet::new(), BTreeMap::<StoreId, Instant>::new());
         loop {
             if self.audited.elapsed() > AUDIT_PERIOD {
-                inner.reopen_audits();
+                repairer.reopen_audits();
                 self.audited = Instant::now();
             }
-            let drives = inner.keeper.drives();
+            let drives = repairer.keeper.drives();
             if !repairs.is_empty() && drives.iter().all(|drive| !at_work.contains(&drive.identity().store)) {
                 // What is left hangs on disks that were replaced or removed.
                 return all;
@@ -66,7 +76,7 @@ impl RepairDrives {
             for drive in drives {
                 let id = drive.identity().store;
                 if failed_at.get(&id).is_none_or(|at| at.elapsed() > REST_MAX) && at_work.insert(id) {
-                    repairs.push(async move { (id, inner.repair_drive(&drive, run).await) });
+                    repairs.push(async move { (id, repairer.repair_drive(&drive, run).await) });
                 }
             }
             let next_look = Instant::now() + PERIOD;
@@ -89,15 +99,16 @@ impl Work for RepairDrives {
     };
 
     async fn step(&mut self, run: &WorkRun) -> Result<Next, StepFailed> {
-        let inner = &self.inner;
+        let repairer = &self.repairer;
         run.begin("shards", 0, Some(0));
-        if inner.looks_for_shards().await? {
+        if repairer.metadata.looks_for_shards().await? {
             return Ok(Next::after(PERIOD));
         }
-        let sessions = inner.read(|view| Ok(sessions(view)?.into_keys().collect::<BTreeSet<_>>())).await;
+        let sessions =
+            repairer.metadata.read(|view| Ok(sessions(view)?.into_keys().collect::<BTreeSet<_>>())).await;
         if let Ok(sessions) = sessions {
             if sessions != self.sessions || run.is_requested() {
-                inner.reopen_audits();
+                repairer.reopen_audits();
                 self.audited = Instant::now();
             }
             self.sessions = sessions;
@@ -122,7 +133,7 @@ struct Repaired {
     failed: usize,
 }
 
-impl Inner {
+impl Repairer {
     fn reopen_audits(&self) {
         for drive in self.keeper.drives() {
             self.keeper.with_audit(drive.identity().drive, |audit| audit.due = true);
@@ -192,10 +203,10 @@ impl Inner {
         run.expect(missing.len() as u64);
         // If this node's rows lagged behind the log, a chunk could seem not to exist, and its shard would be
         // dropped from the list of missing ones.
-        self.consensus.linearize(READ_TIMEOUT).await.map_err(StoreError::unavailable)?;
+        self.metadata.consensus.linearize(READ_TIMEOUT).await.map_err(StoreError::unavailable)?;
         let repairs = stream::iter(self.by_risk(missing).await?).map(|shard| {
-            let (inner, drive) = (self.clone(), drive.clone());
-            async move { (shard, inner.repair_shard(&drive, shard, run).await) }
+            let (repairer, drive) = (self.clone(), drive.clone());
+            async move { (shard, repairer.repair_shard(&drive, shard, run).await) }
         });
         let mut repairs = repairs.buffer_unordered(AT_ONCE);
         while let Some((shard, result)) = repairs.next().await {
@@ -220,12 +231,12 @@ impl Inner {
     async fn by_risk(self: &Arc<Self>, shards: BTreeSet<ShardRef>) -> Result<Vec<ShardRef>, StoreError> {
         let mut ranked = Vec::new();
         for page in Vec::from_iter(shards).chunks(PAGE) {
-            let (inner, page) = (self.clone(), page.to_vec());
-            let read = self.read(move |view| {
-                let topology = inner.topology.of(view)?;
+            let (repairer, page) = (self.clone(), page.to_vec());
+            let read = self.metadata.read(move |view| {
+                let topology = repairer.metadata.topology.of(view)?;
                 let rank = |shard: ShardRef| {
                     let record = chunk(view, shard.chunk)?;
-                    Ok((record.map(|record| inner.sure_spare(&topology, shard.chunk, &record)), shard))
+                    Ok((record.map(|record| repairer.sure_spare(&topology, shard.chunk, &record)), shard))
                 };
                 page.into_iter().map(rank).collect::<Result<Vec<_>, _>>()
             });
@@ -242,7 +253,7 @@ impl Inner {
         shard: ShardRef,
         run: &WorkRun,
     ) -> Result<(), StoreError> {
-        let Some((topology, record)) = self.wanted_chunk(shard.chunk).await? else {
+        let Some((topology, record)) = self.metadata.wanted_chunk(shard.chunk).await? else {
             return Ok(());
         };
         let position = usize::from(shard.position);
@@ -262,7 +273,7 @@ impl Inner {
         let target = self.own_target(drive);
         let (mut after, mut all) = (None, Repaired::default());
         loop {
-            let rows = self.displaced_rows(after).await?;
+            let rows = self.metadata.displaced_rows(after).await?;
             after = rows.next();
             let ChunkRows { topology, chunks: mut page } = rows;
             page.retain(|(chunk, record)| {
@@ -275,8 +286,8 @@ impl Inner {
             page.sort_by_cached_key(|(chunk, record)| self.sure_spare(&topology, *chunk, record));
             run.expect(page.len() as u64);
             let chunks = stream::iter(page).map(|(chunk, _)| {
-                let (inner, run) = (self.clone(), run.clone());
-                async move { inner.bring_chunk_home(chunk, target, &run).await }
+                let (repairer, run) = (self.clone(), run.clone());
+                async move { repairer.bring_chunk_home(chunk, target, &run).await }
             });
             let mut chunks = chunks.buffer_unordered(AT_ONCE);
             while let Some(repaired) = chunks.next().await {
@@ -307,7 +318,9 @@ impl Inner {
         target: Target,
         run: &WorkRun,
     ) -> Result<Vec<Result<(), StoreError>>, StoreError> {
-        let Some((topology, record)) = self.wanted_chunk(chunk).await? else { return Ok(Vec::new()) };
+        let Some((topology, record)) = self.metadata.wanted_chunk(chunk).await? else {
+            return Ok(Vec::new());
+        };
         let mapped = topology.mapped(chunk, &record);
         let is_ours = |position: u8| mapped.get(usize::from(position)) == Some(&target.drive);
         let mut results = Vec::new();
@@ -347,7 +360,7 @@ impl Inner {
         }
         let can_move = |position: &u8| {
             let home = homes.get(usize::from(*position)).and_then(|drive| topology.target(*drive));
-            home.is_some_and(|home| self.health.writable(home))
+            home.is_some_and(|home| self.chunks.health.writable(home))
         };
         let moving: Vec<u8> = record.exceptions.iter().map(|e| e.position).filter(can_move).collect();
         // If each of them would do harm, as when two drives change places, the first goes nevertheless.
@@ -366,7 +379,7 @@ impl Inner {
         let (ShardRef { chunk, position }, Target { drive, store, .. }) = (shard, target);
         let home = Command::ShardHome { chunk, position, drive, store };
         let deadline = Instant::now() + PROPOSE_TIMEOUT;
-        match self.gateway.repeatable(home, deadline).await {
+        match self.metadata.gateway.repeatable(home, deadline).await {
             // The chunk was deleted meanwhile, or got other drives. The shard that was just written must not wait for the next
             // comparison of the whole drive: one that is being emptied would not seem to be empty until then.
             Err(StoreError::Rejected(Rejection::NoSuchChunk | Rejection::NoSuchDrive)) => {
@@ -378,7 +391,7 @@ impl Inner {
         tracing::debug!(%drive, shard = ?shard, "shard brought home");
         // The old copy may go only now that the record names the new one.
         if let Some(at) = at
-            && let Err(fault) = self.shards.release(at, vec![shard], deadline).await
+            && let Err(fault) = self.chunks.shards.release(at, vec![shard], deadline).await
         {
             tracing::debug!(shard = ?shard, %fault, "the next comparison removes the old copy");
         }
@@ -400,7 +413,7 @@ impl Inner {
         }
         let place = ChunkPlace::new(shard.chunk, record, topology)?;
         let header = self.header_like(&place, shard).await?;
-        Box::pin(self.rebuild(&place, header, target)).await?;
+        self.chunks.rebuild(&place, header, target).await?;
         tracing::info!(drive = %target.drive, shard = ?shard, "shard rebuilt");
         Ok(())
     }
@@ -409,14 +422,17 @@ impl Inner {
     fn sure_spare(&self, topology: &Topology, chunk: ChunkId, record: &ChunkRecord) -> usize {
         let locations =
             (0..record.profile.shards()).filter_map(|position| topology.location(chunk, record, position));
-        locations.filter(|target| self.health.is_whole(*target)).count().saturating_sub(record.profile.data())
+        locations
+            .filter(|target| self.chunks.health.is_whole(*target))
+            .count()
+            .saturating_sub(record.profile.data())
     }
 
     /// Rests after a shard was brought to its place, so that clients get their part of the drives. There is no rest if its chunk
     /// could lose no other shard, as the next chunk may be as endangered.
     async fn make_way(&self, spare: usize, begun: Instant, run: &WorkRun) {
         if spare > 0 {
-            sleep(self.rest_for_clients(begun.elapsed(), run).await).await;
+            sleep(self.throttle.rest_for_clients(begun.elapsed(), run).await).await;
         }
     }
 
@@ -424,9 +440,9 @@ impl Inner {
     async fn header_like(&self, place: &ChunkPlace, shard: ShardRef) -> Result<ShardHeader, StoreError> {
         let mut last = ShardFault::NotFound;
         for (position, target) in (0u8..).zip(&place.targets) {
-            let Some(target) = target.filter(|target| self.health.readable(*target)) else { continue };
+            let Some(target) = target.filter(|target| self.chunks.health.readable(*target)) else { continue };
             let other = ShardRef { chunk: shard.chunk, position };
-            match self.shards.header(target, other, Instant::now() + HEADER_TIMEOUT).await {
+            match self.chunks.shards.header(target, other, Instant::now() + HEADER_TIMEOUT).await {
                 Ok(header) => return Ok(ShardHeader { shard: shard.into(), ..header }),
                 Err(fault) => last = fault,
             }
@@ -436,6 +452,6 @@ impl Inner {
 
     fn own_target(&self, drive: &Drive) -> Target {
         let identity = drive.identity();
-        Target { drive: identity.drive, node: self.config.node, store: identity.store }
+        Target { drive: identity.drive, node: self.metadata.node, store: identity.store }
     }
 }

@@ -16,9 +16,11 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use crate::encryption::key_keeper::KeyStatus;
+use crate::encryption::node_keys::NodeKeys;
 use crate::encryption::{KeyContext, KeyError, KeyId, KeyRing, WrappedKey};
 use crate::error::StoreError;
-use crate::store::{Inner, Store};
+use crate::site::metadata::SiteMetadata;
+use crate::store::Store;
 use crate::work::walk::{self, Place, VersionPlace, Visitor, Wanted};
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
@@ -92,7 +94,7 @@ impl Store {
     /// # Errors
     /// `Unavailable`, `TimedOut`.
     pub async fn rewrap(&self, from: Option<u32>, deadline: Instant) -> Result<RewrapStatus, StoreError> {
-        let to = active_key(&self.inner().keys.ring());
+        let to = active_key(&self.node_keys().encryption.ring());
         match self.rewrap_status(deadline).await {
             Ok(Some(status)) if !status.finished && status.to == to => return Ok(status),
             Ok(_) | Err(StoreError::Internal { .. }) => {}
@@ -100,7 +102,7 @@ impl Store {
         }
         let status = RewrapStatus { from, to, seen: 0, rewrapped: 0, left: 0, finished: false };
         let begun = Progress { status: status.clone(), place: Place::default() };
-        tokio::time::timeout_at(deadline, self.inner().note(RewrapKeys::KIND.name, &begun))
+        tokio::time::timeout_at(deadline, self.metadata().note(RewrapKeys::KIND.name, &begun))
             .await
             .map_err(|_| StoreError::TimedOut)??;
         Ok(status)
@@ -113,13 +115,17 @@ impl Store {
     /// site key. Another order mends that.
     pub async fn rewrap_status(&self, deadline: Instant) -> Result<Option<RewrapStatus>, StoreError> {
         self.fresh(deadline).await?;
-        let noted: Option<Progress> = self.inner().noted(RewrapKeys::KIND.name).await?;
+        let noted: Option<Progress> = self.metadata().noted(RewrapKeys::KIND.name).await?;
         Ok(noted.map(|progress| progress.status))
     }
 }
 
 /// Wraps data keys anew after [`Store::rewrap`] has ordered it.
-pub(crate) struct RewrapKeys(pub(crate) Arc<Inner>);
+#[derive(Clone)]
+pub(crate) struct RewrapKeys {
+    pub(crate) metadata: Arc<SiteMetadata>,
+    pub(crate) keys: Arc<NodeKeys>,
+}
 
 impl Work for RewrapKeys {
     const KIND: WorkKind =
@@ -127,23 +133,22 @@ impl Work for RewrapKeys {
 
     /// Continues the run by one page.
     async fn step(&mut self, run: &WorkRun) -> Result<Next, StepFailed> {
-        let inner = &self.0;
-        let Some(mut progress) = inner.rewrap_progress().await?.filter(|noted| !noted.status.finished) else {
+        let Some(mut progress) = self.rewrap_progress().await?.filter(|noted| !noted.status.finished) else {
             return Ok(Next::after(PERIOD));
         };
         let to = progress.status.to.clone();
         run.begin("objects", progress.status.seen, None);
-        inner.rewrap_next(&mut progress).await?;
+        self.rewrap_next(&mut progress).await?;
         // An operator may have ordered another run meanwhile. This one's progress must not overwrite it.
-        if inner.rewrap_progress().await?.is_none_or(|noted| noted.status.to != to) {
+        if self.rewrap_progress().await?.is_none_or(|noted| noted.status.to != to) {
             return Ok(Next::now());
         }
-        inner.note(Self::KIND.name, &progress).await?;
+        self.metadata.note(Self::KIND.name, &progress).await?;
         let RewrapStatus { seen, rewrapped, left, finished, .. } = progress.status;
         run.begin("objects", seen, finished.then_some(seen));
         if finished {
             tracing::info!(seen, rewrapped, left, "data keys are wrapped by the active key");
-            run.completed(inner.runtime.clock.now_ms());
+            run.completed(self.metadata.clock.now_ms());
         }
         Ok(Next::now())
     }
@@ -189,13 +194,13 @@ impl Visitor for Collector {
     }
 }
 
-impl Inner {
+impl RewrapKeys {
     async fn rewrap_progress(&self) -> Result<Option<Progress>, StoreError> {
-        self.noted(RewrapKeys::KIND.name).await
+        self.metadata.noted(RewrapKeys::KIND.name).await
     }
 
-    async fn rewrap_next(self: &Arc<Self>, progress: &mut Progress) -> Result<(), StoreError> {
-        let ring = self.keys.ring();
+    async fn rewrap_next(&self, progress: &mut Progress) -> Result<(), StoreError> {
+        let ring = self.keys.encryption.ring();
         let (active, wanted) = (active_key(&ring), &progress.status.to);
         // The operator has changed the key files of some nodes only, and the leader has another active key
         // than the node that ordered the run.
@@ -206,6 +211,7 @@ impl Inner {
         }
         let place = progress.place.clone();
         let (found, next) = self
+            .metadata
             .read(move |view| {
                 let mut collector = Collector::default();
                 let page = walk::page(view, place, PAGE, &mut collector)?;
@@ -221,18 +227,14 @@ impl Inner {
     }
 
     async fn rewrap_page(
-        self: &Arc<Self>,
-        ring: &Arc<KeyRing>,
+        &self,
+        ring: &KeyRing,
         page: Vec<Wrapped>,
         status: &mut RewrapStatus,
     ) -> Result<(), StoreError> {
         let from = status.from.map(KeyId);
-        let mut done = stream::iter(page)
-            .map(|wrapped| {
-                let (inner, ring) = (self.clone(), ring.clone());
-                async move { inner.rewrap_one(&ring, from, wrapped).await }
-            })
-            .buffer_unordered(AT_ONCE);
+        let mut done =
+            stream::iter(page).map(|wrapped| self.rewrap_one(ring, from, wrapped)).buffer_unordered(AT_ONCE);
         // A lost site key may concern every object, so only the first failure of a page is logged.
         let mut is_logged = false;
         while let Some(done) = done.next().await {
@@ -257,7 +259,7 @@ impl Inner {
         from: Option<KeyId>,
         wrapped: Wrapped,
     ) -> Result<Done, StoreError> {
-        let rewrap = match rewrapped(ring, from, &wrapped, &*self.runtime.entropy) {
+        let rewrap = match rewrapped(ring, from, &wrapped, &*self.keys.entropy) {
             Ok(Some(rewrap)) => rewrap,
             Ok(None) => return Ok(Done::Nothing),
             Err(error) => return Ok(Done::Left(error)),
@@ -273,7 +275,7 @@ impl Inner {
                 change: VersionChange::Rewrap(rewrap),
             }),
         };
-        match self.gateway.repeatable(command, Instant::now() + TIMEOUT).await {
+        match self.metadata.gateway.repeatable(command, Instant::now() + TIMEOUT).await {
             Ok(_) => Ok(Done::Rewrapped),
             // The object or upload was deleted, completed or overwritten meanwhile.
             Err(StoreError::Rejected(

@@ -11,9 +11,10 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use crate::shards::{Keeper, ShardRef};
+use crate::site::chunk_records::expected_on;
+use crate::site::metadata::SiteMetadata;
 use crate::site::settings::SCRUB_DAYS;
-use crate::store::Inner;
-use crate::upkeep::audit::expected_on;
+use crate::upkeep::pace::Throttle;
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
 /// Shards that a drive lists at once.
@@ -27,7 +28,9 @@ const DAY_MS: u64 = 86_400_000;
 const NO_DRIVES_PERIOD: Duration = Duration::from_secs(1);
 
 pub(crate) struct Scrub {
-    inner: Arc<Inner>,
+    metadata: Arc<SiteMetadata>,
+    keeper: Arc<Keeper>,
+    throttle: Throttle,
     round: Option<Round>,
     /// How many drives could be read at the last step.
     usable: usize,
@@ -73,18 +76,18 @@ struct Place {
 }
 
 impl Scrub {
-    pub(crate) fn new(inner: Arc<Inner>) -> Self {
-        Self { inner, round: None, usable: 0 }
+    pub(crate) fn new(metadata: Arc<SiteMetadata>, keeper: Arc<Keeper>, throttle: Throttle) -> Self {
+        Self { metadata, keeper, throttle, round: None, usable: 0 }
     }
 
     /// Begins a round, or continues the one that the node was in when it stopped. A round that an operator
     /// asked for always begins at the first shard.
     async fn begin(&self, run: &WorkRun) -> Round {
-        let noted: Option<Note> = self.inner.noted_or_anew(&self.note_name()).await.ok().flatten();
+        let noted: Option<Note> = self.metadata.noted_or_anew(&self.note_name()).await.ok().flatten();
         let note = noted.unwrap_or_default();
         note.completed_ms.into_iter().for_each(|at_ms| run.completed(at_ms));
         let place = note.place.filter(|_| !run.is_requested());
-        let shards: u64 = self.inner.keeper.health().await.iter().map(|drive| drive.shards).sum();
+        let shards: u64 = self.keeper.health().await.iter().map(|drive| drive.shards).sum();
         let verified = place.as_ref().map_or(0, |place| place.verified);
         run.begin("shards", verified, Some(shards));
 
@@ -104,20 +107,20 @@ impl Scrub {
 
     /// The time between two shards with which a node that has so many verifies all of them in the time that the site sets.
     async fn pace(&self, shards: u64) -> Duration {
-        let days = self.inner.settings().await.unwrap_or_default().get(&SCRUB_DAYS);
+        let days = self.metadata.settings().await.unwrap_or_default().get(&SCRUB_DAYS);
         Duration::from_millis(days.saturating_mul(DAY_MS) / shards.max(1)).min(WAIT_MAX)
     }
 
     /// Notes how far the round is. If a note is lost, some shards are verified twice after a restart.
     async fn note(&self, note: Note) {
-        if let Err(error) = self.inner.note(&self.note_name(), &note).await {
+        if let Err(error) = self.metadata.note(&self.note_name(), &note).await {
             tracing::debug!(%error, "note how far scrub is");
         }
     }
 
     /// Names the note after the node, as each node has a round of its own.
     fn note_name(&self) -> String {
-        format!("scrub of node {}", self.inner.config.node)
+        format!("scrub of node {}", self.metadata.node)
     }
 }
 
@@ -126,7 +129,7 @@ impl Work for Scrub {
         WorkKind { name: "scrub", runs_on: RunsOn::EveryNode, pausing: Pausing::Allowed, rest_max: WAIT_MAX };
 
     async fn step(&mut self, run: &WorkRun) -> Result<Next, StepFailed> {
-        let drives = self.inner.keeper.drives();
+        let drives = self.keeper.drives();
         let usable =
             drives.iter().filter(|drive| !matches!(drive.state(), DriveState::Failed { .. })).count();
         if usable == 0 {
@@ -144,18 +147,18 @@ impl Work for Scrub {
             let round = self.round.insert(self.begin(run).await);
             return Ok(round.next(Duration::ZERO));
         };
-        let Some((drive, shard)) = round.shard(&self.inner.keeper).await else {
+        let Some((drive, shard)) = round.shard(&self.keeper).await else {
             if round.pace.is_none() {
                 tracing::info!(seconds = round.begun.elapsed().as_secs_f64(), "scrub finished");
             }
-            let now_ms = self.inner.runtime.clock.now_ms();
+            let now_ms = self.metadata.clock.now_ms();
             run.completed(now_ms);
             self.note(Note { completed_ms: Some(now_ms), place: None }).await;
             return Ok(Next::after(WAIT_MAX));
         };
         let begun = Instant::now();
-        self.inner.scrub_shard(&drive, shard).await;
-        let rest = self.inner.rest_for_clients(begun.elapsed(), run).await;
+        self.scrub_shard(&drive, shard).await;
+        let rest = self.throttle.rest_for_clients(begun.elapsed(), run).await;
         run.advance(1);
         round.verified += 1;
         if round.pace.is_some() && round.noted.elapsed() >= NOTE_PERIOD {
@@ -210,11 +213,11 @@ impl Round {
     }
 }
 
-impl Inner {
-    async fn scrub_shard(self: &Arc<Self>, drive: &Drive, shard: ShardName) {
+impl Scrub {
+    async fn scrub_shard(&self, drive: &Drive, shard: ShardName) {
         let Err(error) = drive.verify(shard).await else { return };
         let id = drive.identity().drive;
-        let is_wanted = self.wanted_chunk(shard.chunk).await.map(|found| {
+        let is_wanted = self.metadata.wanted_chunk(shard.chunk).await.map(|found| {
             found.is_some_and(|(topology, record)| {
                 expected_on(&topology, shard.chunk, &record, id).contains(&shard.into())
             })

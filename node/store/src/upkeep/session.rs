@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use crate::gateway::Session;
-use crate::store::Inner;
+use crate::site::metadata::SiteMetadata;
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
 /// Time between two looks whether writes of a retired session are still under way.
@@ -16,7 +16,9 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The first session that a node opens after its start ends those that it had before.
 pub(crate) struct KeepSession {
-    inner: Arc<Inner>,
+    metadata: Arc<SiteMetadata>,
+    /// How long a session is used before the next one begins.
+    life: Duration,
     stage: Stage,
 }
 
@@ -29,8 +31,8 @@ enum Stage {
 }
 
 impl KeepSession {
-    pub(crate) fn new(inner: Arc<Inner>) -> Self {
-        Self { inner, stage: Stage::None }
+    pub(crate) fn new(metadata: Arc<SiteMetadata>, life: Duration) -> Self {
+        Self { metadata, life, stage: Stage::None }
     }
 }
 
@@ -43,11 +45,11 @@ impl Work for KeepSession {
     };
 
     async fn step(&mut self, run: &WorkRun) -> Result<Next, StepFailed> {
-        let gateway = &self.inner.gateway;
+        let gateway = &self.metadata.gateway;
         match &self.stage {
             Stage::None => {
                 let session = gateway.session(Instant::now() + TIMEOUT).await?;
-                let until = Instant::now() + self.inner.config.session_life;
+                let until = Instant::now() + self.life;
                 self.stage = Stage::Open(session, until);
                 Ok(Next::Idle(until))
             }

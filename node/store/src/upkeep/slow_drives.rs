@@ -9,10 +9,12 @@ use mucura_types::DriveId;
 use tokio::time::Instant;
 
 use crate::error::StoreError;
+use crate::site::health::HealthBoard;
+use crate::site::metadata::SiteMetadata;
 use crate::site::plan::Change;
 use crate::site::settings::SLOW_AFTER_S;
+use crate::site::survey::Survey;
 use crate::site::topology::Topology;
-use crate::store::{Inner, Store};
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
 const PERIOD: Duration = Duration::from_secs(5);
@@ -23,19 +25,21 @@ const ONE_OF: usize = 10;
 const FILLED_SHARDS: u64 = 100;
 
 pub(crate) struct EmptySlowDrives {
-    inner: Arc<Inner>,
+    metadata: Arc<SiteMetadata>,
+    health: HealthBoard,
+    survey: Arc<Survey>,
     slow_since: BTreeMap<DriveId, Instant>,
 }
 
 impl EmptySlowDrives {
-    pub(crate) fn new(inner: Arc<Inner>) -> Self {
-        Self { inner, slow_since: BTreeMap::new() }
+    pub(crate) fn new(metadata: Arc<SiteMetadata>, health: HealthBoard, survey: Arc<Survey>) -> Self {
+        Self { metadata, health, survey, slow_since: BTreeMap::new() }
     }
 
     /// Notes which drives are slow now, and returns one that has been for too long.
     async fn overdue(&mut self, topology: &Topology) -> Result<Option<DriveId>, StoreError> {
-        let patience = self.inner.settings().await?.seconds(&SLOW_AFTER_S);
-        let (excused, health) = (self.inner.maintained().await?, &self.inner.health);
+        let patience = self.metadata.settings().await?.seconds(&SLOW_AFTER_S);
+        let (excused, health) = (self.metadata.maintained().await?, &self.health);
         let (before, mut overdue) = (std::mem::take(&mut self.slow_since), None);
         let watched = topology.seats().into_iter().filter(|seat| !excused.contains_key(&seat.node));
         for target in watched.filter_map(|seat| topology.target(seat.drive)) {
@@ -65,21 +69,21 @@ impl Work for EmptySlowDrives {
     };
 
     async fn step(&mut self, run: &WorkRun) -> Result<Next, StepFailed> {
-        let (topology, noted) = (self.inner.topology().await?, self.inner.emptied_as_slow().await?);
+        let (topology, noted) = (self.metadata.topology().await?, emptied_as_slow(&self.metadata).await?);
         let leaves = |drive: &DriveId| topology.drives.get(drive).is_some_and(|record| record.leaves);
         let mut emptied: BTreeSet<DriveId> = noted.iter().copied().filter(leaves).collect();
         if emptied != noted {
-            self.inner.note(Self::KIND.name, &emptied).await?;
+            self.metadata.note(Self::KIND.name, &emptied).await?;
         }
         let Some(drive) = self.overdue(&topology).await? else { return Ok(Next::after(PERIOD)) };
         // A plan reads all chunks, so after a refusal the drive's time begins anew.
         self.slow_since.remove(&drive);
         let objections = if emptied.len() >= topology.drives.len().div_ceil(ONE_OF) {
             vec!["other slow drives wait to be removed".to_owned()]
-        } else if self.inner.looks_for_shards().await? {
+        } else if self.metadata.looks_for_shards().await? {
             vec!["the site is being rebuilt".to_owned()]
         } else {
-            let plan = self.inner.plan(&Change::Drain([drive].into())).await?;
+            let plan = self.survey.plan(&Change::Drain([drive].into())).await?;
             let crowded = (plan.crowded > 0).then(|| "chunks would have fewer drives than shards".to_owned());
             plan.objections().into_iter().chain(crowded).collect()
         };
@@ -90,17 +94,16 @@ impl Work for EmptySlowDrives {
             )));
         }
         emptied.insert(drive);
-        self.inner.note(Self::KIND.name, &emptied).await?;
-        Store::of(self.inner.clone()).set_leaving(&[drive].into(), true).await?;
+        self.metadata.note(Self::KIND.name, &emptied).await?;
+        self.metadata.set_leaving(&[drive].into(), true).await?;
         tracing::warn!(%drive, "a drive has been slow for long: its data moves to others");
         run.count("emptied");
         Ok(Next::after(PERIOD))
     }
 }
 
-impl Inner {
-    /// The drives that the site has emptied for being slow. They get no work any more, so nothing else would show it.
-    pub(crate) async fn emptied_as_slow(&self) -> Result<BTreeSet<DriveId>, StoreError> {
-        Ok(self.noted_or_anew(EmptySlowDrives::KIND.name).await?.unwrap_or_default())
-    }
+/// The drives that the site has emptied for being slow. They get no work any more, so nothing else would show
+/// it.
+pub(crate) async fn emptied_as_slow(metadata: &SiteMetadata) -> Result<BTreeSet<DriveId>, StoreError> {
+    Ok(metadata.noted_or_anew(EmptySlowDrives::KIND.name).await?.unwrap_or_default())
 }

@@ -12,9 +12,9 @@ use mucura_types::{BucketId, SiteId, Timestamp};
 use tokio::time::Instant;
 
 use crate::error::StoreError;
+use crate::site::metadata::SiteMetadata;
 use crate::site::settings::GC_GRACE_S;
-use crate::store::Inner;
-use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
+use crate::work::{Bell, Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
 /// Removed versions that one read of the metadata returns at most, and one command removes.
 const PAGE: usize = 500;
@@ -27,13 +27,15 @@ const SHORT: Duration = Duration::from_secs(3600);
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(crate) struct EmptyTrash {
-    inner: Arc<Inner>,
+    metadata: Arc<SiteMetadata>,
+    /// Wakes the garbage collection.
+    garbage: Bell,
     after: Option<(BucketId, TrashPlace)>,
 }
 
 impl EmptyTrash {
-    pub(crate) fn new(inner: Arc<Inner>) -> Self {
-        Self { inner, after: None }
+    pub(crate) fn new(metadata: Arc<SiteMetadata>, garbage: Bell) -> Self {
+        Self { metadata, garbage, after: None }
     }
 }
 
@@ -43,7 +45,7 @@ impl Work for EmptyTrash {
 
     async fn step(&mut self, run: &WorkRun) -> Result<Next, StepFailed> {
         if self.after.is_none() {
-            self.inner.give_up_lost(run).await?;
+            self.give_up_lost(run).await?;
         }
         let after = self.after.take();
         let read = move |view: &dyn View| {
@@ -56,28 +58,28 @@ impl Work for EmptyTrash {
             }
             Ok((page, untaken))
         };
-        let (page, untaken) = self.inner.scan(read).await?;
+        let (page, untaken) = self.metadata.scan(read).await?;
         let last =
             (page.len() == PAGE).then(|| page.last().map(|(bucket, place, _)| (*bucket, place.clone())));
-        let settled = self.inner.site_time().await?.settled;
-        let grace = self.inner.settings().await?.seconds(&GC_GRACE_S);
+        let settled = self.metadata.site_time().await?.settled;
+        let grace = self.metadata.settings().await?.seconds(&GC_GRACE_S);
         let mut due: BTreeMap<BucketId, Vec<TrashPlace>> = BTreeMap::new();
         for (bucket, place, trashed) in page {
             // As long as another site has not taken the removal, somebody may still find out that it was a mistake.
             let is_told = untaken.get(&bucket).is_none_or(|first| place.change < *first);
-            if self.inner.is_over(&trashed, settled, grace) && (is_told || self.inner.room.is_short()) {
+            if self.is_over(&trashed, settled, grace) && (is_told || self.metadata.room.is_short()) {
                 due.entry(bucket).or_default().push(place);
             }
         }
         for (bucket, places) in due {
             let count = places.len();
-            self.inner
+            self.metadata
                 .gateway
                 .repeatable(Command::EmptyTrash { bucket, places }, Instant::now() + TIMEOUT)
                 .await?;
             (0..count).for_each(|_| run.count("remove_version"));
         }
-        self.inner.garbage_found();
+        self.garbage.ring();
         self.after = last.flatten();
         match self.after {
             Some(_) => Ok(Next::now()),
@@ -86,10 +88,10 @@ impl Work for EmptyTrash {
     }
 }
 
-impl Inner {
+impl EmptyTrash {
     /// Whether the time is over in which a version can be brought back.
     fn is_over(&self, trashed: &TrashedVersion, settled: Timestamp, grace: Duration) -> bool {
-        let stays = match self.room.is_short() {
+        let stays = match self.metadata.room.is_short() {
             true => grace.min(SHORT),
             false if trashed.was_conflict() => grace * CONFLICT_STAYS,
             false => grace,
@@ -99,8 +101,8 @@ impl Inner {
 
     /// Waits no more for bytes that only a lost site had, in buckets that no other site has. In those whose home this site became
     /// since it was known that the bytes are lost, it brings back what they had replaced.
-    async fn give_up_lost(self: &Arc<Self>, run: &WorkRun) -> Result<(), StoreError> {
-        let (own, mut after) = (self.config.site, None);
+    async fn give_up_lost(&self, run: &WorkRun) -> Result<(), StoreError> {
+        let (own, mut after) = (self.metadata.site, None);
         loop {
             let read = move |view: &dyn View| {
                 let missing = missing_bodies(view, after, PAGE)?;
@@ -119,9 +121,9 @@ impl Inner {
                 }
                 Ok((commands, last))
             };
-            let (commands, last) = self.scan(read).await?;
+            let (commands, last) = self.metadata.scan(read).await?;
             for command in commands {
-                match self.gateway.repeatable(command, Instant::now() + TIMEOUT).await {
+                match self.metadata.gateway.repeatable(command, Instant::now() + TIMEOUT).await {
                     Ok(_) => run.count("give_up_bytes"),
                     // The bucket moves, or has changed since.
                     Err(StoreError::Rejected(_)) => {}

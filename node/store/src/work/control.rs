@@ -44,29 +44,30 @@ impl Store {
     /// Runs a work until the store ends. `make` makes it: at first, and again
     /// after a panic, after a pause and for each term of leadership.
     pub fn run<W: Work>(&self, make: impl Fn() -> W + Send + Sync + 'static) {
-        self.inner().works.run(make);
+        self.runner().run(make);
     }
 
     /// The background works of this node, by name.
     pub fn own_works(&self) -> Vec<WorkStatus> {
-        self.inner().works.status()
+        self.runner().status()
     }
 
     /// The background works of all nodes.
     ///
     /// # Errors
     /// `Unavailable`: this node's metadata cannot be read.
-    pub async fn works(&self) -> Result<Vec<NodeWorks>, StoreError> {
-        let inner = self.inner();
-        let nodes = inner.read(nodes).await?;
-        let answers = nodes.into_keys().map(|node| async move {
-            let works = match node == inner.config.node {
-                true => Some(self.own_works()),
-                false => inner.ask_status(node, Method::Works).await,
-            };
-            NodeWorks { node, works }
-        });
-        Ok(join_all(answers).await)
+    pub fn works(&self) -> BoxFuture<'_, Result<Vec<NodeWorks>, StoreError>> {
+        Box::pin(async move {
+            let nodes = self.metadata().read(nodes).await?;
+            let answers = nodes.into_keys().map(|node| async move {
+                let works = match node == self.config().node {
+                    true => Some(self.own_works()),
+                    false => self.nodes().ask_status(node, Method::Works).await,
+                };
+                NodeWorks { node, works }
+            });
+            Ok(join_all(answers).await)
+        })
     }
 
     /// Pauses a work on the whole site until it is resumed. A step that is under way has a few seconds to
@@ -87,13 +88,12 @@ impl Store {
     }
 
     async fn set_paused(&self, name: &str, paused: bool, deadline: Instant) -> Result<(), WorkError> {
-        let inner = self.inner();
-        let (kind, _) = inner.works.find(name).ok_or_else(|| WorkError::NotFound(name.to_owned()))?;
+        let (kind, _) = self.runner().find(name).ok_or_else(|| WorkError::NotFound(name.to_owned()))?;
         if let Pausing::Never { because } = kind.pausing {
             return Err(WorkError::NeverPaused { name: name.to_owned(), because });
         }
         let command = Command::PauseWork { work: name.to_owned(), paused };
-        inner.gateway.repeatable(command, deadline).await?;
+        self.metadata().gateway.repeatable(command, deadline).await?;
         Ok(())
     }
 
@@ -101,40 +101,48 @@ impl Store {
     ///
     /// # Errors
     /// [`WorkError`].
-    pub async fn run_work(&self, name: &str, deadline: Instant) -> Result<Vec<NodeId>, WorkError> {
-        let inner = self.inner();
-        let (kind, bell) = inner.works.find(name).ok_or_else(|| WorkError::NotFound(name.to_owned()))?;
-        // Without a majority, rows that lag are good enough to reach the nodes that are there.
-        let soon = deadline.min(Instant::now() + FRESH_TIMEOUT);
-        if let Err(error) = self.fresh(soon).await
-            && kind.runs_on == RunsOn::Leader
-        {
-            return Err(error.into());
-        }
-        let (nodes, paused) = inner.read(|view| Ok((nodes(view)?, paused_works(view)?))).await?;
-        if paused.contains(name) {
-            return Err(WorkError::Paused(name.to_owned()));
-        }
-        let leader = *inner.consensus.leader().borrow();
-        let does_it = |node: &NodeId| kind.runs_on == RunsOn::EveryNode || leader == Some(*node);
-        let requests = nodes.into_keys().filter(does_it).map(|node| {
-            let bell = bell.clone();
-            async move {
-                if node == inner.config.node {
-                    bell.request();
-                    return Some(node);
-                }
-                let request = encode(&name).into();
-                let answer = inner.mesh.call(node, Method::RunWork as u16, request, deadline).await;
-                answer.ok().map(|_| node)
+    pub fn run_work<'a>(
+        &'a self,
+        name: &'a str,
+        deadline: Instant,
+    ) -> BoxFuture<'a, Result<Vec<NodeId>, WorkError>> {
+        Box::pin(async move {
+            let (kind, bell) =
+                self.runner().find(name).ok_or_else(|| WorkError::NotFound(name.to_owned()))?;
+            // Without a majority, rows that lag are good enough to reach the nodes that are there.
+            let soon = deadline.min(Instant::now() + FRESH_TIMEOUT);
+            if let Err(error) = self.fresh(soon).await
+                && kind.runs_on == RunsOn::Leader
+            {
+                return Err(error.into());
             }
-        });
-        Ok(join_all(requests).await.into_iter().flatten().collect())
+            let (nodes, paused) =
+                self.metadata().read(|view| Ok((nodes(view)?, paused_works(view)?))).await?;
+            if paused.contains(name) {
+                return Err(WorkError::Paused(name.to_owned()));
+            }
+            let leader = *self.metadata().consensus.leader().borrow();
+            let does_it = |node: &NodeId| kind.runs_on == RunsOn::EveryNode || leader == Some(*node);
+            let requests = nodes.into_keys().filter(does_it).map(|node| {
+                let bell = bell.clone();
+                async move {
+                    if node == self.config().node {
+                        bell.request();
+                        return Some(node);
+                    }
+                    let request = encode(&name).into();
+                    let answer =
+                        self.nodes().mesh.call(node, Method::RunWork as u16, request, deadline).await;
+                    answer.ok().map(|_| node)
+                }
+            });
+            Ok(join_all(requests).await.into_iter().flatten().collect())
+        })
     }
 
     /// Has this node, and no other, begin a work now. Does nothing if the node does not run the work.
     pub fn run_own_work(&self, name: &str) {
-        if let Some((_, bell)) = self.inner().works.find(name) {
+        if let Some((_, bell)) = self.runner().find(name) {
             bell.request();
         }
     }

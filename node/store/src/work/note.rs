@@ -9,11 +9,11 @@ use serde::de::DeserializeOwned;
 use tokio::time::Instant;
 
 use crate::error::StoreError;
-use crate::store::Inner;
+use crate::site::metadata::SiteMetadata;
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-impl Inner {
+impl SiteMetadata {
     /// Returns what was last noted for a work, as far as this node has applied the metadata log.
     ///
     /// # Errors

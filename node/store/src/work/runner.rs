@@ -1,7 +1,6 @@
 //! The runner: calls the steps of all background works of a node, each in a task of its own.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::future::Future;
 use std::panic::AssertUnwindSafe;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
@@ -17,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::error::StoreError;
-use crate::work::bell::Bell;
+use crate::work::Bell;
 use crate::work::permit::Permit;
 use crate::work::rests::Rests;
 use crate::work::status::{Journal, WorkState, WorkStatus};
@@ -82,6 +81,33 @@ struct Entry {
     steps_done: watch::Sender<u64>,
 }
 
+/// Wakes one job and waits for its step, without access to any other job.
+pub(crate) struct StepWaiter(Arc<Entry>);
+
+impl StepWaiter {
+    /// Wakes the job and waits, at most for `limit`, until a step has ended that began after this call.
+    pub(crate) async fn next_step(&self, limit: Duration) {
+        let entry = &self.0;
+        let next = entry.steps_begun.load(Ordering::Relaxed) + 1;
+        let mut done = entry.steps_done.subscribe();
+        entry.bell.ring();
+        timeout(limit, done.wait_for(|step| *step >= next)).await.ok();
+    }
+}
+
+/// A [`Work`] whose type is erased, so that the runner is compiled once and not for each job.
+trait BoxedWork: Send {
+    fn boxed_step<'a>(&'a mut self, run: &'a WorkRun) -> BoxFuture<'a, Result<Next, StepFailed>>;
+}
+
+impl<W: Work> BoxedWork for W {
+    fn boxed_step<'a>(&'a mut self, run: &'a WorkRun) -> BoxFuture<'a, Result<Next, StepFailed>> {
+        Box::pin(self.step(run))
+    }
+}
+
+type MakeWork = Box<dyn Fn() -> Box<dyn BoxedWork> + Send + Sync>;
+
 /// Why the steps of a work end.
 enum End {
     Finished,
@@ -102,19 +128,23 @@ impl Works {
             tasks: TaskTracker::new(),
         }));
         let shared = works.0.clone();
-        works.0.spawn(async move { shared.follow_pauses().await });
+        works.0.spawn(Box::pin(async move { shared.follow_pauses().await }));
         let shared = works.0.clone();
-        works.0.spawn(async move { shared.catch_up_after_start().await });
+        works.0.spawn(Box::pin(async move { shared.catch_up_after_start().await }));
         works
     }
 
     /// Runs a work until the store ends. `make` makes it: at first, and again
     /// after a panic, after a pause and for each term of leadership.
     pub(crate) fn run<W: Work>(&self, make: impl Fn() -> W + Send + Sync + 'static) {
-        let (shared, entry) = (self.0.clone(), self.entry(W::KIND.name));
+        self.run_boxed(W::KIND, Box::new(move || Box::new(make())));
+    }
+
+    fn run_boxed(&self, kind: WorkKind, make: MakeWork) {
+        let (shared, entry) = (self.0.clone(), self.entry(kind.name));
         // An error means that it was set by an earlier call, to the same value.
-        entry.kind.set(W::KIND).ok();
-        self.0.spawn(async move { shared.run(&entry, make).await });
+        entry.kind.set(kind).ok();
+        self.0.spawn(Box::pin(async move { shared.run(&entry, kind, make).await }));
     }
 
     /// The bell that ends the waiting of a work, which need not run yet.
@@ -125,11 +155,12 @@ impl Works {
     /// Rings for a work and waits until a step has ended that began after this
     /// call, but no longer than `limit`.
     pub(crate) async fn next_step(&self, name: &'static str, limit: Duration) {
-        let entry = self.entry(name);
-        let next = entry.steps_begun.load(Ordering::Relaxed) + 1;
-        let mut done = entry.steps_done.subscribe();
-        entry.bell.ring();
-        timeout(limit, done.wait_for(|step| *step >= next)).await.ok();
+        self.waiter(name).next_step(limit).await;
+    }
+
+    /// A handle that waits for the steps of one job, which need not run yet.
+    pub(crate) fn waiter(&self, name: &'static str) -> StepWaiter {
+        StepWaiter(self.entry(name))
     }
 
     pub(crate) fn status(&self) -> Vec<WorkStatus> {
@@ -159,7 +190,7 @@ impl Works {
 }
 
 impl Shared {
-    fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
+    fn spawn(&self, task: BoxFuture<'static, ()>) {
         let cancel = self.cancel.clone();
         self.tasks.spawn(async move {
             cancel.run_until_cancelled_owned(task).await;
@@ -193,9 +224,9 @@ impl Shared {
         }
     }
 
-    async fn run<W: Work>(&self, entry: &Entry, make: impl Fn() -> W) {
+    async fn run(&self, entry: &Entry, kind: WorkKind, make: MakeWork) {
         let mut permit = Permit {
-            kind: W::KIND,
+            kind,
             own_node: self.log.own_node(),
             leader: self.log.leader(),
             paused: self.paused.subscribe(),
@@ -207,7 +238,7 @@ impl Shared {
                 Ok(End::Finished) => return entry.journal.set_state(WorkState::Finished),
                 Ok(End::Forbidden) => {}
                 Err(_) => {
-                    tracing::error!(work = W::KIND.name, "background work panicked; it begins anew");
+                    tracing::error!(work = kind.name, "background work panicked; it begins anew");
                     entry.journal.failed("it panicked: a fault of the program");
                     entry.journal.set_state(WorkState::Resting);
                     sleep(PANIC_REST).await;
@@ -243,12 +274,13 @@ impl Shared {
     }
 
     /// Calls one step after another while the work may be done.
-    async fn steps<W: Work>(&self, entry: &Entry, permit: &mut Permit, mut work: W) -> End {
+    async fn steps(&self, entry: &Entry, permit: &mut Permit, mut work: Box<dyn BoxedWork>) -> End {
+        let kind = permit.kind;
         let mut returns = self.returns.clone();
         returns.mark_unchanged();
         let caught_up = self.caught_up.subscribe();
-        let mut waits = Waits { entry, rests: Rests::new(W::KIND.rest_max, returns), caught_up };
-        let mut failures = FailureLog { work: W::KIND.name, last: None };
+        let mut waits = Waits { entry, rests: Rests::new(kind.rest_max, returns), caught_up };
+        let mut failures = FailureLog { work: kind.name, last: None };
         loop {
             entry.journal.set_state(WorkState::Running);
             let run = WorkRun::new(entry.journal.clone(), entry.bell.take_request());
@@ -256,7 +288,7 @@ impl Shared {
             let number = entry.steps_begun.fetch_add(1, Ordering::Relaxed) + 1;
             let step = tokio::select! {
                 biased;
-                step = work.step(&run) => step,
+                step = work.boxed_step(&run) => step,
                 () = async { permit.lost().await; sleep(STEP_END).await } => return End::Forbidden,
             };
             entry.steps_done.send_replace(number);
@@ -269,7 +301,7 @@ impl Shared {
                     Wait::Rest
                 }
                 Err(failure) => {
-                    tracing::debug!(work = W::KIND.name, reason = failure.reason(), "it cannot run yet");
+                    tracing::debug!(work = kind.name, reason = failure.reason(), "it cannot run yet");
                     Wait::CatchUp
                 }
             };

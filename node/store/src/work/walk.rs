@@ -99,7 +99,7 @@ pub(crate) fn page(
     view: &dyn View,
     place: Place,
     rows: usize,
-    visitor: &mut impl Visitor,
+    visitor: &mut dyn Visitor,
 ) -> Result<Page, ExecuteError> {
     let stop = match place.within {
         Within::Behind => next_stop(view, place.bucket, rows, visitor)?,
@@ -135,7 +135,7 @@ fn same_stop(
     view: &dyn View,
     name: String,
     within: Within,
-    visitor: &mut impl Visitor,
+    visitor: &mut dyn Visitor,
 ) -> Result<Stop, ExecuteError> {
     let (id, after) = match &within {
         Within::Behind => return Ok(Stop::Behind { bucket: name, looked: 1 }),
@@ -154,7 +154,7 @@ fn next_stop(
     view: &dyn View,
     mut after: String,
     most: usize,
-    visitor: &mut impl Visitor,
+    visitor: &mut dyn Visitor,
 ) -> Result<Stop, ExecuteError> {
     let mut looked = 0;
     while looked < most.max(1) {
@@ -178,7 +178,7 @@ fn next_stop(
 
 impl BucketStop {
     /// Visits uploads, or versions if there are no uploads to visit.
-    fn visit(self, view: &dyn View, rows: usize, visitor: &mut impl Visitor) -> Result<Page, ExecuteError> {
+    fn visit(self, view: &dyn View, rows: usize, visitor: &mut dyn Visitor) -> Result<Page, ExecuteError> {
         let Self { name, id, wanted, within } = self;
         let after = match within {
             Within::Versions { after, .. } => after,
@@ -210,7 +210,7 @@ fn uploads(
     id: BucketId,
     after: Option<(Bytes, WriteId)>,
     rows: usize,
-    visitor: &mut impl Visitor,
+    visitor: &mut dyn Visitor,
 ) -> Result<(usize, Option<(Bytes, WriteId)>), ExecuteError> {
     let (after, after_id) = after.map_or((Bytes::new(), None), |(key, id)| (key, Some(id)));
     let query = UploadQuery { after, after_id, max: rows, ..UploadQuery::default() };
@@ -231,7 +231,7 @@ fn versions(
     id: BucketId,
     after: Option<VersionPlace>,
     rows: usize,
-    visitor: &mut impl Visitor,
+    visitor: &mut dyn Visitor,
 ) -> Result<(usize, Option<VersionPlace>), ExecuteError> {
     let (mut looked, mut last) = (0, None);
     // A version is visited once it is known what follows it.

@@ -11,14 +11,14 @@ use mucura_metadata::{ChunkRecord, ShardException};
 use mucura_types::{ChunkId, DriveId, PlacementTable, PlantedBug, Profile, is_planted};
 use tokio::time::timeout;
 
-use crate::body::lane::Lane;
-use crate::body::write::Label;
+use crate::chunk_io::ChunkIo;
+use crate::chunk_io::lane::Lane;
+use crate::chunk_io::rebuild::ChunkPlace;
+use crate::chunk_io::write::Label;
+use crate::chunk_io::written_shards::WrittenShards;
 use crate::error::StoreError;
 use crate::shards::ShardFault;
 use crate::site::topology::{Target, Topology};
-use crate::store::Inner;
-use crate::upkeep::cleanup::WrittenShards;
-use crate::upkeep::rebuild::ChunkPlace;
 
 /// Drives that are tried for one shard, if its chunk lost drives while it was written.
 const SUBSTITUTES_MAX: usize = 4;
@@ -28,7 +28,7 @@ const STRAGGLER_TIMEOUT: Duration = Duration::from_secs(1);
 /// A chunk that is being written. Its length is known only at its end. If it is dropped before
 /// [`OpenChunk::finish`], its shards are removed.
 pub(crate) struct OpenChunk<'a> {
-    inner: &'a Arc<Inner>,
+    io: &'a ChunkIo,
     chunk: ChunkId,
     label: &'a Label,
     topology: Arc<Topology>,
@@ -39,7 +39,7 @@ pub(crate) struct OpenChunk<'a> {
 impl<'a> OpenChunk<'a> {
     /// Chooses the drives of a chunk that will have `most` bytes at most, and begins its shards.
     pub(crate) async fn begin(
-        inner: &'a Arc<Inner>,
+        io: &'a ChunkIo,
         chunk: ChunkId,
         most: u64,
         topology: Arc<Topology>,
@@ -48,12 +48,12 @@ impl<'a> OpenChunk<'a> {
     ) -> Result<Self, StoreError> {
         let table = table_of(&topology)?;
         let (profile, mapped) = (table.profile, table.drives(chunk));
-        let mut chosen = inner.health.choose(&topology, mapped);
+        let mut chosen = io.health.choose(&topology, mapped);
         if count_drives(&chosen) < profile.write_quorum() {
             // Reports of drives are up to a second old, and drives may have come back since. So ask them
             // again.
-            inner.news_of_drives().await;
-            chosen = inner.health.choose(&topology, mapped);
+            io.news_of_drives().await;
+            chosen = io.health.choose(&topology, mapped);
         }
         let usable = count_drives(&chosen);
         if usable < profile.write_quorum() {
@@ -64,9 +64,9 @@ impl<'a> OpenChunk<'a> {
         for (position, target) in (0u8..).zip(chosen) {
             target.iter().for_each(|target| shards.began(*target, chunk, position));
             let header = header(chunk, position, layout, label);
-            lanes.push(target.map(|target| Lane::begin(&inner.shards, target, header)));
+            lanes.push(target.map(|target| Lane::begin(&io.shards, target, header)));
         }
-        Ok(Self { inner, chunk, label, topology, lanes, len: 0 })
+        Ok(Self { io, chunk, label, topology, lanes, len: 0 })
     }
 
     pub(crate) fn len(&self) -> u64 {
@@ -97,14 +97,14 @@ impl<'a> OpenChunk<'a> {
         start: u64,
         shards: &mut WrittenShards,
     ) -> Result<ChunkRecord, StoreError> {
-        let Self { inner, chunk, label, topology, lanes, len } = self;
+        let Self { io, chunk, label, topology, lanes, len } = self;
         let table = table_of(&topology)?;
         let (profile, mapped) = (table.profile, table.drives(chunk));
         let layout = ChunkLayout::new(len, profile).map_err(StoreError::internal)?;
-        let mut durable = finish_lanes(inner, lanes, len, profile).await;
+        let mut durable = finish_lanes(io, lanes, len, profile).await;
         if durable.iter().flatten().count() < profile.write_quorum() {
             let place = ChunkPlace { chunk, layout, targets: durable.clone() };
-            complete_chunk(inner, place, &topology, mapped, label, &mut durable, shards).await?;
+            complete_chunk(io, place, &topology, mapped, label, &mut durable, shards).await?;
         }
         let record = record(start, len, table, mapped, &durable);
         if !record.exceptions.is_empty() {
@@ -118,7 +118,7 @@ impl<'a> OpenChunk<'a> {
 /// durable. As soon as a write quorum is durable, this waits no longer than [`STRAGGLER_TIMEOUT`] for the next
 /// shard.
 async fn finish_lanes(
-    inner: &Inner,
+    io: &ChunkIo,
     lanes: Vec<Option<Lane>>,
     len: u64,
     profile: Profile,
@@ -141,7 +141,7 @@ async fn finish_lanes(
             Some((position, target, Ok(()) | Err(ShardFault::Exists))) => durable[position] = Some(target),
             Some((_, target, Err(fault))) => {
                 tracing::warn!(drive = %target.drive, node = %target.node, %fault, "a drive did not take a shard");
-                inner.health.blame(target, fault);
+                io.health.blame(target, fault);
             }
         }
     }
@@ -150,7 +150,7 @@ async fn finish_lanes(
 /// Brings a chunk that lost drives while it was written up to the write quorum, by rebuilding shards on other
 /// drives.
 async fn complete_chunk(
-    inner: &Arc<Inner>,
+    io: &ChunkIo,
     mut place: ChunkPlace,
     topology: &Topology,
     mapped: &[DriveId],
@@ -166,13 +166,13 @@ async fn complete_chunk(
                 break;
             }
             let own = mapped.get(position).and_then(|drive| topology.target(*drive));
-            let own = own.filter(|target| inner.health.writable(*target));
-            let Some(target) = own.or_else(|| inner.health.substitute(topology, mapped, durable)) else {
+            let own = own.filter(|target| io.health.writable(*target));
+            let Some(target) = own.or_else(|| io.health.substitute(topology, mapped, durable)) else {
                 break;
             };
             shards.began(target, place.chunk, number);
             let header = header(place.chunk, number, place.layout, label);
-            match Box::pin(inner.rebuild(&place, header, target)).await {
+            match io.rebuild(&place, header, target).await {
                 Ok(()) => {
                     tracing::debug!(chunk = %place.chunk, position, drive = %target.drive, "shard written anew elsewhere");
                     durable[position] = Some(target);
@@ -180,7 +180,7 @@ async fn complete_chunk(
                 }
                 Err(error) => {
                     tracing::warn!(drive = %target.drive, %error, "complete a chunk");
-                    inner.health.suspect(target.drive);
+                    io.health.suspect(target.drive);
                 }
             }
         }
@@ -217,14 +217,16 @@ fn record(
     mapped: &[DriveId],
     durable: &[Option<Target>],
 ) -> ChunkRecord {
-    let exceptions = (0u8..)
+    let mut exceptions: Vec<ShardException> = (0u8..)
         .zip(mapped.iter().zip(durable))
         .filter_map(|(position, (mapped, target))| {
             let at = target.map(|target| target.drive);
-            (at != Some(*mapped) && !is_planted(PlantedBug::UnrecordedHandOff))
-                .then_some(ShardException { position, at })
+            (at != Some(*mapped)).then_some(ShardException { position, at })
         })
         .collect();
+    if is_planted(PlantedBug::UnrecordedHandOff) {
+        exceptions.clear();
+    }
     // A chunk has at most 64 MiB, so its length always fits.
     let len = u32::try_from(len).unwrap_or(u32::MAX);
     ChunkRecord { start, len, profile: table.profile, table: table.id, exceptions }

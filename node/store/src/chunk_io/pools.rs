@@ -4,7 +4,7 @@ use mucura_chunks::BufferPool;
 use mucura_types::CELL_BYTES;
 use tokio::sync::Semaphore;
 
-use crate::body::received::GrowingMemory;
+use crate::chunk_io::received::GrowingMemory;
 
 /// Cells that one recovery of lost bytes holds at most: as many as a profile has shards, and the one that is
 /// computed.

@@ -13,14 +13,14 @@ use tokio::sync::SemaphorePermit;
 use tokio::time::{Instant, timeout};
 
 use crate::body::digest::HashLane;
-use crate::body::open_chunk::{OpenChunk, table_of};
-use crate::body::received::Received;
-use crate::body::write::{Label, StoredBody};
+use crate::chunk_io::ChunkIo;
+use crate::chunk_io::open_chunk::{OpenChunk, table_of};
+use crate::chunk_io::received::Received;
+use crate::chunk_io::write::{Label, StoredBody};
+use crate::chunk_io::written_shards::WrittenShards;
 use crate::error::StoreError;
 use crate::gateway::Session;
 use crate::site::topology::Topology;
-use crate::store::Inner;
-use crate::upkeep::cleanup::WrittenShards;
 
 /// How long an upload waits for the memory of a stripe.
 const MEMORY_TIMEOUT: Duration = Duration::from_secs(10);
@@ -39,7 +39,7 @@ pub(crate) const LOOK_EVERY: Duration = Duration::from_millis(250);
 /// a stripe, and further stripes follow in the same chunk, up to 64 MiB. If it sends slowly, each MiB becomes a
 /// chunk of its own, and between two chunks the upload holds only what has come since.
 pub(crate) struct Upload<'a> {
-    inner: &'a Arc<Inner>,
+    io: &'a ChunkIo,
     label: &'a Label,
     write: WriteId,
     /// The most bytes that the body has.
@@ -63,15 +63,15 @@ pub(crate) struct Upload<'a> {
 
 impl<'a> Upload<'a> {
     pub(crate) async fn begin(
-        inner: &'a Arc<Inner>,
+        io: &'a ChunkIo,
         label: &'a Label,
         session: &Session,
         most: u64,
         plan: BodyPlan,
     ) -> Result<Self, StoreError> {
-        let topology = inner.topology().await?;
+        let topology = io.metadata.topology().await?;
         Ok(Self {
-            inner,
+            io,
             label,
             write: session.next_write(),
             most,
@@ -83,8 +83,8 @@ impl<'a> Upload<'a> {
             open: None,
             chunks: Vec::new(),
             stored: 0,
-            hash: HashLane::new(plan, inner.runtime.blocking.clone()),
-            shards: WrittenShards::new(inner.cleanup.clone()),
+            hash: HashLane::new(plan, io.blocking.clone()),
+            shards: WrittenShards::new(io.cleanup.clone()),
         })
     }
 
@@ -118,7 +118,7 @@ impl<'a> Upload<'a> {
     /// Gives back what others may need, if the client has sent too slowly. Called every [`LOOK_EVERY`] while the
     /// client is waited for.
     pub(crate) async fn look(&mut self) -> Result<(), StoreError> {
-        let memory = &self.inner.pools.received;
+        let memory = &self.io.pools.received;
         let is_worth_storing = self.received.is_worth_storing(self.chunks.len());
         if self.turn.is_some() && self.waited >= self.stripe_time() {
             return match !is_worth_storing && self.received.move_out(memory) {
@@ -147,7 +147,7 @@ impl<'a> Upload<'a> {
     }
 
     fn stripe_time(&self) -> Duration {
-        if self.inner.pools.uploads_are_short() { STRIPE_TIME_WHEN_SHORT } else { STRIPE_TIME }
+        if self.io.pools.uploads_are_short() { STRIPE_TIME_WHEN_SHORT } else { STRIPE_TIME }
     }
 
     /// Whether the client sends so fast that a stripe will be full in time.
@@ -167,7 +167,7 @@ impl<'a> Upload<'a> {
     /// first.
     async fn make_room(&mut self, stripe: usize) -> Result<(), StoreError> {
         let goes_on = self.received.len() == 0 && self.open.is_some();
-        if !goes_on && self.received.grow(&self.inner.pools.received) {
+        if !goes_on && self.received.grow(&self.io.pools.received) {
             return Ok(());
         }
         if self.is_fast(stripe) {
@@ -177,7 +177,7 @@ impl<'a> Upload<'a> {
         }
         let deadline = Instant::now() + MEMORY_TIMEOUT;
         if !self.received.is_worth_storing(self.chunks.len())
-            && self.received.grow_until(&self.inner.pools.received, deadline).await
+            && self.received.grow_until(&self.io.pools.received, deadline).await
         {
             return Ok(());
         }
@@ -186,13 +186,13 @@ impl<'a> Upload<'a> {
 
     /// Memory for a stripe with cells of `cell` bytes, parity included.
     async fn stripe_memory(&mut self, cell: usize) -> Result<Buffer, StoreError> {
-        let pools = &self.inner.pools;
+        let pools = &self.io.pools;
         if self.turn.is_none() {
             let turn = timeout(TURN_TIMEOUT, pools.open_chunks.acquire()).await;
             self.turn = Some(turn.map_err(|_| StoreError::Busy)?.map_err(StoreError::internal)?);
         }
         let len = cell * table_of(&self.topology)?.profile.shards();
-        self.inner.clients.seen();
+        self.io.clients.seen();
         let memory = pools.uploads.acquire(len, Instant::now() + MEMORY_TIMEOUT).await;
         memory.map_err(|_| StoreError::Busy)
     }
@@ -218,7 +218,7 @@ impl<'a> Upload<'a> {
         memory[len..cell * profile.data()].fill(0);
         let code = ErasureCode::new(profile).map_err(StoreError::internal)?;
         let encode = move || code.encode_stripe(&mut memory).map(|()| memory.freeze());
-        let cells = self.inner.runtime.blocking.run(encode).await.map_err(StoreError::internal)?;
+        let cells = self.io.blocking.run(encode).await.map_err(StoreError::internal)?;
         let cells = cells.map_err(StoreError::internal)?;
         self.hash.push(cells.slice(..len)).await.map_err(StoreError::internal)?;
         let open = match &mut self.open {
@@ -230,7 +230,7 @@ impl<'a> Upload<'a> {
                 let most = if is_last { len as u64 } else { rest };
                 let topology = self.topology.clone();
                 none.insert(
-                    OpenChunk::begin(self.inner, chunk, most, topology, self.label, &mut self.shards).await?,
+                    OpenChunk::begin(self.io, chunk, most, topology, self.label, &mut self.shards).await?,
                 )
             }
         };
@@ -261,7 +261,7 @@ impl<'a> Upload<'a> {
     /// Learns of drives that came or went since the last chunk: hours may have passed. What came was gathered
     /// for a stripe of the old profile, so a new profile counts only from the next body on.
     async fn refresh_topology(&mut self) -> Result<(), StoreError> {
-        let topology = self.inner.topology().await?;
+        let topology = self.io.metadata.topology().await?;
         if table_of(&topology)?.profile == table_of(&self.topology)?.profile {
             self.topology = topology;
         }

@@ -1,0 +1,168 @@
+//! Computes a lost shard, or a range of one, from the other shards of its chunk.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use futures_util::stream::{FuturesUnordered, StreamExt};
+use mucura_chunks::{ChunkLayout, ErasureCode, ShardHeader};
+use mucura_metadata::ChunkRecord;
+use mucura_types::{ChunkId, PlantedBug, is_planted};
+use tokio::time::{Instant, timeout};
+
+use crate::chunk_io::ChunkIo;
+use crate::error::StoreError;
+use crate::shards::{ShardFault, ShardRef};
+use crate::site::topology::{Target, Topology};
+
+/// How long a node may take to answer with one cell, the part of a shard that lies in one stripe.
+const CELL_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a recovery waits while others use up the number that may run at once.
+const TURN_TIMEOUT: Duration = Duration::from_secs(20);
+/// How long one shard may take to be rebuilt.
+const SHARD_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// A chunk, and the drive that holds each of its shards, by position; none where no drive does.
+#[derive(Clone, Debug)]
+pub(crate) struct ChunkPlace {
+    pub(crate) chunk: ChunkId,
+    pub(crate) layout: ChunkLayout,
+    pub(crate) targets: Vec<Option<Target>>,
+}
+
+impl ChunkPlace {
+    pub(crate) fn new(chunk: ChunkId, record: &ChunkRecord, topology: &Topology) -> Result<Self, StoreError> {
+        let layout = ChunkLayout::new(u64::from(record.len), record.profile).map_err(StoreError::internal)?;
+        let targets = (0..record.profile.shards()).map(|p| topology.location(chunk, record, p)).collect();
+        Ok(Self { chunk, layout, targets })
+    }
+}
+
+impl ChunkIo {
+    /// Writes the shard that `header` names to `target`, computed from the other shards that `place` lists.
+    /// The shard is durable when this returns.
+    pub(crate) fn rebuild<'a>(
+        &'a self,
+        place: &'a ChunkPlace,
+        header: ShardHeader,
+        target: Target,
+    ) -> BoxFuture<'a, Result<(), StoreError>> {
+        Box::pin(async move {
+            let position = usize::from(header.shard.position);
+            let deadline = Instant::now() + SHARD_TIMEOUT;
+            let opened = self.shards.write(target, header, deadline).await;
+            let mut sink = opened.map_err(StoreError::unavailable)?;
+            for stripe in 0..place.layout.stripes() {
+                let start = place.layout.cell_offset(stripe);
+                let cell = start..start + place.layout.cell_len(stripe) as u64;
+                let mut bytes = self.recover(place, position, cell, Some(target)).await?;
+                if is_planted(PlantedBug::BadRepair) {
+                    bytes = bytes.iter().map(|byte| !byte).collect();
+                }
+                sink.push(bytes).await.map_err(StoreError::unavailable)?;
+            }
+            sink.finish(place.layout.len()).await.map_err(StoreError::unavailable)
+        })
+    }
+
+    /// Returns a range of the shard at position `wanted`, computed from the same range of k other shards. The
+    /// range must lie in one cell. A rebuild names the drive that it writes to as `except`: the shard is not
+    /// there. Others of the chunk can be, if the site has few drives.
+    pub(crate) fn recover<'a>(
+        &'a self,
+        place: &'a ChunkPlace,
+        wanted: usize,
+        range: Range<u64>,
+        except: Option<Target>,
+    ) -> BoxFuture<'a, Result<Bytes, StoreError>> {
+        Box::pin(async move {
+            let profile = place.layout.profile();
+            let turn = timeout(TURN_TIMEOUT, self.pools.recoveries.acquire()).await;
+            let _turn = turn.map_err(|_| StoreError::Busy)?.map_err(StoreError::internal)?;
+            let all = (0..).zip(&place.targets).filter_map(|(p, target)| target.map(|target| (p, target)));
+            let all = all.filter(|(position, target)| *position != wanted || Some(*target) != except);
+            let (copies, mut others): (Vec<_>, Vec<_>) = all.partition(|(position, _)| *position == wanted);
+            // A rebuild first looks for a copy of the shard itself, which a hand-off drive may hold: that
+            // costs one read instead of k. Reads of objects do not, as the drive of the shard has just failed
+            // them or does not answer.
+            let is_fast = |target: Target| self.health.readable(target) && !self.health.is_slow(target);
+            let can_compute =
+                || others.iter().filter(|(_, other)| self.health.is_whole(*other)).count() >= profile.data();
+            let is_worth_a_try = |target| is_fast(target) || (self.health.readable(target) && !can_compute());
+            for copy in copies.into_iter().filter(|(_, target)| except.is_some() && is_worth_a_try(*target)) {
+                if let (_, _, Ok(bytes)) = self.read_cell(place, copy, range.clone()).await {
+                    return Ok(bytes);
+                }
+            }
+            // `pop` takes from the end: drives that answer come before the others, fast before slow, and
+            // this node's own before those of other nodes.
+            others.sort_by_key(|(position, target)| {
+                (
+                    self.health.readable(*target),
+                    is_fast(*target),
+                    target.node == self.metadata.node,
+                    *position,
+                )
+            });
+            let mut reads = FuturesUnordered::new();
+            let mut got: Vec<(usize, Bytes)> = Vec::new();
+            while got.len() < profile.data() {
+                while got.len() + reads.len() < profile.data()
+                    && let Some(other) = others.pop()
+                {
+                    reads.push(self.read_cell(place, other, range.clone()));
+                }
+                match reads.next().await {
+                    Some((position, _, Ok(bytes))) => got.push((position, bytes)),
+                    Some((position, target, Err(fault))) => {
+                        self.health.blame(target, fault);
+                        let (chunk, drive) = (place.chunk, target.drive);
+                        tracing::debug!(%chunk, position, %drive, %fault, "read for recovery");
+                    }
+                    None => {
+                        return Err(StoreError::NotEnoughShards {
+                            available: got.len(),
+                            needed: profile.data(),
+                        });
+                    }
+                }
+            }
+            drop(reads);
+            self.compute(place, wanted, got).await
+        })
+    }
+
+    /// Reads a range of one shard. Returns its position and drive too, as the reads of a recovery end in any
+    /// order.
+    async fn read_cell(
+        &self,
+        place: &ChunkPlace,
+        (position, target): (usize, Target),
+        range: Range<u64>,
+    ) -> (usize, Target, Result<Bytes, ShardFault>) {
+        let shard = ShardRef { chunk: place.chunk, position: u8::try_from(position).unwrap_or(u8::MAX) };
+        let deadline = Instant::now() + CELL_TIMEOUT;
+        (position, target, self.shards.read(target, shard, range, &self.pools.recovery, deadline).await)
+    }
+
+    async fn compute(
+        &self,
+        place: &ChunkPlace,
+        wanted: usize,
+        got: Vec<(usize, Bytes)>,
+    ) -> Result<Bytes, StoreError> {
+        let profile = place.layout.profile();
+        let len = got.first().map_or(0, |(_, bytes)| bytes.len());
+        let memory = self.pools.recovery.acquire(len, Instant::now() + CELL_TIMEOUT).await;
+        let mut memory = memory.map_err(|_| StoreError::Busy)?;
+        let compute = move || {
+            let code = ErasureCode::new(profile)?;
+            let present: Vec<(usize, &[u8])> =
+                got.iter().map(|(position, bytes)| (*position, &bytes[..])).collect();
+            code.reconstruct(&present, &mut [(wanted, &mut memory[..])])?;
+            Ok::<_, mucura_chunks::ChunkError>(memory.freeze())
+        };
+        self.blocking.run(compute).await.map_err(StoreError::internal)?.map_err(StoreError::internal)
+    }
+}
