@@ -4,8 +4,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use mucura_store::DriveServiceState;
+use mucura_types::{DriveId, SiteId};
 
-use crate::harness::{Site, bytes, wait_for};
+use crate::harness::{Plan, Site, bytes, wait_for};
 
 const MINUTE: Duration = Duration::from_secs(60);
 
@@ -54,5 +55,17 @@ async fn a_drive_that_failed_is_let_go_of_and_comes_back_once_it_is_mended() {
     for (n, body) in bodies.iter().enumerate() {
         assert_eq!(site.try_get(1, bucket, &format!("k{n}")).await.as_ref(), Some(body));
     }
+    site.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_drive_of_another_site_with_the_same_number_is_no_replacement() {
+    let site = Site::start(1, 1).await;
+    let other = Site::start_as(Plan { site: SiteId(3), nodes: 1, ..Plan::default() }).await;
+    let (own, foreign) = (site.drive_dir(DriveId(1)).await, other.drive_dir(DriveId(1)).await);
+    let refused = site.store(0).replace_drive(DriveId(1), Some(foreign)).await;
+    assert_eq!(site.drive_dir(DriveId(1)).await, own);
+    assert!(refused.as_ref().is_err_and(|error| error.to_string().contains("another site")), "{refused:?}");
+    other.stop().await;
     site.stop().await;
 }

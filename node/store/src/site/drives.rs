@@ -426,6 +426,9 @@ impl LocalDrives {
             let dir = request.path.unwrap_or_else(|| PathBuf::from(&record.path));
             // An earlier call may have formatted the directory and failed before it replaced the drive.
             let identity = match Drive::identify(&self.runtime, &dir).await {
+                Ok(found) if found.site != self.metadata.site => {
+                    return Err(StoreError::unavailable("the directory is a drive of another site"));
+                }
                 Ok(found) if found.drive == request.drive && found.store != record.store => found,
                 Ok(found) if found.store == record.store => {
                     // An earlier call may have replaced the drive, or taken the old one out of service, and
