@@ -1,10 +1,12 @@
 //! Breaks what the sites of Mucura run on, so that tests and drills see what the sites do about it.
 //!
 //! Invariants:
-//! - It imports nothing of `node/`: it sees a site as clients and operators do.
+//! - It imports nothing of `node/` but the text of `--version`: it sees a site as clients and operators do.
 //! - What its own slowness causes is an error of its own, and never looks like a fault of a site.
 
 mod check;
+mod cli;
+mod commands;
 mod deployment;
 mod faults;
 mod history;
@@ -25,6 +27,7 @@ mod volume;
 mod workload;
 
 pub use check::{Verdict, check_key, contradiction};
+pub use cli::main;
 pub use deployment::{Deployment, Inventory, Refusal};
 pub use faults::{FAULT_GROUPS, Fault, Radius};
 pub use history::{Action, Operation, read_history};

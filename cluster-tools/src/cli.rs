@@ -25,7 +25,7 @@ or ~/.config/mucura/profile.toml:
   secret_key = \"...\"";
 
 #[derive(Debug, Parser)]
-#[command(name = "mucuractl", version, about = "Operates a Mucura site.", after_help = EXAMPLES)]
+#[command(name = "mucuractl", about = "Operates a Mucura site.", after_help = EXAMPLES)]
 pub(crate) struct Arguments {
     #[command(flatten)]
     pub(crate) access: AccessArguments,

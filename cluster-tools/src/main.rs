@@ -1,41 +1,5 @@
-//! `mucuractl`, the command by which operators run a site over its admin API.
-//!
-//! Answers are printed as tables, or with `--json` as the admin API gives them. The site is found by
-//! `--admin`, the environment, or a profile file; several admin URLs are tried in turn. Exit codes: 0
-//! done, 1 failed, 2 wrong arguments, 3 denied (`policy explain`).
-//!
-//! Invariant: `mucuractl` reads no files of a node, and learns all that it prints from the admin API. Only
-//! the benchmark also speaks S3.
+//! The binary `mucuractl`. All of it is in the library beside it.
 
-mod access;
-mod cli;
-mod clock;
-mod commands;
-mod output;
-mod table;
-mod units;
-
-use std::process::ExitCode;
-
-use clap::Parser as _;
-
-use crate::output::Outcome;
-
-const DENIED: u8 = 3;
-
-fn main() -> ExitCode {
-    let arguments = cli::Arguments::parse();
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
-    let result = match runtime {
-        Ok(runtime) => runtime.block_on(cli::run(arguments)),
-        Err(error) => Err(anyhow::Error::new(error).context("start the async runtime")),
-    };
-    match result {
-        Ok(Outcome::Done) => ExitCode::SUCCESS,
-        Ok(Outcome::Denied) => ExitCode::from(DENIED),
-        Err(error) => {
-            eprintln!("mucuractl: {error:#}");
-            ExitCode::FAILURE
-        }
-    }
+fn main() -> std::process::ExitCode {
+    mucura_cluster_tools::main(mucura_version::version!())
 }

@@ -4,8 +4,9 @@ use std::io::Write as _;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use mucura_chaos::{Action, Operation, Verdict, check_key, contradiction, read_history};
 use serde_json::json;
+
+use crate::{Action, Operation, Verdict, check_key, contradiction, read_history};
 
 pub(crate) const EXAMPLES: &str = "Each line of the file is one operation of a client on one key:
   {\"id\":1,\"client\":\"anna\",\"key\":\"run1\",\"action\":\"put\",\"value\":\"9a0364b9\",\"began\":1000,\"ended\":5000}

@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use mucura_chaos::Report;
 
 use super::{Usage, print};
+use crate::Report;
 
 pub(crate) const EXAMPLES: &str = "Examples:
   mucura-chaos compare                                      the newest run in ./drills

@@ -5,10 +5,11 @@ use std::os::unix::process::CommandExt as _;
 use std::path::PathBuf;
 
 use anyhow::Context as _;
-use mucura_chaos::{Machines, Volume};
 use serde_json::json;
 use tokio::io::AsyncReadExt as _;
 use tokio::signal::unix::{SignalKind, signal};
+
+use crate::{Machines, Volume};
 
 pub(crate) const VOLUME_EXAMPLES: &str = "Example, a power cut under /srv/data:
   mucura-chaos volume create data.img /srv/data

@@ -6,14 +6,14 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, anyhow};
 use futures_util::FutureExt as _;
 use futures_util::future::{LocalBoxFuture, Shared, select_all};
-use mucura_chaos::{
-    Conclusion, Drill, DrillPlan, Fault, Inventory, Programs, Report, Step, ensure_testbed_possible,
-    fresh_seed, hold_drill, start_sandbox, timestamp,
-};
 use mucura_line::Preset;
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::{Usage, print};
+use crate::{
+    Conclusion, Drill, DrillPlan, Fault, Inventory, Programs, Report, Step, ensure_testbed_possible,
+    fresh_seed, hold_drill, start_sandbox, timestamp,
+};
 
 pub(crate) const RUN_EXAMPLES: &str = "Examples:
   sudo mucura-chaos run site-cut                              on a testbed that it builds on this machine
@@ -158,7 +158,7 @@ pub(crate) async fn shrink(arguments: ReplayArguments) -> anyhow::Result<Conclus
         }
         Ok(false)
     };
-    let steps = mucura_chaos::shrink(plan.steps.clone(), still_fails).await?;
+    let steps = crate::shrink(plan.steps.clone(), still_fails).await?;
     let Some(folder) = smallest else {
         eprintln!(
             "\nNo shorter list of faults broke the same promise. All may be needed, or more tries with --times."

@@ -1,9 +1,9 @@
 //! `mucura-chaos list`: explains the drills, or the faults that they are made of.
 
-use mucura_chaos::{Drill, FAULT_GROUPS};
 use serde_json::json;
 
 use super::print;
+use crate::{Drill, FAULT_GROUPS};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct ListArguments {

@@ -1,11 +1,11 @@
 //! `mucura-chaos load`: checked clients for a site, steered by words on the standard input.
 
 use anyhow::{Context as _, bail};
-use mucura_chaos::{Conclusion, Deployment, Load, Tally, fresh_seed};
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 
 use super::{Usage, print};
+use crate::{Conclusion, Deployment, Load, Tally, fresh_seed};
 
 pub(crate) const EXAMPLES: &str = "Example, with a key in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY:
   mucura-chaos load http://127.0.0.1:9000 http://127.0.0.1:9001 http://127.0.0.1:9002

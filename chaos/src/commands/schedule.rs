@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use mucura_chaos::{Drill, DrillPlan, Inventory, Programs};
 
 use super::{Usage, print};
+use crate::{Drill, DrillPlan, Inventory, Programs};
 
 pub(crate) const EXAMPLES: &str = "Example:
   mucura-chaos schedule lose-leader --inventory /etc/mucura/inventory.toml --write /etc/systemd/system

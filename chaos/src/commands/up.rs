@@ -5,12 +5,12 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use mucura_chaos::{Plan, Stage};
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::line::LineQuality;
+use crate::{Plan, Stage};
 
 pub(crate) const EXAMPLES: &str = "Examples:
   mucura-chaos up                                            Lyon and Beijing, with 250 ms between them

@@ -9,7 +9,7 @@ use clap::{Args, Parser, Subcommand};
 use crate::demo::NodeAction;
 
 #[derive(Debug, Parser)]
-#[command(name = "mucura", version, about = "A distributed object store that speaks S3.")]
+#[command(name = "mucura", about = "A distributed object store that speaks S3.")]
 pub struct Arguments {
     #[command(subcommand)]
     pub command: Command,

@@ -11,5 +11,5 @@ fn main() -> ExitCode {
         return ExitCode::FAILURE;
     };
     plant(bug);
-    mucura_server::main()
+    mucura_server::main(mucura_version::version!())
 }

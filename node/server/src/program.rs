@@ -2,15 +2,17 @@
 
 use std::process::ExitCode;
 
-use clap::Parser as _;
+use clap::{CommandFactory as _, FromArgMatches as _};
 
 use crate::cli::Arguments;
 
 /// Each drive and each pool bounds its own threads. This is above their sum, so that disks which hang take none from others.
 const THREADS_MAX: usize = 4096;
 
-pub fn main() -> ExitCode {
-    let arguments = Arguments::parse();
+/// Runs the program. `version` is what `--version` prints after its name.
+pub fn main(version: &'static str) -> ExitCode {
+    let matches = Arguments::command().version(version).get_matches();
+    let arguments = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     // No other user of the machine may open the keys, certificates and data that this process writes.
     rustix::process::umask(rustix::fs::Mode::RWXG | rustix::fs::Mode::RWXO);
     let runtime =

@@ -28,7 +28,17 @@ const CRATES: [Restricted; 9] = [
 const PATHS: [Restricted; 9] = [
     Restricted {
         name: "std::fs",
-        owners: &["runtime", "telemetry", "cluster-tools", "tests", "sim", "chaos", "line", "recorded"],
+        owners: &[
+            "runtime",
+            "telemetry",
+            "cluster-tools",
+            "tests",
+            "sim",
+            "chaos",
+            "line",
+            "recorded",
+            "version",
+        ],
     },
     Restricted { name: "tokio::fs", owners: &["cluster-tools"] },
     Restricted { name: "std::thread", owners: &["runtime", "telemetry", "cluster-tools", "tests", "sim"] },
