@@ -3,6 +3,7 @@
 
 use std::path::PathBuf;
 
+use crate::identity::DRIVE_FORMAT;
 use crate::shard::ShardName;
 
 /// Why an operation on a drive, a shard or a chunk failed.
@@ -43,12 +44,29 @@ pub enum ChunkError {
     /// formatted over.
     #[error("{} is not the expected drive: {found}", path.display())]
     WrongDrive { path: PathBuf, found: String },
+    /// The drive was written by a release with another format version, and must not be touched.
+    #[error(
+        "drive {} has format version {found}, but this program opens only drives of format version \
+         {DRIVE_FORMAT}. Nothing was changed. {}. To go on without this drive, unmount it or name another \
+         directory",
+        path.display(),
+        way_forward(*found)
+    )]
+    OtherFormat { path: PathBuf, found: u32 },
     /// Another process has the drive open.
     #[error("drive at {} is in use by another process", path.display())]
     InUse { path: PathBuf },
     /// The operating system refused an operation on the drive's directory.
     #[error("{op} {}: {source}", path.display())]
     Io { op: &'static str, path: PathBuf, source: std::io::Error },
+}
+
+fn way_forward(found: u32) -> &'static str {
+    if found < DRIVE_FORMAT {
+        "Keep running the old program on it, and copy its objects over S3: see docs/operators/upgrade.md"
+    } else {
+        "Run the newer program that wrote it"
+    }
 }
 
 impl ChunkError {

@@ -13,7 +13,12 @@ use crate::shard::ShardName;
 /// Only a directory with this file is a drive.
 const ID_FILE: &str = "mucura-drive";
 const ID_FILE_BYTES_MAX: usize = 4096;
-const FIRST_LINE: &str = "mucura drive, format 1";
+/// The first line of the id file, up to the number. Later format versions must keep this line.
+const FORMAT_PREFIX: &str = "mucura drive, format ";
+/// The last format version that changed what drives hold.
+pub(crate) const DRIVE_FORMAT: u32 = 1;
+/// Drives of format version 0 also say "format 1". They all have this site number, which no later site has.
+const SITE_OF_FORMAT_0: SiteId = SiteId(1);
 /// The number of a drive that was formatted before the site assigned one.
 const UNNUMBERED: DriveId = DriveId(0);
 /// Three levels would be 16 million directories.
@@ -38,7 +43,7 @@ impl DriveIdentity {
     /// Reads the id file of `dir`.
     ///
     /// # Errors
-    /// `NotFormatted`; `WrongDrive`: the id file is damaged; `Io`.
+    /// `NotFormatted`; `OtherFormat`; `WrongDrive`: the id file is damaged; `Io`.
     pub(crate) fn read(disk: &dyn Disk, dir: &Path) -> Result<Self, ChunkError> {
         let path = dir.join(ID_FILE);
         let bytes = match read_file(disk, &path, ID_FILE_BYTES_MAX) {
@@ -48,10 +53,14 @@ impl DriveIdentity {
             }
             Err(source) => return Err(ChunkError::Io { op: "read drive id", path, source }),
         };
-        std::str::from_utf8(&bytes).ok().and_then(Self::parse).ok_or_else(|| ChunkError::WrongDrive {
-            path: dir.to_owned(),
-            found: "its id file is damaged".to_owned(),
-        })
+        let (path, text) = (dir.to_owned(), String::from_utf8_lossy(&bytes));
+        let format = text.lines().next().and_then(|line| line.strip_prefix(FORMAT_PREFIX)?.parse().ok());
+        match (Self::parse(&text), format) {
+            (Some(Self { site: SITE_OF_FORMAT_0, .. }), _) => Err(ChunkError::OtherFormat { path, found: 0 }),
+            (Some(identity), _) => Ok(identity),
+            (None, Some(found)) if found > DRIVE_FORMAT => Err(ChunkError::OtherFormat { path, found }),
+            (None, _) => Err(ChunkError::WrongDrive { path, found: "its id file is damaged".to_owned() }),
+        }
     }
 
     /// Turns `dir` into a drive. It changes no existing file, and refuses a
@@ -61,7 +70,7 @@ impl DriveIdentity {
     ///
     /// # Errors
     /// `WrongDrive`: the directory is a drive already, or holds shards;
-    /// `Invalid`: more than 2 levels; `Io`.
+    /// `OtherFormat`; `Invalid`: more than 2 levels; `Io`.
     pub(crate) fn format(
         runtime: &Runtime,
         dir: &Path,
@@ -159,7 +168,7 @@ impl DriveIdentity {
 
     fn text(&self) -> String {
         let body = format!(
-            "{FIRST_LINE}\nsite {}\ndrive {}\nstore {}\nlevels {}\n",
+            "{FORMAT_PREFIX}{DRIVE_FORMAT}\nsite {}\ndrive {}\nstore {}\nlevels {}\n",
             self.site, self.drive, self.store, self.levels
         );
         let check = blake3::hash(body.as_bytes()).to_hex();
@@ -167,19 +176,16 @@ impl DriveIdentity {
     }
 
     fn parse(text: &str) -> Option<Self> {
-        let mut lines = text.lines();
+        let mut lines = text.lines().skip(1);
         let mut field = |name: &str| lines.next()?.strip_prefix(name)?.strip_prefix(' ').map(str::to_owned);
-        if field("mucura drive,")? != "format 1" {
-            return None;
-        }
         let identity = Self {
             site: field("site")?.parse().ok()?,
             drive: field("drive")?.parse().ok()?,
             store: field("store")?.parse().ok()?,
             levels: field("levels")?.parse().ok().filter(|levels| *levels <= LEVELS_MAX)?,
         };
-        // Writing the fields again must give the same text, check line
-        // included.
+        // Writing the fields again must give the same text, first line and
+        // check line included.
         (identity.text() == text).then_some(identity)
     }
 }
@@ -262,6 +268,22 @@ mod tests {
             bad[at] ^= 1;
             replace_file(&RealDisk, &path, &bad).unwrap();
             assert!(matches!(DriveIdentity::read(&RealDisk, dir.path()), Err(ChunkError::WrongDrive { .. })));
+        }
+    }
+
+    #[test]
+    fn a_drive_of_another_format_version_is_neither_read_nor_formatted_nor_numbered() {
+        let old = DriveIdentity { site: SiteId(1), drive: UNNUMBERED, store: StoreId([7; 16]), levels: 0 };
+        for (text, version) in [(old.text(), 0), ("mucura drive, format 12\nmore\n".to_owned(), 12)] {
+            let dir = tempfile::tempdir().unwrap();
+            let (dir, id_file) = (dir.path(), dir.path().join(ID_FILE));
+            replace_file(&RealDisk, &id_file, text.as_bytes()).unwrap();
+            let numbered = DriveIdentity::number(&RealDisk, dir, old.store, DriveId(1));
+            for result in [DriveIdentity::read(&RealDisk, dir), format(dir, 0), numbered] {
+                assert!(matches!(result, Err(ChunkError::OtherFormat { found, .. }) if found == version));
+            }
+            assert_eq!(RealDisk.list(dir).unwrap().len(), 1);
+            assert_eq!(read_file(&RealDisk, &id_file, 4096).unwrap(), text.as_bytes());
         }
     }
 

@@ -360,7 +360,7 @@ async fn a_read_waits_for_memory_no_longer_than_its_deadline() {
 async fn concurrent_writers_and_readers_do_not_disturb_each_other() {
     let dir = tempfile::tempdir().unwrap();
     let runtime = Runtime::real(4);
-    let identity = Drive::format(&runtime, dir.path(), SiteId(1), DriveId(1), 0).await.unwrap();
+    let identity = Drive::format(&runtime, dir.path(), SiteId(2), DriveId(1), 0).await.unwrap();
     let options = DriveOptions {
         pool: BufferPool::new(16 << 20),
         reserve_bytes: Some(0),

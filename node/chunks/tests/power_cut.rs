@@ -359,7 +359,7 @@ fn a_power_cut_during_formatting_leaves_a_drive_or_none() {
     block_on(async {
         for at in 1.. {
             let sim = Runtime::simulated(at, 0);
-            let format = || Drive::format(&sim.runtime, Path::new(DIR), SiteId(1), DriveId(4), 1);
+            let format = || Drive::format(&sim.runtime, Path::new(DIR), SiteId(2), DriveId(4), 1);
             sim.disk.crash_at(at, Unsynced::Partly);
             let finished = format().await.is_ok();
             sim.disk.crash(Unsynced::Partly);

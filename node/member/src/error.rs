@@ -6,12 +6,16 @@ use mucura_metadata::{ExecuteError, Rejection};
 use mucura_runtime::BlockingError;
 use mucura_store::StoreError;
 
+use crate::format::FormatError;
 use crate::node_dir::NodeDirError;
 
 #[derive(Debug, thiserror::Error)]
 pub enum MemberError {
     #[error(transparent)]
     Directory(#[from] NodeDirError),
+    /// A copy of the metadata has another format version.
+    #[error(transparent)]
+    Format(#[from] FormatError),
     /// A certificate, its key or a join token is malformed, or not valid for this site.
     #[error(transparent)]
     Identity(#[from] IdentityError),

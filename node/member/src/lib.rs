@@ -9,12 +9,14 @@
 //!
 //! Invariants:
 //! - A node does not start if its metadata log is lost or belongs to another node.
+//! - Nothing is written to a directory of a format version that this program does not open.
 //! - This crate knows nothing of HTTP, configuration files or signals.
 
 mod address_book;
 mod authority;
 mod dispatch;
 mod error;
+mod format;
 mod join;
 mod keepers;
 mod member;
@@ -29,11 +31,13 @@ mod renewal;
 mod set_up;
 mod site_keys;
 mod site_record;
+mod stamping;
 mod tasks;
 mod transport;
 
 pub use address_book::is_host_and_port;
 pub use error::MemberError;
+pub use format::FormatError;
 pub use join::{AdmitError, Applicant, Joined, join, machine_fingerprint};
 pub use member::{Member, MemberConfig};
 pub use new_site::{CERTIFICATE_LIFE, new_site};

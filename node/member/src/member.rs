@@ -28,6 +28,7 @@ use crate::observer::Observer;
 use crate::papers::{LockedDir, Papers};
 use crate::set_up::set_up_site;
 use crate::site_keys::{OwnSiteKeys, SiteKeyChange};
+use crate::stamping::follow_site;
 use crate::tasks::Tasks;
 use crate::transport::MeshTransport;
 
@@ -80,6 +81,9 @@ impl Member {
         sockets: &SocketFactory,
     ) -> Result<Self, MemberError> {
         let LockedDir { dir, papers, lock } = dir;
+        // Until the lock was taken, a newer program could still raise the stamp.
+        let (disk, files) = (runtime.disk.clone(), dir.clone());
+        let stamp = runtime.blocking.run(move || files.check_format(&*disk)).await??;
         let key = papers.identity.certificate()?.key;
         let own = KnownNode { store: Some(papers.membership.store), key: Some(key), ..config.own };
         let mesh = start_mesh(config.listen, None, &papers, runtime, sockets)?;
@@ -158,6 +162,7 @@ impl Member {
             tasks: Tasks::default(),
             _lock: lock,
         };
+        member.spawn(follow_site(runtime.clone(), dir.clone(), member.consensus.clone(), stamp));
         member.spawn_keepers(runtime, &dir, papers, own, moved);
         Ok(member)
     }

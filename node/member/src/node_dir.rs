@@ -4,6 +4,7 @@ mod error;
 mod membership;
 mod metadata_mark;
 mod secrets;
+mod stamp;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -11,6 +12,8 @@ use std::path::{Path, PathBuf};
 use mucura_mesh::NodeIdentity;
 use mucura_mesh::identity::{self, SiteCa};
 use mucura_runtime::{Disk, read_file, replace_file};
+
+use crate::format::OLDEST_FORMAT;
 
 pub use error::NodeDirError;
 pub use membership::{KnownNode, Membership};
@@ -64,7 +67,8 @@ impl NodeDir {
         self.dir.join("joining")
     }
 
-    fn membership_file(&self) -> PathBuf {
+    /// The file that says which node of which site this is. A directory without it is not a node's.
+    pub fn membership_file(&self) -> PathBuf {
         self.dir.join("node.toml")
     }
 
@@ -83,13 +87,16 @@ impl NodeDir {
     /// Makes the directory of a new node.
     ///
     /// # Errors
-    /// `Taken`, `Io`.
+    /// `Format`, `Taken`, `Io`.
     pub fn create(&self, disk: &dyn Disk) -> Done<()> {
+        self.check_format(disk)?;
         let there = disk.exists(&self.membership_file()).map_err(self.io("look at", &self.dir))?;
         if there {
             return Err(NodeDirError::Taken { path: self.dir.clone() });
         }
-        disk.create_dir_all(&self.dir.join("tls")).map_err(self.io("make", &self.dir))
+        disk.create_dir_all(&self.dir.join("tls")).map_err(self.io("make", &self.dir))?;
+        // The node raises the stamp when it has learned the format version of its site.
+        self.raise_stamp(disk, OLDEST_FORMAT)
     }
 
     /// Reads what the machine noted when it first asked a site to let it in; none before that.

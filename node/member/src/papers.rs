@@ -65,14 +65,15 @@ pub struct LockedDir {
 }
 
 impl LockedDir {
-    /// Locks a node's directory for this process, reads the papers in it, and checks that the metadata log
-    /// which the node once had is still there.
+    /// Checks the format version of a node's directory, locks it for this process, reads the papers in it,
+    /// and checks that the metadata log which the node once had is still there.
     ///
     /// # Errors
     /// `Directory`.
     pub async fn open(runtime: &Runtime, dir: NodeDir) -> Result<Self, MemberError> {
         let disk = runtime.disk.clone();
         let open = move || {
+            dir.check_format(&*disk)?;
             let (membership, lock) = (dir.membership(&*disk)?, dir.lock(&*disk)?);
             dir.check_metadata(&*disk, membership.store)?;
             let papers = Papers {

@@ -15,6 +15,7 @@ use mucura_types::{NodeId, SiteId, Timestamp};
 use tokio::time::{Instant, sleep};
 
 use crate::error::MemberError;
+use crate::format::check_copy;
 use crate::new_site::{CERTIFICATE_LIFE, random_store};
 use crate::node_dir::{KnownNode, Membership, NodeDir, SiteKeys, SiteSecrets};
 use crate::papers::Papers;
@@ -46,7 +47,8 @@ impl SiteCopy {
     /// used is in the list with the reason.
     ///
     /// # Errors
-    /// `Rebuild`: the directory cannot be listed.
+    /// `Rebuild`: the directory cannot be listed. `Format`: a copy has another format version. It is not
+    /// passed over like a damaged one, because the site would be rebuilt from an outdated copy beside it.
     pub async fn list(runtime: &Runtime, dir: PathBuf) -> Result<Vec<Result<Self, String>>, MemberError> {
         let disk = runtime.disk.clone();
         let list = move || {
@@ -55,6 +57,7 @@ impl SiteCopy {
             FoundCopy::list(&*disk, &dir, is_about_site)
         };
         let found = runtime.blocking.run(list).await?.map_err(MemberError::Rebuild)?;
+        found.iter().flatten().try_for_each(|copy| check_copy(copy.path(), copy.rows()))?;
         Ok(found.into_iter().map(|copy| copy.and_then(Self::read)).collect())
     }
 

@@ -21,7 +21,7 @@ use crate::demo::{self, DemoOptions};
 use crate::found::{NodePlan, found_site};
 use crate::site_keys::KeySource;
 use crate::tls::CertificateFiles;
-use crate::{join, rebuild, rehearsal, serve};
+use crate::{formats, join, rebuild, rehearsal, serve};
 
 /// Prints a line. Whoever reads may have gone away, as `head` does, which must not end a command half-way.
 macro_rules! say {
@@ -45,7 +45,9 @@ pub async fn run(arguments: Arguments) -> anyhow::Result<()> {
         Command::JoinToken(arguments) => join_token(arguments, &environment).await,
         Command::Fingerprint(Fingerprint { dir }) => {
             let runtime = machine(THREADS, &environment);
-            say!("{}", machine_fingerprint(&runtime, &NodeDir::at(absolute(&dir)?)).await?);
+            let dir = absolute(&dir)?;
+            formats::check(&runtime, &dir).await?;
+            say!("{}", machine_fingerprint(&runtime, &NodeDir::at(dir)).await?);
             Ok(())
         }
         Command::Join(arguments) => join_site(arguments).await,
@@ -70,8 +72,10 @@ async fn serve_node(arguments: Serve, environment: Environment) -> anyhow::Resul
     if arguments.print_config {
         say!("{}", settings.to_toml().trim_end());
     } else if arguments.check_config {
-        check_certificate(&machine(THREADS, &environment), &path, &settings).await?;
-        check_keys(&machine(THREADS, &environment), &settings).await?;
+        let runtime = machine(THREADS, &environment);
+        formats::check_node(&runtime, &settings.node.dir, &settings.storage.drives).await?;
+        check_certificate(&runtime, &path, &settings).await?;
+        check_keys(&runtime, &settings).await?;
         say!("{} is valid", path.display());
     } else {
         start_logging(settings.log.format.parse()?, &settings.log.filter)?;
@@ -93,6 +97,8 @@ async fn read_settings(
 ) -> anyhow::Result<Settings> {
     let path = std::path::absolute(path)?;
     let text = read_text(runtime, &path).await?;
+    // Another format version has other keys, and complaints about them would hide the real cause.
+    formats::check(runtime, &formats::configured_dir(&path, &text, environment)).await?;
     Ok(Settings::read(&text, &path, environment)?)
 }
 

@@ -18,6 +18,7 @@ mod process;
 mod several;
 mod site;
 mod state;
+mod stored_sites;
 mod supervisor;
 
 #[cfg(test)]

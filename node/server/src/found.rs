@@ -9,6 +9,7 @@ use mucura_runtime::Runtime;
 use mucura_types::SiteId;
 
 use crate::config::{ConfigError, Environment, RootKey, Settings};
+use crate::formats;
 
 /// A node that is to be created.
 #[derive(Clone, Debug)]
@@ -39,6 +40,9 @@ pub async fn found_site(
     plans: &[NodePlan],
 ) -> anyhow::Result<Founded> {
     let Some(first) = plans.first() else { bail!("a site has at least one node") };
+    for plan in plans {
+        formats::check_node(runtime, &plan.dir, &drives_of(plan)?).await?;
+    }
     let nodes = plans.iter().map(node_record).collect();
     // Random numbers keep sites apart that are created independently and linked later.
     let number = SiteId::draw(runtime.entropy.number().context("draw the site's number")?);
@@ -72,10 +76,11 @@ pub(crate) fn node_record(plan: &NodePlan) -> KnownNode {
     }
 }
 
-/// Checks that the settings of a plan are valid, and that its directory does not belong to a node already.
+/// Checks that the settings of a plan are valid, that its directories have no other format version, and that
+/// its own does not belong to a node already. Then makes that directory.
 pub(crate) async fn check_plan(runtime: &Runtime, plan: &NodePlan) -> anyhow::Result<()> {
     let dir = NodeDir::at(&plan.dir);
-    settings_as_read(plan, &dir)?;
+    formats::check_node(runtime, &plan.dir, &drives_of(plan)?).await?;
     let disk = runtime.disk.clone();
     runtime.blocking.run(move || dir.create(&*disk)).await??;
     Ok(())

@@ -18,6 +18,7 @@ pub mod config;
 mod connections;
 pub mod demo;
 mod doctor;
+mod formats;
 pub mod found;
 mod health;
 mod http_server;
@@ -40,6 +41,11 @@ mod wire;
 pub use commands::run;
 
 pub use program::main;
+
+const _: () = assert!(
+    mucura_version::format_version!() == mucura_metadata::LEVEL,
+    "--version would print another format version: change FORMAT_VERSION in node/version"
+);
 
 // Tests run a build that can have the bugs which the simulation plants on purpose. Shipped programs are built
 // without debug assertions, and such a build must not be able to have them.

@@ -11,6 +11,7 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use crate::config::{CONFIG_BYTES_MAX, Environment, RootKey};
+use crate::formats;
 use crate::found::{NodePlan, check_plan, drives_of, make_node, node_record};
 
 /// How long a node that runs may take to accept a connection.
@@ -22,6 +23,7 @@ pub(crate) async fn find_copies(
     runtime: &Runtime,
     dirs: &[PathBuf],
 ) -> anyhow::Result<(Vec<SiteCopy>, Vec<String>)> {
+    formats::check_all(runtime, dirs).await?;
     let (mut copies, mut faults) = (Vec::new(), Vec::new());
     for dir in dirs {
         for found in SiteCopy::list(runtime, dir.clone()).await? {
@@ -43,9 +45,10 @@ pub(crate) async fn rebuild(
     copies: Option<&Path>,
     environment: &Environment,
 ) -> anyhow::Result<(Membership, SiteCopy)> {
-    check_plan(runtime, plan).await?;
     let drives = drives_of(plan)?;
+    formats::check_node(runtime, &plan.dir, &drives).await?;
     let copy = newest_copy(runtime, copies, &drives).await?;
+    check_plan(runtime, plan).await?;
     refuse_if_alive(&copy).await?;
     let (kept, root) = kept_files(runtime, kept, environment).await?;
     let papers = copy.rebuild(runtime, node_record(plan), &NodeDir::at(&plan.dir), &kept).await?;

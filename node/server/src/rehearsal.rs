@@ -12,6 +12,7 @@ use mucura_s3_wire::time::iso8601;
 use crate::admin_client::admin_client;
 use crate::cli::RebuildMetadata;
 use crate::config::Environment;
+use crate::formats;
 use crate::rebuild::{kept_files, newest_copy};
 
 /// A rehearsal needs up to this many times the size of the copy: for it, two snapshots and two state stores. It must not
@@ -25,6 +26,7 @@ pub(crate) async fn rehearse(
     environment: &Environment,
 ) -> anyhow::Result<String> {
     let node = &arguments.new_node;
+    formats::check(runtime, &node.dir).await?;
     let copy = newest_copy(runtime, arguments.copy.as_deref(), &node.drives).await?;
     let (kept, root) = kept_files(runtime, &arguments.kept, environment).await?;
     let named = (!node.admin.is_empty()).then(|| format!("https://{}", node.admin));

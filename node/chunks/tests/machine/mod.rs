@@ -25,7 +25,7 @@ impl Machine {
     /// directory.
     pub async fn new(seed: u64) -> Self {
         let sim = Runtime::simulated(seed, 1_700_000_000_000);
-        let identity = Drive::format(&sim.runtime, Path::new(DIR), SiteId(1), DriveId(4), 0).await.unwrap();
+        let identity = Drive::format(&sim.runtime, Path::new(DIR), SiteId(2), DriveId(4), 0).await.unwrap();
         Self { sim, pool: BufferPool::new(4 << 20), store: identity.store }
     }
 

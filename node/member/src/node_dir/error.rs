@@ -3,12 +3,16 @@
 use std::io;
 use std::path::PathBuf;
 
+use crate::format::FormatError;
+
 #[derive(Debug, thiserror::Error)]
 pub enum NodeDirError {
     #[error("{op} {}: {source}", path.display())]
     Io { op: &'static str, path: PathBuf, source: io::Error },
     #[error("{}: {reason}", path.display())]
     Malformed { path: PathBuf, reason: String },
+    #[error(transparent)]
+    Format(#[from] FormatError),
     /// A new node was to be made in the directory of another.
     #[error("{} is the directory of a node already", path.display())]
     Taken { path: PathBuf },

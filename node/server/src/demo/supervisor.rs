@@ -21,7 +21,7 @@ use crate::demo::lines;
 use crate::demo::ports::Ports;
 use crate::demo::process::NodeProcess;
 use crate::demo::state::{DemoState, Wanted};
-use crate::demo::{hints, several, site};
+use crate::demo::{hints, several, site, stored_sites};
 use crate::signals::Signals;
 
 /// How long the site may take from its start until it is ready.
@@ -81,6 +81,7 @@ pub(super) struct SiteDescription {
 /// # Errors
 /// The demo cannot be created or started, or its nodes do not become ready in time.
 pub async fn run(runtime: &Runtime, options: DemoOptions) -> anyhow::Result<()> {
+    stored_sites::check_formats(runtime, &absolute(&options.dir)?).await?;
     if options.sites > 1 {
         return several::run(runtime, options).await;
     }

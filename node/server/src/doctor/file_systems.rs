@@ -10,6 +10,7 @@ use mucura_runtime::{Disk, OpenMode, Runtime};
 use tokio::time::{Instant, timeout};
 
 use super::{fault, fine, read_from_kernel, warning};
+use crate::formats;
 
 /// A file that is written to measure a sync, and removed at once.
 const PROBE: &str = "sync-probe";
@@ -38,7 +39,13 @@ struct Mount {
 pub(super) async fn examine(runtime: &Runtime, dir: &Path, drives: &[PathBuf]) -> Vec<Finding> {
     let looks = std::iter::once(dir).chain(drives.iter().map(PathBuf::as_path)).map(|path| {
         let (disk, dir) = (runtime.disk.clone(), path.to_owned());
-        let look = runtime.blocking.run(move || examine_dir(&*disk, &dir));
+        let look = async move {
+            // A disk of another format version may have taken the place of a failed one, and gets no probe.
+            match formats::check(runtime, path).await {
+                Ok(()) => runtime.blocking.run(move || examine_dir(&*disk, &dir)).await,
+                Err(error) => Ok((fault(&path.display().to_string(), error.to_string()), None)),
+            }
+        };
         async move { (path.components().collect::<PathBuf>(), timeout(DISK_TIMEOUT, look).await) }
     });
     let mut devices: BTreeMap<String, PathBuf> = BTreeMap::new();

@@ -1,11 +1,14 @@
 //! Reads the node's directory, keys and certificate before the node starts. A fault in any of them then stops
 //! the start before a port is opened.
 
+use std::io::ErrorKind;
+
 use mucura_member::{LockedDir, MemberError, NodeDir, NodeDirError};
 use mucura_runtime::Runtime;
 use mucura_store::encryption::KeyRing;
 
 use crate::config::{Environment, RootKey, Settings};
+use crate::formats;
 use crate::serve::key_files::check_key_files;
 use crate::signals::Hangup;
 use crate::site_keys::{KeySource, SiteKeys};
@@ -37,6 +40,7 @@ impl Loaded {
     ) -> anyhow::Result<Self> {
         // This comes first, as SIGHUP kills a process that does not listen for it.
         let hangup = Hangup::listen()?;
+        formats::check_node(runtime, &settings.node.dir, &settings.storage.drives).await?;
         check_key_files(settings, runtime).await?;
         let dir = open_dir(runtime, NodeDir::at(&settings.node.dir)).await?;
         let (disk, files) = (runtime.disk.clone(), dir.dir().clone());
@@ -64,11 +68,19 @@ impl Loaded {
 }
 
 async fn open_dir(runtime: &Runtime, dir: NodeDir) -> anyhow::Result<LockedDir> {
+    let membership_file = dir.membership_file();
     LockedDir::open(runtime, dir).await.map_err(|error| {
         let context = match &error {
-            MemberError::Directory(NodeDirError::MetadataLost { .. }) => "the node does not start",
+            MemberError::Directory(NodeDirError::MetadataLost { .. } | NodeDirError::Format(_)) => {
+                "the node does not start"
+            }
             MemberError::Directory(NodeDirError::InUse { .. }) => "the node runs already",
-            _ => "this is not the directory of a node; `mucura init` or `mucura join` makes one",
+            MemberError::Directory(NodeDirError::Io { path, source, .. })
+                if source.kind() == ErrorKind::NotFound && *path == membership_file =>
+            {
+                "this is not the directory of a node; `mucura init` or `mucura join` makes one"
+            }
+            _ => "a file in the node's directory cannot be used",
         };
         anyhow::Error::new(error).context(context)
     })

@@ -105,6 +105,7 @@ impl From<&ChunkError> for ShardFault {
             ChunkError::Failed { .. }
             | ChunkError::NotFormatted { .. }
             | ChunkError::WrongDrive { .. }
+            | ChunkError::OtherFormat { .. }
             | ChunkError::InUse { .. }
             | ChunkError::Io { .. } => Self::Failed,
         }
