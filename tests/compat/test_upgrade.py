@@ -1,5 +1,4 @@
-"""Nodes of an older build are replaced one by one while clients work. `tests/upgrade COMMIT` names that build; without it,
-the nodes restart with the same one."""
+"""The previous release and this program work together: in one site, and in two linked sites."""
 
 import os
 import threading
@@ -7,46 +6,65 @@ from concurrent.futures import ThreadPoolExecutor
 from http.client import HTTPException
 from pathlib import Path
 
+import pytest
+
 from harness.demo import binary
 from harness.fleet import Fleet
 from harness.pages import Pages
+from harness.ports import PortBlock
+from harness.provoked import LINK_BEGUN, LINK_ENDED
 from harness.raw import RawS3
+from harness.releases import BUILD_TIMEOUT_S, old_programs
 from harness.shard_files import not_whole
+from harness.site import Keys
 from harness.waiting import wait_for
 from harness.workload import Workload
 
-OLD = Path(os.environ.get("MUCURA_OLD_PROGRAM", binary("mucura")))
+pytestmark = [pytest.mark.full, pytest.mark.timeout(BUILD_TIMEOUT_S)]
 
 
-def test_old_and_new_nodes_serve_together(folder: Path, seed: int) -> None:
+@pytest.fixture
+def old() -> Path:
+    return old_programs() / "mucura"
+
+
+def test_a_site_is_upgraded_and_taken_back_under_load(folder: Path, seed: int, old: Path) -> None:
     page, ends = Pages("upgrade"), threading.Event()
     with Fleet(folder, 3, 2) as fleet, ThreadPoolExecutor() as pool:
         for machine in fleet.machines:
-            machine.program = OLD
+            machine.program = old
         fleet.found(3)
         bodies = fleet.fill(20)
         page.run(fleet, "metadata backup /backup/mucura", **{"/backup/mucura": str(folder / "backup")})
         written = pool.submit(write_with_one_retry, fleet, ends)
         try:
             with Workload(fleet.site(), seed) as load:
-                for machine in fleet.machines:
-                    wait_for(lambda: not page.run(fleet, "upgrade check")["obstacles"], 120, "the next node may restart", 1)
-                    machine.stop()
-                    load.writes_progress(10)
-                    machine.program = binary("mucura")
-                    machine.start()
-                    # A node of each version leads once.
-                    for leader in (1, 3):
-                        fleet.make_leader(leader)
-                        load.writes_progress(20)
+                # The way back stays open after the last node, because both have format version 1.
+                for program in (binary("mucura"), old):
+                    replace_programs(fleet, program, page, load)
         finally:
             ends.set()
         bodies |= written.result()
         fleet.assert_holds(bodies)
         wait_for(lambda: not not_whole(fleet.drives(), bodies), 60, "the drives hold every object in full", 1)
-        upgrade = fleet.ctl().json("upgrade", "check")
-        assert upgrade["level"] == upgrade["newest_level"]
     page.check()
+
+
+def replace_programs(fleet: Fleet, program: Path, page: Pages, load: Workload) -> None:
+    for machine in fleet.machines:
+        wait_for(lambda: not page.run(fleet, "upgrade check")["obstacles"], 120, "a node may restart", 1)
+        machine.stop()
+        load.writes_progress(10)
+        machine.program = program
+        machine.start()
+        # A node of each version leads once.
+        for leader in (1, 3):
+            fleet.make_leader(leader)
+            load.writes_progress(20)
+    versions = {fleet.machines[0].mucura("--version").split()[1]: [1, 2, 3]}
+    wait_for(lambda: page.run(fleet, "upgrade check")["versions"] == versions, 30, f"nodes run {versions}")
+    upgrade = page.run(fleet, "upgrade check")
+    assert upgrade["level"] == upgrade["newest_level"] == 1
 
 
 def write_with_one_retry(fleet: Fleet, ends: threading.Event) -> dict[str, bytes]:
@@ -64,3 +82,38 @@ def write_with_one_retry(fleet: Fleet, ends: threading.Event) -> dict[str, bytes
         written[key] = os.urandom(20_000)
         assert put(node, key) or put(node + 1, key), f"{key} failed twice"
     return written
+
+
+@pytest.mark.parametrize("home_is", ["old", "new"])
+def test_an_old_and_a_new_site_replicate_both_ways(folder: Path, old: Path, home_is: str) -> None:
+    ports = PortBlock()
+    with Fleet(folder / "lyon", 1, 2) as home, Fleet(folder / "beijing", 1, 2) as other:
+        (home if home_is == "old" else other).machines[0].program = old
+        for number, fleet in enumerate((home, other)):
+            fleet.log.announce(LINK_BEGUN, LINK_ENDED)
+            (machine,) = fleet.machines
+            machine.environment["MUCURA_SITES_LISTEN"] = f"127.0.0.1:{ports.first + number}"
+            fleet.mount_disks(machine)
+            machine.make_node("init", f"--site={fleet.root.name}")
+            machine.start()
+            fleet.wait_until_laid_out()
+        invitation = home.ctl().json("site", "invite")["invitation"]
+        assert other.ctl().json("site", "accept", "--yes", invitation)["linked"]
+        user = home.ctl().create_user("ada")
+        keys = Keys(user["access_key"], user["secret_key"])
+        here, there = (RawS3(site.endpoints[0], keys, site.region) for site in (home.site(), other.site()))
+        assert here.request("PUT", "/runs").status == 200
+        home.ctl().run("bucket", "replicate", "runs", "--to", "beijing", "--writes", "any")
+        assert_replicates(here, there, "from-home")
+        assert_replicates(there, here, "to-home")
+
+
+def assert_replicates(source: RawS3, target: RawS3, prefix: str) -> None:
+    # The small object is stored in the metadata, the large one in chunks.
+    small, large = f"{prefix}/small", f"{prefix}/large"
+    bodies = {small: os.urandom(100), large: os.urandom(3 << 20)}
+    for key, body in bodies.items():
+        assert source.put("runs", key, body).status == 200
+    wait_for(lambda: all(target.get("runs", key).body == bodies[key] for key in bodies), 60, "objects arrive")
+    assert target.delete("runs", small).status == 204
+    wait_for(lambda: source.get("runs", small).status == 404, 60, "the deletion arrives")

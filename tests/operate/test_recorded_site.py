@@ -31,7 +31,9 @@ BODY = bytes(range(256)) * 40
 @pytest.mark.parametrize("source", ["rows", "log", "copy"])
 def test_a_site_of_version_1_is_served_and_repaired(folder: Path, source: str) -> None:
     with tarfile.open(RECORDED) as archive:
-        archive.extractall(folder, filter="data")
+        # Python 3.11.2 has no filters yet.
+        archive.extraction_filter = getattr(tarfile, "data_filter", None)
+        archive.extractall(folder)
     recorded = json.loads((folder / "answers.json").read_text())
     # Under another boot id the node distrusts its rows, and makes them anew from snapshot and log.
     with Fleet(folder, 1, DRIVES, MUCURA_BOOT_ID="recorded" if source == "rows" else "another") as fleet:
@@ -49,6 +51,8 @@ def test_a_site_of_version_1_is_served_and_repaired(folder: Path, source: str) -
         wait_for(lambda: all(shard.read_bytes() == was for shard, was in lost.items()), 60, "repair writes the same shards")
         assert answers(boto3_client(fleet.site(), keys=Keys(*recorded["keys"]))) == recorded["answers"]
         fleet.assert_holds(fleet.fill(2))
+        stamp = machine.folder / "format"
+        wait_for(lambda: stamp.read_text() == "mucura node directory, format version 1\n", 30, "the directory is stamped")
 
 
 def answers(s3: Any) -> dict[str, Any]:

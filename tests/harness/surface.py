@@ -1,0 +1,195 @@
+"""The surface of the programs: every name on which scripts, dashboards and configuration files rely.
+
+Each name is one line of text that begins with its kind. tests/compat/README.md says how to record a release.
+"""
+
+import json
+import re
+import subprocess
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+from . import admin_api
+from .ctl import Ctl, CtlFailed
+from .demo import Demo, binary
+from .provoked import LINK_BEGUN
+from .raw import RawS3
+from .site import Keys
+from .waiting import wait_for
+from .wire import get
+
+PROGRAMS = ("mucura", "mucuractl", "mucura-chaos")
+# Commands of `mucuractl` that change nothing in a site which `populate` has filled.
+QUERIES = (
+    "bucket list",
+    "clock",
+    "config",
+    "config get storage.scrub_days",
+    "conflicts runs",
+    "doctor",
+    "drive list",
+    "encryption status",
+    "events",
+    "events --queue uploads --no-ack",
+    "key list ada",
+    "metadata",
+    "plan add --drives 2 --size 1TiB",
+    "plan drain --drive 1",
+    "plan profile 2+1",
+    "policy explain --user ada --action s3:GetObject --resource runs/a",
+    "site list",
+    "site returns",
+    "status",
+    "unreadable",
+    "upgrade check",
+    "user list",
+    "webhook list",
+    "work",
+)
+NOTIFICATION = b"""<NotificationConfiguration><QueueConfiguration>
+<Queue>arn:mucura:sqs:us-east-1::uploads</Queue><Event>s3:ObjectCreated:*</Event>
+</QueueConfiguration></NotificationConfiguration>"""
+_TYPES = {dict: "object", list: "list", str: "text", bool: "boolean", int: "number", float: "number"}
+# The keys of these objects are data, not field names.
+_MAPS = (".versions",)
+
+
+def of_programs() -> set[str]:
+    """Commands, flags, configuration keys and environment variables."""
+    names = {name for program in PROGRAMS for name in _commands(program)}
+    example, section = _output("mucura", "serve", "--print-example-config"), ""
+    for heading, key in re.findall(r"^(?:\[(.+)\]|(\w+) =)", example, re.M):
+        if heading:
+            section = heading
+        else:
+            names.add(f"configuration {section}.{key}")
+    return names | {f"variable {name}" for name in re.findall(r"\bMUCURA_\w+", example)}
+
+
+def of_reference(page: str) -> set[str]:
+    """The routes of the admin API and the fields of its requests and responses, from the reference page that
+    is generated from the declarations of the calls."""
+    names = set()
+    for section in page.split("\n### ")[1:]:
+        route = re.search(r"^`((?:GET|POST) /admin/v1/(\w+))`$", section, re.M)
+        if route:
+            names.add(f"route {route[1]}")
+            request, _, response = section.partition("\nAnswer")
+            for part, text in (("request", request), ("response", response)):
+                for example in re.findall(r"^```json\n(.*?)^```", text, re.M | re.S):
+                    names.update(_fields(f"admin {route[2]} {part} $", json.loads(example)))
+    return names
+
+
+def populate(site: Demo, other: Demo) -> set[str]:
+    """Gives `site` one of each thing that `QUERIES` list. Returns the fields of what it was answered."""
+    names: set[str] = set()
+
+    def run(demo: Demo, command: str, *arguments: str) -> Any:
+        answer = demo.ctl().json(*command.split(), *arguments)
+        names.update(_fields(f"json mucuractl {command} $", answer))
+        return answer
+
+    for demo in (site, other):
+        demo.log.announce(LINK_BEGUN)
+    run(other, "site accept", "--yes", run(site, "site invite")["invitation"])
+    user = run(site, "user create", "ada", "--email=ada@example.org")
+    run(site, "key create", "ada")
+    run(site, "node token")
+    secret = site.root / "webhook.secret"
+    secret.write_text("secret")
+    # No bucket names the webhook, so nothing is sent to it.
+    run(site, "webhook add", "unused", f"http://127.0.0.1:{site.spare_port(0)}/", f"--secret-file={secret}")
+    s3 = RawS3(site.endpoints[0], Keys(user["access_key"], user["secret_key"]), site.site().region)
+    assert s3.request("PUT", "/runs").status == 200
+    assert s3.request("PUT", "/runs", [("notification", "")], body=NOTIFICATION).status == 200
+    run(site, "bucket replicate", "runs", "--to", other.status()["site"])
+    assert s3.put("runs", "a", bytes(100_000)).status == 200
+    assert s3.get("runs", "a").status == 200
+    replica = RawS3(other.endpoints[0], s3.keys, s3.region)
+    wait_for(lambda: replica.get("runs", "a").status == 200, 60, "the object is replicated")
+    # Applying this change is an action of a background job, which has metrics of its own.
+    assert replica.put("runs", "b", b"").status == 200
+    wait_for(lambda: s3.get("runs", "b").status == 200, 60, "an object is replicated the other way")
+    # The metrics about stored chunks would otherwise wait half a minute for the next count.
+    run(site, "work run", "site-count")
+    return names | set(_fields("json mucura demo $", site.described))
+
+
+def of_site(site: Demo) -> set[str]:
+    """Settings, metrics with their labels, and the fields that `mucuractl --json` prints."""
+    ctl = site.ctl(0)
+    names = {f"setting {setting['name']}" for setting in ctl.json("config")["settings"]}
+    for query in QUERIES:
+        for answer in _answers(ctl, query):
+            names.update(_fields(f"json mucuractl {query} $", answer))
+    for url in site.health:
+        text = get(f"{url}/metrics", timeout_s=10).body.decode()
+        names.update(f"metric {name}" for name in re.findall(r"^# TYPE (.+)$", text, re.M))
+        for metric, labels in re.findall(r"^(\w+)\{(.*)\}", text, re.M):
+            names.update(f"label {metric} {label}" for label in re.findall(r'(\w+)="[^"]*"', labels))
+    return names
+
+
+def serves(site: Demo, route: str) -> bool:
+    """Whether the site has this route. A POST gets a field that no call has, so it changes nothing."""
+    method, call = route.split()[1], route.rsplit("/", 1)[1]
+    admin, keys = site.admin[0], site.keys
+    if method == "GET":
+        return admin_api.get(admin, keys, call).send(admin)[0] == 200
+    request = admin_api.post(admin, keys, call, {"no_such_field": 0}, admin_api.get_nonce(admin, keys))
+    status, answer = request.send(admin)
+    return status == 400 and "no_such_field" in answer
+
+
+def missing(released: Iterable[str], present: set[str]) -> list[str]:
+    """The released names that are gone. A field that was null may have any type now. An optional field of a
+    running site that is null at the moment counts with its type and with all that it can contain."""
+    fields = [name.rsplit(" ", 1) for name in present if "$" in name]
+    paths = {path for path, _ in fields}
+    nulls = {path for path in paths if path.startswith("json ")}
+    nulls -= {path for path, kind in fields if kind != "null"}
+    below_null = tuple(path + separator for path in nulls for separator in " .[")
+
+    def is_present(name: str) -> bool:
+        was_null = name.endswith(" null") and name.removesuffix(" null") in paths
+        return name in present or was_null or name.startswith(below_null)
+
+    return sorted(name for name in released if not is_present(name))
+
+
+def _answers(ctl: Ctl, query: str) -> list[Any]:
+    try:
+        output = ctl.run(*query.split(), "--json")
+    except CtlFailed as failure:
+        # The doctor prints its findings and then fails if it dislikes the machine, for example its tmpfs.
+        if query != "doctor":
+            raise
+        output = str(failure)
+    return [json.loads(line) for line in output.splitlines() if line.startswith("{")]
+
+
+def _commands(*command: str) -> Iterator[str]:
+    text, name = _output(*command, "--help"), " ".join(command)
+    yield f"command {name}"
+    for flags in re.findall(r"^ {2,6}(?:(-\w), )?(--[\w-]+)", text, re.M):
+        yield from (f"flag {name} {flag}" for flag in flags if flag)
+    yield from (f"variable {variable}" for variable in re.findall(r"\[env: (\w+)", text))
+    listed = text.partition("\nCommands:\n")[2].partition("\n\n")[0]
+    for word in re.findall(r"^  ([\w-]+)", listed, re.M):
+        if word != "help":
+            yield from _commands(*command, word)
+
+
+def _fields(path: str, value: Any) -> Iterator[str]:
+    yield f"{path} {_TYPES.get(type(value), 'null')}"
+    if isinstance(value, dict):
+        for key, field in value.items():
+            yield from _fields(f"{path}.{'*' if path.endswith(_MAPS) else key}", field)
+    elif isinstance(value, list):
+        for item in value:
+            yield from _fields(f"{path}[]", item)
+
+
+def _output(program: str, *arguments: str) -> str:
+    return subprocess.check_output([binary(program), *arguments], text=True, timeout=30)
