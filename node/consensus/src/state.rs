@@ -34,6 +34,10 @@ pub(crate) enum StateError {
     /// must stop.
     #[error("entry {index} cannot be applied: {detail}")]
     Entry { index: u64, detail: String },
+    /// The log skipped or repeated an entry. Applying it would make the rows differ from those of the other
+    /// nodes, so the node must stop.
+    #[error("log entry {index} is refused, because the next entry to apply is {expected}")]
+    OutOfOrder { index: u64, expected: u64 },
 }
 
 /// The log position of the rows.
@@ -158,6 +162,11 @@ impl State {
 
     fn apply_one(&self, entry: &Entry) -> Result<Replies, StateError> {
         self.check()?;
+        let mut applied = self.applied();
+        let expected = applied.index().map_or(0, |last| last.saturating_add(1));
+        if entry.log_id.index() != expected {
+            return Err(StateError::OutOfOrder { index: entry.log_id.index(), expected });
+        }
         let cannot = |detail: String| StateError::Entry { index: entry.log_id.index(), detail };
         let (mut writes, replies, membership) = match &entry.payload {
             EntryPayload::Blank => (WriteSet::new(), Vec::new(), None),
@@ -182,7 +191,6 @@ impl State {
         if let Some(key) = writes.keys().find(|key| &key[..] < FIRST_ROW) {
             return Err(cannot(format!("it writes the reserved row {key:?}")));
         }
-        let mut applied = self.applied();
         let mut overwritten = Vec::with_capacity(writes.len());
         for (key, value) in &writes {
             let old = self.get(key)?;

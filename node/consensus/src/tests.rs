@@ -2,6 +2,7 @@
 
 pub(crate) mod cluster;
 mod copies;
+mod entry_order;
 mod long_reads;
 mod network;
 mod replication;

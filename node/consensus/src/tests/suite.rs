@@ -1,29 +1,72 @@
 //! Runs openraft's conformance suite with our log and each of our stores.
 
+use std::io;
 use std::sync::Arc;
 
+use futures_util::{Stream, TryStreamExt, stream};
 use mucura_runtime::{Runtime, SimFault};
 use mucura_types::GroupId;
-use openraft::StorageError;
-use openraft::storage::{IOFlushed, RaftLogStorage};
+use openraft::storage::{EntryResponder, IOFlushed, RaftLogStorage, RaftStateMachine};
 use openraft::testing::log::{StoreBuilder, Suite};
 use openraft::type_config::TypeConfigExt;
+use openraft::type_config::alias::SnapshotOf;
+use openraft::{EntryPayload, StorageError};
 use tokio::sync::watch;
 
 use crate::config::StoreKind;
 use crate::log_store::LogStore;
 use crate::machine::Machine;
-use crate::raft_types::{Entry, LeaderId, LogId, Types};
-use crate::snapshots::Snapshots;
+use crate::raft_types::{Entry, LeaderId, LogId, SnapshotMeta, StoredMembership, Types};
+use crate::snapshots::{Snapshots, StoredSnapshot};
 use crate::state_dir::StateDir;
 use crate::wal::{Wal, WalOptions};
+
+/// The suite skips log indexes, which our state machine refuses. This fills the gaps with blank entries.
+struct WithoutGaps(Machine);
+
+impl RaftStateMachine<Types> for WithoutGaps {
+    type SnapshotData = StoredSnapshot;
+    type SnapshotBuilder = Machine;
+
+    async fn apply<S>(&mut self, mut entries: S) -> io::Result<()>
+    where
+        S: Stream<Item = io::Result<EntryResponder<Types>>> + Unpin + Send,
+    {
+        let mut next = self.0.state.applied().index().map_or(0, |last| last + 1);
+        let mut filled = Vec::new();
+        while let Some((entry, responder)) = entries.try_next().await? {
+            let leader = *entry.log_id.committed_leader_id();
+            let blank = |index| Entry { log_id: LogId::new(leader, index), payload: EntryPayload::Blank };
+            filled.extend((next..entry.log_id.index()).map(|index| Ok((blank(index), None))));
+            next = entry.log_id.index() + 1;
+            filled.push(Ok((entry, responder)));
+        }
+        self.0.apply(stream::iter(filled)).await
+    }
+
+    async fn applied_state(&mut self) -> io::Result<(Option<LogId>, StoredMembership)> {
+        self.0.applied_state().await
+    }
+
+    async fn get_snapshot_builder(&mut self) -> Machine {
+        self.0.get_snapshot_builder().await
+    }
+
+    async fn install_snapshot(&mut self, meta: &SnapshotMeta, snapshot: StoredSnapshot) -> io::Result<()> {
+        self.0.install_snapshot(meta, snapshot).await
+    }
+
+    async fn get_current_snapshot(&mut self) -> io::Result<Option<SnapshotOf<Types, StoredSnapshot>>> {
+        self.0.get_current_snapshot().await
+    }
+}
 
 struct Builder {
     store: StoreKind,
 }
 
-impl StoreBuilder<Types, LogStore, Machine, tempfile::TempDir> for Builder {
-    async fn build(&self) -> Result<(tempfile::TempDir, LogStore, Machine), StorageError<Types>> {
+impl StoreBuilder<Types, LogStore, WithoutGaps, tempfile::TempDir> for Builder {
+    async fn build(&self) -> Result<(tempfile::TempDir, LogStore, WithoutGaps), StorageError<Types>> {
         // Uses the real disk, because the suite copies snapshots from one store
         // to another.
         let guard = tempfile::tempdir().unwrap();
@@ -47,7 +90,7 @@ impl StoreBuilder<Types, LogStore, Machine, tempfile::TempDir> for Builder {
             snapshots: Arc::new(Snapshots::open(runtime, dir.join("snapshots"), group).unwrap()),
             cannot_apply: watch::channel(None).0,
         };
-        Ok((guard, LogStore { wal, group }, machine))
+        Ok((guard, LogStore { wal, group }, WithoutGaps(machine)))
     }
 }
 
@@ -70,7 +113,7 @@ async fn an_append_is_reported_only_when_it_is_on_the_disk() {
     let mut log = LogStore { wal, group: GroupId(0) };
     let blank = |index| Entry {
         log_id: LogId::new(LeaderId { term: 1, node_id: 1 }, index),
-        payload: openraft::EntryPayload::Blank,
+        payload: EntryPayload::Blank,
     };
     let (done, reported) = Types::oneshot();
     log.append([blank(0)], IOFlushed::signal(done)).await.unwrap();
