@@ -3,12 +3,12 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::AtomicU32;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::FutureExt;
-use mucura_metadata::{ClockReading, Envelope, Outcome, View};
+use mucura_metadata::{ClockReading, FIRST_LEVEL, View};
 use mucura_runtime::{AnyResult, Blocking, BoxFuture, Clock, Runtime, Space, Typed};
 use mucura_types::{NodeId, PlantedBug, is_planted};
 use openraft::async_runtime::watch::WatchReceiver;
@@ -17,11 +17,9 @@ use openraft::{BasicNode, ServerState};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout, timeout_at};
 
-use crate::batcher::measure;
 use crate::clocks::{ClockStatus, read_clock};
 use crate::config::ConsensusConfig;
 use crate::error::{ConsensusError, FatalError};
-use crate::inbound::ProposeRequest;
 use crate::incoming::Incoming;
 use crate::long_read::ReadError;
 use crate::message::{MemberChange, Method, ReadIndex, ReadIndexReply};
@@ -42,16 +40,6 @@ const TRANSFER: Duration = Duration::from_secs(2);
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LogIndex(pub u64);
 
-/// The result of a proposal.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Proposed {
-    /// The index of its log entry. Rows at this index or a later one contain
-    /// its changes.
-    pub index: LogIndex,
-    /// One outcome for each command, in order.
-    pub outcomes: Vec<Outcome>,
-}
-
 /// A caller's read with its types erased, so that the code which runs it is compiled once.
 type BoxedRead = Box<dyn FnOnce(&dyn View, LogIndex) -> AnyResult + Send>;
 
@@ -67,6 +55,8 @@ pub struct Consensus {
     pub(crate) shared: Arc<Shared>,
     pub(crate) supervisor: Arc<Supervisor>,
     read_rounds: Rounds<Result<u64, ConsensusError>>,
+    /// The highest format version that the site was seen to have enabled.
+    pub(crate) format_version: Arc<AtomicU32>,
 }
 
 impl Consensus {
@@ -97,7 +87,7 @@ impl Consensus {
                 .boxed()
             });
             let supervisor = Arc::new(Supervisor::spawn(shared.clone(), started, reading, lock));
-            Ok(Self { shared, supervisor, read_rounds })
+            Ok(Self { shared, supervisor, read_rounds, format_version: Arc::new(FIRST_LEVEL.into()) })
         })
     }
 
@@ -197,25 +187,6 @@ impl Consensus {
         limit: Duration,
     ) -> BoxFuture<'_, Result<(), ConsensusError>> {
         Box::pin(async move { self.shared.ask_leader(&change, Instant::now() + limit).await? })
-    }
-
-    /// Proposes commands in one log entry, through the leader, and returns once
-    /// they are applied there. If an answer is lost, the commands are sent
-    /// again; their sessions make sure that they take effect once.
-    ///
-    /// # Errors
-    /// `TooLarge`, `NoLeader`: nothing was proposed; `Timeout`, `Stopped`:
-    /// whether the commands take effect is unknown.
-    pub fn propose(
-        &self,
-        commands: Vec<Envelope>,
-        limit: Duration,
-    ) -> BoxFuture<'_, Result<Proposed, ConsensusError>> {
-        Box::pin(async move {
-            measure(&commands)?;
-            let request = ProposeRequest { commands, were_sent: AtomicBool::new(false) };
-            self.shared.ask_leader(&request, Instant::now() + limit).await
-        })
     }
 
     /// Waits until the rows of this node contain everything that any node

@@ -1,5 +1,6 @@
 //! The errors of the metadata log, for callers and for the process.
 
+use mucura_metadata::UnexpectedReply;
 use mucura_types::NodeId;
 
 /// Why a request to the metadata log failed.
@@ -15,6 +16,15 @@ pub enum ConsensusError {
     /// The commands do not fit one proposal. Nothing was proposed.
     #[error("{commands} commands of {bytes} bytes do not fit one proposal")]
     TooLarge { commands: usize, bytes: usize },
+    /// The site has not enabled the format version of a command. Nothing was proposed.
+    #[error(
+        "the command {command} needs format version {needed}, but the site is at format version {enabled}: \
+         upgrade all its nodes first"
+    )]
+    FormatNotEnabled { command: &'static str, needed: u32, enabled: u32 },
+    /// The command took effect, but the leader's reply cannot be used.
+    #[error(transparent)]
+    UnexpectedReply(Box<UnexpectedReply>),
     /// This node's state is being rebuilt, or has not caught up since the
     /// start.
     #[error("the metadata of this node is not ready: {0}")]
@@ -42,6 +52,12 @@ pub enum ConsensusError {
     /// [`crate::Consensus::fatal`] returns.
     #[error("the metadata log has stopped on this node")]
     Stopped,
+}
+
+impl From<UnexpectedReply> for ConsensusError {
+    fn from(reply: UnexpectedReply) -> Self {
+        Self::UnexpectedReply(Box::new(reply))
+    }
 }
 
 /// Why the metadata log cannot run on this node.

@@ -13,13 +13,14 @@ use serde::Serialize;
 use tokio::time::timeout;
 
 use crate::batcher::{Submitted, measure};
-use crate::consensus::{LogIndex, Proposed};
+use crate::consensus::LogIndex;
 use crate::encoding::{self, Malformed};
 use crate::leader_call::{Attempt, LeaderRequest};
 use crate::message::{
     Append, AppendReply, ChangeMembers, Method, Propose, ProposeReply, ReadIndex, ReadIndexReply,
     RequestVote, SnapshotPiece, Transfer, TransferReply, VoteReply, decode_call,
 };
+use crate::proposal::Proposed;
 use crate::running::{LeaderRead, Running};
 use crate::shared::Shared;
 use crate::transport::HandleError;
@@ -142,7 +143,7 @@ impl LeaderRequest for ProposeRequest {
 
     fn message(&self, timeout_ms: u32) -> Propose {
         let mut commands = self.commands.clone();
-        if self.were_sent.swap(true, Ordering::Relaxed) && is_planted(PlantedBug::ForgottenResult) {
+        if is_planted(PlantedBug::ForgottenResult) && self.were_sent.swap(true, Ordering::Relaxed) {
             commands.iter_mut().for_each(|envelope| envelope.session = SessionId(0));
         }
         Propose { commands, timeout_ms }

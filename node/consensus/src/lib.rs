@@ -9,6 +9,8 @@
 //! - A proposal is answered once it is applied. Before that, its entry is on
 //!   stable storage on a majority of the voters.
 //! - A read never sees a part of a batch, nor rows of a damaged store.
+//! - Entries are applied in order and without gaps, or the node stops.
+//! - A command enters the log only if the site's format version allows it.
 //! - openraft's types do not leave this crate.
 //!
 //! This crate does not know what commands mean (`mucura_metadata` does), nor
@@ -35,6 +37,7 @@ mod members;
 mod memory_store;
 mod message;
 mod network;
+mod proposal;
 mod raft_types;
 mod restore;
 mod rounds;
@@ -61,9 +64,10 @@ mod tests;
 pub use batcher::PROPOSAL_BYTES_MAX;
 pub use clocks::ClockStatus;
 pub use config::{ConsensusConfig, StoreKind, Timing};
-pub use consensus::{Consensus, LogIndex, Proposed};
+pub use consensus::{Consensus, LogIndex};
 pub use copy::{CopyError, CopyProgress, MetadataCopy};
 pub use error::{ConsensusError, FatalError};
+pub use proposal::Proposed;
 pub use restore::FoundCopy;
 pub use status::{Member, Role, Status, Term};
 pub use transport::{HandleError, Transport, TransportError};

@@ -3,6 +3,7 @@
 pub(crate) mod cluster;
 mod copies;
 mod entry_order;
+pub(crate) mod format_version;
 mod long_reads;
 mod network;
 mod replication;

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::join_all;
-use mucura_consensus::{Consensus, Proposed};
+use mucura_consensus::Consensus;
 use mucura_mesh::identity::{self, SiteCa};
 use mucura_mesh::{Mesh, Refusal};
-use mucura_metadata::{Command, Envelope, View, node, nodes};
+use mucura_metadata::{ChangeAuthority, View, node, nodes};
 use mucura_runtime::Runtime;
 use mucura_store::SiteKeyRing;
 use mucura_types::{NodeId, SiteId};
@@ -107,11 +107,9 @@ impl Authority {
         let sealed_secrets = SiteSecrets::draw(ring, &*self.runtime.entropy)?.into();
         let (disk, dir, next) = (self.runtime.disk.clone(), self.dir.clone(), ca.clone());
         self.runtime.blocking.run(move || dir.set_next_authority(&*disk, &next)).await??;
-        let command =
-            Command::ChangeAuthority { replaces: replaced, ca_certificate: ca.cert_pem, sealed_secrets };
-        let Proposed { index, outcomes } =
-            self.consensus.propose(vec![Envelope::repeatable(command)], PROPOSE).await?;
-        outcomes.into_iter().collect::<Result<Vec<_>, _>>()?;
+        let command = ChangeAuthority { replaces: replaced, ca_certificate: ca.cert_pem, sealed_secrets };
+        let (index, outcome) = self.consensus.propose_one(command, PROPOSE).await?;
+        outcome?;
         self.consensus.wait_applied(index, PROPOSE).await?;
         // This finds the new key, and puts it in the place of the old one. If the node ends before that, a later call does.
         self.own().await?;

@@ -8,7 +8,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use mucura_consensus::{Consensus, ConsensusConfig, ConsensusError, FoundCopy, Transport, TransportError};
 use mucura_mesh::identity::{self, SiteCa};
-use mucura_metadata::{Command, Envelope, SiteRecord, is_about_site, nodes, removed_nodes, site, site_clock};
+use mucura_metadata::{
+    Envelope, RebuildSite, SiteRecord, is_about_site, nodes, removed_nodes, site, site_clock,
+};
 use mucura_runtime::Runtime;
 use mucura_store::COPIES_DIR;
 use mucura_types::{NodeId, SiteId, Timestamp};
@@ -173,7 +175,7 @@ async fn begin_anew(
         Consensus::open(log, runtime.clone(), Arc::new(Nobody)).await.map_err(MemberError::OpenLog)?;
     let deadline = Instant::now() + ELECTION;
     let outcomes = loop {
-        let command = Envelope::repeatable(Command::RebuildSite { id, node: own.clone() });
+        let command = Envelope::repeatable(RebuildSite { id, node: own.clone() });
         match consensus.propose(vec![command], PROPOSE).await {
             Ok(proposed) => break Ok(proposed.outcomes),
             Err(ConsensusError::NoLeader | ConsensusError::Timeout | ConsensusError::NotReady(_))

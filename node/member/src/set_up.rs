@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mucura_consensus::{Consensus, ConsensusError};
-use mucura_metadata::{Command, Envelope, Rejection, SiteSeed};
+use mucura_metadata::{Envelope, InitSite, Rejection, SiteSeed};
 use mucura_runtime::Runtime;
 use tokio::time::sleep;
 
@@ -53,7 +53,7 @@ async fn make_group(consensus: &Consensus, membership: &Membership) {
 
 async fn write_first_rows(consensus: &Consensus, seed: &SiteSeed) {
     loop {
-        let envelope = Envelope::repeatable(Command::InitSite(seed.clone()));
+        let envelope = Envelope::repeatable(InitSite(seed.clone()));
         match consensus.propose(vec![envelope], PROPOSE).await.map(|proposed| proposed.outcomes) {
             Ok(outcomes) => match outcomes.as_slice() {
                 [Ok(_) | Err(Rejection::AlreadyInitialised)] => return,

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use mucura_consensus::Consensus;
 use mucura_mesh::{Mesh, Refusal};
 use mucura_metadata::{
-    Command, Envelope, ExecuteError, NewSiteKey, SharedKeysRecord, View, node, nodes, shared_keys,
+    AddSiteKey, ExecuteError, NewSiteKey, SharedKeysRecord, View, node, nodes, shared_keys,
 };
 use mucura_runtime::Runtime;
 use mucura_store::{KeysStatus, Store};
@@ -102,10 +102,9 @@ impl OwnSiteKeys {
         let number = SiteKeys::next_number(own.max(last).unwrap_or(0));
         self.change(move |keys| keys.keys.extend([(number, key)])).await?;
         let fingerprint = self.now().await.fingerprint(number).unwrap_or_default();
-        let command = Envelope::repeatable(Command::AddSiteKey(NewSiteKey { number, fingerprint }));
-        let proposed = self.consensus.propose(vec![command], PROPOSE).await?;
-        proposed.outcomes.into_iter().collect::<Result<Vec<_>, _>>()?;
-        Ok(())
+        let command = AddSiteKey(NewSiteKey { number, fingerprint });
+        let (_, outcome) = self.consensus.propose_one(command, PROPOSE).await?;
+        Ok(outcome?)
     }
 
     /// Waits until the last new key is used, here too.

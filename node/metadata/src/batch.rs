@@ -4,7 +4,7 @@ use bytes::Bytes;
 use mucura_types::{SessionId, Timestamp};
 use serde::{Deserialize, Serialize};
 
-use crate::codec::{DecodeError, decode, encode};
+use crate::codec::{DecodeError, Record, Version, decode, encode_single_version, encoded_len};
 use crate::command::Command;
 use crate::record::Origin;
 use crate::site_clock::ClockReading;
@@ -29,8 +29,8 @@ pub struct Envelope {
 
 impl Envelope {
     /// Wraps a command that may be carried out twice.
-    pub fn repeatable(command: Command) -> Self {
-        Self::repeatable_from(Origin::default(), command)
+    pub fn repeatable(command: impl Into<Command>) -> Self {
+        Self::repeatable_from(Origin::default(), command.into())
     }
 
     /// Wraps a command that may be carried out twice, with its origin.
@@ -40,7 +40,7 @@ impl Envelope {
 
     /// How many bytes the command takes in a batch.
     pub fn encoded_len(&self) -> usize {
-        encode(self).len()
+        encoded_len(self)
     }
 }
 
@@ -53,10 +53,15 @@ pub struct Batch {
     pub commands: Vec<Envelope>,
 }
 
+impl Record for Batch {
+    const NAME: &str = "batch";
+    const VERSIONS: &[Version<Self>] = &[Version::current(1)];
+}
+
 impl Batch {
     /// Encodes the batch for the log.
     pub fn encode(&self) -> Bytes {
-        encode(self).into()
+        encode_single_version(self).into()
     }
 
     /// Decodes what [`Batch::encode`] made.
@@ -64,6 +69,6 @@ impl Batch {
     /// # Errors
     /// The bytes are damaged, or were written by a later version.
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
-        decode("batch", bytes)
+        decode(bytes)
     }
 }

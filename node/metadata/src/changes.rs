@@ -10,7 +10,6 @@ use std::ops::{ControlFlow, Deref};
 use bytes::Bytes;
 use mucura_types::{BucketId, Order, SiteId, UserId};
 
-use crate::codec::encode;
 use crate::decide::notification::notify;
 use crate::execute::ExecuteError;
 use crate::keys::{self, VersionTable};
@@ -18,8 +17,9 @@ use crate::merge::Dot;
 use crate::overlay::Overlay;
 use crate::query;
 use crate::record::{
-    AccessKeyRecord, BucketDocument, BucketRecord, ChangeRecord, DirectoryItem, ETag, ObjectAction, Origin,
-    OriginKind, Replication, Scope, TouchedKey, UserRecord, VersionId, VersionRecord,
+    AccessKeyRecord, BucketDocument, BucketRecord, ChangeRecord, DirectoryChange, DirectoryItem, ETag,
+    LastDirectoryChange, ObjectAction, Origin, OriginKind, Replication, Scope, TouchedKey, UserOfName,
+    UserRecord, VersionId, VersionRecord,
 };
 use crate::site_clock::Stamps;
 use crate::view::View;
@@ -124,11 +124,11 @@ pub(crate) fn close(
         change.keys.push(TouchedKey { key, versions });
     }
     for (bucket, change) in feeds {
-        rows.put(keys::change(Scope::Bucket(bucket), number), encode(&change));
+        rows.put(keys::change(Scope::Bucket(bucket), number), &change);
     }
     if !directory.is_empty() && query::has_peers(rows)? {
-        rows.put(keys::change(Scope::Directory, number), encode(&Vec::from_iter(directory)));
-        rows.put(keys::LAST_DIRECTORY_CHANGE, encode(&number));
+        rows.put(keys::change(Scope::Directory, number), &DirectoryChange(Vec::from_iter(directory)));
+        rows.put(keys::LAST_DIRECTORY_CHANGE, &LastDirectoryChange(number));
     }
     Ok(())
 }
@@ -149,8 +149,8 @@ impl Overlay<'_> {
     }
 
     pub(crate) fn put_user(&self, user: UserId, record: &UserRecord) {
-        self.put(keys::user(user).0, encode(record));
-        self.put(keys::user_name(&record.name).0, encode(&user));
+        self.put(keys::user(user).0, record);
+        self.put(keys::user_name(&record.name).0, &UserOfName(user));
         self.note(DirectoryItem::User(user));
     }
 
@@ -170,8 +170,8 @@ impl Overlay<'_> {
     }
 
     pub(crate) fn put_access_key(&self, access_key: &str, record: &AccessKeyRecord) {
-        self.put(keys::access_key(access_key).0, encode(record));
-        self.put(keys::key_of_user(record.user, access_key).0, Vec::new());
+        self.put(keys::access_key(access_key).0, record);
+        self.put_empty(keys::key_of_user(record.user, access_key).0);
         self.note(DirectoryItem::AccessKey(access_key.to_owned()));
     }
 
@@ -186,9 +186,9 @@ impl Overlay<'_> {
 impl Overlay<'_> {
     pub(crate) fn create_bucket(&self, name: &str, record: &BucketRecord) {
         let bucket = record.id;
-        self.put(keys::bucket(name).0, encode(record));
-        self.put(keys::bucket_id(bucket).0, name.as_bytes().to_vec());
-        self.put(keys::bucket_of_user(record.owner, name).0, Vec::new());
+        self.put(keys::bucket(name).0, record);
+        self.put_opaque(keys::bucket_id(bucket).0, Bytes::copy_from_slice(name.as_bytes()));
+        self.put_empty(keys::bucket_of_user(record.owner, name).0);
         self.note(DirectoryItem::Bucket(bucket));
     }
 
@@ -201,7 +201,7 @@ impl Overlay<'_> {
 
     /// Writes the record of a bucket after a change of its settings.
     pub(crate) fn put_bucket(&self, name: &str, record: &BucketRecord) {
-        self.put(keys::bucket(name).0, encode(record));
+        self.put(keys::bucket(name).0, record);
         self.note(DirectoryItem::Bucket(record.id));
     }
 
@@ -230,7 +230,7 @@ impl Overlay<'_> {
             // An empty text has a row, too.
             let pages = text.chunks(DOCUMENT_PAGE_BYTES).chain(text.is_empty().then_some(&[][..]));
             for (page, bytes) in (0u8..).zip(pages) {
-                self.put(keys::bucket_document_page(bucket, document, page).0, text.slice_ref(bytes));
+                self.put_opaque(keys::bucket_document_page(bucket, document, page).0, text.slice_ref(bytes));
             }
         }
         self.note(DirectoryItem::Document { bucket, document });
@@ -266,7 +266,7 @@ impl Overlay<'_> {
         object: ObjectKey<'_>,
         (order, record): (Order, &VersionRecord),
     ) {
-        self.put(keys::version(table, object.bucket.id, object.key, order).0, encode(record));
+        self.put(keys::version(table, object.bucket.id, object.key, order).0, record);
     }
 
     /// Moves the row of a version from its table to the other one. This is no change for the feed.
@@ -279,7 +279,7 @@ impl Overlay<'_> {
     ) -> Result<(), ExecuteError> {
         let row = |table| keys::version(table, object.bucket.id, object.key, order).0;
         if let Some(value) = self.get(&row(from))? {
-            self.put(row(to), value);
+            self.put_opaque(row(to), value);
             self.delete(row(from));
         }
         Ok(())

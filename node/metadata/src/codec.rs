@@ -1,59 +1,168 @@
-//! How records and commands become bytes: a format byte, then postcard.
+//! How records become bytes: a version byte, then postcard.
+//!
+//! Each record type numbers its versions from 1. A reader accepts all of them and converts to the current
+//! type. A writer uses the newest version that the site's format version allows, so that nodes of different
+//! releases write the same bytes. `docs/formats/metadata.md` explains how to add a version.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// The format of every record and command written by this version.
-const FORMAT: u8 = 5;
+/// The version byte of version 1. Lower bytes belong to formats that were never released.
+const FIRST_BYTE: u8 = 5;
 
-/// Why bytes cannot be decoded: they are damaged, or were written by a later version.
+/// A type that can be stored. Only such types can be written to or read from the metadata.
+///
+/// ```text
+/// impl Record for UserRecord {
+///     const NAME: &str = "user";
+///     const VERSIONS: &[Version<Self>] = &[Version::older::<UserV1>(1), Version::current(2)];
+/// }
+/// ```
+pub trait Record: Sized + 'static {
+    /// The name of the type in error messages.
+    const NAME: &'static str;
+    /// The versions in order, beginning with version 1. Entries are only ever appended.
+    const VERSIONS: &'static [Version<Self>];
+}
+
+/// One version of the record type `R`.
+pub struct Version<R> {
+    /// The lowest format version of a site that may hold this version.
+    since: u32,
+    write: fn(&R, Vec<u8>) -> Vec<u8>,
+    /// Also returns the number of bytes that follow the record.
+    read: fn(&[u8]) -> postcard::Result<(R, usize)>,
+}
+
+impl<R> Version<R> {
+    /// The version that has the fields of `R` itself. Sites write it from format version `since` on.
+    pub const fn current(since: u32) -> Self
+    where
+        R: Serialize + DeserializeOwned,
+    {
+        Self { since, write: append::<R>, read: take::<R> }
+    }
+
+    /// An older version, whose fields are frozen in the type `Old`.
+    ///
+    /// `From<&R>` must give exactly what a program that knows no newer version would have written, which
+    /// usually means dropping the newer fields.
+    pub const fn older<Old>(since: u32) -> Self
+    where
+        Old: Serialize + DeserializeOwned + Into<R> + for<'a> From<&'a R>,
+    {
+        Self {
+            since,
+            write: |record, bytes| append(&Old::from(record), bytes),
+            read: |bytes| take::<Old>(bytes).map(|(old, rest)| (old.into(), rest)),
+        }
+    }
+
+    /// The lowest format version of a site that may hold this version.
+    pub const fn since(&self) -> u32 {
+        self.since
+    }
+}
+
+/// Why bytes cannot be decoded: they are damaged, or were written by a later release.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
-    /// The format byte is of a version that this one does not know.
-    #[error("{what}: format {format:?} is not known to this version")]
-    UnknownFormat {
-        /// The kind of record that was being read.
-        what: &'static str,
-        /// The format byte; none if there were no bytes at all.
-        format: Option<u8>,
-    },
-    /// The bytes behind the format byte do not parse.
-    #[error("{what}: {detail}")]
-    Malformed {
-        /// The kind of record that was being read.
-        what: &'static str,
-        detail: String,
-    },
+    /// The record has a version that is newer than all that this program knows.
+    #[error(
+        "the {record} record has version {found}, but the newest version that this program reads is \
+         {newest}: a later release wrote the record, or it is damaged"
+    )]
+    UnknownVersion { record: &'static str, found: u8, newest: usize },
+    /// The bytes do not parse.
+    #[error("the {record} record is damaged: {detail}")]
+    Malformed { record: &'static str, detail: String },
 }
 
-/// Encodes a record: a format byte, then postcard.
-pub fn encode<T: Serialize>(value: &T) -> Vec<u8> {
-    // Serialising into memory fails only for types that postcard cannot carry
-    // (maps of unknown length); ours are plain structs, and tests encode each.
-    postcard::to_extend(value, vec![FORMAT]).unwrap_or_default()
+/// Encodes a record in the newest version that a site of this format version may hold.
+pub fn encode<R: Record>(record: &R, format_version: u32) -> Vec<u8> {
+    const { assert!(is_valid(R::VERSIONS), "versions must begin at format version 1 and ascend") };
+    let (mut byte, mut chosen) = (FIRST_BYTE, &R::VERSIONS[0]);
+    for newer in R::VERSIONS[1..].iter().take_while(|version| version.since <= format_version) {
+        (byte, chosen) = (byte + 1, newer);
+    }
+    (chosen.write)(record, vec![byte])
 }
 
-/// Decodes what [`encode`] made.
+/// Encodes a record whose type has one version only, for a writer that does not know the site's format
+/// version. The call stops compiling when the type gets a second version.
+pub fn encode_single_version<R: Record>(record: &R) -> Vec<u8> {
+    const { assert!(R::VERSIONS.len() == 1, "use `encode` with the format version of the site") };
+    encode(record, crate::FIRST_LEVEL)
+}
+
+/// Decodes any known version of a record.
 ///
 /// # Errors
-/// The bytes are damaged (also if some are left over), or were written by a later version.
-pub fn decode<T: DeserializeOwned>(what: &'static str, bytes: &[u8]) -> Result<T, DecodeError> {
-    let (value, rest) = decode_front(what, bytes)?;
-    if rest != 0 {
-        return Err(DecodeError::Malformed { what, detail: format!("{rest} bytes left over") });
+/// The bytes are damaged (also if some are left over), or were written by a later release.
+pub fn decode<R: Record>(bytes: &[u8]) -> Result<R, DecodeError> {
+    let (index, body) = split_version(R::NAME, R::VERSIONS.len(), bytes)?;
+    match (R::VERSIONS[index].read)(body) {
+        Ok((record, 0)) => Ok(record),
+        Ok((_, rest)) => Err(malformed(R::NAME, &format_args!("{rest} bytes left over"))),
+        Err(error) => Err(malformed(R::NAME, &error)),
     }
-    Ok(value)
 }
 
-/// Decodes the value that `bytes` begin with, and says how many bytes follow.
-pub(crate) fn decode_front<T: DeserializeOwned>(
-    what: &'static str,
+/// Decodes only the fields `P` with which version 1 of `R` begins. Later versions are decoded completely, and
+/// `prefix_of` extracts these fields.
+pub(crate) fn decode_prefix<R: Record, P: DeserializeOwned>(
     bytes: &[u8],
-) -> Result<(T, usize), DecodeError> {
+    prefix_of: fn(R) -> P,
+) -> Result<P, DecodeError> {
     match bytes.split_first() {
-        Some((&FORMAT, rest)) => postcard::take_from_bytes(rest)
-            .map(|(value, rest)| (value, rest.len()))
-            .map_err(|e| DecodeError::Malformed { what, detail: e.to_string() }),
-        other => Err(DecodeError::UnknownFormat { what, format: other.map(|(format, _)| *format) }),
+        Some((&FIRST_BYTE, body)) => {
+            take(body).map(|(prefix, _)| prefix).map_err(|error| malformed(R::NAME, &error))
+        }
+        _ => decode(bytes).map(prefix_of),
     }
+}
+
+/// The size of a value in postcard, plus one byte for a version. Size limits are checked against this.
+pub(crate) fn encoded_len(value: &impl Serialize) -> usize {
+    1 + postcard::serialize_with_flavor(value, postcard::ser_flavors::Size::default()).unwrap_or(0)
+}
+
+/// Whether every site may write the first version, and each later one needs a newer format version.
+const fn is_valid<R>(versions: &[Version<R>]) -> bool {
+    if versions.is_empty() || versions.len() > (u8::MAX - FIRST_BYTE) as usize {
+        return false;
+    }
+    let mut index = 1;
+    while index < versions.len() && versions[index - 1].since < versions[index].since {
+        index += 1;
+    }
+    versions[0].since == crate::FIRST_LEVEL && index == versions.len()
+}
+
+/// Returns the index of the record's version among the `known` ones, and the bytes after the version byte.
+fn split_version<'a>(
+    record: &'static str,
+    known: usize,
+    bytes: &'a [u8],
+) -> Result<(usize, &'a [u8]), DecodeError> {
+    let Some((byte, body)) = bytes.split_first() else { return Err(malformed(record, &"it is empty")) };
+    match byte.checked_sub(FIRST_BYTE) {
+        Some(index) if usize::from(index) < known => Ok((usize::from(index), body)),
+        Some(index) => Err(DecodeError::UnknownVersion { record, found: index + 1, newest: known }),
+        None => Err(malformed(record, &format_args!("no release writes the version byte {byte}"))),
+    }
+}
+
+fn malformed(record: &'static str, detail: &dyn std::fmt::Display) -> DecodeError {
+    DecodeError::Malformed { record, detail: detail.to_string() }
+}
+
+fn append<T: Serialize>(value: &T, bytes: Vec<u8>) -> Vec<u8> {
+    // Serialising into memory fails only for types that postcard cannot carry (maps of unknown length).
+    // Records are plain structs, and tests encode each.
+    postcard::to_extend(value, bytes).unwrap_or_default()
+}
+
+fn take<T: DeserializeOwned>(bytes: &[u8]) -> postcard::Result<(T, usize)> {
+    postcard::take_from_bytes(bytes).map(|(value, rest)| (value, rest.len()))
 }

@@ -8,10 +8,11 @@ use mucura_types::{SessionId, SiteId};
 use crate::batch::{Batch, Envelope, SEQUENCE_WINDOW};
 use crate::codec::{DecodeError, decode, encode};
 use crate::decide::{Refused, decide};
+use crate::format_version::FIRST_LEVEL;
 use crate::keys;
 use crate::overlay::Overlay;
 use crate::query;
-use crate::record::ResultRecord;
+use crate::record::{ResultRecord, SiteRecord};
 use crate::reply::{Outcome, Rejection};
 use crate::site_clock::Stamps;
 use crate::view::{View, ViewError};
@@ -51,9 +52,12 @@ pub enum ExecuteError {
 /// # Errors
 /// [`ExecuteError`]: the node must stop.
 pub fn execute(batch: &Batch, view: &dyn View) -> Result<Executed, ExecuteError> {
-    let rows = Overlay::new(view);
+    let site = query::site(view)?;
+    // A format version that this batch enables applies from the next batch on.
+    let format_version = site.as_ref().map_or(FIRST_LEVEL, SiteRecord::format_version);
+    let rows = Overlay::new(view, format_version);
     let clock = query::site_clock(&rows)?;
-    let site = query::site(&rows)?.map_or(SiteId(0), |site| site.site);
+    let site = site.map_or(SiteId(0), |site| site.site);
     let mut stamps = Stamps::new(site, batch.clock, clock);
     let begun = stamps.clock();
     let mut replies = Vec::with_capacity(batch.commands.len());
@@ -64,7 +68,7 @@ pub fn execute(batch: &Batch, view: &dyn View) -> Result<Executed, ExecuteError>
     // A batch that changes nothing, but may have stored answers, does not write the time either.
     let has_changes = writes.keys().any(|key| !keys::is_result(key));
     if stamps.clock() != begun || (begun != clock && has_changes) {
-        writes.insert(keys::CLOCK.into(), Some(encode(&stamps.clock()).into()));
+        writes.insert(keys::CLOCK.into(), Some(encode(&stamps.clock(), format_version).into()));
     }
     Ok(Executed { writes, replies })
 }
@@ -79,7 +83,7 @@ fn once(envelope: &Envelope, stamps: &mut Stamps, rows: &Overlay<'_>) -> Result<
     }
     let slot = keys::result(envelope.session, envelope.sequence % SEQUENCE_WINDOW);
     if let Some(bytes) = rows.get(&slot)? {
-        let last: ResultRecord = decode("result", &bytes)?;
+        let last: ResultRecord = decode(&bytes)?;
         if last.sequence == envelope.sequence {
             return Ok(last.outcome);
         }
@@ -90,7 +94,7 @@ fn once(envelope: &Envelope, stamps: &mut Stamps, rows: &Overlay<'_>) -> Result<
     let outcome = carry_out(envelope, stamps, rows)?;
     // No answer is stored for a session that has just ended, as nothing would ever remove it.
     if rows.get(&keys::session(envelope.session))?.is_some() {
-        rows.put(slot, encode(&ResultRecord { sequence: envelope.sequence, outcome: outcome.clone() }));
+        rows.put(slot, &ResultRecord { sequence: envelope.sequence, outcome: outcome.clone() });
     }
     Ok(outcome)
 }
@@ -101,7 +105,7 @@ fn carry_out(envelope: &Envelope, stamps: &mut Stamps, rows: &Overlay<'_>) -> Re
     if !stamps.is_due(envelope.due) {
         return Ok(Err(Rejection::NotDue));
     }
-    let (own, clock) = (Overlay::new(rows), stamps.clock());
+    let (own, clock) = (rows.nested(), stamps.clock());
     match decide(envelope, stamps, &own) {
         Ok(reply) => {
             let writes = own.into_writes();

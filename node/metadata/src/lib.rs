@@ -11,34 +11,34 @@
 //! - A mistake of a user is a [`Rejection`], which is a normal outcome. An [`ExecuteError`] means that this
 //!   node must stop.
 //! - A command that is sent again gets the same answer again.
+//! - Only a [`Record`] is stored, and in the version that the site's format version allows.
 
 mod batch;
 mod changes;
 mod codec;
+#[cfg(test)]
+mod codec_tests;
 mod command;
 mod decide;
 mod execute;
+mod format_version;
 mod keys;
 pub mod merge;
 mod overlay;
 mod query;
 mod record;
 mod reply;
+mod reply_type;
 mod site_clock;
 mod view;
 
 pub use batch::{Batch, Envelope, SEQUENCE_WINDOW};
-pub use codec::{DecodeError, decode, encode};
-pub use command::{
-    BucketChange, ChangeVersion, Command, CompleteUpload, CreateUpload, CreateUser, DeleteCondition,
-    DeleteObject, DirectoryChanges, DirectoryRange, FoundPlaces, LinkEnd, NewBucket, NewKey, NewPlaces,
-    NewWebhook, Noncurrent, Notification, PutObject, PutPart, Rewrap, SearchStage, SentPage, SiteChanges,
-    SiteSeed, TakeBack, TakeBody, TakeChanges, TakeDirectory, TakePage, TakenPart, VersionChange,
-    WriteCondition, Written,
-};
+pub use codec::{DecodeError, Record, Version, decode, encode, encode_single_version};
+pub use command::*;
 pub use decide::chunk::MOVED_CHUNKS_MAX;
 pub use decide::merger::COMPARED_VERSIONS_MAX;
 pub use execute::{ExecuteError, Executed, WriteSet, execute};
+pub use format_version::{FIRST_LEVEL, LEVEL};
 pub use keys::is_about_site;
 pub use query::{
     COUNTED_CHANGES_MAX, ConflictVersion, Entry, EntryKind, Lag, ListPage, ListQuery, ListedObject,
@@ -46,11 +46,11 @@ pub use query::{
     VersionQuery, acknowledged, all_trash, bucket, bucket_by_id, bucket_by_id_is_empty, bucket_document,
     bucket_name, buckets_from, buckets_of, changes_after, chunk, chunk_at, chunks_at_risk, chunks_from,
     chunks_of_write, completed_upload, conflicts, current_version, directory_after, directory_of,
-    directory_page, drives, entries, events, exchange, first_untaken, followed_directory, found_objects,
-    garbage, garbage_of_write, has_objects, hiding_markers, is_handed_over, is_incomplete, is_invited,
-    is_shared, keys_of_user, lag, last_directory_change, last_removed, last_start, list_objects, list_parts,
-    list_uploads, list_versions, lost_sites, maintenance, missing_bodies, missing_body, missing_bytes,
-    newest_version, node, node_labels, nodes, notification_rules, overlong_feeds, page, part,
+    directory_page, drives, entries, events, exchange, first_untaken, followed_directory, format_version,
+    found_objects, garbage, garbage_of_write, has_objects, hiding_markers, is_handed_over, is_incomplete,
+    is_invited, is_shared, keys_of_user, lag, last_directory_change, last_removed, last_start, list_objects,
+    list_parts, list_uploads, list_versions, lost_sites, maintenance, missing_bodies, missing_body,
+    missing_bytes, newest_version, node, node_labels, nodes, notification_rules, overlong_feeds, page, part,
     parts_of_upload, parts_within, paused_works, peers, places, progress, queue, queues, rebuild, recovery,
     refusal_of_write, removed_nodes, return_reports, scope, session, sessions, settings, shared_keys,
     shared_with, shortened, site, site_clock, table, tables, target_users, upload, user, user_by_key,
@@ -62,15 +62,18 @@ pub use record::{
     ChecksumAlgorithm, ChecksumKind, ChecksumType, ChunkRecord, ComparisonRecord, CompletedRecord,
     DefaultRetention, DirectoryItem, DriveRecord, ETag, Encryption, EncryptionMethod, Event, EventRecord,
     EventTarget, ExchangeRecord, Exchanged, FollowedDirectory, FoundObject, FoundShards, FoundWhat, Garbage,
-    GarbageClass, GarbageItem, Grant, Grantee, LEVEL, Lock, MergeState, MissingBody, MissingBytes,
-    NamedBucket, NewSiteKey, NodeLabel, NodeLabels, NodeRecord, NotAVersionId, NotificationRule,
-    ObjectAction, ObjectEvent, ObjectLock, Origin, OriginKind, OtherUsers, Ownership, PartRecord, PeerRecord,
-    Permission, PublicAccessBlock, QueueRecord, RebuildRecord, RecoveryRecord, Replication, RequestIds,
-    Retention, RetentionMode, RetentionPeriod, ReturnReport, RootKeyRecord, Scope, ScopeRecord, Seal, Seen,
-    SentItem, SentVersion, SessionRecord, ShardException, SharedKeysRecord, SiteRecord, Software,
-    TargetUsers, TrashPlace, TrashedVersion, UploadRecord, UserRecord, VersionId, VersionPlace,
-    VersionRecord, VersionSummary, Versioning, VotePreference, WebhookRecord, WritingSites,
+    GarbageClass, GarbageItem, Grant, Grantee, Lock, MergeState, MissingBody, MissingBytes, NamedBucket,
+    NewSiteKey, NodeLabel, NodeLabels, NodeRecord, NotAVersionId, NotificationRule, ObjectAction,
+    ObjectEvent, ObjectLock, Origin, OriginKind, OtherUsers, Ownership, PartRecord, PeerRecord, Permission,
+    PublicAccessBlock, QueueRecord, RebuildRecord, RecoveryRecord, Replication, RequestIds, Retention,
+    RetentionMode, RetentionPeriod, ReturnReport, RootKeyRecord, Scope, ScopeRecord, Seal, Seen, SentItem,
+    SentVersion, SessionRecord, ShardException, SharedKeysRecord, SiteRecord, Software, TargetUsers,
+    TrashPlace, TrashedVersion, UploadRecord, UserRecord, VersionId, VersionPlace, VersionRecord,
+    VersionSummary, Versioning, VotePreference, WebhookRecord, WritingSites,
 };
 pub use reply::{MalformedCommand, Outcome, Rejection, Reply};
+pub use reply_type::{
+    Accepted, CompletedUpload, Completion, Deleted, ReplyType, StoredVersion, UnexpectedReply,
+};
 pub use site_clock::{ClockAgreement, ClockReading, SiteClock};
 pub use view::{View, ViewError};

@@ -172,10 +172,12 @@ impl<V: Clone> Dots<V> {
 
     /// Removes the dots that the other site knew and removed: what it does not know stays.
     pub fn remove_what_is_gone(&mut self, theirs: &Self, their_taken: &Taken, taken: &mut Taken) {
-        let knew = |dot| their_taken.knows(dot) || is_planted(PlantedBug::AbsenceTakenForRemoval);
-        let gone = |dot: &Dot| !theirs.0.contains_key(dot) && knew(*dot);
-        let gone: Vec<Dot> = self.0.keys().copied().filter(gone).collect();
-        for dot in gone {
+        let absent: Vec<Dot> = self.0.keys().copied().filter(|dot| !theirs.0.contains_key(dot)).collect();
+        if is_planted(PlantedBug::AbsenceTakenForRemoval) {
+            absent.into_iter().for_each(|dot| self.remove(dot, taken));
+            return;
+        }
+        for dot in absent.into_iter().filter(|dot| their_taken.knows(*dot)) {
             self.remove(dot, taken);
         }
     }

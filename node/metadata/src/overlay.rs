@@ -7,24 +7,44 @@ use std::ops::{Bound, ControlFlow};
 use bytes::Bytes;
 
 use crate::changes::Changes;
+use crate::codec::{Record, encode};
 use crate::execute::WriteSet;
 use crate::view::{View, ViewError};
 
 /// Rows, with the writes of a batch or of one command laid over them.
 pub(crate) struct Overlay<'a> {
     base: &'a dyn View,
+    /// Chooses the versions of the records that are written.
+    format_version: u32,
     writes: RefCell<WriteSet>,
     /// What the command that writes here has changed.
     pub(crate) changes: RefCell<Changes>,
 }
 
 impl<'a> Overlay<'a> {
-    pub(crate) fn new(base: &'a dyn View) -> Self {
-        Self { base, writes: RefCell::new(BTreeMap::new()), changes: RefCell::default() }
+    pub(crate) fn new(base: &'a dyn View, format_version: u32) -> Self {
+        Self { base, format_version, writes: RefCell::new(BTreeMap::new()), changes: RefCell::default() }
     }
 
-    pub(crate) fn put(&self, key: impl Into<Bytes>, value: impl Into<Bytes>) {
-        self.writes.borrow_mut().insert(key.into(), Some(value.into()));
+    /// An empty overlay on top of this one.
+    pub(crate) fn nested(&self) -> Overlay<'_> {
+        Overlay::new(self, self.format_version)
+    }
+
+    /// Writes a record, in the newest version that the site's format version allows.
+    pub(crate) fn put<R: Record>(&self, key: impl Into<Bytes>, record: &R) {
+        self.put_opaque(key, encode(record, self.format_version).into());
+    }
+
+    /// Writes a row without a value, such as an index entry.
+    pub(crate) fn put_empty(&self, key: impl Into<Bytes>) {
+        self.put_opaque(key, Bytes::new());
+    }
+
+    /// Writes bytes that this crate did not encode here: a name, a document of a client, the progress of a
+    /// background job, or a row that moves to another key.
+    pub(crate) fn put_opaque(&self, key: impl Into<Bytes>, value: Bytes) {
+        self.writes.borrow_mut().insert(key.into(), Some(value));
     }
 
     pub(crate) fn delete(&self, key: impl Into<Bytes>) {

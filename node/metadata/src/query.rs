@@ -22,12 +22,11 @@ use std::ops::ControlFlow;
 
 use bytes::Bytes;
 use mucura_types::{BucketId, UserId};
-use serde::de::DeserializeOwned;
 
-use crate::codec::decode;
+use crate::codec::{Record, decode};
 use crate::execute::ExecuteError;
 use crate::keys::{self, VersionTable};
-use crate::record::{BucketDocument, BucketRecord};
+use crate::record::{BucketDocument, BucketRecord, SettingValue};
 use crate::site_clock::SiteClock;
 use crate::view::View;
 use version_rows::each_version;
@@ -56,8 +55,8 @@ pub(crate) use replication::{
 pub(crate) use sharing::conflicts_beside;
 pub use sharing::{ConflictVersion, conflicts, has_objects, is_handed_over, is_shared, refusal_of_write};
 pub use topology::{
-    drives, maintenance, node, node_labels, nodes, removed_nodes, session, sessions, shared_keys, site,
-    table, tables,
+    drives, format_version, maintenance, node, node_labels, nodes, removed_nodes, session, sessions,
+    shared_keys, site, table, tables,
 };
 pub use trash::{all_trash, hiding_markers, last_removed};
 pub(crate) use trash::{trash, trashed, trashed_at};
@@ -75,9 +74,9 @@ pub(crate) use versions::{has_versions, version_of};
 
 type Found<T> = Result<T, ExecuteError>;
 
-fn get<T: DeserializeOwned>(view: &dyn View, what: &'static str, key: &[u8]) -> Found<Option<T>> {
+pub(crate) fn get<R: Record>(view: &dyn View, key: &[u8]) -> Found<Option<R>> {
     match view.get(key)? {
-        Some(bytes) => Ok(Some(decode(what, &bytes)?)),
+        Some(bytes) => Ok(Some(decode(&bytes)?)),
         None => Ok(None),
     }
 }
@@ -109,7 +108,7 @@ fn number<const N: usize>(what: &'static str, key: &[u8]) -> Found<[u8; N]> {
 /// # Errors
 /// Rows cannot be read.
 pub fn site_clock(view: &dyn View) -> Found<SiteClock> {
-    Ok(get(view, "clock", keys::CLOCK)?.unwrap_or_default())
+    Ok(get(view, keys::CLOCK)?.unwrap_or_default())
 }
 
 /// Finds a bucket by its name.
@@ -117,7 +116,7 @@ pub fn site_clock(view: &dyn View) -> Found<SiteClock> {
 /// # Errors
 /// Rows cannot be read.
 pub fn bucket(view: &dyn View, name: &str) -> Found<Option<BucketRecord>> {
-    get(view, "bucket", &keys::bucket(name))
+    get(view, &keys::bucket(name))
 }
 
 /// The name of the bucket with this id.
@@ -165,7 +164,7 @@ pub fn buckets_from(view: &dyn View, after: &str, max: usize) -> Found<Vec<(Stri
     if max > 0 {
         each(view, (from, end), |key, value| {
             let name = std::str::from_utf8(&key[1..]).map_err(|_| ExecuteError::Key { what: "bucket" })?;
-            found.push((name.to_owned(), decode("bucket", value)?));
+            found.push((name.to_owned(), decode(value)?));
             Ok(if found.len() < max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
         })?;
     }
@@ -188,7 +187,7 @@ pub fn settings(view: &dyn View) -> Found<BTreeMap<String, u64>> {
     let mut all = BTreeMap::new();
     each(view, keys::all(&keys::setting("")), |key, value| {
         let name = std::str::from_utf8(&key[1..]).map_err(|_| ExecuteError::Key { what: "setting" })?;
-        all.insert(name.to_owned(), decode("setting", value)?);
+        all.insert(name.to_owned(), decode::<SettingValue>(value)?.0);
         Ok(ControlFlow::Continue(()))
     })?;
     Ok(all)

@@ -1,4 +1,4 @@
-//! The records that rows hold. Every value begins with a format byte (see `codec`).
+//! The records that rows hold. `versions` declares the versions of each.
 
 mod bucket;
 mod change;
@@ -12,10 +12,12 @@ mod notification;
 mod object;
 mod rebuild;
 mod replication;
+mod simple;
 mod topology;
 mod trash;
 mod users;
 mod version_id;
+mod versions;
 
 pub use bucket::{BucketDocument, BucketRecord, ObjectLock, Versioning};
 pub(crate) use change::{ChangeRecord, TouchedKey};
@@ -44,10 +46,14 @@ pub use replication::{
     Acknowledged, ComparisonRecord, MergeState, MissingBody, Replication, ScopeRecord, SentVersion,
     VersionPlace, WritingSites,
 };
+pub(crate) use simple::{
+    DirectoryChange, Invitation, LastDirectoryChange, LostSites, MaintenanceEnd, MissingSum, NullVersion,
+    NumberGaps, QueueOfUser, SettingValue, UserOfName, WaitingEvents,
+};
 pub(crate) use topology::{CounterRecord, ResultRecord};
 pub use topology::{
-    DriveRecord, LEVEL, NewSiteKey, NodeLabel, NodeLabels, NodeRecord, PeerRecord, RootKeyRecord,
-    SessionRecord, SharedKeysRecord, SiteRecord, Software, VotePreference,
+    DriveRecord, NewSiteKey, NodeLabel, NodeLabels, NodeRecord, PeerRecord, RootKeyRecord, SessionRecord,
+    SharedKeysRecord, SiteRecord, Software, VotePreference,
 };
 pub use trash::{TrashPlace, TrashedVersion};
 pub use users::{AccessKeyRecord, UserRecord};

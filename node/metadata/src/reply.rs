@@ -8,7 +8,7 @@ use crate::record::{Checksum, ETag, VersionId};
 /// The answer to a command.
 pub type Outcome = Result<Reply, Rejection>;
 
-/// What an accepted command gives back.
+/// The wire form of what an accepted command returns. Callers get the command's [`crate::ReplyType`] instead.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reply {
     Done,

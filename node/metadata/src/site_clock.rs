@@ -126,7 +126,9 @@ impl Stamps {
     /// back. The clock itself never follows that of another site.
     pub(crate) fn version_order(&mut self, newest: Option<Order>) -> Order {
         self.clock.last = self.clock.last.next(self.reading.wall).for_version();
-        let newest = newest.filter(|_| !is_planted(PlantedBug::OrderedByClock));
+        if is_planted(PlantedBug::OrderedByClock) {
+            return self.order(self.clock.last);
+        }
         let above =
             newest.map_or(HybridTime(0), |newest| HybridTime(newest.time.0.saturating_add(1)).for_version());
         self.order(self.clock.last.max(above))
@@ -137,7 +139,9 @@ impl Stamps {
     pub(crate) fn marker_order(&mut self, hidden: Option<Order>) -> Order {
         // The clock advances in any case, so that no later version claims to be older than the marker.
         self.clock.last = self.clock.last.next(self.reading.wall).for_marker();
-        let hidden = hidden.filter(|_| !is_planted(PlantedBug::MarkerAtOwnTime));
+        if is_planted(PlantedBug::MarkerAtOwnTime) {
+            return self.order(self.clock.last);
+        }
         let time = hidden.map_or(self.clock.last, |hidden| hidden.time.for_marker());
         self.order(time)
     }

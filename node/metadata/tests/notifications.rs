@@ -8,11 +8,13 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use bytes::Bytes;
 use mucura_metadata::{
-    Attributes, Batch, BucketChange, ChangeVersion, ClockReading, Command, CompleteUpload, CreateUpload,
-    DeleteCondition, DeleteObject, ETag, Envelope, Event, EventRecord, EventTarget, NewBucket, NewWebhook,
-    Notification, NotificationRule, ObjectEvent, Origin, OriginKind, OtherUsers, PutObject, PutPart,
-    QueueRecord, Rejection, Reply, RequestIds, SiteSeed, TargetUsers, VersionChange, VersionId, Versioning,
-    WriteCondition, Written, encode, events, execute, notification_rules, queue, queues, webhooks,
+    AddWebhook, Attributes, Batch, BucketChange, ChangeBucket, ChangeVersion, ClockReading, Command,
+    CompleteUpload, CreateBucket, CreateUpload, DeleteBucket, DeleteCondition, DeleteObject, DropEvents,
+    ETag, Envelope, Event, EventRecord, EventTarget, InitSite, NewBucket, NewWebhook, Notification,
+    NotificationRule, ObjectEvent, Origin, OriginKind, OtherUsers, PutObject, PutPart, QueueRecord,
+    Rejection, RemoveWebhook, Reply, RequestIds, SetTargetUsers, SiteSeed, TargetUsers, VersionChange,
+    VersionId, Versioning, WriteCondition, Written, encode, events, execute, notification_rules, queue,
+    queues, webhooks,
 };
 use mucura_types::{Adler32, BodySums, BucketId, SessionId, SiteId, Timestamp, UserId, WriteId};
 use proptest::prelude::*;
@@ -55,7 +57,7 @@ impl Rows {
             sealed_secrets: Bytes::new(),
             nodes: Vec::new(),
         };
-        rows.one(Command::InitSite(seed)).unwrap();
+        rows.one(Command::from(InitSite(seed))).unwrap();
         let bucket = rows.bucket("data");
         (rows, bucket)
     }
@@ -66,7 +68,7 @@ impl Rows {
 
     fn bucket_of(&mut self, owner: UserId, name: &str) -> BucketId {
         let (name, settings) = (name.to_owned(), NewBucket::default());
-        match self.one(Command::CreateBucket { name, owner, limit: 2000, settings }) {
+        match self.one(Command::from(CreateBucket { name, owner, limit: 2000, settings })) {
             Ok(Reply::Bucket(bucket)) => bucket,
             other => panic!("{other:?}"),
         }
@@ -75,7 +77,7 @@ impl Rows {
     fn tell(&mut self, bucket: BucketId, rules: Vec<NotificationRule>) -> Result<Reply, Rejection> {
         let text = Bytes::from_static(b"<text/>");
         let new = Some(Notification { text, rules }).filter(|new| !new.rules.is_empty());
-        let command = Command::ChangeBucket { bucket, change: BucketChange::Notification(new) };
+        let command = Command::from(ChangeBucket { bucket, change: BucketChange::Notification(new) });
         self.send(from(OriginKind::Plain, command))
     }
 
@@ -118,7 +120,7 @@ fn rule(target: EventTarget, events: &[ObjectEvent], prefix: &str, suffix: &str)
 fn add_webhook(name: &str, others: OtherUsers) -> Command {
     let users = TargetUsers { owner: UserId(9), others };
     let url = "http://127.0.0.1/".into();
-    Command::AddWebhook(NewWebhook { name: name.into(), url, sealed_secret: None, users })
+    Command::from(AddWebhook(NewWebhook { name: name.into(), url, sealed_secret: None, users }))
 }
 
 fn to_queue(name: &str) -> EventTarget {
@@ -155,7 +157,7 @@ fn put(bucket: BucketId, key: &str, kind: OriginKind) -> Envelope {
         seal: None,
         condition: WriteCondition::default(),
     };
-    from(kind, Command::PutObject(put))
+    from(kind, Command::from(put))
 }
 
 fn delete(bucket: BucketId, key: &str, version: Option<VersionId>, kind: OriginKind) -> Envelope {
@@ -167,18 +169,23 @@ fn delete(bucket: BucketId, key: &str, version: Option<VersionId>, kind: OriginK
         bypass: false,
         condition: DeleteCondition::default(),
     };
-    from(kind, Command::DeleteObject(delete))
+    from(kind, Command::from(delete))
 }
 
 fn change(bucket: BucketId, key: &str, change: VersionChange, kind: OriginKind) -> Envelope {
     let key = Bytes::copy_from_slice(key.as_bytes());
     let change = ChangeVersion { bucket, key, version: None, at: None, change };
-    from(kind, Command::ChangeVersion(change))
+    from(kind, Command::from(change))
 }
 
 fn enable_versions(rows: &mut Rows, bucket: BucketId, versioning: Versioning) {
     let change = BucketChange::Versioning(versioning);
-    rows.one(Command::ChangeBucket { bucket, change }).unwrap();
+    rows.one(Command::from(ChangeBucket { bucket, change })).unwrap();
+}
+
+/// The record that counts the waiting events of a bucket.
+fn waiting_events(count: u64) -> Bytes {
+    postcard::to_extend(&count, vec![5]).unwrap().into()
 }
 
 #[test]
@@ -282,7 +289,7 @@ fn a_completed_upload_is_told_once() {
     let target = to_queue("q");
     rows.tell(bucket, vec![rule(target.clone(), &ALL, "", "")]).unwrap();
     let (key, upload) = (Bytes::from_static(b"k"), WriteId { session: SessionId(1), counter: 1 });
-    rows.one(Command::CreateUpload(CreateUpload {
+    rows.one(Command::from(CreateUpload {
         bucket,
         key: key.clone(),
         upload,
@@ -292,7 +299,7 @@ fn a_completed_upload_is_told_once() {
         checksum: None,
     }))
     .unwrap();
-    rows.one(Command::PutPart(PutPart {
+    rows.one(Command::from(PutPart {
         bucket,
         key: key.clone(),
         upload,
@@ -306,7 +313,7 @@ fn a_completed_upload_is_told_once() {
     }))
     .unwrap();
     let etag = ETag { md5: [5; 16], parts: Some(1) };
-    let complete = Command::CompleteUpload(CompleteUpload {
+    let complete = Command::from(CompleteUpload {
         bucket,
         key,
         upload,
@@ -355,20 +362,20 @@ fn queues_come_with_the_first_rule_that_names_them_and_go_when_empty_and_unnamed
     }
     assert_eq!(queue(&rows.0, &target).unwrap().map(|queue| (queue.waiting(), queue.buckets)), Some((2, 2)));
     rows.tell(bucket, Vec::new()).unwrap();
-    rows.one(Command::DeleteBucket { name: "other".into(), id: other }).unwrap();
+    rows.one(Command::from(DeleteBucket { name: "other".into(), id: other })).unwrap();
     assert_eq!(notification_rules(&rows.0, bucket).unwrap(), []);
     let left = queue(&rows.0, &target).unwrap().unwrap();
     assert_eq!((left.waiting(), left.buckets), (2, 0), "what waits is kept");
-    let drop = Command::DropEvents { target: target.clone(), through: left.first };
+    let drop = Command::from(DropEvents { target: target.clone(), through: left.first });
     assert_eq!(rows.one(drop.clone()), Ok(Reply::Done));
     assert_eq!(rows.one(drop), Ok(Reply::Done), "may be repeated");
     assert_eq!(rows.waiting(&target).len(), 1);
-    rows.one(Command::DropEvents { target: target.clone(), through: u64::MAX }).unwrap();
+    rows.one(Command::from(DropEvents { target: target.clone(), through: u64::MAX })).unwrap();
     assert_eq!(queues(&rows.0).unwrap(), []);
     // The new queue of this name has other numbers, so a late `DropEvents` for the old one hits none of its
     // events.
     rows.tell(bucket, rules()).unwrap();
-    rows.one(Command::DropEvents { target: target.clone(), through: left.next }).unwrap();
+    rows.one(Command::from(DropEvents { target: target.clone(), through: left.next })).unwrap();
     assert_eq!(rows.waiting(&target).len(), 1);
 }
 
@@ -390,7 +397,7 @@ fn a_queue_takes_events_of_its_owner_and_of_whom_operators_list() {
     let (mut rows, bucket) = Rows::site();
     let strange = rows.bucket_of(WRITER, "strange");
     let rules = || vec![rule(to_queue("q"), &ALL, "", "")];
-    let share = |others| Command::SetTargetUsers { target: to_queue("q"), others };
+    let share = |others| Command::from(SetTargetUsers { target: to_queue("q"), others });
     assert_eq!(rows.one(share(OtherUsers::All)), Err(Rejection::NoSuchTarget));
     rows.tell(bucket, rules()).unwrap();
     assert_eq!(rows.tell(strange, rules()), Err(Rejection::TargetNotAllowed));
@@ -408,7 +415,7 @@ fn a_queue_takes_events_of_its_owner_and_of_whom_operators_list() {
     for bucket in [bucket, strange] {
         rows.tell(bucket, Vec::new()).unwrap();
     }
-    rows.one(Command::DropEvents { target: to_queue("q"), through: u64::MAX }).unwrap();
+    rows.one(Command::from(DropEvents { target: to_queue("q"), through: u64::MAX })).unwrap();
     let left = rows.0.keys().filter(|key| (0x70..0x80).contains(&key[0])).count();
     assert_eq!(left, 0, "nothing is left of the queue");
     rows.tell(strange, rules()).unwrap();
@@ -421,7 +428,7 @@ fn a_webhook_that_is_added_anew_takes_no_events_by_old_rules_of_others() {
     let target = EventTarget::Webhook("hook".into());
     rows.one(add_webhook("hook", OtherUsers::Only(vec![OWNER]))).unwrap();
     rows.tell(bucket, vec![rule(target.clone(), &ALL, "", "")]).unwrap();
-    rows.one(Command::RemoveWebhook { name: "hook".into() }).unwrap();
+    rows.one(Command::from(RemoveWebhook { name: "hook".into() })).unwrap();
     rows.one(add_webhook("hook", OtherUsers::Only(vec![WRITER]))).unwrap();
     rows.send(put(bucket, "k", OriginKind::Plain)).unwrap();
     assert_eq!(rows.waiting(&target), []);
@@ -439,8 +446,8 @@ fn a_flood_of_one_bucket_costs_another_no_events() {
     // Makes the queue look as if the other bucket had filled it, without the rows of those events.
     let there = queue(&rows.0, &target).unwrap().unwrap();
     let full = QueueRecord { next: there.first + EVENTS_MAX, ..there };
-    rows.0.insert(Bytes::from_static(b"\x70\x00q"), encode(&full).into());
-    rows.0.insert(Bytes::from_static(b"\x75\x00q\x00\x00data"), encode(&(EVENTS_MAX - 2)).into());
+    rows.0.insert(Bytes::from_static(b"\x70\x00q"), encode(&full, 1).into());
+    rows.0.insert(Bytes::from_static(b"\x75\x00q\x00\x00data"), waiting_events(EVENTS_MAX - 2));
     for key in ["takes the place of its own", "is lost", "is lost"] {
         rows.send(put(flooding, key, OriginKind::Plain)).unwrap();
     }
@@ -467,7 +474,7 @@ fn only_webhooks_that_are_there_can_be_named() {
     }
     assert_eq!(rows.waiting(&target).len(), 2501);
     // The events of a webhook are removed in steps. Until they are gone, no other webhook can have the name.
-    let remove = || Command::RemoveWebhook { name: "hook".into() };
+    let remove = || Command::from(RemoveWebhook { name: "hook".into() });
     assert_eq!(rows.one(remove()), Ok(Reply::More));
     assert_eq!(rows.one(add("hook")), Err(Rejection::WebhookExists));
     assert_eq!([rows.one(remove()), rows.one(remove())], [Ok(Reply::More), Ok(Reply::Done)]);
@@ -497,8 +504,8 @@ fn beyond_the_bound_the_oldest_events_are_dropped_and_counted() {
     let key = Bytes::from_static(b"\x70\x00q");
     let there = queue(&rows.0, &target).unwrap().unwrap();
     let nearly = QueueRecord { next: there.first + EVENTS_MAX - 1, ..there };
-    rows.0.insert(key, encode(&nearly).into());
-    rows.0.insert(Bytes::from_static(b"\x75\x00q\x00\x00data"), encode(&(EVENTS_MAX - 1)).into());
+    rows.0.insert(key, encode(&nearly, 1).into());
+    rows.0.insert(Bytes::from_static(b"\x75\x00q\x00\x00data"), waiting_events(EVENTS_MAX - 1));
     rows.send(put(bucket, "fits", OriginKind::Plain)).unwrap();
     assert_eq!(
         queue(&rows.0, &target).unwrap().map(|queue| (queue.waiting(), queue.lost)),
@@ -576,7 +583,7 @@ proptest! {
                     let count = usize::try_from(count).unwrap().min(waiting.len());
                     if let Some(last) = count.checked_sub(1) {
                         let through = waiting[last].0;
-                        rows.one(Command::DropEvents { target: target(at), through }).unwrap();
+                        rows.one(Command::from(DropEvents { target: target(at), through })).unwrap();
                     }
                     model[at].drain(..count);
                     continue;

@@ -3,7 +3,7 @@
 //! A site usually learns of new nodes by asking the old ones, but then none of these is left to ask.
 
 use bytes::Bytes;
-use mucura_metadata::{Command, PeerRecord, peers};
+use mucura_metadata::{NotePeer, PeerRecord, peers};
 use mucura_types::{NodeId, SiteId};
 
 use crate::error::SitesError;
@@ -20,7 +20,7 @@ impl Sites {
         let nodes = renumbered(&known.nodes, &decode::<Vec<_>>(request)?);
         if known.nodes != nodes && self.ping(site, &known).await.iter().all(Result::is_err) {
             tracing::info!(%site, ?nodes, "the nodes of another site have new numbers");
-            self.propose(Command::NotePeer { site, peer: PeerRecord { nodes, ..known } }).await?;
+            self.propose(NotePeer { site, peer: PeerRecord { nodes, ..known } }).await?;
         }
         Ok(Bytes::new())
     }

@@ -8,8 +8,8 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use mucura_metadata as metadata;
 use mucura_metadata::{
-    Command, ExecuteError, Lock, Rejection, Scope, View, bucket_by_id, exchange, is_shared, peers, scope,
-    versions_from,
+    ExecuteError, Lock, Rejection, RenewVersion, Scope, View, bucket_by_id, exchange, is_shared, peers,
+    scope, versions_from,
 };
 use mucura_store::StoreError;
 use mucura_types::{BucketId, NodeId, Order, SiteId, Timestamp};
@@ -201,7 +201,7 @@ impl Sites {
         key: Bytes,
         order: Order,
     ) -> Result<(), SitesError> {
-        match self.propose(Command::RenewVersion { bucket, key, order }).await {
+        match self.propose(RenewVersion { bucket, key, order }).await {
             // It was removed meanwhile.
             Err(SitesError::Store(StoreError::Rejected(Rejection::NoSuchVersion))) => Ok(()),
             done => done,

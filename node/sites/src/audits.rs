@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use bytes::Bytes;
-use mucura_metadata::{Command, Replication, buckets_from, progress};
+use mucura_metadata::{NoteProgress, Replication, buckets_from, progress};
 use mucura_store::{Next, Pausing, RunsOn, StepFailed, StoreError, Work, WorkKind, WorkRun};
 use mucura_types::{Order, SiteId, Timestamp};
 use tokio::time::Instant;
@@ -87,7 +87,7 @@ impl Work for AuditBuckets {
         run.begin("versions", self.versions, self.left.is_empty().then_some(self.versions));
         if self.left.is_empty() {
             let now = self.sites.now();
-            let command = Command::NoteProgress { work: Self::KIND.name.to_owned(), place: encode(&now) };
+            let command = NoteProgress { work: Self::KIND.name.to_owned(), place: encode(&now) };
             self.sites.inner().store.about_sites(command, Instant::now() + PROPOSE).await?;
             run.completed(now.0);
             tracing::info!(

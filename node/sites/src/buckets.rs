@@ -6,8 +6,8 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use mucura_metadata as metadata;
 use mucura_metadata::{
-    BucketRecord, COUNTED_CHANGES_MAX, Command, Lag, MissingBytes, Rejection, Replication, ReturnReport,
-    Scope, View, WritingSites, buckets_from, lag, missing_bytes, return_reports, scope,
+    BucketRecord, COUNTED_CHANGES_MAX, Lag, MissingBytes, Rejection, ReleaseChanges, Replication,
+    ReturnReport, Scope, View, WritingSites, buckets_from, lag, missing_bytes, return_reports, scope,
 };
 use mucura_store::StoreError;
 use mucura_types::{SiteId, Timestamp};
@@ -69,7 +69,7 @@ impl Sites {
             let bucket = record.ok_or(StoreError::Rejected(Rejection::NoSuchBucket))?.id;
             let released_ms = u64::try_from(RELEASED.as_millis()).unwrap_or(u64::MAX);
             let until = Timestamp(self.now().0.saturating_add(released_ms));
-            self.propose(Command::ReleaseChanges { bucket, until }).await
+            self.propose(ReleaseChanges { bucket, until }).await
         })
     }
 

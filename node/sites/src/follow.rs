@@ -8,8 +8,9 @@ use mucura_consensus::PROPOSAL_BYTES_MAX;
 use mucura_mesh::CallError;
 use mucura_metadata as metadata;
 use mucura_metadata::{
-    Command, Exchanged, PeerRecord, Rejection, Scope, TakeChanges, TakeDirectory, TakePage, View,
-    bucket_by_id, followed_directory, has_objects, peers, shared_with, shortened,
+    Command, Exchanged, HoldChanges, NoteInStep, NotePeer, PeerRecord, Rejection, ReplicationCommand, Scope,
+    TakeChanges, TakeDirectory, TakePage, View, bucket_by_id, followed_directory, has_objects, peers,
+    shared_with, shortened,
 };
 use mucura_store::{Next, Pausing, RunsOn, StepFailed, StoreError, Work, WorkKind, WorkRun};
 use mucura_types::{BucketId, NodeId, SiteId};
@@ -212,7 +213,7 @@ impl Follower {
         self.sites.inner().store.seal_secrets(&mut changes.items)?;
         let is_new = !changes.items.is_empty() || changes.range.is_some();
         let take = TakeDirectory { from: site, changes, acknowledged };
-        self.take(Command::TakeDirectory(take)).await?;
+        self.take(Command::from(take)).await?;
         if is_new {
             self.run.count("take_directory");
         }
@@ -232,7 +233,7 @@ impl Follower {
             && is_near(self.sites.behind(self.site, 1).await?.ms(self.sites.now()))
         {
             let was_away = self.silence.is_none_or(|longest| longest >= AWAY);
-            self.sites.propose(Command::NoteInStep { site: self.site, given, was_away }).await?;
+            self.sites.propose(NoteInStep { site: self.site, given, was_away }).await?;
             (self.in_step, self.silence) = (Some(now), Some(Duration::ZERO));
         }
         Ok(())
@@ -341,7 +342,7 @@ impl Follower {
         self.allowed.remove(&bucket);
         let from = self.site;
         tracing::warn!(site = %from, %bucket, emptied, "another site deletes a great deal: its changes wait for an operator");
-        self.sites.propose(Command::HoldChanges { bucket, from }).await?;
+        self.sites.propose(HoldChanges { bucket, from }).await?;
         Ok(false)
     }
 
@@ -362,12 +363,12 @@ impl Follower {
             Ok::<_, SitesError>(match news {
                 BucketNews::Changes { mut changes, acknowledged } => {
                     store.seal_versions(bucket, &mut changes.versions)?;
-                    Command::TakeChanges(TakeChanges { bucket, from, changes, acknowledged, deletions_max })
+                    Command::from(TakeChanges { bucket, from, changes, acknowledged, deletions_max })
                 }
                 BucketNews::Page(mut page) => {
                     store.seal_versions(bucket, &mut page.versions)?;
                     store.seal_versions(bucket, &mut page.changes.versions)?;
-                    Command::TakePage(TakePage { bucket, from, page, deletions_max })
+                    Command::from(TakePage { bucket, from, page, deletions_max })
                 }
             })
         };
@@ -405,9 +406,7 @@ impl Follower {
         let site = self.site;
         let known = self.sites.read(peers).await?;
         match known.get(&site) {
-            Some(record) if *record != about => {
-                self.sites.propose(Command::NotePeer { site, peer: about }).await
-            }
+            Some(record) if *record != about => self.sites.propose(NotePeer { site, peer: about }).await,
             _ => Ok(()),
         }
     }
@@ -418,12 +417,13 @@ fn only_failures(error: SitesError) -> Result<(), SitesError> {
     if matches!(error, SitesError::Recovering) { Ok(()) } else { Err(error) }
 }
 
-fn with_deletions(command: Command, deletions_max: u64) -> Command {
-    match command {
-        Command::TakeChanges(take) => Command::TakeChanges(TakeChanges { deletions_max, ..take }),
-        Command::TakePage(take) => Command::TakePage(TakePage { deletions_max, ..take }),
-        other => other,
+fn with_deletions(mut command: Command, deletions_max: u64) -> Command {
+    match &mut command {
+        Command::Replication(ReplicationCommand::TakeChanges(take)) => take.deletions_max = deletions_max,
+        Command::Replication(ReplicationCommand::TakePage(take)) => take.deletions_max = deletions_max,
+        _ => {}
     }
+    command
 }
 
 /// Moves positions on to behind an answer. Gives whether the other site has more.

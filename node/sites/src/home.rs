@@ -4,8 +4,8 @@ use futures_util::future::{BoxFuture, join_all};
 use mucura_mesh::CallError;
 use mucura_metadata as metadata;
 use mucura_metadata::{
-    Command, LinkEnd, PeerRecord, Rejection, Replication, Reply, WritingSites, bucket_by_id, peers,
-    shared_with,
+    ClosePeer, Completion, LinkEnd, PeerRecord, Rejection, Replication, TakeOver, WritingSites, bucket_by_id,
+    peers, shared_with,
 };
 use mucura_store::StoreError;
 use mucura_types::{BucketId, NodeId, SiteId};
@@ -54,11 +54,9 @@ impl Sites {
             });
             let buckets = buckets.await?;
             let store = &self.inner().store;
-            while store.about_sites(Command::TakeOver { site }, Instant::now() + PROPOSE).await?
-                == Reply::More
-            {}
+            while store.about_sites(TakeOver { site }, Instant::now() + PROPOSE).await? == Completion::More {}
             if is_lost {
-                self.propose(Command::ClosePeer { site, end: LinkEnd::Lost }).await?;
+                self.propose(ClosePeer { site, end: LinkEnd::Lost }).await?;
             }
             tracing::info!(%site, name, buckets, is_lost, "took over the buckets of another site");
             Ok(TakenOver { site, name, buckets })

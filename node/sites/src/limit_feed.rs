@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mucura_metadata::{Command, Reply, overlong_feeds};
+use mucura_metadata::{Completion, TrimFeed, overlong_feeds};
 use mucura_store::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 use tokio::time::Instant;
 
@@ -27,9 +27,9 @@ impl Work for LimitFeeds {
         let overlong =
             self.0.read(|view| overlong_feeds(view, CHANGES_MAX)).await.map_err(StepFailed::new)?;
         for (scope, through) in overlong {
-            let command = Command::TrimFeed { scope, through };
+            let command = TrimFeed { scope, through };
             let store = &self.0.inner().store;
-            while store.about_sites(command.clone(), Instant::now() + PROPOSE).await? == Reply::More {}
+            while store.about_sites(command.clone(), Instant::now() + PROPOSE).await? == Completion::More {}
             run.count("drop_changes");
         }
         Ok(Next::after(LOOK))

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use mucura_mesh::{BoxFuture, CallError, JoinHandler, Refusal, ask, identity};
-use mucura_metadata::{Command, PeerRecord, lost_sites};
+use mucura_metadata::{Command, InviteSite, LinkPeer, PeerRecord, TypedCommand, lost_sites};
 use mucura_types::{SiteId, Timestamp};
 use tokio::time::Instant;
 
@@ -61,8 +61,7 @@ impl Sites {
                 .map_err(|_| SitesError::Invitation("this machine has no randomness"))?;
             let life_ms = u64::try_from(life.as_millis()).unwrap_or(u64::MAX);
             let until = self.inner().consensus.clock().now_ms().saturating_add(life_ms);
-            let command =
-                Command::InviteSite { invitation: Invitation::hash(&secret), until: Timestamp(until) };
+            let command = InviteSite { invitation: Invitation::hash(&secret), until: Timestamp(until) };
             self.propose(command).await?;
             let invitation = Invitation {
                 secret,
@@ -112,13 +111,20 @@ impl Sites {
         let other = OtherSite::of(&about)?;
         if links {
             let AboutSite { site, record: peer } = about;
-            self.propose(Command::LinkPeer { site, peer, invitation: None, managed_this }).await?;
+            self.propose(LinkPeer { site, peer, invitation: None, managed_this }).await?;
             tracing::info!(site = %other.site, name = other.name, "linked with another site");
         }
         Ok(other)
     }
 
-    pub(crate) fn propose(&self, command: Command) -> BoxFuture<'_, Result<(), SitesError>> {
+    pub(crate) fn propose(
+        &self,
+        command: impl TypedCommand<Reply = ()>,
+    ) -> BoxFuture<'_, Result<(), SitesError>> {
+        self.propose_any(command.into())
+    }
+
+    fn propose_any(&self, command: Command) -> BoxFuture<'_, Result<(), SitesError>> {
         Box::pin(async move {
             self.inner().store.about_sites(command, Instant::now() + PROPOSE).await?;
             Ok(())
@@ -134,7 +140,7 @@ impl Sites {
                 let name = record.name.clone();
                 managed_you = self.read(move |view| Ok(lost_sites(view)?.contains_key(&site))).await?;
                 let (invitation, managed_this) = (Some(invitation), manages.contains(&self.inner().site));
-                let peer = Command::LinkPeer { site, peer: record, invitation, managed_this };
+                let peer = LinkPeer { site, peer: record, invitation, managed_this };
                 self.propose(peer).await?;
                 tracing::info!(%site, name, "another site has accepted an invitation");
             }

@@ -2,7 +2,7 @@
 //! sent them.
 
 use mucura_mesh::CallError;
-use mucura_metadata::{Command, PeerRecord, Replication, VersionPlace, View, bucket_by_id, lost_sites};
+use mucura_metadata::{GiveUpBody, PeerRecord, Replication, VersionPlace, View, bucket_by_id, lost_sites};
 use mucura_types::{BucketId, NodeId, SiteId};
 use tokio::time::Instant;
 
@@ -42,7 +42,7 @@ impl Sites {
         }
         let key = String::from_utf8_lossy(&version.key).into_owned();
         tracing::warn!(%bucket, key, version = %version.order, "no site has the bytes of an object any more");
-        self.propose(Command::GiveUpBody { bucket, version, asked }).await
+        self.propose(GiveUpBody { bucket, version, asked }).await
     }
 
     async fn lacks_body(

@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use mucura_metadata::{
-    Command, DirectoryRange, Replication, Scope, TakeBack, View, bucket_by_id, buckets_from, directory_of,
-    followed_directory, last_start, lost_sites, peers, recovery, scope, site_clock, was_set_back,
+    DirectoryRange, EndRecovery, NoteReturned, NoteSetBack, Replication, Scope, TakeBack, View, bucket_by_id,
+    buckets_from, directory_of, followed_directory, last_start, lost_sites, peers, recovery, scope,
+    site_clock, was_set_back,
 };
 use mucura_types::{NodeId, SiteId, Timestamp};
 use tokio::time::Instant;
@@ -50,7 +51,7 @@ impl Sites {
         };
         match self.read(read).await? {
             (Some(seen), _) => {
-                self.propose(Command::NoteSetBack { seen }).await?;
+                self.propose(NoteSetBack { seen }).await?;
                 tracing::warn!(
                     seen,
                     "this site was set back to an old state, and gets back from others what it lacks"
@@ -71,7 +72,7 @@ impl Sites {
             let OwnDirectory { through, mut items, end } = decode(&answer.map_err(SitesError::Unreachable)?)?;
             self.inner().store.seal_secrets(&mut items)?;
             let range = DirectoryRange { start, end: end.clone() };
-            self.propose(Command::TakeBack(TakeBack { from, through, items, range })).await?;
+            self.propose(TakeBack { from, through, items, range }).await?;
             start = end;
         }
         Ok(())
@@ -99,7 +100,7 @@ impl Sites {
         let mut answer = self.read(read).await?;
         self.inner().store.open_secrets(&mut answer.items)?;
         if answer.through == u64::MAX && answer.end.is_none() {
-            self.propose(Command::NoteReturned { site: of }).await?;
+            self.propose(NoteReturned { site: of }).await?;
         }
         Ok(answer)
     }
@@ -135,6 +136,6 @@ impl Sites {
     /// # Errors
     /// `Store`.
     pub async fn end_recovery(&self) -> Result<(), SitesError> {
-        self.propose(Command::EndRecovery).await
+        self.propose(EndRecovery).await
     }
 }

@@ -5,8 +5,8 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use mucura_metadata as metadata;
 use mucura_metadata::{
-    BucketChange, Command, PeerRecord, Rejection, Replication, WritingSites, bucket_by_id, is_handed_over,
-    last_directory_change, peers,
+    BucketChange, ChangeBucket, PeerRecord, Rejection, Replication, WritingSites, bucket_by_id,
+    is_handed_over, last_directory_change, peers,
 };
 use mucura_store::StoreError;
 use mucura_types::{BucketId, NodeId, SiteId};
@@ -114,7 +114,7 @@ impl Sites {
 
     pub(crate) async fn change_sharing(&self, bucket: BucketId, new: Replication) -> Result<(), SitesError> {
         let change = BucketChange::Replication(new);
-        self.propose(Command::ChangeBucket { bucket, change }).await
+        self.propose(ChangeBucket { bucket, change }).await
     }
 
     /// Waits until all sites have what these wrote to a bucket that takes no more writes there.

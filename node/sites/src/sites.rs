@@ -9,7 +9,7 @@ use mucura_consensus::Consensus;
 use mucura_mesh::{Mesh, SocketFactory};
 use mucura_metadata as metadata;
 use mucura_metadata::{
-    COUNTED_CHANGES_MAX, Command, ConflictVersion, ExecuteError, Lag, LinkEnd, PeerRecord, Rejection,
+    COUNTED_CHANGES_MAX, ClosePeer, ConflictVersion, ExecuteError, Lag, LinkEnd, PeerRecord, Rejection,
     VersionPlace, View, conflicts, exchange, followed_directory, lag, nodes, peers, shared_with, site,
 };
 use mucura_runtime::{AnyResult, Runtime, Typed};
@@ -190,7 +190,7 @@ impl Sites {
             let known = self.read(peers).await?;
             let (site, peer) = find(&known, wanted)?;
             let end = if is_forced { LinkEnd::Forced } else { LinkEnd::InOrder };
-            self.propose(Command::ClosePeer { site, end }).await?;
+            self.propose(ClosePeer { site, end }).await?;
             tracing::info!(%site, name = peer.name, "the link with another site was ended");
             Ok((site, peer.name.clone()))
         })

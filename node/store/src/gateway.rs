@@ -3,9 +3,12 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use futures_util::future::BoxFuture;
+use futures_util::future::{BoxFuture, FutureExt, Map};
 use mucura_consensus::{Consensus, ConsensusError};
-use mucura_metadata::{Command, Envelope, Origin, Outcome, Rejection, Reply, SEQUENCE_WINDOW};
+use mucura_metadata::{
+    Command, EndSession, Envelope, OpenSession, Origin, Outcome, Rejection, Reply, ReplyType,
+    SEQUENCE_WINDOW, TypedCommand,
+};
 use mucura_runtime::Entropy;
 use mucura_types::{NodeId, SessionId, Timestamp, WriteId};
 use tokio::sync::Semaphore;
@@ -18,6 +21,16 @@ use crate::site::room::MetadataRoom;
 /// [`SEQUENCE_WINDOW`] newer commands have come. This is well below it, so that a command that is sent again
 /// finds its own result.
 const IN_FLIGHT_MAX: u64 = SEQUENCE_WINDOW / 2;
+
+/// The reply to a command in its wire form. Code that waits for it is compiled once for all commands.
+pub(crate) type UntypedReply<'a> = BoxFuture<'a, Result<Reply, StoreError>>;
+
+/// The reply to a command whose reply type is `R`.
+pub type PendingReply<'a, R> = Map<UntypedReply<'a>, fn(Result<Reply, StoreError>) -> Result<R, StoreError>>;
+
+pub(crate) fn typed<R: ReplyType>(reply: UntypedReply<'_>) -> PendingReply<'_, R> {
+    reply.map(|reply| R::from_wire(reply?).map_err(StoreError::internal))
+}
 
 /// Sends commands to the metadata. It opens a session when one is needed and there is none.
 pub(crate) struct Gateway {
@@ -135,35 +148,32 @@ impl Gateway {
                     (nonce, first)
                 }
             };
-            let command = Command::OpenSession { node: self.node, nonce, takes_over };
-            match self.repeatable(command, deadline).await? {
-                Reply::Session(id) => {
-                    *opening = Opening::Idle { first: false };
-                    let session = Arc::new(Session::new(id));
-                    *self.current.lock().unwrap_or_else(PoisonError::into_inner) = Some(session.clone());
-                    Ok(session)
-                }
-                other => Err(StoreError::internal(format!("a session was answered {other:?}"))),
-            }
+            let command = OpenSession { node: self.node, nonce, takes_over };
+            let id = self.repeatable(command, deadline).await?;
+            *opening = Opening::Idle { first: false };
+            let session = Arc::new(Session::new(id));
+            *self.current.lock().unwrap_or_else(PoisonError::into_inner) = Some(session.clone());
+            Ok(session)
         })
     }
 
     /// Carries out a command exactly once. Its origin is the store itself.
-    pub(crate) fn once(
-        &self,
-        command: Command,
-        deadline: Instant,
-    ) -> BoxFuture<'_, Result<Reply, StoreError>> {
+    pub(crate) fn once<C: TypedCommand>(&self, command: C, deadline: Instant) -> PendingReply<'_, C::Reply> {
         self.once_from(Origin::default(), command, deadline)
     }
 
     /// Carries out a command exactly once. Notifications report `origin`, the request that it comes from.
-    pub(crate) fn once_from(
+    pub(crate) fn once_from<C: TypedCommand>(
         &self,
         origin: Origin,
-        command: Command,
+        command: C,
         deadline: Instant,
-    ) -> BoxFuture<'_, Result<Reply, StoreError>> {
+    ) -> PendingReply<'_, C::Reply> {
+        typed(self.send_once(origin, command.into(), deadline))
+    }
+
+    /// The part of [`Gateway::once_from`] that is not generic.
+    pub(crate) fn send_once(&self, origin: Origin, command: Command, deadline: Instant) -> UntypedReply<'_> {
         Box::pin(async move {
             let session = self.session(deadline).await?;
             let _permit = tokio::time::timeout_at(deadline, session.in_flight.acquire())
@@ -184,41 +194,24 @@ impl Gateway {
 
     /// Carries out a command at least once. It must be one that does no harm if it is repeated. Its origin is
     /// the store itself.
-    pub(crate) fn repeatable(
+    pub(crate) fn repeatable<C: TypedCommand>(
         &self,
-        command: Command,
+        command: C,
         deadline: Instant,
-    ) -> BoxFuture<'_, Result<Reply, StoreError>> {
-        self.repeatable_from(Origin::default(), command, deadline)
+    ) -> PendingReply<'_, C::Reply> {
+        typed(self.send(Envelope::repeatable(command), deadline))
     }
 
-    /// Like [`Gateway::repeatable`], for a command that comes from a request, which notifications report as
-    /// `origin`.
-    pub(crate) fn repeatable_from(
-        &self,
-        origin: Origin,
-        command: Command,
-        deadline: Instant,
-    ) -> BoxFuture<'_, Result<Reply, StoreError>> {
-        Box::pin(
-            async move { Ok(self.propose(Envelope::repeatable_from(origin, command), deadline).await??) },
-        )
-    }
-
-    /// Like [`Gateway::repeatable_from`], for a command that is due to time alone. The site refuses it if its
+    /// Like [`Gateway::repeatable`], for a command that is due to time alone. The site refuses it if its
     /// clock is not at `due` yet.
-    pub(crate) fn when_due(
+    pub(crate) fn when_due<C: TypedCommand>(
         &self,
         due: Timestamp,
         origin: Origin,
-        command: Command,
+        command: C,
         deadline: Instant,
-    ) -> BoxFuture<'_, Result<Reply, StoreError>> {
-        Box::pin(async move {
-            Ok(self
-                .propose(Envelope { due, ..Envelope::repeatable_from(origin, command) }, deadline)
-                .await??)
-        })
+    ) -> PendingReply<'_, C::Reply> {
+        typed(self.send(Envelope { due, ..Envelope::repeatable_from(origin, command.into()) }, deadline))
     }
 
     /// Ends the current session, at the end of the process. What was written under it and not committed is
@@ -233,12 +226,16 @@ impl Gateway {
 
     /// Ends a session. No write may be under way in it any more.
     pub(crate) async fn end(&self, session: &Session, deadline: Instant) -> Result<(), StoreError> {
-        self.repeatable(Command::EndSession { session: session.id }, deadline).await.map(|_| ())
+        self.repeatable(EndSession { session: session.id }, deadline).await
     }
 
     /// Has new writes begin in another session. Those that are under way in this one go on.
     pub(crate) fn retire(&self, session: &Arc<Session>) {
         self.forget(session);
+    }
+
+    fn send(&self, envelope: Envelope, deadline: Instant) -> UntypedReply<'_> {
+        Box::pin(async move { Ok(self.propose(envelope, deadline).await??) })
     }
 
     fn propose(&self, envelope: Envelope, deadline: Instant) -> BoxFuture<'_, Result<Outcome, StoreError>> {

@@ -1,4 +1,4 @@
-//! Holds the messages between nodes to what version 1 wrote, so that nodes of two versions understand each other.
+//! Holds messages and records to what version 1 wrote, so that nodes of two versions understand each other.
 //!
 //! Each line of a file in `v1/` has a type, bytes that version 1 encoded, and what they meant. Today's program must read the
 //! same from them, and write the same bytes. With `MUCURA_RECORD=1`, examples of new types and variants are appended. The bytes
@@ -34,18 +34,58 @@ macro_rules! replay {
 
 /// Panics if a type has no examples, or if one of them is read or written otherwise than it was recorded.
 pub fn replay_type<T: Serialize + DeserializeOwned + Debug>(file: &str, name: &str, encoding: Encoding) {
-    let path = format!("{}/v1/{file}.txt", env!("CARGO_MANIFEST_DIR"));
     let name: String = name.split_whitespace().collect();
+    replay_with::<T>(file, &name, &|bytes| encoding.decode(bytes), &|value| encoding.encode(value));
+}
+
+/// Like [`replay_type`], for a type that has an encoding of its own.
+pub fn replay_with<T: Serialize + DeserializeOwned + Debug>(
+    file: &str,
+    name: &str,
+    decode: &dyn Fn(&[u8]) -> Option<T>,
+    encode: &dyn Fn(&T) -> Vec<u8>,
+) {
+    let path = format!("{}/v1/{file}.txt", env!("CARGO_MANIFEST_DIR"));
     if std::env::var_os("MUCURA_RECORD").is_some() {
-        record::<T>(&path, &name, encoding);
+        record(&path, name, decode, encode);
     }
-    let examples = examples(&path, &name);
+    let examples = examples(&path, name);
     assert!(!examples.is_empty(), "{name} has no examples: run this test once with MUCURA_RECORD=1");
     for (bytes, meaning) in examples {
-        let read: T = encoding.decode(&bytes).unwrap_or_else(|| panic!("cannot be read any more: {meaning}"));
-        assert_eq!(format!("{read:?}"), meaning, "the bytes of version 1 mean something else now");
-        assert_eq!(encoding.encode(&read), bytes, "version 1 would misread {meaning}");
+        let read = decode(&bytes).unwrap_or_else(|| panic!("cannot be read any more: {meaning}"));
+        let (now, then) = (without_wrappers(&format!("{read:?}")), without_wrappers(&meaning));
+        assert_eq!(now, then, "the bytes of version 1 mean something else now");
+        assert_eq!(encode(&read), bytes, "version 1 would misread {meaning}");
     }
+}
+
+/// Shortens `Name(Name { .. })` to `Name { .. }`: a variant that wraps a struct of its own name adds no
+/// meaning.
+fn without_wrappers(meaning: &str) -> String {
+    let mut short = String::new();
+    // For each open parenthesis, whether it is left out.
+    let mut open = Vec::new();
+    let (mut in_text, mut escaped) = (false, false);
+    for (at, letter) in meaning.char_indices() {
+        match letter {
+            _ if escaped => escaped = false,
+            '\\' => escaped = true,
+            '"' => in_text = !in_text,
+            '(' if !in_text => {
+                let before = short.trim_end_matches(char::is_alphanumeric).len();
+                let wraps = meaning[at + 1..].starts_with(&format!("{} {{", &short[before..]));
+                open.push(wraps);
+                if wraps {
+                    short.truncate(before);
+                    continue;
+                }
+            }
+            ')' if !in_text && open.pop() == Some(true) => continue,
+            _ => {}
+        }
+        short.push(letter);
+    }
+    short
 }
 
 fn examples(path: &str, name: &str) -> Vec<(Vec<u8>, String)> {
@@ -56,7 +96,12 @@ fn examples(path: &str, name: &str) -> Vec<(Vec<u8>, String)> {
 }
 
 /// Decodes mutations of earlier finds, as a fuzzer does, and keeps each value that shows a variant or field not seen before.
-fn record<T: Serialize + DeserializeOwned + Debug>(path: &str, name: &str, encoding: Encoding) {
+fn record<T: Serialize + DeserializeOwned + Debug>(
+    path: &str,
+    name: &str,
+    decode: &dyn Fn(&[u8]) -> Option<T>,
+    encode: &dyn Fn(&T) -> Vec<u8>,
+) {
     let mut file = std::fs::OpenOptions::new().create(true).append(true).open(path).unwrap();
     let mut seen: BTreeSet<String> =
         examples(path, name).iter().flat_map(|(_, meaning)| names(meaning)).collect();
@@ -68,11 +113,14 @@ fn record<T: Serialize + DeserializeOwned + Debug>(path: &str, name: &str, encod
         input.push(random.random_range(0..first));
         input.extend((0..400).map(|_| random.random_range(0..later)));
         let Ok(value) = postcard::from_bytes::<T>(&input) else { continue };
+        // An older version of a record does not hold every value.
+        let bytes = encode(&value);
+        let Some(value) = decode(&bytes) else { continue };
         let meaning = format!("{value:?}");
         if meaning.len() < 3000 && !names(&meaning).is_subset(&seen) {
             seen.extend(names(&meaning));
             finds.push(Encoding::Postcard.encode(&value));
-            writeln!(file, "{name}\t{}\t{meaning}", hex::encode(encoding.encode(&value))).unwrap();
+            writeln!(file, "{name}\t{}\t{meaning}", hex::encode(bytes)).unwrap();
         }
     }
 }

@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use mucura_metadata::{
-    Command, CreateUser, Envelope, NewBucket, NewKey, NodeRecord, Outcome, Reply, SiteSeed, bucket,
+    Command, CreateBucket, CreateUser, Envelope, InitSite, NewBucket, NewKey, NodeRecord, OpenSession,
+    Outcome, Reply, SiteSeed, bucket,
 };
 use mucura_runtime::{Runtime, Simulated, Unsynced};
 use mucura_types::{NodeId, SessionId, SiteId, UserId};
@@ -18,6 +19,8 @@ use super::shortage::ShortDisk;
 use crate::{Consensus, ConsensusConfig, LogIndex, StoreKind};
 
 pub(crate) const LONG: Duration = Duration::from_secs(60);
+/// How many nodes the site of a cluster has registered, whether they run or not.
+pub(crate) const FOUNDERS: u64 = 9;
 
 /// A machine that a node runs on.
 pub(crate) enum Machine {
@@ -133,7 +136,7 @@ impl Cluster {
             name: "lyon".into(),
             ca_certificate: "none".into(),
             sealed_secrets: Bytes::new(),
-            nodes: (1..=9).map(record).collect(),
+            nodes: (1..=FOUNDERS).map(record).collect(),
         };
         let key = NewKey { access_key: "key".into(), sealed_secret: Bytes::new() };
         let user = CreateUser {
@@ -142,10 +145,7 @@ impl Cluster {
             email: "u@example.org".into(),
             key,
         };
-        let commands = vec![
-            Envelope::repeatable(Command::InitSite(seed)),
-            Envelope::repeatable(Command::CreateUser(user)),
-        ];
+        let commands = vec![Envelope::repeatable(InitSite(seed)), Envelope::repeatable(user)];
         let outcomes = self.node(1).propose(commands, LONG).await.unwrap().outcomes;
         let Ok(Reply::User(user)) = outcomes[1] else { panic!("{outcomes:?}") };
         self.user = user;
@@ -227,17 +227,17 @@ impl Cluster {
     }
 
     pub(crate) fn create_bucket(&self, session: SessionId, sequence: u64, name: &str) -> Envelope {
-        let command = Command::CreateBucket {
+        let command = Command::from(CreateBucket {
             name: name.into(),
             owner: self.user,
             limit: u32::MAX,
             settings: NewBucket::default(),
-        };
+        });
         Envelope { session, sequence, ..Envelope::repeatable(command) }
     }
 
     pub(crate) async fn open_session(&self, through: u64) -> SessionId {
-        let command = Command::OpenSession { node: NodeId(through), nonce: [7; 16], takes_over: false };
+        let command = Command::from(OpenSession { node: NodeId(through), nonce: [7; 16], takes_over: false });
         let proposed = self.node(through).propose(vec![Envelope::repeatable(command)], LONG).await.unwrap();
         let Ok(Reply::Session(session)) = proposed.outcomes[0] else { panic!("{proposed:?}") };
         session

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mucura_metadata::{Command, Envelope, Rejection, Reply};
+use mucura_metadata::{Command, Envelope, OpenSession, Rejection, Reply};
 use mucura_runtime::Unsynced;
 use mucura_types::{NodeId, SessionId};
 
@@ -29,7 +29,7 @@ async fn a_node_cannot_speak_for_another() {
     cluster.begin().await;
     let sender = 1 + cluster.leader().await % 3;
     let propose = async |node| {
-        let command = Command::OpenSession { node: NodeId(node), nonce: [9; 16], takes_over: true };
+        let command = Command::from(OpenSession { node: NodeId(node), nonce: [9; 16], takes_over: true });
         cluster.node(sender).propose(vec![Envelope::repeatable(command)], Duration::from_secs(2)).await
     };
     assert!(matches!(propose(sender).await.unwrap().outcomes[..], [Ok(Reply::Session(_))]));

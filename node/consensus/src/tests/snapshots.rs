@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use mucura_metadata::{Batch, ClockReading, Command, CreateUser, Envelope, NewKey, WriteSet};
+use mucura_metadata::{Batch, ClockReading, Command, CreateUser, DeleteKey, Envelope, NewKey, WriteSet};
 use mucura_runtime::{Runtime, Unsynced};
 use mucura_types::{GroupId, Timestamp, UserId};
 use openraft::EntryPayload;
@@ -28,13 +28,13 @@ pub(super) fn entry(index: u64, users: &[(u8, bool)]) -> Entry {
         let key = NewKey { access_key: format!("key-{user}"), sealed_secret: Bytes::from(vec![*user; 1000]) };
         let name = format!("user-{user}");
         Envelope::repeatable(match create {
-            true => Command::CreateUser(CreateUser {
+            true => Command::from(CreateUser {
                 id: UserId(u64::from(*user)),
                 name,
                 email: "e@example.org".into(),
                 key,
             }),
-            false => Command::DeleteKey { access_key: key.access_key },
+            false => Command::from(DeleteKey { access_key: key.access_key }),
         })
     });
     let batch = Batch { clock: ClockReading::agreed(Timestamp(index)), commands: commands.collect() };

@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use mucura_consensus::{Consensus, LogIndex};
 use mucura_mesh::{BoxFuture, JoinHandler, JoinToken, Refusal, identity};
-use mucura_metadata::{Command, Envelope, ExecuteError, Reply, View, nodes, removed_nodes};
+use mucura_metadata::{AddNode, ExecuteError, View, nodes, removed_nodes};
 use mucura_runtime::Runtime;
 use mucura_store::{Store, StoreError};
 use mucura_types::{NodeId, StoreId};
@@ -161,12 +161,8 @@ impl Doorkeeper {
 
     /// Adds the machine to the site. Returns its number, and the index of the log entry that added it.
     async fn add_node(&self, node: KnownNode) -> Result<(NodeId, LogIndex), MemberError> {
-        let command = Envelope::repeatable(Command::AddNode { node });
-        let proposed = self.consensus.propose(vec![command], PROPOSE).await?;
-        match proposed.outcomes.into_iter().next().transpose()? {
-            Some(Reply::Node(node)) => Ok((node, proposed.index)),
-            other => Err(refused(&format!("the site answered oddly: {other:?}"))),
-        }
+        let (index, outcome) = self.consensus.propose_one(AddNode { node }, PROPOSE).await?;
+        Ok((outcome?, index))
     }
 }
 

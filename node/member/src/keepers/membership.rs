@@ -9,7 +9,7 @@ use bytes::Bytes;
 use futures_util::future::join_all;
 use mucura_consensus::Consensus;
 use mucura_mesh::{Mesh, Strangers};
-use mucura_metadata::{Command, Envelope, ExecuteError, View, drives, nodes, removed_nodes};
+use mucura_metadata::{Envelope, ExecuteError, ReportNode, View, drives, nodes, removed_nodes};
 use mucura_runtime::Runtime;
 use mucura_store::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 use mucura_types::NodeId;
@@ -132,7 +132,7 @@ impl MembershipKeeper {
     }
 
     async fn report(&self) -> Result<(), StepFailed> {
-        let command = Command::ReportNode { id: self.membership.node, node: self.own.clone() };
+        let command = ReportNode { id: self.membership.node, node: self.own.clone() };
         let proposed = self.consensus.propose(vec![Envelope::repeatable(command)], PROPOSE).await;
         let outcomes = proposed.map_err(StepFailed::new)?.outcomes;
         for rejection in outcomes.into_iter().filter_map(Result::err) {

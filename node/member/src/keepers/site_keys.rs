@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mucura_metadata::{Command, Envelope, NewSiteKey, SharedKeysRecord};
+use mucura_metadata::{NewSiteKey, SharedKeysRecord, UseSiteKey};
 use mucura_store::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
 use crate::site_keys::{OwnSiteKeys, has_key};
@@ -46,9 +46,9 @@ impl SiteKeysKeeper {
         if !known.values().all(|keys| has_key(keys.as_ref(), &new)) {
             return Ok(());
         }
-        let command = Envelope::repeatable(Command::UseSiteKey(new.clone()));
-        let proposed = self.0.consensus.propose(vec![command], PROPOSE).await.map_err(StepFailed::new)?;
-        proposed.outcomes.into_iter().collect::<Result<Vec<_>, _>>().map_err(StepFailed::new)?;
+        let command = UseSiteKey(new.clone());
+        let (_, outcome) = self.0.consensus.propose_one(command, PROPOSE).await.map_err(StepFailed::new)?;
+        outcome.map_err(StepFailed::new)?;
         tracing::info!(number = new.number, "all nodes have the new site key; it is used from now on");
         Ok(())
     }

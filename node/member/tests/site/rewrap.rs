@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mucura_metadata::{Command, WriteCondition};
+use mucura_metadata::{NoteProgress, WriteCondition};
 use mucura_store::encryption::{KeyId, KeyRing};
 use mucura_store::{SealWith, StoreError};
 use tokio::time::timeout;
@@ -48,7 +48,7 @@ async fn a_leader_with_another_active_key_wraps_nothing_and_does_not_call_that_t
 #[tokio::test(flavor = "multi_thread")]
 async fn a_run_whose_progress_cannot_be_read_is_reported_and_a_new_order_takes_its_place() {
     let site = Site::start(1, 1).await;
-    let damaged = Command::NoteProgress { work: "rewrap".to_owned(), place: vec![0xff; 9].into() };
+    let damaged = NoteProgress { work: "rewrap".to_owned(), place: vec![0xff; 9].into() };
     site.propose(0, damaged).await;
     let last_failure = || {
         let work = site.store(0).own_works().into_iter().find(|work| work.name == "rewrap");

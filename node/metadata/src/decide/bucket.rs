@@ -3,7 +3,6 @@
 use bytes::Bytes;
 use mucura_types::{BucketId, GRANTS_MAX, SiteId, UserId};
 
-use crate::codec::encode;
 use crate::command::{BucketChange, NewBucket};
 use crate::decide::garbage::{discard, discard_upload};
 use crate::decide::{Decided, Refused, check_text, next_number};
@@ -16,7 +15,7 @@ use crate::record::{
     Acl, BucketDocument, BucketRecord, Garbage, GarbageClass, Grantee, ObjectLock, Origin, Ownership,
     Replication, SITES_MAX, Scope, ScopeRecord, Versioning, WritingSites,
 };
-use crate::reply::{MalformedCommand, Rejection, Reply};
+use crate::reply::{MalformedCommand, Rejection};
 use crate::site_clock::Stamps;
 
 /// The most uploads under way that a deletion of their bucket aborts.
@@ -24,14 +23,14 @@ const UPLOADS_ABORTED_MAX: usize = 1000;
 /// The longest document, bytes: a lifecycle of a thousand rules.
 const DOCUMENT_BYTES_MAX: usize = 240 << 10;
 
-pub(super) fn create(
+pub(crate) fn create(
     name: &str,
     owner: UserId,
     limit: u32,
     settings: &NewBucket,
     stamps: &Stamps,
     rows: &Overlay<'_>,
-) -> Decided {
+) -> Decided<BucketId> {
     check_text(name)?;
     check_acl(settings.acl.as_ref(), settings.ownership)?;
     // Users whose id has no site are predefined: every site has them, and they have no rows.
@@ -66,10 +65,10 @@ pub(super) fn create(
         set_document(&mut record, BucketDocument::Tagging, Some(tags), rows)?;
     }
     rows.create_bucket(name, &record);
-    Ok(Reply::Bucket(id))
+    Ok(id)
 }
 
-pub(super) fn delete(name: &str, id: BucketId, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn delete(name: &str, id: BucketId, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
     let Some(bucket) = query::bucket(rows, name)?.filter(|b| b.id == id) else {
         return Err(Rejection::NoSuchBucket.into());
     };
@@ -94,7 +93,7 @@ pub(super) fn delete(name: &str, id: BucketId, stamps: &mut Stamps, rows: &Overl
         discard_upload(upload.id, stamps, rows);
     }
     remove(name, &bucket, stamps, rows)?;
-    Ok(Reply::Done)
+    Ok(())
 }
 
 /// Removes a bucket with its settings. What other sites know of it is removed later, step by step.
@@ -111,7 +110,7 @@ pub(super) fn remove(
     rows.remove_bucket(name, bucket);
     if bucket.replication.is_some() {
         let record = ScopeRecord { is_leftover: true, ..ScopeRecord::default() };
-        rows.put(keys::scope(Scope::Bucket(bucket.id)), encode(&record));
+        rows.put(keys::scope(Scope::Bucket(bucket.id)), &record);
         discard(GarbageClass::AtOnce, Garbage::Bucket(bucket.id), stamps, rows);
     }
     Ok(())
@@ -127,7 +126,7 @@ fn check_home(bucket: &BucketRecord, stamps: &Stamps, rows: &Overlay<'_>) -> Res
     }
 }
 
-pub(super) fn change(
+pub(crate) fn change(
     id: BucketId,
     change: &BucketChange,
     origin: &Origin,
@@ -208,7 +207,7 @@ pub(super) fn change(
         }
     }
     rows.put_bucket(&name, &bucket);
-    Ok(Reply::Done)
+    Ok(())
 }
 
 fn check_replication(new: &Replication, site: SiteId) -> Result<(), Rejection> {

@@ -2,19 +2,18 @@
 
 use mucura_types::{ChunkId, DriveId, StoreId, TableId};
 
-use crate::codec::encode;
 use crate::decide::Decided;
 use crate::keys;
 use crate::overlay::Overlay;
 use crate::query;
 use crate::record::ChunkRecord;
-use crate::reply::{MalformedCommand, Rejection, Reply};
+use crate::reply::{MalformedCommand, Rejection};
 
 /// The most chunks that one command moves to another table.
 pub const MOVED_CHUNKS_MAX: usize = 256;
 
 /// Places chunks by another table of their profile.
-pub(super) fn move_to_table(chunks: &[ChunkId], to: TableId, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn move_to_table(chunks: &[ChunkId], to: TableId, rows: &Overlay<'_>) -> Decided {
     if chunks.len() > MOVED_CHUNKS_MAX {
         return Err(Rejection::Malformed(MalformedCommand::TooManyChunks).into());
     }
@@ -31,19 +30,19 @@ pub(super) fn move_to_table(chunks: &[ChunkId], to: TableId, rows: &Overlay<'_>)
         let before = tables.get(&record.table).map_or(&[][..], |table| table.drives(chunk));
         put(chunk, &record.placed_by(table, chunk, before, |drive| drives.contains_key(&drive)), rows);
     }
-    Ok(Reply::Done)
+    Ok(())
 }
 
 /// Writes the record of a chunk, and lists the chunk among those at risk if it has exceptions.
 pub(super) fn put(chunk: ChunkId, record: &ChunkRecord, rows: &Overlay<'_>) {
-    rows.put(keys::chunk(chunk), encode(record));
+    rows.put(keys::chunk(chunk), record);
     match record.exceptions.is_empty() {
         true => rows.delete(keys::chunk_at_risk(chunk)),
-        false => rows.put(keys::chunk_at_risk(chunk), Vec::new()),
+        false => rows.put_empty(keys::chunk_at_risk(chunk)),
     }
 }
 
-pub(super) fn shard_home(
+pub(crate) fn shard_home(
     chunk: ChunkId,
     position: u8,
     drive: DriveId,
@@ -66,5 +65,5 @@ pub(super) fn shard_home(
     if record.exceptions.len() != before {
         put(chunk, &record, rows);
     }
-    Ok(Reply::Done)
+    Ok(())
 }

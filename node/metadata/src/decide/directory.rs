@@ -8,7 +8,6 @@ use std::collections::BTreeSet;
 use mucura_types::{BucketId, SiteId, Timestamp, UserId};
 
 use crate::changes;
-use crate::codec::encode;
 use crate::command::{DirectoryRange, TakeDirectory};
 use crate::decide::{Decided, Refused, bucket, feed, users};
 use crate::execute::ExecuteError;
@@ -16,13 +15,13 @@ use crate::keys;
 use crate::overlay::Overlay;
 use crate::query;
 use crate::record::{
-    BucketDocument, BucketRecord, DirectoryItem, FollowedDirectory, NamedBucket, Scope, ScopeRecord,
-    SentItem, UserRecord,
+    BucketDocument, BucketRecord, DirectoryItem, FollowedDirectory, LostSites, NamedBucket, Scope,
+    ScopeRecord, SentItem, UserRecord,
 };
-use crate::reply::{Rejection, Reply};
+use crate::reply::Rejection;
 use crate::site_clock::Stamps;
 
-pub(super) fn take(take: &TakeDirectory, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn take(take: &TakeDirectory, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
     let TakeDirectory { from, changes, acknowledged } = take;
     if !query::peers(rows)?.contains_key(from) {
         return Err(Rejection::NoSuchPeer.into());
@@ -32,7 +31,7 @@ pub(super) fn take(take: &TakeDirectory, stamps: &mut Stamps, rows: &Overlay<'_>
         None => {}
         // It came back, and has not taken over yet how this site managed its users meanwhile.
         Some(false) => return Err(Rejection::OutOfTurn.into()),
-        Some(true) => rows.put(keys::LOST_SITES, encode(&lost)),
+        Some(true) => rows.put(keys::LOST_SITES, &LostSites(lost)),
     }
     let followed = query::followed_directory(rows, *from)?;
     let follows_on = match (&followed, &changes.range) {
@@ -63,13 +62,13 @@ pub(super) fn take(take: &TakeDirectory, stamps: &mut Stamps, rows: &Overlay<'_>
     }
     let next = changes.range.as_ref().and_then(|range| range.end.clone());
     let record = FollowedDirectory { through: changes.through, next };
-    rows.put(keys::followed_directory(*from), encode(&record));
+    rows.put(keys::followed_directory(*from), &record);
     if let Some(through) = acknowledged {
         feed::acknowledge_directory(*from, *through, stamps, rows)?;
     }
     // Each site tells its own directory, so that no other hears of this from here.
     changes::forget(stamps.site(), rows);
-    Ok(Reply::Done)
+    Ok(())
 }
 
 /// Removes what another site had in a range and has no more.
@@ -247,7 +246,7 @@ fn replace_bucket(
             let name = free_name(&named.name, from, |name| Ok(query::bucket(rows, name)?.is_none()))?;
             rows.create_bucket(&name, &BucketRecord { documents: Vec::new(), ..named.record.clone() });
             let record = ScopeRecord { lost_through: stamps.clock().sequence, ..ScopeRecord::default() };
-            rows.put(keys::scope(Scope::Bucket(id)), encode(&record));
+            rows.put(keys::scope(Scope::Bucket(id)), &record);
         }
         (None, Some((name, before))) => bucket::remove(&name, &before, stamps, rows)?,
         (None, None) => {}

@@ -7,14 +7,14 @@ use std::collections::BTreeMap;
 
 use mucura_types::UserId;
 
-use crate::codec::encode;
 use crate::decide::Decided;
 use crate::execute::ExecuteError;
 use crate::keys;
 use crate::overlay::Overlay;
 use crate::query;
-use crate::record::{Event, EventTarget, OtherUsers, QueueRecord, TargetUsers};
-use crate::reply::{MalformedCommand, Rejection, Reply};
+use crate::record::{Event, EventTarget, OtherUsers, QueueOfUser, QueueRecord, TargetUsers, WaitingEvents};
+use crate::reply::{MalformedCommand, Rejection};
+use crate::reply_type::Completion;
 use crate::site_clock::Stamps;
 
 /// How many events may wait in a queue before some are lost.
@@ -35,14 +35,14 @@ pub(super) fn append(target: &EventTarget, event: &Event, rows: &Overlay<'_>) ->
     let bucket = event.bucket();
     if queue.waiting() >= EVENTS_MAX && !make_room(target, bucket, &mut queue, rows)? {
         queue.lost += 1;
-        rows.put(keys::queue(target), encode(&queue));
+        rows.put(keys::queue(target), &queue);
         return Ok(());
     }
-    rows.put(keys::event(target, queue.next), encode(event));
+    rows.put(keys::event(target, queue.next), event);
     queue.next += 1;
-    rows.put(keys::queue(target), encode(&queue));
+    rows.put(keys::queue(target), &queue);
     let waiting = query::waiting_of_bucket(rows, target, bucket)?;
-    rows.put(keys::waiting_of_bucket(target, bucket), encode(&(waiting + 1)));
+    rows.put(keys::waiting_of_bucket(target, bucket), &WaitingEvents(waiting + 1));
     Ok(())
 }
 
@@ -93,7 +93,7 @@ fn remove_first(
         let key = keys::waiting_of_bucket(target, &bucket);
         match query::waiting_of_bucket(rows, target, &bucket)?.saturating_sub(count) {
             0 => rows.delete(key),
-            left => rows.put(key, encode(&left)),
+            left => rows.put(key, &WaitingEvents(left)),
         }
     }
     queue.first = end;
@@ -110,12 +110,12 @@ pub(super) fn join(
     let mut queue = match query::queue(rows, target)? {
         Some(queue) => queue,
         None => {
-            rows.put(keys::queue_of_user(owner, target.name()), encode(&()));
+            rows.put(keys::queue_of_user(owner, target.name()), &QueueOfUser);
             new_queue(target, &TargetUsers { owner, others: OtherUsers::Only(Vec::new()) }, stamps, rows)
         }
     };
     queue.buckets += 1;
-    rows.put(keys::queue(target), encode(&queue));
+    rows.put(keys::queue(target), &queue);
     Ok(())
 }
 
@@ -136,8 +136,8 @@ pub(super) fn new_queue(
 ) -> QueueRecord {
     let number = stamps.next_change();
     let queue = QueueRecord { first: number, next: number, lost: 0, buckets: 0 };
-    rows.put(keys::queue(target), encode(&queue));
-    rows.put(keys::target_users(target), encode(users));
+    rows.put(keys::queue(target), &queue);
+    rows.put(keys::target_users(target), users);
     queue
 }
 
@@ -146,7 +146,7 @@ pub(super) fn new_queue(
 fn put_queue(target: &EventTarget, queue: QueueRecord, rows: &Overlay<'_>) -> Result<(), ExecuteError> {
     let needed = queue.buckets > 0 || queue.waiting() > 0 || matches!(target, EventTarget::Webhook(_));
     match needed {
-        true => rows.put(keys::queue(target), encode(&queue)),
+        true => rows.put(keys::queue(target), &queue),
         false => remove_queue(target, rows)?,
     }
     Ok(())
@@ -163,22 +163,22 @@ pub(super) fn remove_queue(target: &EventTarget, rows: &Overlay<'_>) -> Result<(
 }
 
 /// Drops the events of a queue up to the number `through`, some with each command.
-pub(super) fn drop_events(target: &EventTarget, through: u64, rows: &Overlay<'_>) -> Decided {
-    let Some(mut queue) = query::queue(rows, target)? else { return Ok(Reply::Done) };
+pub(crate) fn drop_events(target: &EventTarget, through: u64, rows: &Overlay<'_>) -> Decided<Completion> {
+    let Some(mut queue) = query::queue(rows, target)? else { return Ok(Completion::Done) };
     let end = queue.next.min(through.saturating_add(1)).max(queue.first);
     let reached = end.min(queue.first + STEP);
     let count = reached - queue.first;
     remove_first(target, &mut queue, count, rows)?;
     put_queue(target, queue, rows)?;
-    Ok(if reached == end { Reply::Done } else { Reply::More })
+    Ok(if reached == end { Completion::Done } else { Completion::More })
 }
 
 /// Replaces the list of users besides the owner whose buckets may send events to a target.
-pub(super) fn set_other_users(target: &EventTarget, others: &OtherUsers, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn set_other_users(target: &EventTarget, others: &OtherUsers, rows: &Overlay<'_>) -> Decided {
     check_others(others)?;
     let Some(users) = query::target_users(rows, target)? else { return Err(Rejection::NoSuchTarget.into()) };
-    rows.put(keys::target_users(target), encode(&TargetUsers { others: others.clone(), ..users }));
-    Ok(Reply::Done)
+    rows.put(keys::target_users(target), &TargetUsers { others: others.clone(), ..users });
+    Ok(())
 }
 
 /// Limits the number of users that are listed for a target.

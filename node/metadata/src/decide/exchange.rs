@@ -2,14 +2,13 @@
 
 use mucura_types::{BucketId, SiteId, Timestamp};
 
-use crate::codec::encode;
 use crate::decide::{Decided, Refused};
 use crate::execute::ExecuteError;
 use crate::keys;
 use crate::overlay::Overlay;
 use crate::query;
 use crate::record::{Brake, ExchangeRecord, Exchanged, ReturnReport, Scope};
-use crate::reply::{Rejection, Reply};
+use crate::reply::Rejection;
 use crate::site_clock::Stamps;
 use crate::view::View;
 
@@ -32,13 +31,13 @@ pub(super) fn add(
         let mut record = query::exchange(rows, from)?;
         record.taken.add(taken);
         record.taken.conflicts = record.taken.conflicts.saturating_add_signed(conflicts);
-        rows.put(keys::exchange(from), encode(&record));
+        rows.put(keys::exchange(from), &record);
     }
     Ok(())
 }
 
 /// Notes that this site and another have all changes of each other. `given` is what the other one has taken so far.
-pub(super) fn note_in_step(
+pub(crate) fn note_in_step(
     site: SiteId,
     given: Exchanged,
     was_away: bool,
@@ -61,11 +60,11 @@ pub(super) fn note_in_step(
         for old in reports.iter().take((reports.len() + 1).saturating_sub(REPORTS_MAX)) {
             rows.delete(keys::return_report(old.until, old.site));
         }
-        rows.put(keys::return_report(now, site), encode(&report));
+        rows.put(keys::return_report(now, site), &report);
     }
     let record = ExchangeRecord { in_step: now, taken_then: record.taken, given_then: given, ..record };
-    rows.put(keys::exchange(site), encode(&record));
-    Ok(Reply::Done)
+    rows.put(keys::exchange(site), &record);
+    Ok(())
 }
 
 impl Brake {
@@ -86,22 +85,22 @@ impl Brake {
 }
 
 /// Has the changes that another site makes in a bucket wait until an operator has looked.
-pub(super) fn hold(bucket: BucketId, from: SiteId, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn hold(bucket: BucketId, from: SiteId, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
     if !query::is_shared(rows, bucket, from)? {
         return Err(Rejection::NotShared.into());
     }
     let scope = Scope::Bucket(bucket);
     let mut record = query::scope(rows, scope)?;
     record.brake.held.entry(from).or_insert_with(|| stamps.timestamp());
-    rows.put(keys::scope(scope), encode(&record));
-    Ok(Reply::Done)
+    rows.put(keys::scope(scope), &record);
+    Ok(())
 }
 
 /// Lets the changes of all other sites in a bucket pass until a time, however much they delete.
-pub(super) fn release(bucket: BucketId, until: Timestamp, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn release(bucket: BucketId, until: Timestamp, rows: &Overlay<'_>) -> Decided {
     let scope = Scope::Bucket(bucket);
     let mut record = query::scope(rows, scope)?;
     record.brake = Brake { released_until: until, ..Brake::default() };
-    rows.put(keys::scope(scope), encode(&record));
-    Ok(Reply::Done)
+    rows.put(keys::scope(scope), &record);
+    Ok(())
 }

@@ -2,14 +2,13 @@
 
 use mucura_types::{BucketId, SiteId};
 
-use crate::codec::encode;
 use crate::decide::Decided;
 use crate::execute::ExecuteError;
 use crate::keys;
 use crate::overlay::Overlay;
 use crate::query;
 use crate::record::{Replication, Scope, ScopeRecord};
-use crate::reply::Reply;
+use crate::reply_type::Completion;
 use crate::site_clock::Stamps;
 
 /// The most rows of the feed that one command removes.
@@ -40,7 +39,7 @@ pub(super) fn change_sites(
         // What is here by now is all that there is.
         record.found_all(stamps);
     }
-    rows.put(keys::scope(scope), encode(&record));
+    rows.put(keys::scope(scope), &record);
     Ok(())
 }
 
@@ -54,22 +53,22 @@ pub(super) fn acknowledge_directory(
     let scope = Scope::Directory;
     let mut known = query::acknowledged(rows, scope, peer)?;
     known.context.raise(stamps.site(), through);
-    rows.put(keys::acknowledged(scope, peer), encode(&known));
+    rows.put(keys::acknowledged(scope, peer), &known);
     let mut record = query::scope(rows, scope)?;
     if trim(scope, &mut record, query::peers(rows)?.into_keys(), stamps, rows)? {
-        rows.put(keys::scope(scope), encode(&record));
+        rows.put(keys::scope(scope), &record);
     }
     Ok(())
 }
 
 /// Removes the oldest rows of a feed that has become too long.
-pub(super) fn trim_feed(scope: Scope, through: u64, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn trim_feed(scope: Scope, through: u64, rows: &Overlay<'_>) -> Decided<Completion> {
     let mut record = query::scope(rows, scope)?;
     if !trim_through(scope, &mut record, through, rows)? {
-        return Ok(Reply::Done);
+        return Ok(Completion::Done);
     }
-    rows.put(keys::scope(scope), encode(&record));
-    Ok(if record.trimmed < through { Reply::More } else { Reply::Done })
+    rows.put(keys::scope(scope), &record);
+    Ok(if record.trimmed < through { Completion::More } else { Completion::Done })
 }
 
 /// Removes the rows of a feed that all other sites have taken. Tells whether there were any.

@@ -4,14 +4,13 @@ use std::ops::ControlFlow;
 
 use mucura_types::{BucketId, WriteId};
 
-use crate::codec::encode;
 use crate::decide::{Decided, directory, missing};
 use crate::execute::ExecuteError;
 use crate::keys;
 use crate::overlay::Overlay;
 use crate::query::{self, UploadQuery};
 use crate::record::{Body, Garbage, GarbageClass, GarbageItem, Scope};
-use crate::reply::Reply;
+use crate::reply_type::Completion;
 use crate::site_clock::Stamps;
 use crate::view::View;
 
@@ -34,28 +33,27 @@ pub(super) fn discard_upload(upload: WriteId, stamps: &mut Stamps, rows: &Overla
 
 pub(super) fn discard(class: GarbageClass, garbage: Garbage, stamps: &mut Stamps, rows: &Overlay<'_>) {
     let item = GarbageItem { class, since: stamps.time(), garbage };
-    let row = encode(&item);
     if let Garbage::Write(write) = garbage {
-        rows.put(keys::garbage_of_write(write), row.clone());
+        rows.put(keys::garbage_of_write(write), &item);
     }
-    rows.put(keys::garbage(item.class, item.since, garbage.id()), row);
+    rows.put(keys::garbage(item.class, item.since, garbage.id()), &item);
 }
 
 /// Dates an item of garbage anew that became garbage while the site's clock was far ahead. Its grace period
 /// begins now.
-pub(super) fn redate(item: GarbageItem, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn redate(item: GarbageItem, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
     let row = keys::garbage(item.class, item.since, item.garbage.id());
     if rows.get(&row)?.is_some() {
         rows.delete(row);
         discard(item.class, item.garbage, stamps, rows);
     }
-    Ok(Reply::Done)
+    Ok(())
 }
 
-pub(super) fn forget(item: GarbageItem, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn forget(item: GarbageItem, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided<Completion> {
     let row = keys::garbage(item.class, item.since, item.garbage.id());
     if rows.get(&row)?.is_none() {
-        return Ok(Reply::Done);
+        return Ok(Completion::Done);
     }
     match item.garbage {
         Garbage::Write(write) => {
@@ -75,23 +73,23 @@ pub(super) fn forget(item: GarbageItem, stamps: &mut Stamps, rows: &Overlay<'_>)
                 discard_body(&part.body, GarbageClass::AtOnce, stamps, rows);
             }
             if parts.len() == STEP {
-                return Ok(Reply::More);
+                return Ok(Completion::More);
             }
         }
         Garbage::Completed(upload) => rows.delete(keys::completed(upload)),
         Garbage::Bucket(bucket) => {
             if forget_bucket(bucket, stamps, rows)? == STEP {
-                return Ok(Reply::More);
+                return Ok(Completion::More);
             }
         }
         Garbage::Site(site) => {
             if directory::forget(site, STEP, stamps, rows)? == STEP {
-                return Ok(Reply::More);
+                return Ok(Completion::More);
             }
         }
     }
     rows.delete(row);
-    Ok(Reply::Done)
+    Ok(Completion::Done)
 }
 
 /// Removes up to [`STEP`] of the rows that a bucket has left, and gives their number.

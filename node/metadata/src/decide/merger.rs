@@ -9,7 +9,6 @@ use bytes::Bytes;
 use mucura_types::{BucketId, Order, PlantedBug, SiteId, is_planted};
 
 use crate::changes;
-use crate::codec::encode;
 use crate::command::{SentPage, SiteChanges, TakeChanges, TakePage};
 use crate::decide::object::check_attributes;
 use crate::decide::version::Slot;
@@ -23,7 +22,7 @@ use crate::record::{
     Acknowledged, Body, BucketRecord, ComparisonRecord, Exchanged, MergeState, ObjectAction, Scope,
     ScopeRecord, SentVersion, VersionPlace, VersionRecord,
 };
-use crate::reply::{MalformedCommand, Rejection, Reply};
+use crate::reply::{MalformedCommand, Rejection};
 use crate::site_clock::Stamps;
 use crate::view::View;
 
@@ -41,7 +40,7 @@ pub(super) fn note_removals(
     let record = query::scope(rows, scope)?;
     let taken = taken_so_far(&record, BTreeSet::new(), stamps);
     for dot in dots.iter().filter(|dot| !taken.knows(**dot)) {
-        rows.put(keys::early_removal(scope, *dot), Vec::new());
+        rows.put_empty(keys::early_removal(scope, *dot));
     }
     Ok(())
 }
@@ -52,7 +51,7 @@ fn taken_so_far(record: &ScopeRecord, early_removals: BTreeSet<Dot>, stamps: &St
 }
 
 /// Takes over changes that another site made in a bucket.
-pub(super) fn take_changes(take: &TakeChanges, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn take_changes(take: &TakeChanges, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
     let TakeChanges { bucket, from, changes, acknowledged, deletions_max } = take;
     check_known(&changes.versions, acknowledged.as_ref().map(|known| &known.context), stamps, rows)?;
     let bucket = shared_bucket(*bucket, *from, stamps, rows)?;
@@ -63,23 +62,17 @@ pub(super) fn take_changes(take: &TakeChanges, stamps: &mut Stamps, rows: &Overl
         return Err(Rejection::OutOfTurn.into());
     }
     if changes.through > taken {
-        match merger.take(*from, changes, stamps, rows) {
-            Err(_) if is_planted(PlantedBug::PositionWithoutRows) => {}
-            taken => taken?,
-        }
-        let mut context = Context::default();
-        context.raise(*from, changes.through);
-        merger.advance(&context, rows)?;
+        merger.take_and_advance(*from, changes, stamps, rows)?;
     }
     if let Some(acknowledged) = acknowledged {
         merger.acknowledge(*from, acknowledged, stamps, rows)?;
     }
     merger.close(*from, *deletions_max, stamps, rows)?;
-    Ok(Reply::Done)
+    Ok(())
 }
 
 /// Compares a range of the versions with what another site has there.
-pub(super) fn take_page(take: &TakePage, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn take_page(take: &TakePage, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
     let TakePage { bucket, from, page, deletions_max } = take;
     let bucket = shared_bucket(*bucket, *from, stamps, rows)?;
     let versions: Vec<SentVersion> = page.changes.versions.iter().chain(&page.versions).cloned().collect();
@@ -118,7 +111,7 @@ pub(super) fn take_page(take: &TakePage, stamps: &mut Stamps, rows: &Overlay<'_>
         }
     }
     merger.close(*from, *deletions_max, stamps, rows)?;
-    Ok(Reply::Done)
+    Ok(())
 }
 
 /// Refuses what shows that this site was set back to an old state, until that is noted.
@@ -203,6 +196,24 @@ impl<'a> Merger<'a> {
             self.merge(sent, stamps, rows)?;
         }
         Ok(())
+    }
+
+    /// Applies the changes of another site, and moves the position in its feed past them.
+    fn take_and_advance(
+        &mut self,
+        from: SiteId,
+        changes: &SiteChanges,
+        stamps: &mut Stamps,
+        rows: &Overlay<'_>,
+    ) -> Result<(), Refused> {
+        let mut context = Context::default();
+        context.raise(from, changes.through);
+        if is_planted(PlantedBug::PositionWithoutRows) {
+            drop(self.take(from, changes, stamps, rows));
+            return Ok(self.advance(&context, rows)?);
+        }
+        self.take(from, changes, stamps, rows)?;
+        Ok(self.advance(&context, rows)?)
     }
 
     /// Merges one version: its dots, and the values that were set last.
@@ -365,7 +376,7 @@ impl<'a> Merger<'a> {
         known.context.merge(&acknowledged.context);
         known.whole = known.whole.max(acknowledged.whole);
         (known.missing, known.is_comparing) = (acknowledged.missing, acknowledged.is_comparing);
-        rows.put(keys::acknowledged(scope, peer), encode(&known));
+        rows.put(keys::acknowledged(scope, peer), &known);
         let sites = self.bucket.replication.iter().flat_map(|replication| replication.sites.iter().copied());
         feed::trim(scope, &mut self.record, sites, stamps, rows)?;
         Ok(())
@@ -386,13 +397,19 @@ impl<'a> Merger<'a> {
         }
         self.record.brake.count(emptied, deletions_max, stamps.timestamp())?;
         exchange::add(from, self.sum, self.conflicts, rows)?;
-        let new = self.taken.early_removals().difference(&self.noted);
-        for dot in new.filter(|_| !is_planted(PlantedBug::EarlyRemovalForgotten)) {
-            rows.put(keys::early_removal(scope, *dot), Vec::new());
-        }
-        rows.put(keys::scope(scope), encode(&self.record));
+        self.store_early_removals(scope, rows);
+        rows.put(keys::scope(scope), &self.record);
         changes::forget(stamps.site(), rows);
         Ok(())
+    }
+
+    fn store_early_removals(&self, scope: Scope, rows: &Overlay<'_>) {
+        if is_planted(PlantedBug::EarlyRemovalForgotten) {
+            return;
+        }
+        for dot in self.taken.early_removals().difference(&self.noted) {
+            rows.put_empty(keys::early_removal(scope, *dot));
+        }
     }
 }
 

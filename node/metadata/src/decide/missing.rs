@@ -3,7 +3,6 @@
 use bytes::Bytes;
 use mucura_types::{BucketId, Order, SiteId};
 
-use crate::codec::{decode, encode};
 use crate::command::TakeBody;
 use crate::decide::Decided;
 use crate::decide::garbage::{discard_body, discard_upload};
@@ -15,10 +14,9 @@ use crate::keys;
 use crate::merge::Dot;
 use crate::overlay::Overlay;
 use crate::query;
-use crate::record::{Body, GarbageClass, MissingBody, PartRecord, VersionPlace};
-use crate::reply::{MalformedCommand, Rejection, Reply};
+use crate::record::{Body, GarbageClass, MissingBody, MissingSum, PartRecord, VersionPlace};
+use crate::reply::{MalformedCommand, Rejection};
 use crate::site_clock::Stamps;
-use crate::view::View;
 
 /// Notes that the bytes of a version are to be fetched.
 pub(super) fn note(
@@ -30,12 +28,12 @@ pub(super) fn note(
 ) -> Result<(), ExecuteError> {
     let (key, since) = (key.clone(), stamps.timestamp());
     let missing = MissingBody { key, order, upload: None, bytes, since, is_given_up: false };
-    rows.put(keys::missing_body(bucket, Dot::of(order)), encode(&missing));
+    rows.put(keys::missing_body(bucket, Dot::of(order)), &missing);
     count(bucket, |sum| (sum.0 + 1, sum.1.saturating_add(bytes)), rows)
 }
 
 /// Notes where this site has stored bytes that have come from another one.
-pub(super) fn take_body(take: &TakeBody, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn take_body(take: &TakeBody, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
     let TakeBody { bucket, key, order, part, body } = take;
     let Some(bucket) = query::bucket_by_id(rows, *bucket)? else {
         return Err(Rejection::NoSuchBucket.into());
@@ -58,15 +56,15 @@ pub(super) fn take_body(take: &TakeBody, stamps: &mut Stamps, rows: &Overlay<'_>
                 discard_body(&before.body, GarbageClass::AtOnce, stamps, rows);
             }
             let record = PartRecord { body, ..part.record.clone() };
-            rows.put(keys::part(upload, part.number), encode(&record));
+            rows.put(keys::part(upload, part.number), &record);
             version.body = Body::Parts(upload);
             part.is_last
         }
     };
     let row = keys::missing_body(bucket.id, Dot::of(*order));
     if !is_whole {
-        rows.put(row, encode(&missing));
-        return Ok(Reply::Done);
+        rows.put(row, &missing);
+        return Ok(());
     }
     if let Body::Parts(upload) = version.body {
         let parts = query::parts_of_upload(rows, upload, 0, usize::MAX)?;
@@ -77,7 +75,7 @@ pub(super) fn take_body(take: &TakeBody, stamps: &mut Stamps, rows: &Overlay<'_>
     rows.delete(row);
     count_out(bucket.id, &missing, rows)?;
     Slot::open(&bucket, key, rows)?.restate((*order, &version), rows);
-    Ok(Reply::Done)
+    Ok(())
 }
 
 /// Forgets that the bytes of a version are missing, because the version is removed.
@@ -98,7 +96,7 @@ pub(super) fn forget(
 
 /// Waits no more for the bytes of a version that no site with the bucket has. At the home of the bucket, what it had replaced
 /// comes back.
-pub(super) fn give_up(
+pub(crate) fn give_up(
     bucket: BucketId,
     VersionPlace { key, order }: &VersionPlace,
     asked: &[SiteId],
@@ -134,12 +132,12 @@ pub(super) fn give_up(
     } else if !missing.is_given_up {
         count_out(bucket.id, &missing, rows)?;
         let missing = MissingBody { is_given_up: true, ..missing };
-        rows.put(keys::missing_body(bucket.id, Dot::of(*order)), encode(&missing));
+        rows.put(keys::missing_body(bucket.id, Dot::of(*order)), &missing);
     }
     if is_home {
         trash::bring_back_replaced(&bucket, key, (*order, &version), stamps, rows)?;
     }
-    Ok(Reply::Done)
+    Ok(())
 }
 
 fn count_out(bucket: BucketId, missing: &MissingBody, rows: &Overlay<'_>) -> Result<(), ExecuteError> {
@@ -156,13 +154,10 @@ fn count(
     rows: &Overlay<'_>,
 ) -> Result<(), ExecuteError> {
     let row = keys::missing_sum(bucket);
-    let sum = match rows.get(&row)? {
-        Some(bytes) => decode("missing sum", &bytes)?,
-        None => (0, 0),
-    };
-    match change(sum) {
+    let MissingSum(bodies, bytes) = query::get(rows, &row)?.unwrap_or(MissingSum(0, 0));
+    match change((bodies, bytes)) {
         (0, _) => rows.delete(row),
-        sum => rows.put(row, encode(&sum)),
+        (bodies, bytes) => rows.put(row, &MissingSum(bodies, bytes)),
     }
     Ok(())
 }

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use mucura_types::{BucketId, UserId};
 
 use crate::changes::ObjectChange;
-use crate::codec::encode;
 use crate::decide::event_queue::{append, join, leave};
 use crate::decide::{Refused, TEXT_MAX};
 use crate::execute::ExecuteError;
@@ -106,7 +105,7 @@ pub(super) fn set_rules(
     // The place of a rule fits in a byte, as a bucket has at most `RULES_MAX`.
     (0u8..).zip(&old).for_each(|(place, _)| rows.delete(keys::notification_rule(bucket, place)));
     for (place, rule) in (0u8..).zip(new_rules) {
-        rows.put(keys::notification_rule(bucket, place), encode(rule));
+        rows.put(keys::notification_rule(bucket, place), rule);
     }
     Ok(())
 }

@@ -5,7 +5,7 @@ use mucura_types::{
     Adler32, BucketId, CHUNK_BYTES_MAX, ChunkId, GRANTS_MAX, INLINE_BYTES_MAX, Order, Timestamp,
 };
 
-use crate::codec::encode;
+use crate::codec::encoded_len;
 use crate::command::{
     ChangeVersion, DeleteObject, PutObject, Rewrap, VersionChange, WriteCondition, Written,
 };
@@ -17,10 +17,11 @@ use crate::merge::Dot;
 use crate::overlay::Overlay;
 use crate::query;
 use crate::record::{
-    Attributes, Body, BucketRecord, ETag, Encryption, EncryptionMethod, ObjectAction, Seal, VersionId,
-    VersionRecord, VersionSummary, Versioning,
+    Attributes, Body, BucketRecord, ETag, Encryption, EncryptionMethod, NullVersion, ObjectAction, Seal,
+    VersionId, VersionRecord, VersionSummary, Versioning,
 };
-use crate::reply::{MalformedCommand, Rejection, Reply};
+use crate::reply::{MalformedCommand, Rejection};
+use crate::reply_type::{Deleted, StoredVersion};
 use crate::site_clock::Stamps;
 
 /// The longest key (S3, object keys), bytes.
@@ -51,17 +52,17 @@ pub(super) fn check_attributes(key: &[u8], attributes: &Attributes) -> Result<()
         && len(&attributes.tags) <= TAG_BYTES_MAX
         && attributes.storage_class.as_ref().is_none_or(|class| class.len() <= CLASS_BYTES_MAX)
         && attributes.acl.as_ref().is_none_or(|acl| acl.grants.len() <= GRANTS_MAX)
-        && attributes.encryption.as_ref().is_none_or(|encryption| encode(encryption).len() <= KEY_TEXT_MAX);
+        && attributes.encryption.as_ref().is_none_or(|encryption| encoded_len(encryption) <= KEY_TEXT_MAX);
     if fits { Ok(()) } else { Err(Rejection::Malformed(MalformedCommand::TextLength)) }
 }
 
 /// Adds a version. It counts as written now, unless `written` says when.
-pub(super) fn put(
+pub(crate) fn put(
     put: &PutObject,
     written: Option<Timestamp>,
     stamps: &mut Stamps,
     rows: &Overlay<'_>,
-) -> Decided {
+) -> Decided<StoredVersion> {
     check_attributes(&put.key, &put.attributes)?;
     let bucket = writable_bucket(put.bucket, put.condition != WriteCondition::default(), rows)?;
     let slot = Slot::open(&bucket, &put.key, rows)?;
@@ -91,10 +92,10 @@ pub(super) fn put(
         seen,
     };
     slot.put(order, &record, ObjectAction::Put, Vec::new(), rows);
-    Ok(Reply::Stored { order, modified, null })
+    Ok(StoredVersion { order, modified, null })
 }
 
-pub(super) fn delete(delete: &DeleteObject, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn delete(delete: &DeleteObject, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided<Deleted> {
     let bucket = writable_bucket(delete.bucket, delete.condition.if_match.is_some(), rows)?;
     let slot = Slot::open(&bucket, &delete.key, rows)?;
     match delete.version {
@@ -125,7 +126,7 @@ fn delete_current(
     delete: &DeleteObject,
     stamps: &mut Stamps,
     rows: &Overlay<'_>,
-) -> Decided {
+) -> Decided<Deleted> {
     check_key(&delete.key)?;
     slot.check_delete(&delete.condition, slot.newest().filter(|(_, v)| !v.summary.delete_marker), rows)?;
     let existed = slot.current().is_some();
@@ -133,7 +134,7 @@ fn delete_current(
     // Another site may have sent versions before the setting that made it keep them. These must be hidden.
     let hides = bucket.replication.is_some() && query::has_versions(rows, bucket.id, &delete.key, 1)?;
     if bucket.versioning == Versioning::Never && !hides {
-        return Ok(Reply::Deleted { existed, version: None, marker: false });
+        return Ok(Deleted { existed, version: None, marker: false });
     }
     let order = stamps.marker_order(slot.newest_order());
     let seen = slot.seen(stamps, rows)?;
@@ -158,9 +159,9 @@ fn delete_current(
     slot.put(order, &marker, ObjectAction::AddMarker, Vec::new(), rows);
     if null && slot.newest_order() > Some(order) {
         // The marker of another site for the same version sorts above this one, which is found by this row alone.
-        rows.put(keys::null_version(bucket.id, &delete.key), encode(&order));
+        rows.put(keys::null_version(bucket.id, &delete.key), &NullVersion(order));
     }
-    Ok(Reply::Deleted { existed, version: Some(marker.id(order)), marker: true })
+    Ok(Deleted { existed, version: Some(marker.id(order)), marker: true })
 }
 
 /// Deletes one version for good.
@@ -170,11 +171,11 @@ fn delete_version(
     delete: &DeleteObject,
     stamps: &mut Stamps,
     rows: &Overlay<'_>,
-) -> Decided {
+) -> Decided<Deleted> {
     let found = slot.find(id, rows)?;
     slot.check_delete(&delete.condition, found.as_ref(), rows)?;
     let Some((order, version)) = found else {
-        return Ok(Reply::Deleted { existed: false, version: Some(id), marker: false });
+        return Ok(Deleted { existed: false, version: Some(id), marker: false });
     };
     if !version.attributes.lock.allows_deletion(stamps.settled(), delete.bypass) {
         return Err(Rejection::Locked.into());
@@ -193,11 +194,11 @@ fn delete_version(
         slot.reopened(rows)?.settle_null(rows)?;
     }
     let marker = version.summary.delete_marker;
-    Ok(Reply::Deleted { existed: true, version: Some(id), marker })
+    Ok(Deleted { existed: true, version: Some(id), marker })
 }
 
 /// Changes an attribute of a version.
-pub(super) fn change(change: &ChangeVersion, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn change(change: &ChangeVersion, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided<VersionId> {
     let bucket = match &change.change {
         // Each site wraps data keys by its own.
         VersionChange::Rewrap(_) => {
@@ -266,7 +267,7 @@ pub(super) fn change(change: &ChangeVersion, stamps: &mut Stamps, rows: &Overlay
         None => Vec::new(),
     };
     slot.put(order, &version, action, ended, rows);
-    Ok(Reply::Changed { version: version.id(order) })
+    Ok(version.id(order))
 }
 
 /// Notes in a version what other sites need to merge a change of it. Gives the dots that the change ends.
@@ -356,16 +357,16 @@ pub(super) fn store_body(
     }
     for (number, record) in (0u32..).zip(chunks) {
         let id = ChunkId { write, number };
-        rows.put(keys::chunk(id), encode(record));
+        rows.put(keys::chunk(id), record);
         if !record.exceptions.is_empty() {
-            rows.put(keys::chunk_at_risk(id), Vec::new());
+            rows.put_empty(keys::chunk_at_risk(id));
         }
     }
     Ok(Body::Chunks(write))
 }
 
 /// Has other sites get a version that they lack, though they should have it.
-pub(super) fn renew(
+pub(crate) fn renew(
     bucket: BucketId,
     key: &Bytes,
     order: Order,
@@ -377,7 +378,7 @@ pub(super) fn renew(
     match query::version_at(rows, bucket.id, key, order)? {
         Some(version) if is_whole && bucket.replication.is_some() => {
             Slot::open(&bucket, key, rows)?.renew((order, version), stamps, rows)?;
-            Ok(Reply::Done)
+            Ok(())
         }
         _ => Err(Rejection::NoSuchVersion.into()),
     }

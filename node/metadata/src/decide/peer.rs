@@ -2,7 +2,6 @@
 
 use mucura_types::{SiteId, Timestamp};
 
-use crate::codec::encode;
 use crate::command::LinkEnd;
 use crate::decide::garbage::discard;
 use crate::decide::topology::SECRETS_MAX;
@@ -12,9 +11,11 @@ use crate::keys;
 use crate::overlay::Overlay;
 use crate::query;
 use crate::record::{
-    BucketRecord, Garbage, GarbageClass, PeerRecord, Replication, Scope, ScopeRecord, WritingSites,
+    BucketRecord, Garbage, GarbageClass, Invitation, LostSites, PeerRecord, Replication, Scope, ScopeRecord,
+    WritingSites,
 };
-use crate::reply::{MalformedCommand, Rejection, Reply};
+use crate::reply::{MalformedCommand, Rejection};
+use crate::reply_type::Completion;
 use crate::site_clock::Stamps;
 use crate::view::View;
 
@@ -22,17 +23,17 @@ use crate::view::View;
 const PEER_PARTS_MAX: usize = 64;
 
 /// Notes that another site may link itself to this one until a time. Invitations that are over are removed.
-pub(super) fn invite(invitation: [u8; 32], until: Timestamp, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn invite(invitation: [u8; 32], until: Timestamp, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
     for (old, (until, _)) in query::invitations(rows)? {
         if until <= stamps.settled() {
             rows.delete(keys::invitation(old));
         }
     }
-    rows.put(keys::invitation(invitation), encode(&(until, None::<SiteId>)));
-    Ok(Reply::Done)
+    rows.put(keys::invitation(invitation), &Invitation(until, None));
+    Ok(())
 }
 
-pub(super) fn link(
+pub(crate) fn link(
     (site, peer): (SiteId, &PeerRecord),
     invitation: Option<[u8; 32]>,
     managed_this: bool,
@@ -53,12 +54,12 @@ pub(super) fn link(
         let Some((until, _)) = invited.filter(|invited| holds(*invited)) else {
             return Err(Rejection::NotInvited.into());
         };
-        rows.put(keys::invitation(invitation), encode(&(until, Some(site))));
+        rows.put(keys::invitation(invitation), &Invitation(until, Some(site)));
     }
     if known.is_empty() {
         // Without peers no changes are noted, and the other site may have followed them before.
         let record = ScopeRecord { trimmed: stamps.clock().sequence, ..ScopeRecord::default() };
-        rows.put(keys::scope(Scope::Directory), encode(&record));
+        rows.put(keys::scope(Scope::Directory), &record);
     }
     // The other site may have lost all that it had.
     forget_acknowledged(site, rows)?;
@@ -68,23 +69,23 @@ pub(super) fn link(
         recovery.managed_by.insert(site);
         // A site that this one did not know as a peer cannot have its latest users, and may be anybody.
         recovery.only_revokes |= !known.contains_key(&site);
-        rows.put(keys::RECOVERY, encode(&recovery));
+        rows.put(keys::RECOVERY, &recovery);
     }
-    rows.put(keys::peer(site), encode(peer));
+    rows.put(keys::peer(site), peer);
     if known.is_empty() {
         // The other site may know changes of this one from before it was set back.
         recovery::begin_run(0, stamps, rows)?;
     }
-    Ok(Reply::Done)
+    Ok(())
 }
 
-pub(super) fn note(site: SiteId, peer: &PeerRecord, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn note(site: SiteId, peer: &PeerRecord, rows: &Overlay<'_>) -> Decided {
     check(peer)?;
     if rows.get(&keys::peer(site))?.is_none() {
         return Err(Rejection::NoSuchPeer.into());
     }
-    rows.put(keys::peer(site), encode(peer));
-    Ok(Reply::Done)
+    rows.put(keys::peer(site), peer);
+    Ok(())
 }
 
 fn check(peer: &PeerRecord) -> Result<(), Rejection> {
@@ -99,7 +100,7 @@ fn check(peer: &PeerRecord) -> Result<(), Rejection> {
 
 /// Ends the link with another site. Unless that is lost, access keys of its users go at once, and then step by step all else
 /// that it decides over.
-pub(super) fn close(site: SiteId, end: LinkEnd, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn close(site: SiteId, end: LinkEnd, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
     if rows.get(&keys::peer(site))?.is_none() {
         return Err(Rejection::NoSuchPeer.into());
     }
@@ -121,7 +122,7 @@ pub(super) fn close(site: SiteId, end: LinkEnd, stamps: &mut Stamps, rows: &Over
         directory::forget_keys(site, stamps, rows)?;
         discard(GarbageClass::AtOnce, Garbage::Site(site), stamps, rows);
     }
-    rows.put(keys::LOST_SITES, encode(&lost));
+    rows.put(keys::LOST_SITES, &LostSites(lost));
     forget_acknowledged(site, rows)?;
     let own = stamps.site();
     for (name, bucket) in shared.iter().filter(|(_, bucket)| home(bucket) == Some(own)) {
@@ -134,16 +135,16 @@ pub(super) fn close(site: SiteId, end: LinkEnd, stamps: &mut Stamps, rows: &Over
     let mut recovery = query::recovery(rows)?;
     if recovery.pending.remove(&site) || recovery.managed_by.remove(&site) {
         recovery.managed_by.remove(&site);
-        rows.put(keys::RECOVERY, encode(&recovery));
+        rows.put(keys::RECOVERY, &recovery);
     }
     rows.delete(keys::peer(site));
     rows.delete(keys::exchange(site));
     rows.delete(keys::followed_directory(site));
-    Ok(Reply::Done)
+    Ok(())
 }
 
 /// Makes this site the home of buckets that the other one cannot decide over now. If that site comes back, it hears of it.
-pub(super) fn take_over(site: SiteId, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn take_over(site: SiteId, stamps: &Stamps, rows: &Overlay<'_>) -> Decided<Completion> {
     if rows.get(&keys::peer(site))?.is_none() {
         return Err(Rejection::NoSuchPeer.into());
     }
@@ -163,7 +164,7 @@ pub(super) fn take_over(site: SiteId, stamps: &Stamps, rows: &Overlay<'_>) -> De
         rows.put_bucket(name, &bucket);
         rows.tell_documents(&bucket);
     }
-    Ok(if theirs.next().is_some() { Reply::More } else { Reply::Done })
+    Ok(if theirs.next().is_some() { Completion::More } else { Completion::Done })
 }
 
 fn home(bucket: &BucketRecord) -> Option<SiteId> {
@@ -193,11 +194,11 @@ fn forget_acknowledged(site: SiteId, rows: &Overlay<'_>) -> Result<(), ExecuteEr
 }
 
 /// Notes that a site which was taken for lost has got how its users were managed meanwhile. It decides over them again.
-pub(super) fn note_returned(site: SiteId, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn note_returned(site: SiteId, rows: &Overlay<'_>) -> Decided {
     let mut lost = query::lost_sites(rows)?;
     if let Some(has_returned) = lost.get_mut(&site) {
         *has_returned = true;
-        rows.put(keys::LOST_SITES, encode(&lost));
+        rows.put(keys::LOST_SITES, &LostSites(lost));
     }
-    Ok(Reply::Done)
+    Ok(())
 }

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use mucura_types::{DriveId, NodeId, SessionId, StoreId, Timestamp};
 
-use crate::codec::encode;
 use crate::command::{FoundPlaces, NewPlaces, PutObject, SearchStage};
 use crate::decide::{Decided, chunk, next_number, object, recovery, session, topology};
 use crate::execute::ExecuteError;
@@ -12,7 +11,8 @@ use crate::keys;
 use crate::overlay::Overlay;
 use crate::query;
 use crate::record::{ChunkRecord, DriveRecord, FoundShards, FoundWhat, NodeRecord, RebuildRecord};
-use crate::reply::{MalformedCommand, Rejection, Reply};
+use crate::reply::{MalformedCommand, Rejection};
+use crate::reply_type::StoredVersion;
 use crate::site_clock::Stamps;
 use crate::view::View;
 
@@ -22,17 +22,17 @@ const DRIVES_APART: u32 = 100;
 const LISTED_MAX: usize = 1000;
 
 /// Begins the site anew with one node. All others have lost their metadata: they must not come back under their old numbers.
-pub(super) fn begin(id: NodeId, node: &NodeRecord, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn begin(id: NodeId, node: &NodeRecord, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
     topology::check_node(node)?;
     topology::check_level(node, rows)?;
     if let Some(known) = query::node(rows, id)? {
-        return if known.store == node.store { Ok(Reply::Done) } else { Err(Rejection::WrongStore.into()) };
+        return if known.store == node.store { Ok(()) } else { Err(Rejection::WrongStore.into()) };
     }
     // The clock of the copy is that of its last batch.
     let copied = stamps.clock().last.timestamp();
     for (old, record) in query::nodes(rows)? {
         rows.delete(keys::node(old));
-        rows.put(keys::removed_node(old), encode(&record));
+        rows.put(keys::removed_node(old), &record);
     }
     let open_sessions: BTreeSet<SessionId> = query::sessions(rows)?.into_keys().collect();
     for old in &open_sessions {
@@ -49,7 +49,7 @@ pub(super) fn begin(id: NodeId, node: &NodeRecord, stamps: &mut Stamps, rows: &O
         counters.session = counters.session.max(now);
         SessionId(counters.session + 1)
     })?;
-    rows.put(keys::node(id), encode(node));
+    rows.put(keys::node(id), node);
     topology::raise_level(rows)?;
     topology::next_epoch(rows)?;
     recovery::begin_after_rebuild(stamps, rows)?;
@@ -65,25 +65,25 @@ pub(super) fn begin(id: NodeId, node: &NodeRecord, stamps: &mut Stamps, rows: &O
         ended: None,
         found: FoundShards::default(),
     };
-    rows.put(keys::REBUILD, encode(&record));
-    Ok(Reply::Done)
+    rows.put(keys::REBUILD, &record);
+    Ok(())
 }
 
 /// Notes that a drive is on another node now. The sender has its directory, and has seen that no other node serves it.
-pub(super) fn adopt_drive(
+pub(crate) fn adopt_drive(
     (id, store): (DriveId, StoreId),
     node: NodeId,
     weight: u64,
     path: &str,
     rows: &Overlay<'_>,
-) -> Decided {
+) -> Decided<DriveId> {
     super::check_text(path)?;
     if query::node(rows, node)?.is_none() {
         return Err(Rejection::NoSuchNode.into());
     }
     let before = match query::drives(rows)?.remove(&id) {
         Some(drive) if drive.store != store => return Err(Rejection::NoSuchDrive.into()),
-        Some(drive) if drive.node == node && drive.path == path => return Ok(Reply::Drive(id)),
+        Some(drive) if drive.node == node && drive.path == path => return Ok(id),
         Some(drive) => drive,
         // The drive may have joined after the copy was written. Else it was removed.
         None if may_be_late(id, rows)? => DriveRecord {
@@ -99,8 +99,8 @@ pub(super) fn adopt_drive(
     };
     let Some(epoch) = topology::next_epoch(rows)? else { return Err(Rejection::NotInitialised.into()) };
     topology::pass_labels_on(before.node, node, rows)?;
-    rows.put(keys::drive(id), encode(&DriveRecord { node, path: path.to_owned(), epoch, ..before }));
-    Ok(Reply::Drive(id))
+    rows.put(keys::drive(id), &DriveRecord { node, path: path.to_owned(), epoch, ..before });
+    Ok(id)
 }
 
 fn may_be_late(id: DriveId, rows: &Overlay<'_>) -> Result<bool, ExecuteError> {
@@ -114,18 +114,18 @@ pub(super) fn note_removed(id: DriveId, rows: &Overlay<'_>) -> Result<(), Execut
         && let Some(mut rebuild) = query::rebuild(rows)?
     {
         rebuild.late_drives.remove(&id);
-        rows.put(keys::REBUILD, encode(&rebuild));
+        rows.put(keys::REBUILD, &rebuild);
     }
     Ok(())
 }
 
 /// Adds an object that came back, as of the time when it was written.
-pub(super) fn bring_back(
+pub(crate) fn bring_back(
     put: &PutObject,
     written: Timestamp,
     stamps: &mut Stamps,
     rows: &Overlay<'_>,
-) -> Decided {
+) -> Decided<StoredVersion> {
     let Some(rebuild) = query::rebuild(rows)?.filter(|rebuild| rebuild.ended.is_none()) else {
         return Err(Rejection::OutOfTurn.into());
     };
@@ -144,7 +144,7 @@ fn count_listed(rows: &Overlay<'_>) -> Result<usize, ExecuteError> {
 }
 
 /// Notes where the shards of chunks were found, and how far the drives were compared with the metadata.
-pub(super) fn place_shards(found: &FoundPlaces, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn place_shards(found: &FoundPlaces, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
     if found.chunks.len() > chunk::MOVED_CHUNKS_MAX {
         return Err(Rejection::Malformed(MalformedCommand::TooManyChunks).into());
     }
@@ -171,7 +171,7 @@ pub(super) fn place_shards(found: &FoundPlaces, stamps: &Stamps, rows: &Overlay<
     for object in &found.objects {
         let row = keys::found_object(object);
         if room > 0 && rows.get(&row)?.is_none() {
-            rows.put(row, Vec::new());
+            rows.put_empty(row);
             room -= 1;
         }
     }
@@ -182,6 +182,6 @@ pub(super) fn place_shards(found: &FoundPlaces, stamps: &Stamps, rows: &Overlay<
         SearchStage::Whole => rebuild.searched = Some(stamps.timestamp()),
         SearchStage::Ends => rebuild.ended = Some(stamps.timestamp()),
     }
-    rows.put(keys::REBUILD, encode(&rebuild));
-    Ok(Reply::Done)
+    rows.put(keys::REBUILD, &rebuild);
+    Ok(())
 }

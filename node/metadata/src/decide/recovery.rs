@@ -8,7 +8,6 @@ use std::collections::BTreeSet;
 use mucura_types::{BucketId, SiteId, UserId};
 
 use crate::changes;
-use crate::codec::encode;
 use crate::command::{DirectoryRange, TakeBack};
 use crate::decide::{Decided, Refused, bucket, feed, next_number, users};
 use crate::execute::ExecuteError;
@@ -16,10 +15,10 @@ use crate::keys;
 use crate::overlay::Overlay;
 use crate::query;
 use crate::record::{
-    AccessKeyRecord, BucketDocument, BucketRecord, DirectoryItem, NamedBucket, RecoveryRecord, Replication,
-    Scope, ScopeRecord, SentItem, UserRecord,
+    AccessKeyRecord, BucketDocument, BucketRecord, DirectoryItem, NamedBucket, NumberGaps, RecoveryRecord,
+    Replication, Scope, ScopeRecord, SentItem, UserRecord,
 };
-use crate::reply::{Rejection, Reply};
+use crate::reply::Rejection;
 use crate::site_clock::Stamps;
 
 /// How many changes a site may make in a millisecond, on the average, so that its numbers do not overtake the clock.
@@ -75,12 +74,12 @@ fn leave_out(gap: (u64, u64), rows: &Overlay<'_>) -> Result<(), ExecuteError> {
     gaps.push(gap);
     let surplus = gaps.len().saturating_sub(GAPS_MAX);
     gaps.drain(..surplus);
-    rows.put(keys::NUMBER_GAPS, encode(&gaps));
+    rows.put(keys::NUMBER_GAPS, &NumberGaps(gaps));
     Ok(())
 }
 
 /// Notes that a peer has seen a change of this site which it never made by its own account.
-pub(super) fn note_set_back(seen: u64, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn note_set_back(seen: u64, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
     let (record, newest) = (query::recovery(rows)?, stamps.clock().sequence);
     let (last, through) = match query::gap_around(rows, seen)? {
         Some(gap) => gap,
@@ -97,25 +96,22 @@ pub(super) fn note_set_back(seen: u64, stamps: &mut Stamps, rows: &Overlay<'_>) 
         None => return Err(Rejection::OutOfTurn.into()),
     };
     if through <= record.through {
-        return Ok(Reply::Done);
+        return Ok(());
     }
     let lost = Lost { last, through };
     for (bucket, before) in query::bucket_scopes(rows)? {
         let replication = query::bucket_by_id(rows, bucket)?.and_then(|bucket| bucket.replication);
         if let Some(replication) = replication.filter(Replication::has_peers) {
-            rows.put(
-                keys::scope(Scope::Bucket(bucket)),
-                encode(&lacking(before, &replication, lost, stamps)),
-            );
+            rows.put(keys::scope(Scope::Bucket(bucket)), &lacking(before, &replication, lost, stamps));
         }
     }
     let mut directory = query::scope(rows, Scope::Directory)?;
     directory.trimmed = directory.trimmed.max(through);
-    rows.put(keys::scope(Scope::Directory), encode(&directory));
+    rows.put(keys::scope(Scope::Directory), &directory);
     let pending = query::peers(rows)?.into_keys().collect();
     let new = RecoveryRecord { last, through, pending, ..RecoveryRecord::default() };
-    rows.put(keys::RECOVERY, encode(&new));
-    Ok(Reply::Done)
+    rows.put(keys::RECOVERY, &new);
+    Ok(())
 }
 
 /// The numbers of the changes that a site may lack.
@@ -148,7 +144,7 @@ fn lacking(before: ScopeRecord, replication: &Replication, lost: Lost, stamps: &
 
 /// Takes over what another site knows of this one's users, access keys and buckets. What was changed here since the site was
 /// set back stays.
-pub(super) fn take_back(take: &TakeBack, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn take_back(take: &TakeBack, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
     let TakeBack { from, through, items, range } = take;
     let mut record = query::recovery(rows)?;
     if !record.pending.contains(from) {
@@ -172,11 +168,11 @@ pub(super) fn take_back(take: &TakeBack, stamps: &mut Stamps, rows: &Overlay<'_>
         // All other sites compare the whole directory, as they may not have heard what was taken back.
         let mut directory = query::scope(rows, Scope::Directory)?;
         directory.trimmed = stamps.end_change();
-        rows.put(keys::scope(Scope::Directory), encode(&directory));
+        rows.put(keys::scope(Scope::Directory), &directory);
     }
-    rows.put(keys::RECOVERY, encode(&record));
+    rows.put(keys::RECOVERY, &record);
     changes::forget(stamps.site(), rows);
-    Ok(Reply::Done)
+    Ok(())
 }
 
 fn take_items(
@@ -277,7 +273,7 @@ fn replace_bucket(
     let Some(name) = query::bucket_name(rows, id)? else {
         let name = free_name(&named.name, stamps.site(), |name| Ok(query::bucket(rows, name)?.is_none()))?;
         rows.create_bucket(&name, &BucketRecord { documents: Vec::new(), ..named.record.clone() });
-        rows.put(keys::scope(scope), encode(&lacking(ScopeRecord::default(), new, lost, stamps)));
+        rows.put(keys::scope(scope), &lacking(ScopeRecord::default(), new, lost, stamps));
         return Ok(());
     };
     let Some(mut before) = query::bucket(rows, &name)? else { return Ok(()) };
@@ -296,7 +292,7 @@ fn replace_bucket(
         if new.has_peers() && lost.through > 0 {
             let trimmed = query::scope(rows, scope)?.trimmed;
             let record = lacking(ScopeRecord { trimmed, ..old }, new, lost, stamps);
-            rows.put(keys::scope(scope), encode(&record));
+            rows.put(keys::scope(scope), &record);
         }
     }
     rows.put_bucket(&name, &BucketRecord { documents: before.documents, ..named.record.clone() });
@@ -341,18 +337,18 @@ fn free_name(
 }
 
 /// Goes on with what this site has, though it could not get back all that it has lost.
-pub(super) fn end(stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn end(stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
     let mut record = query::recovery(rows)?;
     record.pending.clear();
-    rows.put(keys::RECOVERY, encode(&record));
+    rows.put(keys::RECOVERY, &record);
     for (bucket, mut scope) in query::bucket_scopes(rows)? {
         // A first copy goes on.
         if !scope.to_compare.is_empty() {
             scope.found_all(stamps);
-            rows.put(keys::scope(Scope::Bucket(bucket)), encode(&scope));
+            rows.put(keys::scope(Scope::Bucket(bucket)), &scope);
         }
     }
-    Ok(Reply::Done)
+    Ok(())
 }
 
 impl ScopeRecord {

@@ -2,29 +2,28 @@
 
 use mucura_types::{NodeId, SessionId};
 
-use crate::codec::encode;
 use crate::decide::{Decided, next_number, recovery};
 use crate::keys;
 use crate::overlay::Overlay;
 use crate::query;
 use crate::record::SessionRecord;
-use crate::reply::{Rejection, Reply};
+use crate::reply::Rejection;
 use crate::site_clock::Stamps;
 use crate::view::View;
 
-pub(super) fn open(
+pub(crate) fn open(
     node: NodeId,
     nonce: [u8; 16],
     takes_over: bool,
     stamps: &mut Stamps,
     rows: &Overlay<'_>,
-) -> Decided {
+) -> Decided<SessionId> {
     if query::node(rows, node)?.is_none() {
         return Err(Rejection::NoSuchNode.into());
     }
     let of_node: Vec<_> = query::sessions(rows)?.into_iter().filter(|(_, s)| s.node == node).collect();
     if let Some((id, _)) = of_node.iter().find(|(_, s)| s.nonce == nonce) {
-        return Ok(Reply::Session(*id));
+        return Ok(*id);
     }
     if takes_over {
         for (id, _) in of_node {
@@ -36,13 +35,13 @@ pub(super) fn open(
         c.session += 1;
         c.session
     })?);
-    rows.put(keys::session(id), encode(&SessionRecord { node, nonce, opened: stamps.timestamp() }));
-    Ok(Reply::Session(id))
+    rows.put(keys::session(id), &SessionRecord { node, nonce, opened: stamps.timestamp() });
+    Ok(id)
 }
 
-pub(super) fn end(id: SessionId, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn end(id: SessionId, rows: &Overlay<'_>) -> Decided {
     forget(id, rows)?;
-    Ok(Reply::Done)
+    Ok(())
 }
 
 /// Removes a session, with the answers that were stored for it.

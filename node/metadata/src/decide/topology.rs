@@ -4,15 +4,14 @@ use std::collections::BTreeSet;
 
 use mucura_types::{DriveId, NodeId, PlacementTable, StoreId, TableId, Timestamp};
 
-use crate::codec::encode;
 use crate::command::SiteSeed;
 use crate::decide::{Decided, TEXT_MAX, check_text, next_number, rebuild, session};
 use crate::execute::ExecuteError;
 use crate::keys;
 use crate::overlay::Overlay;
 use crate::query;
-use crate::record::{DriveRecord, NodeLabel, NodeRecord, SiteRecord};
-use crate::reply::{MalformedCommand, Rejection, Reply};
+use crate::record::{DriveRecord, MaintenanceEnd, NodeLabel, NodeRecord, SiteRecord};
+use crate::reply::{MalformedCommand, Rejection};
 use crate::site_clock::Stamps;
 
 /// The most bytes of a site's certificate and secrets together, so that their row stays well under 32 KiB.
@@ -40,7 +39,7 @@ pub(super) fn check_authority(ca_certificate: &str, sealed_secrets: &[u8]) -> Re
     }
 }
 
-pub(super) fn init_site(seed: &SiteSeed, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn init_site(seed: &SiteSeed, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
     check_text(&seed.name)?;
     check_authority(&seed.ca_certificate, &seed.sealed_secrets)?;
     if !seed.site.is_valid() {
@@ -65,12 +64,12 @@ pub(super) fn init_site(seed: &SiteSeed, stamps: &mut Stamps, rows: &Overlay<'_>
         sealed_secrets: seed.sealed_secrets.clone(),
         level: seed.nodes.iter().map(|node| node.software.level).min().unwrap_or_default(),
     };
-    rows.put(keys::SITE, encode(&record));
+    rows.put(keys::SITE, &record);
     stamps.found(seed.site);
-    Ok(Reply::Done)
+    Ok(())
 }
 
-pub(super) fn add_node(node: &NodeRecord, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn add_node(node: &NodeRecord, rows: &Overlay<'_>) -> Decided<NodeId> {
     check_node(node)?;
     check_level(node, rows)?;
     if node.store.is_none() {
@@ -78,11 +77,11 @@ pub(super) fn add_node(node: &NodeRecord, rows: &Overlay<'_>) -> Decided {
     }
     if let Some((id, known)) = query::nodes(rows)?.into_iter().find(|(_, n)| n.store == node.store) {
         // The number is worth the node's rights, and store ids are no secret.
-        return if known.key == node.key { Ok(Reply::Node(id)) } else { Err(Rejection::WrongKey.into()) };
+        return if known.key == node.key { Ok(id) } else { Err(Rejection::WrongKey.into()) };
     }
     let id = put_new_node(node, rows)?;
     raise_level(rows)?;
-    Ok(Reply::Node(id))
+    Ok(id)
 }
 
 fn put_new_node(node: &NodeRecord, rows: &Overlay<'_>) -> Result<NodeId, ExecuteError> {
@@ -90,11 +89,11 @@ fn put_new_node(node: &NodeRecord, rows: &Overlay<'_>) -> Result<NodeId, Execute
         c.node += 1;
         c.node
     })?);
-    rows.put(keys::node(id), encode(node));
+    rows.put(keys::node(id), node);
     Ok(id)
 }
 
-pub(super) fn report_node(id: NodeId, node: &NodeRecord, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn report_node(id: NodeId, node: &NodeRecord, rows: &Overlay<'_>) -> Decided {
     check_node(node)?;
     check_level(node, rows)?;
     let Some(known) = query::node(rows, id)? else {
@@ -107,9 +106,9 @@ pub(super) fn report_node(id: NodeId, node: &NodeRecord, rows: &Overlay<'_>) -> 
     if known.key.is_some() && known.key != node.key {
         return Err(Rejection::WrongKey.into());
     }
-    rows.put(keys::node(id), encode(node));
+    rows.put(keys::node(id), node);
     raise_level(rows)?;
-    Ok(Reply::Done)
+    Ok(())
 }
 
 /// Refuses a node whose program is older than what the site uses already.
@@ -117,7 +116,7 @@ pub(super) fn check_level(node: &NodeRecord, rows: &Overlay<'_>) -> Decided {
     let site = query::site(rows)?.ok_or(Rejection::NotInitialised)?;
     match node.software.level < site.level {
         true => Err(Rejection::TooOld { level: site.level }.into()),
-        false => Ok(Reply::Done),
+        false => Ok(()),
     }
 }
 
@@ -125,24 +124,24 @@ pub(super) fn check_level(node: &NodeRecord, rows: &Overlay<'_>) -> Decided {
 pub(super) fn raise_level(rows: &Overlay<'_>) -> Result<(), ExecuteError> {
     let level = query::nodes(rows)?.values().map(|node| node.software.level).min().unwrap_or_default();
     if let Some(site) = query::site(rows)?.filter(|site| site.level < level) {
-        rows.put(keys::SITE, encode(&SiteRecord { level, ..site }));
+        rows.put(keys::SITE, &SiteRecord { level, ..site });
     }
     Ok(())
 }
 
-pub(super) fn add_drive(
+pub(crate) fn add_drive(
     node: NodeId,
     store: StoreId,
     weight: u64,
     path: &str,
     rows: &Overlay<'_>,
-) -> Decided {
+) -> Decided<DriveId> {
     check_text(path)?;
     if query::node(rows, node)?.is_none() {
         return Err(Rejection::NoSuchNode.into());
     }
     if let Some((id, _)) = query::drives(rows)?.into_iter().find(|(_, d)| d.store == store) {
-        return Ok(Reply::Drive(id));
+        return Ok(id);
     }
     let Some(epoch) = next_epoch(rows)? else {
         return Err(Rejection::NotInitialised.into());
@@ -160,24 +159,24 @@ pub(super) fn add_drive(
         leaves: false,
         given_up: false,
     };
-    rows.put(keys::drive(id), encode(&record));
-    Ok(Reply::Drive(id))
+    rows.put(keys::drive(id), &record);
+    Ok(id)
 }
 
-pub(super) fn replace_drive(
+pub(crate) fn replace_drive(
     id: DriveId,
     replaces: StoreId,
     store: StoreId,
     path: &str,
     rows: &Overlay<'_>,
-) -> Decided {
+) -> Decided<DriveId> {
     check_text(path)?;
     let drives = query::drives(rows)?;
     let Some(drive) = drives.get(&id) else {
         return Err(Rejection::NoSuchDrive.into());
     };
     if drive.store == store {
-        return Ok(Reply::Drive(id));
+        return Ok(id);
     }
     // A command that comes late must not bring back a directory that was replaced since.
     if drive.store != replaces {
@@ -187,23 +186,23 @@ pub(super) fn replace_drive(
         return Err(Rejection::NotInitialised.into());
     };
     let record = DriveRecord { store, path: path.to_owned(), epoch, ..drive.clone() };
-    rows.put(keys::drive(id), encode(&record));
-    Ok(Reply::Drive(id))
+    rows.put(keys::drive(id), &record);
+    Ok(id)
 }
 
 /// Adds a table, which must have been made for the drives that take new data, after the last other table.
-pub(super) fn set_table(
+pub(crate) fn set_table(
     table: &PlacementTable,
     replaces: Option<TableId>,
     for_new_chunks: bool,
     rows: &Overlay<'_>,
-) -> Decided {
+) -> Decided<TableId> {
     let Some(site) = query::site(rows)? else {
         return Err(Rejection::NotInitialised.into());
     };
     let tables = query::tables(rows)?;
     if tables.get(&table.id) == Some(table) && (site.table == Some(table.id)) == for_new_chunks {
-        return Ok(Reply::Table(table.id));
+        return Ok(table.id);
     }
     let last = tables.keys().next_back().copied();
     if last != replaces || table.id != TableId(last.map_or(1, |last| last.0 + 1)) {
@@ -227,13 +226,13 @@ pub(super) fn set_table(
     if !sound {
         return Err(Rejection::Malformed(MalformedCommand::TableDrives).into());
     }
-    rows.put(keys::table(table.id), encode(table));
+    rows.put(keys::table(table.id), table);
     let current = if for_new_chunks { Some(table.id) } else { site.table };
-    rows.put(keys::SITE, encode(&SiteRecord { table: current, epoch: site.epoch + 1, ..site }));
-    Ok(Reply::Table(table.id))
+    rows.put(keys::SITE, &SiteRecord { table: current, epoch: site.epoch + 1, ..site });
+    Ok(table.id)
 }
 
-pub(super) fn set_leaving(which: &[DriveId], leaves: bool, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn set_leaving(which: &[DriveId], leaves: bool, rows: &Overlay<'_>) -> Decided {
     let drives = query::drives(rows)?;
     if which.iter().any(|drive| !drives.contains_key(drive)) {
         return Err(Rejection::NoSuchDrive.into());
@@ -249,13 +248,13 @@ pub(super) fn set_leaving(which: &[DriveId], leaves: bool, rows: &Overlay<'_>) -
         next_epoch(rows)?;
     }
     for (id, drive) in changed {
-        rows.put(keys::drive(id), encode(&DriveRecord { leaves, given_up: false, ..drive }));
+        rows.put(keys::drive(id), &DriveRecord { leaves, given_up: false, ..drive });
     }
-    Ok(Reply::Done)
+    Ok(())
 }
 
 /// Has drives emptied that do not answer, or takes that back. What an operator has emptied stays as it is.
-pub(super) fn give_up(which: &[DriveId], given_up: bool, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn give_up(which: &[DriveId], given_up: bool, rows: &Overlay<'_>) -> Decided {
     let drives = query::drives(rows)?;
     let changes = |drive: &DriveRecord| if given_up { !drive.leaves } else { drive.given_up };
     let changed: Vec<DriveId> =
@@ -263,13 +262,13 @@ pub(super) fn give_up(which: &[DriveId], given_up: bool, rows: &Overlay<'_>) -> 
     set_leaving(&changed, given_up, rows)?;
     for id in changed {
         if let Some(drive) = query::drives(rows)?.remove(&id) {
-            rows.put(keys::drive(id), encode(&DriveRecord { given_up, ..drive }));
+            rows.put(keys::drive(id), &DriveRecord { given_up, ..drive });
         }
     }
-    Ok(Reply::Done)
+    Ok(())
 }
 
-pub(super) fn set_maintenance(
+pub(crate) fn set_maintenance(
     node: NodeId,
     until: Timestamp,
     stamps: &Stamps,
@@ -279,13 +278,13 @@ pub(super) fn set_maintenance(
         return Err(Rejection::NoSuchNode.into());
     }
     match until > stamps.timestamp() {
-        true => rows.put(keys::maintenance(node), encode(&until)),
+        true => rows.put(keys::maintenance(node), &MaintenanceEnd(until)),
         false => rows.delete(keys::maintenance(node)),
     }
-    Ok(Reply::Done)
+    Ok(())
 }
 
-pub(super) fn label_nodes(which: &[NodeId], label: &NodeLabel, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn label_nodes(which: &[NodeId], label: &NodeLabel, rows: &Overlay<'_>) -> Decided {
     if let NodeLabel::Rack(Some(rack)) = label {
         check_text(rack)?;
     }
@@ -299,12 +298,12 @@ pub(super) fn label_nodes(which: &[NodeId], label: &NodeLabel, rows: &Overlay<'_
             NodeLabel::Rack(rack) => labels.rack.clone_from(rack),
             NodeLabel::Vote(vote) => labels.vote = *vote,
         }
-        rows.put(keys::node_labels(*node), encode(labels));
+        rows.put(keys::node_labels(*node), labels);
     }
     if matches!(label, NodeLabel::Rack(_)) {
         next_epoch(rows)?;
     }
-    Ok(Reply::Done)
+    Ok(())
 }
 
 /// Gives a machine that has joined again, under its old name and a new number, the labels that it had.
@@ -315,16 +314,16 @@ pub(super) fn pass_labels_on(old: NodeId, new: NodeId, rows: &Overlay<'_>) -> Re
     if let (Some(had), None) = (labels.get(&old), labels.get(&new))
         && name(old) == name(new)
     {
-        rows.put(keys::node_labels(new), encode(had));
+        rows.put(keys::node_labels(new), had);
     }
     Ok(())
 }
 
-pub(super) fn weigh_drive(id: DriveId, weight: u64, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn weigh_drive(id: DriveId, weight: u64, rows: &Overlay<'_>) -> Decided {
     let drive = query::drives(rows)?.remove(&id).ok_or(Rejection::NoSuchDrive)?;
     next_epoch(rows)?;
-    rows.put(keys::drive(id), encode(&DriveRecord { weight: weight.max(1), ..drive }));
-    Ok(Reply::Done)
+    rows.put(keys::drive(id), &DriveRecord { weight: weight.max(1), ..drive });
+    Ok(())
 }
 
 /// The drives that hold shards which belong elsewhere, but for garbage; none if there are too many to look at. Uploads that
@@ -347,7 +346,7 @@ fn drives_of_displaced(rows: &Overlay<'_>) -> Result<Option<BTreeSet<DriveId>>, 
 
 /// Takes drives off the books. The sender has seen that no chunk has a shard there; a write that began before is refused, as
 /// this begins another epoch.
-pub(super) fn remove_drives(which: &[DriveId], rows: &Overlay<'_>) -> Decided {
+pub(crate) fn remove_drives(which: &[DriveId], rows: &Overlay<'_>) -> Decided {
     let drives = query::drives(rows)?;
     let known: Vec<_> = which.iter().filter_map(|id| Some((*id, drives.get(id)?))).collect();
     let table = match query::site(rows)?.and_then(|site| site.table) {
@@ -370,14 +369,14 @@ pub(super) fn remove_drives(which: &[DriveId], rows: &Overlay<'_>) -> Decided {
         rebuild::note_removed(id, rows)?;
         rows.delete(keys::drive(id));
     }
-    Ok(Reply::Done)
+    Ok(())
 }
 
 /// Takes a node off the books. Its record stays among those of removed nodes, by which the other nodes refuse
 /// it if it ever comes back.
-pub(super) fn remove_node(id: NodeId, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn remove_node(id: NodeId, rows: &Overlay<'_>) -> Decided {
     if query::removed_nodes(rows)?.contains_key(&id) {
-        return Ok(Reply::Done);
+        return Ok(());
     }
     let nodes = query::nodes(rows)?;
     let Some(node) = nodes.get(&id) else {
@@ -397,10 +396,10 @@ pub(super) fn remove_node(id: NodeId, rows: &Overlay<'_>) -> Decided {
     rows.delete(keys::node(id));
     rows.delete(keys::maintenance(id));
     rows.delete(keys::node_labels(id));
-    rows.put(keys::removed_node(id), encode(node));
+    rows.put(keys::removed_node(id), node);
     raise_level(rows)?;
     next_epoch(rows)?;
-    Ok(Reply::Done)
+    Ok(())
 }
 
 /// Moves the site to the next epoch; none if there is no site.
@@ -409,6 +408,6 @@ pub(super) fn next_epoch(rows: &Overlay<'_>) -> Result<Option<u64>, ExecuteError
         return Ok(None);
     };
     site.epoch += 1;
-    rows.put(keys::SITE, encode(&site));
+    rows.put(keys::SITE, &site);
     Ok(Some(site.epoch))
 }

@@ -3,7 +3,6 @@
 use bytes::Bytes;
 use mucura_types::{BucketId, Order};
 
-use crate::codec::encode;
 use crate::decide::Decided;
 use crate::decide::garbage::discard_body;
 use crate::decide::object::writable_bucket;
@@ -15,7 +14,8 @@ use crate::query;
 use crate::record::{
     Body, BucketRecord, GarbageClass, TrashPlace, TrashedVersion, VersionRecord, VersionSummary, Versioning,
 };
-use crate::reply::{Rejection, Reply};
+use crate::reply::Rejection;
+use crate::reply_type::StoredVersion;
 use crate::site_clock::Stamps;
 
 /// Puts a removed version into the trash, with its bytes.
@@ -30,13 +30,13 @@ pub(super) fn keep(
     // Another site may have brought the version back, and removed it again before this one changed anything.
     remove(bucket, &place, stamps, rows)?;
     let trashed = TrashedVersion { removed: stamps.timestamp(), version: version.clone() };
-    rows.put(keys::trash(bucket, &place), encode(&trashed));
+    rows.put(keys::trash(bucket, &place), &trashed);
     Ok(())
 }
 
 /// Removes versions from the trash for good, but for those that may be the last good copy: something newer stands at their
 /// key, whose bytes have not come from another site yet.
-pub(super) fn empty(
+pub(crate) fn empty(
     bucket: BucketId,
     places: &[TrashPlace],
     stamps: &mut Stamps,
@@ -47,7 +47,7 @@ pub(super) fn empty(
             remove(bucket, place, stamps, rows)?;
         }
     }
-    Ok(Reply::Done)
+    Ok(())
 }
 
 fn is_needed(bucket: BucketId, key: &[u8], rows: &Overlay<'_>) -> Result<bool, ExecuteError> {
@@ -69,12 +69,12 @@ fn remove(
 }
 
 /// Brings a removed version back as a new one, if nothing stands at its key.
-pub(super) fn restore(
+pub(crate) fn restore(
     bucket: BucketId,
     place: &TrashPlace,
     stamps: &mut Stamps,
     rows: &Overlay<'_>,
-) -> Decided {
+) -> Decided<StoredVersion> {
     let bucket = writable_bucket(bucket, false, rows)?;
     let Some(trashed) = query::trashed(rows, bucket.id, place)? else {
         return Err(Rejection::NoSuchVersion.into());
@@ -84,7 +84,7 @@ pub(super) fn restore(
         return Err(Rejection::PreconditionFailed.into());
     }
     let (order, null) = add_again(&slot, place, trashed, stamps, rows)?;
-    Ok(Reply::Stored { order, modified: stamps.timestamp(), null })
+    Ok(StoredVersion { order, modified: stamps.timestamp(), null })
 }
 
 /// Puts a version of the trash above all others of its key. Gives its new order, and whether clients know it as `null`.

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use mucura_types::{Adler32, BucketId, WriteId};
 
-use crate::codec::encode;
 use crate::command::{CompleteUpload, CreateUpload, PutPart, Rewrap, WriteCondition};
 use crate::decide::garbage::{discard, discard_body, discard_upload};
 use crate::decide::object::{self, check_attributes, store_body, writable_bucket};
@@ -19,7 +18,8 @@ use crate::record::{
     Attributes, Body, CompletedRecord, Garbage, GarbageClass, Lock, ObjectAction, PartRecord, UploadRecord,
     VersionRecord, VersionSummary,
 };
-use crate::reply::{MalformedCommand, Rejection, Reply};
+use crate::reply::{MalformedCommand, Rejection};
+use crate::reply_type::CompletedUpload;
 use crate::site_clock::Stamps;
 
 /// The largest part number (S3, multipart upload limits).
@@ -27,7 +27,7 @@ const PART_NUMBER_MAX: u16 = 10_000;
 /// The largest object, bytes (S3, multipart upload limits).
 const OBJECT_BYTES_MAX: u64 = 50 << 40;
 
-pub(super) fn create(create: &CreateUpload, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn create(create: &CreateUpload, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
     check_attributes(&create.key, &create.attributes)?;
     let bucket = writable_bucket(create.bucket, false, rows)?;
     if bucket.lock.is_none() && create.attributes.lock != Lock::default() {
@@ -40,11 +40,11 @@ pub(super) fn create(create: &CreateUpload, stamps: &Stamps, rows: &Overlay<'_>)
         attributes: create.attributes.clone(),
         checksum: create.checksum,
     };
-    rows.put(keys::upload(create.bucket, &create.key, create.upload), encode(&record));
-    Ok(Reply::Done)
+    rows.put(keys::upload(create.bucket, &create.key, create.upload), &record);
+    Ok(())
 }
 
-pub(super) fn rewrap(
+pub(crate) fn rewrap(
     bucket: BucketId,
     key: &Bytes,
     upload: WriteId,
@@ -56,11 +56,11 @@ pub(super) fn rewrap(
     };
     object::rewrap(&mut record.attributes, change)?;
     check_attributes(key, &record.attributes)?;
-    rows.put(keys::upload(bucket, key, upload), encode(&record));
-    Ok(Reply::Done)
+    rows.put(keys::upload(bucket, key, upload), &record);
+    Ok(())
 }
 
-pub(super) fn put_part(part: &PutPart, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn put_part(part: &PutPart, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
     if part.number == 0 || part.number > PART_NUMBER_MAX {
         return Err(Rejection::Malformed(MalformedCommand::PartNumber).into());
     }
@@ -80,11 +80,15 @@ pub(super) fn put_part(part: &PutPart, stamps: &mut Stamps, rows: &Overlay<'_>) 
         body,
         seal: part.seal,
     };
-    rows.put(keys::part(part.upload, part.number), encode(&record));
-    Ok(Reply::Done)
+    rows.put(keys::part(part.upload, part.number), &record);
+    Ok(())
 }
 
-pub(super) fn complete(complete: &CompleteUpload, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn complete(
+    complete: &CompleteUpload,
+    stamps: &mut Stamps,
+    rows: &Overlay<'_>,
+) -> Decided<CompletedUpload> {
     let Some(upload) = query::upload(rows, complete.bucket, &complete.key, complete.upload)? else {
         return repeated(complete, rows);
     };
@@ -128,9 +132,9 @@ pub(super) fn complete(complete: &CompleteUpload, stamps: &mut Stamps, rows: &Ov
         etag: complete.etag,
         checksum: complete.checksum.clone(),
     };
-    rows.put(keys::completed(complete.upload), encode(&completed));
+    rows.put(keys::completed(complete.upload), &completed);
     discard(GarbageClass::Tombstone, Garbage::Completed(complete.upload), stamps, rows);
-    Ok(Reply::Completed { order, modified, null, etag: complete.etag, checksum: complete.checksum.clone() })
+    Ok(CompletedUpload { order, modified, null, etag: complete.etag, checksum: complete.checksum.clone() })
 }
 
 /// Checks that the parts that a Complete lists are there, and gives the size and the sum of the object.
@@ -175,19 +179,19 @@ fn discard_unchosen(
 
 /// Answers a Complete whose upload is over: if it repeats the one that ended the upload, with the same
 /// answer.
-fn repeated(complete: &CompleteUpload, rows: &Overlay<'_>) -> Decided {
+fn repeated(complete: &CompleteUpload, rows: &Overlay<'_>) -> Decided<CompletedUpload> {
     match query::completed_upload(rows, complete.upload)? {
         Some(done)
             if done.bucket == complete.bucket && done.key == complete.key && done.etag == complete.etag =>
         {
             let CompletedRecord { order, modified, null, etag, checksum, .. } = done;
-            Ok(Reply::Completed { order, modified, null, etag, checksum })
+            Ok(CompletedUpload { order, modified, null, etag, checksum })
         }
         _ => Err(Rejection::NoSuchUpload.into()),
     }
 }
 
-pub(super) fn abort(
+pub(crate) fn abort(
     bucket: BucketId,
     key: &Bytes,
     upload: WriteId,
@@ -199,5 +203,5 @@ pub(super) fn abort(
     }
     rows.delete(keys::upload(bucket, key, upload));
     discard_upload(upload, stamps, rows);
-    Ok(Reply::Done)
+    Ok(())
 }

@@ -8,7 +8,7 @@ use crate::execute::ExecuteError;
 use crate::overlay::Overlay;
 use crate::query;
 use crate::record::{AccessKeyRecord, UserRecord};
-use crate::reply::{MalformedCommand, Rejection, Reply};
+use crate::reply::{MalformedCommand, Rejection};
 use crate::site_clock::Stamps;
 
 fn check_key(key: &NewKey) -> Result<(), Rejection> {
@@ -19,7 +19,7 @@ fn check_key(key: &NewKey) -> Result<(), Rejection> {
     }
 }
 
-pub(super) fn create(create: &CreateUser, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn create(create: &CreateUser, stamps: &Stamps, rows: &Overlay<'_>) -> Decided<UserId> {
     check_text(&create.name)?;
     check_key(&create.key)?;
     if create.email.len() > TEXT_MAX {
@@ -37,10 +37,10 @@ pub(super) fn create(create: &CreateUser, stamps: &Stamps, rows: &Overlay<'_>) -
     let created = stamps.timestamp();
     rows.put_user(create.id, &UserRecord { name: create.name.clone(), email: create.email.clone(), created });
     put_key(create.id, &create.key, created, rows);
-    Ok(Reply::User(create.id))
+    Ok(create.id)
 }
 
-pub(super) fn rename(id: UserId, name: &str, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn rename(id: UserId, name: &str, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
     check_text(name)?;
     let Some(user) = query::user(rows, id)? else {
         return Err(Rejection::NoSuchUser.into());
@@ -50,10 +50,10 @@ pub(super) fn rename(id: UserId, name: &str, stamps: &Stamps, rows: &Overlay<'_>
         Some(holder) if holder != id => return Err(Rejection::UserExists.into()),
         _ => rows.rename_user(id, &user, name.to_owned()),
     }
-    Ok(Reply::Done)
+    Ok(())
 }
 
-pub(super) fn delete(id: UserId, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn delete(id: UserId, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
     let Some(user) = query::user(rows, id)? else {
         return Err(Rejection::NoSuchUser.into());
     };
@@ -62,7 +62,7 @@ pub(super) fn delete(id: UserId, stamps: &Stamps, rows: &Overlay<'_>) -> Decided
         return Err(Rejection::UserOwnsBuckets.into());
     }
     remove(id, &user, rows)?;
-    Ok(Reply::Done)
+    Ok(())
 }
 
 /// Removes a user with all access keys. One who still owns buckets stays, but cannot sign any more.
@@ -85,7 +85,7 @@ fn check_home(user: UserId, stamps: &Stamps, rows: &Overlay<'_>) -> Result<(), R
     Err(Rejection::ManagedElsewhere { home: query::site_name(rows, home)? }.into())
 }
 
-pub(super) fn create_key(user: UserId, key: &NewKey, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn create_key(user: UserId, key: &NewKey, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
     check_key(key)?;
     check_home(user, stamps, rows)?;
     if query::user(rows, user)?.is_none() {
@@ -95,7 +95,7 @@ pub(super) fn create_key(user: UserId, key: &NewKey, stamps: &Stamps, rows: &Ove
         return Err(Rejection::AccessKeyExists.into());
     }
     put_key(user, key, stamps.timestamp(), rows);
-    Ok(Reply::Done)
+    Ok(())
 }
 
 fn put_key(user: UserId, key: &NewKey, now: Timestamp, rows: &Overlay<'_>) {
@@ -104,16 +104,16 @@ fn put_key(user: UserId, key: &NewKey, now: Timestamp, rows: &Overlay<'_>) {
     rows.put_access_key(&key.access_key, &record);
 }
 
-pub(super) fn delete_key(access_key: &str, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn delete_key(access_key: &str, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
     let Some(record) = query::user_by_key(rows, access_key)? else {
         return Err(Rejection::NoSuchAccessKey.into());
     };
     check_home(record.user, stamps, rows)?;
     rows.remove_access_key(access_key, record.user);
-    Ok(Reply::Done)
+    Ok(())
 }
 
-pub(super) fn set_key_enabled(
+pub(crate) fn set_key_enabled(
     access_key: &str,
     enabled: bool,
     stamps: &Stamps,
@@ -124,5 +124,5 @@ pub(super) fn set_key_enabled(
     };
     check_home(record.user, stamps, rows)?;
     rows.put_access_key(access_key, &AccessKeyRecord { enabled, ..record });
-    Ok(Reply::Done)
+    Ok(())
 }

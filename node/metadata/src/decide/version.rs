@@ -11,7 +11,6 @@ use bytes::Bytes;
 use mucura_types::{Order, PlantedBug, Timestamp, is_planted};
 
 use crate::changes::ObjectKey;
-use crate::codec::encode;
 use crate::command::{DeleteCondition, Noncurrent, WriteCondition};
 use crate::decide::Refused;
 use crate::decide::garbage::discard_body;
@@ -22,8 +21,8 @@ use crate::merge::{Dot, Dots};
 use crate::overlay::Overlay;
 use crate::query;
 use crate::record::{
-    Attributes, Body, BucketRecord, ETag, GarbageClass, Lock, MergeState, ObjectAction, Replication, Scope,
-    Seen, VersionId, VersionRecord, Versioning,
+    Attributes, Body, BucketRecord, ETag, GarbageClass, Lock, MergeState, NullVersion, ObjectAction,
+    Replication, Scope, Seen, VersionId, VersionRecord, Versioning,
 };
 use crate::reply::Rejection;
 use crate::site_clock::Stamps;
@@ -73,12 +72,13 @@ impl<'a> Slot<'a> {
 
     pub(super) fn check_write(&self, condition: &WriteCondition) -> Result<(), Rejection> {
         let current = self.current().map(|version| version.summary.etag);
+        if is_planted(PlantedBug::LostUpdate) && condition.if_match.is_some() && current.is_some() {
+            return self.check_write(&WriteCondition { if_match: None, ..condition.clone() });
+        }
         if let Some(tags) = &condition.if_match {
             match current {
                 None => return Err(Rejection::NoSuchKey),
-                Some(tag) if !matches(tags, tag) && !is_planted(PlantedBug::LostUpdate) => {
-                    return Err(Rejection::PreconditionFailed);
-                }
+                Some(tag) if !matches(tags, tag) => return Err(Rejection::PreconditionFailed),
                 Some(_) => {}
             }
         }
@@ -135,8 +135,11 @@ impl<'a> Slot<'a> {
             self.retire_newest(rows)?;
             return Ok(false);
         }
-        let most = if is_planted(PlantedBug::ConflictNotReplaced) { 1 } else { usize::MAX };
-        for (order, version) in self.replaceable(rows)?.into_iter().take(most) {
+        let mut replaced = self.replaceable(rows)?;
+        if is_planted(PlantedBug::ConflictNotReplaced) {
+            replaced.truncate(1);
+        }
+        for (order, version) in replaced {
             self.remove((order, &version), stamps, rows)?;
         }
         if self.newest().is_some_and(|(_, newest)| !newest.is_replaceable()) {
@@ -162,7 +165,7 @@ impl<'a> Slot<'a> {
     pub(super) fn retire_newest(&self, rows: &Overlay<'_>) -> Result<(), ExecuteError> {
         let Some((order, version)) = &self.newest else { return Ok(()) };
         if version.summary.null {
-            rows.put(keys::null_version(self.object.bucket.id, self.object.key), encode(order));
+            rows.put(keys::null_version(self.object.bucket.id, self.object.key), &NullVersion(*order));
         }
         rows.move_version(VersionTable::Current, VersionTable::Other, self.object, *order)
     }
@@ -320,7 +323,7 @@ impl<'a> Slot<'a> {
             let state = MergeState { is_conflict: true, ..version.merge_state(order) };
             version.summary.null = false;
             version.set_merge_state(order, state);
-            rows.put(keys::conflict(self.object.bucket.id, self.object.key, order), Vec::new());
+            rows.put_empty(keys::conflict(self.object.bucket.id, self.object.key, order));
         }
         self.put(order, &version, ObjectAction::Put, Vec::new(), rows);
         if is_replaceable { self.reopened(rows)?.settle_null(rows) } else { Ok(()) }
@@ -355,10 +358,10 @@ impl<'a> Slot<'a> {
             let row = keys::conflict(bucket.id, key, order);
             match is_null {
                 true => {
-                    rows.put(keys::null_version(bucket.id, key), encode(&order));
+                    rows.put(keys::null_version(bucket.id, key), &NullVersion(order));
                     rows.delete(row);
                 }
-                false => rows.put(row, Vec::new()),
+                false => rows.put_empty(row),
             }
             if version.summary.null != is_null {
                 version.summary.null = is_null;

@@ -1,6 +1,5 @@
 //! Adds and removes the webhooks that operators allow.
 
-use crate::codec::encode;
 use crate::command::NewWebhook;
 use crate::decide::event_queue::{check_others, drop_events, new_queue, remove_queue};
 use crate::decide::{Decided, TEXT_MAX, check_text};
@@ -8,13 +7,14 @@ use crate::keys;
 use crate::overlay::Overlay;
 use crate::query;
 use crate::record::{EventTarget, WebhookRecord};
-use crate::reply::{MalformedCommand, Rejection, Reply};
+use crate::reply::{MalformedCommand, Rejection};
+use crate::reply_type::Completion;
 use crate::site_clock::Stamps;
 
 /// The most webhooks of a site.
 const WEBHOOKS_MAX: usize = 100;
 
-pub(super) fn add(new: &NewWebhook, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn add(new: &NewWebhook, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
     let NewWebhook { name, url, sealed_secret, users } = new;
     check_text(url)?;
     check_others(&users.others)?;
@@ -31,21 +31,21 @@ pub(super) fn add(new: &NewWebhook, stamps: &mut Stamps, rows: &Overlay<'_>) -> 
     }
     let created = stamps.timestamp();
     let record = WebhookRecord { url: url.clone(), sealed_secret: sealed_secret.clone(), created };
-    rows.put(keys::webhook(name), encode(&record));
+    rows.put(keys::webhook(name), &record);
     new_queue(&target, users, stamps, rows);
-    Ok(Reply::Done)
+    Ok(())
 }
 
 /// Removes a webhook. Rules that name it stay, but have no effect until there is a webhook of that name
 /// again.
-pub(super) fn remove(name: &str, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn remove(name: &str, rows: &Overlay<'_>) -> Decided<Completion> {
     let target = EventTarget::Webhook(name.to_owned());
     if query::webhook(rows, name)?.is_none() && query::queue(rows, &target)?.is_none() {
         return Err(Rejection::NoSuchWebhook.into());
     }
     rows.delete(keys::webhook(name));
     let dropped = drop_events(&target, u64::MAX, rows)?;
-    if dropped == Reply::Done {
+    if dropped == Completion::Done {
         remove_queue(&target, rows)?;
     }
     Ok(dropped)

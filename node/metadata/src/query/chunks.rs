@@ -16,7 +16,7 @@ use crate::view::View;
 /// # Errors
 /// Rows cannot be read.
 pub fn chunk(view: &dyn View, id: ChunkId) -> Found<Option<ChunkRecord>> {
-    get(view, "chunk", &keys::chunk(id))
+    get(view, &keys::chunk(id))
 }
 
 /// Finds the chunk that holds the byte `offset` of a body.
@@ -87,7 +87,7 @@ fn collect(view: &dyn View, range: (Vec<u8>, Vec<u8>), max: usize) -> Found<Vec<
     }
     each(view, range, |key, value| {
         let id = keys::parse_chunk(key).ok_or(ExecuteError::Key { what: "chunk" })?;
-        found.push((id, decode("chunk", value)?));
+        found.push((id, decode(value)?));
         Ok(if found.len() < max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
     })?;
     Ok(found)
@@ -116,7 +116,7 @@ pub fn chunks_at_risk(view: &dyn View, after: Option<ChunkId>, max: usize) -> Fo
 /// # Errors
 /// Rows cannot be read.
 pub fn garbage_of_write(view: &dyn View, write: WriteId) -> Found<Option<GarbageItem>> {
-    get(view, "garbage of a write", &keys::garbage_of_write(write))
+    get(view, &keys::garbage_of_write(write))
 }
 
 /// Up to `max` items of garbage of a class behind `after`, oldest first, that
@@ -142,7 +142,7 @@ pub fn garbage(
     let range = (from, keys::garbage(class, before, WriteId::default()));
     each(view, range, |key, value| {
         keys::parse_garbage(key).ok_or(ExecuteError::Key { what: "garbage" })?;
-        found.push(decode("garbage", value)?);
+        found.push(decode(value)?);
         Ok(if found.len() < max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
     })?;
     Ok(found)
@@ -170,7 +170,7 @@ mod tests {
                 let start = numbers.len() as u64;
                 let record =
                     ChunkRecord { start, len, profile: Profile::new(1, 0), table: TableId(1), exceptions: vec![] };
-                rows.insert(keys::chunk(ChunkId { write, number }).into(), encode(&record).into());
+                rows.insert(keys::chunk(ChunkId { write, number }).into(), encode(&record, 1).into());
                 numbers.extend((0..len).map(|_| number));
             }
             for (offset, number) in (0..).zip(&numbers) {

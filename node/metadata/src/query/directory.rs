@@ -8,12 +8,13 @@ use mucura_types::{BucketId, SiteId, UserId};
 use super::{
     Found, bucket_by_id, bucket_document, bucket_name, each, get, number, site_clock, user, user_by_key,
 };
-use crate::codec::{decode, encode};
+use crate::codec::{decode, encoded_len};
 use crate::command::{DirectoryChanges, DirectoryRange};
 use crate::execute::ExecuteError;
 use crate::keys;
 use crate::record::{
-    AccessKeyRecord, BucketDocument, DirectoryItem, FollowedDirectory, NamedBucket, Scope, SentItem,
+    AccessKeyRecord, BucketDocument, DirectoryChange, DirectoryItem, FollowedDirectory, LastDirectoryChange,
+    NamedBucket, Scope, SentItem,
 };
 use crate::view::View;
 
@@ -25,7 +26,7 @@ const ITEMS_MAX: usize = 2000;
 /// # Errors
 /// Rows cannot be read.
 pub fn followed_directory(view: &dyn View, peer: SiteId) -> Found<Option<FollowedDirectory>> {
-    get(view, "followed directory", &keys::followed_directory(peer))
+    get(view, &keys::followed_directory(peer))
 }
 
 /// The number of the last change of this site's directory, since it has peers.
@@ -33,7 +34,7 @@ pub fn followed_directory(view: &dyn View, peer: SiteId) -> Found<Option<Followe
 /// # Errors
 /// Rows cannot be read.
 pub fn last_directory_change(view: &dyn View) -> Found<u64> {
-    Ok(get(view, "last directory change", keys::LAST_DIRECTORY_CHANGE)?.unwrap_or_default())
+    Ok(get(view, keys::LAST_DIRECTORY_CHANGE)?.map_or(0, |LastDirectoryChange(number)| number))
 }
 
 /// What has changed in this site's directory after the change with this number, for the site `peer`. None if the feed
@@ -58,10 +59,10 @@ pub fn directory_after(
     );
     each(view, range, |key, value| {
         let number = keys::parse_change(key).ok_or(ExecuteError::Key { what: "change" })?;
-        for item in decode::<Vec<DirectoryItem>>("directory change", value)? {
+        for item in decode::<DirectoryChange>(value)?.0 {
             if items.insert(item.clone()) {
                 let item = sent_item(view, item, peer)?;
-                bytes += encode(&item).len();
+                bytes += encoded_len(&item);
                 sent.push(item);
             }
         }
@@ -101,7 +102,7 @@ pub fn directory_page(
         }
         if !known.contains(&item) {
             let item = sent_item(view, item, peer)?;
-            bytes += encode(&item).len();
+            bytes += encoded_len(&item);
             page.items.push(item);
         }
     }
@@ -133,7 +134,7 @@ pub(crate) fn items_from(
         Ok(add(DirectoryItem::User(UserId(u64::from_be_bytes(number("user", key)?)))))
     })?;
     each(view, keys::all(keys::ALL_ACCESS_KEYS), |key, value| {
-        let record: AccessKeyRecord = decode("access key", value)?;
+        let record: AccessKeyRecord = decode(value)?;
         if record.user.site() != home {
             return Ok(ControlFlow::Continue(()));
         }
@@ -209,7 +210,7 @@ pub fn directory_of(
         }
         let item = sent_item(view, item, peer)?;
         if item.exists() {
-            bytes += encode(&item).len();
+            bytes += encoded_len(&item);
             found.push(item);
         }
     }
@@ -221,7 +222,7 @@ pub(crate) fn directory_changed_since(view: &dyn View, after: u64) -> Found<BTre
     let mut found = BTreeSet::new();
     let first = keys::change(Scope::Directory, after.saturating_add(1));
     each(view, (first, keys::after(&keys::change(Scope::Directory, u64::MAX))), |_, value| {
-        found.extend(decode::<Vec<DirectoryItem>>("directory change", value)?);
+        found.extend(decode::<DirectoryChange>(value)?.0);
         Ok(ControlFlow::Continue(()))
     })?;
     Ok(found)

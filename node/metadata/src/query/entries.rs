@@ -79,7 +79,7 @@ fn entry(view: &dyn View, kind: EntryKind, row: Vec<u8>, value: Vec<u8>) -> Foun
     let (name, found_in_bucket) = match kind {
         EntryKind::Version => {
             let (key, _) = keys::parse_version(&row).unwrap_or_default();
-            let version: VersionRecord = decode("version", &value)?;
+            let version: VersionRecord = decode(&value)?;
             let method = version.attributes.encryption.map(|encryption| encryption.method);
             let needs_client_key = matches!(method, Some(EncryptionMethod::SseC { .. }));
             let name = format!("{}/{}", bucket()?, String::from_utf8_lossy(&key));

@@ -8,7 +8,9 @@ use super::replication::{acknowledged, changes_through, scope};
 use super::{Found, each, get, site};
 use crate::codec::decode;
 use crate::keys;
-use crate::record::{ChangeRecord, ExchangeRecord, MissingBody, MissingBytes, ReturnReport, Scope};
+use crate::record::{
+    ChangeRecord, ExchangeRecord, MissingBody, MissingBytes, MissingSum, ReturnReport, Scope,
+};
 use crate::view::View;
 
 /// The most changes that are counted for people.
@@ -61,7 +63,7 @@ pub fn lag(view: &dyn View, bucket: BucketId, peer: SiteId, max: u64) -> Found<L
     };
     let first = keys::change(scope_of, taken.saturating_add(1));
     each(view, (first, keys::after(&keys::change(scope_of, u64::MAX))), |_, value| {
-        let change: ChangeRecord = decode("change", value)?;
+        let change: ChangeRecord = decode(value)?;
         let oldest = lag.since.into_iter().chain([change.at]).min();
         (lag.changes, lag.bytes, lag.since) =
             (lag.changes + 1, lag.bytes.saturating_add(change.bytes), oldest);
@@ -83,11 +85,10 @@ pub fn first_untaken(view: &dyn View, bucket: BucketId) -> Found<Option<u64>> {
 /// # Errors
 /// Rows cannot be read.
 pub fn missing_bytes(view: &dyn View, bucket: BucketId) -> Found<Option<MissingBytes>> {
-    let sum: Option<(u64, u64)> = get(view, "missing sum", &keys::missing_sum(bucket))?;
-    let Some((versions, bytes)) = sum else { return Ok(None) };
+    let Some(MissingSum(versions, bytes)) = get(view, &keys::missing_sum(bucket))? else { return Ok(None) };
     let mut since = Timestamp::default();
     each(view, keys::all(&keys::missing_bodies_of(bucket)), |_, value| {
-        let missing: MissingBody = decode("missing body", value)?;
+        let missing: MissingBody = decode(value)?;
         since = missing.since;
         Ok(if missing.is_given_up { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
     })?;
@@ -99,7 +100,7 @@ pub fn missing_bytes(view: &dyn View, bucket: BucketId) -> Found<Option<MissingB
 /// # Errors
 /// Rows cannot be read.
 pub fn exchange(view: &dyn View, peer: SiteId) -> Found<ExchangeRecord> {
-    Ok(get(view, "exchange", &keys::exchange(peer))?.unwrap_or_default())
+    Ok(get(view, &keys::exchange(peer))?.unwrap_or_default())
 }
 
 /// What was exchanged after each time in which sites could not, the oldest first.
@@ -109,7 +110,7 @@ pub fn exchange(view: &dyn View, peer: SiteId) -> Found<ExchangeRecord> {
 pub fn return_reports(view: &dyn View) -> Found<Vec<ReturnReport>> {
     let mut found = Vec::new();
     each(view, keys::all(keys::ALL_RETURN_REPORTS), |_, value| {
-        found.push(decode("return report", value)?);
+        found.push(decode(value)?);
         Ok(ControlFlow::Continue(()))
     })?;
     Ok(found)

@@ -6,7 +6,6 @@ use bytes::Bytes;
 use mucura_types::{BucketId, Order};
 
 use super::{Found, each};
-use crate::codec::decode_front;
 use crate::execute::ExecuteError;
 use crate::keys::{self, VersionTable};
 use crate::record::VersionSummary;
@@ -79,7 +78,7 @@ pub fn list_objects(view: &dyn View, bucket: BucketId, query: &ListQuery) -> Fou
                 page.common_prefixes.push(page.last.clone());
                 return Ok(ControlFlow::Break(()));
             }
-            let (summary, _): (VersionSummary, _) = decode_front("version", value)?;
+            let summary = VersionSummary::decode(value)?;
             page.last = Bytes::from(key);
             page.objects.push(ListedObject { key: page.last.clone(), order, summary });
             Ok(ControlFlow::Continue(()))

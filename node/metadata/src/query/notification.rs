@@ -8,7 +8,9 @@ use super::{Found, each, get};
 use crate::codec::decode;
 use crate::execute::ExecuteError;
 use crate::keys;
-use crate::record::{Event, EventTarget, NotificationRule, QueueRecord, TargetUsers, WebhookRecord};
+use crate::record::{
+    Event, EventTarget, NotificationRule, QueueRecord, TargetUsers, WaitingEvents, WebhookRecord,
+};
 use crate::view::View;
 
 /// The notification rules of a bucket.
@@ -18,7 +20,7 @@ use crate::view::View;
 pub fn notification_rules(view: &dyn View, bucket: BucketId) -> Found<Vec<NotificationRule>> {
     let mut found = Vec::new();
     each(view, keys::all(&keys::notification_rules(bucket)), |_, value| {
-        found.push(decode("notification rule", value)?);
+        found.push(decode(value)?);
         Ok(ControlFlow::Continue(()))
     })?;
     Ok(found)
@@ -29,7 +31,7 @@ pub fn notification_rules(view: &dyn View, bucket: BucketId) -> Found<Vec<Notifi
 /// # Errors
 /// Rows cannot be read.
 pub fn queue(view: &dyn View, target: &EventTarget) -> Found<Option<QueueRecord>> {
-    get(view, "queue", &keys::queue(target))
+    get(view, &keys::queue(target))
 }
 
 /// Whose buckets may send events to a target; `None` if there is no such target.
@@ -37,7 +39,7 @@ pub fn queue(view: &dyn View, target: &EventTarget) -> Found<Option<QueueRecord>
 /// # Errors
 /// Rows cannot be read.
 pub fn target_users(view: &dyn View, target: &EventTarget) -> Found<Option<TargetUsers>> {
-    get(view, "target users", &keys::target_users(target))
+    get(view, &keys::target_users(target))
 }
 
 /// How many queues belong to a user.
@@ -52,7 +54,7 @@ pub(crate) fn count_queues_of(view: &dyn View, owner: UserId) -> Found<usize> {
 
 /// How many events of a bucket wait for a target.
 pub(crate) fn waiting_of_bucket(view: &dyn View, target: &EventTarget, bucket: &str) -> Found<u64> {
-    Ok(get(view, "waiting events", &keys::waiting_of_bucket(target, bucket))?.unwrap_or(0))
+    Ok(get(view, &keys::waiting_of_bucket(target, bucket))?.map_or(0, |WaitingEvents(count)| count))
 }
 
 /// All queues.
@@ -63,7 +65,7 @@ pub fn queues(view: &dyn View) -> Found<Vec<(EventTarget, QueueRecord)>> {
     let mut found = Vec::new();
     each(view, keys::all(keys::ALL_QUEUES), |key, value| {
         let target = keys::parse_queue(key).ok_or(ExecuteError::Key { what: "queue" })?;
-        found.push((target, decode("queue", value)?));
+        found.push((target, decode(value)?));
         Ok(ControlFlow::Continue(()))
     })?;
     Ok(found)
@@ -79,7 +81,7 @@ pub fn events(view: &dyn View, target: &EventTarget, from: u64, max: usize) -> F
         let (_, end) = keys::all(&keys::events_of(target));
         each(view, (keys::event(target, from), end), |key, value| {
             let number = keys::parse_event(key).ok_or(ExecuteError::Key { what: "event" })?;
-            found.push((number, decode("event", value)?));
+            found.push((number, decode(value)?));
             Ok(if found.len() < max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
         })?;
     }
@@ -91,7 +93,7 @@ pub fn events(view: &dyn View, target: &EventTarget, from: u64, max: usize) -> F
 /// # Errors
 /// Rows cannot be read.
 pub fn webhook(view: &dyn View, name: &str) -> Found<Option<WebhookRecord>> {
-    get(view, "webhook", &keys::webhook(name))
+    get(view, &keys::webhook(name))
 }
 
 /// All webhooks, by name.
@@ -102,7 +104,7 @@ pub fn webhooks(view: &dyn View) -> Found<Vec<(String, WebhookRecord)>> {
     let mut found = Vec::new();
     each(view, keys::all(keys::ALL_WEBHOOKS), |key, value| {
         let name = std::str::from_utf8(&key[1..]).map_err(|_| ExecuteError::Key { what: "webhook" })?;
-        found.push((name.to_owned(), decode("webhook", value)?));
+        found.push((name.to_owned(), decode(value)?));
         Ok(ControlFlow::Continue(()))
     })?;
     Ok(found)

@@ -15,7 +15,7 @@ use crate::view::View;
 /// # Errors
 /// Rows cannot be read.
 pub fn rebuild(view: &dyn View) -> Found<Option<RebuildRecord>> {
-    get(view, "rebuild", keys::REBUILD)
+    get(view, keys::REBUILD)
 }
 
 /// The objects that the report on a rebuilt site names for this reason.

@@ -6,7 +6,7 @@ use super::replication::scope;
 use super::{Found, get, site_clock};
 use crate::decide::recovery::{NUMBERS_PER_MS, START_NUMBERS};
 use crate::keys;
-use crate::record::{RecoveryRecord, Scope};
+use crate::record::{NumberGaps, RecoveryRecord, Scope};
 use crate::view::View;
 
 /// How this site gets back what it has lost.
@@ -14,12 +14,12 @@ use crate::view::View;
 /// # Errors
 /// Rows cannot be read.
 pub fn recovery(view: &dyn View) -> Found<RecoveryRecord> {
-    Ok(get(view, "recovery", keys::RECOVERY)?.unwrap_or_default())
+    Ok(get(view, keys::RECOVERY)?.unwrap_or_default())
 }
 
 /// The ranges of numbers that this site has left out: the last number before each, and the first after it.
 pub(crate) fn number_gaps(view: &dyn View) -> Found<Vec<(u64, u64)>> {
-    Ok(get(view, "number gaps", keys::NUMBER_GAPS)?.unwrap_or_default())
+    Ok(get(view, keys::NUMBER_GAPS)?.map(|NumberGaps(gaps)| gaps).unwrap_or_default())
 }
 
 /// One of these changes of this site that it does not know, because it was set back to an old state; none once that was noted.

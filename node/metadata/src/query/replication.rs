@@ -9,15 +9,15 @@ use mucura_types::{BucketId, Order, PlantedBug, SiteId, Timestamp, is_planted};
 use super::sharing::is_shared;
 use super::version_rows::{each_version, version_row};
 use super::{Found, each, get, last_directory_change, site_clock};
-use crate::codec::{decode, encode};
+use crate::codec::{decode, encoded_len};
 use crate::command::{SentPage, SiteChanges};
 use crate::decide::merger::COMPARED_VERSIONS_MAX;
 use crate::execute::ExecuteError;
 use crate::keys::{self, VersionTable};
 use crate::merge::{Context, Dot};
 use crate::record::{
-    Acknowledged, ChangeRecord, MissingBody, PeerRecord, Scope, ScopeRecord, SentVersion, TouchedKey,
-    VersionPlace, VersionRecord,
+    Acknowledged, ChangeRecord, Invitation, LostSites, MissingBody, PeerRecord, Scope, ScopeRecord,
+    SentVersion, TouchedKey, VersionPlace, VersionRecord,
 };
 use crate::view::View;
 
@@ -29,7 +29,7 @@ pub fn peers(view: &dyn View) -> Found<BTreeMap<SiteId, PeerRecord>> {
     let mut found = BTreeMap::new();
     each(view, keys::all(keys::ALL_PEERS), |key, value| {
         let site = SiteId(u16::from_be_bytes(super::number("peer", key)?));
-        found.insert(site, decode("peer", value)?);
+        found.insert(site, decode(value)?);
         Ok(ControlFlow::Continue(()))
     })?;
     Ok(found)
@@ -39,7 +39,8 @@ pub fn peers(view: &dyn View) -> Found<BTreeMap<SiteId, PeerRecord>> {
 pub(crate) fn invitations(view: &dyn View) -> Found<BTreeMap<[u8; 32], (Timestamp, Option<SiteId>)>> {
     let mut found = BTreeMap::new();
     each(view, keys::all(keys::ALL_INVITATIONS), |key, value| {
-        found.insert(super::number("invitation", key)?, decode("invitation", value)?);
+        let Invitation(until, used_by) = decode(value)?;
+        found.insert(super::number("invitation", key)?, (until, used_by));
         Ok(ControlFlow::Continue(()))
     })?;
     Ok(found)
@@ -115,7 +116,7 @@ pub(crate) fn bucket_scopes(view: &dyn View) -> Found<Vec<(BucketId, ScopeRecord
         if let Some(Ok(bucket)) = scope
             && bucket != [0; 8]
         {
-            found.push((BucketId(u64::from_be_bytes(bucket)), decode("scope", value)?));
+            found.push((BucketId(u64::from_be_bytes(bucket)), decode(value)?));
         }
         Ok(ControlFlow::Continue(()))
     })?;
@@ -152,12 +153,12 @@ pub fn shortened(view: &dyn View, bucket: BucketId, mut page: SentPage) -> Found
 /// # Errors
 /// Rows cannot be read.
 pub fn lost_sites(view: &dyn View) -> Found<BTreeMap<SiteId, bool>> {
-    Ok(get(view, "lost sites", keys::LOST_SITES)?.unwrap_or_default())
+    Ok(get(view, keys::LOST_SITES)?.map(|LostSites(sites)| sites).unwrap_or_default())
 }
 
 /// The name of a site, or its number if it is not known.
 pub(crate) fn site_name(view: &dyn View, site: SiteId) -> Found<String> {
-    let peer: Option<PeerRecord> = get(view, "peer", &keys::peer(site))?;
+    let peer: Option<PeerRecord> = get(view, &keys::peer(site))?;
     Ok(peer.map_or_else(|| site.to_string(), |peer| peer.name))
 }
 
@@ -176,7 +177,7 @@ pub(crate) fn has_peers(view: &dyn View) -> Found<bool> {
 /// # Errors
 /// Rows cannot be read.
 pub fn scope(view: &dyn View, scope: Scope) -> Found<ScopeRecord> {
-    Ok(get(view, "scope", &keys::scope(scope))?.unwrap_or_default())
+    Ok(get(view, &keys::scope(scope))?.unwrap_or_default())
 }
 
 /// What a peer said last that it has of a scope.
@@ -184,7 +185,7 @@ pub fn scope(view: &dyn View, scope: Scope) -> Found<ScopeRecord> {
 /// # Errors
 /// Rows cannot be read.
 pub fn acknowledged(view: &dyn View, scope: Scope, peer: SiteId) -> Found<Acknowledged> {
-    Ok(get(view, "acknowledged", &keys::acknowledged(scope, peer))?.unwrap_or_default())
+    Ok(get(view, &keys::acknowledged(scope, peer))?.unwrap_or_default())
 }
 
 /// The numbers of the first changes in the feed of a scope, up to `through`.
@@ -226,7 +227,7 @@ fn early_removals(view: &dyn View, scope: Scope) -> Found<Vec<Dot>> {
 /// # Errors
 /// Rows cannot be read.
 pub fn missing_body(view: &dyn View, bucket: BucketId, order: Order) -> Found<Option<MissingBody>> {
-    get(view, "missing body", &keys::missing_body(bucket, Dot::of(order)))
+    get(view, &keys::missing_body(bucket, Dot::of(order)))
 }
 
 /// Up to `max` versions whose bytes are at another site, behind the one of this bucket and order.
@@ -247,7 +248,7 @@ pub fn missing_bodies(
     }
     each(view, (from, end), |key, value| {
         let bucket = keys::parse_missing_body(key).ok_or(ExecuteError::Key { what: "missing body" })?;
-        found.push((bucket, decode("missing body", value)?));
+        found.push((bucket, decode(value)?));
         Ok(if found.len() < max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
     })?;
     Ok(found)
@@ -265,7 +266,7 @@ pub fn whole_through(view: &dyn View, bucket: BucketId, of: SiteId) -> Found<u64
     let first = keys::missing_body(bucket, Dot { site: of, sequence: 0 });
     let last = keys::missing_body(bucket, Dot { site: of, sequence: u64::MAX });
     each(view, (first, last), |_, value| {
-        let missing: MissingBody = decode("missing body", value)?;
+        let missing: MissingBody = decode(value)?;
         if missing.is_given_up {
             return Ok(ControlFlow::Continue(()));
         }
@@ -286,7 +287,7 @@ pub fn version_at(
     order: Order,
 ) -> Found<Option<VersionRecord>> {
     match version_row(view, bucket, key, order)? {
-        Some(row) => Ok(Some(decode("version", &row)?)),
+        Some(row) => Ok(Some(decode(&row)?)),
         None => Ok(None),
     }
 }
@@ -337,7 +338,7 @@ pub(super) fn visit_between(
     let (first, last) = keys::all(&keys::versions_prefix(VersionTable::Current, bucket, &[]));
     each_version(view, (start.map_or(first, row), end.map_or(last, row)), |row, value| {
         let (key, order) = keys::parse_version(row).ok_or(ExecuteError::Key { what: "version" })?;
-        Ok(visit(VersionPlace { key: key.into(), order }, decode("version", value)?))
+        Ok(visit(VersionPlace { key: key.into(), order }, decode(value)?))
     })
 }
 
@@ -362,7 +363,7 @@ pub fn changes_after(
     let range = (keys::change(scope, after.saturating_add(1)), keys::after(&keys::change(scope, u64::MAX)));
     each(view, range, |key, value| {
         let number = keys::parse_change(key).ok_or(ExecuteError::Key { what: "change" })?;
-        let ChangeRecord { by_rule, keys, .. } = decode("change", value)?;
+        let ChangeRecord { by_rule, keys, .. } = decode(value)?;
         for TouchedKey { key, versions } in keys {
             for (order, ended) in versions {
                 sent.add(view, bucket, &key, (order, ended), by_rule)?;
@@ -402,7 +403,7 @@ impl Sent {
         let version = version_at(view, bucket, key, order)?;
         let is_gone = version.is_none();
         let sent = SentVersion { key: key.clone(), order, ended, version, by_rule };
-        self.bytes += encode(&sent).len();
+        self.bytes += encoded_len(&sent);
         self.versions.insert((key.clone(), std::cmp::Reverse(order)), sent);
         // What stands there by now goes along. A later change may have brought it, and until that is sent the other site
         // would find nothing at the key.
@@ -451,7 +452,7 @@ pub fn page(
         }
         let VersionPlace { key, order } = place;
         let sent = SentVersion { key, order, ended: Vec::new(), version: Some(version), by_rule: false };
-        bytes += encode(&sent).len();
+        bytes += encoded_len(&sent);
         versions.push(sent);
         ControlFlow::Continue(())
     })?;

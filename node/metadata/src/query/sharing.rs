@@ -69,7 +69,7 @@ pub(crate) fn conflicts_beside(view: &dyn View, bucket: BucketId, key: &[u8], or
     let mut above: Option<VersionRecord> = None;
     each_version(view, keys::all(&keys::versions_of(VersionTable::Current, bucket, key)), |row, value| {
         let (_, at) = keys::parse_version(row).ok_or(ExecuteError::Key { what: "version" })?;
-        let record: VersionRecord = decode("version", value)?;
+        let record: VersionRecord = decode(value)?;
         count += 1;
         if at <= order && above.as_ref().is_some_and(|newer| is_conflict(newer, (at, &record))) {
             found += 1;
@@ -114,12 +114,13 @@ pub fn refusal_of_write(
         let is_undecided = is_conditional && super::is_incomplete(view, bucket.id)?;
         return Ok(is_undecided.then_some(Rejection::BucketRecovers));
     }
+    if is_planted(PlantedBug::DecidedAnywhere) && writes == WritingSites::Any {
+        return Ok(None);
+    }
     let home = site_name(view, home)?;
     Ok(match writes {
         WritingSites::Home | WritingSites::Returning { .. } => Some(Rejection::WrittenElsewhere { home }),
-        WritingSites::Any if is_conditional && !is_planted(PlantedBug::DecidedAnywhere) => {
-            Some(Rejection::DecidedElsewhere { home })
-        }
+        WritingSites::Any if is_conditional => Some(Rejection::DecidedElsewhere { home }),
         WritingSites::Any | WritingSites::Moving { .. } => None,
     })
 }

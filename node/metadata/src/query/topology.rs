@@ -4,12 +4,14 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use mucura_types::{DriveId, NodeId, PlacementTable, SessionId, TableId, Timestamp};
-use serde::de::DeserializeOwned;
 
 use super::{Found, each, get, number};
-use crate::codec::decode;
+use crate::codec::{Record, decode};
+use crate::format_version::FIRST_LEVEL;
 use crate::keys;
-use crate::record::{DriveRecord, NodeLabels, NodeRecord, SessionRecord, SharedKeysRecord, SiteRecord};
+use crate::record::{
+    DriveRecord, MaintenanceEnd, NodeLabels, NodeRecord, SessionRecord, SharedKeysRecord, SiteRecord,
+};
 use crate::view::View;
 
 /// The site; none before it is set up.
@@ -17,7 +19,15 @@ use crate::view::View;
 /// # Errors
 /// Rows cannot be read.
 pub fn site(view: &dyn View) -> Found<Option<SiteRecord>> {
-    get(view, "site", keys::SITE)
+    get(view, keys::SITE)
+}
+
+/// The format version that the site has enabled. It never decreases.
+///
+/// # Errors
+/// Rows cannot be read.
+pub fn format_version(view: &dyn View) -> Found<u32> {
+    Ok(site(view)?.as_ref().map_or(FIRST_LEVEL, SiteRecord::format_version))
 }
 
 /// The keys that all nodes share, as far as an operator has changed them.
@@ -25,7 +35,7 @@ pub fn site(view: &dyn View) -> Found<Option<SiteRecord>> {
 /// # Errors
 /// Rows cannot be read.
 pub fn shared_keys(view: &dyn View) -> Found<SharedKeysRecord> {
-    Ok(get(view, "shared keys", keys::SHARED_KEYS)?.unwrap_or_default())
+    Ok(get(view, keys::SHARED_KEYS)?.unwrap_or_default())
 }
 
 /// Finds a node by its number.
@@ -33,7 +43,7 @@ pub fn shared_keys(view: &dyn View) -> Found<SharedKeysRecord> {
 /// # Errors
 /// Rows cannot be read.
 pub fn node(view: &dyn View, id: NodeId) -> Found<Option<NodeRecord>> {
-    get(view, "node", &keys::node(id))
+    get(view, &keys::node(id))
 }
 
 /// All nodes.
@@ -41,17 +51,13 @@ pub fn node(view: &dyn View, id: NodeId) -> Found<Option<NodeRecord>> {
 /// # Errors
 /// Rows cannot be read.
 pub fn nodes(view: &dyn View) -> Found<BTreeMap<NodeId, NodeRecord>> {
-    by_node(view, "node", keys::ALL_NODES)
+    by_node(view, keys::ALL_NODES)
 }
 
-fn by_node<T: DeserializeOwned>(
-    view: &dyn View,
-    what: &'static str,
-    table: &[u8],
-) -> Found<BTreeMap<NodeId, T>> {
+fn by_node<R: Record>(view: &dyn View, table: &[u8]) -> Found<BTreeMap<NodeId, R>> {
     let mut all = BTreeMap::new();
     each(view, keys::all(table), |key, value| {
-        all.insert(NodeId(u64::from_be_bytes(number(what, key)?)), decode(what, value)?);
+        all.insert(NodeId(u64::from_be_bytes(number(R::NAME, key)?)), decode(value)?);
         Ok(ControlFlow::Continue(()))
     })?;
     Ok(all)
@@ -62,7 +68,7 @@ fn by_node<T: DeserializeOwned>(
 /// # Errors
 /// Rows cannot be read.
 pub fn removed_nodes(view: &dyn View) -> Found<BTreeMap<NodeId, NodeRecord>> {
-    by_node(view, "node", keys::ALL_REMOVED_NODES)
+    by_node(view, keys::ALL_REMOVED_NODES)
 }
 
 /// The nodes that are in maintenance, and until when.
@@ -70,7 +76,8 @@ pub fn removed_nodes(view: &dyn View) -> Found<BTreeMap<NodeId, NodeRecord>> {
 /// # Errors
 /// Rows cannot be read.
 pub fn maintenance(view: &dyn View) -> Found<BTreeMap<NodeId, Timestamp>> {
-    by_node(view, "maintenance", keys::ALL_MAINTENANCE)
+    let ends = by_node(view, keys::ALL_MAINTENANCE)?;
+    Ok(ends.into_iter().map(|(node, MaintenanceEnd(until))| (node, until)).collect())
 }
 
 /// The labels of the nodes that were given any. After a site was rebuilt, its former nodes are among them.
@@ -78,7 +85,7 @@ pub fn maintenance(view: &dyn View) -> Found<BTreeMap<NodeId, Timestamp>> {
 /// # Errors
 /// Rows cannot be read.
 pub fn node_labels(view: &dyn View) -> Found<BTreeMap<NodeId, NodeLabels>> {
-    by_node(view, "labels", keys::ALL_NODE_LABELS)
+    by_node(view, keys::ALL_NODE_LABELS)
 }
 
 /// All drives.
@@ -88,7 +95,7 @@ pub fn node_labels(view: &dyn View) -> Found<BTreeMap<NodeId, NodeLabels>> {
 pub fn drives(view: &dyn View) -> Found<BTreeMap<DriveId, DriveRecord>> {
     let mut all = BTreeMap::new();
     each(view, keys::all(keys::ALL_DRIVES), |key, value| {
-        all.insert(DriveId(u32::from_be_bytes(number("drive", key)?)), decode("drive", value)?);
+        all.insert(DriveId(u32::from_be_bytes(number("drive", key)?)), decode(value)?);
         Ok(ControlFlow::Continue(()))
     })?;
     Ok(all)
@@ -99,7 +106,7 @@ pub fn drives(view: &dyn View) -> Found<BTreeMap<DriveId, DriveRecord>> {
 /// # Errors
 /// Rows cannot be read.
 pub fn table(view: &dyn View, id: TableId) -> Found<Option<PlacementTable>> {
-    get(view, "table", &keys::table(id))
+    get(view, &keys::table(id))
 }
 
 /// All placement tables.
@@ -109,7 +116,7 @@ pub fn table(view: &dyn View, id: TableId) -> Found<Option<PlacementTable>> {
 pub fn tables(view: &dyn View) -> Found<BTreeMap<TableId, PlacementTable>> {
     let mut all = BTreeMap::new();
     each(view, keys::all(keys::ALL_TABLES), |key, value| {
-        all.insert(TableId(u32::from_be_bytes(number("table", key)?)), decode("table", value)?);
+        all.insert(TableId(u32::from_be_bytes(number("table", key)?)), decode(value)?);
         Ok(ControlFlow::Continue(()))
     })?;
     Ok(all)
@@ -120,7 +127,7 @@ pub fn tables(view: &dyn View) -> Found<BTreeMap<TableId, PlacementTable>> {
 /// # Errors
 /// Rows cannot be read.
 pub fn session(view: &dyn View, id: SessionId) -> Found<Option<SessionRecord>> {
-    get(view, "session", &keys::session(id))
+    get(view, &keys::session(id))
 }
 
 /// All sessions that have not been ended.
@@ -130,7 +137,7 @@ pub fn session(view: &dyn View, id: SessionId) -> Found<Option<SessionRecord>> {
 pub fn sessions(view: &dyn View) -> Found<BTreeMap<SessionId, SessionRecord>> {
     let mut all = BTreeMap::new();
     each(view, keys::all(keys::ALL_SESSIONS), |key, value| {
-        all.insert(SessionId(u64::from_be_bytes(number("session", key)?)), decode("session", value)?);
+        all.insert(SessionId(u64::from_be_bytes(number("session", key)?)), decode(value)?);
         Ok(ControlFlow::Continue(()))
     })?;
     Ok(all)

@@ -93,7 +93,7 @@ pub fn hiding_markers(
         if is_decided {
             return Ok(ControlFlow::Continue(()));
         }
-        let version: VersionRecord = decode("version", value)?;
+        let version: VersionRecord = decode(value)?;
         if version.summary.delete_marker && version.summary.modified >= since {
             markers.push((key.clone(), version.id(order)));
         } else {
@@ -112,7 +112,7 @@ pub(crate) fn trashed(
     bucket: BucketId,
     place: &TrashPlace,
 ) -> Found<Option<TrashedVersion>> {
-    get(view, "removed version", &keys::trash(bucket, place))
+    get(view, &keys::trash(bucket, place))
 }
 
 /// The removed version of this order, wherever it is in the trash.
@@ -129,7 +129,7 @@ pub(crate) fn trashed_at(
         if place.order != order {
             return Ok(ControlFlow::Continue(()));
         }
-        found = Some((place, decode("removed version", value)?));
+        found = Some((place, decode(value)?));
         Ok(ControlFlow::Break(()))
     })?;
     Ok(found)
@@ -146,7 +146,7 @@ fn rows(
     }
     each(view, range, |row, value| {
         let (bucket, place) = keys::parse_trash(row).ok_or(ExecuteError::Key { what: "removed version" })?;
-        found.push((bucket, place, decode("removed version", value)?));
+        found.push((bucket, place, decode(value)?));
         Ok(if found.len() < max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
     })?;
     Ok(found)

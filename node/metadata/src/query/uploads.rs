@@ -18,7 +18,7 @@ use crate::view::View;
 /// # Errors
 /// Rows cannot be read.
 pub fn upload(view: &dyn View, bucket: BucketId, key: &[u8], id: WriteId) -> Found<Option<UploadRecord>> {
-    get(view, "upload", &keys::upload(bucket, key, id))
+    get(view, &keys::upload(bucket, key, id))
 }
 
 /// Finds the record of a completed upload, for as long as it is stored.
@@ -26,7 +26,7 @@ pub fn upload(view: &dyn View, bucket: BucketId, key: &[u8], id: WriteId) -> Fou
 /// # Errors
 /// Rows cannot be read.
 pub fn completed_upload(view: &dyn View, id: WriteId) -> Found<Option<CompletedRecord>> {
-    get(view, "completed upload", &keys::completed(id))
+    get(view, &keys::completed(id))
 }
 
 /// Finds a part of an upload, or of the object that it became.
@@ -34,7 +34,7 @@ pub fn completed_upload(view: &dyn View, id: WriteId) -> Found<Option<CompletedR
 /// # Errors
 /// Rows cannot be read.
 pub fn part(view: &dyn View, upload: WriteId, number: u16) -> Found<Option<PartRecord>> {
-    get(view, "part", &keys::part(upload, number))
+    get(view, &keys::part(upload, number))
 }
 
 /// Up to `max` parts behind number `after`, in order.
@@ -54,7 +54,7 @@ pub fn parts_of_upload(
     let range = (keys::part(upload, after.saturating_add(1)), keys::after(&keys::parts_of(upload)));
     each(view, range, |key, value| {
         let number = keys::parse_part(key).ok_or(ExecuteError::Key { what: "part" })?;
-        found.push((number, decode("part", value)?));
+        found.push((number, decode(value)?));
         Ok(if found.len() < max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
     })?;
     Ok(found)
@@ -86,7 +86,7 @@ pub fn parts_within(
     let rows = (keys::part(upload, place.after.saturating_add(1)), keys::after(&keys::parts_of(upload)));
     each(view, rows, |row, value| {
         let number = keys::parse_part(row).ok_or(ExecuteError::Key { what: "part" })?;
-        let part: PartRecord = decode("part", value)?;
+        let part: PartRecord = decode(value)?;
         let (here, end) = (next.start, next.start.saturating_add(part.size));
         if here <= range.start {
             place = next;
@@ -183,7 +183,7 @@ pub fn list_uploads(view: &dyn View, bucket: BucketId, query: &UploadQuery) -> F
                 page.common_prefixes.push(Bytes::from(common));
                 return Ok(ControlFlow::Break(()));
             }
-            page.uploads.push(ListedUpload { key: Bytes::from(key), id, record: decode("upload", value)? });
+            page.uploads.push(ListedUpload { key: Bytes::from(key), id, record: decode(value)? });
             Ok(ControlFlow::Continue(()))
         })?;
         match skip {

@@ -9,7 +9,7 @@ use super::{Found, each, get, number};
 use crate::codec::decode;
 use crate::execute::ExecuteError;
 use crate::keys;
-use crate::record::{AccessKeyRecord, UserRecord};
+use crate::record::{AccessKeyRecord, UserOfName, UserRecord};
 use crate::view::View;
 
 /// Finds a user by id.
@@ -17,7 +17,7 @@ use crate::view::View;
 /// # Errors
 /// Rows cannot be read.
 pub fn user(view: &dyn View, id: UserId) -> Found<Option<UserRecord>> {
-    get(view, "user", &keys::user(id))
+    get(view, &keys::user(id))
 }
 
 /// Finds a user by name.
@@ -25,7 +25,7 @@ pub fn user(view: &dyn View, id: UserId) -> Found<Option<UserRecord>> {
 /// # Errors
 /// Rows cannot be read.
 pub fn user_by_name(view: &dyn View, name: &str) -> Found<Option<UserId>> {
-    get(view, "user name", &keys::user_name(name))
+    Ok(get(view, &keys::user_name(name))?.map(|UserOfName(user)| user))
 }
 
 /// Finds an access key, with the user that it belongs to.
@@ -33,7 +33,7 @@ pub fn user_by_name(view: &dyn View, name: &str) -> Found<Option<UserId>> {
 /// # Errors
 /// Rows cannot be read.
 pub fn user_by_key(view: &dyn View, access_key: &str) -> Found<Option<AccessKeyRecord>> {
-    get(view, "access key", &keys::access_key(access_key))
+    get(view, &keys::access_key(access_key))
 }
 
 /// All users.
@@ -43,7 +43,7 @@ pub fn user_by_key(view: &dyn View, access_key: &str) -> Found<Option<AccessKeyR
 pub fn users(view: &dyn View) -> Found<BTreeMap<UserId, UserRecord>> {
     let mut all = BTreeMap::new();
     each(view, keys::all(keys::ALL_USERS), |key, value| {
-        all.insert(UserId(u64::from_be_bytes(number("user", key)?)), decode("user", value)?);
+        all.insert(UserId(u64::from_be_bytes(number("user", key)?)), decode(value)?);
         Ok(ControlFlow::Continue(()))
     })?;
     Ok(all)

@@ -27,7 +27,7 @@ pub(crate) fn newest_in(
     let mut found = None;
     each(view, keys::all(&keys::versions_of(table, bucket, key)), |row, value| {
         let (_, order) = keys::parse_version(row).ok_or(ExecuteError::Key { what: "version" })?;
-        found = Some((order, decode("version", value)?));
+        found = Some((order, decode(value)?));
         Ok(ControlFlow::Break(()))
     })?;
     Ok(found)

@@ -8,10 +8,10 @@ use mucura_types::{BucketId, Order, Timestamp};
 use super::listing::{behind, common_prefix};
 use super::version_rows::{each_version, newest_in, version_row};
 use super::{Found, get};
-use crate::codec::{decode, decode_front};
+use crate::codec::decode;
 use crate::execute::ExecuteError;
 use crate::keys::{self, VersionTable};
-use crate::record::{VersionId, VersionRecord, VersionSummary};
+use crate::record::{NullVersion, VersionId, VersionRecord, VersionSummary};
 use crate::view::View;
 
 /// The newest version of a key, with its place in the order; it may be a
@@ -70,12 +70,14 @@ pub(crate) fn version_of(
     let order = match (id, newest) {
         (VersionId::Null, Some(newest)) if newest.1.summary.null => return Ok(Some(newest.clone())),
         (VersionId::Null, None) => return Ok(None),
-        (VersionId::Null, Some(_)) => get::<Order>(view, "version null", &keys::null_version(bucket, key))?,
+        (VersionId::Null, Some(_)) => {
+            get(view, &keys::null_version(bucket, key))?.map(|NullVersion(order)| order)
+        }
         (VersionId::At(order), _) => Some(order),
     };
     let Some(order) = order else { return Ok(None) };
     let Some(row) = version_row(view, bucket, key, order)? else { return Ok(None) };
-    let found: VersionRecord = decode("version", &row)?;
+    let found: VersionRecord = decode(&row)?;
     // A version that clients know as `null` must not be found by its order.
     Ok((found.summary.null == (id == VersionId::Null)).then_some((order, found)))
 }
@@ -127,7 +129,7 @@ pub fn version_modified(
     order: Order,
 ) -> Found<Option<Timestamp>> {
     let Some(row) = version_row(view, bucket, key, order)? else { return Ok(None) };
-    let (summary, _): (VersionSummary, _) = decode_front("version", &row)?;
+    let summary = VersionSummary::decode(&row)?;
     Ok(Some(summary.modified))
 }
 
@@ -204,7 +206,7 @@ pub fn list_versions(view: &dyn View, bucket: BucketId, query: &VersionQuery) ->
                 page.common_prefixes.push(common);
                 return Ok(ControlFlow::Break(()));
             }
-            let (version, _): (VersionSummary, _) = decode_front("version", value)?;
+            let version = VersionSummary::decode(value)?;
             let key = Bytes::from(key);
             let newest = before.as_ref() != Some(&key);
             before = Some(key.clone());
@@ -307,6 +309,6 @@ pub fn visit_versions(
         let key = Bytes::from(key);
         let newest = before.as_ref() != Some(&key);
         before = Some(key.clone());
-        Ok(visit(ListedVersion { key, order, newest, version: decode("version", value)? }))
+        Ok(visit(ListedVersion { key, order, newest, version: decode(value)? }))
     })
 }

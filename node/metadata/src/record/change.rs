@@ -67,6 +67,14 @@ pub struct NamedBucket {
 }
 
 impl SentItem {
+    /// The lowest format version that may carry all these items.
+    pub(crate) fn since_of_all(items: &[Self]) -> u32 {
+        let since = |item: &Self| match item {
+            Self::User { .. } | Self::AccessKey { .. } | Self::Bucket { .. } | Self::Document { .. } => 1,
+        };
+        items.iter().map(since).max().unwrap_or(1)
+    }
+
     /// Says that an item is no more.
     pub(crate) fn gone(item: DirectoryItem) -> Self {
         match item {

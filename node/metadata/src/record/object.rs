@@ -6,6 +6,7 @@ use mucura_types::{
 };
 use serde::{Deserialize, Serialize};
 
+use crate::codec::{DecodeError, decode_prefix};
 use crate::merge::Context;
 use crate::record::{ETag, Encryption, Lock, MergeState, Seal, VersionId};
 
@@ -77,6 +78,13 @@ pub struct VersionSummary {
     pub adler32: Adler32,
     /// None: the standard one.
     pub storage_class: Option<String>,
+}
+
+impl VersionSummary {
+    /// Reads the summary from an encoded [`VersionRecord`].
+    pub(crate) fn decode(row: &[u8]) -> Result<Self, DecodeError> {
+        decode_prefix(row, |version: VersionRecord| version.summary)
+    }
 }
 
 /// One version of an object. Its order is in its row's key.

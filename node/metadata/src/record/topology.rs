@@ -4,6 +4,7 @@ use bytes::Bytes;
 use mucura_types::{NodeId, PublicKeyHash, SiteId, StoreId, TableId, Timestamp};
 use serde::{Deserialize, Serialize};
 
+use crate::format_version::FIRST_LEVEL;
 use crate::reply::Outcome;
 
 /// What the whole site shares.
@@ -23,6 +24,13 @@ pub struct SiteRecord {
     pub sealed_secrets: Bytes,
     /// What all nodes understand. It never goes back, as the log may hold what older programs do not know.
     pub level: u32,
+}
+
+impl SiteRecord {
+    /// The format version that the site has enabled. `level` is 0 until all founding nodes have reported.
+    pub(crate) fn format_version(&self) -> u32 {
+        self.level.max(FIRST_LEVEL)
+    }
 }
 
 /// The keys that all nodes share, as far as an operator has changed them.
@@ -95,18 +103,23 @@ pub enum NodeLabel {
     Vote(VotePreference),
 }
 
+impl NodeLabel {
+    /// The lowest format version that may carry this variant.
+    pub(crate) fn since(&self) -> u32 {
+        match self {
+            Self::Rack(_) | Self::Vote(_) => 1,
+        }
+    }
+}
+
 /// The program of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Software {
     /// Its version, for people.
     pub version: String,
-    /// What it understands: [`LEVEL`] at the time when it was built.
+    /// What it understands: [`crate::LEVEL`] at the time when it was built.
     pub level: u32,
 }
-
-/// Grows with each version that has new commands, messages or formats. They are used only once the site is at that level, which is
-/// when all its nodes are.
-pub const LEVEL: u32 = 1;
 
 /// Another site that shares buckets with this one. Its number is in the row's key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

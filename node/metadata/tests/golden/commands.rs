@@ -5,19 +5,26 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use mucura_metadata::merge::{Context, Dot, Dots};
 use mucura_metadata::{
-    AccessKeyRecord, Acknowledged, Acl, Attributes, Body, BucketChange, BucketDocument, BucketRecord,
-    ChangeVersion, Checksum, ChecksumAlgorithm, ChecksumKind, ChecksumType, ChunkRecord, Command,
-    CompleteUpload, CreateUpload, CreateUser, DefaultRetention, DeleteCondition, DeleteObject,
-    DirectoryChanges, DirectoryItem, DirectoryRange, ETag, Encryption, EncryptionMethod, EventTarget,
-    Exchanged, FoundObject, FoundPlaces, FoundShards, FoundWhat, Garbage, GarbageClass, GarbageItem, Grant,
-    Grantee, LinkEnd, Lock, MergeState, MissingBytes, NamedBucket, NewBucket, NewKey, NewPlaces, NewSiteKey,
-    NewWebhook, NodeLabel, NodeRecord, Noncurrent, Notification, NotificationRule, ObjectEvent, OtherUsers,
-    Ownership, PartRecord, PeerRecord, Permission, PublicAccessBlock, PutObject, PutPart, Replication,
-    Retention, RetentionMode, RetentionPeriod, Rewrap, RootKeyRecord, Scope, Seal, SearchStage, Seen,
-    SentItem, SentPage, SentVersion, ShardException, SiteChanges, SiteSeed, Software, TakeBack, TakeBody,
-    TakeChanges, TakeDirectory, TakePage, TakenPart, TargetUsers, UserRecord, VersionChange, VersionId,
-    VersionPlace, VersionRecord, VersionSummary, Versioning, WriteCondition, WritingSites, Written,
-    all_trash, chunks_from, drives,
+    AbortUpload, AcceptClock, AccessKeyRecord, Acknowledged, Acl, AddDrive, AddNode, AddSiteKey, AddWebhook,
+    AdoptDrive, Attributes, Body, BringBack, BucketChange, BucketDocument, BucketRecord, ChangeAuthority,
+    ChangeBucket, ChangeRootKey, ChangeSetting, ChangeVersion, Checksum, ChecksumAlgorithm, ChecksumKind,
+    ChecksumType, ChunkRecord, ClosePeer, Command, CompleteUpload, CreateBucket, CreateKey, CreateUpload,
+    CreateUser, DefaultRetention, DeleteBucket, DeleteCondition, DeleteKey, DeleteObject, DeleteUser,
+    DirectoryChanges, DirectoryItem, DirectoryRange, DropEvents, ETag, EmptyTrash, Encryption,
+    EncryptionMethod, EndRecovery, EndSession, EventTarget, Exchanged, ForgetGarbage, FoundObject,
+    FoundPlaces, FoundShards, FoundWhat, Garbage, GarbageClass, GarbageItem, GiveUpBody, GiveUpDrives, Grant,
+    Grantee, HoldChanges, InitSite, InviteSite, LabelNodes, LinkEnd, LinkPeer, Lock, MergeState,
+    MissingBytes, MoveChunks, NamedBucket, NewBucket, NewKey, NewPlaces, NewSiteKey, NewWebhook, NodeLabel,
+    NodeRecord, Noncurrent, NoteInStep, NotePeer, NoteProgress, NoteReturned, NoteSetBack, Notification,
+    NotificationRule, ObjectEvent, OpenSession, OtherUsers, Ownership, PartRecord, PauseWork, PeerRecord,
+    Permission, PlaceShards, PublicAccessBlock, PutObject, PutPart, RebuildSite, RedateGarbage,
+    ReleaseChanges, RemoveDrives, RemoveNode, RemoveWebhook, RenameUser, RenewVersion, ReplaceDrive,
+    Replication, ReportNode, RestoreVersion, Retention, RetentionMode, RetentionPeriod, Rewrap, RewrapUpload,
+    RootKeyRecord, Scope, Seal, SearchStage, Seen, SentItem, SentPage, SentVersion, SetKeyEnabled,
+    SetLeaving, SetMaintenance, SetTable, SetTargetUsers, ShardException, ShardHome, SiteChanges, SiteSeed,
+    Software, TakeBack, TakeBody, TakeChanges, TakeDirectory, TakeOver, TakePage, TakenPart, TargetUsers,
+    TrimFeed, UseSiteKey, UserRecord, VersionChange, VersionId, VersionPlace, VersionRecord, VersionSummary,
+    Versioning, WeighDrive, WriteCondition, WritingSites, Written, all_trash, chunks_from, drives,
 };
 use mucura_types::{
     Adler32, BodySums, BucketId, ChunkId, DriveId, DriveSeat, HybridTime, LegalHold, NodeId, Order, Profile,
@@ -82,15 +89,17 @@ pub fn commands() -> Vec<Command> {
         [1, 2].map(|n| DriveSeat { drive: DriveId(n), node: NodeId(u64::from(n)), rack: None, weight: 1 });
     let table = plan_table(TableId(1), Profile::new(1, 1), &seats, None).unwrap();
     let key = |name: &str| NewKey { access_key: name.into(), sealed_secret: text("sealed") };
-    let add_drive = |n: u8| Command::AddDrive {
-        node: NodeId(u64::from(n)),
-        store: StoreId([10 + n; 16]),
-        weight: 1,
-        path: format!("/d{n}"),
+    let add_drive = |n: u8| {
+        Command::from(AddDrive {
+            node: NodeId(u64::from(n)),
+            store: StoreId([10 + n; 16]),
+            weight: 1,
+            path: format!("/d{n}"),
+        })
     };
     let part = |number: u16, counter| {
         let write = WriteId { session: SessionId(1), counter };
-        Command::PutPart(PutPart {
+        Command::from(PutPart {
             bucket,
             key: text("big"),
             upload,
@@ -104,7 +113,7 @@ pub fn commands() -> Vec<Command> {
         })
     };
     let put = |key: Bytes, body| {
-        Command::PutObject(PutObject {
+        Command::from(PutObject {
             bucket,
             key,
             owner: ada(),
@@ -119,7 +128,7 @@ pub fn commands() -> Vec<Command> {
         })
     };
     let create_upload = |key: Bytes, upload| {
-        Command::CreateUpload(CreateUpload {
+        Command::from(CreateUpload {
             bucket,
             key,
             upload,
@@ -132,49 +141,49 @@ pub fn commands() -> Vec<Command> {
     let other = WriteId { session: SessionId(1), counter: 8 };
     let in_chunks = WriteId { session: SessionId(1), counter: 11 };
     vec![
-        Command::InitSite(SiteSeed {
+        Command::from(InitSite(SiteSeed {
             site: SITE,
             name: "lyon".into(),
             ca_certificate: "ca".into(),
             sealed_secrets: text("sealed"),
             nodes: vec![node(1)],
-        }),
-        Command::AddNode { node: node(2) },
-        Command::ReportNode { id: NodeId(1), node: node(1) },
+        })),
+        Command::from(AddNode { node: node(2) }),
+        Command::from(ReportNode { id: NodeId(1), node: node(1) }),
         add_drive(1),
         add_drive(2),
-        Command::SetTable { table, replaces: None, for_new_chunks: true },
-        Command::OpenSession { node: NodeId(1), nonce: [5; 16], takes_over: true },
-        Command::CreateUser(CreateUser {
+        Command::from(SetTable { table, replaces: None, for_new_chunks: true }),
+        Command::from(OpenSession { node: NodeId(1), nonce: [5; 16], takes_over: true }),
+        Command::from(CreateUser {
             id: ada(),
             name: "ada".into(),
             email: "ada@example.org".into(),
             key: key("AKADA"),
         }),
-        Command::CreateUser(CreateUser {
+        Command::from(CreateUser {
             id: UserId::new(SITE, 1001),
             name: "bob".into(),
             email: "bob@example.org".into(),
             key: key("AKBOB"),
         }),
-        Command::CreateKey { user: ada(), key: key("AKADA2") },
-        Command::SetKeyEnabled { access_key: "AKADA2".into(), enabled: false },
-        Command::DeleteKey { access_key: "AKADA".into() },
-        Command::DeleteUser { user: UserId::new(SITE, 1001) },
+        Command::from(CreateKey { user: ada(), key: key("AKADA2") }),
+        Command::from(SetKeyEnabled { access_key: "AKADA2".into(), enabled: false }),
+        Command::from(DeleteKey { access_key: "AKADA".into() }),
+        Command::from(DeleteUser { user: UserId::new(SITE, 1001) }),
         create_bucket("data", NewBucket::default()),
         put(text("a/\0b"), Written::Inline(text("sealed body"))),
         put(text("c"), Written::Chunks { write: in_chunks, chunks: vec![chunk.clone()], epoch: 4 }),
-        Command::ShardHome {
+        Command::from(ShardHome {
             chunk: ChunkId { write: in_chunks, number: 0 },
             position: 1,
             drive: DriveId(2),
             store: StoreId([12; 16]),
-        },
+        }),
         create_upload(text("big"), upload),
         part(1, 21),
         part(2, 22),
         part(2, 23),
-        Command::CompleteUpload(CompleteUpload {
+        Command::from(CompleteUpload {
             bucket,
             key: text("big"),
             upload,
@@ -185,8 +194,8 @@ pub fn commands() -> Vec<Command> {
             part_bytes_min: 5,
         }),
         create_upload(text("other"), other),
-        Command::AbortUpload { bucket, key: text("other"), upload: other },
-        Command::DeleteObject(DeleteObject {
+        Command::from(AbortUpload { bucket, key: text("other"), upload: other }),
+        Command::from(DeleteObject {
             bucket,
             key: text("c"),
             version: None,
@@ -194,21 +203,21 @@ pub fn commands() -> Vec<Command> {
             bypass: false,
             condition: DeleteCondition { if_match: Some(vec![]), alone: true, ..DeleteCondition::default() },
         }),
-        Command::ReplaceDrive {
+        Command::from(ReplaceDrive {
             drive: DriveId(1),
             replaces: StoreId([11; 16]),
             store: StoreId([21; 16]),
             path: "/new".into(),
-        },
+        }),
         create_bucket("empty", NewBucket::default()),
-        Command::DeleteBucket { name: "empty".into(), id: BucketId::new(SITE, 2) },
-        Command::OpenSession { node: NodeId(2), nonce: [6; 16], takes_over: false },
-        Command::EndSession { session: SessionId(2) },
+        Command::from(DeleteBucket { name: "empty".into(), id: BucketId::new(SITE, 2) }),
+        Command::from(OpenSession { node: NodeId(2), nonce: [6; 16], takes_over: false }),
+        Command::from(EndSession { session: SessionId(2) }),
     ]
 }
 
 fn create_bucket(name: &str, settings: NewBucket) -> Command {
-    Command::CreateBucket { name: name.into(), owner: ada(), limit: 10, settings }
+    Command::from(CreateBucket { name: name.into(), owner: ada(), limit: 10, settings })
 }
 
 /// The commands that format 2 added, for all settings of buckets and all attributes of versions.
@@ -243,7 +252,7 @@ pub fn commands_of_versions() -> Vec<Command> {
         storage_class: Some("WARM".into()),
     };
     let put = |bucket, key, n: u8, attributes| {
-        Command::PutObject(PutObject {
+        Command::from(PutObject {
             bucket,
             key: text(key),
             owner: ada(),
@@ -257,24 +266,24 @@ pub fn commands_of_versions() -> Vec<Command> {
             condition: WriteCondition { if_match: None, if_none_match: None },
         })
     };
-    let change = |bucket, change| Command::ChangeBucket { bucket, change };
+    let change = |bucket, change| Command::from(ChangeBucket { bucket, change });
     let document = |document, text| {
         change(plain, BucketChange::Document { document, text: Some(Bytes::from_static(text)) })
     };
     let delete = |bucket, key, version, bypass, current| {
         let condition = DeleteCondition { current, ..DeleteCondition::default() };
         let (key, by) = (text(key), ada());
-        Command::DeleteObject(DeleteObject { bucket, key, version, by, bypass, condition })
+        Command::from(DeleteObject { bucket, key, version, by, bypass, condition })
     };
     let change_version_at = |key, version, at, change| {
-        Command::ChangeVersion(ChangeVersion { bucket: locked, key: text(key), version, at, change })
+        Command::from(ChangeVersion { bucket: locked, key: text(key), version, at, change })
     };
     let change_version = |key, version, change| change_version_at(key, version, None, change);
     let upload = WriteId { session: SessionId(1), counter: 30 };
     let attributes = attributes_with(EncryptionMethod::SseC { key_md5: [6; 16] }, Lock::default());
     let other_upload = WriteId { session: SessionId(1), counter: 31 };
     let rewrap = Rewrap { replaces: Bytes::from_static(&[8; 60]), wrapped_key: Bytes::from_static(&[7; 64]) };
-    let progress = |place| Command::NoteProgress { work: "lifecycle".into(), place };
+    let progress = |place| Command::from(NoteProgress { work: "lifecycle".into(), place });
     // The ids that versions get when the test replays the log.
     let at = |number: u64, sequence| {
         let order = Order { time: HybridTime((WALL + number) << 16), site: SITE, sequence };
@@ -366,7 +375,7 @@ pub fn commands_of_versions() -> Vec<Command> {
         delete(locked, "k", Some(marker), true, None),
         delete(plain, "v", Some(VersionId::Null), false, None),
         // From 68: an encrypted upload.
-        Command::CreateUpload(CreateUpload {
+        Command::from(CreateUpload {
             bucket: locked,
             key: text("m"),
             upload,
@@ -375,7 +384,7 @@ pub fn commands_of_versions() -> Vec<Command> {
             attributes,
             checksum: None,
         }),
-        Command::PutPart(PutPart {
+        Command::from(PutPart {
             bucket: locked,
             key: text("m"),
             upload,
@@ -387,7 +396,7 @@ pub fn commands_of_versions() -> Vec<Command> {
             body: Written::Inline(text("sealed part")),
             seal: Some(Seal { salt: [4; 16], stored: 11 }),
         }),
-        Command::CompleteUpload(CompleteUpload {
+        Command::from(CompleteUpload {
             bucket: locked,
             key: text("m"),
             upload,
@@ -413,7 +422,7 @@ pub fn commands_of_versions() -> Vec<Command> {
             },
         ),
         put(locked, "k", 5, Attributes::default()),
-        Command::DeleteObject(DeleteObject {
+        Command::from(DeleteObject {
             bucket: locked,
             key: text("k"),
             version: Some(VersionId::At(old)),
@@ -424,11 +433,11 @@ pub fn commands_of_versions() -> Vec<Command> {
                 ..DeleteCondition::default()
             },
         }),
-        Command::RedateGarbage { item: garbage(21) },
-        Command::ForgetGarbage { item: garbage(78) },
+        Command::from(RedateGarbage { item: garbage(21) }),
+        Command::from(ForgetGarbage { item: garbage(78) }),
         // Data keys that are wrapped by another key.
         change_version("k", Some(second), VersionChange::Rewrap(rewrap.clone())),
-        Command::CreateUpload(CreateUpload {
+        Command::from(CreateUpload {
             bucket: locked,
             key: text("n"),
             upload: other_upload,
@@ -437,7 +446,7 @@ pub fn commands_of_versions() -> Vec<Command> {
             attributes: attributes_with(EncryptionMethod::SseS3, Lock::default()),
             checksum: None,
         }),
-        Command::RewrapUpload { bucket: locked, key: text("n"), upload: other_upload, rewrap },
+        Command::from(RewrapUpload { bucket: locked, key: text("n"), upload: other_upload, rewrap }),
     ]
 }
 
@@ -454,12 +463,12 @@ pub fn commands_of_events() -> Vec<Command> {
     };
     let rules = vec![rule(&queue, ObjectEvent::CreatedCopy, "tol"), rule(&hook, ObjectEvent::Removed, "")];
     let add = |name: &str| {
-        Command::AddWebhook(NewWebhook {
+        Command::from(AddWebhook(NewWebhook {
             name: name.into(),
             url: "http://192.0.2.9/".into(),
             sealed_secret: Some(text("sealed")),
             users: TargetUsers { owner: UserId(1), others: OtherUsers::All },
-        })
+        }))
     };
     let put = PutObject {
         bucket,
@@ -478,13 +487,13 @@ pub fn commands_of_events() -> Vec<Command> {
     vec![
         add("hook"),
         add("other"),
-        Command::ChangeBucket { bucket, change: BucketChange::Notification(Some(notification)) },
-        Command::PutObject(put),
-        Command::SetTargetUsers { target: queue.clone(), others: OtherUsers::Only(vec![UserId(1)]) },
-        Command::DropEvents { target: queue, through: 1000 },
-        Command::RemoveWebhook { name: "other".into() },
-        Command::PauseWork { work: "scrub".into(), paused: true },
-        Command::AcceptClock { seen: Timestamp(WALL) },
+        Command::from(ChangeBucket { bucket, change: BucketChange::Notification(Some(notification)) }),
+        Command::from(put),
+        Command::from(SetTargetUsers { target: queue.clone(), others: OtherUsers::Only(vec![UserId(1)]) }),
+        Command::from(DropEvents { target: queue, through: 1000 }),
+        Command::from(RemoveWebhook { name: "other".into() }),
+        Command::from(PauseWork { work: "scrub".into(), paused: true }),
+        Command::from(AcceptClock { seen: Timestamp(WALL) }),
     ]
 }
 
@@ -492,14 +501,17 @@ pub fn commands_of_events() -> Vec<Command> {
 pub fn commands_of_shared_keys() -> Vec<Command> {
     let site_key = NewSiteKey { number: 4_000_000_001, fingerprint: "9f2c61d07ab3e845".into() };
     vec![
-        Command::ChangeRootKey(RootKeyRecord { access_key: "ROOT2".into(), sealed_secret: text("sealed") }),
-        Command::AddSiteKey(site_key.clone()),
-        Command::UseSiteKey(site_key),
-        Command::ChangeAuthority {
+        Command::from(ChangeRootKey(RootKeyRecord {
+            access_key: "ROOT2".into(),
+            sealed_secret: text("sealed"),
+        })),
+        Command::from(AddSiteKey(site_key.clone())),
+        Command::from(UseSiteKey(site_key)),
+        Command::from(ChangeAuthority {
             replaces: "ca".into(),
             ca_certificate: "ca 2".into(),
             sealed_secrets: text("sealed 2"),
-        },
+        }),
     ]
 }
 
@@ -545,7 +557,7 @@ pub fn commands_of_sites() -> Vec<Command> {
     let range = |start, end| Some(DirectoryRange { start, end });
     let take_directory = |after, through, items, range, acknowledged| {
         let changes = DirectoryChanges { after, through, items, range };
-        Command::TakeDirectory(TakeDirectory { from: other, changes, acknowledged })
+        Command::from(TakeDirectory { from: other, changes, acknowledged })
     };
     let order = |sequence| Order { time: HybridTime((WALL + 2 * sequence) << 16), site: other, sequence };
     let version = |sequence: u64, merge| VersionRecord {
@@ -589,7 +601,7 @@ pub fn commands_of_sites() -> Vec<Command> {
     };
     let take_body = |sequence, part| {
         let (key, order, body) = (text("large"), order(sequence), Written::Inline(text("x")));
-        Command::TakeBody(TakeBody { bucket, key, order, part, body })
+        Command::from(TakeBody { bucket, key, order, part, body })
     };
     let record = PartRecord {
         size: 1,
@@ -618,12 +630,17 @@ pub fn commands_of_sites() -> Vec<Command> {
     let delete = |key| {
         let (bucket, condition) = (own, DeleteCondition::default());
         let (key, version, by) = (text(key), None, ada());
-        Command::DeleteObject(DeleteObject { bucket, key, version, by, bypass: false, condition })
+        Command::from(DeleteObject { bucket, key, version, by, bypass: false, condition })
     };
     vec![
-        Command::InviteSite { invitation: [7; 32], until: Timestamp(WALL + 1_000_000) },
-        Command::LinkPeer { site: other, peer: peer.clone(), invitation: Some([7; 32]), managed_this: true },
-        Command::TakeBack(TakeBack {
+        Command::from(InviteSite { invitation: [7; 32], until: Timestamp(WALL + 1_000_000) }),
+        Command::from(LinkPeer {
+            site: other,
+            peer: peer.clone(),
+            invitation: Some([7; 32]),
+            managed_this: true,
+        }),
+        Command::from(TakeBack {
             from: other,
             through: 1,
             items: Vec::new(),
@@ -637,9 +654,9 @@ pub fn commands_of_sites() -> Vec<Command> {
             range(Some(DirectoryItem::Bucket(BucketId(u64::MAX))), None),
             Some(1),
         ),
-        Command::TakePage(TakePage { bucket, from: other, page, deletions_max: 10_000 }),
-        Command::TakePage(TakePage { bucket, from: other, page: last_page, deletions_max: 10_000 }),
-        Command::TakeChanges(TakeChanges {
+        Command::from(TakePage { bucket, from: other, page, deletions_max: 10_000 }),
+        Command::from(TakePage { bucket, from: other, page: last_page, deletions_max: 10_000 }),
+        Command::from(TakeChanges {
             bucket,
             from: other,
             changes: changes(
@@ -662,29 +679,29 @@ pub fn commands_of_sites() -> Vec<Command> {
         }),
         take_body(15, None),
         take_body(16, Some(part)),
-        Command::ChangeBucket { bucket: own, change: BucketChange::Replication(replication(SITE)) },
+        Command::from(ChangeBucket { bucket: own, change: BucketChange::Replication(replication(SITE)) }),
         delete("told"),
         delete("big"),
-        Command::TrimFeed { scope: Scope::Bucket(own), through: 1 << 47 },
-        Command::NotePeer { site: other, peer },
-        Command::RenewVersion { bucket, key: text("large"), order: order(15) },
-        Command::NoteInStep {
+        Command::from(TrimFeed { scope: Scope::Bucket(own), through: 1 << 47 }),
+        Command::from(NotePeer { site: other, peer }),
+        Command::from(RenewVersion { bucket, key: text("large"), order: order(15) }),
+        Command::from(NoteInStep {
             site: other,
             given: Exchanged { versions: 7, bytes: 6, ..Exchanged::default() },
             was_away: true,
-        },
-        Command::HoldChanges { bucket, from: other },
-        Command::ReleaseChanges { bucket, until: Timestamp(WALL + 1) },
-        Command::OpenSession { node: NodeId(1), nonce: [77; 16], takes_over: true },
-        Command::NoteSetBack { seen: WALL },
-        Command::EndRecovery,
-        Command::TakeOver { site: other },
-        Command::GiveUpBody {
+        }),
+        Command::from(HoldChanges { bucket, from: other }),
+        Command::from(ReleaseChanges { bucket, until: Timestamp(WALL + 1) }),
+        Command::from(OpenSession { node: NodeId(1), nonce: [77; 16], takes_over: true }),
+        Command::from(NoteSetBack { seen: WALL }),
+        Command::from(EndRecovery),
+        Command::from(TakeOver { site: other }),
+        Command::from(GiveUpBody {
             bucket,
             version: VersionPlace { key: text("large"), order: order(13) },
             asked: vec![other],
-        },
-        Command::ClosePeer { site: other, end: LinkEnd::Forced },
+        }),
+        Command::from(ClosePeer { site: other, end: LinkEnd::Forced }),
     ]
 }
 
@@ -697,17 +714,17 @@ pub fn commands_of_a_removal() -> Vec<Command> {
     let write = |counter| WriteId { session: SessionId(1), counter };
     let chunks = (1..20).map(|counter| ChunkId { write: write(counter), number: 0 }).collect();
     vec![
-        Command::SetTable { table, replaces: Some(TableId(1)), for_new_chunks: false },
-        Command::MoveChunks { chunks, table: TableId(2) },
-        Command::GiveUpDrives { drives: vec![DriveId(2)], given_up: true },
-        Command::SetLeaving { drives: vec![DriveId(2)], leaves: true },
-        Command::SetTable { table: left, replaces: Some(TableId(2)), for_new_chunks: true },
-        Command::RemoveDrives { drives: vec![DriveId(2)] },
-        Command::SetMaintenance { node: NodeId(1), until: Timestamp(WALL + 1_000_000) },
-        Command::ChangeSetting { name: "storage.gc_grace_s".to_owned(), value: Some(3600) },
-        Command::LabelNodes { nodes: vec![NodeId(1)], label: NodeLabel::Rack(Some("a1".to_owned())) },
-        Command::WeighDrive { drive: DriveId(1), weight: 7 },
-        Command::RemoveNode { node: NodeId(2) },
+        Command::from(SetTable { table, replaces: Some(TableId(1)), for_new_chunks: false }),
+        Command::from(MoveChunks { chunks, table: TableId(2) }),
+        Command::from(GiveUpDrives { drives: vec![DriveId(2)], given_up: true }),
+        Command::from(SetLeaving { drives: vec![DriveId(2)], leaves: true }),
+        Command::from(SetTable { table: left, replaces: Some(TableId(2)), for_new_chunks: true }),
+        Command::from(RemoveDrives { drives: vec![DriveId(2)] }),
+        Command::from(SetMaintenance { node: NodeId(1), until: Timestamp(WALL + 1_000_000) }),
+        Command::from(ChangeSetting { name: "storage.gc_grace_s".to_owned(), value: Some(3600) }),
+        Command::from(LabelNodes { nodes: vec![NodeId(1)], label: NodeLabel::Rack(Some("a1".to_owned())) }),
+        Command::from(WeighDrive { drive: DriveId(1), weight: 7 }),
+        Command::from(RemoveNode { node: NodeId(2) }),
     ]
 }
 
@@ -721,12 +738,12 @@ pub fn commands_of_trash(rows: &BTreeMap<Bytes, Bytes>) -> Vec<Command> {
     let other = SiteId(9);
     let peer = PeerRecord { name: "beijing".into(), ca_certificates: Vec::new(), nodes: Vec::new() };
     vec![
-        Command::RestoreVersion { bucket, place },
-        Command::EmptyTrash { bucket, places },
-        Command::LinkPeer { site: other, peer, invitation: None, managed_this: false },
-        Command::ClosePeer { site: other, end: LinkEnd::Lost },
-        Command::NoteReturned { site: other },
-        Command::RenameUser { user: ada(), name: "ada.l".into() },
+        Command::from(RestoreVersion { bucket, place }),
+        Command::from(EmptyTrash { bucket, places }),
+        Command::from(LinkPeer { site: other, peer, invitation: None, managed_this: false }),
+        Command::from(ClosePeer { site: other, end: LinkEnd::Lost }),
+        Command::from(NoteReturned { site: other }),
+        Command::from(RenameUser { user: ada(), name: "ada.l".into() }),
     ]
 }
 
@@ -749,9 +766,9 @@ pub fn commands_of_a_rebuild(rows: &BTreeMap<Bytes, Bytes>) -> Vec<Command> {
     let total = FoundShards { moved: 1, lost: 2, objects: 3, unknown: 4 };
     let (store, path) = (record.store, "/mnt/9".into());
     vec![
-        Command::RebuildSite { id: NodeId(9), node },
-        Command::AdoptDrive { drive, store, node: NodeId(9), weight: 1, path },
-        Command::BringBack {
+        Command::from(RebuildSite { id: NodeId(9), node }),
+        Command::from(AdoptDrive { drive, store, node: NodeId(9), weight: 1, path }),
+        Command::from(BringBack {
             put: PutObject {
                 bucket: BucketId::new(SITE, 1),
                 key: text("back"),
@@ -766,8 +783,8 @@ pub fn commands_of_a_rebuild(rows: &BTreeMap<Bytes, Bytes>) -> Vec<Command> {
                 condition: WriteCondition::default(),
             },
             written: Timestamp(WALL - 7),
-        },
-        Command::PlaceShards(FoundPlaces {
+        }),
+        Command::from(PlaceShards(FoundPlaces {
             chunks: vec![NewPlaces { chunk: chunk.0, before, after }],
             objects: vec![FoundObject {
                 what: FoundWhat::Lost,
@@ -776,6 +793,6 @@ pub fn commands_of_a_rebuild(rows: &BTreeMap<Bytes, Bytes>) -> Vec<Command> {
             }],
             total,
             stage: SearchStage::Ends,
-        }),
+        })),
     ]
 }

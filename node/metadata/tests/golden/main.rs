@@ -13,7 +13,8 @@ use commands::{
     commands_of_shared_keys, commands_of_sites, commands_of_trash, commands_of_versions,
 };
 use mucura_metadata::{
-    Batch, ClockReading, Command, Envelope, Origin, OriginKind, Reply, RequestIds, encode, execute,
+    Batch, ClockReading, Command, Envelope, ObjectCommand, Origin, OriginKind, Reply, RequestIds,
+    UploadCommand, execute,
 };
 use mucura_types::{SessionId, Timestamp};
 
@@ -38,10 +39,11 @@ fn a_recorded_log_comes_to_the_recorded_rows() {
             commands.extend(commands_of_a_rebuild(&rows));
         }
         let Some(command) = commands.pop_front() else { break };
-        // The byte behind the format byte is the number of the command's kind.
-        kinds.insert(encode(&command)[1]);
+        kinds.insert(postcard::to_extend(&command, Vec::new()).unwrap()[0]);
         let session = match command {
-            Command::PutObject(_) | Command::PutPart(_) => SessionId(1),
+            Command::Object(ObjectCommand::PutObject(_)) | Command::Upload(UploadCommand::PutPart(_)) => {
+                SessionId(1)
+            }
             _ => SessionId(0),
         };
         let batch = Batch {

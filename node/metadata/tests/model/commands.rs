@@ -2,11 +2,13 @@
 
 use bytes::Bytes;
 use mucura_metadata::{
-    Acl, Attributes, BucketChange, ChangeVersion, Checksum, ChecksumAlgorithm, ChecksumKind, ChunkRecord,
-    Command, CompleteUpload, CreateUpload, DefaultRetention, DeleteCondition, DeleteObject, ETag, Encryption,
-    EncryptionMethod, Envelope, Grant, Grantee, Lock, NewBucket, Noncurrent, Ownership, Permission,
-    PublicAccessBlock, PutObject, PutPart, Retention, RetentionMode, RetentionPeriod, Rewrap, Seal,
-    ShardException, VersionChange, VersionId, Versioning, WriteCondition, Written,
+    AbortUpload, Acl, Attributes, BucketChange, ChangeBucket, ChangeVersion, Checksum, ChecksumAlgorithm,
+    ChecksumKind, ChunkRecord, Command, CompleteUpload, CreateBucket, CreateUpload, DefaultRetention,
+    DeleteBucket, DeleteCondition, DeleteObject, ETag, Encryption, EncryptionMethod, EndSession, Envelope,
+    ForgetGarbage, Grant, Grantee, Lock, NewBucket, Noncurrent, NoteProgress, OpenSession, Ownership,
+    Permission, PublicAccessBlock, PutObject, PutPart, ReplaceDrive, Retention, RetentionMode,
+    RetentionPeriod, Rewrap, Seal, ShardException, ShardHome, VersionChange, VersionId, Versioning,
+    WriteCondition, Written,
 };
 use mucura_types::{
     Adler32, BodySums, BucketId, ChunkId, DriveId, LegalHold, NodeId, Profile, SessionId, StoreId, TableId,
@@ -51,16 +53,16 @@ impl World {
                 let complete = self.complete(upload, *subset, *tag, *spoil, *condition);
                 let complete = CompleteUpload { part_bytes_min: if *least { 100 } else { 0 }, ..complete };
                 self.completions.push(complete.clone());
-                vec![Command::CompleteUpload(complete)]
+                vec![Command::from(complete)]
             }
             Act::CompleteAgain { which, other } => {
                 let Some(complete) = pick(&self.completions, *which).cloned() else { return vec![] };
                 let etag = if *other { tag(77) } else { complete.etag };
-                vec![Command::CompleteUpload(CompleteUpload { etag, ..complete })]
+                vec![Command::from(CompleteUpload { etag, ..complete })]
             }
             Act::Abort { upload } => {
                 let Some((bucket, key, upload)) = self.upload(*upload) else { return vec![] };
-                vec![Command::AbortUpload { bucket, key, upload }]
+                vec![Command::from(AbortUpload { bucket, key, upload })]
             }
             Act::Repeat { which } => return pick(&self.sent, *which).cloned().into_iter().collect(),
             // Some of these commands need no session, but all may be sent in one.
@@ -76,18 +78,23 @@ impl World {
     fn administration(&self, act: &Act) -> Option<Command> {
         Some(match *act {
             Act::OpenSession { node, nonce, takes_over } => {
-                Command::OpenSession { node: NodeId(node), nonce: [nonce; 16], takes_over }
+                Command::from(OpenSession { node: NodeId(node), nonce: [nonce; 16], takes_over })
             }
-            Act::EndSession { session } => Command::EndSession { session: self.session(session) },
+            Act::EndSession { session } => Command::from(EndSession { session: self.session(session) }),
             Act::ShardHome { chunk, position, spoil } => self.shard_home(chunk, position, spoil)?,
             Act::Forget { item, known } => {
                 let there = all_garbage(&self.rows);
                 let item = *pick(if known { &self.garbage } else { &there }, item)?;
-                Command::ForgetGarbage { item }
+                Command::from(ForgetGarbage { item })
             }
             Act::CreateBucket { name, owner, limit, lock, acl: list, ownership: by } => {
                 let settings = NewBucket { acl: acl(list), ownership: ownership(by), lock, tags: None };
-                Command::CreateBucket { name: format!("bucket{name}"), owner: UserId(owner), limit, settings }
+                Command::from(CreateBucket {
+                    name: format!("bucket{name}"),
+                    owner: UserId(owner),
+                    limit,
+                    settings,
+                })
             }
             Act::Delete { .. } => self.delete(act),
             Act::ChangeVersion { place, version, at, change } => {
@@ -98,19 +105,19 @@ impl World {
                 let work = ["", "expire", "count", "tidy"][usize::from(work)].to_owned();
                 // Most places are short.
                 let place = if place < 2000 { place % 5 } else { place };
-                Command::NoteProgress { work, place: vec![7; place.into()].into() }
+                Command::from(NoteProgress { work, place: vec![7; place.into()].into() })
             }
             Act::DeleteBucket { place } => {
                 let id = self.place(place).0;
                 let name = self.model.buckets.iter().find(|(_, shelf)| shelf.id == id);
                 let name = name.map_or_else(|| format!("bucket{}", place.key % 3), |(name, _)| name.clone());
-                Command::DeleteBucket { name, id }
+                Command::from(DeleteBucket { name, id })
             }
             Act::ReplaceDrive { drive, spoil } => {
                 let drive = DriveId(1 + u32::from(drive % 4));
                 let replaces = if spoil { StoreId([0; 16]) } else { self.model.drives[&drive] };
                 let store = StoreId([100 + u8::try_from(self.model.epoch % 100).unwrap(); 16]);
-                Command::ReplaceDrive { drive, replaces, store, path: "/new".into() }
+                Command::from(ReplaceDrive { drive, replaces, store, path: "/new".into() })
             }
             _ => return None,
         })
@@ -212,7 +219,7 @@ impl World {
         let (size, seal, body) = self.body(session, body, n);
         let (etag, owner) = (tag(n), UserId(u64::from(n)));
         let (checksum, attributes) = (checksum(n), self.attributes(self.lockable(bucket, attributes)));
-        Command::PutObject(PutObject {
+        Command::from(PutObject {
             bucket,
             key,
             owner,
@@ -242,7 +249,7 @@ impl World {
         let upload = self.new_write(session);
         self.uploads.push((bucket, key.clone(), upload));
         let (owner, attributes) = (UserId(self.counter), self.attributes(self.lockable(bucket, attributes)));
-        Command::CreateUpload(CreateUpload {
+        Command::from(CreateUpload {
             bucket,
             key,
             upload,
@@ -291,7 +298,7 @@ impl World {
         let tags = required_tags(target, tags);
         let condition = DeleteCondition { if_match, current, alone, tags, noncurrent };
         let by = UserId(40 + u64::from(place.key));
-        Command::DeleteObject(DeleteObject { bucket, key, version, by, bypass, condition })
+        Command::from(DeleteObject { bucket, key, version, by, bypass, condition })
     }
 
     fn change_version(
@@ -333,7 +340,7 @@ impl World {
         };
         let other = self.orders.first().copied().unwrap_or_default();
         let at = at.map(|is| stacked.filter(|_| is).map_or(other, |stacked| stacked.order));
-        Command::ChangeVersion(ChangeVersion { bucket, key, version, at, change })
+        Command::from(ChangeVersion { bucket, key, version, at, change })
     }
 
     fn change_bucket(&self, bucket: u8, change: BucketAct) -> Command {
@@ -369,7 +376,7 @@ impl World {
                 }),
             },
         };
-        Command::ChangeBucket { bucket, change }
+        Command::from(ChangeBucket { bucket, change })
     }
 
     /// The size, seal and body of a write, mostly by this session.
@@ -470,7 +477,7 @@ impl World {
             3 => id.number += 7,
             _ => {}
         }
-        Some(Command::ShardHome { chunk: id, position, drive, store })
+        Some(Command::from(ShardHome { chunk: id, position, drive, store }))
     }
 }
 
@@ -564,5 +571,5 @@ fn part(
 ) -> Command {
     let (md5, checksum) = ([n; 16], checksum(n));
     let sums = BodySums { crc64nvme: 0, adler32: Adler32(u32::from(n) << 16 | 7) };
-    Command::PutPart(PutPart { bucket, key, upload, number, size, md5, checksum, sums, body, seal })
+    Command::from(PutPart { bucket, key, upload, number, size, md5, checksum, sums, body, seal })
 }

@@ -5,8 +5,10 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use mucura_metadata::{
-    BucketChange, BucketDocument, Command, CreateUser, LinkEnd, NewBucket, NewKey, Rejection, Replication,
-    Scope, WritingSites, bucket_document, buckets_from, keys_of_user, peers, shared_with, users,
+    BucketChange, BucketDocument, ChangeBucket, ClosePeer, Command, CreateBucket, CreateKey, CreateUser,
+    DeleteBucket, DeleteKey, DeleteUser, LinkEnd, NewBucket, NewKey, Rejection, RenameUser, Replication,
+    Scope, SetKeyEnabled, TakeOver, TrimFeed, WritingSites, bucket_document, buckets_from, keys_of_user,
+    peers, shared_with, users,
 };
 use mucura_types::{SiteId, UserId};
 use proptest::prelude::*;
@@ -74,31 +76,33 @@ fn change(site: &mut Site, kind: u8, user: u8, name: u8) {
     let bucket = buckets.get(usize::from(name) % buckets.len().max(1));
     let command = match (kind, bucket) {
         (0 | 1, _) => {
-            Command::CreateUser(CreateUser { id, name: format!("user{name}"), email: String::new(), key })
+            Command::from(CreateUser { id, name: format!("user{name}"), email: String::new(), key })
         }
-        (2, _) => Command::DeleteUser { user: id },
-        (3, _) => Command::CreateKey { user: id, key },
-        (9, _) => Command::RenameUser { user: id, name: format!("user{name}") },
-        (4, _) => Command::DeleteKey { access_key: key.access_key },
-        (5, _) => Command::SetKeyEnabled { access_key: key.access_key, enabled: user > 1 },
-        (6, _) | (_, None) => Command::CreateBucket {
+        (2, _) => Command::from(DeleteUser { user: id }),
+        (3, _) => Command::from(CreateKey { user: id, key }),
+        (9, _) => Command::from(RenameUser { user: id, name: format!("user{name}") }),
+        (4, _) => Command::from(DeleteKey { access_key: key.access_key }),
+        (5, _) => Command::from(SetKeyEnabled { access_key: key.access_key, enabled: user > 1 }),
+        (6, _) | (_, None) => Command::from(CreateBucket {
             name: format!("bucket{name}"),
             owner: id,
             limit: 10,
             settings: NewBucket::default(),
-        },
-        (7, Some((name, record))) if user == 0 => Command::DeleteBucket { name: name.clone(), id: record.id },
+        }),
+        (7, Some((name, record))) if user == 0 => {
+            Command::from(DeleteBucket { name: name.clone(), id: record.id })
+        }
         (7, Some((_, record))) => {
             let text = Some(Bytes::copy_from_slice(&[name]));
             let change = BucketChange::Document { document: BucketDocument::Policy, text };
-            Command::ChangeBucket { bucket: record.id, change }
+            Command::from(ChangeBucket { bucket: record.id, change })
         }
         (_, Some((_, record))) => {
             // Some buckets are shared, and some no more.
             let sites = if user == 0 { vec![site.id] } else { vec![SiteId(2), SiteId(3)] };
             let writes = WritingSites::Home;
             let replication = Replication { sites, home: site.id, epoch: 0, writes, deletions_max: 100 };
-            Command::ChangeBucket { bucket: record.id, change: BucketChange::Replication(replication) }
+            Command::from(ChangeBucket { bucket: record.id, change: BucketChange::Replication(replication) })
         }
     };
     let before = site.rows.clone();
@@ -145,7 +149,7 @@ fn link_both(sites: &mut [Site; 2]) {
 
 fn close(site: &mut Site, other: SiteId) {
     let shared = shared_with(&site.rows, other).unwrap().len();
-    let mut close = |end| site.one(Command::ClosePeer { site: other, end });
+    let mut close = |end| site.one(Command::from(ClosePeer { site: other, end }));
     match close(LinkEnd::InOrder) {
         Ok(_) => assert_eq!(shared, 0),
         Err(Rejection::SharesBuckets { count }) => {
@@ -195,11 +199,11 @@ proptest! {
                 Step::TakeOver { site } => {
                     has_taken_over = true;
                     let other = sites[1 - site].id;
-                    deliver(&mut sites[site], Command::TakeOver { site: other });
+                    deliver(&mut sites[site], Command::from(TakeOver { site: other }));
                 }
                 Step::Link => link_both(&mut sites),
                 Step::Trim { site } => {
-                    let trim = Command::TrimFeed { scope: Scope::Directory, through: u64::MAX };
+                    let trim = Command::from(TrimFeed { scope: Scope::Directory, through: u64::MAX });
                     sites[site].one(trim).unwrap();
                 }
                 Step::Collect { site } => sites[site].collect(),

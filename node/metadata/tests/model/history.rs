@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use mucura_metadata::{
-    ChangeVersion, Command, NewBucket, NodeRecord, Reply, SiteSeed, Software, VersionChange,
+    AddDrive, ChangeVersion, Command, CreateBucket, DeleteBucket, EndSession, InitSite, NewBucket,
+    NodeRecord, NoteProgress, OpenSession, Reply, SetTable, SiteSeed, Software, VersionChange,
     site as site_record,
 };
 use mucura_types::{
@@ -39,17 +40,17 @@ fn new_site() -> (Rows, Model) {
         sealed_secrets: Bytes::new(),
         nodes: vec![node(1), node(2)],
     };
-    rows.one(1, Command::InitSite(seed)).unwrap();
+    rows.one(1, InitSite(seed)).unwrap();
     let (mut drives, mut seats) = (BTreeMap::new(), Vec::new());
     for n in 1..=4u8 {
         let (node, store) = (NodeId(1 + u64::from(n % 2)), StoreId([10 + n; 16]));
-        let add = Command::AddDrive { node, store, weight: 1, path: "/d".into() };
+        let add = Command::from(AddDrive { node, store, weight: 1, path: "/d".into() });
         assert_eq!(rows.one(1, add), Ok(Reply::Drive(DriveId(n.into()))));
         drives.insert(DriveId(n.into()), store);
         seats.push(DriveSeat { drive: DriveId(n.into()), node, rack: None, weight: 1 });
     }
     let table = plan_table(TableId(1), Profile::new(2, 1), &seats, None).unwrap();
-    rows.one(1, Command::SetTable { table: table.clone(), replaces: None, for_new_chunks: true }).unwrap();
+    rows.one(1, SetTable { table: table.clone(), replaces: None, for_new_chunks: true }).unwrap();
     let model = Model {
         sessions: BTreeMap::new(),
         sessions_opened: 0,
@@ -77,7 +78,7 @@ fn new_site() -> (Rows, Model) {
 /// Removes everything that the history left, piece by piece.
 fn take_down(world: &mut World) {
     for work in world.model.progress.keys().cloned().collect::<Vec<_>>() {
-        world.command(Command::NoteProgress { work, place: Bytes::new() });
+        world.command(Command::from(NoteProgress { work, place: Bytes::new() }));
     }
     // By then all retentions have ended.
     world.pass(10_000 * DAY_MS);
@@ -86,22 +87,16 @@ fn take_down(world: &mut World) {
             if stacked.record.attributes.lock.legal_hold == Some(LegalHold::On) {
                 let (key, version, change) =
                     (key.clone(), Some(stacked.id()), VersionChange::LegalHold(LegalHold::Off));
-                world.command(Command::ChangeVersion(ChangeVersion {
-                    bucket,
-                    key,
-                    version,
-                    at: None,
-                    change,
-                }));
+                world.command(Command::from(ChangeVersion { bucket, key, version, at: None, change }));
             }
             world.command(delete_version(bucket, &key, stacked.id(), false));
         }
     }
     for (name, shelf) in world.model.buckets.clone() {
-        world.command(Command::DeleteBucket { name, id: shelf.id });
+        world.command(Command::from(DeleteBucket { name, id: shelf.id }));
     }
     for session in world.model.sessions.keys().copied().collect::<Vec<_>>() {
-        world.command(Command::EndSession { session });
+        world.command(Command::from(EndSession { session }));
     }
     world.collect();
 }
@@ -120,11 +115,16 @@ fn follow(batches: &[Vec<Step>]) {
     let mut world = World::new(rows, model);
     for node in [1, 2] {
         let node = NodeId(node);
-        world.command(Command::OpenSession { node, nonce: [0; 16], takes_over: false });
+        world.command(Command::from(OpenSession { node, nonce: [0; 16], takes_over: false }));
     }
     for (name, owner, lock) in [("bucket0", 1, false), ("bucket1", 2, true)] {
         let settings = NewBucket { lock, ..NewBucket::default() };
-        world.command(Command::CreateBucket { name: name.into(), owner: UserId(owner), limit: 1, settings });
+        world.command(Command::from(CreateBucket {
+            name: name.into(),
+            owner: UserId(owner),
+            limit: 1,
+            settings,
+        }));
     }
     for batch in batches {
         world.take(batch);

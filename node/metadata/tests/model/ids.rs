@@ -2,8 +2,8 @@
 
 use bytes::Bytes;
 use mucura_metadata::{
-    BucketChange, Command, CreateUser, DeleteCondition, MalformedCommand, NewKey, Rejection, Reply, SiteSeed,
-    VersionId, Versioning, WriteCondition, version,
+    BucketChange, Command, CreateUser, DeleteCondition, InitSite, MalformedCommand, NewKey, Rejection, Reply,
+    SiteSeed, VersionId, Versioning, WriteCondition, version,
 };
 use mucura_types::{BucketId, Order, SiteId, Timestamp, UserId};
 
@@ -11,7 +11,7 @@ use crate::rows::{Node, OWNER, Rows, SITE, change_bucket, create_bucket, delete,
 
 fn create_user(id: UserId, name: &str) -> Command {
     let key = NewKey { access_key: format!("key of {name}"), sealed_secret: Bytes::new() };
-    Command::CreateUser(CreateUser { id, name: name.into(), email: String::new(), key })
+    Command::from(CreateUser { id, name: name.into(), email: String::new(), key })
 }
 
 #[test]
@@ -38,7 +38,7 @@ fn a_site_is_founded_with_a_number_that_it_drew() {
             nodes: Vec::new(),
         };
         let refused = Rejection::Malformed(MalformedCommand::SiteNumber);
-        assert_eq!(Rows::default().one(1, Command::InitSite(seed)), Err(refused));
+        assert_eq!(Rows::default().one(1, InitSite(seed)), Err(refused));
     }
 }
 

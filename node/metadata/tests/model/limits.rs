@@ -3,9 +3,9 @@
 use bytes::Bytes;
 use mucura_metadata::{
     Acl, Attributes, BucketChange, BucketDocument, ChangeVersion, Checksum, ChecksumAlgorithm, ChecksumKind,
-    Command, CreateUser, DeleteCondition, Encryption, EncryptionMethod, Grant, Grantee, MalformedCommand,
-    NewKey, PeerRecord, Permission, PutObject, Rejection, Reply, Seal, SentItem, VersionChange,
-    WriteCondition, Written, directory_after, site_clock,
+    CreateKey, CreateUser, DeleteCondition, DeleteUser, Encryption, EncryptionMethod, Grant, Grantee,
+    LinkPeer, MalformedCommand, NewKey, PeerRecord, Permission, PutObject, Rejection, Reply, Seal, SentItem,
+    VersionChange, WriteCondition, Written, directory_after, site_clock,
 };
 use mucura_types::{BucketId, SiteId, UserId};
 
@@ -63,7 +63,7 @@ fn check_rows(rows: &Rows) {
 #[test]
 fn the_most_that_can_be_said_of_an_object_fits_a_row() {
     let (mut rows, bucket, _) = site();
-    rows.one(10, Command::PutObject(put_with(bucket, most()))).unwrap();
+    rows.one(10, put_with(bucket, most())).unwrap();
     check_rows(&rows);
     let longest = rows.values().map(Bytes::len).max().unwrap();
     assert!(longest > VALUE_BYTES_MAX - 2048, "{longest}: this is not the most");
@@ -79,12 +79,12 @@ fn the_most_that_can_be_said_of_an_object_fits_a_row() {
         Attributes { acl: acl(101), ..Attributes::default() },
         Attributes { encryption: encryption(2048), ..Attributes::default() },
     ] {
-        let outcome = rows.one(11, Command::PutObject(put_with(bucket, beyond)));
+        let outcome = rows.one(11, put_with(bucket, beyond));
         assert_eq!(outcome, Err(Rejection::Malformed(MalformedCommand::TextLength)));
     }
     let long =
         PutObject { body: Written::Inline(vec![5; (8 << 10) + 97].into()), ..put_with(bucket, most()) };
-    let outcome = rows.one(11, Command::PutObject(long));
+    let outcome = rows.one(11, long);
     assert_eq!(outcome, Err(Rejection::Malformed(MalformedCommand::InlineLength)));
     let refused = Err(Rejection::Malformed(MalformedCommand::TextLength));
     for key in [vec![], vec![b'k'; 1025]] {
@@ -94,7 +94,7 @@ fn the_most_that_can_be_said_of_an_object_fits_a_row() {
     let (key, version) = (Bytes::from(vec![b'k'; 1024]), None);
     for change in [VersionChange::Tags(vec![(text(384), text(900)); 10]), VersionChange::Acl(acl(101))] {
         let change = ChangeVersion { bucket, key: key.clone(), version, at: None, change };
-        assert_eq!(rows.one(11, Command::ChangeVersion(change)), refused);
+        assert_eq!(rows.one(11, change), refused);
     }
 }
 
@@ -122,14 +122,14 @@ fn the_removal_of_a_user_with_many_keys_fits_the_rows_of_the_feed() {
     let key = |n: usize| NewKey { access_key: format!("MUC{n:017}"), sealed_secret: Bytes::new() };
     let user = UserId::new(SITE, 5);
     let create = CreateUser { id: user, name: "jobs".into(), email: String::new(), key: key(0) };
-    rows.one(10, Command::CreateUser(create)).unwrap();
+    rows.one(10, create).unwrap();
     for n in 1..KEYS {
-        rows.one(10, Command::CreateKey { user, key: key(n) }).unwrap();
+        rows.one(10, CreateKey { user, key: key(n) }).unwrap();
     }
     let peer = PeerRecord { name: "other".into(), ca_certificates: Vec::new(), nodes: Vec::new() };
-    rows.one(10, Command::LinkPeer { site: SiteId(9), peer, invitation: None, managed_this: false }).unwrap();
+    rows.one(10, LinkPeer { site: SiteId(9), peer, invitation: None, managed_this: false }).unwrap();
     let last = site_clock(&rows).unwrap().sequence;
-    assert_eq!(rows.one(11, Command::DeleteUser { user }), Ok(Reply::Done));
+    assert_eq!(rows.one(11, DeleteUser { user }), Ok(Reply::Done));
     check_rows(&rows);
     let told = directory_after(&rows, SiteId(9), last, usize::MAX).unwrap().unwrap();
     assert_eq!(told.items, [SentItem::User { user, record: None }]);

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use mucura_metadata::{
-    Attributes, BucketChange, Command, CreateUpload, DeleteCondition, ListQuery, Reply, UploadQuery,
-    VersionId, VersionQuery, Versioning, WriteCondition, list_objects, list_uploads, list_versions,
-    newest_version, versions_from,
+    Attributes, BucketChange, CreateUpload, DeleteCondition, ListQuery, Reply, UploadQuery, VersionId,
+    VersionQuery, Versioning, WriteCondition, list_objects, list_uploads, list_versions, newest_version,
+    versions_from,
 };
 use mucura_types::{BucketId, HybridTime, Order, WriteId};
 use proptest::prelude::*;
@@ -357,7 +357,7 @@ proptest! {
                 attributes: Attributes::default(),
                 checksum: None,
             };
-            rows.one(10, Command::CreateUpload(create)).unwrap();
+            rows.one(10, create).unwrap();
             all.insert((key.clone(), upload));
         }
         let delimiter = if has_delimiter { &b"/"[..] } else { b"" };

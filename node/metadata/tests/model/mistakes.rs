@@ -1,9 +1,10 @@
 //! Deletions by mistake in a bucket that several sites have, and what the sites say after they could not reach each other.
 
 use mucura_metadata::{
-    Body, Command, Exchanged, Lag, LinkEnd, MissingBody, Rejection, Reply, ReturnReport, Scope, TrashPlace,
-    VersionId, VersionPlace, Versioning, all_trash, conflicts, current_version, exchange, lag, last_removed,
-    missing_bodies, missing_bytes, return_reports, scope,
+    Body, ClosePeer, Command, EmptyTrash, Exchanged, GiveUpBody, HoldChanges, Lag, LinkEnd, MissingBody,
+    NoteInStep, Rejection, ReleaseChanges, RenewVersion, ReplicationCommand, Reply, RestoreVersion,
+    ReturnReport, Scope, TakeOver, TrashPlace, VersionId, VersionPlace, Versioning, all_trash, conflicts,
+    current_version, exchange, lag, last_removed, missing_bodies, missing_bytes, return_reports, scope,
 };
 use mucura_types::{Order, SiteId, Timestamp};
 
@@ -28,7 +29,7 @@ fn restore(world: &mut World, site: usize) -> Vec<Result<Reply, Rejection>> {
     let bucket = world.bucket;
     let found = last_removed(&world.sites[site].rows, bucket, b"", None, usize::MAX).unwrap();
     let restore =
-        |(place, _): (TrashPlace, _)| world.sites[site].one(Command::RestoreVersion { bucket, place });
+        |(place, _): (TrashPlace, _)| world.sites[site].one(Command::from(RestoreVersion { bucket, place }));
     found.into_iter().map(restore).collect()
 }
 
@@ -69,7 +70,7 @@ pub fn give_up(site: &mut Site, asked: &[SiteId]) -> Vec<Result<Reply, Rejection
     let missing = missing_bodies(&site.rows, None, usize::MAX).unwrap();
     let give_up = |(bucket, MissingBody { key, order, .. })| {
         let (version, asked) = (VersionPlace { key, order }, asked.to_vec());
-        site.one(Command::GiveUpBody { bucket, version, asked })
+        site.one(Command::from(GiveUpBody { bucket, version, asked }))
     };
     missing.into_iter().map(give_up).collect()
 }
@@ -82,7 +83,7 @@ fn what_was_replaced_stays_until_the_new_bytes_are_here() {
     let old = current(&world.sites[1], &world, b"a").unwrap();
     world.sites[0].one(put(bucket, b"a", 9, <_>::default())).unwrap();
     for mut command in world.exchange(1, 0, EVERYTHING) {
-        if let Command::TakeChanges(take) = &mut command {
+        if let Command::Replication(ReplicationCommand::TakeChanges(take)) = &mut command {
             let sent = take.changes.versions.iter_mut().filter_map(|sent| sent.version.as_mut());
             sent.for_each(|version| version.body = Body::Elsewhere);
         }
@@ -92,7 +93,7 @@ fn what_was_replaced_stays_until_the_new_bytes_are_here() {
     let empty = |world: &mut World| {
         let places = all_trash(&world.sites[1].rows, None, usize::MAX).unwrap();
         let places = places.into_iter().map(|(_, place, _)| place).collect();
-        world.sites[1].one(Command::EmptyTrash { bucket, places }).unwrap();
+        world.sites[1].one(Command::from(EmptyTrash { bucket, places })).unwrap();
         all_trash(&world.sites[1].rows, None, usize::MAX).unwrap()
     };
     let left = empty(&mut world);
@@ -105,8 +106,8 @@ fn what_was_replaced_stays_until_the_new_bytes_are_here() {
     // The site with the new bytes is lost, and the old ones come back beside what is known of the new. Only if the site was not lost
     // after all, the new ones may still come.
     let lost = world.sites[0].id;
-    world.sites[1].one(Command::TakeOver { site: lost }).unwrap();
-    world.sites[1].one(Command::ClosePeer { site: lost, end: LinkEnd::Lost }).unwrap();
+    world.sites[1].one(Command::from(TakeOver { site: lost })).unwrap();
+    world.sites[1].one(Command::from(ClosePeer { site: lost, end: LinkEnd::Lost })).unwrap();
     assert_eq!(give_up(&mut world.sites[1], &[]), [Ok(Reply::Done)]);
     assert_eq!(missing_bytes(&world.sites[1].rows, bucket).unwrap(), None);
     assert_eq!(world.sites[1].versions(bucket).len(), 4);
@@ -128,7 +129,7 @@ fn a_site_that_deletes_a_great_deal_is_held_until_an_operator_has_looked() {
     let limited = |world: &World| {
         let mut found = world.exchange(1, 0, EVERYTHING);
         found.iter_mut().for_each(|command| {
-            if let Command::TakeChanges(take) = command {
+            if let Command::Replication(ReplicationCommand::TakeChanges(take)) = command {
                 take.deletions_max = 10;
             }
         });
@@ -146,11 +147,11 @@ fn a_site_that_deletes_a_great_deal_is_held_until_an_operator_has_looked() {
     let deleted = limited(&world);
     assert_eq!(world.sites[1].one(deleted.clone()), Err(Rejection::TooManyDeletions { emptied: 20 }));
     assert_eq!(keys(&world.sites[1]), 23);
-    world.sites[1].one(Command::HoldChanges { bucket, from: home }).unwrap();
+    world.sites[1].one(Command::from(HoldChanges { bucket, from: home })).unwrap();
     let held = |world: &World| scope(&world.sites[1].rows, Scope::Bucket(bucket)).unwrap().brake.held.len();
     assert_eq!(held(&world), 1);
     let until = Timestamp(world.sites[1].wall + 1000);
-    world.sites[1].one(Command::ReleaseChanges { bucket, until }).unwrap();
+    world.sites[1].one(Command::from(ReleaseChanges { bucket, until })).unwrap();
     assert_eq!(held(&world), 0);
     assert!(world.sites[1].one(deleted).is_ok());
     assert_eq!(keys(&world.sites[1]), 3);
@@ -166,7 +167,7 @@ fn sites_say_how_far_they_are_behind_and_what_came_after_a_cut() {
         let taken = |at: usize| exchange(&world.sites[at].rows, ids[1 - at]).unwrap().taken;
         let given = [taken(1), taken(0)];
         for at in 0..2 {
-            let command = Command::NoteInStep { site: ids[1 - at], given: given[at], was_away: true };
+            let command = Command::from(NoteInStep { site: ids[1 - at], given: given[at], was_away: true });
             world.sites[at].one(command).unwrap();
         }
     };
@@ -242,7 +243,7 @@ fn what_one_site_lacks_without_a_reason_comes_back_when_it_is_told_again() {
     world.sites[1].rows.remove(&row.unwrap());
     world.heal();
     assert_eq!(current(&world.sites[1], &world, b"a"), None);
-    world.sites[0].one(Command::RenewVersion { bucket, key, order }).unwrap();
+    world.sites[0].one(Command::from(RenewVersion { bucket, key, order })).unwrap();
     world.heal();
     assert_eq!(current(&world.sites[1], &world, b"a"), Some(order));
 }

@@ -1,7 +1,7 @@
 //! Users who got the same name at two sites.
 
 use bytes::Bytes;
-use mucura_metadata::{Command, CreateUser, NewKey, Rejection, user_by_key, users};
+use mucura_metadata::{Command, CreateUser, NewKey, Rejection, RenameUser, user_by_key, users};
 use mucura_types::{SiteId, UserId};
 
 use crate::sites::{Site, ask_for_directory};
@@ -20,7 +20,7 @@ fn three() -> [Site; 3] {
         site.wall += 1000 * place as u64;
         let key = NewKey { access_key: format!("key of {}", site.id), sealed_secret: Bytes::new() };
         let (id, name, email) = (anna(site.id), "anna".to_owned(), String::new());
-        site.one(Command::CreateUser(CreateUser { id, name, email, key })).unwrap();
+        site.one(Command::from(CreateUser { id, name, email, key })).unwrap();
     }
     sites
 }
@@ -66,7 +66,7 @@ fn the_oldest_of_several_users_keeps_the_name_at_all_sites() {
 fn a_user_is_renamed_at_home_and_other_sites_hear_of_it() {
     let mut sites = three();
     tell(&mut sites, 1, 0);
-    let rename = |name: &str| Command::RenameUser { user: anna(SiteId(3)), name: name.to_owned() };
+    let rename = |name: &str| Command::from(RenameUser { user: anna(SiteId(3)), name: name.to_owned() });
     assert_eq!(sites[1].one(rename("anna")), Err(Rejection::UserExists));
     sites[1].one(rename("anna.lyon")).unwrap();
     tell(&mut sites, 0, 1);

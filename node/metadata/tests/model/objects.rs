@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use mucura_metadata::{
-    Attributes, Batch, ChunkRecord, Command, CompleteUpload, CreateUpload, DeleteCondition, ETag, Envelope,
-    GarbageClass, ListQuery, PutObject, PutPart, Rejection, Reply, ShardException, WriteCondition, Written,
-    chunks_at_risk, chunks_from, current_version, garbage, garbage_of_write, list_objects, parts_of_upload,
+    AddDrive, Attributes, Batch, ChunkRecord, Command, CompleteUpload, CreateUpload, DeleteBucket,
+    DeleteCondition, ETag, EndSession, Envelope, ForgetGarbage, GarbageClass, ListQuery, OpenSession,
+    PutObject, PutPart, Rejection, ReplaceDrive, Reply, SetTable, ShardException, ShardHome, WriteCondition,
+    Written, chunks_at_risk, chunks_from, current_version, garbage, garbage_of_write, list_objects,
+    parts_of_upload,
 };
 use mucura_types::{
     BodySums, BucketId, ChunkId, DriveId, DriveSeat, HybridTime, NodeId, Profile, SessionId, SiteId, StoreId,
@@ -172,9 +174,9 @@ fn a_repeated_command_gets_its_first_answer_and_changes_nothing() {
     rows.run(13, vec![envelope(1 + 1024, 3)]);
     assert_eq!(rows.run(14, vec![envelope(1, 1)]), vec![Err(Rejection::SequenceForgotten)]);
     // A command of a session that has ended is refused, too.
-    rows.one(15, Command::EndSession { session }).unwrap();
+    rows.one(15, EndSession { session }).unwrap();
     assert_eq!(rows.run(16, vec![envelope(2000, 4)]), vec![Err(Rejection::SessionEnded)]);
-    let open = Command::OpenSession { node: NodeId(1), nonce: [8; 16], takes_over: true };
+    let open = Command::from(OpenSession { node: NodeId(1), nonce: [8; 16], takes_over: true });
     assert_ne!(rows.one(17, open), Ok(Reply::Session(session)));
 }
 
@@ -183,7 +185,7 @@ fn a_repeated_command_gets_its_first_answer_and_changes_nothing() {
 fn a_session_that_ends_itself_leaves_no_row() {
     let (mut rows, _, session) = site();
     let of_sessions = |rows: &Rows| rows.keys().filter(|key| matches!(key[0], 2 | 3)).count();
-    let envelope = Envelope { session, sequence: 1, ..Envelope::repeatable(Command::EndSession { session }) };
+    let envelope = Envelope { session, sequence: 1, ..Envelope::repeatable(EndSession { session }) };
     assert_eq!(rows.run(10, vec![envelope]), vec![Ok(Reply::Done)]);
     assert_eq!(of_sessions(&rows), 0);
 }
@@ -200,7 +202,7 @@ fn chunked(session: SessionId, counter: u64, len: u32, epoch: u64) -> Written {
 }
 
 fn part(bucket: BucketId, upload: WriteId, number: u16, n: u8, body: Written) -> Command {
-    Command::PutPart(PutPart {
+    Command::from(PutPart {
         bucket,
         key: Bytes::from_static(b"big"),
         upload,
@@ -227,7 +229,7 @@ fn an_upload_becomes_an_object_of_the_chosen_parts_and_the_rest_is_garbage() {
         attributes: Attributes::default(),
         checksum: None,
     };
-    rows.one(10, Command::CreateUpload(create)).unwrap();
+    rows.one(10, create).unwrap();
     for number in 1..=3 {
         let body = chunked(session, 10 + u64::from(number), 100, 1);
         rows.one(11, part(bucket, upload, number, u8::try_from(number).unwrap(), body)).unwrap();
@@ -244,7 +246,7 @@ fn an_upload_becomes_an_object_of_the_chosen_parts_and_the_rest_is_garbage() {
     assert_eq!(is_garbage(&rows, 22), None);
 
     let complete = |parts: &[(u16, u8)], part_bytes_min| {
-        Command::CompleteUpload(CompleteUpload {
+        Command::from(CompleteUpload {
             bucket,
             key: Bytes::from_static(b"big"),
             upload,
@@ -278,7 +280,7 @@ fn an_upload_becomes_an_object_of_the_chosen_parts_and_the_rest_is_garbage() {
     // The parts become garbage after the grace period of the upload, and must not wait for another one.
     for class in [GarbageClass::AtOnce, GarbageClass::AfterGrace, GarbageClass::AtOnce] {
         for item in garbage(&rows, class, None, HybridTime(u64::MAX), 10).unwrap() {
-            while rows.one(17, Command::ForgetGarbage { item }) == Ok(Reply::More) {}
+            while rows.one(17, ForgetGarbage { item }) == Ok(Reply::More) {}
         }
     }
     assert!(chunks_from(&rows, None, 10).unwrap().is_empty());
@@ -294,17 +296,18 @@ fn a_commit_of_an_ended_session_or_an_old_epoch_is_refused() {
     let (mut rows, bucket, session) = site();
     let put = |epoch| {
         let plain = plain_put(bucket, b"k", 1, WriteCondition::default());
-        Command::PutObject(PutObject { size: 100, body: chunked(session, 1, 100, epoch), ..plain })
+        Command::from(PutObject { size: 100, body: chunked(session, 1, 100, epoch), ..plain })
     };
-    let add = Command::AddDrive { node: NodeId(1), store: StoreId([3; 16]), weight: 1, path: "/d".into() };
+    let add =
+        Command::from(AddDrive { node: NodeId(1), store: StoreId([3; 16]), weight: 1, path: "/d".into() });
     let first = rows.one(10, add.clone());
     assert_eq!(rows.one(10, add), first);
     assert_eq!(rows.one(11, put(1)), Err(Rejection::StaleEpoch { current: 2 }));
     assert!(rows.one(12, put(2)).is_ok());
-    rows.one(13, Command::EndSession { session }).unwrap();
+    rows.one(13, EndSession { session }).unwrap();
     assert_eq!(rows.one(14, put(2)), Err(Rejection::WriteSessionEnded));
     assert_eq!(
-        rows.one(14, Command::DeleteBucket { name: "data".into(), id: bucket }),
+        rows.one(14, DeleteBucket { name: "data".into(), id: bucket }),
         Err(Rejection::BucketNotEmpty)
     );
 }
@@ -315,14 +318,15 @@ fn a_shard_comes_home_and_a_drive_is_replaced_only_as_things_stand() {
     let store = |n: u8| StoreId([n; 16]);
     let mut seats = Vec::new();
     for n in 1..=2 {
-        let drive = Command::AddDrive { node: NodeId(1), store: store(10 + n), weight: 1, path: "/d".into() };
+        let drive =
+            Command::from(AddDrive { node: NodeId(1), store: store(10 + n), weight: 1, path: "/d".into() });
         let Ok(Reply::Drive(drive)) = rows.one(10, drive) else { panic!() };
         seats.push(DriveSeat { drive, node: NodeId(1), rack: None, weight: 1 });
     }
     let table = plan_table(TableId(1), Profile::new(1, 1), &seats, None).unwrap();
     let chunk = ChunkId { write: WriteId { session, counter: 1 }, number: 0 };
     let home = table.drives(chunk).to_vec();
-    rows.one(11, Command::SetTable { table, replaces: None, for_new_chunks: true }).unwrap();
+    rows.one(11, SetTable { table, replaces: None, for_new_chunks: true }).unwrap();
     let record = ChunkRecord {
         start: 0,
         len: 100,
@@ -332,12 +336,12 @@ fn a_shard_comes_home_and_a_drive_is_replaced_only_as_things_stand() {
     };
     let body = Written::Chunks { write: chunk.write, chunks: vec![record], epoch: 4 };
     let put = plain_put(bucket, b"k", 1, WriteCondition::default());
-    rows.one(12, Command::PutObject(PutObject { size: 100, body, ..put })).unwrap();
+    rows.one(12, PutObject { size: 100, body, ..put }).unwrap();
     let at_risk = |rows: &Rows| chunks_at_risk(rows, None, 10).unwrap();
     assert_eq!(at_risk(&rows), [chunk]);
 
     let store_of = |drive: DriveId| store(10 + u8::try_from(drive.0).unwrap());
-    let come_home = |drive: DriveId, store| Command::ShardHome { chunk, position: 1, drive, store };
+    let come_home = |drive: DriveId, store| Command::from(ShardHome { chunk, position: 1, drive, store });
     // Neither a drive that the placement table does not give, nor a directory that is not the drive's, is
     // accepted.
     let elsewhere = come_home(home[0], store_of(home[0]));
@@ -345,8 +349,9 @@ fn a_shard_comes_home_and_a_drive_is_replaced_only_as_things_stand() {
     assert_eq!(rows.one(13, come_home(home[1], store(99))), Err(Rejection::NoSuchDrive));
     assert_eq!(at_risk(&rows), [chunk]);
 
-    let replace =
-        |replaces, with| Command::ReplaceDrive { drive: home[1], replaces, store: with, path: "/new".into() };
+    let replace = |replaces, with| {
+        Command::from(ReplaceDrive { drive: home[1], replaces, store: with, path: "/new".into() })
+    };
     assert_eq!(rows.one(14, replace(store_of(home[1]), store(77))), Ok(Reply::Drive(home[1])));
     // Reports that come late are refused: a shard in the directory that was replaced, and a replacement of
     // that directory.

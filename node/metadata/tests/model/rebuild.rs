@@ -1,8 +1,9 @@
 //! Sites that begin anew with a copy of their metadata.
 
 use mucura_metadata::{
-    ChunkRecord, Command, FoundObject, FoundPlaces, FoundShards, FoundWhat, NewPlaces, PutObject, Rejection,
-    Reply, SearchStage, ShardException, WriteCondition, Written, chunk, chunks_at_risk, current_version,
+    AddDrive, AddNode, AdoptDrive, BringBack, ChunkRecord, Command, FoundObject, FoundPlaces, FoundShards,
+    FoundWhat, NewPlaces, OpenSession, PlaceShards, PutObject, RebuildSite, Rejection, RemoveDrives, Reply,
+    SearchStage, SetLeaving, ShardException, WriteCondition, Written, chunk, chunks_at_risk, current_version,
     drives, found_objects, nodes, rebuild, removed_nodes, sessions, site as site_record,
 };
 use mucura_types::{
@@ -16,12 +17,12 @@ const PROFILE: Profile = Profile::new(1, 1);
 
 fn add_drive(rows: &mut Rows, node: u64, store: u8) -> Result<Reply, Rejection> {
     let store = StoreId([store; 16]);
-    rows.one(10, Command::AddDrive { node: NodeId(node), store, weight: 5, path: "/old".into() })
+    rows.one(10, AddDrive { node: NodeId(node), store, weight: 5, path: "/old".into() })
 }
 
 fn adopt(rows: &mut Rows, node: u64, drive: u32, store: u8) -> Result<Reply, Rejection> {
     let (store, path) = (StoreId([store; 16]), "/new".into());
-    rows.one(21, Command::AdoptDrive { drive: DriveId(drive), store, node: NodeId(node), weight: 7, path })
+    rows.one(21, AdoptDrive { drive: DriveId(drive), store, node: NodeId(node), weight: 7, path })
 }
 
 fn put(rows: &mut Rows, bucket: BucketId, write: WriteId) -> Result<Reply, Rejection> {
@@ -29,19 +30,19 @@ fn put(rows: &mut Rows, bucket: BucketId, write: WriteId) -> Result<Reply, Rejec
     let record = ChunkRecord { start: 0, len: 100, profile: PROFILE, table: TableId(1), exceptions: vec![] };
     let body = Written::Chunks { write, chunks: vec![record], epoch };
     let plain = plain_put(bucket, &write.counter.to_be_bytes(), 1, WriteCondition::default());
-    rows.one(22, Command::PutObject(PutObject { size: 100, body, ..plain }))
+    rows.one(22, PutObject { size: 100, body, ..plain })
 }
 
 fn back(bucket: BucketId, n: u8, written: u64) -> Command {
     let put = plain_put(bucket, b"back", n, WriteCondition::default());
-    Command::BringBack { put, written: Timestamp(written) }
+    Command::from(BringBack { put, written: Timestamp(written) })
 }
 
 /// A site of three nodes with a drive each and one object, of which only node 9 is left, with the metadata of the others.
 fn rebuilt() -> (Rows, BucketId, WriteId) {
     let (mut rows, bucket, session) = site();
     for n in [2, 3] {
-        rows.one(10, Command::AddNode { node: record(n) }).unwrap();
+        rows.one(10, AddNode { node: record(n) }).unwrap();
     }
     for n in 1..=3 {
         add_drive(&mut rows, n, 10 + u8::try_from(n).unwrap()).unwrap();
@@ -50,7 +51,7 @@ fn rebuilt() -> (Rows, BucketId, WriteId) {
     put(&mut rows, bucket, write).unwrap();
     assert_eq!(adopt(&mut rows, 1, 50, 50), Err(Rejection::NoSuchDrive), "a removed drive stays removed");
     assert_eq!(rows.one(11, back(bucket, 1, 9)), Err(Rejection::OutOfTurn));
-    let begin = |n| Command::RebuildSite { id: NodeId(9), node: record(n) };
+    let begin = |n| Command::from(RebuildSite { id: NodeId(9), node: record(n) });
     assert_eq!(rows.one(5_000, begin(9)), Ok(Reply::Done));
     let before = rows.clone();
     assert_eq!(rows.one(5_000, begin(9)), Ok(Reply::Done));
@@ -64,7 +65,7 @@ fn the_nodes_that_lost_their_metadata_are_out_and_their_drives_stay() {
     let (mut rows, ..) = rebuilt();
     assert!(nodes(&rows).unwrap().keys().eq([&NodeId(9)]));
     assert!(removed_nodes(&rows).unwrap().keys().eq([1, 2, 3].map(NodeId).iter()));
-    assert_eq!(rows.one(21, Command::AddNode { node: record(4) }), Ok(Reply::Node(NodeId(10))));
+    assert_eq!(rows.one(21, AddNode { node: record(4) }), Ok(Reply::Node(NodeId(10))));
     assert_eq!(drives(&rows).unwrap().len(), 3);
 
     assert_eq!(adopt(&mut rows, 2, 2, 12), Err(Rejection::NoSuchNode));
@@ -86,7 +87,7 @@ fn the_nodes_that_lost_their_metadata_are_out_and_their_drives_stay() {
 fn shards_are_looked_for_until_no_other_drives_will_come() {
     let (mut rows, bucket, known) = rebuilt();
     assert!(sessions(&rows).unwrap().is_empty());
-    let open = Command::OpenSession { node: NodeId(9), nonce: [3; 16], takes_over: true };
+    let open = Command::from(OpenSession { node: NodeId(9), nonce: [3; 16], takes_over: true });
     let Ok(Reply::Session(new)) = rows.one(6_000, open) else { panic!() };
     assert!(new.0 > 5_000, "the sessions that were opened after the copy had lower numbers");
     let late = WriteId { session: known.session, counter: 2 };
@@ -101,34 +102,34 @@ fn shards_are_looked_for_until_no_other_drives_will_come() {
         total: FoundShards { moved: 1, ..FoundShards::default() },
         stage: SearchStage::GoesOn,
     };
-    rows.one(6_001, Command::PlaceShards(found.clone())).unwrap();
+    rows.one(6_001, PlaceShards(found.clone())).unwrap();
     assert_eq!(chunk(&rows, id).unwrap().unwrap().exceptions, elsewhere);
     assert_eq!(chunks_at_risk(&rows, None, 9).unwrap(), [id]);
     assert_eq!(found_objects(&rows, FoundWhat::Lost).unwrap(), [object(FoundWhat::Lost)]);
     // What the sender saw is not so any more.
     found.chunks[0].after.clear();
-    rows.one(6_001, Command::PlaceShards(found.clone())).unwrap();
+    rows.one(6_001, PlaceShards(found.clone())).unwrap();
     assert_eq!(chunk(&rows, id).unwrap().unwrap().exceptions, elsewhere);
 
     found.objects.clear();
     found.stage = SearchStage::Begins;
-    rows.one(6_001, Command::PlaceShards(found.clone())).unwrap();
+    rows.one(6_001, PlaceShards(found.clone())).unwrap();
     assert_eq!(found_objects(&rows, FoundWhat::Lost).unwrap(), []);
     assert_eq!(found_objects(&rows, FoundWhat::CameBack).unwrap(), [object(FoundWhat::CameBack)]);
     for stage in [SearchStage::Compared, SearchStage::Whole] {
         found.stage = stage;
-        rows.one(6_002, Command::PlaceShards(found.clone())).unwrap();
+        rows.one(6_002, PlaceShards(found.clone())).unwrap();
     }
     assert_eq!(adopt(&mut rows, 9, 5, 15), Ok(Reply::Drive(DriveId(5))), "it comes late");
     found.stage = SearchStage::Ends;
-    rows.one(6_003, Command::PlaceShards(found.clone())).unwrap();
+    rows.one(6_003, PlaceShards(found.clone())).unwrap();
     let state = rebuild(&rows).unwrap().unwrap();
     assert_eq!(
         [state.compared, state.searched, state.ended],
         [6_002, 6_002, 6_003].map(|at| Some(Timestamp(at)))
     );
     assert_eq!(adopt(&mut rows, 9, 6, 16), Err(Rejection::NoSuchDrive));
-    assert_eq!(rows.one(6_004, Command::PlaceShards(found)), Err(Rejection::OutOfTurn));
+    assert_eq!(rows.one(6_004, PlaceShards(found)), Err(Rejection::OutOfTurn));
 }
 
 #[test]
@@ -151,8 +152,8 @@ fn a_drive_that_was_removed_since_is_not_taken_for_a_late_one() {
     for drive in [4, 6] {
         adopt(&mut rows, 9, drive, 10 + u8::try_from(drive).unwrap()).unwrap();
     }
-    rows.one(30, Command::SetLeaving { drives: vec![DriveId(6)], leaves: true }).unwrap();
-    rows.one(31, Command::RemoveDrives { drives: vec![DriveId(6)] }).unwrap();
+    rows.one(30, SetLeaving { drives: vec![DriveId(6)], leaves: true }).unwrap();
+    rows.one(31, RemoveDrives { drives: vec![DriveId(6)] }).unwrap();
     assert_eq!(adopt(&mut rows, 9, 6, 16), Err(Rejection::NoSuchDrive));
     for late in [5, 7] {
         assert_eq!(

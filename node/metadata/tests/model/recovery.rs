@@ -4,10 +4,12 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use mucura_metadata::{
-    Body, BucketChange, BucketDocument, Command, CreateUser, DirectoryRange, LinkEnd, NewBucket, NewKey,
-    NodeRecord, Rejection, Replication, Reply, Scope, Software, TakeBack, VersionId, Versioning,
-    WritingSites, bucket, bucket_document, current_version, directory_of, followed_directory, lost_sites,
-    missing_bytes, recovery, scope, site_clock, user_by_key, users, version, was_set_back,
+    AddNode, Body, BucketChange, BucketDocument, ClosePeer, Command, CreateBucket, CreateUser, DeleteKey,
+    DeleteUser, DirectoryRange, LinkEnd, LinkPeer, NewBucket, NewKey, NodeRecord, NoteReturned, NoteSetBack,
+    OpenSession, RebuildSite, Rejection, Replication, ReplicationCommand, Reply, Scope, SetKeyEnabled,
+    Software, TakeBack, TakeOver, TrimFeed, VersionId, Versioning, WritingSites, bucket, bucket_document,
+    current_version, directory_of, followed_directory, lost_sites, missing_bytes, recovery, scope,
+    site_clock, user_by_key, users, version, was_set_back,
 };
 use mucura_types::{BucketId, NodeId, StoreId, UserId};
 use proptest::prelude::*;
@@ -44,9 +46,10 @@ fn node(number: u8) -> NodeRecord {
 impl Site {
     /// Its nodes start, which is when they open their sessions.
     fn start(&mut self, number: u8) {
-        self.one(Command::AddNode { node: node(number) }).unwrap();
+        self.one(Command::from(AddNode { node: node(number) })).unwrap();
         let nonce = u128::from(self.wall).to_be_bytes();
-        self.one(Command::OpenSession { node: NodeId(u64::from(number)), nonce, takes_over: true }).unwrap();
+        self.one(Command::from(OpenSession { node: NodeId(u64::from(number)), nonce, takes_over: true }))
+            .unwrap();
     }
 
     /// Sets the site back, by copies of its nodes' disks or by a copy of its metadata alone.
@@ -55,7 +58,7 @@ impl Site {
         match is_rebuilt {
             false => self.start(1),
             true => {
-                self.one(Command::RebuildSite { id: NodeId(9), node: node(9) }).unwrap();
+                self.one(Command::from(RebuildSite { id: NodeId(9), node: node(9) })).unwrap();
                 self.start(9);
             }
         }
@@ -69,7 +72,7 @@ impl World {
             for other in (0..self.sites.len()).filter(|other| *other != site) {
                 for seen in positions(&self.sites[site], &self.sites[other], self.bucket) {
                     if was_set_back(&self.sites[site].rows, seen).unwrap() {
-                        self.sites[site].one(Command::NoteSetBack { seen }).unwrap();
+                        self.sites[site].one(Command::from(NoteSetBack { seen })).unwrap();
                     }
                 }
             }
@@ -86,9 +89,9 @@ impl World {
                     };
                     let range = DirectoryRange { start, end: end.clone() };
                     let take = TakeBack { from, through, items, range };
-                    self.sites[site].one(Command::TakeBack(take)).unwrap();
+                    self.sites[site].one(Command::from(take)).unwrap();
                     if end.is_none() {
-                        self.sites[other].one(Command::NoteReturned { site: own }).unwrap();
+                        self.sites[other].one(Command::from(NoteReturned { site: own })).unwrap();
                     }
                     start = end;
                 }
@@ -151,7 +154,7 @@ proptest! {
         // The site may ask before it is asked. But until all have asked once, it tells nobody anything.
         let scope = Scope::Bucket(world.bucket);
         for other in world.sites[1..].iter_mut().filter(|_| are_feeds_short) {
-            other.one(Command::TrimFeed { scope, through: u64::MAX }).unwrap();
+            other.one(Command::from(TrimFeed { scope, through: u64::MAX })).unwrap();
         }
         for other in first_asked {
             for command in world.exchange(0, other, 1000) {
@@ -194,7 +197,7 @@ fn an_object_whose_bytes_no_site_has_makes_room_for_the_one_before() {
     let first = current(&world.sites[0]);
     world.sites[1].one(put(bucket, b"a", 9, <_>::default())).unwrap();
     for mut command in world.exchange(0, 1, usize::MAX) {
-        if let Command::TakeChanges(take) = &mut command {
+        if let Command::Replication(ReplicationCommand::TakeChanges(take)) = &mut command {
             let sent = take.changes.versions.iter_mut().filter_map(|sent| sent.version.as_mut());
             sent.for_each(|version| version.body = Body::Elsewhere);
         }
@@ -238,7 +241,7 @@ fn a_site_whose_clock_stands_before_what_it_lost_notices_by_what_others_know() {
     world.heal();
     assert_eq!([world.sites[0].marks(bucket), world.sites[1].marks(bucket)], [all.clone(), all]);
     // No site comes so far. Its own numbers would end if it believed that.
-    assert_eq!(world.sites[0].one(Command::NoteSetBack { seen: u64::MAX }), Err(Rejection::OutOfTurn));
+    assert_eq!(world.sites[0].one(Command::from(NoteSetBack { seen: u64::MAX })), Err(Rejection::OutOfTurn));
 }
 
 /// Users, keys and buckets that were made since, and what was taken away since.
@@ -251,7 +254,7 @@ fn a_site_that_was_set_back_gets_its_users_and_buckets_back() {
     let user = |number: u64| UserId::new(home, number);
     let create = |number: u64| {
         let key = NewKey { access_key: format!("KEY{number}"), sealed_secret: Bytes::new() };
-        Command::CreateUser(CreateUser {
+        Command::from(CreateUser {
             id: user(number),
             name: format!("user{number}"),
             email: String::new(),
@@ -269,12 +272,12 @@ fn a_site_that_was_set_back_gets_its_users_and_buckets_back() {
     world.heal();
     let old = world.sites[0].rows.clone();
     // A key is disabled, a user goes, another one comes, and makes a bucket.
-    world.sites[0].one(Command::SetKeyEnabled { access_key: "KEY1".into(), enabled: false }).unwrap();
-    world.sites[0].one(Command::DeleteUser { user: user(2) }).unwrap();
+    world.sites[0].one(Command::from(SetKeyEnabled { access_key: "KEY1".into(), enabled: false })).unwrap();
+    world.sites[0].one(Command::from(DeleteUser { user: user(2) })).unwrap();
     world.sites[0].one(create(3)).unwrap();
     world.sites[0].one(policy(shared, "new")).unwrap();
     let settings = NewBucket::default();
-    let make = Command::CreateBucket { name: "late".into(), owner: user(3), limit: 10, settings };
+    let make = Command::from(CreateBucket { name: "late".into(), owner: user(3), limit: 10, settings });
     let Ok(Reply::Bucket(late)) = world.sites[0].one(make) else { panic!() };
     let (sites, writes) = (vec![home, world.sites[1].id], WritingSites::Any);
     let replication = Replication { sites, home, epoch: 0, writes, deletions_max: 100 };
@@ -283,7 +286,7 @@ fn a_site_that_was_set_back_gets_its_users_and_buckets_back() {
     world.sites[0].wall += 1_000_000;
     world.sites[0].set_back(&old, false);
     // This was done before the site noticed anything, and counts.
-    world.sites[0].one(Command::DeleteKey { access_key: "KEY1".into() }).unwrap();
+    world.sites[0].one(Command::from(DeleteKey { access_key: "KEY1".into() })).unwrap();
     world.heal();
     for site in &world.sites[..2] {
         let names: Vec<String> = users(&site.rows).unwrap().into_values().map(|user| user.name).collect();
@@ -295,8 +298,12 @@ fn a_site_that_was_set_back_gets_its_users_and_buckets_back() {
         assert_eq!(text, Some(Bytes::from_static(b"new")));
     }
     // No number is given twice.
-    let make =
-        Command::CreateBucket { name: "next".into(), owner: user(3), limit: 10, settings: <_>::default() };
+    let make = Command::from(CreateBucket {
+        name: "next".into(),
+        owner: user(3),
+        limit: 10,
+        settings: <_>::default(),
+    });
     assert!(matches!(world.sites[0].one(make), Ok(Reply::Bucket(next)) if next != late));
 }
 
@@ -308,21 +315,21 @@ fn a_site_that_was_taken_for_lost_comes_back_with_what_it_had_written() {
     let (bucket, [lost, left]) = (world.bucket, [0, 1].map(|site: usize| world.sites[site].id));
     let key = NewKey { access_key: "KEY".into(), sealed_secret: Bytes::new() };
     let anna = CreateUser { id: UserId::new(lost, 1), name: "anna".into(), email: String::new(), key };
-    world.sites[0].one(Command::CreateUser(anna)).unwrap();
+    world.sites[0].one(Command::from(anna)).unwrap();
     let text = Some(Bytes::from_static(b"deny"));
     let policy = BucketChange::Document { document: BucketDocument::Policy, text };
     world.sites[0].one(change_bucket(bucket, policy)).unwrap();
     world.heal();
     world.sites[0].one(put(bucket, b"late", 7, <_>::default())).unwrap();
-    world.sites[1].one(Command::TakeOver { site: lost }).unwrap();
-    world.sites[1].one(Command::ClosePeer { site: lost, end: LinkEnd::Lost }).unwrap();
+    world.sites[1].one(Command::from(TakeOver { site: lost })).unwrap();
+    world.sites[1].one(Command::from(ClosePeer { site: lost, end: LinkEnd::Lost })).unwrap();
     world.sites[1].one(delete(bucket, b"a", <_>::default())).unwrap();
-    world.sites[1].one(Command::SetKeyEnabled { access_key: "KEY".into(), enabled: false }).unwrap();
+    world.sites[1].one(Command::from(SetKeyEnabled { access_key: "KEY".into(), enabled: false })).unwrap();
     // It is invited, and told that its users were managed meanwhile.
     world.sites[1].link(lost);
     let peer =
         mucura_metadata::PeerRecord { name: "site3".into(), ca_certificates: Vec::new(), nodes: Vec::new() };
-    let link = Command::LinkPeer { site: left, peer, invitation: None, managed_this: true };
+    let link = Command::from(LinkPeer { site: left, peer, invitation: None, managed_this: true });
     world.sites[0].one(link).unwrap();
     world.recover();
     let policy = bucket_document(&world.sites[0].rows, bucket, BucketDocument::Policy).unwrap();

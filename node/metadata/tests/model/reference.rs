@@ -6,9 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use mucura_metadata::{
-    Body, ChunkRecord, Command, CompleteUpload, CompletedRecord, CreateUpload, ETag, Envelope, Garbage,
-    GarbageClass, GarbageItem, Outcome, PartRecord, PutPart, Rejection, Reply, UploadRecord, VersionSummary,
-    Written,
+    AbortUpload, Body, BucketCommand, ChangeBucket, ChunkRecord, Command, CompleteUpload, CompletedRecord,
+    CreateBucket, CreateUpload, DeleteBucket, ETag, EndSession, Envelope, ForgetGarbage, Garbage,
+    GarbageClass, GarbageItem, MaintenanceCommand, NoteProgress, ObjectCommand, OpenSession, Outcome,
+    PartRecord, PutPart, Rejection, ReplaceDrive, Reply, SessionCommand, ShardHome, TopologyCommand,
+    UploadCommand, UploadRecord, VersionSummary, Written,
 };
 use mucura_types::{
     Adler32, BucketId, ChunkId, DriveId, HybridTime, NodeId, Order, PlacementTable, SessionId, StoreId,
@@ -113,13 +115,13 @@ impl Model {
                 let changes = self.carry_out(command, reply);
                 let of_feed = matches!(
                     command,
-                    Command::CreateBucket { .. }
-                        | Command::DeleteBucket { .. }
-                        | Command::ChangeBucket { .. }
-                        | Command::PutObject(_)
-                        | Command::DeleteObject(_)
-                        | Command::ChangeVersion(_)
-                        | Command::CompleteUpload(_)
+                    Command::Bucket(BucketCommand::CreateBucket(_))
+                        | Command::Bucket(BucketCommand::DeleteBucket(_))
+                        | Command::Bucket(BucketCommand::ChangeBucket(_))
+                        | Command::Object(ObjectCommand::PutObject(_))
+                        | Command::Object(ObjectCommand::DeleteObject(_))
+                        | Command::Object(ObjectCommand::ChangeVersion(_))
+                        | Command::Upload(UploadCommand::CompleteUpload(_))
                 );
                 self.changes += u64::from(changes && of_feed);
                 changes
@@ -207,17 +209,17 @@ impl Model {
 impl Model {
     fn carry_out(&mut self, command: &Command, reply: &Reply) -> bool {
         match command {
-            Command::OpenSession { node, nonce, takes_over } => {
+            Command::Session(SessionCommand::OpenSession(OpenSession { node, nonce, takes_over })) => {
                 self.open_session(*node, *nonce, *takes_over, reply)
             }
-            Command::EndSession { session } => {
+            Command::Session(SessionCommand::EndSession(EndSession { session })) => {
                 assert_eq!(*reply, Reply::Done);
                 self.end_session(*session)
             }
-            Command::CreateBucket { name, owner, settings, .. } => {
+            Command::Bucket(BucketCommand::CreateBucket(CreateBucket { name, owner, settings, .. })) => {
                 self.create_bucket(name, *owner, settings, reply)
             }
-            Command::DeleteBucket { name, id } => {
+            Command::Bucket(BucketCommand::DeleteBucket(DeleteBucket { name, id })) => {
                 assert_eq!(*reply, Reply::Done);
                 self.buckets.remove(name);
                 let of_bucket = self.uploads.extract_if(.., |_, (bucket, _, _)| bucket == id);
@@ -226,34 +228,38 @@ impl Model {
                 }
                 true
             }
-            Command::ChangeBucket { bucket, change } => self.change_bucket(*bucket, change, reply),
-            Command::PutObject(put) => self.put_object(put, reply),
-            Command::DeleteObject(delete) => self.delete_object(delete, reply),
-            Command::ChangeVersion(change) => self.change_version(change, reply),
-            Command::CreateUpload(create) => self.create_upload(create, reply),
-            Command::PutPart(part) => self.put_part(part, reply),
-            Command::CompleteUpload(complete) => self.complete(complete, reply),
-            Command::AbortUpload { upload, .. } => {
+            Command::Bucket(BucketCommand::ChangeBucket(ChangeBucket { bucket, change })) => {
+                self.change_bucket(*bucket, change, reply)
+            }
+            Command::Object(ObjectCommand::PutObject(put)) => self.put_object(put, reply),
+            Command::Object(ObjectCommand::DeleteObject(delete)) => self.delete_object(delete, reply),
+            Command::Object(ObjectCommand::ChangeVersion(change)) => self.change_version(change, reply),
+            Command::Upload(UploadCommand::CreateUpload(create)) => self.create_upload(create, reply),
+            Command::Upload(UploadCommand::PutPart(part)) => self.put_part(part, reply),
+            Command::Upload(UploadCommand::CompleteUpload(complete)) => self.complete(complete, reply),
+            Command::Upload(UploadCommand::AbortUpload(AbortUpload { upload, .. })) => {
                 assert_eq!(*reply, Reply::Done);
                 self.uploads.remove(upload);
                 self.discard(GarbageClass::AtOnce, Garbage::Upload(*upload));
                 true
             }
-            Command::ShardHome { chunk, position, .. } => {
+            Command::Maintenance(MaintenanceCommand::ShardHome(ShardHome { chunk, position, .. })) => {
                 assert_eq!(*reply, Reply::Done);
                 let exceptions = &mut self.chunks.get_mut(chunk).unwrap().exceptions;
                 let before = exceptions.len();
                 exceptions.retain(|exception| exception.position != *position);
                 exceptions.len() != before
             }
-            Command::ForgetGarbage { item } => self.forget(item, reply),
-            Command::ReplaceDrive { drive, store, .. } => {
+            Command::Maintenance(MaintenanceCommand::ForgetGarbage(ForgetGarbage { item })) => {
+                self.forget(item, reply)
+            }
+            Command::Topology(TopologyCommand::ReplaceDrive(ReplaceDrive { drive, store, .. })) => {
                 assert_eq!(*reply, Reply::Drive(*drive));
                 let other = self.drives.insert(*drive, *store) != Some(*store);
                 self.epoch += u64::from(other);
                 other
             }
-            Command::NoteProgress { work, place } => {
+            Command::Maintenance(MaintenanceCommand::NoteProgress(NoteProgress { work, place })) => {
                 assert_eq!(*reply, Reply::Done);
                 match place.is_empty() {
                     true => self.progress.remove(work),

@@ -3,9 +3,11 @@
 
 use bytes::Bytes;
 use mucura_metadata::{
-    Acl, Attributes, BucketChange, ChangeVersion, ChunkRecord, Command, CompleteUpload, DeleteObject, ETag,
-    EncryptionMethod, Grantee, Lock, MalformedCommand, NewBucket, Noncurrent, Ownership, Rejection,
-    Retention, RetentionMode, Seal, VersionChange, Versioning, WriteCondition, Written,
+    AbortUpload, Acl, Attributes, BucketChange, BucketCommand, ChangeBucket, ChangeVersion, ChunkRecord,
+    Command, CompleteUpload, CreateBucket, DeleteBucket, DeleteObject, ETag, EncryptionMethod, Grantee, Lock,
+    MaintenanceCommand, MalformedCommand, NewBucket, Noncurrent, NoteProgress, ObjectCommand, OpenSession,
+    Ownership, Rejection, ReplaceDrive, Retention, RetentionMode, Seal, SessionCommand, ShardHome,
+    TopologyCommand, UploadCommand, VersionChange, Versioning, WriteCondition, Written,
 };
 use mucura_types::{BucketId, CHUNK_BYTES_MAX, LegalHold, Order, Timestamp, UserId, WriteId};
 
@@ -30,39 +32,47 @@ fn if_so(rejection: Rejection, holds: bool) -> Option<Rejection> {
 impl Model {
     pub fn reasons(&self, command: &Command) -> Vec<Rejection> {
         match command {
-            Command::OpenSession { node, .. } if node.0 == 0 || node.0 > 2 => vec![Rejection::NoSuchNode],
-            Command::CreateBucket { name, owner, limit, settings } => {
+            Command::Session(SessionCommand::OpenSession(OpenSession { node, .. }))
+                if node.0 == 0 || node.0 > 2 =>
+            {
+                vec![Rejection::NoSuchNode]
+            }
+            Command::Bucket(BucketCommand::CreateBucket(CreateBucket { name, owner, limit, settings })) => {
                 self.against_bucket(name, *owner, *limit, settings)
             }
-            Command::DeleteBucket { name, id } => match self.buckets.get(name) {
-                Some(shelf) if shelf.id == *id => {
-                    let full = self.objects.keys().any(|(bucket, _)| bucket == id);
-                    if_so(Rejection::BucketNotEmpty, full).into_iter().collect()
+            Command::Bucket(BucketCommand::DeleteBucket(DeleteBucket { name, id })) => {
+                match self.buckets.get(name) {
+                    Some(shelf) if shelf.id == *id => {
+                        let full = self.objects.keys().any(|(bucket, _)| bucket == id);
+                        if_so(Rejection::BucketNotEmpty, full).into_iter().collect()
+                    }
+                    _ => vec![Rejection::NoSuchBucket],
                 }
-                _ => vec![Rejection::NoSuchBucket],
-            },
-            Command::ChangeBucket { bucket, change } => match self.shelf(*bucket) {
-                Some(shelf) => against_change(shelf, change),
-                None => vec![Rejection::NoSuchBucket],
-            },
-            Command::PutObject(put) => {
+            }
+            Command::Bucket(BucketCommand::ChangeBucket(ChangeBucket { bucket, change })) => {
+                match self.shelf(*bucket) {
+                    Some(shelf) => against_change(shelf, change),
+                    None => vec![Rejection::NoSuchBucket],
+                }
+            }
+            Command::Object(ObjectCommand::PutObject(put)) => {
                 let mut reasons = self.against_place(put.bucket, &put.key);
                 reasons.extend(self.against_attributes(put.bucket, &put.attributes));
                 reasons.extend(self.against_condition(put.bucket, &put.key, &put.condition));
                 reasons.extend(self.against_body(&put.body, put.size, put.seal));
                 reasons
             }
-            Command::DeleteObject(delete) => self.against_deletion(delete),
-            Command::ChangeVersion(change) => self.against_version_change(change),
-            Command::CreateUpload(create) => {
+            Command::Object(ObjectCommand::DeleteObject(delete)) => self.against_deletion(delete),
+            Command::Object(ObjectCommand::ChangeVersion(change)) => self.against_version_change(change),
+            Command::Upload(UploadCommand::CreateUpload(create)) => {
                 let mut reasons = self.against_place(create.bucket, &create.key);
                 reasons.extend(self.against_attributes(create.bucket, &create.attributes));
                 reasons
             }
-            Command::NoteProgress { work, place } => {
+            Command::Maintenance(MaintenanceCommand::NoteProgress(NoteProgress { work, place })) => {
                 if_so(TOO_LONG, work.is_empty() || place.len() > 2048).into_iter().collect()
             }
-            Command::PutPart(part) => {
+            Command::Upload(UploadCommand::PutPart(part)) => {
                 let mut reasons = self.against_upload(part.bucket, &part.key, part.upload);
                 if !(1..=10_000).contains(&part.number) {
                     reasons.push(Rejection::Malformed(MalformedCommand::PartNumber));
@@ -70,9 +80,16 @@ impl Model {
                 reasons.extend(self.against_body(&part.body, part.size, part.seal));
                 reasons
             }
-            Command::CompleteUpload(complete) => self.against_completion(complete),
-            Command::AbortUpload { bucket, key, upload } => self.against_upload(*bucket, key, *upload),
-            Command::ShardHome { chunk, position, drive, store } => {
+            Command::Upload(UploadCommand::CompleteUpload(complete)) => self.against_completion(complete),
+            Command::Upload(UploadCommand::AbortUpload(AbortUpload { bucket, key, upload })) => {
+                self.against_upload(*bucket, key, *upload)
+            }
+            Command::Maintenance(MaintenanceCommand::ShardHome(ShardHome {
+                chunk,
+                position,
+                drive,
+                store,
+            })) => {
                 let mut reasons = Vec::new();
                 if !self.chunks.contains_key(chunk) {
                     reasons.push(Rejection::NoSuchChunk);
@@ -83,7 +100,9 @@ impl Model {
                 }
                 reasons
             }
-            Command::ReplaceDrive { drive, replaces, store, .. } => match self.drives.get(drive) {
+            Command::Topology(TopologyCommand::ReplaceDrive(ReplaceDrive {
+                drive, replaces, store, ..
+            })) => match self.drives.get(drive) {
                 Some(now) if now == replaces || now == store => vec![],
                 _ => vec![Rejection::NoSuchDrive],
             },

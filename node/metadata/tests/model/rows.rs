@@ -6,9 +6,9 @@ use std::ops::ControlFlow;
 
 use bytes::Bytes;
 use mucura_metadata::{
-    Attributes, Batch, BucketChange, ClockReading, Command, DeleteCondition, DeleteObject, ETag, Envelope,
-    NewBucket, NodeRecord, PutObject, Rejection, Reply, SiteSeed, Software, VersionId, View, ViewError,
-    WriteCondition, Written, execute,
+    Attributes, Batch, BucketChange, ChangeBucket, ClockReading, Command, CreateBucket, DeleteCondition,
+    DeleteObject, ETag, Envelope, InitSite, NewBucket, NodeRecord, OpenSession, PutObject, Rejection, Reply,
+    SiteSeed, Software, VersionId, View, ViewError, WriteCondition, Written, execute,
 };
 use mucura_types::{Adler32, BucketId, NodeId, SessionId, SiteId, StoreId, Timestamp, UserId};
 
@@ -19,7 +19,7 @@ pub type Rows = BTreeMap<Bytes, Bytes>;
 pub trait Node {
     fn run(&mut self, wall: u64, commands: Vec<Envelope>) -> Vec<Result<Reply, Rejection>>;
 
-    fn one(&mut self, wall: u64, command: Command) -> Result<Reply, Rejection> {
+    fn one(&mut self, wall: u64, command: impl Into<Command>) -> Result<Reply, Rejection> {
         self.run(wall, vec![Envelope::repeatable(command)]).remove(0)
     }
 }
@@ -93,9 +93,9 @@ pub fn site() -> (Rows, BucketId, SessionId) {
         sealed_secrets: Bytes::new(),
         nodes: vec![node],
     };
-    assert_eq!(rows.one(1, Command::InitSite(seed.clone())), Ok(Reply::Done));
-    assert_eq!(rows.one(1, Command::InitSite(seed)), Err(Rejection::AlreadyInitialised));
-    let open = Command::OpenSession { node: NodeId(1), nonce: [9; 16], takes_over: true };
+    assert_eq!(rows.one(1, InitSite(seed.clone())), Ok(Reply::Done));
+    assert_eq!(rows.one(1, InitSite(seed)), Err(Rejection::AlreadyInitialised));
+    let open = Command::from(OpenSession { node: NodeId(1), nonce: [9; 16], takes_over: true });
     let Ok(Reply::Session(session)) = rows.one(2, open.clone()) else { panic!() };
     assert_eq!(rows.one(2, open), Ok(Reply::Session(session)));
     let create = create_bucket("data");
@@ -105,11 +105,11 @@ pub fn site() -> (Rows, BucketId, SessionId) {
 }
 
 pub fn create_bucket(name: &str) -> Command {
-    Command::CreateBucket { name: name.into(), owner: OWNER, limit: 10, settings: NewBucket::default() }
+    Command::from(CreateBucket { name: name.into(), owner: OWNER, limit: 10, settings: NewBucket::default() })
 }
 
 pub fn change_bucket(bucket: BucketId, change: BucketChange) -> Command {
-    Command::ChangeBucket { bucket, change }
+    Command::from(ChangeBucket { bucket, change })
 }
 
 pub fn tag(n: u8) -> ETag {
@@ -117,7 +117,7 @@ pub fn tag(n: u8) -> ETag {
 }
 
 pub fn put(bucket: BucketId, key: &[u8], n: u8, condition: WriteCondition) -> Command {
-    Command::PutObject(plain_put(bucket, key, n, condition))
+    Command::from(plain_put(bucket, key, n, condition))
 }
 
 pub fn plain_put(bucket: BucketId, key: &[u8], n: u8, condition: WriteCondition) -> PutObject {
@@ -138,10 +138,10 @@ pub fn plain_put(bucket: BucketId, key: &[u8], n: u8, condition: WriteCondition)
 
 pub fn delete(bucket: BucketId, key: &[u8], condition: DeleteCondition) -> Command {
     let key = Bytes::copy_from_slice(key);
-    Command::DeleteObject(DeleteObject { bucket, key, version: None, by: OWNER, bypass: false, condition })
+    Command::from(DeleteObject { bucket, key, version: None, by: OWNER, bypass: false, condition })
 }
 
 pub fn delete_version(bucket: BucketId, key: &[u8], version: VersionId, bypass: bool) -> Command {
     let (key, condition) = (Bytes::copy_from_slice(key), DeleteCondition::default());
-    Command::DeleteObject(DeleteObject { bucket, key, version: Some(version), by: OWNER, bypass, condition })
+    Command::from(DeleteObject { bucket, key, version: Some(version), by: OWNER, bypass, condition })
 }

@@ -2,10 +2,10 @@
 
 use bytes::Bytes;
 use mucura_metadata::{
-    Acknowledged, Body, BucketChange, BucketDocument, ChangeVersion, Command, DeleteCondition, Envelope,
-    LinkEnd, Rejection, Replication, Reply, Scope, VersionChange, VersionId, Versioning, WriteCondition,
-    WritingSites, Written, acknowledged, bucket_document, conflicts, current_version, is_handed_over, lag,
-    overlong_feeds,
+    Acknowledged, Body, BucketChange, BucketDocument, ChangeVersion, ClosePeer, Command, DeleteBucket,
+    DeleteCondition, Envelope, LinkEnd, ObjectCommand, Rejection, Replication, ReplicationCommand, Reply,
+    Scope, TakeOver, TrimFeed, VersionChange, VersionId, Versioning, WriteCondition, WritingSites, Written,
+    acknowledged, bucket_document, conflicts, current_version, is_handed_over, lag, overlong_feeds,
 };
 use mucura_types::{LegalHold, Order};
 
@@ -46,7 +46,7 @@ impl World {
     fn set(&mut self, site: usize, order: Order, change: VersionChange) {
         let (bucket, version) = (self.bucket, Some(VersionId::At(order)));
         let change = ChangeVersion { bucket, key: Bytes::from_static(KEY), version, at: None, change };
-        self.sites[site].one(Command::ChangeVersion(change)).unwrap();
+        self.sites[site].one(Command::from(change)).unwrap();
     }
 
     /// `to` takes all that is new at `of`.
@@ -254,7 +254,7 @@ fn a_site_that_has_a_bucket_again_says_what_is_gone_only_once_it_has_compared_it
     world.deliver(2, directory);
     world.put(2);
     let scope = Scope::Bucket(world.bucket);
-    world.sites[2].one(Command::TrimFeed { scope, through: u64::MAX }).unwrap();
+    world.sites[2].one(Command::from(TrimFeed { scope, through: u64::MAX })).unwrap();
     world.pull(0, 2);
     assert!(world.orders(0).contains(&old));
     world.heal();
@@ -330,8 +330,8 @@ fn what_was_copied_before_a_site_was_lost_can_be_shared_again() {
     let bucket = world.bucket;
     let copied = world.sites[1].versions(bucket).len();
     assert!((1..3).contains(&copied), "the copy is under way");
-    world.sites[1].one(Command::TakeOver { site: lost }).unwrap();
-    world.sites[1].one(Command::ClosePeer { site: lost, end: LinkEnd::Lost }).unwrap();
+    world.sites[1].one(Command::from(TakeOver { site: lost })).unwrap();
+    world.sites[1].one(Command::from(ClosePeer { site: lost, end: LinkEnd::Lost })).unwrap();
     let (sites, writes) = (vec![left, new], WritingSites::Any);
     let share = Replication { sites, home: left, epoch: 0, writes, deletions_max: 100 };
     world.sites[1].one(change_bucket(bucket, BucketChange::Replication(share))).unwrap();
@@ -348,7 +348,7 @@ fn a_version_without_bytes_does_not_outlive_its_deletion_elsewhere() {
     let mut world = three(Versioning::Enabled, false);
     let [first, second] = [world.put(0), world.put(0)];
     for mut command in world.exchange(1, 0, EVERYTHING) {
-        if let Command::TakeChanges(take) = &mut command {
+        if let Command::Replication(ReplicationCommand::TakeChanges(take)) = &mut command {
             let sent = take.changes.versions.iter_mut().filter_map(|sent| sent.version.as_mut());
             sent.for_each(|version| version.body = Body::Elsewhere);
         }
@@ -370,9 +370,12 @@ fn an_answer_is_about_as_long_as_was_asked_for() {
         // What stands at a key goes along with each removal.
         let first = put(bucket, &[key], 1, <_>::default());
         let Ok(Reply::Stored { order, .. }) = world.sites[0].one(first) else { panic!() };
-        let Command::PutObject(mut second) = put(bucket, &[key], 2, <_>::default()) else { panic!() };
+        let Command::Object(ObjectCommand::PutObject(mut second)) = put(bucket, &[key], 2, <_>::default())
+        else {
+            panic!()
+        };
         (second.size, second.body) = (5000, Written::Inline(vec![2; 5000].into()));
-        world.sites[0].one(Command::PutObject(second)).unwrap();
+        world.sites[0].one(Command::from(second)).unwrap();
         world.sites[0].one(delete_version(bucket, &[key], VersionId::At(order), false)).unwrap();
     }
     let check = |world: &World| {
@@ -383,7 +386,7 @@ fn an_answer_is_about_as_long_as_was_asked_for() {
     };
     check(&world);
     let scope = Scope::Bucket(bucket);
-    world.sites[0].one(Command::TrimFeed { scope, through: u64::MAX }).unwrap();
+    world.sites[0].one(Command::from(TrimFeed { scope, through: u64::MAX })).unwrap();
     check(&world);
     world.heal();
     assert_eq!(world.orders(1), world.orders(0));
@@ -395,7 +398,7 @@ fn a_version_is_held_only_where_its_bytes_are() {
     let mut world = three(Versioning::Enabled, true);
     let order = world.put(0);
     for mut command in world.exchange(1, 0, EVERYTHING) {
-        if let Command::TakeChanges(take) = &mut command {
+        if let Command::Replication(ReplicationCommand::TakeChanges(take)) = &mut command {
             let sent = take.changes.versions.iter_mut().filter_map(|sent| sent.version.as_mut());
             sent.for_each(|version| version.body = Body::Elsewhere);
         }
@@ -404,7 +407,7 @@ fn a_version_is_held_only_where_its_bytes_are() {
     let (bucket, version) = (world.bucket, Some(VersionId::At(order)));
     let change = VersionChange::LegalHold(LegalHold::On);
     let hold = ChangeVersion { bucket, key: Bytes::from_static(KEY), version, at: None, change };
-    assert_eq!(world.sites[1].one(Command::ChangeVersion(hold)), Err(Rejection::BytesElsewhere));
+    assert_eq!(world.sites[1].one(Command::from(hold)), Err(Rejection::BytesElsewhere));
 }
 
 /// Two sites could else both give the same lock.
@@ -466,7 +469,7 @@ fn a_bucket_that_is_written_elsewhere_is_not_deleted_while_it_looks_empty() {
         world.sites[0].one(delete(world.bucket, key, <_>::default())).unwrap();
     }
     world.put(1);
-    let delete = Command::DeleteBucket { name: "data".into(), id: world.bucket };
+    let delete = Command::from(DeleteBucket { name: "data".into(), id: world.bucket });
     assert_eq!(world.sites[0].one(delete), Err(Rejection::WrittenAtSites));
 }
 
@@ -482,7 +485,7 @@ fn a_feed_keeps_only_the_last_changes_for_a_site_that_is_away() {
     // Three may stay, so the seventh after the first goes last.
     let through = first.sequence + 6;
     assert_eq!(overlong_feeds(&world.sites[0].rows, 3).unwrap(), [(scope, through)]);
-    world.sites[0].one(Command::TrimFeed { scope, through }).unwrap();
+    world.sites[0].one(Command::from(TrimFeed { scope, through })).unwrap();
     assert_eq!(lag(&world.sites[0].rows, world.bucket, world.sites[1].id, 100).unwrap().changes, 3);
     assert_eq!(overlong_feeds(&world.sites[0].rows, 3).unwrap(), []);
     world.heal();
@@ -517,7 +520,7 @@ fn what_a_site_had_before_it_was_left_out_does_not_count_when_it_gets_the_bucket
     world.sites[0].link(left_out);
     assert_eq!(taken(&world), Acknowledged::default());
     world.heal();
-    world.sites[0].one(Command::ClosePeer { site: left_out, end: LinkEnd::Forced }).unwrap();
+    world.sites[0].one(Command::from(ClosePeer { site: left_out, end: LinkEnd::Forced })).unwrap();
     assert_eq!(taken(&world), Acknowledged::default());
 }
 
@@ -530,7 +533,7 @@ fn whoever_compares_a_bucket_takes_from_one_site_alone() {
     let late = world.exchange(2, 1, EVERYTHING);
     world.pull(0, 1);
     world.delete(0);
-    world.sites[0].one(Command::TrimFeed { scope: Scope::Bucket(bucket), through: u64::MAX }).unwrap();
+    world.sites[0].one(Command::from(TrimFeed { scope: Scope::Bucket(bucket), through: u64::MAX })).unwrap();
     // The first page has only the first of the keys that are left.
     for command in world.exchange(2, 0, 1) {
         world.deliver(2, command);

@@ -6,11 +6,11 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use mucura_metadata::merge::Dot;
 use mucura_metadata::{
-    Acknowledged, BucketChange, ChangeVersion, Command, Envelope, NewBucket, PeerRecord, Rejection,
-    Replication, Scope, SiteSeed, TakeChanges, TakeDirectory, TakePage, VersionChange, VersionRecord,
-    Versioning, WriteCondition, WritingSites, changes_after, current_version, directory_after,
-    directory_page, followed_directory, missing_bytes, newest_version, page, scope, version, versions_from,
-    whole_through,
+    Acknowledged, BucketChange, ChangeVersion, Command, CreateBucket, Envelope, ForgetGarbage, InitSite,
+    LinkPeer, NewBucket, NoteSetBack, PeerRecord, Rejection, Replication, Scope, SiteSeed, TakeChanges,
+    TakeDirectory, TakePage, TrimFeed, VersionChange, VersionRecord, Versioning, WriteCondition,
+    WritingSites, changes_after, current_version, directory_after, directory_page, followed_directory,
+    missing_bytes, newest_version, page, scope, version, versions_from, whole_through,
 };
 use mucura_types::{BucketId, LegalHold, Order, SiteId};
 use proptest::prelude::*;
@@ -39,14 +39,14 @@ impl Site {
             sealed_secrets: Bytes::new(),
             nodes: Vec::new(),
         };
-        rows.one(1, Command::InitSite(seed)).unwrap();
+        rows.one(1, InitSite(seed)).unwrap();
         Self { id: SiteId(id), rows, wall: 1000 }
     }
 
     pub fn link(&mut self, other: SiteId) {
         let peer =
             PeerRecord { name: format!("site{other}"), ca_certificates: Vec::new(), nodes: Vec::new() };
-        let link = Command::LinkPeer { site: other, peer, invitation: None, managed_this: false };
+        let link = Command::from(LinkPeer { site: other, peer, invitation: None, managed_this: false });
         self.rows.one(1, link).unwrap();
     }
 
@@ -58,7 +58,7 @@ impl Site {
     /// Removes all garbage, as the leader does in the background.
     pub fn collect(&mut self) {
         while let Some(item) = all_garbage(&self.rows).first().copied() {
-            self.one(Command::ForgetGarbage { item }).unwrap();
+            self.one(Command::from(ForgetGarbage { item })).unwrap();
         }
     }
 
@@ -91,7 +91,7 @@ pub fn ask_for_directory(to: &Site, of: &Site, max_bytes: usize) -> Command {
     let changes =
         changes.or_else(|| directory_page(&of.rows, to.id, None, None, max_bytes).unwrap()).unwrap();
     let acknowledged = followed_directory(&of.rows, to.id).unwrap().filter(|of| of.next.is_none());
-    Command::TakeDirectory(TakeDirectory {
+    Command::from(TakeDirectory {
         from: of.id,
         changes,
         acknowledged: acknowledged.map(|known| known.through),
@@ -114,7 +114,7 @@ pub fn ask(to: &Site, of: &Site, bucket: BucketId, max_bytes: usize) -> Option<C
             {
                 let acknowledged = (changes.versions.is_empty()).then(|| taken(of, to, bucket));
                 let deletions_max = u64::MAX;
-                return Some(Command::TakeChanges(TakeChanges {
+                return Some(Command::from(TakeChanges {
                     bucket,
                     from,
                     changes,
@@ -126,7 +126,7 @@ pub fn ask(to: &Site, of: &Site, bucket: BucketId, max_bytes: usize) -> Option<C
         }
     };
     let page = next.or_else(|| page(&of.rows, to.id, bucket, None, None, max_bytes).unwrap())?;
-    Some(Command::TakePage(TakePage { bucket, from, page, deletions_max: u64::MAX }))
+    Some(Command::from(TakePage { bucket, from, page, deletions_max: u64::MAX }))
 }
 
 /// What `of` says that it has of the changes of `to`.
@@ -234,7 +234,7 @@ impl World {
                 .for_each(|id| site.link(id));
         }
         let settings = NewBucket { lock: locks, ..NewBucket::default() };
-        let create = Command::CreateBucket { name: "data".into(), owner: OWNER, limit: 10, settings };
+        let create = Command::from(CreateBucket { name: "data".into(), owner: OWNER, limit: 10, settings });
         let Ok(mucura_metadata::Reply::Bucket(bucket)) = sites[0].one(create) else { panic!() };
         if versioning != Versioning::Never && !locks {
             sites[0].one(change_bucket(bucket, BucketChange::Versioning(versioning))).unwrap();
@@ -285,7 +285,7 @@ impl World {
         let of_key: Vec<_> = site.versions(bucket).into_iter().filter(|(of, ..)| of[..] == name).collect();
         let change = |which: prop::sample::Index, change| {
             let (_, order, version) = which.get(&of_key);
-            Command::ChangeVersion(ChangeVersion {
+            Command::from(ChangeVersion {
                 bucket,
                 key: Bytes::copy_from_slice(&name),
                 version: Some(version.id(*order)),
@@ -329,7 +329,7 @@ impl World {
         match self.sites[to].one(command) {
             Ok(_) => {}
             Err(Rejection::SetBack { seen }) => {
-                self.sites[to].one(Command::NoteSetBack { seen }).unwrap();
+                self.sites[to].one(Command::from(NoteSetBack { seen })).unwrap();
             }
             Err(
                 Rejection::NoSuchBucket
@@ -423,7 +423,7 @@ fn play(versioning: Versioning, locks: bool, steps: &[Step]) {
             Step::Leave => world.leave(),
             Step::Collect { site } => world.sites[site].collect(),
             Step::Trim { site } => {
-                let trim = Command::TrimFeed { scope: Scope::Bucket(world.bucket), through: u64::MAX };
+                let trim = Command::from(TrimFeed { scope: Scope::Bucket(world.bucket), through: u64::MAX });
                 world.sites[site].one(trim).unwrap();
             }
         }

@@ -4,8 +4,8 @@ use bytes::Bytes;
 use mucura_metadata::{
     Attributes, BucketChange, ChangeVersion, Command, CreateUpload, DefaultRetention, DeleteCondition,
     DeleteObject, Encryption, EncryptionMethod, Lock, PutObject, Rejection, Reply, Retention, RetentionMode,
-    RetentionPeriod, Rewrap, VersionChange, VersionId, Versioning, WriteCondition, current_version,
-    list_objects, newest_version, version,
+    RetentionPeriod, Rewrap, RewrapUpload, VersionChange, VersionId, Versioning, WriteCondition,
+    current_version, list_objects, newest_version, version,
 };
 use mucura_types::{BucketId, LegalHold, Order, SessionId, Timestamp, UserId, WriteId};
 
@@ -108,7 +108,7 @@ fn a_deletion_may_ask_for_the_current_version_and_for_it_to_be_alone() {
         let condition = DeleteCondition { current: Some(current), alone: true, ..DeleteCondition::default() };
         let (key, by) = (Bytes::from_static(b"k"), UserId(0));
         let delete = DeleteObject { bucket, key, version, by, bypass: false, condition };
-        rows.one(12, Command::DeleteObject(delete))
+        rows.one(12, delete)
     };
     let failed = Err(Rejection::PreconditionFailed);
     assert_eq!(expire(&mut rows, Some(VersionId::At(marker)), marker), failed);
@@ -127,7 +127,7 @@ fn lock_bucket(rows: &mut Rows, bucket: BucketId, default: Option<DefaultRetenti
 
 fn change_version(bucket: BucketId, id: VersionId, change: VersionChange) -> Command {
     let key = Bytes::from_static(b"k");
-    Command::ChangeVersion(ChangeVersion { bucket, key, version: Some(id), at: None, change })
+    Command::from(ChangeVersion { bucket, key, version: Some(id), at: None, change })
 }
 
 #[test]
@@ -182,20 +182,20 @@ fn a_data_key_is_wrapped_anew_only_if_it_is_the_sites_and_as_expected() {
         let (initiator, owner) = (OWNER, OWNER);
         rows.one(
             9,
-            Command::PutObject(PutObject {
+            PutObject {
                 attributes: attributes.clone(),
                 ..plain_put(bucket, b"k", 1, WriteCondition::default())
-            }),
+            },
         )
         .unwrap();
         let create =
             CreateUpload { bucket, key: key(), upload, initiator, owner, attributes, checksum: None };
-        rows.one(10, Command::CreateUpload(create)).unwrap();
+        rows.one(10, create).unwrap();
         for (replaces, fits) in [(&b"other"[..], false), (b"old", ours), (b"old", false)] {
             let rewrap = rewrap(replaces);
             let version =
                 rows.one(11, change_version(bucket, VersionId::Null, VersionChange::Rewrap(rewrap.clone())));
-            let of_upload = Command::RewrapUpload { bucket, key: key(), upload, rewrap };
+            let of_upload = Command::from(RewrapUpload { bucket, key: key(), upload, rewrap });
             let of_upload = rows.one(11, of_upload);
             for changed in [version.map(drop), of_upload.map(drop)] {
                 assert_eq!(changed, if fits { Ok(()) } else { Err(Rejection::PreconditionFailed) });
@@ -208,7 +208,7 @@ fn a_data_key_is_wrapped_anew_only_if_it_is_the_sites_and_as_expected() {
         assert_eq!(now.attributes.encryption.unwrap().wrapped_key, expected);
     }
     let gone = WriteId { counter: 10, ..upload };
-    let missing = Command::RewrapUpload { bucket, key: key(), upload: gone, rewrap: rewrap(b"old") };
+    let missing = Command::from(RewrapUpload { bucket, key: key(), upload: gone, rewrap: rewrap(b"old") });
     assert_eq!(rows.one(12, missing), Err(Rejection::NoSuchUpload));
 }
 
@@ -235,9 +235,9 @@ fn locks_and_kept_versions_cannot_be_taken_back() {
         ..Attributes::default()
     };
     let held = plain_put(bucket, b"k", 1, WriteCondition::default());
-    let held = Command::PutObject(PutObject { attributes: hold.clone(), ..held });
+    let held = Command::from(PutObject { attributes: hold.clone(), ..held });
     assert_eq!(rows.one(5, held), Err(Rejection::NoObjectLock));
-    let held = Command::CreateUpload(CreateUpload {
+    let held = Command::from(CreateUpload {
         bucket,
         key: Bytes::from_static(b"k"),
         upload: WriteId { session, counter: 1 },
@@ -269,7 +269,7 @@ fn a_change_may_ask_for_the_place_of_the_version() {
         let tag = |at| {
             let change = VersionChange::Tags(vec![("a".into(), "1".into())]);
             let key = Bytes::from_static(b"k");
-            Command::ChangeVersion(ChangeVersion { bucket, key, version, at: Some(at), change })
+            Command::from(ChangeVersion { bucket, key, version, at: Some(at), change })
         };
         assert_eq!(rows.one(12, tag(first)), Err(Rejection::PreconditionFailed));
         rows.one(13, tag(second)).unwrap();

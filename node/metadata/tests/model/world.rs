@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use mucura_metadata::{Command, CompleteUpload, Envelope, GarbageItem, Reply, VersionId};
+use mucura_metadata::{Command, CompleteUpload, Envelope, ForgetGarbage, GarbageItem, Reply, VersionId};
 use mucura_types::{BucketId, HybridTime, Order, SessionId, WriteId};
 
 use crate::agreement::{Found, all_garbage};
@@ -63,7 +63,7 @@ impl World {
     /// Removes all garbage, also what becomes garbage meanwhile.
     pub fn collect(&mut self) {
         while let Some(item) = all_garbage(&self.rows).first().copied() {
-            self.command(Command::ForgetGarbage { item });
+            self.command(Command::from(ForgetGarbage { item }));
         }
     }
 

@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use mucura_chunks::NOTE_BYTES_MAX;
-use mucura_metadata::{Attributes, DecodeError, decode, encode};
+use mucura_metadata::{Attributes, DecodeError, Record, Version, decode, encode_single_version};
 use mucura_types::{Timestamp, WriteId};
 use serde::{Deserialize, Serialize};
 
@@ -16,6 +16,11 @@ pub(crate) struct BodyNote {
     /// The salt of the key that the body is sealed by; none: it is not sealed.
     pub(crate) salt: Option<[u8; 16]>,
     pub(crate) of: BodyOf,
+}
+
+impl Record for BodyNote {
+    const NAME: &str = "shard note";
+    const VERSIONS: &[Version<Self>] = &[Version::current(1)];
 }
 
 /// What a body belongs to.
@@ -34,12 +39,12 @@ impl BodyNote {
     /// Encodes the note. If that is too long for a header, only what the object cannot be read or kept without stays of its
     /// attributes.
     pub(crate) fn encode(&self) -> Bytes {
-        let whole = encode(self);
+        let whole = encode_single_version(self);
         let encoded = match &self.of {
             BodyOf::Object(attributes) if whole.len() > NOTE_BYTES_MAX => {
                 let Attributes { encryption, lock, .. } = attributes.clone();
                 let short = Attributes { encryption, lock, ..Attributes::default() };
-                encode(&Self { of: BodyOf::Object(short), ..self.clone() })
+                encode_single_version(&Self { of: BodyOf::Object(short), ..self.clone() })
             }
             _ => whole,
         };
@@ -47,7 +52,7 @@ impl BodyNote {
     }
 
     pub(crate) fn decode(note: &[u8]) -> Result<Self, DecodeError> {
-        decode("note of a shard", note)
+        decode(note)
     }
 }
 

@@ -3,8 +3,8 @@
 use bytes::Bytes;
 use mucura_metadata as metadata;
 use mucura_metadata::{
-    BucketChange, BucketDocument, BucketRecord, Command, ListPage, ListQuery, NewBucket, Origin, Reply,
-    VersionPage, VersionQuery,
+    BucketChange, BucketDocument, BucketRecord, ChangeBucket, CreateBucket, DeleteBucket, ListPage,
+    ListQuery, NewBucket, Origin, VersionPage, VersionQuery,
 };
 use mucura_types::{BucketId, UserId};
 use tokio::time::Instant;
@@ -29,11 +29,8 @@ impl Store {
         origin: Origin,
         deadline: Instant,
     ) -> Result<BucketId, StoreError> {
-        let command = Command::CreateBucket { name: name.to_owned(), owner, limit: BUCKETS_MAX, settings };
-        match self.metadata().gateway.once_from(origin, command, deadline).await? {
-            Reply::Bucket(id) => Ok(id),
-            other => Err(StoreError::internal(format!("a bucket was answered {other:?}"))),
-        }
+        let command = CreateBucket { name: name.to_owned(), owner, limit: BUCKETS_MAX, settings };
+        self.metadata().gateway.once_from(origin, command, deadline).await
     }
 
     /// Removes an empty bucket.
@@ -47,8 +44,8 @@ impl Store {
         origin: Origin,
         deadline: Instant,
     ) -> Result<(), StoreError> {
-        let command = Command::DeleteBucket { name: name.to_owned(), id };
-        self.metadata().gateway.once_from(origin, command, deadline).await.map(|_| ())
+        let command = DeleteBucket { name: name.to_owned(), id };
+        self.metadata().gateway.once_from(origin, command, deadline).await
     }
 
     /// Changes a setting of a bucket.
@@ -62,8 +59,8 @@ impl Store {
         origin: Origin,
         deadline: Instant,
     ) -> Result<(), StoreError> {
-        let command = Command::ChangeBucket { bucket, change };
-        self.metadata().gateway.once_from(origin, command, deadline).await.map(|_| ())
+        let command = ChangeBucket { bucket, change };
+        self.metadata().gateway.once_from(origin, command, deadline).await
     }
 }
 

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use futures_util::future::BoxFuture;
-use mucura_metadata::{ChunkRecord, Command, Origin, Rejection, Reply, ShardException, Written};
+use mucura_metadata::{ChunkRecord, Command, Origin, Rejection, ShardException, TypedCommand, Written};
 use mucura_types::{ChunkId, WriteId};
 use tokio::time::Instant;
 
 use crate::chunk_io::write::StoredBody;
 use crate::error::StoreError;
+use crate::gateway::{PendingReply, UntypedReply, typed};
 use crate::objects::Objects;
 use crate::shards::ShardRef;
 use crate::site::topology::{Target, Topology};
@@ -21,12 +21,21 @@ const EPOCHS_MAX: usize = 4;
 impl Objects {
     /// Commits a stored body by the command that `command` builds. If the command is refused for certain, the
     /// shards of the body are removed.
-    pub(crate) fn commit<'a>(
+    pub(crate) fn commit<'a, C: TypedCommand>(
         &'a self,
         stored: StoredBody,
         origin: &'a Origin,
-        command: &'a (dyn Fn(Written) -> Command + Sync),
-    ) -> BoxFuture<'a, Result<Reply, StoreError>> {
+        command: impl Fn(Written) -> C + Send + 'a,
+    ) -> PendingReply<'a, C::Reply> {
+        typed(self.commit_any(stored, origin, Box::new(move |body| command(body).into())))
+    }
+
+    fn commit_any<'a>(
+        &'a self,
+        stored: StoredBody,
+        origin: &'a Origin,
+        command: Box<dyn Fn(Written) -> Command + Send + 'a>,
+    ) -> UntypedReply<'a> {
         Box::pin(async move {
             let StoredBody { mut written, mut shards, session: _session, .. } = stored;
             // The caller may drop this future at any `await`, also when the command is on its way. So from
@@ -36,7 +45,7 @@ impl Objects {
             let mut epochs = 0;
             let result = loop {
                 let result =
-                    self.metadata.gateway.once_from(origin.clone(), command(written.clone()), deadline).await;
+                    self.metadata.gateway.send_once(origin.clone(), command(written.clone()), deadline).await;
                 let Err(StoreError::Rejected(Rejection::StaleEpoch { .. })) = &result else {
                     break result;
                 };

@@ -2,7 +2,8 @@
 
 use mucura_metadata as metadata;
 use mucura_metadata::{
-    Command, Event, EventTarget, NewWebhook, OtherUsers, Reply, TargetUsers, WebhookRecord,
+    AddWebhook, Completion, DropEvents, Event, EventTarget, NewWebhook, OtherUsers, RemoveWebhook,
+    SetTargetUsers, TargetUsers, WebhookRecord,
 };
 use mucura_types::Timestamp;
 use tokio::time::Instant;
@@ -47,7 +48,7 @@ impl Store {
         let sealed_secret = secret.map(seal).transpose()?.map(Into::into);
         let users = TargetUsers { owner: ROOT_USER, others };
         let new = NewWebhook { name: name.to_owned(), url: url.to_owned(), sealed_secret, users };
-        self.metadata().gateway.once(Command::AddWebhook(new), deadline).await.map(|_| ())
+        self.metadata().gateway.once(AddWebhook(new), deadline).await
     }
 
     /// Replaces the list of users besides the owner whose buckets may send events to a queue or a webhook.
@@ -60,8 +61,8 @@ impl Store {
         others: OtherUsers,
         deadline: Instant,
     ) -> Result<(), StoreError> {
-        let command = Command::SetTargetUsers { target, others };
-        self.metadata().gateway.once(command, deadline).await.map(|_| ())
+        let command = SetTargetUsers { target, others };
+        self.metadata().gateway.once(command, deadline).await
     }
 
     /// Removes a webhook and the events that wait for it.
@@ -70,8 +71,8 @@ impl Store {
     /// Rejected: there is no webhook of this name. After `TimedOut` the caller must call again, to remove
     /// what is left.
     pub async fn remove_webhook(&self, name: &str, deadline: Instant) -> Result<(), StoreError> {
-        let command = || Command::RemoveWebhook { name: name.to_owned() };
-        while self.metadata().gateway.once(command(), deadline).await? == Reply::More {}
+        let command = || RemoveWebhook { name: name.to_owned() };
+        while self.metadata().gateway.once(command(), deadline).await? == Completion::More {}
         Ok(())
     }
 
@@ -96,8 +97,8 @@ impl SiteMetadata {
         through: u64,
         deadline: Instant,
     ) -> Result<(), StoreError> {
-        let command = || Command::DropEvents { target: target.clone(), through };
-        while self.gateway.repeatable(command(), deadline).await? == Reply::More {}
+        let command = || DropEvents { target: target.clone(), through };
+        while self.gateway.repeatable(command(), deadline).await? == Completion::More {}
         Ok(())
     }
 }

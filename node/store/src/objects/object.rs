@@ -7,8 +7,8 @@ use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
 use mucura_metadata::{
-    Attributes, ChangeVersion, Checksum, ChecksumAlgorithm, Command, DeleteObject, ETag, Origin, PutObject,
-    Reply, VersionId, VersionRecord, WriteCondition, Written,
+    Attributes, BringBack, ChangeVersion, Checksum, ChecksumAlgorithm, DeleteObject, Deleted, ETag, Origin,
+    PutObject, Returning, StoredVersion, VersionId, VersionRecord, WriteCondition, Written,
 };
 use mucura_s3_wire::checksum::{BodyPlan, Digests};
 use mucura_types::{BucketId, Order, Timestamp, UserId};
@@ -87,18 +87,6 @@ pub struct Stored {
     pub size: Option<u64>,
 }
 
-/// The outcome of a deletion.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Deleted {
-    /// Whether there was something to delete.
-    pub existed: bool,
-    /// The version that was deleted, or the delete marker that was created; `None` in a bucket that never had
-    /// versioning.
-    pub version: Option<VersionId>,
-    /// Whether `version` is a delete marker.
-    pub marker: bool,
-}
-
 impl Stored {
     pub(crate) fn new(
         order: Order,
@@ -136,10 +124,7 @@ impl Store {
         origin: Origin,
         deadline: Instant,
     ) -> Result<Deleted, StoreError> {
-        match self.metadata().gateway.once_from(origin, Command::DeleteObject(delete), deadline).await? {
-            Reply::Deleted { existed, version, marker } => Ok(Deleted { existed, version, marker }),
-            other => Err(StoreError::internal(format!("a deletion was answered {other:?}"))),
-        }
+        self.metadata().gateway.once_from(origin, delete, deadline).await
     }
 
     /// Changes what is stored about a version besides its bytes, such as tags or retention. Returns its
@@ -153,10 +138,7 @@ impl Store {
         origin: Origin,
         deadline: Instant,
     ) -> Result<VersionId, StoreError> {
-        match self.metadata().gateway.once_from(origin, Command::ChangeVersion(change), deadline).await? {
-            Reply::Changed { version } => Ok(version),
-            other => Err(StoreError::internal(format!("a change was answered {other:?}"))),
-        }
+        self.metadata().gateway.once_from(origin, change, deadline).await
     }
 }
 
@@ -202,17 +184,13 @@ impl Objects {
                     condition: request.condition.clone(),
                 };
                 match written {
-                    None => Command::PutObject(put),
-                    Some(written) => Command::BringBack { put, written },
+                    None => Returning::new(put),
+                    Some(written) => Returning::new(BringBack { put, written }),
                 }
             };
-            match self.commit(stored, &request.origin, &command).await? {
-                Reply::Stored { order, modified, null } => Ok(Stored {
-                    size: Some(size),
-                    ..Stored::new(order, modified, null, etag, Some(checksum))
-                }),
-                other => Err(StoreError::internal(format!("a put was answered {other:?}"))),
-            }
+            let StoredVersion { order, modified, null } =
+                self.commit(stored, &request.origin, command).await?;
+            Ok(Stored { size: Some(size), ..Stored::new(order, modified, null, etag, Some(checksum)) })
         })
     }
 }

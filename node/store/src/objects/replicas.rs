@@ -12,10 +12,10 @@ use bytes::Bytes;
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use mucura_metadata::{
-    Body, BucketRecord, COUNTED_CHANGES_MAX, Command, Encryption, EncryptionMethod, Lag, Origin, PartRecord,
-    Rejection, Replication, Reply, Scope, Seal, SentItem, SentVersion, TakeBody, TakenPart, VersionRecord,
-    View, acknowledged, exchange, is_incomplete, lag, parts_of_upload, peers, refusal_of_write, scope,
-    version_at,
+    Body, BucketRecord, COUNTED_CHANGES_MAX, Encryption, EncryptionMethod, Lag, Origin, PartRecord,
+    Rejection, Replication, Scope, Seal, SentItem, SentVersion, TakeBody, TakenPart, TypedCommand,
+    VersionRecord, View, acknowledged, exchange, is_incomplete, lag, parts_of_upload, peers,
+    refusal_of_write, scope, version_at,
 };
 use mucura_types::{BucketId, Order, SiteId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
@@ -30,6 +30,7 @@ use crate::encryption::node_keys::NodeKeys;
 use crate::encryption::{DataKey, KeyContext, WrappedKey};
 use crate::error::StoreError;
 use crate::fresh::Fresh;
+use crate::gateway::PendingReply;
 use crate::objects::object::{ObjectInfo, ObjectStream};
 use crate::store::Store;
 
@@ -86,8 +87,8 @@ impl Store {
     ///
     /// # Errors
     /// `Rejected`: what the other site sent does not follow what was taken of it last.
-    pub async fn about_sites(&self, command: Command, deadline: Instant) -> Result<Reply, StoreError> {
-        self.metadata().gateway.repeatable(command, deadline).await
+    pub fn about_sites<C: TypedCommand>(&self, command: C, deadline: Instant) -> PendingReply<'_, C::Reply> {
+        self.metadata().gateway.repeatable(command, deadline)
     }
 }
 
@@ -398,9 +399,9 @@ impl Store {
             };
             let command = |body| {
                 let (key, part) = (key.clone(), part.clone());
-                Command::TakeBody(TakeBody { bucket, key, order, part, body })
+                TakeBody { bucket, key, order, part, body }
             };
-            self.objects().commit(stored, &Origin::default(), &command).await.map(|_| ())
+            self.objects().commit(stored, &Origin::default(), command).await
         })
     }
 }

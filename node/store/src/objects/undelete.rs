@@ -5,7 +5,8 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::{self, StreamExt as _};
 use mucura_metadata as metadata;
 use mucura_metadata::{
-    Command, DeleteCondition, DeleteObject, Rejection, TrashPlace, VersionId, hiding_markers, last_removed,
+    Command, DeleteCondition, DeleteObject, Rejection, RestoreVersion, TrashPlace, VersionId, hiding_markers,
+    last_removed,
 };
 use mucura_types::{BucketId, Timestamp};
 use tokio::time::Instant;
@@ -77,7 +78,8 @@ impl Store {
                     let last =
                         removed.last().filter(|_| removed.len() == PAGE).map(|(place, _)| place.key.clone());
                     let due = removed.into_iter().filter(|(_, trashed)| trashed.removed >= since);
-                    let restore = |(place, _): (TrashPlace, _)| Command::RestoreVersion { bucket, place };
+                    let restore =
+                        |(place, _): (TrashPlace, _)| Command::from(RestoreVersion { bucket, place });
                     (due.map(restore).collect(), last.map(|key| UndeletePlace::Removed { after: Some(key) }))
                 }
             };
@@ -99,7 +101,7 @@ impl Store {
 }
 
 fn remove_marker(bucket: BucketId, key: Bytes, version: VersionId) -> Command {
-    Command::DeleteObject(DeleteObject {
+    Command::from(DeleteObject {
         bucket,
         key,
         version: Some(version),

@@ -4,8 +4,8 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use mucura_metadata as metadata;
 use mucura_metadata::{
-    Attributes, Checksum, Command, CompleteUpload, CreateUpload, ETag, Encryption, Origin, PartPage,
-    PartRecord, PutPart, Reply, UploadPage, UploadQuery, UploadRecord, WriteCondition, Written,
+    AbortUpload, Attributes, Checksum, CompleteUpload, CompletedUpload, CreateUpload, ETag, Encryption,
+    Origin, PartPage, PartRecord, PutPart, UploadPage, UploadQuery, UploadRecord, WriteCondition, Written,
 };
 use mucura_types::{BucketId, ChecksumAlgorithm, ChecksumType, UserId, WriteId};
 use tokio::time::{Duration, Instant};
@@ -103,7 +103,7 @@ impl Store {
             let upload = self.metadata().gateway.session(deadline).await?.next_write();
             let key = Bytes::from(key);
             let create = CreateUpload { bucket, key, upload, initiator, owner, attributes, checksum };
-            self.metadata().gateway.once(Command::CreateUpload(create), deadline).await?;
+            self.metadata().gateway.once(create, deadline).await?;
             Ok(upload)
         })
     }
@@ -136,21 +136,19 @@ impl Store {
                 self.objects().store_body(body, request.size, data_key.as_ref(), label).await?;
             let Sums { md5, sums, checksum } = Sums::of(&digests, body.check(&digests)?)?;
             let size = stored.size;
-            let command = |body: Written| {
-                Command::PutPart(PutPart {
-                    bucket: request.bucket,
-                    key: Bytes::from(request.key.clone()),
-                    upload: request.upload,
-                    number: request.number,
-                    size,
-                    md5,
-                    checksum: Some(checksum.clone()),
-                    sums,
-                    body,
-                    seal,
-                })
+            let command = |body: Written| PutPart {
+                bucket: request.bucket,
+                key: Bytes::from(request.key.clone()),
+                upload: request.upload,
+                number: request.number,
+                size,
+                md5,
+                checksum: Some(checksum.clone()),
+                sums,
+                body,
+                seal,
             };
-            self.objects().commit(stored, &Origin::default(), &command).await?;
+            self.objects().commit(stored, &Origin::default(), command).await?;
             Ok(PartInfo { etag: ETag { md5, parts: None }, checksum })
         })
     }
@@ -174,13 +172,9 @@ impl Store {
                 part_bytes_min: self.config().part_bytes_min,
             };
             let deadline = Instant::now() + COMPLETE_TIMEOUT;
-            let command = Command::CompleteUpload(complete);
-            match self.metadata().gateway.once_from(request.origin, command, deadline).await? {
-                Reply::Completed { order, modified, null, etag, checksum } => {
-                    Ok(Stored::new(order, modified, null, etag, checksum))
-                }
-                other => Err(StoreError::internal(format!("a completion was answered {other:?}"))),
-            }
+            let CompletedUpload { order, modified, null, etag, checksum } =
+                self.metadata().gateway.once_from(request.origin, complete, deadline).await?;
+            Ok(Stored::new(order, modified, null, etag, checksum))
         })
     }
 
@@ -195,7 +189,7 @@ impl Store {
         upload: WriteId,
         deadline: Instant,
     ) -> Result<(), StoreError> {
-        let command = Command::AbortUpload { bucket, key: Bytes::from(key.to_owned()), upload };
+        let command = AbortUpload { bucket, key: Bytes::from(key.to_owned()), upload };
         self.metadata().gateway.once(command, deadline).await?;
         self.objects().garbage.ring();
         Ok(())

@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures_util::future::BoxFuture;
 use mucura_metadata as metadata;
 use mucura_metadata::{
-    AccessKeyRecord, Command, CreateUser, NewKey, Rejection, Reply, RootKeyRecord, UserRecord,
+    AccessKeyRecord, ChangeRootKey, CreateKey, CreateUser, DeleteKey, DeleteUser, NewKey, Rejection,
+    RenameUser, RootKeyRecord, SetKeyEnabled, UserRecord,
 };
 use mucura_types::UserId;
 use tokio::time::Instant;
@@ -74,7 +75,7 @@ impl Store {
     pub async fn change_root_key(&self, deadline: Instant) -> Result<KeyPair, StoreError> {
         let (NewKey { access_key, sealed_secret }, secret_key) = self.new_key()?;
         let record = RootKeyRecord { access_key: access_key.clone(), sealed_secret };
-        self.metadata().gateway.once(Command::ChangeRootKey(record), deadline).await?;
+        self.metadata().gateway.once(ChangeRootKey(record), deadline).await?;
         Ok(KeyPair { access_key, secret_key })
     }
 
@@ -95,9 +96,8 @@ impl Store {
                 let (id, key) = (UserId::new(self.config().site, random), key.clone());
                 let access_key = key.access_key.clone();
                 let create = CreateUser { id, name: name.to_owned(), email: email.to_owned(), key };
-                match self.metadata().gateway.once(Command::CreateUser(create), deadline).await {
-                    Ok(Reply::User(id)) => return Ok(NewUser { id, access_key, secret_key }),
-                    Ok(other) => return Err(StoreError::internal(format!("a user was answered {other:?}"))),
+                match self.metadata().gateway.once(create, deadline).await {
+                    Ok(id) => return Ok(NewUser { id, access_key, secret_key }),
                     Err(StoreError::Rejected(Rejection::UserIdUnusable)) => {}
                     Err(error) => return Err(error),
                 }
@@ -111,8 +111,8 @@ impl Store {
     /// # Errors
     /// Rejected: there is no such user, or the name is taken.
     pub async fn rename_user(&self, user: UserId, name: &str, deadline: Instant) -> Result<(), StoreError> {
-        let rename = Command::RenameUser { user, name: name.to_owned() };
-        self.metadata().gateway.once(rename, deadline).await.map(|_| ())
+        let rename = RenameUser { user, name: name.to_owned() };
+        self.metadata().gateway.once(rename, deadline).await
     }
 
     /// Deletes a user who owns no buckets.
@@ -120,7 +120,7 @@ impl Store {
     /// # Errors
     /// Rejected: there is no such user, or they own buckets.
     pub async fn delete_user(&self, user: UserId, deadline: Instant) -> Result<(), StoreError> {
-        self.metadata().gateway.once(Command::DeleteUser { user }, deadline).await.map(|_| ())
+        self.metadata().gateway.once(DeleteUser { user }, deadline).await
     }
 
     /// Gives a user another access key.
@@ -130,7 +130,7 @@ impl Store {
     pub async fn create_key(&self, user: UserId, deadline: Instant) -> Result<NewUser, StoreError> {
         let (key, secret_key) = self.new_key()?;
         let access_key = key.access_key.clone();
-        self.metadata().gateway.once(Command::CreateKey { user, key }, deadline).await?;
+        self.metadata().gateway.once(CreateKey { user, key }, deadline).await?;
         Ok(NewUser { id: user, access_key, secret_key })
     }
 
@@ -139,8 +139,8 @@ impl Store {
     /// # Errors
     /// Rejected: no such key.
     pub async fn delete_key(&self, access_key: &str, deadline: Instant) -> Result<(), StoreError> {
-        let command = Command::DeleteKey { access_key: access_key.to_owned() };
-        self.metadata().gateway.once(command, deadline).await.map(|_| ())
+        let command = DeleteKey { access_key: access_key.to_owned() };
+        self.metadata().gateway.once(command, deadline).await
     }
 
     /// Enables or disables an access key.
@@ -153,8 +153,8 @@ impl Store {
         enabled: bool,
         deadline: Instant,
     ) -> Result<(), StoreError> {
-        let command = Command::SetKeyEnabled { access_key: access_key.to_owned(), enabled };
-        self.metadata().gateway.once(command, deadline).await.map(|_| ())
+        let command = SetKeyEnabled { access_key: access_key.to_owned(), enabled };
+        self.metadata().gateway.once(command, deadline).await
     }
 
     fn new_key(&self) -> Result<(NewKey, String), StoreError> {

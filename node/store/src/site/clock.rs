@@ -1,7 +1,7 @@
 //! The time of the site, as background work and operators need it.
 
 use mucura_consensus::ClockStatus;
-use mucura_metadata::{ClockReading, Command, site_clock};
+use mucura_metadata::{AcceptClock, ClockReading, site_clock};
 use mucura_types::Timestamp;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
@@ -92,6 +92,6 @@ impl Store {
     /// # Errors
     /// `Rejected`: the site has another time by now; `Unavailable`, `TimedOut`.
     pub async fn accept_clock(&self, seen: Timestamp, deadline: Instant) -> Result<(), StoreError> {
-        self.metadata().gateway.repeatable(Command::AcceptClock { seen }, deadline).await.map(drop)
+        self.metadata().gateway.repeatable(AcceptClock { seen }, deadline).await
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use mucura_chunks::{AbandonedWrites, ChunkError, Drive, DriveIdentity, DriveOptions};
 use mucura_mesh::{CallError, Mesh};
-use mucura_metadata::{Command, DriveRecord, Rejection, Reply, rebuild};
+use mucura_metadata::{AddDrive, AdoptDrive, DriveRecord, Rejection, ReplaceDrive, WeighDrive, rebuild};
 use mucura_runtime::Runtime;
 use mucura_types::{DriveId, NodeId, SiteId};
 use serde::{Deserialize, Serialize};
@@ -256,17 +256,14 @@ impl LocalDrives {
             }
             if identity.drive == DriveId(0) {
                 let space = self.runtime.disk.space(dir).map_err(StoreError::unavailable)?;
-                let command = Command::AddDrive {
+                let command = AddDrive {
                     node: self.metadata.node,
                     store: identity.store,
                     weight: weight_of(space.total),
                     path: dir.display().to_string(),
                 };
-                let Reply::Drive(number) =
-                    self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?
-                else {
-                    return Err(StoreError::internal("a drive was not answered a number"));
-                };
+                let number =
+                    self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
                 identity =
                     Drive::number(&self.runtime, dir, identity.store, number).await.map_err(unusable)?;
             }
@@ -283,7 +280,7 @@ impl LocalDrives {
         // An open drive is locked, so that no other process of this machine has it.
         let drive = self.opened(dir, identity, AbandonedWrites::default()).await?;
         let space = self.runtime.disk.space(dir).map_err(StoreError::unavailable)?;
-        let command = Command::AdoptDrive {
+        let command = AdoptDrive {
             drive: identity.drive,
             store: identity.store,
             node: self.metadata.node,
@@ -451,7 +448,7 @@ impl LocalDrives {
             };
             let weight = weight_of(self.runtime.disk.space(&dir).map_err(StoreError::unavailable)?.total);
             if weight != record.weight {
-                let command = Command::WeighDrive { drive: request.drive, weight };
+                let command = WeighDrive { drive: request.drive, weight };
                 self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
             }
             if let Some(old) = self.keeper.remove_drive(request.drive)
@@ -462,8 +459,7 @@ impl LocalDrives {
             }
             let path = dir.display().to_string();
             let replaces = record.store;
-            let command =
-                Command::ReplaceDrive { drive: request.drive, replaces, store: identity.store, path };
+            let command = ReplaceDrive { drive: request.drive, replaces, store: identity.store, path };
             self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
             self.open_drive(&dir, &identity, AbandonedWrites::default()).await
         })

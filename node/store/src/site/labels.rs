@@ -1,6 +1,6 @@
 //! Notes what operators say about nodes: in which rack they stand, and whether they should vote.
 
-use mucura_metadata::{Command, NodeLabel};
+use mucura_metadata::{LabelNodes, NodeLabel};
 use mucura_types::NodeId;
 use tokio::time::Instant;
 
@@ -18,6 +18,6 @@ impl Store {
         label: NodeLabel,
         deadline: Instant,
     ) -> Result<(), StoreError> {
-        self.metadata().gateway.repeatable(Command::LabelNodes { nodes, label }, deadline).await.map(drop)
+        self.metadata().gateway.repeatable(LabelNodes { nodes, label }, deadline).await
     }
 }

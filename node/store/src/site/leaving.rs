@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use mucura_metadata::{Command, Rejection, nodes};
+use mucura_metadata::{Rejection, RemoveDrives, SetLeaving, nodes};
 use mucura_types::{DriveId, NodeId};
 use tokio::time::Instant;
 
@@ -89,7 +89,7 @@ impl Store {
             if shards > 0 {
                 return Err(LeavingError::NotEmpty { drive, shards });
             }
-            let command = Command::RemoveDrives { drives: vec![drive] };
+            let command = RemoveDrives { drives: vec![drive] };
             self.metadata().gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
             tracing::info!(%drive, "an operator removed a drive");
             Ok(())
@@ -124,7 +124,7 @@ impl SiteMetadata {
         drives: &BTreeSet<DriveId>,
         leaves: bool,
     ) -> Result<(), StoreError> {
-        let command = Command::SetLeaving { drives: drives.iter().copied().collect(), leaves };
-        self.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await.map(drop)
+        let command = SetLeaving { drives: drives.iter().copied().collect(), leaves };
+        self.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await
     }
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures_util::future::{BoxFuture, join, join_all};
 use mucura_mesh::{CallError, Refused};
-use mucura_metadata::{Command, Rejection, nodes};
+use mucura_metadata::{Rejection, RemoveNode, nodes};
 use mucura_types::NodeId;
 use tokio::time::Instant;
 
@@ -68,10 +68,7 @@ impl Store {
             }
             // The node may have come back meanwhile.
             self.nodes().check_dead(node, alive).await?;
-            self.metadata()
-                .gateway
-                .repeatable(Command::RemoveNode { node }, Instant::now() + PROPOSE_TIMEOUT)
-                .await?;
+            self.metadata().gateway.repeatable(RemoveNode { node }, Instant::now() + PROPOSE_TIMEOUT).await?;
             match chunks {
                 0 => tracing::info!(%node, "an operator removed a node"),
                 _ => {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use mucura_metadata::{Command, ExecuteError, View, settings};
+use mucura_metadata::{ChangeSetting, ExecuteError, View, settings};
 use mucura_types::Profile;
 use tokio::time::Instant;
 
@@ -248,7 +248,7 @@ impl Store {
             {
                 return Err(SettingError::Unsuitable(profile));
             }
-            let command = Command::ChangeSetting { name: name.to_owned(), value: number };
+            let command = ChangeSetting { name: name.to_owned(), value: number };
             self.metadata().gateway.repeatable(command, deadline).await?;
             tracing::info!(name, value = value.unwrap_or("the default"), "an operator changed a setting");
             Ok(setting)

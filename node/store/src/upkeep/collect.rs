@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt};
 use mucura_metadata::{
-    Command, Garbage, GarbageClass, GarbageItem, Reply, chunks_of_write, garbage, site_clock,
+    Completion, ForgetGarbage, Garbage, GarbageClass, GarbageItem, RedateGarbage, chunks_of_write, garbage,
+    site_clock,
 };
 use mucura_types::{HybridTime, Timestamp, WriteId};
 use tokio::time::Instant;
@@ -141,7 +142,7 @@ impl CollectGarbage {
         let end = HybridTime(u64::MAX);
         for item in self.metadata.read(move |view| garbage(view, class, Some(after), end, PAGE)).await? {
             let deadline = Instant::now() + PROPOSE_TIMEOUT;
-            self.metadata.gateway.repeatable(Command::RedateGarbage { item }, deadline).await?;
+            self.metadata.gateway.repeatable(RedateGarbage { item }, deadline).await?;
         }
         Ok(())
     }
@@ -151,8 +152,10 @@ impl CollectGarbage {
         if !self.remove_shards(item).await? {
             return Ok(false);
         }
-        let command = Command::ForgetGarbage { item };
-        if self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await? == Reply::More {
+        let command = ForgetGarbage { item };
+        if self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?
+            == Completion::More
+        {
             self.garbage.ring();
         }
         tracing::debug!(?item, "garbage is gone");

@@ -8,8 +8,8 @@ use std::time::Duration;
 use futures_util::future::try_join_all;
 use mucura_chunks::ShardHeader;
 use mucura_metadata::{
-    ChunkRecord, Command, ExecuteError, FoundObject, FoundPlaces, FoundShards, FoundWhat, MOVED_CHUNKS_MAX,
-    NewPlaces, RebuildRecord, SearchStage, ShardException, View, chunks_from, garbage_of_write, rebuild,
+    ChunkRecord, ExecuteError, FoundObject, FoundPlaces, FoundShards, FoundWhat, MOVED_CHUNKS_MAX, NewPlaces,
+    PlaceShards, RebuildRecord, SearchStage, ShardException, View, chunks_from, garbage_of_write, rebuild,
     recovery,
 };
 use mucura_types::{ChunkId, DriveId, SessionId, Timestamp, WriteId};
@@ -188,8 +188,8 @@ impl ShardFinder {
         total: FoundShards,
         stage: SearchStage,
     ) -> Result<(), StoreError> {
-        let command = Command::PlaceShards(FoundPlaces { chunks, objects: objects.to_vec(), total, stage });
-        self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await.map(drop)
+        let command = PlaceShards(FoundPlaces { chunks, objects: objects.to_vec(), total, stage });
+        self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await
     }
 
     /// Compares the next chunks, by their ids, with what the drives hold of them.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use mucura_metadata::{Command, DriveRecord, rebuild};
+use mucura_metadata::{DriveRecord, GiveUpDrives, SetMaintenance, rebuild};
 use mucura_types::{DriveId, NodeId, Timestamp};
 use tokio::time::Instant;
 
@@ -167,8 +167,8 @@ impl Work for GiveUpLostDrives {
 
 impl GiveUpLostDrives {
     async fn give_up_drives(&self, drives: Vec<DriveId>, given_up: bool) -> Result<(), StoreError> {
-        let command = Command::GiveUpDrives { drives, given_up };
-        self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await.map(drop)
+        let command = GiveUpDrives { drives, given_up };
+        self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await
     }
 }
 
@@ -180,7 +180,7 @@ impl Store {
     pub async fn set_maintenance(&self, node: NodeId, time: Duration) -> Result<Timestamp, StoreError> {
         let time_ms = u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
         let until = Timestamp(self.metadata().consensus.clock().now_ms().saturating_add(time_ms));
-        let command = Command::SetMaintenance { node, until };
+        let command = SetMaintenance { node, until };
         self.metadata().gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
         Ok(until)
     }

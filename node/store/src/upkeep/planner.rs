@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mucura_metadata::Command;
+use mucura_metadata::SetTable;
 use mucura_runtime::Blocking;
 use mucura_types::{DriveId, DriveSeat, PlacementTable, Profile, choose_profile};
 use tokio::time::Instant;
@@ -47,7 +47,7 @@ impl PlanPlacement {
         let mut replaces = topology.tables.keys().next_back().copied();
         for table in due_tables(&self.blocking, topology.clone(), profile).await? {
             let (id, drives, for_new_chunks) = (table.id, table.made_for.len(), table.profile == profile);
-            let command = Command::SetTable { table, replaces, for_new_chunks };
+            let command = SetTable { table, replaces, for_new_chunks };
             self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
             replaces = Some(id);
             match profile.parity {

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use mucura_metadata::{ChunkRecord, Command, MOVED_CHUNKS_MAX, chunk, chunks_at_risk};
+use mucura_metadata::{ChunkRecord, MOVED_CHUNKS_MAX, MoveChunks, Record, Version, chunk, chunks_at_risk};
 use mucura_types::{ChunkId, DriveId, PlacementTable, TableId};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
@@ -88,6 +88,11 @@ enum Noted {
     Finished {
         epoch: u64,
     },
+}
+
+impl Record for Noted {
+    const NAME: &str = "rebalance progress";
+    const VERSIONS: &[Version<Self>] = &[Version::current(1)];
 }
 
 /// What a chunk could still lose. The most endangered comes first. One that cannot be read comes last, as it cannot
@@ -227,7 +232,7 @@ impl Rebalance {
         for ((reason, table), ids) in moved {
             let patience = if reason == Reason::Endangered { GIVEN_UP } else { GIVEN_UP_LATE };
             for chunks in ids.chunks(MOVED_CHUNKS_MAX) {
-                let command = Command::MoveChunks { chunks: chunks.to_vec(), table };
+                let command = MoveChunks { chunks: chunks.to_vec(), table };
                 self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
                 self.under_way.extend(chunks.iter().map(|id| (*id, Instant::now() + patience)));
             }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures_util::stream::{self, FuturesUnordered, StreamExt};
 use mucura_chunks::{Drive, DriveState, ShardHeader};
-use mucura_metadata::{ChunkRecord, Command, Rejection, chunk, sessions};
+use mucura_metadata::{ChunkRecord, Rejection, ShardHome, chunk, sessions};
 use mucura_types::{ChunkId, DriveId, SessionId, StoreId};
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -377,7 +377,7 @@ impl Repairer {
     ) -> Result<(), StoreError> {
         self.restore(topology, shard, record, target).await?;
         let (ShardRef { chunk, position }, Target { drive, store, .. }) = (shard, target);
-        let home = Command::ShardHome { chunk, position, drive, store };
+        let home = ShardHome { chunk, position, drive, store };
         let deadline = Instant::now() + PROPOSE_TIMEOUT;
         match self.metadata.gateway.repeatable(home, deadline).await {
             // The chunk was deleted meanwhile, or got other drives. The shard that was just written must not wait for the next

@@ -8,7 +8,8 @@ use bytes::Bytes;
 use futures_util::stream::{self, StreamExt};
 use mucura_metadata::{
     BucketRecord, ChangeVersion, Command, Encryption, EncryptionMethod, ExecuteError, ListedUpload,
-    ListedVersion, Rejection, Rewrap, VersionChange, VersionId, VersionRecord, View,
+    ListedVersion, Record, Rejection, Rewrap, RewrapUpload, Version, VersionChange, VersionId, VersionRecord,
+    View,
 };
 use mucura_runtime::Entropy;
 use mucura_types::{BucketId, WriteId};
@@ -59,6 +60,11 @@ pub struct RewrapStatus {
 struct Progress {
     status: RewrapStatus,
     place: Place,
+}
+
+impl Record for Progress {
+    const NAME: &str = "rewrap progress";
+    const VERSIONS: &[Version<Self>] = &[Version::current(1)];
 }
 
 /// What a data key encrypts.
@@ -266,8 +272,8 @@ impl RewrapKeys {
         };
         let Wrapped { bucket, key, holder, .. } = wrapped;
         let command = match holder {
-            Holder::Upload(upload) => Command::RewrapUpload { bucket, key, upload, rewrap },
-            Holder::Version(id) => Command::ChangeVersion(ChangeVersion {
+            Holder::Upload(upload) => Command::from(RewrapUpload { bucket, key, upload, rewrap }),
+            Holder::Version(id) => Command::from(ChangeVersion {
                 bucket,
                 key,
                 version: Some(id),

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mucura_chunks::{ChunkError, Drive, DriveState, ShardName};
+use mucura_metadata::{Record, Version};
 use mucura_types::DriveId;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
@@ -64,6 +65,11 @@ struct Note {
     completed_ms: Option<u64>,
     /// How far the present round is.
     place: Option<Place>,
+}
+
+impl Record for Note {
+    const NAME: &str = "scrub progress";
+    const VERSIONS: &[Version<Self>] = &[Version::current(1)];
 }
 
 #[derive(Serialize, Deserialize)]

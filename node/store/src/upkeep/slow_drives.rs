@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use mucura_metadata::{Record, Version};
 use mucura_types::DriveId;
+use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use crate::error::StoreError;
@@ -29,6 +31,15 @@ pub(crate) struct EmptySlowDrives {
     health: HealthBoard,
     survey: Arc<Survey>,
     slow_since: BTreeMap<DriveId, Instant>,
+}
+
+/// The drives that were drained because they were slow.
+#[derive(Serialize, Deserialize)]
+struct Drained(BTreeSet<DriveId>);
+
+impl Record for Drained {
+    const NAME: &str = "slow drives";
+    const VERSIONS: &[Version<Self>] = &[Version::current(1)];
 }
 
 impl EmptySlowDrives {
@@ -73,7 +84,7 @@ impl Work for EmptySlowDrives {
         let leaves = |drive: &DriveId| topology.drives.get(drive).is_some_and(|record| record.leaves);
         let mut emptied: BTreeSet<DriveId> = noted.iter().copied().filter(leaves).collect();
         if emptied != noted {
-            self.metadata.note(Self::KIND.name, &emptied).await?;
+            self.metadata.note(Self::KIND.name, &Drained(emptied.clone())).await?;
         }
         let Some(drive) = self.overdue(&topology).await? else { return Ok(Next::after(PERIOD)) };
         // A plan reads all chunks, so after a refusal the drive's time begins anew.
@@ -94,7 +105,7 @@ impl Work for EmptySlowDrives {
             )));
         }
         emptied.insert(drive);
-        self.metadata.note(Self::KIND.name, &emptied).await?;
+        self.metadata.note(Self::KIND.name, &Drained(emptied)).await?;
         self.metadata.set_leaving(&[drive].into(), true).await?;
         tracing::warn!(%drive, "a drive has been slow for long: its data moves to others");
         run.count("emptied");
@@ -105,5 +116,9 @@ impl Work for EmptySlowDrives {
 /// The drives that the site has emptied for being slow. They get no work any more, so nothing else would show
 /// it.
 pub(crate) async fn emptied_as_slow(metadata: &SiteMetadata) -> Result<BTreeSet<DriveId>, StoreError> {
-    Ok(metadata.noted_or_anew(EmptySlowDrives::KIND.name).await?.unwrap_or_default())
+    Ok(metadata
+        .noted_or_anew(EmptySlowDrives::KIND.name)
+        .await?
+        .map(|Drained(drives)| drives)
+        .unwrap_or_default())
 }

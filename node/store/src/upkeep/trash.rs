@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mucura_metadata::{
-    BucketRecord, Command, ExecuteError, MissingBody, TrashPlace, TrashedVersion, VersionPlace, Versioning,
-    View, all_trash, bucket_by_id, current_version, first_untaken, last_removed, missing_bodies,
+    BucketRecord, ExecuteError, GiveUpBody, MissingBody, TrashPlace, TrashedVersion, VersionPlace,
+    Versioning, View, all_trash, bucket_by_id, current_version, first_untaken, last_removed, missing_bodies,
 };
 use mucura_types::{BucketId, SiteId, Timestamp};
 use tokio::time::Instant;
@@ -75,7 +75,7 @@ impl Work for EmptyTrash {
             let count = places.len();
             self.metadata
                 .gateway
-                .repeatable(Command::EmptyTrash { bucket, places }, Instant::now() + TIMEOUT)
+                .repeatable(mucura_metadata::EmptyTrash { bucket, places }, Instant::now() + TIMEOUT)
                 .await?;
             (0..count).for_each(|_| run.count("remove_version"));
         }
@@ -116,7 +116,7 @@ impl EmptyTrash {
                             record.replication.map(|replication| replication.sites).unwrap_or_default();
                         let asked = sites.into_iter().filter(|site| *site != own).collect();
                         let version = VersionPlace { key: missing.key, order: missing.order };
-                        commands.push(Command::GiveUpBody { bucket, version, asked });
+                        commands.push(GiveUpBody { bucket, version, asked });
                     }
                 }
                 Ok((commands, last))

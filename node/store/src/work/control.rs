@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt, join_all};
 use mucura_consensus::Consensus;
-use mucura_metadata::{Command, nodes, paused_works};
+use mucura_metadata::{PauseWork, nodes, paused_works};
 use mucura_types::NodeId;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -92,7 +92,7 @@ impl Store {
         if let Pausing::Never { because } = kind.pausing {
             return Err(WorkError::NeverPaused { name: name.to_owned(), because });
         }
-        let command = Command::PauseWork { work: name.to_owned(), paused };
+        let command = PauseWork { work: name.to_owned(), paused };
         self.metadata().gateway.repeatable(command, deadline).await?;
         Ok(())
     }

@@ -3,9 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use mucura_metadata::{Command, decode, encode, progress};
-use serde::Serialize;
-use serde::de::DeserializeOwned;
+use mucura_metadata::{NoteProgress, Record, decode, encode_single_version, progress};
 use tokio::time::Instant;
 
 use crate::error::StoreError;
@@ -19,17 +17,14 @@ impl SiteMetadata {
     /// # Errors
     /// `Internal`: the note is damaged, or another version of Mucura wrote it in a form that this one cannot
     /// read. `Unavailable`.
-    pub(crate) async fn noted<T: DeserializeOwned>(&self, work: &str) -> Result<Option<T>, StoreError> {
+    pub(crate) async fn noted<T: Record>(&self, work: &str) -> Result<Option<T>, StoreError> {
         let bytes = self.noted_bytes(work).await?;
         bytes.map(|bytes| read_note(work, &bytes)).transpose()
     }
 
     /// The same for a work that loses little when it begins anew: a note that cannot be read is logged, and
     /// counts as none.
-    pub(crate) async fn noted_or_anew<T: DeserializeOwned>(
-        &self,
-        work: &str,
-    ) -> Result<Option<T>, StoreError> {
+    pub(crate) async fn noted_or_anew<T: Record>(&self, work: &str) -> Result<Option<T>, StoreError> {
         let bytes = self.noted_bytes(work).await?;
         let read = |bytes: Bytes| {
             let note = read_note(work, &bytes);
@@ -44,14 +39,14 @@ impl SiteMetadata {
     }
 
     /// Notes how far a work is. The encoded `place` may have 2 KiB.
-    pub(crate) async fn note(&self, work: &str, place: &impl Serialize) -> Result<(), StoreError> {
-        let command = Command::NoteProgress { work: work.to_owned(), place: encode(place).into() };
-        self.gateway.repeatable(command, Instant::now() + TIMEOUT).await.map(drop)
+    pub(crate) async fn note(&self, work: &str, place: &impl Record) -> Result<(), StoreError> {
+        let command = NoteProgress { work: work.to_owned(), place: encode_single_version(place).into() };
+        self.gateway.repeatable(command, Instant::now() + TIMEOUT).await
     }
 }
 
-fn read_note<T: DeserializeOwned>(work: &str, bytes: &[u8]) -> Result<T, StoreError> {
-    decode("progress of a work", bytes).map_err(|error| {
+fn read_note<T: Record>(work: &str, bytes: &[u8]) -> Result<T, StoreError> {
+    decode(bytes).map_err(|error| {
         StoreError::internal(format_args!("what was noted of {work} cannot be read: {error}"))
     })
 }

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mucura_metadata::{
-    Attributes, Batch, BucketChange, ClockReading, Command, CreateUpload, DeleteCondition, DeleteObject,
-    ETag, Envelope, NewBucket, Outcome, PutObject, Reply, SiteSeed, VersionId, Versioning, WriteCondition,
-    Written, decode, encode, execute,
+    AbortUpload, Attributes, Batch, BucketChange, ChangeBucket, ClockReading, Command, CreateBucket,
+    CreateUpload, DeleteCondition, DeleteObject, ETag, Envelope, InitSite, NewBucket, Outcome, PutObject,
+    Reply, SiteSeed, VersionId, Versioning, WriteCondition, Written, execute,
 };
 use mucura_types::{Adler32, SessionId, SiteId, Timestamp, UserId};
 use proptest::prelude::*;
@@ -58,19 +58,19 @@ impl Site {
             sealed_secrets: Bytes::new(),
             nodes: Vec::new(),
         };
-        site.run(Command::InitSite(seed)).unwrap();
+        site.run(InitSite(seed)).unwrap();
         for number in 0..buckets {
             let (name, settings) = (format!("bucket{number:02}"), NewBucket::default());
-            let create = Command::CreateBucket { name, owner: OWNER, limit: 100, settings };
+            let create = CreateBucket { name, owner: OWNER, limit: 100, settings };
             let Reply::Bucket(bucket) = site.run(create).unwrap() else { panic!() };
             let change = BucketChange::Versioning(Versioning::Enabled);
-            site.run(Command::ChangeBucket { bucket, change }).unwrap();
+            site.run(ChangeBucket { bucket, change }).unwrap();
             site.buckets.push(bucket);
         }
         site
     }
 
-    fn run(&mut self, command: Command) -> Outcome {
+    fn run(&mut self, command: impl Into<Command>) -> Outcome {
         self.time += 1;
         let commands = vec![Envelope::repeatable(command)];
         let batch = Batch { clock: ClockReading::agreed(Timestamp(1_800_000_000_000 + self.time)), commands };
@@ -102,9 +102,7 @@ impl Site {
                     seal: None,
                     condition: WriteCondition::default(),
                 };
-                let Reply::Stored { order, .. } = self.run(Command::PutObject(put)).unwrap() else {
-                    panic!()
-                };
+                let Reply::Stored { order, .. } = self.run(put).unwrap() else { panic!() };
                 self.rows_there.insert((bucket, key, Row::Version(order)));
             }
             Change::Upload { bucket, key } => {
@@ -120,7 +118,7 @@ impl Site {
                     attributes: Attributes::default(),
                     checksum: None,
                 };
-                self.run(Command::CreateUpload(create)).unwrap();
+                self.run(create).unwrap();
                 self.rows_there.insert((bucket, key, Row::Upload(upload)));
             }
             Change::Delete { row } => {
@@ -129,8 +127,8 @@ impl Site {
                 self.rows_there.remove(&met);
                 let (bucket, key, row) = met;
                 let command = match row {
-                    Row::Upload(upload) => Command::AbortUpload { bucket, key, upload },
-                    Row::Version(order) => Command::DeleteObject(DeleteObject {
+                    Row::Upload(upload) => Command::from(AbortUpload { bucket, key, upload }),
+                    Row::Version(order) => Command::from(DeleteObject {
                         bucket,
                         key,
                         version: Some(VersionId::At(order)),
@@ -208,7 +206,7 @@ proptest! {
         let mut throughout = site.rows_there.clone();
         let (mut place, mut met, mut changes) = (Some(Place::default()), Vec::new(), meanwhile.iter());
         while let Some(at) = place {
-            let at = decode("place", &encode(&at)).unwrap();
+            let at = postcard::from_bytes(&postcard::to_extend(&at, Vec::new()).unwrap()).unwrap();
             let mut collector =
                 Collector { bucket: BucketId(0), met: Vec::new(), followed: Vec::new(), most };
             let page = page(&site.rows, at, rows, &mut collector).unwrap();

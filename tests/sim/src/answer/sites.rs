@@ -2,8 +2,8 @@
 
 use bytes::Bytes;
 use mucura_metadata::{
-    BucketChange, BucketDocument, BucketRecord, ChangeVersion, Command, ExecuteError, Reply as Decided,
-    Scope, VersionChange, VersionId, VersionQuery, missing_body,
+    BucketChange, BucketDocument, BucketRecord, ChangeVersion, Completion, ExecuteError, Scope, TrimFeed,
+    VersionChange, VersionId, VersionQuery, missing_body,
 };
 use mucura_sites::{Sharing, Sites, SitesError};
 use mucura_store::{Fresh, ReplicationStatus};
@@ -121,9 +121,9 @@ impl Handler {
 
     pub(super) async fn drop_changes(&self) -> Result<Reply, Failure> {
         let scope = Scope::Bucket(self.bucket(&self.fresh().await?).await?);
-        let command = Command::TrimFeed { scope, through: u64::MAX };
+        let command = TrimFeed { scope, through: u64::MAX };
         while self.store.about_sites(command.clone(), self.deadline).await.map_err(failure_of)?
-            == Decided::More
+            == Completion::More
         {}
         Ok(Reply::Done)
     }

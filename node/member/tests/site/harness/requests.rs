@@ -57,7 +57,7 @@ impl Site {
     }
 
     /// Has the site carry out a command that clients cannot send.
-    pub(crate) async fn propose(&self, node: usize, command: Command) {
+    pub(crate) async fn propose(&self, node: usize, command: impl Into<Command>) {
         let consensus = &self.nodes[node].as_ref().unwrap().consensus;
         let limit = deadline() - Instant::now();
         let proposed = consensus.propose(vec![Envelope::repeatable(command)], limit).await.unwrap();

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use mucura_metadata::{
-    ChangeVersion, Command, DeleteCondition, DeleteObject, Noncurrent, VersionChange, VersionId,
+    AbortUpload, ChangeVersion, Command, DeleteCondition, DeleteObject, Noncurrent, VersionChange, VersionId,
 };
 use mucura_types::{BucketId, Order, UserId, WriteId};
 
@@ -57,7 +57,7 @@ impl DueAction {
         let delete = |version, condition: DeleteCondition| {
             let key = self.key.clone();
             let condition = DeleteCondition { tags: self.tags.clone(), ..condition };
-            Command::DeleteObject(DeleteObject { bucket, key, version, by: owner, bypass: false, condition })
+            Command::from(DeleteObject { bucket, key, version, by: owner, bypass: false, condition })
         };
         match &self.action {
             Action::Expire { at } => {
@@ -72,15 +72,9 @@ impl DueAction {
             }
             Action::Transition { id, at, from, to } => {
                 let change = VersionChange::StorageClass { from: from.clone(), tags, to: to.clone() };
-                Command::ChangeVersion(ChangeVersion {
-                    bucket,
-                    key,
-                    version: Some(*id),
-                    at: Some(*at),
-                    change,
-                })
+                Command::from(ChangeVersion { bucket, key, version: Some(*id), at: Some(*at), change })
             }
-            Action::Abort { upload } => Command::AbortUpload { bucket, key, upload: *upload },
+            Action::Abort { upload } => Command::from(AbortUpload { bucket, key, upload: *upload }),
         }
     }
 }

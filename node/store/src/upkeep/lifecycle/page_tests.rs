@@ -5,10 +5,10 @@ use std::num::NonZeroU64;
 
 use bytes::Bytes;
 use mucura_metadata::{
-    Attributes, Batch, BucketChange, ChangeVersion, ClockReading, Command, CreateUpload, DeleteCondition,
-    DeleteObject, ETag, Envelope, Lock, NewBucket, Outcome, PutObject, Rejection, Replication, Reply,
-    SiteSeed, UploadQuery, VersionChange, VersionId, Versioning, WriteCondition, WritingSites, Written,
-    decode, encode, execute, list_uploads, versions_from,
+    Attributes, Batch, BucketChange, ChangeBucket, ChangeVersion, ClockReading, Command, CreateBucket,
+    CreateUpload, DeleteCondition, DeleteObject, ETag, Envelope, InitSite, Lock, NewBucket, Outcome,
+    PutObject, Rejection, Replication, Reply, SiteSeed, UploadQuery, VersionChange, VersionId, Versioning,
+    WriteCondition, WritingSites, Written, decode, encode, execute, list_uploads, versions_from,
 };
 use mucura_types::{Adler32, LegalHold, SessionId, SiteId, Timestamp, WriteId};
 use proptest::prelude::*;
@@ -40,7 +40,7 @@ impl World {
             sealed_secrets: Bytes::new(),
             nodes: Vec::new(),
         };
-        world.run(Command::InitSite(seed)).unwrap();
+        world.run(InitSite(seed)).unwrap();
         world.bucket = world.create("bucket", rules, NewBucket::default());
         world
     }
@@ -52,20 +52,20 @@ impl World {
     }
 
     fn create(&mut self, name: &str, rules: &str, settings: NewBucket) -> BucketId {
-        let create = Command::CreateBucket { name: name.into(), owner: OWNER, limit: 10, settings };
+        let create = CreateBucket { name: name.into(), owner: OWNER, limit: 10, settings };
         let Reply::Bucket(bucket) = self.run(create).unwrap() else { panic!() };
         let text = format!("<LifecycleConfiguration>{rules}</LifecycleConfiguration>");
         let change = BucketChange::Document { document: BucketDocument::Lifecycle, text: Some(text.into()) };
-        self.run(Command::ChangeBucket { bucket, change }).unwrap();
+        self.run(ChangeBucket { bucket, change }).unwrap();
         bucket
     }
 
     fn set(&mut self, versioning: Versioning) {
         let change = BucketChange::Versioning(versioning);
-        self.run(Command::ChangeBucket { bucket: self.bucket, change }).unwrap();
+        self.run(ChangeBucket { bucket: self.bucket, change }).unwrap();
     }
 
-    fn run(&mut self, command: Command) -> Outcome {
+    fn run(&mut self, command: impl Into<Command>) -> Outcome {
         self.now += 1;
         let commands = vec![Envelope::repeatable(command)];
         let mut done = execute(
@@ -100,7 +100,7 @@ impl World {
             seal: None,
             condition: WriteCondition::default(),
         };
-        match self.run(Command::PutObject(put)).unwrap() {
+        match self.run(put).unwrap() {
             Reply::Stored { order, .. } => order,
             other => panic!("{other:?}"),
         }
@@ -109,14 +109,7 @@ impl World {
     fn delete(&mut self, key: &str, version: Option<VersionId>) -> Outcome {
         let key = Bytes::copy_from_slice(key.as_bytes());
         let (bucket, condition) = (self.bucket, DeleteCondition::default());
-        self.run(Command::DeleteObject(DeleteObject {
-            bucket,
-            key,
-            version,
-            by: OWNER,
-            bypass: true,
-            condition,
-        }))
+        self.run(DeleteObject { bucket, key, version, by: OWNER, bypass: true, condition })
     }
 
     fn tag(&mut self, key: &str, order: Order, value: &str) {
@@ -127,7 +120,7 @@ impl World {
             at: None,
             change: VersionChange::Tags(vec![("a".into(), value.into())]),
         };
-        self.run(Command::ChangeVersion(change)).unwrap();
+        self.run(change).unwrap();
     }
 
     fn upload(&mut self, key: &str, counter: u64) -> WriteId {
@@ -136,7 +129,7 @@ impl World {
         let (bucket, attributes) = (self.bucket, Attributes::default());
         let create =
             CreateUpload { bucket, key, upload, initiator: OWNER, owner: OWNER, attributes, checksum: None };
-        self.run(Command::CreateUpload(create)).unwrap();
+        self.run(create).unwrap();
         upload
     }
 
@@ -170,8 +163,8 @@ impl World {
     fn pass_by(&mut self, look: Look) -> Vec<Outcome> {
         let (mut place, mut outcomes) = (Some(Place::default()), Vec::new());
         while let Some(at) = place {
-            let noted = encode(&Progress::At { begun_ms: 0, looked: 0, expected: None, place: at });
-            let Progress::At { place: at, .. } = decode("progress", &noted).unwrap() else { panic!() };
+            let noted = encode(&Progress::At { begun_ms: 0, looked: 0, expected: None, place: at }, 1);
+            let Progress::At { place: at, .. } = decode(&noted).unwrap() else { panic!() };
             let page = read(&self.rows, at, look).unwrap();
             if let Some(section) = page.section {
                 for due_action in section.due_actions {
@@ -260,8 +253,8 @@ fn of_a_bucket_at_several_sites_only_the_home_expires_objects() {
             let (sites, writes) = (vec![SiteId(2), SiteId(9)], WritingSites::Any);
             Replication { sites, home, epoch: 0, writes, deletions_max: 10_000 }
         };
-        let record = BucketRecord { replication: Some(sites), ..decode("bucket", row).unwrap() };
-        *row = encode(&record).into();
+        let record = BucketRecord { replication: Some(sites), ..decode(row).unwrap() };
+        *row = encode(&record, 1).into();
         assert_eq!(world.found(10).len(), due, "home {home:?}");
     }
 }
@@ -373,7 +366,7 @@ fn what_a_page_finds_is_done_before_more_is_looked_for() {
     // If the rules are removed now, nothing more is due.
     let mut without = world.clone();
     let change = BucketChange::Document { document: BucketDocument::Lifecycle, text: None };
-    without.run(Command::ChangeBucket { bucket: world.bucket, change }).unwrap();
+    without.run(ChangeBucket { bucket: world.bucket, change }).unwrap();
     assert!(read(&without.rows, page.next.clone().unwrap(), look).unwrap().section.is_none());
     let page = read(&world.rows, page.next.unwrap(), look).unwrap();
     let keys: Vec<Bytes> =
@@ -614,7 +607,7 @@ fn all_buckets_with_rules_are_found_and_their_rules_are_those_of_now() {
         world.put("k");
         if ["b", "y"].contains(&name) {
             let change = BucketChange::Document { document: BucketDocument::Lifecycle, text: None };
-            world.run(Command::ChangeBucket { bucket: world.bucket, change }).unwrap();
+            world.run(ChangeBucket { bucket: world.bucket, change }).unwrap();
         }
     }
     world.bucket = first;
@@ -625,7 +618,7 @@ fn all_buckets_with_rules_are_found_and_their_rules_are_those_of_now() {
     // Rules that cannot be read delete nothing, and do not stop the pass for other buckets.
     let text = Some(Bytes::from_static(b"<LifecycleConfiguration><Rule>"));
     let change = BucketChange::Document { document: BucketDocument::Lifecycle, text };
-    world.run(Command::ChangeBucket { bucket: first, change }).unwrap();
+    world.run(ChangeBucket { bucket: first, change }).unwrap();
     assert_eq!(world.found(2).len(), 3);
 }
 

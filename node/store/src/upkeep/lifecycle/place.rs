@@ -1,5 +1,6 @@
 //! How far a pass of the lifecycle rules came, as the metadata notes it.
 
+use mucura_metadata::{Record, Version};
 use mucura_types::{Order, Timestamp};
 use serde::{Deserialize, Serialize};
 
@@ -23,6 +24,11 @@ pub(super) enum Progress {
         expected: Option<u64>,
         place: Place,
     },
+}
+
+impl Record for Progress {
+    const NAME: &str = "lifecycle progress";
+    const VERSIONS: &[Version<Self>] = &[Version::current(1)];
 }
 
 /// Where the next page of a pass begins.
@@ -66,9 +72,9 @@ mod tests {
             let newer = NewerVersions { modified: Timestamp(time), stays: order, noncurrent: u32::MAX };
             let place = Place { walk, newer: Some(newer) };
             let progress = Progress::At { begun_ms: u64::MAX, looked: u64::MAX, expected: Some(u64::MAX), place };
-            let bytes = encode(&progress);
+            let bytes = encode(&progress, 1);
             prop_assert!(bytes.len() <= PLACE_BYTES_MAX);
-            prop_assert_eq!(decode::<Progress>("progress", &bytes).unwrap(), progress);
+            prop_assert_eq!(decode::<Progress>(&bytes).unwrap(), progress);
         }
     }
 }

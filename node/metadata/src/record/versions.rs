@@ -1,0 +1,85 @@
+//! The versions of every record type that the state machine stores.
+
+use mucura_types::PlacementTable;
+
+use super::*;
+use crate::codec::{Record, Version};
+use crate::site_clock::SiteClock;
+
+/// Implements [`Record`] for each type, and tests all its versions against the recorded bytes.
+macro_rules! records {
+    ($($type:ty, $name:literal: $versions:expr;)+) => {
+        $(impl Record for $type {
+            const NAME: &'static str = $name;
+            const VERSIONS: &'static [Version<Self>] = &$versions;
+        })+
+
+        #[test]
+        fn every_version_of_every_record_keeps_its_bytes() {
+            $(replay::<$type>();)+
+        }
+    };
+}
+
+// The type, its name, and its versions with the format version from which sites write each.
+records! {
+    AccessKeyRecord, "access key": [Version::current(1)];
+    Acknowledged, "acknowledgement": [Version::current(1)];
+    BucketRecord, "bucket": [Version::current(1)];
+    ChangeRecord, "change": [Version::current(1)];
+    ChunkRecord, "chunk": [Version::current(1)];
+    CompletedRecord, "completed upload": [Version::current(1)];
+    CounterRecord, "counters": [Version::current(1)];
+    DirectoryChange, "directory change": [Version::current(1)];
+    DriveRecord, "drive": [Version::current(1)];
+    Event, "event": [Version::current(1)];
+    ExchangeRecord, "exchange": [Version::current(1)];
+    FollowedDirectory, "followed directory": [Version::current(1)];
+    GarbageItem, "garbage": [Version::current(1)];
+    Invitation, "invitation": [Version::current(1)];
+    LastDirectoryChange, "last directory change": [Version::current(1)];
+    LostSites, "lost sites": [Version::current(1)];
+    MaintenanceEnd, "maintenance": [Version::current(1)];
+    MissingBody, "missing body": [Version::current(1)];
+    MissingSum, "missing sum": [Version::current(1)];
+    NodeLabels, "node labels": [Version::current(1)];
+    NodeRecord, "node": [Version::current(1)];
+    NotificationRule, "notification rule": [Version::current(1)];
+    NullVersion, "null version": [Version::current(1)];
+    NumberGaps, "number gaps": [Version::current(1)];
+    PartRecord, "part": [Version::current(1)];
+    PeerRecord, "peer": [Version::current(1)];
+    PlacementTable, "placement table": [Version::current(1)];
+    QueueOfUser, "queue of user": [Version::current(1)];
+    QueueRecord, "queue": [Version::current(1)];
+    RebuildRecord, "rebuild": [Version::current(1)];
+    RecoveryRecord, "recovery": [Version::current(1)];
+    ResultRecord, "result": [Version::current(1)];
+    ReturnReport, "return report": [Version::current(1)];
+    ScopeRecord, "scope": [Version::current(1)];
+    SessionRecord, "session": [Version::current(1)];
+    SettingValue, "setting": [Version::current(1)];
+    SharedKeysRecord, "shared keys": [Version::current(1)];
+    SiteClock, "clock": [Version::current(1)];
+    SiteRecord, "site": [Version::current(1)];
+    TargetUsers, "target users": [Version::current(1)];
+    TrashedVersion, "trashed version": [Version::current(1)];
+    UploadRecord, "upload": [Version::current(1)];
+    UserOfName, "user name": [Version::current(1)];
+    UserRecord, "user": [Version::current(1)];
+    VersionRecord, "object version": [Version::current(1)];
+    WaitingEvents, "waiting events": [Version::current(1)];
+    WebhookRecord, "webhook": [Version::current(1)];
+}
+
+#[cfg(test)]
+fn replay<R: Record + serde::Serialize + serde::de::DeserializeOwned + std::fmt::Debug>() {
+    use crate::codec::{decode, encode};
+
+    for (number, version) in (1..).zip(R::VERSIONS) {
+        let name = format!("{}, version {number}", R::NAME);
+        assert!(version.since() <= crate::LEVEL, "{name} needs a format version that this program lacks");
+        let write = |record: &R| encode(record, version.since());
+        mucura_recorded::replay_with("records", &name, &|bytes| decode(bytes).ok(), &write);
+    }
+}
