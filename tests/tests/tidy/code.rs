@@ -98,7 +98,7 @@ fn item_length(text: &str) -> usize {
 }
 
 /// The offset just behind the bracket that closes the one at `from`.
-fn matching(text: &str, from: usize, open: char, close: char) -> usize {
+pub(crate) fn matching(text: &str, from: usize, open: char, close: char) -> usize {
     let mut depth = 0;
     for (index, letter) in text.char_indices().skip_while(|(index, _)| *index < from) {
         if letter == open {

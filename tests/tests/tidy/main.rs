@@ -16,6 +16,7 @@ mod licences;
 mod links;
 mod names;
 mod planted;
+mod planted_bugs;
 mod store_parts;
 mod tree;
 mod words;
@@ -93,4 +94,9 @@ fn sources_are_written_in_plain_words() {
     holds(words::first_lines);
     holds(words::empty_docs);
     holds(words::vague_names);
+}
+
+#[test]
+fn planted_bugs_stay_out_of_the_correct_path() {
+    holds(planted_bugs::in_branches_of_their_own);
 }
