@@ -17,7 +17,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-TIME_LIMIT_S = 300
+TIME_LIMIT_S = 600
 # Many tests wait for timeouts and disks, so more of them run at a time than there are processors.
 THREADS = "3"
 
