@@ -8,6 +8,7 @@ mod loaded;
 mod member_config;
 mod node;
 mod root_key_file;
+mod site_count;
 mod stdin_end;
 
 use std::sync::Arc;
@@ -20,9 +21,9 @@ use tokio::time::sleep;
 use crate::config::{Environment, Settings};
 use crate::serve::listeners::Listeners;
 use crate::serve::loaded::Loaded;
-use crate::serve::node::CountSite;
 pub(crate) use crate::serve::node::{Node, RunningNode};
 use crate::serve::root_key_file::KeepRootKeyFile;
+use crate::serve::site_count::CountSite;
 use crate::serve::stdin_end::stdin_end;
 use crate::signals::Signals;
 
@@ -56,7 +57,7 @@ pub async fn serve(
     let key_file = KeepRootKeyFile { runtime: runtime.clone(), store, path, written: root };
     node.store.run(move || key_file.clone());
     let counted = node.clone();
-    node.store.run(move || CountSite(counted.clone()));
+    node.store.run(move || CountSite::new(counted.clone()));
     listeners.open(&node);
     tracing::info!(
         node = %node.membership.node,

@@ -112,6 +112,17 @@ mod tests {
     }
 
     #[test]
+    fn stripes_without_a_spare_shard_are_exported_whenever_the_site_was_counted() {
+        let metrics = metrics();
+        let mut now = sample();
+        assert!(metrics.render(&now).unwrap().contains("mucura_site_stripes{spare=\"0\"} 0\n"));
+        now.site = Some(SiteSample { stripes_by_spare: [(0, 3)].into(), ..SiteSample::default() });
+        assert!(metrics.render(&now).unwrap().contains("mucura_site_stripes{spare=\"0\"} 3\n"));
+        now.site = None;
+        assert!(!metrics.render(&now).unwrap().contains("mucura_site_stripes{"));
+    }
+
+    #[test]
     fn requests_are_counted_by_operation_and_class_of_status() {
         let metrics = metrics();
         let request = |operation, status| S3Request {

@@ -352,6 +352,10 @@ impl NodeGauges {
             }
         }
         self.by_spare.reset();
+        if now.site.is_some() {
+            // A site without stripes still exports the metric, so that "none" differs from "not counted".
+            self.by_spare.with_label_values(&["0"]).set(0);
+        }
         for (spare, stripes) in now.site.iter().flat_map(|site| &site.stripes_by_spare) {
             self.by_spare.with_label_values(&[&spare.to_string()]).set(gauge(*stripes));
         }

@@ -11,7 +11,7 @@ use mucura_member::{LockedDir, Member, Membership};
 use mucura_mesh::SocketFactory;
 use mucura_runtime::{Runtime, Timings};
 use mucura_s3::{OldSignatures, S3, S3Config, operation_names};
-use mucura_store::{Next, Pausing, RunsOn, StepFailed, Store, Work, WorkKind, WorkRun};
+use mucura_store::{Store, Work};
 use mucura_telemetry::{Metrics, SiteSample};
 use tokio::time::Instant;
 
@@ -28,10 +28,6 @@ use crate::tls::CertificateKeeper;
 const CLOSE_S3_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long all layers below the front end may take to close, together.
 const CLOSE_MEMBER_TIMEOUT: Duration = Duration::from_secs(30);
-/// Time between two counts of the stripes at risk. It is long because a count may read every chunk record.
-const COUNT_PERIOD: Duration = Duration::from_secs(30);
-/// The rest between two turns of a count that is not finished.
-const COUNT_REST: Duration = Duration::from_secs(4);
 
 /// A running node, with all that the handlers of the admin API use.
 pub(crate) struct Node {
@@ -52,7 +48,7 @@ pub(crate) struct Node {
     pub(crate) certificate: String,
     pub(crate) nonces: Nonces,
     pub(crate) admin_calls: Timings<&'static str>,
-    counted: RwLock<Option<SiteSample>>,
+    pub(super) counted: RwLock<Option<SiteSample>>,
     ending: AtomicBool,
 }
 
@@ -155,35 +151,6 @@ impl Node {
     pub(super) async fn close(&self) {
         self.s3.shutdown(Instant::now() + CLOSE_S3_TIMEOUT).await;
         self.member.close(Instant::now() + CLOSE_MEMBER_TIMEOUT).await;
-    }
-}
-
-/// Background work that counts the stripes at risk and the waiting events of the site, for the metrics.
-pub(super) struct CountSite(pub(super) Arc<Node>);
-
-impl Work for CountSite {
-    const KIND: WorkKind = WorkKind {
-        name: "site-count",
-        runs_on: RunsOn::EveryNode,
-        pausing: Pausing::Never { because: "the metrics would go on showing old figures" },
-        rest_max: COUNT_PERIOD,
-    };
-
-    async fn step(&mut self, _: &WorkRun) -> Result<Next, StepFailed> {
-        let status = self.0.store.status().await;
-        let counted = status.as_ref().ok().map(|status| SiteSample {
-            stripes_at_risk: status.stripes_at_risk,
-            unreadable_stripes: status.safety.unreadable,
-            stripes_by_spare: status.safety.by_spare.clone(),
-            bytes_waiting: status.safety.bytes_waiting,
-            slow_drives: status.drives.iter().filter(|drive| drive.slow).count() as u64,
-            events_waiting: status.events_waiting,
-            events_lost: status.events_lost,
-            clock_jumped: status.clock_jumped,
-        });
-        // After a failed count the metrics lack these figures; old ones would hide that they are not known.
-        *self.0.counted.write().unwrap_or_else(PoisonError::into_inner) = counted;
-        Ok(Next::after(if status?.safety.is_outdated { COUNT_REST } else { COUNT_PERIOD }))
     }
 }
 
