@@ -120,10 +120,10 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.site }} does not reach {{ $labels.exported_site }}"
-          runbook: docs/operators/cut-line.md
+          runbook: docs/runbooks/site-unreachable.md
       - alert: MucuraDeletionsHeld
         expr: max by (site, exported_site) (mucura_site_held_buckets) > 0
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.exported_site }} deletes so much that {{ $labels.site }} waits for an operator"
-          runbook: docs/operators/cut-line.md
+          runbook: docs/runbooks/site-unreachable.md

@@ -54,7 +54,8 @@ def test_machines_and_disks_come_and_go(new_demo: Callable[..., Demo], seed: int
             page.run(demo, "node remove 2")
 
             path = demo.path(2) / "drive9"
-            added = page.run(demo, "drive add /mnt/disk7 --node node2", **{"/mnt/disk7": str(path), "node2": "node3"})
+            values = {"/mnt/disk7/mucura": str(path), "node2": "node3"}
+            added = page.run(demo, "drive add /mnt/disk7/mucura --node node2", **values)
             number = str(added["drive"])
             wait_for(lambda: shards(drives(3)[-1:]) > 0, MOVED_S, "the new disk gets a share")
             for command in ("drive drain 3", "drive undrain 3", "drive drain 3"):

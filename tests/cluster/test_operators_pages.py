@@ -23,7 +23,7 @@ ASK = ("accept", "takeover", "lost", "close")
 def test_every_command_of_the_pages_works_as_they_say(new_demo: Callable[..., Demo]) -> None:
     lyon = new_demo(nodes=1, drives=2, options=["--name", "lyon"])
     beijing = new_demo(nodes=1, drives=2, options=["--name", "beijing"])
-    pages = Pages("link-sites", "cut-line", "lost-site")
+    pages = Pages("link-sites", "../runbooks/site-unreachable")
 
     def run(demo: Demo, command: str, **values: str) -> Any:
         return pages.run(demo, command, *(["--yes"] if command.split()[1] in ASK else []), **values)
@@ -59,10 +59,11 @@ def test_every_command_of_the_pages_works_as_they_say(new_demo: Callable[..., De
     here.put_object(Bucket=BUCKET, Key="first", Body=b"1")
     run(lyon, "bucket replicate runs --to beijing")
     wait_for(has(there, "first"), ARRIVES_S, "the object is there")
+    run(lyon, "bucket replicate runs --to beijing --deletions-max 500")
     assert run(lyon, "site list")["sites"][0]["name"] == "beijing"
     assert run(lyon, "bucket list")["buckets"][0]["bucket"] == BUCKET
 
-    # cut-line.md
+    # site-unreachable.md: after a partition
     for demo in (lyon, beijing):
         demo.log.announce(LINK_ENDED)
     assert run(lyon, "site returns") == {"returns": []}
@@ -74,7 +75,7 @@ def test_every_command_of_the_pages_works_as_they_say(new_demo: Callable[..., De
     # It says so if the sites have changes on their way, and is run again then.
     wait_for(lambda: audited(run, lyon), ARRIVES_S, "both have the same")
 
-    # lost-site.md
+    # site-unreachable.md: takeover and loss
     lyon.kill(0)
     wait_for(lambda: taken_over(run, beijing), ARRIVES_S, "the line counts as lost")
     run(beijing, "site lost lyon")

@@ -54,7 +54,7 @@ class Clients:
 
 
 def test_a_restart_of_all_nodes_in_turn_fails_no_request(folder: Path, new_demo: Callable[..., Demo]) -> None:
-    demo, page = new_demo(environment={"MUCURA_NODE_NOTICE_S": "5"}), Pages("restart")
+    demo, page = new_demo(environment={"MUCURA_NODE_NOTICE_S": "5"}), Pages("upgrade")
     with proxy_before(demo, "haproxy", folder) as site:
         wait_for(lambda: boto3_client(site, 0).list_buckets(), 30, "the proxy serves")
         assert page.run(demo, "node maintenance node3 --for 4h", node3="3")["node"] == 3
@@ -69,4 +69,5 @@ def test_a_restart_of_all_nodes_in_turn_fails_no_request(folder: Path, new_demo:
         finally:
             clients.end()
     assert not clients.failures, clients.failures
-    page.check()
+    # compat/test_upgrade.py runs these.
+    page.check("upgrade check", "metadata backup /backup/mucura")

@@ -47,7 +47,8 @@ def test_a_site_is_upgraded_and_taken_back_under_load(folder: Path, seed: int, o
         bodies |= written.result()
         fleet.assert_holds(bodies)
         wait_for(lambda: not not_whole(fleet.drives(), bodies), 60, "the drives hold every object in full", 1)
-    page.check()
+    # cluster/test_rolling_restart.py runs these.
+    page.check("status", "node maintenance node3 --for 4h")
 
 
 def replace_programs(fleet: Fleet, program: Path, page: Pages, load: Workload) -> None:

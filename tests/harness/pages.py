@@ -27,6 +27,7 @@ class Pages:
         self._left.discard(command)
         return command
 
-    def check(self) -> None:
-        """Fails if the pages show a command that was not run."""
-        assert not self._left, f"the pages also show: {sorted(self._left)}"
+    def check(self, *elsewhere: str) -> None:
+        """Fails if the pages show a command that was not run, apart from those that another test runs."""
+        left = self._left - set(elsewhere)
+        assert not left, f"the pages also show: {sorted(left)}"
