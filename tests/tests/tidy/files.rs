@@ -12,8 +12,18 @@ const LONG_TABLES: [&str; 0] = [];
 const SOURCES: [&str; 3] = [".rs", ".py", ".sh"];
 
 /// What lies at the top, besides dot-files and configuration of tools.
-const TOP_LEVEL: [&str; 9] =
-    ["Cargo.toml", "Cargo.lock", "README.md", "node", "cluster-tools", "chaos", "deploy", "tests", "docs"];
+const TOP_LEVEL: [&str; 10] = [
+    "Cargo.toml",
+    "Cargo.lock",
+    "LICENSE",
+    "README.md",
+    "node",
+    "cluster-tools",
+    "chaos",
+    "deploy",
+    "tests",
+    "docs",
+];
 /// Configuration that a tool looks for at the top.
 const TOOL_CONFIGURATION: [&str; 4] = ["clippy.toml", "rustfmt.toml", "deny.toml", "rust-toolchain.toml"];
 

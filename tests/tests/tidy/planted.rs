@@ -6,7 +6,7 @@ use crate::{files, layers, licences, links, names, words};
 /// A tree that keeps every rule.
 fn clean() -> Tree {
     let mut tree = Tree::default();
-    for file in ["Cargo.toml", "Cargo.lock", "README.md", "chaos/README.md", "deploy/README.md"] {
+    for file in ["Cargo.toml", "Cargo.lock", "LICENSE", "README.md", "chaos/README.md", "deploy/README.md"] {
         tree.put(file, "");
     }
     tree.put("docs/ARCHITECTURE.md", "See [the readme](../README.md#start), [us](https://example.org/x).\n");
