@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use mucura_store::{Change, LeavingError};
+use mucura_store::{Change, LeavingError, Plan};
 use mucura_types::{BucketId, DriveId, NodeId};
 
 use crate::harness::{Site, bytes, wait_for};
@@ -25,6 +25,14 @@ async fn check(site: &Site, through: usize, bucket: BucketId, objects: &[(String
     }
 }
 
+/// The drives share their file system with other tests, so their free space changes at any time.
+fn without_free_space(mut plan: Plan) -> Plan {
+    for growth in &mut plan.growth {
+        growth.room_bytes = None;
+    }
+    plan
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_is_emptied_while_all_data_stays_safe() {
     let mut site = Site::start(4, 1).await;
@@ -33,7 +41,8 @@ async fn a_node_is_emptied_while_all_data_stays_safe() {
     let drives = site.store(1).drives_of(&[NodeId(4)]).await.unwrap();
     let plan = site.store(1).plan(&Change::Drain(drives.clone())).await.unwrap();
     assert_eq!(plan.objections(), Vec::<String>::new());
-    assert_eq!(site.store(1).empty_drives(&drives, false).await.unwrap(), plan);
+    let started = site.store(1).empty_drives(&drives, false).await.unwrap();
+    assert_eq!(without_free_space(started), without_free_space(plan.clone()));
     wait_for("the node holds nothing", MINUTE, || async {
         assert_eq!(site.at_risk().await, 0, "a shard that moves can be read all the time");
         site.shard_files_on(&[3]) == 0
