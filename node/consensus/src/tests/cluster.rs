@@ -45,6 +45,21 @@ impl Machine {
             Self::Real(dir) | Self::Short(dir, _) => dir.path().to_owned(),
         }
     }
+
+    /// Waits until a killed node has released its file locks. A real kill releases them at once, but here a
+    /// write that has begun runs to its end on its thread, and keeps its files open until then.
+    async fn wait_until_unlocked(&self) {
+        if matches!(self, Self::Simulated(_)) {
+            return;
+        }
+        let (disk, dir) = (Runtime::real(1).disk, self.dir());
+        let stores =
+            disk.list(&dir.join("state")).unwrap().into_iter().filter(|e| e.name.starts_with("sled-"));
+        let store_locks = stores.map(|store| dir.join("state").join(store.name).join("db"));
+        for lock in [dir.join("lock"), dir.join("wal/wal.lock")].into_iter().chain(store_locks) {
+            until(|| disk.lock(&lock).ok()).await;
+        }
+    }
 }
 
 pub(crate) struct Node {
@@ -174,6 +189,7 @@ impl Cluster {
             simulated.disk.kill();
         }
         node.consensus.take().unwrap().kill().await;
+        node.machine.wait_until_unlocked().await;
     }
 
     /// Cuts the power of all nodes at once.

@@ -7,7 +7,7 @@ mod shards;
 use std::future::Future;
 use std::net::{SocketAddr, UdpSocket};
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use mucura_consensus::ConsensusConfig;
@@ -219,8 +219,12 @@ impl Site {
             usize::try_from((*node.consensus.leader().borrow())?.0).ok()?.checked_sub(1)
         };
         let known = || self.nodes.iter().find_map(leads).filter(|leader| self.nodes[*leader].is_some());
-        wait_for("a node leads", Duration::from_secs(20), || async { known().is_some() }).await;
-        known().unwrap()
+        let found = OnceLock::new();
+        wait_for("a node leads", Duration::from_secs(20), || async {
+            known().is_some_and(|leader| found.set(leader).is_ok())
+        })
+        .await;
+        found.into_inner().unwrap()
     }
 
     /// The members of the metadata log, as a node knows them.

@@ -54,7 +54,11 @@ async fn a_pass_goes_on_when_its_leader_is_gone_and_takes_only_what_rules_cover(
     })
     .await;
     let leader = site.leader().await;
-    assert!(lifecycle(&site, leader).actions["expire_object"] > 0, "only the leader acts");
+    // A deletion can be read before the job has got its reply and counted it.
+    wait_for("the leader has counted an expiry", Duration::from_secs(10), || async {
+        lifecycle(&site, leader).actions.get("expire_object").is_some_and(|count| *count > 0)
+    })
+    .await;
     site.kill(leader).await;
     let next = (leader + 1) % 3;
     wait_for("the others answer", Duration::from_secs(30), || async {
