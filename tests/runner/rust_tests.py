@@ -19,7 +19,7 @@ from pathlib import Path
 
 TIME_LIMIT_S = 600
 # Many tests wait for timeouts and disks, so more of them run at a time than there are processors.
-THREADS = "3"
+THREADS = "4"
 
 
 @dataclass(frozen=True)

@@ -3,6 +3,8 @@
 
 # All suites share this one build, so that nothing is compiled twice.
 BUILD=(--locked --profile checked --workspace --features planted-bugs --all-targets)
+# Without the planted bugs, like the code that is shipped.
+CLIPPY=(cargo clippy --locked --profile checked --workspace --all-targets -- -D warnings)
 TARGET=$(realpath -m "${CARGO_TARGET_DIR:-target}")
 # How many test programs, or files of Python tests, run at a time.
 WORKERS=${MUCURA_WORKERS:-2}
@@ -15,19 +17,6 @@ FUZZER_FLAGS="-Cpasses=sancov-module -Cllvm-args=-sanitizer-coverage-level=4 \
 -Cllvm-args=-sanitizer-coverage-trace-compares -Ccodegen-units=1"
 
 # The default tier.
-
-suite_lint() {
-    install_python || return 1
-    check "$PYTHON" -m ruff check --config tests/ruff.toml --no-cache .
-    check "$PYTHON" -m ruff format --config tests/ruff.toml --no-cache --diff .
-    if ! has_pinned_rust; then
-        skip "rustfmt and clippy: they need Rust $RUST_VERSION (rustup toolchain install $RUST_VERSION)"
-        return
-    fi
-    check cargo fmt --all --check
-    # Without the planted bugs, like the code that is shipped.
-    check cargo clippy --locked --profile checked --workspace --all-targets -- -D warnings
-}
 
 suite_unit() {
     build || return 1
@@ -42,6 +31,20 @@ suite_sites() {
 suite_sim() {
     build || return 1
     if (($#)); then simulate "$@"; else simulate && simulate --sites; fi
+}
+
+suite_lint() {
+    install_python || return 1
+    check "$PYTHON" -m ruff check --config tests/ruff.toml --no-cache .
+    check "$PYTHON" -m ruff format --config tests/ruff.toml --no-cache --diff .
+    if ! has_pinned_rust; then
+        skip "rustfmt and clippy: they need Rust $RUST_VERSION (rustup toolchain install $RUST_VERSION)"
+        return
+    fi
+    check cargo fmt --all --check
+    # If clippy was started in the background, cargo now only has to check the crates that failed there.
+    wait
+    check "${CLIPPY[@]}"
 }
 
 # The suites that the full tier adds.
@@ -130,7 +133,15 @@ pytest_folder() {
 build() {
     [[ -e $scratch/built ]] && return
     cargo build "${BUILD[@]}" --message-format json-render-diagnostics >"$scratch/build.json" &&
-        touch "$scratch/built"
+        touch "$scratch/built" && start_clippy
+}
+
+# Tests spend much of their time waiting. If `lint` is among the suites, clippy uses the idle processors
+# meanwhile, at a low priority.
+start_clippy() {
+    if [[ " ${suites[*]} " == *" lint "* ]] && has_pinned_rust; then
+        nice -n 10 "${CLIPPY[@]}" &>/dev/null &
+    fi
 }
 
 prepare_full_tier() {
