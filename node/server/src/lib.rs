@@ -3,6 +3,9 @@
 //! [`serve`] builds everything that a node consists of from its settings ([`config`]), and passes it to the
 //! layers below. Settings of the whole site are in the metadata, not in files.
 //!
+//! This crate is compiled without optimisation, even in a release. Code that runs for every S3 request, object or
+//! event belongs in a lower layer.
+//!
 //! Invariants: processes are started only by [`demo`] and to run the operator's key command. Secrets come
 //! from files, from that command or from the environment, never from arguments, which other users of the
 //! machine can read; only the demo takes keys as arguments. A node that cannot go on says what to do and ends
@@ -15,28 +18,22 @@ mod boot_disk;
 pub mod cli;
 mod commands;
 pub mod config;
-mod connections;
 pub mod demo;
 mod doctor;
 mod formats;
 pub mod found;
 mod health;
-mod http_server;
 mod join;
 mod machine_memory;
-mod notify;
 mod open_files;
 mod program;
-mod proxies;
 mod rebuild;
 mod rehearsal;
 mod reload;
-mod response_body;
 pub mod serve;
 mod signals;
 mod site_keys;
 mod tls;
-mod wire;
 
 pub use commands::run;
 

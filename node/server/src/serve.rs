@@ -1,7 +1,6 @@
 //! `mucura serve`: runs a node until it is told to stop, then closes its layers from the top down.
 
 mod buffer_memory;
-mod gate;
 mod key_files;
 mod listeners;
 mod loaded;

@@ -3,7 +3,7 @@
 use crate::tree::Tree;
 
 /// Our crates by layer, lowest first.
-const LAYERS: [&[&str]; 8] = [
+const LAYERS: [&[&str]; 9] = [
     &["mucura-types", "mucura-line", "mucura-recorded", "mucura-version"],
     &["mucura-s3-wire", "mucura-metadata", "mucura-runtime", "mucura-telemetry"],
     &["mucura-access", "mucura-admin-api", "mucura-chunks", "mucura-mesh"],
@@ -11,6 +11,7 @@ const LAYERS: [&[&str]; 8] = [
     &["mucura-store"],
     &["mucura-sites"],
     &["mucura-s3", "mucura-member"],
+    &["mucura-server-http"],
     &["mucura-server"],
 ];
 

@@ -8,6 +8,7 @@ use mucura_admin_api::calls::events::{
 };
 use mucura_metadata::{EventTarget, OtherUsers};
 use mucura_s3_wire::time::iso8601;
+use mucura_server_http::notify::to_json;
 use mucura_store::QueueStatus;
 use mucura_types::UserId;
 use tokio::time::Instant;
@@ -15,7 +16,6 @@ use tokio::time::Instant;
 use crate::admin::error::AdminError;
 use crate::admin::handler::{Handler, Route};
 use crate::admin::users::find_user;
-use crate::notify::to_json;
 use crate::serve::Node;
 
 pub(super) const ROUTES: &[Route] = &[

@@ -6,12 +6,12 @@ use mucura_admin_api::calls::webhooks::{
 };
 use mucura_metadata::{EventTarget, WebhookRecord};
 use mucura_s3_wire::time::iso8601;
+use mucura_server_http::notify::check_url;
 use tokio::time::Instant;
 
 use crate::admin::error::AdminError;
 use crate::admin::events::other_users;
 use crate::admin::handler::{Handler, Route};
-use crate::notify::check_url;
 use crate::serve::Node;
 
 pub(super) const ROUTES: &[Route] =

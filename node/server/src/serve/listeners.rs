@@ -6,17 +6,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
+use mucura_server_http::{Gate, HttpServer, Tls, TrustedProxies};
 use tokio::time::Instant;
 
 use crate::admin;
 use crate::config::Settings;
 use crate::health;
-use crate::http_server::HttpServer;
 use crate::open_files::connections_max;
-use crate::proxies::TrustedProxies;
-use crate::serve::gate::Gate;
 use crate::serve::node::{Node, RunningNode};
-use crate::tls::{CertificateKeeper, Tls};
+use crate::tls::CertificateKeeper;
 
 /// How long the node waits for admin requests under way when it stops.
 const ADMIN_DRAIN: Duration = Duration::from_secs(1);

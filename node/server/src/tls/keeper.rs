@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use anyhow::Context as _;
 use mucura_runtime::Runtime;
+use mucura_server_http::Tls;
 use mucura_store::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 use rustls::ServerConfig;
 
 use crate::reload::{CHECK_PERIOD, Changes, Fingerprint, Occasion};
 use crate::tls::certificate::{CertificateError, CertificateFiles};
-use crate::tls::handshake::Tls;
 
 /// Takes a new certificate into use when the files of an endpoint change.
 #[derive(Clone)]

@@ -4,14 +4,13 @@ use std::sync::Arc;
 
 use anyhow::Context as _;
 use mucura_mesh::NodeIdentity;
+use mucura_server_http::Tls;
 use ring::digest::{SHA256, digest};
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::NoServerSessionStorage;
 use rustls::version::TLS13;
 use rustls::{ServerConfig, crypto};
-
-use crate::tls::handshake::Tls;
 
 /// The certificate stays in use until the node ends, even if the mesh gets a newer one meanwhile. `mucuractl` does not
 /// look at its dates.

@@ -4,9 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use mucura_runtime::RealDisk;
-use rustls::pki_types::CertificateDer;
-use rustls::pki_types::pem::PemObject as _;
-use rustls::{RootCertStore, ServerConfig};
+use rustls::ServerConfig;
 
 use crate::demo::Authority;
 use crate::tls::certificate::CertificateFiles;
@@ -32,13 +30,6 @@ impl Papers {
         let dir = tempfile::tempdir().unwrap();
         let files = files_in(dir.path(), &self.certificate, &self.key);
         files.server_config(&files.read(&RealDisk).unwrap()).unwrap()
-    }
-
-    /// The trusted roots of a client that knows the authority.
-    pub(crate) fn authorities(&self) -> RootCertStore {
-        let mut roots = RootCertStore::empty();
-        roots.add(CertificateDer::from_pem_slice(self.ca.as_bytes()).unwrap()).unwrap();
-        roots
     }
 }
 

@@ -12,6 +12,7 @@ use axum::routing::get;
 use bytes::Bytes;
 use futures_util::stream;
 use mucura_s3::Connection;
+use mucura_server_http::{HttpServer, Tls, TrustedProxies};
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::version::{TLS12, TLS13};
@@ -23,9 +24,6 @@ use tokio::time::Instant;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-use crate::http_server::HttpServer;
-use crate::proxies::TrustedProxies;
-use crate::tls::Tls;
 use crate::tls::test_papers::Papers;
 
 type Client = TlsStream<TcpStream>;

@@ -35,14 +35,14 @@ const SIGNATURE: HeaderName = HeaderName::from_static("x-mucura-signature");
 
 /// Posts events to webhooks as JSON. A webhook acknowledges them by a status of 2xx. Redirects are not
 /// followed, so that only URLs which an operator gave are ever called.
-pub(crate) struct HttpCourier {
+pub struct HttpCourier {
     region: String,
     http: Client<HttpsConnector<HttpConnector>, Full<Bytes>>,
 }
 
 /// The certificate authorities that this machine trusts: those of its operating system, or those in the file
 /// that `SSL_CERT_FILE` names. If there are none, calls of https webhooks fail, and the log says why.
-pub(crate) fn trusted_authorities() -> RootCertStore {
+pub fn trusted_authorities() -> RootCertStore {
     let found = rustls_native_certs::load_native_certs();
     for error in &found.errors {
         tracing::warn!(%error, "some certificate authorities cannot be read");
@@ -57,7 +57,7 @@ impl HttpCourier {
     ///
     /// # Errors
     /// TLS cannot be set up, which is a bug.
-    pub(crate) fn new(region: String, authorities: RootCertStore) -> Result<Self, rustls::Error> {
+    pub fn new(region: String, authorities: RootCertStore) -> Result<Self, rustls::Error> {
         let mut connector = HttpConnector::new();
         connector.set_connect_timeout(Some(CONNECT_TIMEOUT));
         connector.set_nodelay(true);
@@ -121,7 +121,7 @@ fn signature(secret: &[u8], body: &[u8]) -> String {
 }
 
 /// Checks that a URL can be that of a webhook. The error says which rule it breaks.
-pub(crate) fn check_url(url: &str) -> Result<(), &'static str> {
+pub fn check_url(url: &str) -> Result<(), &'static str> {
     let uri: Uri = url.parse().map_err(|_| "the URL is malformed")?;
     let authority = uri.authority().ok_or("the URL has no host")?;
     match uri.scheme() {

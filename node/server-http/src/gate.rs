@@ -13,19 +13,19 @@ use tower_service::Service as _;
 /// Stands before the S3 front end. Until the node has started, clients get 503 at once and can try another
 /// node instead of waiting.
 #[derive(Clone, Default)]
-pub(crate) struct Gate {
+pub struct Gate {
     open: Arc<OnceLock<Router>>,
 }
 
 impl Gate {
     /// Hands requests to `router` from now on.
-    pub(crate) fn open(&self, router: Router) {
+    pub fn open(&self, router: Router) {
         // The start of the node opens the gate once, so no router can be set already.
         self.open.set(router).ok();
     }
 
     /// The router for the S3 listener, which is started before the node.
-    pub(crate) fn router(&self) -> Router {
+    pub fn router(&self) -> Router {
         Router::new().fallback(pass).with_state(self.clone())
     }
 }

@@ -3,5 +3,5 @@
 mod courier;
 mod records;
 
-pub(crate) use courier::{HttpCourier, check_url, trusted_authorities};
-pub(crate) use records::to_json;
+pub use courier::{HttpCourier, check_url, trusted_authorities};
+pub use records::to_json;

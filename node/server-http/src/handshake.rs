@@ -20,7 +20,7 @@ const UNREAD_BYTES_MAX: u64 = 64 << 10;
 
 /// Does the handshakes of an endpoint with its present certificate. Clones share the certificate.
 #[derive(Clone)]
-pub(crate) struct Tls(Arc<RwLock<Arc<ServerConfig>>>);
+pub struct Tls(Arc<RwLock<Arc<ServerConfig>>>);
 
 /// Why a connection ended before TLS was established.
 #[derive(Debug, thiserror::Error)]
@@ -36,13 +36,13 @@ pub(crate) enum HandshakeError {
 }
 
 impl Tls {
-    pub(crate) fn new(config: Arc<ServerConfig>) -> Self {
+    pub fn new(config: Arc<ServerConfig>) -> Self {
         Self(Arc::new(RwLock::new(config)))
     }
 
     /// Uses `config` for new connections from now on. Sessions that began under an earlier configuration are
     /// not resumed, as each configuration stores its own sessions; their clients do a full handshake again.
-    pub(crate) fn replace(&self, config: Arc<ServerConfig>) {
+    pub fn replace(&self, config: Arc<ServerConfig>) {
         *self.0.write().unwrap_or_else(PoisonError::into_inner) = config;
     }
 

@@ -9,7 +9,7 @@ use serde_json::Value;
 const STORE: &str = "s3.amazonaws.com";
 
 /// Writes one event as JSON: an entry of `Records`, or the whole message of a test event.
-pub(crate) fn to_json(event: &Event, region: &str) -> Value {
+pub fn to_json(event: &Event, region: &str) -> Value {
     match event {
         Event::Object(record) => to_wire_record(record, region).to_value(),
         test @ Event::Test { .. } => {

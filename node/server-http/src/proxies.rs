@@ -29,14 +29,14 @@ const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The proxies that an endpoint trusts. By default none.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct TrustedProxies {
+pub struct TrustedProxies {
     networks: Vec<Network>,
     /// Whether each of their connections begins with a header of the PROXY protocol.
     speak_protocol: bool,
 }
 
 impl TrustedProxies {
-    pub(crate) fn new(networks: &[String], speak_protocol: bool) -> Self {
+    pub fn new(networks: &[String], speak_protocol: bool) -> Self {
         let networks = networks.iter().filter_map(|text| Network::parse(text)).collect();
         Self { networks, speak_protocol }
     }

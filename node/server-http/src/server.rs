@@ -21,9 +21,9 @@ use tokio_util::task::TaskTracker;
 use tower_service::Service as _;
 
 use crate::connections::{Connections, Place};
+use crate::handshake::Tls;
 use crate::proxies::TrustedProxies;
 use crate::response_body::{BusyPlace, ResponseBody};
-use crate::tls::Tls;
 use crate::wire::Wire;
 
 /// How long a client may take to send the head of a request, and how long a connection may be idle.
@@ -40,7 +40,7 @@ const AFTER_ERROR: Duration = Duration::from_millis(100);
 const WARN_EVERY: Duration = Duration::from_secs(60);
 
 /// Serves HTTP/1.1 on a listener. Handlers find the [`Connection`] of a request in its extensions.
-pub(crate) struct HttpServer {
+pub struct HttpServer {
     cancel: CancellationToken,
     connections: TaskTracker,
 }
@@ -56,12 +56,12 @@ struct Serving {
 }
 
 impl HttpServer {
-    pub(crate) async fn bind(addr: SocketAddr) -> anyhow::Result<TcpListener> {
+    pub async fn bind(addr: SocketAddr) -> anyhow::Result<TcpListener> {
         TcpListener::bind(addr).await.with_context(|| format!("listen on {addr}"))
     }
 
     /// Accepts and serves connections until [`HttpServer::stop`], at most `connections_max` at once.
-    pub(crate) fn start(
+    pub fn start(
         listener: TcpListener,
         router: Router,
         tls: Option<Tls>,
@@ -78,7 +78,7 @@ impl HttpServer {
 
     /// Accepts no more connections, and waits until all requests under way are finished or the deadline has
     /// passed. Returns whether all were finished.
-    pub(crate) async fn stop(&self, deadline: Instant) -> bool {
+    pub async fn stop(&self, deadline: Instant) -> bool {
         self.cancel.cancel();
         self.connections.close();
         timeout_at(deadline, self.connections.wait()).await.is_ok()

@@ -1,9 +1,10 @@
 //! Tests the delivery to webhooks against a server that gives prepared answers.
 
 use super::*;
-use crate::tls::test_papers::Papers;
 use mucura_metadata::RequestIds;
 use mucura_types::Timestamp;
+use rcgen::{CertifiedKey, KeyPair};
+use rustls::ServerConfig;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::TcpListener;
 use tokio_rustls::TlsAcceptor;
@@ -38,26 +39,37 @@ async fn deliver(authorities: RootCertStore, url: &str, secret: Option<&str>) ->
     HttpCourier::new("lyon".into(), authorities).unwrap().deliver(&to, &[event]).await
 }
 
-/// Calls an https webhook that presents one certificate, while the caller trusts the authority of the other.
-async fn call_by_tls(presented: &Papers, trusted: &Papers) -> (Result<(), NotDelivered>, Option<String>) {
+/// Calls an https webhook that presents one certificate, while the caller trusts only the other.
+async fn call_by_tls(
+    presented: &CertifiedKey<KeyPair>,
+    trusted: &CertifiedKey<KeyPair>,
+) -> (Result<(), NotDelivered>, Option<String>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("https://localhost:{}/", listener.local_addr().unwrap().port());
-    let acceptor = TlsAcceptor::from(presented.server_config());
+    let key = presented.signing_key.serialize_der().try_into().unwrap();
+    let config = ServerConfig::builder()
+        .with_no_client_auth()
+        .with_single_cert(vec![presented.cert.der().clone()], key)
+        .unwrap();
+    let acceptor = TlsAcceptor::from(Arc::new(config));
+    let mut authorities = RootCertStore::empty();
+    authorities.add(trusted.cert.der().clone()).unwrap();
     let server = tokio::spawn(async move {
         let (stream, _) = listener.accept().await.unwrap();
         let stream = acceptor.accept(stream).await.ok()?;
         Some(answer_one(stream, "HTTP/1.1 204 No Content\r\n\r\n").await)
     });
-    (deliver(trusted.authorities(), &url, None).await, server.await.unwrap())
+    (deliver(authorities, &url, None).await, server.await.unwrap())
 }
 
 #[tokio::test]
 async fn a_webhook_by_https_is_called_if_its_certificate_is_trusted() {
-    let (papers, others) = (Papers::issue(), Papers::issue());
-    let (result, request) = call_by_tls(&papers, &papers).await;
+    let issue = || rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
+    let (certificate, other) = (issue(), issue());
+    let (result, request) = call_by_tls(&certificate, &certificate).await;
     assert_eq!(result, Ok(()));
     assert!(request.unwrap().starts_with("POST / HTTP/1.1\r\n"));
-    let (result, request) = call_by_tls(&papers, &others).await;
+    let (result, request) = call_by_tls(&certificate, &other).await;
     let Err(NotDelivered(why)) = result else { panic!("it was called") };
     assert!(why.contains("invalid peer certificate"), "{why}");
     assert_eq!(request, None);

@@ -1,0 +1,21 @@
+//! The HTTP connections of a node: the server behind its endpoints, and the client that calls webhooks.
+//!
+//! This is the part of the program `mucura` that runs for every request or event. It is a crate of its own
+//! because `mucura-server` is compiled without optimisation. Its name begins with that crate's name, so a log
+//! filter for `mucura_server` covers both.
+//!
+//! Invariant: the crate reads no settings. The caller passes in listeners, routers, certificates and limits.
+
+mod connections;
+mod gate;
+mod handshake;
+pub mod notify;
+mod proxies;
+mod response_body;
+mod server;
+mod wire;
+
+pub use gate::Gate;
+pub use handshake::Tls;
+pub use proxies::TrustedProxies;
+pub use server::HttpServer;
