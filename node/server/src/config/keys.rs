@@ -246,7 +246,8 @@ pub const KEYS: [Key; 39] = [
         "audit",
         "requests",
         "0",
-        "1: the audit log has every S3 request. 0: only those that were refused for want of a right.",
+        "1: the audit log has every S3 request. 0: only those that were denied, or that change permissions \
+         or protection.",
     ),
     key("log", "format", r#""text""#, "How log lines look: text, or json."),
     key(
