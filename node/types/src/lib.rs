@@ -9,7 +9,9 @@ mod placement;
 mod planted;
 mod profile;
 mod s3;
+pub mod text;
 mod time;
+pub mod units;
 
 pub use ids::{
     BucketId, ChunkId, DriveId, GroupId, NodeId, ParseIdError, PublicKeyHash, SessionId, SiteId, StoreId,

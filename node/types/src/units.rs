@@ -1,0 +1,122 @@
+//! Parses sizes, durations and switches as people type them.
+
+use std::time::Duration;
+
+/// Why a value cannot be read. The message shows the forms that can.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum UnitError {
+    #[error("{0:?} is not a size, such as 4096, 64KiB, 1.5TiB or 16TB")]
+    NotASize(String),
+    #[error("{0:?} is not a duration, such as 45s, 90min, 2h30m or 1d")]
+    NotADuration(String),
+    #[error("{0:?} is too large")]
+    TooLarge(String),
+    #[error("{text:?} is not a multiple of {}", humantime::format_duration(*unit))]
+    NotAMultiple { text: String, unit: Duration },
+}
+
+/// Parses a number of bytes. `KiB` and a single letter such as `K` are powers of 1024. `kB` and `TB` are powers of 1000,
+/// as on the label of a disk.
+///
+/// # Errors
+/// `NotASize`, `TooLarge`.
+pub fn parse_size(text: &str) -> Result<u64, UnitError> {
+    let plain = without_odd_spaces(text);
+    let config = parse_size::Config::new();
+    let config = if plain.ends_with(['b', 'B']) { config } else { config.with_binary() };
+    config.parse_size(&plain).map_err(|error| match error {
+        parse_size::Error::PosOverflow => UnitError::TooLarge(text.to_owned()),
+        _ => UnitError::NotASize(text.to_owned()),
+    })
+}
+
+/// Parses a duration with units. Case does not matter, so `90M` means minutes.
+///
+/// # Errors
+/// `NotADuration`, `TooLarge`.
+pub fn parse_duration(text: &str) -> Result<Duration, UnitError> {
+    humantime::parse_duration(&without_odd_spaces(text).to_lowercase()).map_err(|error| match error {
+        humantime::DurationError::NumberOverflow => UnitError::TooLarge(text.to_owned()),
+        _ => UnitError::NotADuration(text.to_owned()),
+    })
+}
+
+/// Parses a duration as a number of `unit`s. A number without a unit is taken as it is.
+///
+/// # Errors
+/// `NotADuration`, `TooLarge`, `NotAMultiple`.
+pub fn parse_duration_in<T: TryFrom<u128>>(text: &str, unit: Duration) -> Result<T, UnitError> {
+    let count = match text.trim().parse::<u128>() {
+        Ok(count) => count,
+        Err(_) => match parse_duration(text)?.as_nanos() {
+            nanos if nanos.is_multiple_of(unit.as_nanos()) => nanos / unit.as_nanos().max(1),
+            _ => return Err(UnitError::NotAMultiple { text: text.to_owned(), unit }),
+        },
+    };
+    T::try_from(count).map_err(|_| UnitError::TooLarge(text.to_owned()))
+}
+
+/// Parses `on`, `true`, `yes` or `1`, and their opposites.
+pub fn parse_switch(text: &str) -> Option<bool> {
+    match text.trim().to_lowercase().as_str() {
+        "on" | "true" | "yes" | "1" => Some(true),
+        "off" | "false" | "no" | "0" => Some(false),
+        _ => None,
+    }
+}
+
+/// Text that is copied from a document often has a no-break space before its unit.
+fn without_odd_spaces(text: &str) -> String {
+    text.trim().replace(char::is_whitespace, " ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sizes_are_read_as_people_type_them() {
+        for (text, bytes) in [
+            ("0", 0),
+            ("4096", 4096),
+            ("512 B", 512),
+            ("64KiB", 64 << 10),
+            (" 1 gib ", 1 << 30),
+            ("5m", 5 << 20),
+            ("2T", 2 << 40),
+            ("1.5TiB", 3 << 39),
+            ("16TB", 16_000_000_000_000),
+            ("16\u{a0}TB", 16_000_000_000_000),
+        ] {
+            assert_eq!(parse_size(text), Ok(bytes), "{text}");
+        }
+        for text in ["", "KiB", "1 parsec", "-1", "1,5TiB"] {
+            assert_eq!(parse_size(text), Err(UnitError::NotASize(text.to_owned())));
+        }
+        assert!(matches!(parse_size("99999999999TiB"), Err(UnitError::TooLarge(_))));
+    }
+
+    #[test]
+    fn durations_are_read_as_people_type_them() {
+        let minutes = |text| parse_duration_in::<u32>(text, Duration::from_secs(60));
+        for (text, expected) in [
+            ("90", 90),
+            ("90m", 90),
+            ("90min", 90),
+            ("90M", 90),
+            ("2 h", 120),
+            ("1.5h", 90),
+            ("2h30m", 150),
+            ("2 h 1 min", 121),
+            (" 1d ", 1440),
+            ("2 weeks", 20_160),
+        ] {
+            assert_eq!(minutes(text), Ok(expected), "{text}");
+        }
+        for text in ["", "h", "-1h", "soon"] {
+            assert_eq!(minutes(text), Err(UnitError::NotADuration(text.to_owned())));
+        }
+        assert!(matches!(minutes("9999999d"), Err(UnitError::TooLarge(_))));
+        assert_eq!(minutes("90s").unwrap_err().to_string(), "\"90s\" is not a multiple of 1m");
+    }
+}
