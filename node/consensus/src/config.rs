@@ -125,7 +125,8 @@ impl ConsensusConfig {
             enable_elect: false,
             enable_pre_vote: Some(true),
             quorum_loss_probe_interval: Some(ms(self.timing.stillness())),
-            allow_log_reversion: Some(false),
+            // The leader sends a rolled-back node its entries again (rollback.rs).
+            allow_log_reversion: Some(true),
             // A restarted leader must win an election like any other node.
             enable_leader_restore: Some(false),
             reset_backoff_on_transfer_leader: Some(true),

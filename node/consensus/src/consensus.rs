@@ -331,6 +331,16 @@ impl Consensus {
         self.shared.parts.clocks.reading()
     }
 
+    /// Whether this node was rolled back to an earlier state, and has not caught up yet.
+    pub fn is_rolled_back(&self) -> bool {
+        self.shared.parts.rollback.is_rolled_back()
+    }
+
+    /// How often this node was found to be rolled back since it started.
+    pub fn rollbacks(&self) -> u64 {
+        self.shared.parts.rollback.count()
+    }
+
     pub fn clock_status(&self) -> ClockStatus {
         self.shared.parts.clocks.status()
     }

@@ -9,6 +9,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use mucura_metadata::Envelope;
 use mucura_types::{NodeId, PlantedBug, SessionId, Timestamp, is_planted};
+use openraft::raft::{AppendEntriesRequest, VoteRequest};
 use serde::Serialize;
 use tokio::time::timeout;
 
@@ -21,9 +22,14 @@ use crate::message::{
     RequestVote, SnapshotPiece, Transfer, TransferReply, VoteReply, decode_call,
 };
 use crate::proposal::Proposed;
+use crate::raft_types::Types;
+use crate::rollback::answer_position;
 use crate::running::{LeaderRead, Running};
 use crate::shared::Shared;
 use crate::transport::HandleError;
+
+/// How long a call may wait for the check whether this node was rolled back.
+const ASK_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl From<Malformed> for HandleError {
     fn from(error: Malformed) -> Self {
@@ -53,28 +59,43 @@ impl Shared {
             // This is answered at all times, as a node cannot lead before a majority has told its time.
             return Ok(answer(&Timestamp(self.parts.runtime.clock.now_ms())));
         }
+        let (rollback, group) = (&self.parts.rollback, self.parts.config.group);
         let running = self.running().ok_or(HandleError::NotRunning)?;
-        let (raft, group) = (&running.raft, self.parts.config.group);
+        let raft = &running.raft;
+        if matches!(method, Method::Append | Method::Vote | Method::PreVote | Method::Snapshot) {
+            timeout(ASK_TIMEOUT, rollback.wait_until_asked(from)).await.map_err(stopped)?;
+        }
         match method {
             Method::Append => {
-                let request = decode_call::<Append>(group, &payload)?.try_into()?;
+                let request: AppendEntriesRequest<Types> =
+                    decode_call::<Append>(group, &payload)?.try_into()?;
+                if let Some(vote) = rollback.vote_against(&request.vote) {
+                    return Ok(answer(&AppendReply::HigherVote((&vote).into())));
+                }
                 self.parts.clocks.hear_leader();
                 let response = raft.append_entries(request).await.map_err(stopped)?;
                 Ok(answer(&AppendReply::from(response)))
             }
-            Method::Vote => {
-                let request = decode_call::<RequestVote>(group, &payload)?.into();
-                let response = raft.vote(request).await.map_err(stopped)?;
-                Ok(answer(&VoteReply::from(&response)))
-            }
-            Method::PreVote => {
-                let request = decode_call::<RequestVote>(group, &payload)?.into();
-                let response = raft.pre_vote(request).await.map_err(stopped)?;
-                Ok(answer(&VoteReply::from(&response)))
+            Method::Vote | Method::PreVote => {
+                let request: VoteRequest<Types> = decode_call::<RequestVote>(group, &payload)?.into();
+                if !rollback.may_vote_for(request.last_log_id) {
+                    return Err(HandleError::NotRunning);
+                }
+                let response = match method {
+                    Method::Vote => raft.vote(request).await,
+                    _ => raft.pre_vote(request).await,
+                };
+                Ok(answer(&VoteReply::from(&response.map_err(stopped)?)))
             }
             Method::Clock => Err(HandleError::NotRunning),
+            Method::Position => {
+                let position = answer_position(&self.parts, from, decode_call(group, &payload)?).await;
+                Ok(answer(&position.map_err(stopped)?))
+            }
             // The others will elect another leader.
-            Method::TransferLeader if self.parts.clocks.reading().is_none() => Err(HandleError::NotRunning),
+            Method::TransferLeader if self.parts.clocks.reading().is_none() || rollback.is_rolled_back() => {
+                Err(HandleError::NotRunning)
+            }
             Method::TransferLeader => {
                 let request = decode_call::<Transfer>(group, &payload)?.into();
                 let response = raft.handle_transfer_leader(request).await.map_err(stopped)?;

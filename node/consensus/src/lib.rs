@@ -10,6 +10,7 @@
 //!   stable storage on a majority of the voters.
 //! - A read never sees a part of a batch, nor rows of a damaged store.
 //! - Entries are applied in order and without gaps, or the node stops.
+//! - A node that is known to be rolled back does not vote until it has caught up.
 //! - A command enters the log only if the site's format version allows it.
 //! - openraft's types do not leave this crate.
 //!
@@ -40,6 +41,7 @@ mod network;
 mod proposal;
 mod raft_types;
 mod restore;
+mod rollback;
 mod rounds;
 mod row_digest;
 mod running;

@@ -24,6 +24,7 @@ pub(crate) enum Method {
     ReadIndex = 7,
     ChangeMembers = 8,
     Clock = 9,
+    Position = 10,
 }
 
 impl Method {
@@ -33,9 +34,10 @@ impl Method {
 
     pub(crate) fn of(number: u16) -> Option<Self> {
         use Method::{
-            Append, ChangeMembers, Clock, PreVote, Propose, ReadIndex, Snapshot, TransferLeader, Vote,
+            Append, ChangeMembers, Clock, Position, PreVote, Propose, ReadIndex, Snapshot, TransferLeader,
+            Vote,
         };
-        [Append, Vote, PreVote, TransferLeader, Snapshot, Propose, ReadIndex, ChangeMembers, Clock]
+        [Append, Vote, PreVote, TransferLeader, Snapshot, Propose, ReadIndex, ChangeMembers, Clock, Position]
             .into_iter()
             .find(|method| method.number() == number)
     }
@@ -324,12 +326,13 @@ pub(crate) enum ChangeMembersReply {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rollback::Position;
 
     #[test]
     fn the_messages_of_version_1_are_understood() {
         mucura_recorded::replay!("consensus", Postcard:
             Append, AppendReply, RequestVote, VoteReply, Transfer, TransferReply, SnapshotPiece, SnapshotReply,
-            ReadIndex, ReadIndexReply, ChangeMembers, ChangeMembersReply, Propose, ProposeReply,
+            ReadIndex, ReadIndexReply, ChangeMembers, ChangeMembersReply, Propose, ProposeReply, Position,
         );
     }
 }

@@ -174,7 +174,7 @@ impl RaftNetworkV2<Types> for Peer {
         };
         let vote = request.vote;
         // openraft itself holds back the heartbeats of such a leader.
-        if !self.check_quorum.may_send(&vote, self.target) && !request.entries.is_empty() {
+        if !self.check_quorum.may_send(&vote) && !request.entries.is_empty() {
             return Err(
                 Unreachable::from_string("this leader has no contact to a majority and is silent").into()
             );

@@ -21,6 +21,7 @@ use crate::log_store::LogStore;
 use crate::machine::Machine;
 use crate::network::Network;
 use crate::raft_types::Types;
+use crate::rollback::Rollback;
 use crate::rounds::Rounds;
 use crate::shortage::is_shortage;
 use crate::snapshots::{Snapshots, SnapshotsError};
@@ -47,6 +48,7 @@ pub(crate) struct Parts {
     pub(crate) state_dir: StateDir,
     pub(crate) leader: watch::Sender<Option<NodeId>>,
     pub(crate) clocks: Arc<Clocks>,
+    pub(crate) rollback: Rollback,
 }
 
 /// Threads that read rows. They are not those that apply entries, or many reads would hold up all writes.
@@ -107,13 +109,14 @@ impl Running {
         };
         let raft_config = parts.config.raft().map_err(|e| FatalError::Config(e.to_string()))?;
         let timing = parts.config.timing;
+        let check_quorum = CheckQuorum::new(timing.election_max, timing.stillness());
         let network = Network {
             me: parts.config.node,
             group: parts.config.group,
             runtime: parts.runtime.clone(),
             transport: parts.transport.clone(),
             snapshots: parts.snapshots.clone(),
-            check_quorum: CheckQuorum::new(timing.election_max, timing.stillness()),
+            check_quorum: check_quorum.clone(),
         };
         let log = LogStore { wal: parts.wal.clone(), group: parts.config.group };
         let raft = Raft::new(parts.config.node.0, Arc::new(raft_config), network, log, machine)
@@ -126,7 +129,7 @@ impl Running {
         let reader = raft.clone();
         let (leader_reads, reading) = Rounds::new(move || leader_read(reader.clone()).boxed());
         tasks.spawn(reading);
-        tasks.spawn(follow_leader(raft.clone(), parts.leader.clone()));
+        tasks.spawn(follow_group(raft.clone(), parts.leader.clone(), check_quorum));
         let recovered = watch::Sender::new(false);
         let running = Self { raft, state, batcher, leader_reads, recovered, cannot_apply: cannot_apply_seen };
         Ok(Started { running: Arc::new(running), tasks })
@@ -254,10 +257,19 @@ async fn leader_read(raft: Raft<Types, Machine>) -> LeaderRead {
     }
 }
 
-async fn follow_leader(raft: Raft<Types, Machine>, leader: watch::Sender<Option<NodeId>>) {
+/// Passes on every change of the leader and of the voters.
+async fn follow_group(
+    raft: Raft<Types, Machine>,
+    leader: watch::Sender<Option<NodeId>>,
+    check_quorum: CheckQuorum,
+) {
     let mut metrics = raft.server_metrics();
     loop {
-        let now = metrics.borrow_watched().current_leader.map(NodeId);
+        let now = {
+            let metrics = metrics.borrow_watched();
+            check_quorum.set_voters(metrics.membership_config.membership().get_joint_config().clone());
+            metrics.current_leader.map(NodeId)
+        };
         leader.send_if_modified(|known| std::mem::replace(known, now) != now);
         if metrics.changed().await.is_err() {
             return;

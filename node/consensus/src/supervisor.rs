@@ -13,6 +13,7 @@ use crate::clocks::{Clocks, compare_clocks, guard_leadership};
 use crate::config::ConsensusConfig;
 use crate::error::{ConsensusError, FatalError};
 use crate::network::flatten;
+use crate::rollback::{Rollback, guard_against_rollback, read_mark};
 use crate::running::{Ended, Parts, Readers, Running, Started};
 use crate::shared::{Phase, Shared};
 use crate::shortage::is_shortage;
@@ -117,9 +118,9 @@ pub(crate) async fn open_parts(
         disk.sync_dir(&dir)?;
         let lock = disk.lock(&dir.join("lock"))?;
         let boot = boot.map_or_else(|| disk.boot_id(), Ok)?;
-        Ok((lock, boot))
+        Ok((lock, boot, read_mark(&*disk, &dir)?))
     });
-    let (lock, boot) = flatten(prepared.await).map_err(|e| match e.kind() {
+    let (lock, boot, forgotten) = flatten(prepared.await).map_err(|e| match e.kind() {
         std::io::ErrorKind::WouldBlock => FatalError::InUse(config.dir.display().to_string()),
         _ => io(e),
     })?;
@@ -143,8 +144,20 @@ pub(crate) async fn open_parts(
     };
     let leader = watch::Sender::new(None);
     let clocks = Arc::new(Clocks::new(config.node, runtime.clock.clone()));
-    let parts =
-        Parts { config, runtime, readers, disk_waits, transport, wal, snapshots, state_dir, leader, clocks };
+    let rollback = Rollback::new(config.node, forgotten);
+    let parts = Parts {
+        config,
+        runtime,
+        readers,
+        disk_waits,
+        transport,
+        wal,
+        snapshots,
+        state_dir,
+        leader,
+        clocks,
+        rollback,
+    };
     Ok((parts, lock))
 }
 
@@ -180,6 +193,7 @@ async fn supervise(
         let running = started.running.clone();
         started.tasks.spawn(recover(shared.clone(), running.clone()));
         started.tasks.spawn(guard_leadership(shared.clone(), running.clone()));
+        started.tasks.spawn(guard_against_rollback(shared.clone(), running.clone()));
         started.tasks.spawn(SnapshotPolicy::new(shared.clone()).run(running.clone()));
         let ended = tokio::select! {
             _ = stop.wait_for(|stop| *stop) => None,

@@ -7,6 +7,7 @@ pub(crate) mod format_version;
 mod long_reads;
 mod network;
 mod replication;
+mod rollback;
 mod shortage;
 mod snapshots;
 mod storage;

@@ -28,7 +28,7 @@ const DRIFT_MS: u64 = 1000;
 /// A state of the clock is logged once it has lasted so long, so that a slow answer causes no warning.
 const LASTING: Duration = Duration::from_secs(3);
 
-/// Allows and forbids this node to lead, by its clock and its disk, as long as the metadata log runs.
+/// Allows and forbids this node to lead, by its clock, its disk and a rollback, as long as the metadata log runs.
 pub(crate) async fn guard_leadership(shared: Arc<Shared>, running: Arc<Running>) {
     let clocks = &shared.parts.clocks;
     let mut handed_over: Option<Instant> = None;
@@ -40,7 +40,8 @@ pub(crate) async fn guard_leadership(shared: Arc<Shared>, running: Arc<Running>)
         let leaderless = clocks.known().leader_heard.elapsed();
         let is_needed = status.ahead_ms.is_some() && leaderless > LEADERLESS_MAX;
         let is_stuck = shared.parts.disk_waits.are_there();
-        let may_lead = (status.is_right || is_needed) && !is_stuck;
+        let may_lead =
+            (status.is_right || is_needed) && !is_stuck && shared.parts.rollback.may_stand_for_election();
         running.raft.runtime_config().elect(may_lead);
         let is_wrong = status.ahead_ms.is_some() && !status.is_right;
         if (is_wrong || is_stuck)

@@ -24,6 +24,8 @@ struct Links {
     cut: BTreeSet<(u64, u64)>,
     /// Calls of a method whose answers are lost from now on.
     deaf: BTreeSet<u16>,
+    /// Methods that no node knows, as in an older release.
+    unknown: BTreeSet<u16>,
     calls: BTreeMap<u16, u64>,
     /// Nodes that no answer reaches.
     hears_nothing: BTreeSet<u64>,
@@ -71,6 +73,10 @@ impl Network {
         self.0.lock().unwrap().deaf.insert(method);
     }
 
+    pub(crate) fn refuse(&self, method: u16) {
+        self.0.lock().unwrap().unknown.insert(method);
+    }
+
     /// What a node says arrives, but no answer comes back to it.
     pub(crate) fn deafen(&self, node: u64) {
         self.0.lock().unwrap().hears_nothing.insert(node);
@@ -110,6 +116,9 @@ impl Transport for Port {
             *network.0.lock().unwrap().calls.entry(method).or_default() += 1;
             sleep(LATENCY).await;
             let node = network.whole(from, to.0).ok_or_else(unreachable)?;
+            if network.0.lock().unwrap().unknown.contains(&method) {
+                return Err(TransportError::Refused { node: to, reason: "no such method".into() });
+            }
             if payload.len() > CARRIES_BYTES {
                 let slow = network.0.lock().unwrap().slow;
                 sleep(slow).await;

@@ -11,7 +11,7 @@ use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 
 use super::error::WalError;
 use super::group::{Group, Location};
-use super::record::{Change, RECORD_OVERHEAD, Record};
+use super::record::{Change, Checkpoint, RECORD_OVERHEAD, Record};
 use super::writer::Written;
 
 /// How much memory a cached entry takes besides its bytes.
@@ -35,6 +35,8 @@ pub(super) struct State {
     pub(super) groups: BTreeMap<GroupId, Group>,
     pub(super) files: BTreeMap<u64, (PathBuf, Arc<dyn File>)>,
     pub(super) bytes_on_disk: u64,
+    /// The state of each group on stable storage.
+    pub(super) synced: BTreeMap<GroupId, Checkpoint>,
     queue: VecDeque<Item>,
     /// Groups with a new committed id, which is written with the next frame.
     lazy: BTreeSet<GroupId>,
@@ -171,6 +173,7 @@ impl Core {
             state.files.insert(number, (path, file));
         }
         state.bytes_on_disk = written.bytes_on_disk;
+        state.synced = written.points;
         for (group, index, ticket, location) in written.entries {
             state.set_location(group, index, ticket, location);
         }

@@ -124,7 +124,8 @@ impl Wal {
             async move { blocking.run(move || recovery::open(runtime, &dir, &options)).await }
         };
         let opened = job.await.map_err(|error| WalError::io("open", &dir)(error.into()))?;
-        let (writer, state, recovered) = opened?;
+        let (writer, mut state, recovered) = opened?;
+        state.synced = writer.points.clone();
         let frame_bytes = usize::try_from(FRAME_BYTES.min(options.segment_bytes / 4)).unwrap_or(usize::MAX);
         let core = Arc::new(Core::new(state, options.queue_bytes, frame_bytes, options.cache_bytes));
         let task = tokio::spawn(writer::run(core.clone(), writer));
@@ -220,6 +221,13 @@ impl Wal {
         };
         let last = point.last();
         GroupState { purged: point.purged.clone(), first: last.map(|_| point.first), last, bytes_on_disk }
+    }
+
+    /// The vote and the index of the last entry, purged or not, that are on stable storage.
+    pub(crate) fn synced(&self, group: GroupId) -> (Option<Bytes>, Option<u64>) {
+        let state = self.core.state();
+        let Some(point) = state.synced.get(&group) else { return (None, None) };
+        (point.vote.clone(), point.last().max(point.purged.as_ref().map(|(index, _)| *index)))
     }
 
     pub(crate) async fn last(&self, group: GroupId) -> Result<Option<(u64, Bytes)>, WalError> {

@@ -44,6 +44,7 @@ pub(super) struct Written {
     pub(super) opened: Option<(u64, PathBuf, Arc<dyn File>)>,
     pub(super) dropped: Vec<u64>,
     pub(super) bytes_on_disk: u64,
+    pub(super) points: BTreeMap<GroupId, Checkpoint>,
 }
 
 /// Writes frames until the log is closed or fails.
@@ -138,6 +139,7 @@ impl Writer {
             written.dropped = self.drop_unneeded()?;
         }
         written.bytes_on_disk = self.bytes_on_disk();
+        written.points = self.points.clone();
         Ok(written)
     }
 
