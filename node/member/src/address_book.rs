@@ -1,26 +1,24 @@
 //! Resolves the `HOST:PORT` of nodes to the addresses that the mesh dials.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
 
-use mucura_mesh::PeerInfo;
+use futures_util::future::join_all;
+use mucura_mesh::{Mesh, PeerInfo};
 use mucura_types::NodeId;
-use tokio::net::lookup_host;
 
 use crate::node_dir::KnownNode;
 
-/// Returns what the mesh has to know of these nodes. A node whose host name does not resolve now cannot be
+/// Returns what the mesh has to know of these nodes. A node whose host name has never resolved cannot be
 /// called, but may connect.
-pub(crate) async fn address_book(nodes: &BTreeMap<NodeId, KnownNode>) -> BTreeMap<NodeId, PeerInfo> {
-    let mut book = BTreeMap::new();
-    for (id, known) in nodes {
-        let addr = resolve(&known.mesh).await;
-        if addr.is_none() {
-            tracing::warn!(node = %id, mesh = known.mesh, "mesh address does not resolve");
-        }
-        book.insert(*id, PeerInfo { addr, store: known.store, key: known.key });
-    }
-    book
+pub(crate) async fn address_book(
+    mesh: &Mesh,
+    nodes: &BTreeMap<NodeId, KnownNode>,
+) -> BTreeMap<NodeId, PeerInfo> {
+    let addresses = join_all(nodes.values().map(|known| mesh.resolve(&known.mesh))).await;
+    let info = |((id, known), addr): ((&NodeId, &KnownNode), _)| {
+        (*id, PeerInfo { addr, store: known.store, key: known.key })
+    };
+    nodes.iter().zip(addresses).map(info).collect()
 }
 
 /// Returns the same without looking up host names. By this the mesh knows the nodes that connect while this one is
@@ -29,14 +27,6 @@ pub(crate) fn unresolved(nodes: &BTreeMap<NodeId, KnownNode>) -> BTreeMap<NodeId
     let info =
         |known: &KnownNode| PeerInfo { addr: known.mesh.parse().ok(), store: known.store, key: known.key };
     nodes.iter().map(|(id, known)| (*id, info(known))).collect()
-}
-
-/// The first address of `HOST:PORT`.
-pub(crate) async fn resolve(host_and_port: &str) -> Option<SocketAddr> {
-    match host_and_port.parse() {
-        Ok(addr) => Some(addr),
-        Err(_) => lookup_host(host_and_port).await.ok()?.next(),
-    }
 }
 
 /// Whether a text has the form `HOST:PORT`, with a port that can be dialled.

@@ -129,6 +129,7 @@ impl Member {
             authority: authority.clone(),
             consensus: consensus.clone(),
             store: store.clone(),
+            mesh: mesh.clone(),
             contact: own.mesh.clone(),
             region: config.region,
             one_at_a_time: Mutex::default(),

@@ -19,6 +19,8 @@ const _: () = assert!(MTU_MAX as u32 * SEND_SEGMENTS_MAX < 65_507);
 /// The largest UDP payload that fits every Ethernet: 1,500 bytes less IPv6 and
 /// UDP headers.
 pub(crate) const ETHERNET_MTU: u16 = 1452;
+/// The UDP payload that every path for QUIC must carry.
+pub(crate) const QUIC_MTU_MIN: u16 = 1200;
 
 /// Methods below this number are urgent. They have a limit of their own, and
 /// their bytes are sent first, so that consensus never waits behind other
@@ -140,7 +142,7 @@ impl Limits {
 
     pub(crate) fn check(&self) -> Result<(), StartError> {
         let wrong = |what| Err(StartError::Limits(what));
-        if !(1200..=MTU_MAX).contains(&self.mtu) {
+        if !(QUIC_MTU_MIN..=MTU_MAX).contains(&self.mtu) {
             return wrong("mtu is not between 1200 and 6500");
         }
         if !(1..=BULK_CONNECTIONS_MAX).contains(&self.bulk_connections) {

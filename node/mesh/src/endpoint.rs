@@ -12,7 +12,7 @@ use quinn::{
 };
 use ring::{hkdf, hmac};
 
-use crate::config::{ETHERNET_MTU, Limits};
+use crate::config::{ETHERNET_MTU, Limits, QUIC_MTU_MIN};
 use crate::congestion::LongLines;
 use crate::error::StartError;
 use crate::tls::Tls;
@@ -48,6 +48,12 @@ fn is_loopback(ip: IpAddr) -> bool {
 fn transport(limits: &Limits, simulated: bool, jumbo: bool) -> Result<TransportConfig, StartError> {
     let idle = IdleTimeout::try_from(limits.idle_timeout)
         .map_err(|_| StartError::Limits("idle_timeout is too long"))?;
+    let initial_mtu = match (jumbo, simulated) {
+        (true, _) => limits.mtu,
+        (false, true) => ETHERNET_MTU.min(limits.mtu),
+        // Discovery raises it, so that a connection never uses or reports a size that has not arrived.
+        (false, false) => QUIC_MTU_MIN,
+    };
     let mut config = TransportConfig::default();
     config
         .max_concurrent_bidi_streams(VarInt::from_u32(limits.open_streams()))
@@ -58,7 +64,7 @@ fn transport(limits: &Limits, simulated: bool, jumbo: bool) -> Result<TransportC
         .stream_receive_window(VarInt::from_u32(limits.stream_window))
         .receive_window(VarInt::from_u32(limits.connection_window))
         .send_window(u64::from(limits.send_window))
-        .initial_mtu(if jumbo { limits.mtu } else { ETHERNET_MTU.min(limits.mtu) })
+        .initial_mtu(initial_mtu)
         .enable_segmentation_offload(!simulated);
     if limits.long_lines {
         config.congestion_controller_factory(Arc::new(LongLines));

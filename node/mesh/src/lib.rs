@@ -46,6 +46,7 @@ mod link;
 mod mesh;
 mod notices;
 mod places;
+mod resolver;
 mod serve;
 mod service;
 mod shared;

@@ -22,6 +22,7 @@ use crate::endpoint::{Seeds, Transports};
 use crate::error::{CallError, IdentityError, Refused, StartError};
 use crate::identity::{NodeIdentity, Validity};
 use crate::notices::Notices;
+use crate::resolver::Resolver;
 use crate::service::{JoinHandler, Service};
 use crate::shared::Shared;
 use crate::socket::SocketFactory;
@@ -80,6 +81,7 @@ impl Mesh {
             tls: RwLock::new(Arc::new(tls)),
             book,
             connections: Arc::new(Connections::new(limits.connections)),
+            resolver: Resolver::new(sockets.clone(), listen),
             notices: Notices::default(),
             timings: Timings::default(),
             limits,
@@ -102,6 +104,16 @@ impl Mesh {
     /// Passes requests of machines that want to join to `handler` from now on.
     pub fn serve_joins(&self, handler: Arc<dyn JoinHandler>) {
         *self.shared().join_handler.write().unwrap_or_else(PoisonError::into_inner) = Some(handler);
+    }
+
+    /// Returns the address of `HOST:PORT` that this mesh can dial. While DNS fails, this is the last good one.
+    pub fn resolve<'a>(&'a self, host_and_port: &'a str) -> BoxFuture<'a, Option<SocketAddr>> {
+        Box::pin(self.shared().resolver.resolve(host_and_port))
+    }
+
+    /// The names for which the last call of [`Mesh::resolve`] got no address from DNS, each with the reason.
+    pub fn unresolved_names(&self) -> BTreeMap<String, String> {
+        self.shared().resolver.failures()
     }
 
     /// Replaces the address book. Closes connections with all nodes that may not

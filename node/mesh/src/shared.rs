@@ -16,6 +16,7 @@ use crate::connections::Connections;
 use crate::endpoint::{Seeds, Transports};
 use crate::identity::NodeName;
 use crate::notices::Notices;
+use crate::resolver::Resolver;
 use crate::service::{JoinHandler, Service};
 use crate::tls::Tls;
 
@@ -35,6 +36,7 @@ pub(crate) struct Shared {
     pub(crate) tls: RwLock<Arc<Tls>>,
     pub(crate) book: Arc<AddressBook>,
     pub(crate) connections: Arc<Connections>,
+    pub(crate) resolver: Arc<Resolver>,
     pub(crate) notices: Notices,
     pub(crate) timings: Timings<u16>,
     pub(crate) service: RwLock<Option<Arc<dyn Service>>>,

@@ -17,9 +17,12 @@ pub mod datagrams {
 /// Creates a simulated socket that is bound to the address.
 type Make = dyn Fn(SocketAddr) -> io::Result<Arc<dyn AsyncUdpSocket>> + Send + Sync;
 
-/// Creates the UDP sockets of the mesh.
+/// Returns the addresses of `HOST:PORT` in a simulation.
+type Names = dyn Fn(&str) -> io::Result<Vec<SocketAddr>> + Send + Sync;
+
+/// Creates the UDP sockets of the mesh, and looks up host names for them.
 #[derive(Clone)]
-pub struct SocketFactory(Kind);
+pub struct SocketFactory(Kind, Option<Arc<Names>>);
 
 #[derive(Clone)]
 enum Kind {
@@ -30,7 +33,7 @@ enum Kind {
 impl SocketFactory {
     /// Creates UDP sockets of the operating system.
     pub fn udp() -> Self {
-        Self(Kind::Udp)
+        Self(Kind::Udp, None)
     }
 
     /// Creates sockets with `make`, which gets the address to bind. With these
@@ -40,7 +43,23 @@ impl SocketFactory {
     where
         F: Fn(SocketAddr) -> io::Result<Arc<dyn AsyncUdpSocket>> + Send + Sync + 'static,
     {
-        Self(Kind::Simulated(Arc::new(make)))
+        Self(Kind::Simulated(Arc::new(make)), None)
+    }
+
+    /// Looks up host names with `names` instead of the resolver of the operating system.
+    #[must_use]
+    pub fn with_names(
+        self,
+        names: impl Fn(&str) -> io::Result<Vec<SocketAddr>> + Send + Sync + 'static,
+    ) -> Self {
+        Self(self.0, Some(Arc::new(names)))
+    }
+
+    pub(crate) async fn look_up(&self, host_and_port: &str) -> io::Result<Vec<SocketAddr>> {
+        match &self.1 {
+            Some(names) => names(host_and_port),
+            None => Ok(tokio::net::lookup_host(host_and_port).await?.collect()),
+        }
     }
 
     pub(crate) fn is_simulated(&self) -> bool {

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use mucura_mesh::{PeerInfo, Strangers};
 use mucura_metadata::{PeerRecord, peers};
 use mucura_store::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 use mucura_types::{NodeId, SiteId};
-use tokio::net::lookup_host;
 
 use crate::sites::Sites;
 
@@ -43,21 +43,16 @@ impl Work for KeepAddresses {
         mesh.set_sites(&authorities).map_err(StepFailed::new)?;
         let mut book = BTreeMap::new();
         for (site, record) in &known {
-            for (node, address) in &record.nodes {
-                let info = PeerInfo { addr: resolve(address).await, store: None, key: None };
-                book.insert(NodeId::at_site(*site, *node), info);
+            let addresses = join_all(record.nodes.iter().map(|(_, address)| mesh.resolve(address))).await;
+            for ((node, _), addr) in record.nodes.iter().zip(addresses) {
+                book.insert(NodeId::at_site(*site, *node), PeerInfo { addr, store: None, key: None });
             }
         }
+        // A name without an address is looked up again in the next round.
+        let is_complete = book.values().all(|info| info.addr.is_some());
         // A site may have nodes that this one has not heard of. Their certificates tell where they belong.
         mesh.set_peers(book, Strangers { admitted: true, ..Strangers::default() });
-        (self.told, self.rounds) = (Some(known), 0);
+        (self.told, self.rounds) = (is_complete.then_some(known), 0);
         Ok(Next::after(LOOK))
-    }
-}
-
-pub(crate) async fn resolve(address: &str) -> Option<std::net::SocketAddr> {
-    match address.parse() {
-        Ok(address) => Some(address),
-        Err(_) => lookup_host(address).await.ok()?.next(),
     }
 }

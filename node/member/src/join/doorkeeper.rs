@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use mucura_consensus::{Consensus, LogIndex};
-use mucura_mesh::{BoxFuture, JoinHandler, JoinToken, Refusal, identity};
+use mucura_mesh::{BoxFuture, JoinHandler, JoinToken, Mesh, Refusal, identity};
 use mucura_metadata::{AddNode, ExecuteError, View, nodes, removed_nodes};
 use mucura_runtime::Runtime;
 use mucura_store::{Store, StoreError};
@@ -16,7 +16,7 @@ use tokio::sync::Mutex;
 use super::applicants::{AdmitError, Applicant, Applicants, Verdict, fingerprint};
 use super::tokens::UsedTokens;
 use super::{JoinAnswer, JoinRequest, Welcome, decode, encode};
-use crate::address_book::{is_host_and_port, resolve};
+use crate::address_book::is_host_and_port;
 use crate::authority::{Authority, Certified};
 use crate::error::MemberError;
 use crate::node_dir::{KnownNode, Membership, NodeDir};
@@ -38,6 +38,7 @@ pub(crate) struct Doorkeeper {
     pub(crate) authority: Authority,
     pub(crate) consensus: Consensus,
     pub(crate) store: Store,
+    pub(crate) mesh: Mesh,
     /// Where other machines reach this node, `HOST:PORT`.
     pub(crate) contact: String,
     pub(crate) region: String,
@@ -61,7 +62,7 @@ impl Doorkeeper {
         }
         let mut id = [0; 16];
         self.runtime.entropy.fill(&mut id).map_err(MemberError::entropy)?;
-        let contact = resolve(&self.contact).await.ok_or_else(|| {
+        let contact = self.mesh.resolve(&self.contact).await.ok_or_else(|| {
             MemberError::JoinRefused("this node's mesh address does not resolve".to_owned())
         })?;
         let life_ms = u64::try_from(life.as_millis()).unwrap_or(u64::MAX);
@@ -96,7 +97,7 @@ impl Doorkeeper {
         if token.expires_ms() > now_ms.saturating_add(TOKEN_LIFE_MAX_MS) {
             return Err(refused("the token was made by a clock that was ahead: make another"));
         }
-        if Some(token.contact()?) != resolve(&self.contact).await {
+        if Some(token.contact()?) != self.mesh.resolve(&self.contact).await {
             return Err(refused("the token was made by another node: ask that one"));
         }
         let store = check(&request.node)?;

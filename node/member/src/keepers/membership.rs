@@ -98,7 +98,7 @@ impl MembershipKeeper {
         let mut known = self.heard_of.clone();
         known.extend(self.membership.nodes.clone());
         self.moved.apply(&mut known);
-        self.mesh.set_peers(address_book(&known).await, strangers);
+        self.mesh.set_peers(address_book(&self.mesh, &known).await, strangers);
     }
 
     /// Reads the metadata; none while this node has no rows.

@@ -49,7 +49,7 @@ impl NodeCertificate {
 
 impl Validity {
     /// Reads the dates of a certificate in DER; none if it cannot be read.
-    pub(crate) fn read(der: &[u8]) -> Option<Self> {
+    pub fn read(der: &[u8]) -> Option<Self> {
         X509Certificate::from_der(der).ok().map(|(_, cert)| Self::of(&cert))
     }
 
