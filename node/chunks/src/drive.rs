@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use mucura_runtime::{BoxFuture, Runtime, Timing};
+use mucura_runtime::{BoxFuture, Runtime, Space, Timing};
 use mucura_types::{CHUNK_BYTES_MAX, DriveId, HASH_GROUP_BYTES, MIB, SiteId, StoreId};
 use tokio::time::Instant;
 
@@ -20,6 +20,7 @@ use crate::reports::Reports;
 use crate::shard::{ShardHeader, ShardName};
 use crate::shard_write::{ShardWrite, ShardWriter};
 use crate::volume::{DriveState, Volume};
+use crate::watchdog::Direction;
 use crate::workers::{Workers, run};
 
 /// The most bytes that one call of [`Drive::read`] may ask for.
@@ -118,11 +119,12 @@ impl Drive {
         expected: StoreId,
         options: DriveOptions,
     ) -> Result<Self, ChunkError> {
+        let workers = Workers::new(&runtime.blocking, dir);
         let (disk, dir) = (runtime.disk.clone(), dir.to_owned());
         let DriveOptions { pool, reserve_bytes, abandoned } = options;
         let open = move || Volume::open(disk, &dir, expected, reserve_bytes, abandoned);
         let volume = run(&runtime.blocking, open).await?;
-        Ok(Self { volume: Arc::new(volume), workers: Workers::new(&runtime.blocking), pool })
+        Ok(Self { volume: Arc::new(volume), workers, pool })
     }
 
     /// The same drive, but reads through the result take their memory from
@@ -312,18 +314,32 @@ impl Drive {
         })
     }
 
+    /// Whether the drive's operations have neither finished nor failed for [`crate::HUNG_AFTER`].
+    pub fn is_hung(&self) -> bool {
+        self.workers.watchdog.is_hung()
+    }
+
+    /// The size and free space of the drive's file system, as they were last measured.
+    pub fn space(&self) -> Option<Space> {
+        self.volume.last_space()
+    }
+
     /// Checks that the drive is still there and how full it is, and removes
     /// what unfinished writes left behind. The store calls this regularly.
+    /// A drive that hangs gives its last figures.
     pub fn stats(&self) -> BoxFuture<'_, DriveStats> {
         Box::pin(async move {
-            let space = self
-                .run(|volume| {
-                    let space = volume.check()?;
-                    volume.sweep();
-                    Ok(space)
-                })
-                .await;
-            let space = space.ok();
+            let space = if self.is_hung() {
+                self.space()
+            } else {
+                let watched = self.workers.watchdog.watch(Direction::Read);
+                let check = self.run(move |volume| {
+                    let space = volume.check().inspect(|_| volume.sweep());
+                    watched.finish();
+                    space
+                });
+                check.await.ok()
+            };
             DriveStats {
                 state: self.volume.state(),
                 shards: self.volume.inventory().len() as u64,

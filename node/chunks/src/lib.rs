@@ -16,6 +16,7 @@
 //! `mucura_runtime`. No other crate names `reed-solomon-erasure`.
 
 mod abandoned;
+mod bad_sectors;
 mod buffers;
 mod codec;
 mod dir_syncs;
@@ -35,6 +36,7 @@ mod shard_write;
 mod stop_mark;
 mod trailer;
 mod volume;
+mod watchdog;
 mod workers;
 
 pub use abandoned::AbandonedWrites;
@@ -49,3 +51,4 @@ pub use reports::{Report, ReportKind, Reports};
 pub use shard::{KEY_BYTES_MAX, NOTE_BYTES_MAX, ShardHeader, ShardName};
 pub use shard_write::ShardWrite;
 pub use volume::{DriveState, default_reserve};
+pub use watchdog::HUNG_AFTER;

@@ -49,7 +49,7 @@ impl Volume {
         range: &Range<u64>,
         memory: &mut [u8],
     ) -> Result<Range<usize>, ChunkError> {
-        open.reader.read(range, memory).map_err(|fault| match fault {
+        self.read_with_retry(open.shard, || open.reader.read(range, memory)).map_err(|fault| match fault {
             ReadFault::Corrupt(what) => self.quarantine(open.shard, open.stamp, what),
             ReadFault::Missing => ChunkError::NotFound { shard: open.shard },
             ReadFault::Disk(error) => self.disk_error("read shard", error),
@@ -87,9 +87,10 @@ impl Volume {
     /// Opens the file of a shard. If it was not yet `verified` to be a whole
     /// shard on stable storage, this checks and syncs it.
     pub(crate) fn open_file(&self, shard: ShardName, verified: bool) -> Result<ShardReader, ReadFault> {
-        let reader = ShardReader::open(&*self.disk, &self.path(shard), shard)?;
+        let reader =
+            self.read_with_retry(shard, || ShardReader::open(&*self.disk, &self.path(shard), shard))?;
         if !verified {
-            reader.check_found_cells()?;
+            self.read_with_retry(shard, || reader.check_found_cells())?;
             if self.unsynced_start {
                 reader.sync()?;
                 self.sync_found_dir(self.leaf(shard))?;

@@ -9,6 +9,7 @@ use mucura_runtime::{Disk, Space};
 use mucura_types::StoreId;
 
 use crate::abandoned::AbandonedWrites;
+use crate::bad_sectors::BadSectors;
 use crate::dir_syncs::DirSyncs;
 use crate::error::ChunkError;
 use crate::identity::{DriveIdentity, quarantine_dir};
@@ -21,6 +22,8 @@ use crate::stop_mark::StopMark;
 /// How many damaged shards stay in quarantine, for people to examine. When it
 /// is full, damaged shards are deleted instead.
 const QUARANTINE_MAX: usize = 256;
+/// The process that uses the drive holds a lock on this file. Its contents mean nothing.
+pub(crate) const LOCK_FILE: &str = "lock";
 
 /// The state of a drive.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,6 +49,8 @@ pub(crate) struct Volume {
     /// because the process was killed while the machine went on.
     pub(crate) unsynced_start: bool,
     pub(crate) dir_syncs: DirSyncs,
+    pub(crate) bad_sectors: BadSectors,
+    last_space: Mutex<Option<Space>>,
     inventory: Mutex<Inventory>,
     open: Mutex<OpenShards>,
     reports: Mutex<ReportQueue>,
@@ -82,7 +87,7 @@ impl Volume {
             return Err(ChunkError::WrongDrive { path: dir.to_owned(), found });
         }
         let io = |op| move |source| ChunkError::Io { op, path: dir.to_owned(), source };
-        let lock = disk.lock(&dir.join("lock")).map_err(|error| match error.kind() {
+        let lock = disk.lock(&dir.join(LOCK_FILE)).map_err(|error| match error.kind() {
             io::ErrorKind::WouldBlock => ChunkError::InUse { path: dir.to_owned() },
             _ => io("lock drive")(error),
         })?;
@@ -110,6 +115,8 @@ impl Volume {
             reserve_bytes,
             unsynced_start: mark == StopMark::SameBoot,
             dir_syncs: DirSyncs::default(),
+            bad_sectors: BadSectors::default(),
+            last_space: Mutex::default(),
             inventory: Mutex::new(inventory),
             open: Mutex::default(),
             reports: Mutex::default(),
@@ -217,10 +224,16 @@ impl Volume {
     }
 
     fn set_full(&self, full: bool) {
+        let lacks_inodes = self.last_space().is_some_and(|space| space.is_limited_by_inodes());
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         let next = if full { DriveState::Full } else { DriveState::Online };
         if !matches!(*state, DriveState::Failed { .. }) && *state != next {
-            tracing::warn!(drive = %self.identity.drive, full, "drive became full, or has room again");
+            let drive = self.identity.drive;
+            match full {
+                true if lacks_inodes => tracing::warn!(%drive, "drive is full (no free inodes)"),
+                true => tracing::warn!(%drive, "drive is full"),
+                false => tracing::info!(%drive, "drive has free space again"),
+            }
             *state = next;
         }
     }
@@ -229,21 +242,32 @@ impl Volume {
     pub(crate) fn check(&self) -> Result<Space, ChunkError> {
         self.ready()?;
         self.check_present()?;
-        let space = self.disk.space(&self.dir).map_err(|error| self.disk_error("read free space", error))?;
-        self.set_full(space.free < self.reserve(space));
+        let space = self.measure_space()?;
+        self.set_full(space.free < self.reserve(space).max(1));
         Ok(space)
     }
 
     /// Returns an error if a write of `bytes` would use the reserve of free
     /// space.
     pub(crate) fn check_room(&self, bytes: u64) -> Result<(), ChunkError> {
-        let space = self.disk.space(&self.dir).map_err(|error| self.disk_error("read free space", error))?;
+        let space = self.measure_space()?;
         let full = space.free < self.reserve(space).saturating_add(bytes);
         self.set_full(full);
         match full {
             true => Err(ChunkError::NoSpace { path: self.dir.clone() }),
             false => Ok(()),
         }
+    }
+
+    fn measure_space(&self) -> Result<Space, ChunkError> {
+        let space = self.disk.space(&self.dir).map_err(|error| self.disk_error("read free space", error))?;
+        *self.last_space.lock().unwrap_or_else(PoisonError::into_inner) = Some(space);
+        Ok(space)
+    }
+
+    /// The free space as it was last measured. Does no I/O.
+    pub(crate) fn last_space(&self) -> Option<Space> {
+        *self.last_space.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn reserve(&self, space: Space) -> u64 {

@@ -1,6 +1,7 @@
 //! Runs the blocking work of one drive on threads of its own, and measures how long the disk takes.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -8,6 +9,7 @@ use mucura_runtime::{Blocking, Timing, Timings};
 use tokio::time::Instant;
 
 use crate::error::ChunkError;
+use crate::watchdog::{Direction, Watchdog};
 
 /// A disk that hangs holds this many threads, and none of those that other drives and the metadata need.
 const THREADS: usize = 16;
@@ -22,6 +24,7 @@ const RECENT: Duration = Duration::from_secs(600);
 pub(crate) struct Workers {
     blocking: Blocking,
     meter: Arc<Meter>,
+    pub(crate) watchdog: Watchdog,
 }
 
 #[derive(Default)]
@@ -32,8 +35,12 @@ struct Meter {
 }
 
 impl Workers {
-    pub(crate) fn new(blocking: &Blocking) -> Self {
-        Self { blocking: blocking.separate(THREADS), meter: Arc::default() }
+    pub(crate) fn new(blocking: &Blocking, dir: &Path) -> Self {
+        Self {
+            blocking: blocking.for_directory(dir, THREADS),
+            meter: Arc::default(),
+            watchdog: Watchdog::default(),
+        }
     }
 
     /// Runs work whose duration depends on how much the drive holds, and so says nothing about the disk.
@@ -58,9 +65,12 @@ impl Workers {
         W: FnOnce() -> Result<T, ChunkError> + Send + 'static,
     {
         let meter = self.meter.clone();
+        let watched =
+            self.watchdog.watch(if operation == "read" { Direction::Read } else { Direction::Write });
         let measured = move || {
             let begun = Instant::now();
             let result = work();
+            watched.finish();
             let failed =
                 !matches!(result, Ok(_) | Err(ChunkError::NotFound { .. } | ChunkError::Exists { .. }));
             meter.add(operation, mib, begun, failed);
@@ -113,7 +123,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn fast_reads_do_not_hide_slow_syncs_and_old_operations_are_forgotten() {
-        let (workers, slow) = (Workers::new(&Blocking::inline()), Duration::from_secs(2));
+        let (workers, slow) = (Workers::new(&Blocking::inline(), Path::new("/")), Duration::from_secs(2));
         for _ in 0..RECENT_MIN {
             assert_eq!(workers.latency(), None);
             let begun = Instant::now();

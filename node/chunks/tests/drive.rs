@@ -128,6 +128,45 @@ async fn a_rotten_shard_goes_into_quarantine_and_is_reported_and_can_be_written_
 }
 
 #[tokio::test]
+async fn a_bad_sector_costs_one_shard_and_many_of_them_cost_the_drive() {
+    let machine = Machine::new(21).await;
+    let drive = machine.open().await;
+    machine.write(&drive, name(100, 0), LEN).await.unwrap();
+    for counter in 1..=9 {
+        let shard = name(counter, 0);
+        machine.write(&drive, shard, LEN).await.unwrap();
+        // In the header, or in a cell.
+        machine.sim.disk.break_sector(&machine.path_of(shard), counter % 2 * 70_000).unwrap();
+        let result = match counter % 3 {
+            0 => drive.verify(shard).await,
+            _ => drive.read(shard, 0..100_000, soon()).await.map(drop),
+        };
+        if counter == 9 {
+            assert!(matches!(result, Err(ChunkError::Failed { .. })), "{result:?}");
+            return;
+        }
+        assert!(matches!(result, Err(ChunkError::Corrupt { .. })), "{result:?}");
+        assert_eq!((drive.state(), drive.take_reports().reports.len()), (DriveState::Online, 1));
+        drive.verify(name(100, 0)).await.unwrap();
+        machine.write(&drive, shard, LEN).await.unwrap();
+        drive.verify(shard).await.unwrap();
+    }
+}
+
+#[tokio::test]
+async fn a_drive_without_inodes_is_full_until_it_has_some_again() {
+    let machine = Machine::new(22).await;
+    let drive = machine.open().await;
+    machine.sim.disk.fail(DIR, SimFault::NoInodes);
+    assert!(matches!(machine.write(&drive, name(1, 0), LEN).await, Err(ChunkError::NoSpace { .. })));
+    drive.stats().await;
+    assert_eq!(drive.state(), DriveState::Full);
+    machine.sim.disk.clear_faults();
+    machine.write(&drive, name(1, 0), LEN).await.unwrap();
+    assert_eq!(drive.state(), DriveState::Online);
+}
+
+#[tokio::test]
 async fn rot_under_an_open_shard_is_found_by_the_read_that_touches_it() {
     let machine = Machine::new(5).await;
     let drive = machine.open().await;
@@ -225,7 +264,11 @@ async fn an_io_error_takes_the_drive_out_of_service_and_opening_it_again_brings_
         if !there {
             machine.write(&drive, old, LEN).await.unwrap();
         }
-        machine.sim.disk.fail(Path::new(DIR).join("shards"), fault);
+        // If only shards could not be read, the cause would be bad sectors.
+        machine
+            .sim
+            .disk
+            .fail(Path::new(DIR).join(if fault == SimFault::Read { "" } else { "shards" }), fault);
         let result = match fault {
             SimFault::Read => drive.verify(old).await,
             _ => machine.write(&drive, new, LEN).await,

@@ -1,6 +1,7 @@
 //! Runs blocking and CPU-heavy work apart from the async tasks, or inline in a
 //! simulation.
 
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,7 +18,19 @@ pub struct Blocking(Mode);
 enum Mode {
     Threads(Arc<Semaphore>),
     Inline,
-    Paced(Arc<dyn Fn() -> Duration + Send + Sync>),
+    Paced {
+        pace: Arc<dyn Fn(Option<&Path>) -> Pace + Send + Sync>,
+        /// The directory that the work is on, if it is that of a drive.
+        dir: Option<Arc<Path>>,
+    },
+}
+
+/// How long a piece of work takes in a simulation.
+pub struct Pace {
+    /// The time before the work begins.
+    pub before: Duration,
+    /// The time from the work until its result arrives.
+    pub after: Duration,
 }
 
 /// Why blocking work gave no result.
@@ -49,11 +62,11 @@ impl Blocking {
     }
 
     /// Runs work on the one thread of a simulation, but lets simulated time
-    /// pass as real threads and disks would: each piece begins after one
-    /// `pace()`, and its result arrives after another. If both are zero, the
-    /// work runs inline.
-    pub fn paced(pace: impl Fn() -> Duration + Send + Sync + 'static) -> Self {
-        Self(Mode::Paced(Arc::new(pace)))
+    /// pass as real threads and disks would: `pace` is called for each piece,
+    /// with the directory given to [`Blocking::for_directory`]. If both times
+    /// are zero, the work runs inline.
+    pub fn paced(pace: impl Fn(Option<&Path>) -> Pace + Send + Sync + 'static) -> Self {
+        Self(Mode::Paced { pace: Arc::new(pace), dir: None })
     }
 
     /// Runs work in the same way, but with `limit` threads of its own, so that
@@ -62,7 +75,16 @@ impl Blocking {
     pub fn separate(&self, limit: usize) -> Self {
         match &self.0 {
             Mode::Threads(_) => Self::threads(limit),
-            Mode::Inline | Mode::Paced(_) => self.clone(),
+            Mode::Inline | Mode::Paced { .. } => self.clone(),
+        }
+    }
+
+    /// As [`Blocking::separate`], for the work on one directory. A simulation can then make that directory hang.
+    #[must_use]
+    pub fn for_directory(&self, dir: &Path, limit: usize) -> Self {
+        match &self.0 {
+            Mode::Paced { pace, .. } => Self(Mode::Paced { pace: pace.clone(), dir: Some(dir.into()) }),
+            Mode::Threads(_) | Mode::Inline => self.separate(limit),
         }
     }
 
@@ -88,8 +110,8 @@ impl Blocking {
         Box::pin(async move {
             match &self.0 {
                 Mode::Inline => Ok(work()),
-                Mode::Paced(pace) => {
-                    let (before, after) = (pace(), pace());
+                Mode::Paced { pace, dir } => {
+                    let Pace { before, after } = pace(dir.as_deref());
                     if before.is_zero() && after.is_zero() {
                         return Ok(work());
                     }
@@ -158,7 +180,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn paced_work_takes_its_time_and_goes_on_without_its_caller() {
-        let blocking = Blocking::paced(|| Duration::from_millis(10));
+        let blocking =
+            Blocking::paced(|_| Pace { before: Duration::from_millis(10), after: Duration::from_millis(10) });
         let begun = tokio::time::Instant::now();
         assert_eq!(blocking.run(|| 7).await.unwrap(), 7);
         assert_eq!(begun.elapsed(), Duration::from_millis(20));

@@ -29,8 +29,36 @@ pub struct DirEntry {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Space {
     pub total: u64,
-    /// What an unprivileged process may still write.
+    /// What an unprivileged process may still write. Inodes count as space: if only a tenth of them is free, at most a
+    /// tenth of `total` is.
     pub free: u64,
+    /// None if the file system has no fixed number of them.
+    pub inodes: Option<Inodes>,
+}
+
+/// The inodes of a file system. Each file needs one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Inodes {
+    pub total: u64,
+    pub free: u64,
+    /// Whether they run out before the bytes do.
+    pub are_the_limit: bool,
+}
+
+impl Space {
+    /// `total_inodes` is 0 for a file system that allocates them as needed.
+    pub fn new(total: u64, free_bytes: u64, total_inodes: u64, free_inodes: u64) -> Self {
+        let share = (u128::from(total) * u128::from(free_inodes)).checked_div(total_inodes.into());
+        let Some(share) = share.map(|share| u64::try_from(share).unwrap_or(u64::MAX)) else {
+            return Self { total, free: free_bytes, inodes: None };
+        };
+        let inodes = Inodes { total: total_inodes, free: free_inodes, are_the_limit: share < free_bytes };
+        Self { total, free: free_bytes.min(share), inodes: Some(inodes) }
+    }
+
+    pub fn is_limited_by_inodes(&self) -> bool {
+        self.inodes.is_some_and(|inodes| inodes.are_the_limit)
+    }
 }
 
 /// Files and directories. All calls block, so async callers must run them on
@@ -152,7 +180,8 @@ pub fn read_file(disk: &dyn Disk, path: &Path, limit: usize) -> io::Result<Vec<u
     let file = disk.open(path, OpenMode::Read)?;
     let len = usize::try_from(file.len()?).unwrap_or(usize::MAX);
     if len > limit {
-        return Err(io::ErrorKind::FileTooLarge.into());
+        let reason = format!("the file has {len} bytes, and the limit is {limit}");
+        return Err(io::Error::new(io::ErrorKind::FileTooLarge, reason));
     }
     let mut bytes = vec![0; len];
     read_exact_at(&*file, &mut bytes, 0)?;

@@ -21,10 +21,10 @@ mod timings;
 
 use std::sync::Arc;
 
-pub use blocking::{Blocking, BlockingError, block_for};
+pub use blocking::{Blocking, BlockingError, Pace, block_for};
 pub use boxed::{AnyResult, BoxFuture, Typed};
 pub use clock::{Clock, SystemClock};
-pub use disk::{DirEntry, Disk, File, OpenMode, Space, read_exact_at, read_file, replace_file};
+pub use disk::{DirEntry, Disk, File, Inodes, OpenMode, Space, read_exact_at, read_file, replace_file};
 pub use entropy::{Entropy, OsEntropy};
 pub use patient_disk::{LongWaits, PatientDisk};
 pub use real_disk::RealDisk;

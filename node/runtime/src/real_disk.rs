@@ -69,10 +69,8 @@ impl Disk for RealDisk {
 
     fn space(&self, path: &Path) -> io::Result<Space> {
         let stat = rustix::fs::statvfs(path)?;
-        Ok(Space {
-            total: stat.f_blocks.saturating_mul(stat.f_frsize),
-            free: stat.f_bavail.saturating_mul(stat.f_frsize),
-        })
+        let bytes = |blocks: u64| blocks.saturating_mul(stat.f_frsize);
+        Ok(Space::new(bytes(stat.f_blocks), bytes(stat.f_bavail), stat.f_files, stat.f_favail))
     }
 
     fn boot_id(&self) -> io::Result<String> {

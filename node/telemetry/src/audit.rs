@@ -9,6 +9,7 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
 
+use mucura_types::text::escape_json;
 use serde::Serialize;
 
 /// Lines that wait for the disk at most. More are dropped and counted, as no request may wait for its line.
@@ -55,7 +56,7 @@ impl AuditLog {
 
     /// Adds a line. Never waits: if the disk does not keep up, the line is lost.
     pub fn note(&self, entry: &impl Serialize) {
-        let line = serde_json::to_vec(entry).ok();
+        let line = serde_json::to_string(entry).ok().map(|line| escape_json(&line).into_owned().into_bytes());
         let sent = line.zip(self.lines.as_ref()).is_some_and(|(line, lines)| lines.try_send(line).is_ok());
         if !sent {
             self.lost.fetch_add(1, Ordering::Relaxed);

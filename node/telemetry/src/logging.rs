@@ -1,9 +1,10 @@
 //! Writes the log to standard error, as text or as JSON.
 
 use std::fmt::Debug;
-use std::io::IsTerminal;
+use std::io::{IsTerminal, Write};
 use std::str::FromStr;
 
+use mucura_types::text::{escape, escape_json};
 use tracing::field::Field;
 use tracing_subscriber::field::MakeExt as _;
 use tracing_subscriber::filter::Targets;
@@ -11,6 +12,9 @@ use tracing_subscriber::fmt::format::{FormatFields, Writer, debug_fn};
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{Layer as _, fmt, registry};
+
+/// How the names of the crates that write to the log begin.
+const LOGGING_CRATES: [&str; 7] = ["mucura", "openraft", "quinn", "rustls", "hyper", "axum", "sled"];
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum LogFormat {
@@ -59,7 +63,53 @@ pub fn check_filter(filter: &str) -> Result<(), LoggingError> {
 }
 
 fn parse(filter: &str) -> Result<Targets, LoggingError> {
-    filter.parse().map_err(|e| LoggingError::Filter { filter: filter.to_owned(), reason: format!("{e}") })
+    let error = |reason: String| LoggingError::Filter { filter: filter.to_owned(), reason };
+    let directives =
+        filter.split(',').map(str::trim).filter(|directive| !directive.is_empty()).map(|directive| {
+            match (directive.split_once('='), level(directive)) {
+                (Some((target, name)), _) => Ok(format!("{}={}", target.trim(), level(name).unwrap_or(name))),
+                (None, Some(level)) => Ok(level.to_owned()),
+                (None, None) if is_target(directive) || directive.parse::<u8>().is_ok() => {
+                    Ok(directive.to_owned())
+                }
+                // The library would take the word for the name of a module, and log nothing else.
+                (None, None) => {
+                    Err(error(format!("{directive:?} is not a level: error, warn, info, debug or trace")))
+                }
+            }
+        });
+    directives.collect::<Result<Vec<_>, _>>()?.join(",").parse().map_err(|e| error(format!("{e}")))
+}
+
+/// The level of this name, which may also be the one that syslog or Python uses.
+fn level(name: &str) -> Option<&'static str> {
+    match name.trim().to_lowercase().as_str() {
+        "off" | "none" => Some("off"),
+        "error" | "err" | "critical" | "fatal" => Some("error"),
+        "warn" | "warning" => Some("warn"),
+        "info" | "notice" => Some("info"),
+        "debug" => Some("debug"),
+        "trace" => Some("trace"),
+        _ => None,
+    }
+}
+
+fn is_target(word: &str) -> bool {
+    word.contains("::") || LOGGING_CRATES.iter().any(|name| word.starts_with(name))
+}
+
+/// Standard error for lines of JSON. The formatter writes each line in one call.
+struct JsonLines;
+
+impl Write for JsonLines {
+    fn write(&mut self, line: &[u8]) -> std::io::Result<usize> {
+        std::io::stderr().write_all(escape_json(&String::from_utf8_lossy(line)).as_bytes())?;
+        Ok(line.len())
+    }
+
+    fn flush(&mut self) -> std::io::Result<()> {
+        Ok(())
+    }
 }
 
 /// Writes the log of this process to standard error, as far as `filter` lets it
@@ -71,7 +121,7 @@ pub fn start_logging(format: LogFormat, filter: &str) -> Result<(), LoggingError
     let layer = fmt::layer().with_writer(std::io::stderr);
     let layer = match format {
         LogFormat::Text => layer.with_ansi(std::io::stderr().is_terminal()).fmt_fields(text_fields()).boxed(),
-        LogFormat::Json => layer.json().flatten_event(true).boxed(),
+        LogFormat::Json => layer.with_writer(|| JsonLines).json().flatten_event(true).boxed(),
     };
     let filtered = layer.with_filter(parse(filter)?);
     registry().with(filtered).try_init().map_err(|_| LoggingError::Started)
@@ -81,11 +131,8 @@ pub fn start_logging(format: LogFormat, filter: &str) -> Result<(), LoggingError
 /// break could write lines of its own into the log.
 fn text_fields() -> impl for<'w> FormatFields<'w> + Send + Sync + 'static {
     let write_field = |writer: &mut Writer<'_>, field: &Field, value: &dyn Debug| {
-        let escape = |char: char| match char.is_control() {
-            true => char.escape_default().to_string(),
-            false => char.to_string(),
-        };
-        let value: String = format!("{value:?}").chars().map(escape).collect();
+        let value = format!("{value:?}");
+        let value = escape(&value);
         match field.name() {
             "message" => write!(writer, "{value}"),
             name => write!(writer, "{name}={value}"),
@@ -96,7 +143,6 @@ fn text_fields() -> impl for<'w> FormatFields<'w> + Send + Sync + 'static {
 
 #[cfg(test)]
 mod tests {
-    use std::io::Write;
     use std::sync::{Arc, Mutex};
 
     use super::*;
@@ -132,6 +178,18 @@ mod tests {
         );
         assert!(text.contains("refuse a\\n2026") && text.contains("message_of_client=a\\n2026"), "{text}");
         assert!(text.contains("number=7"), "{text}");
+    }
+
+    #[test]
+    fn a_filter_never_silences_the_log_by_mistake() {
+        for filter in
+            ["warning", "WARN", "warn, mucura_mesh = debug", "off,mucura_store=Warning", "mucura_store"]
+        {
+            assert!(parse(filter).unwrap().would_enable("mucura_store", &tracing::Level::WARN), "{filter}");
+        }
+        for filter in ["verbose", "inf", "info,warnings"] {
+            assert!(check_filter(filter).unwrap_err().to_string().contains("is not a level"), "{filter}");
+        }
     }
 
     #[test]

@@ -71,6 +71,8 @@ mod tests {
                 ..RaftSample::default()
             }),
             drives: vec![DriveSample {
+                hung: false,
+                inodes: Some((1000, 10)),
                 drive: "7".to_owned(),
                 online: true,
                 total_bytes: 100,
@@ -97,7 +99,8 @@ mod tests {
             let last = name.rsplit('_').next().unwrap();
             assert!(
                 units.contains(&last)
-                    || ["state", "stripes", "events", "lines", "peers", "drives", "requests"].contains(&last),
+                    || ["state", "stripes", "events", "lines", "peers", "drives", "requests", "inodes"]
+                        .contains(&last),
                 "{name}"
             );
         }

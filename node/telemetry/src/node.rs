@@ -36,6 +36,8 @@ pub struct NodeSample {
     pub audit_lines_lost: u64,
     /// Whether the node's certificate for the other nodes is valid by its dates.
     pub certificate_valid: bool,
+    /// Seconds until the certificate of the S3 endpoint expires; `None` without HTTPS.
+    pub s3_certificate_left_s: Option<u64>,
     /// The state of the site; `None` if this node could not count it, as
     /// without a majority.
     pub site: Option<SiteSample>,
@@ -116,6 +118,9 @@ pub struct DriveSample {
     pub total_bytes: u64,
     /// Free space of the drive's file system.
     pub free_bytes: u64,
+    pub hung: bool,
+    /// How many inodes its file system has, and how many are free; `None` if there is no fixed number.
+    pub inodes: Option<(u64, u64)>,
 }
 
 /// Metrics that are set from a [`NodeSample`] at each scrape.
@@ -130,12 +135,16 @@ pub(crate) struct NodeGauges {
     drive_online: IntGaugeVec,
     drive_total: IntGaugeVec,
     drive_free: IntGaugeVec,
+    drive_hung: IntGaugeVec,
+    drive_inodes: IntGaugeVec,
+    drive_free_inodes: IntGaugeVec,
     buffers_used: IntGauge,
     buffers: IntGauge,
     peers: IntGaugeVec,
     clock_ahead: IntGaugeVec,
     clock_disputed: IntGauge,
     certificate_valid: IntGauge,
+    s3_certificate_left: IntGaugeVec,
     clock_jumped: IntGaugeVec,
     audit_lines_lost: IntGauge,
     at_risk: IntGaugeVec,
@@ -176,6 +185,13 @@ impl NodeGauges {
             )?,
             drive_total: many("mucura_drive_size_bytes", "Bytes of the drive's file system.", "drive")?,
             drive_free: many("mucura_drive_free_bytes", "Bytes that may still be written.", "drive")?,
+            drive_hung: many(
+                "mucura_drive_hung_state",
+                "1 if the drive's operations neither finish nor fail.",
+                "drive",
+            )?,
+            drive_inodes: many("mucura_drive_size_inodes", "Inodes of the drive's file system.", "drive")?,
+            drive_free_inodes: many("mucura_drive_free_inodes", "Inodes that are still free.", "drive")?,
             buffers_used: one("mucura_buffers_used_bytes", "Bytes of transfer buffers in use.")?,
             buffers: one("mucura_buffers_size_bytes", "Bytes of transfer buffers there are.")?,
             peers: many("mucura_mesh_peers", "Other nodes: known, and connected.", "state")?,
@@ -274,6 +290,12 @@ impl NodeGauges {
                 "Bytes of shards that are still to be rebuilt or moved.",
                 &[],
             )?,
+            s3_certificate_left: define::gauges(
+                registry,
+                "mucura_s3_certificate_left_seconds",
+                "Seconds until the certificate of the S3 endpoint expires; 0 if it has.",
+                &[],
+            )?,
             slow_drives: define::gauges(
                 registry,
                 "mucura_site_slow_drives",
@@ -315,7 +337,14 @@ impl NodeGauges {
                 self.raft_index.with_label_values(&[kind]).set(gauge(index));
             }
         }
-        for gauges in [&self.drive_online, &self.drive_total, &self.drive_free] {
+        for gauges in [
+            &self.drive_online,
+            &self.drive_total,
+            &self.drive_free,
+            &self.drive_hung,
+            &self.drive_inodes,
+            &self.drive_free_inodes,
+        ] {
             gauges.reset();
         }
         for drive in &now.drives {
@@ -323,6 +352,11 @@ impl NodeGauges {
             self.drive_online.with_label_values(&label).set(i64::from(drive.online));
             self.drive_total.with_label_values(&label).set(gauge(drive.total_bytes));
             self.drive_free.with_label_values(&label).set(gauge(drive.free_bytes));
+            self.drive_hung.with_label_values(&label).set(i64::from(drive.hung));
+            if let Some((total, free)) = drive.inodes {
+                self.drive_inodes.with_label_values(&label).set(gauge(total));
+                self.drive_free_inodes.with_label_values(&label).set(gauge(free));
+            }
         }
         self.buffers_used.set(gauge(now.buffers_used_bytes));
         self.buffers.set(gauge(now.buffers_bytes));
@@ -336,6 +370,7 @@ impl NodeGauges {
         self.audit_lines_lost.set(gauge(now.audit_lines_lost));
         self.certificate_valid.set(i64::from(now.certificate_valid));
         for (gauges, count) in [
+            (&self.s3_certificate_left, now.s3_certificate_left_s),
             (&self.clock_jumped, now.site.as_ref().map(|site| u64::from(site.clock_jumped))),
             (&self.metadata_disk, now.metadata_disk.map(|disk| disk.size_bytes)),
             (&self.metadata_free, now.metadata_disk.map(|disk| disk.free_bytes)),

@@ -29,6 +29,8 @@ pub enum SimFault {
     /// Writes that need more space fail with `ENOSPC`, as if the path were a
     /// full volume of its own.
     Full,
+    /// Creating a file fails with `ENOSPC`, although bytes are free.
+    NoInodes,
     /// Syncs. As on Linux, the changes that a failed sync should have written
     /// are still returned by reads, are never written by a later sync, and are
     /// lost at a power cut.
@@ -132,6 +134,17 @@ impl SimDisk {
         Ok(())
     }
 
+    /// Makes every read of this byte of a file fail with `EIO`, as long as the file exists.
+    ///
+    /// # Errors
+    /// `NotFound`: there is no such file.
+    pub fn break_sector(&self, path: &Path, offset: u64) -> io::Result<()> {
+        let mut state = self.state();
+        let inode = state.find(path)?;
+        state.bad_sectors.insert((inode, offset));
+        Ok(())
+    }
+
     /// How many files and directories are in memory, named or not.
     #[cfg(test)]
     pub(super) fn inodes(&self) -> usize {
@@ -166,6 +179,7 @@ impl Disk for SimDisk {
             (OpenMode::Read | OpenMode::ReadWrite, None) => return Err(io::ErrorKind::NotFound.into()),
             (OpenMode::Read | OpenMode::ReadWrite, Some(inode)) => inode,
             (OpenMode::CreateNew | OpenMode::Truncate, None) => self.change(|state| {
+                state.check(path, SimFault::NoInodes)?;
                 let (dir, name) = state.parent_of(path)?;
                 Ok(state.create(dir, name, false))
             })?,
@@ -290,7 +304,8 @@ impl Disk for SimDisk {
             Ok(()) => state.capacity.saturating_sub(state.used),
             Err(_) => 0,
         };
-        Ok(Space { total: state.capacity, free })
+        let inodes = if state.check(path, SimFault::NoInodes).is_ok() { 0 } else { 1000 };
+        Ok(Space::new(state.capacity, free, inodes, 0))
     }
 
     fn boot_id(&self) -> io::Result<String> {
@@ -373,6 +388,10 @@ impl File for SimFile {
         let mut state = self.disk.state();
         state.check_power()?;
         self.check(&state, SimFault::Read)?;
+        let wanted = (self.inode, offset)..(self.inode, offset.saturating_add(bytes.len() as u64));
+        if state.bad_sectors.range(wanted).next().is_some() {
+            return Err(io::Error::from_raw_os_error(5)); // EIO
+        }
         let live = &state.contents(self.inode)?.live;
         let from = position(offset)?.min(live.len());
         let n = bytes.len().min(live.len() - from);

@@ -32,6 +32,7 @@ pub(super) struct State {
     pub(super) handles: BTreeMap<Inode, usize>,
     pub(super) locks: BTreeSet<PathBuf>,
     pub(super) faults: Vec<(PathBuf, SimFault)>,
+    pub(super) bad_sectors: BTreeSet<(Inode, u64)>,
     pub(super) capacity: u64,
     pub(super) used: u64,
     /// Names removed since [`State::sweep`] last ran.
@@ -57,6 +58,7 @@ impl State {
             handles: BTreeMap::new(),
             locks: BTreeSet::new(),
             faults: Vec::new(),
+            bad_sectors: BTreeSet::new(),
             capacity: u64::MAX,
             used: 0,
             removed: 0,
@@ -89,7 +91,7 @@ impl State {
     /// Returns an error if a test injected `fault` on `path` or above it.
     pub(super) fn check(&self, path: &Path, fault: SimFault) -> io::Result<()> {
         if self.faults.iter().any(|(at, what)| *what == fault && path.starts_with(at)) {
-            let code = if fault == SimFault::Full { 28 } else { 5 }; // ENOSPC, EIO
+            let code = if matches!(fault, SimFault::Full | SimFault::NoInodes) { 28 } else { 5 }; // ENOSPC, EIO
             return Err(io::Error::from_raw_os_error(code));
         }
         Ok(())

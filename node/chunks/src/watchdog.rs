@@ -1,0 +1,94 @@
+//! Notices that a drive hangs: its operations neither finish nor fail.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+/// A drive hangs if an operation has been waiting for this long, and none of its direction has finished meanwhile. A
+/// drive that is merely overloaded still finishes some.
+pub const HUNG_AFTER: Duration = Duration::from_secs(4);
+
+/// Reads and writes are watched separately, because a frozen file system still answers reads.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Direction {
+    Read,
+    Write,
+}
+
+#[derive(Clone, Default)]
+pub(crate) struct Watchdog(Arc<Mutex<Operations>>);
+
+#[derive(Default)]
+struct Operations {
+    next: u64,
+    /// When each unfinished operation was submitted.
+    open: BTreeMap<(Direction, u64), Instant>,
+    last_finished: BTreeMap<Direction, Instant>,
+}
+
+/// An unfinished operation. Dropping it without [`Watched::finish`] means that it never reached the disk.
+pub(crate) struct Watched {
+    watchdog: Watchdog,
+    key: (Direction, u64),
+}
+
+impl Watchdog {
+    pub(crate) fn watch(&self, direction: Direction) -> Watched {
+        let mut operations = self.operations();
+        operations.next += 1;
+        let key = (direction, operations.next);
+        operations.open.insert(key, Instant::now());
+        Watched { watchdog: self.clone(), key }
+    }
+
+    pub(crate) fn is_hung(&self) -> bool {
+        let operations = self.operations();
+        let is_old = |at: &Instant| at.elapsed() >= HUNG_AFTER;
+        operations.open.iter().any(|((direction, _), submitted)| {
+            is_old(submitted) && operations.last_finished.get(direction).is_none_or(is_old)
+        })
+    }
+
+    fn operations(&self) -> MutexGuard<'_, Operations> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Watched {
+    pub(crate) fn finish(self) {
+        self.watchdog.operations().last_finished.insert(self.key.0, Instant::now());
+    }
+}
+
+impl Drop for Watched {
+    fn drop(&mut self) {
+        self.watchdog.operations().open.remove(&self.key);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::advance;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_drive_hangs_while_an_operation_waits_and_none_like_it_finishes() {
+        let watchdog = Watchdog::default();
+        advance(HUNG_AFTER).await;
+        assert!(!watchdog.is_hung(), "an idle drive");
+        let stuck = watchdog.watch(Direction::Write);
+        advance(HUNG_AFTER).await;
+        watchdog.watch(Direction::Read).finish();
+        drop(watchdog.watch(Direction::Write));
+        assert!(watchdog.is_hung(), "reads and cancelled writes do not show that writes work");
+        watchdog.watch(Direction::Write).finish();
+        assert!(!watchdog.is_hung(), "an overloaded drive");
+        advance(HUNG_AFTER).await;
+        assert!(watchdog.is_hung());
+        stuck.finish();
+        assert!(!watchdog.is_hung());
+    }
+}
