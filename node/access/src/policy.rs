@@ -32,13 +32,13 @@ mod verdict;
 
 pub use action::{Action, Level};
 pub use context::Context;
-pub use document::{POLICY_LEN_MAX, Policy};
+pub use document::Policy;
 #[cfg(test)]
 pub(crate) use key::ever_set;
 pub use network::Network;
 pub use requester::Requester;
 pub use resource::Resource;
-pub use stored::{names_of_users, users_by_name, with_ids, with_names};
+pub use stored::{for_bucket, names_of_users, users_by_name, with_ids, with_names};
 pub use verdict::{MatchedStatement, PolicyQuestion, PrincipalMatch, Verdict};
 
 #[cfg(test)]

@@ -10,7 +10,7 @@
 
 pub mod attributes;
 pub mod cors;
-mod date;
+pub mod date;
 pub mod encryption;
 mod field;
 pub mod lifecycle;

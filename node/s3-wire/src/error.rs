@@ -22,6 +22,13 @@ pub struct S3Error {
 }
 
 impl S3Error {
+    /// The limit is in the message too, because most clients show nothing else.
+    pub(crate) fn document_too_long(max_len: usize) -> Self {
+        let message = format!("Your request was too big. The limit for this document is {max_len} bytes.");
+        Self::with_message(ErrorCode::MaxMessageLengthExceeded, message)
+            .field("MaxMessageLengthBytes", max_len.to_string())
+    }
+
     /// An error with the default message of its code.
     pub fn new(code: ErrorCode) -> Self {
         Self { code, message: Cow::Borrowed(code.message()), fields: Vec::new() }

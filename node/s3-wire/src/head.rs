@@ -1,6 +1,6 @@
 //! The head of an HTTP request: method, URI and headers. Routing and signatures look at nothing else.
 
-use http::{HeaderMap, Method, Uri};
+use http::{HeaderMap, HeaderName, HeaderValue, Method, Uri};
 
 use crate::error::{ErrorCode, S3Error};
 
@@ -65,6 +65,21 @@ impl<'a> RequestHead<'a> {
     pub fn query(&self) -> &'a str {
         self.uri.query().unwrap_or("")
     }
+}
+
+/// Returns the headers without those that have an empty value; none if there is no such header. Proxies and some SDKs send
+/// an optional header empty instead of leaving it out. The signature must have been verified before.
+pub fn without_empty_headers(headers: &HeaderMap) -> Option<HeaderMap> {
+    let is_dropped = |(name, value): &(&HeaderName, &HeaderValue)| {
+        // Metadata may be empty. Without its source, a copy would become an upload that empties the object.
+        let is_kept = name.as_str().starts_with("x-amz-meta-") || *name == "x-amz-copy-source";
+        value.as_bytes().trim_ascii().is_empty() && !is_kept
+    };
+    let kept = headers
+        .iter()
+        .filter(|header| !is_dropped(header))
+        .map(|(name, value)| (name.clone(), value.clone()));
+    headers.iter().any(|header| is_dropped(&header)).then(|| kept.collect())
 }
 
 #[cfg(test)]

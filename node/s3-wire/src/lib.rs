@@ -43,6 +43,6 @@ mod uri;
 pub mod xml;
 
 pub use error::{ErrorCode, S3Error};
-pub use head::RequestHead;
+pub use head::{RequestHead, without_empty_headers};
 pub use header_text::{to_header_text, to_metadata};
 pub use uri::{Query, encode_listed};

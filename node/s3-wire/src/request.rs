@@ -41,8 +41,8 @@ pub(crate) use refused::refuse_what_we_would_ignore;
 pub(crate) use route::served_sub_resources;
 pub use route::{Route, route};
 pub use settings::{
-    Access, BucketSetting, BucketSettingRequest, ObjectSetting, ObjectSettingRequest, PutBucketSetting,
-    PutObjectSetting, SettingOperation, setting_of,
+    Access, BucketSetting, BucketSettingRequest, ObjectSetting, ObjectSettingRequest, POLICY_LEN_MAX,
+    PutBucketSetting, PutObjectSetting, SettingOperation, policy_too_long, setting_of,
 };
 pub use upload::UploadSettings;
 pub use website::WebsiteHost;

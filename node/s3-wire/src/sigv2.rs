@@ -135,7 +135,7 @@ impl Claim {
         let date = if dated_by == "date" { head.header("date")?.unwrap_or("") } else { "" };
         Ok(Self {
             access_key: access_key.to_owned(),
-            session_token: head.header("x-amz-security-token")?.map(str::to_owned),
+            session_token: head.filled_header("x-amz-security-token")?.map(str::to_owned),
             payload: payload_mode(head)?,
             validity: Validity::Around { unix_ms },
             to_sign: string_to_sign(head, query, &SignedTime::Header { date }, domains)?,

@@ -3,17 +3,15 @@
 use std::collections::BTreeSet;
 
 use mucura_s3_wire::S3Error;
+use mucura_s3_wire::request::{POLICY_LEN_MAX, policy_too_long};
 
 use crate::policy::action::Action;
-use crate::policy::json::{Json, text_member};
+use crate::policy::json::{Json, len_without_layout, text_member};
 use crate::policy::pattern::Variables;
 use crate::policy::refusal::{malformed, missing, not_json};
 use crate::policy::requester::Requester;
 use crate::policy::statement::{Effect, Statement};
 use crate::policy::verdict::{PolicyQuestion, Verdict};
-
-/// The longest policy that a client may send, in bytes.
-pub const POLICY_LEN_MAX: usize = 20 << 10;
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Policy {
@@ -25,9 +23,8 @@ impl Policy {
     ///
     /// Fails like [`Policy::parse`], and if the text is too long. With ids in place of names it may become longer.
     pub fn parse_new(text: &str, bucket: &str) -> Result<Self, S3Error> {
-        if text.len() > POLICY_LEN_MAX {
-            return Err(malformed("Your policy exceeds the maximum allowed document size")
-                .field("MaxSizeAllowed", POLICY_LEN_MAX.to_string()));
+        if len_without_layout(text) > POLICY_LEN_MAX {
+            return Err(policy_too_long());
         }
         Self::parse(text, bucket)
     }

@@ -7,7 +7,18 @@ use std::fmt;
 use mucura_s3_wire::S3Error;
 use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 
-use crate::policy::refusal::{malformed, not_json};
+use crate::policy::refusal::malformed;
+
+/// The bytes of a JSON text without the white space between its tokens.
+pub(super) fn len_without_layout(text: &str) -> usize {
+    let (mut in_string, mut is_escaped) = (false, false);
+    let counts = |byte: &u8| {
+        in_string ^= *byte == b'"' && !is_escaped;
+        is_escaped = *byte == b'\\' && !is_escaped;
+        in_string || !byte.is_ascii_whitespace()
+    };
+    text.bytes().filter(counts).count()
+}
 
 /// A JSON value. Numbers and booleans are stored as text, which is how conditions compare them.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,7 +34,7 @@ pub(super) enum Json {
 impl Json {
     /// Reads a document. `serde_json` limits its depth; the caller must limit its size.
     pub(super) fn parse(text: &str) -> Result<Self, S3Error> {
-        serde_json::from_str(text).map_err(|_| not_json())
+        serde_json::from_str(text).map_err(|error| malformed(format!("Policies must be valid JSON: {error}")))
     }
 
     /// The members of an object; `None` for any other value.

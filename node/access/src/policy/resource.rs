@@ -49,10 +49,7 @@ impl ResourcePattern {
         let syntax = Syntax { wildcards: Wildcards::On, variables };
         let pattern = Pattern::parse(path, syntax).map_err(|_| invalid_resource())?;
         // Policy variables are allowed only in the key, not in the name of the bucket.
-        let head = path.split_once('/').map_or(path, |(head, _)| head);
-        let of_bucket = Pattern::parse(head, Syntax { wildcards: Wildcards::On, variables: Variables::Off })
-            .is_ok_and(|head| head.matches(bucket, &Context::default()));
-        if !of_bucket {
+        if !matches_bucket(path.split_once('/').map_or(path, |(head, _)| head), bucket) {
             return Err(invalid_resource());
         }
         // Only `*` can stand for a slash and more: what else has the length of the bucket's name.
@@ -79,6 +76,18 @@ impl ResourcePattern {
     pub(super) fn matches(&self, path: &str, context: &Context) -> bool {
         self.pattern.matches(path, context)
     }
+}
+
+fn matches_bucket(pattern: &str, bucket: &str) -> bool {
+    Pattern::parse(pattern, Syntax { wildcards: Wildcards::On, variables: Variables::Off })
+        .is_ok_and(|pattern| pattern.matches(bucket, &Context::default()))
+}
+
+/// The ARN with `bucket` in place of the bucket that it names; none if it matches `bucket` as it is.
+pub(super) fn with_bucket(arn: &str, bucket: &str) -> Option<String> {
+    let (service, path) = arn.split_once(":::")?;
+    let (head, key) = path.split_at(path.find('/').unwrap_or(path.len()));
+    (!matches_bucket(head, bucket)).then(|| format!("{service}:::{bucket}{key}"))
 }
 
 #[cfg(test)]

@@ -11,6 +11,7 @@ use mucura_types::UserId;
 use crate::policy::json::Json;
 use crate::policy::reference::{Reference, in_place_of_name};
 use crate::policy::refusal::invalid_principal;
+use crate::policy::resource::with_bucket;
 
 /// The names of users among the principals of a policy that a client sent.
 pub fn names_of_users(text: &str) -> Result<BTreeSet<String>, S3Error> {
@@ -72,6 +73,23 @@ pub fn with_names(stored: &str, names: &BTreeMap<UserId, String>) -> Result<Stri
         }
         Ok(Some(changed))
     })
+}
+
+/// The stored policy with the name that its bucket has at this site. A replicated bucket gets another name where its own
+/// is taken, and the resources in its policy must then name it.
+pub fn for_bucket(stored: &str, bucket: &str) -> Result<String, S3Error> {
+    let mut json = Json::parse(stored)?;
+    let mut is_changed = false;
+    let statements = json.members_named(&["Statement"]).flat_map(Json::one_or_many_mut);
+    let resources = statements.flat_map(|statement| statement.members_named(&["Resource", "NotResource"]));
+    for value in resources.flat_map(Json::one_or_many_mut) {
+        if let Json::Text(arn) = value
+            && let Some(renamed) = with_bucket(arn, bucket)
+        {
+            (*arn, is_changed) = (renamed, true);
+        }
+    }
+    Ok(if is_changed { json.to_string() } else { stored.to_owned() })
 }
 
 fn references(principal: &str) -> Result<Vec<Reference<'_>>, S3Error> {
@@ -189,6 +207,22 @@ mod tests {
             let stored = stored(principal).unwrap();
             assert_eq!(stored, policy(principal));
             assert_eq!(with_names(&stored, &BTreeMap::new()).unwrap(), stored);
+        }
+    }
+
+    #[test]
+    fn the_policy_of_a_renamed_copy_names_that_copy() {
+        let stored = policy(r#""*""#);
+        assert_eq!(for_bucket(&stored, "photos").unwrap(), stored);
+        for (arn, expected) in [
+            ("photos", "photos--7"),
+            ("photos/photos/*", "photos--7/photos/*"),
+            ("photo?/a", "photos--7/a"),
+            ("pho*", "pho*"),
+            ("*tos*", "*tos*"),
+        ] {
+            let renamed = for_bucket(&stored.replace("photos/*", arn), "photos--7").unwrap();
+            assert!(renamed.contains(&format!(r#""arn:aws:s3:::{expected}""#)), "{renamed}");
         }
     }
 

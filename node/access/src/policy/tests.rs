@@ -3,6 +3,8 @@
 use mucura_types::UserId;
 use proptest::prelude::*;
 
+use mucura_s3_wire::request::POLICY_LEN_MAX;
+
 use super::*;
 
 const ANN: Requester<'_> = Requester::User { id: UserId(0xaa), name: "ann" };
@@ -97,8 +99,7 @@ fn what_is_no_policy_is_refused_in_the_words_of_aws() {
     for (text, message) in [
         (String::new(), json),
         ("[]".into(), json),
-        ("{".into(), json),
-        ("{\"Statement\": 1, \"Statement\": 2}".into(), json),
+        ("{\n".into(), "Policies must be valid JSON: EOF while parsing an object at line 2 column 0"),
         ("{}".into(), "Missing required field Statement"),
         (r#"{"Statement": []}"#.into(), "Statement is empty!"),
         (r#"{"Statement": "x"}"#.into(), "Statement must be an object"),
@@ -127,13 +128,18 @@ fn what_is_no_policy_is_refused_in_the_words_of_aws() {
             ),
             "Statement IDs (SID) in a single policy must be unique",
         ),
-        (
-            format!("{}{}", one("Allow", READ), " ".repeat(POLICY_LEN_MAX)),
-            "Your policy exceeds the maximum allowed document size",
-        ),
     ] {
         assert_eq!(refusal(&text), message, "{text}");
     }
+    assert!(refusal(r#"{"Statement": 1, "Statement": 2}"#).starts_with("Policies must be valid JSON: "));
+}
+
+#[test]
+fn the_size_of_a_policy_is_measured_without_its_layout() {
+    let spaces = " ".repeat(POLICY_LEN_MAX);
+    assert!(Policy::parse_new(&format!("{}{spaces}", one("Allow", READ)), "photos").is_ok());
+    let message = refusal(&one("Allow", &READ.replace("photos/*", &format!("photos/{spaces}"))));
+    assert!(message.starts_with("Your policy exceeds the maximum") && message.contains("20480"), "{message}");
 }
 
 #[test]

@@ -5,7 +5,7 @@ use time::{Date, OffsetDateTime, PrimitiveDateTime};
 
 /// Reads a date such as `2026-11-22` or `2026-11-22T15:00:00Z` as milliseconds since 1970. The time may have
 /// a fraction of a second and an offset from UTC; without an offset it is UTC.
-pub(super) fn parse_iso8601(text: &str) -> Option<u64> {
+pub fn parse_iso8601(text: &str) -> Option<u64> {
     // The library also reads dates without dashes, which S3 does not have.
     if text.as_bytes().get(4) != Some(&b'-') {
         return None;

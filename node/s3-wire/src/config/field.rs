@@ -11,7 +11,7 @@ use crate::xml::reader::{Element, malformed, parse};
 
 /// How many times longer a document may become when we write it: at worst we escape each of its characters,
 /// and the client escaped none.
-const GROWTH_MAX: usize = 8;
+pub(super) const GROWTH_MAX: usize = 8;
 
 /// Reads a document whose root element is `root`. `max_len` is the longest body that a client may send;
 /// documents that we wrote ourselves may be longer by the factor [`GROWTH_MAX`].
@@ -84,5 +84,9 @@ pub(super) fn invalid_request(message: impl Into<Cow<'static, str>>) -> S3Error 
 /// `NotImplemented`, for an element with a setting that we do not have: if it were ignored, the client would
 /// believe that the setting is in force.
 pub(super) fn not_implemented(element: &str) -> S3Error {
-    S3Error::new(ErrorCode::NotImplemented).field("Element", element)
+    S3Error::with_message(
+        ErrorCode::NotImplemented,
+        format!("This use of the element {element} is not implemented."),
+    )
+    .field("Element", element)
 }

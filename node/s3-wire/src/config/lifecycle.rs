@@ -12,6 +12,7 @@ mod due;
 mod evaluate;
 mod filter;
 mod rule;
+mod stored;
 
 pub use due::DayLength;
 pub use evaluate::{LifecycleAction, PlannedAction, UploadFacts, VersionFacts, VersionStanding};
@@ -19,16 +20,22 @@ pub use filter::{Filter, FilterForm};
 pub use rule::{
     Expiration, LifecycleRule, NoncurrentExpiration, NoncurrentTransition, RuleStatus, Transition, When,
 };
+pub use stored::{MINIMUM_SIZE_HEADER, MinimumSize, StoredLifecycle};
 
 use std::collections::BTreeSet;
 
-use crate::config::field::{document, invalid_request};
+use crate::config::field::{GROWTH_MAX, invalid_request};
 use crate::error::{ErrorCode, S3Error};
 use crate::xml::XmlWriter;
-use crate::xml::reader::malformed;
+use crate::xml::reader::{ListLimit, malformed, parse_list};
 
 const ROOT: &str = "LifecycleConfiguration";
 const RULES_MAX: usize = 1_000;
+const RULES: ListLimit = ListLimit {
+    name: "Rule",
+    max: RULES_MAX,
+    error: || invalid_request("The number of lifecycle rules should not exceed allowed limit of 1000 rules."),
+};
 
 /// The lifecycle rules of a bucket, 1 to 1,000. All that match an object apply, not only the first.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -44,15 +51,10 @@ impl LifecycleConfiguration {
     ///
     /// This does not check whether the storage classes exist; see [`Self::check_storage_classes`].
     pub fn parse(body: &[u8]) -> Result<Self, S3Error> {
-        let root = document(body, Self::LEN_MAX, ROOT)?;
+        let root = parse_list(body, Self::LEN_MAX * GROWTH_MAX, ROOT, Some(&RULES))?;
         let rules = root.elements()?;
         if rules.is_empty() || rules.iter().any(|child| child.name != "Rule") {
             return Err(malformed());
-        }
-        if rules.len() > RULES_MAX {
-            return Err(invalid_request(
-                "The number of lifecycle rules should not exceed allowed limit of 1000 rules.",
-            ));
         }
         let rules = rules.iter().map(LifecycleRule::parse).collect::<Result<Vec<_>, S3Error>>()?;
         check::check_ids(&rules)?;

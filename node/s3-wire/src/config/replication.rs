@@ -96,7 +96,7 @@ fn parse_rule(rule: &Element) -> Result<ReplicationRule, S3Error> {
         match child.name.as_str() {
             "ID" => set(&mut id, text(child)?)?,
             "Priority" => set(&mut priority, number(child)?)?,
-            // A site without a rule removes its copy, so a rule cannot rest.
+            // A copy is either replicated or detached, so a rule cannot be paused.
             "Status" if !parse_status(child)? => return Err(not_implemented("Status")),
             "Status" => set(&mut status, ())?,
             "Prefix" => whole_bucket(child)?,
@@ -138,6 +138,8 @@ fn parse_destination(destination: &Element) -> Result<String, S3Error> {
             "Bucket" => set(&mut bucket, text(child)?)?,
             // Accounts are the same at all linked sites.
             "Account" => {}
+            // A replica has the class of its original. Tools send this value when their user has chosen none.
+            "StorageClass" if child.leaf()?.trim() == "STANDARD" => {}
             other => return Err(not_implemented(other)),
         }
     }

@@ -11,6 +11,8 @@ use crate::xml::reader::{Element, malformed};
 const ROOT: &str = "Tagging";
 const KEY_CHARS_MAX: usize = 128;
 const VALUE_CHARS_MAX: usize = 256;
+const OBJECT_TAGS_MAX: usize = 10;
+const BUCKET_TAGS_MAX: usize = 50;
 
 /// What the tags belong to, which decides how many there may be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,8 +26,8 @@ pub enum Tagged {
 impl Tagged {
     pub fn max_tags(self) -> usize {
         match self {
-            Self::Object => 10,
-            Self::Bucket => 50,
+            Self::Object => OBJECT_TAGS_MAX,
+            Self::Bucket => BUCKET_TAGS_MAX,
         }
     }
 

@@ -66,8 +66,7 @@ impl RequestBody {
             None => 0,
         };
         if usize::try_from(len).map_or(true, |len| len > max_len) {
-            return Err(S3Error::new(ErrorCode::MaxMessageLengthExceeded)
-                .field("MaxMessageLengthBytes", max_len.to_string()));
+            return Err(S3Error::document_too_long(max_len));
         }
         Ok(body.with_len(BodyLen::Exactly(len)))
     }

@@ -25,6 +25,10 @@ const REFUSED: &[&str] = &[
 
 const REFUSED_PREFIXES: &[&str] = &["x-amz-rename-source-"];
 
+/// Any other header with this prefix asks for a protection that the object would not get, such as an event hold.
+const LOCK_PREFIX: &str = "x-amz-object-lock-";
+const KNOWN_LOCK_HEADERS: &[&str] = &["mode", "retain-until-date", "legal-hold"];
+
 /// Conditions on the object that is there.
 const CONDITIONS: &[&str] = &["if-match", "if-none-match", "if-modified-since", "if-unmodified-since"];
 
@@ -32,7 +36,12 @@ const CONDITIONS: &[&str] = &["if-match", "if-none-match", "if-modified-since", 
 pub(crate) fn refuse_what_we_would_ignore(head: &RequestHead<'_>) -> Result<(), S3Error> {
     for name in head.headers.keys() {
         let name = name.as_str();
-        if REFUSED.contains(&name) || REFUSED_PREFIXES.iter().any(|prefix| name.starts_with(prefix)) {
+        let is_unknown_lock =
+            name.strip_prefix(LOCK_PREFIX).is_some_and(|rest| !KNOWN_LOCK_HEADERS.contains(&rest));
+        if is_unknown_lock
+            || REFUSED.contains(&name)
+            || REFUSED_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
+        {
             return Err(S3Error::header_not_implemented(name));
         }
     }

@@ -2,13 +2,25 @@
 
 use crate::acl::AclRequest;
 use crate::checksum::BodyChecksum;
+use crate::config::lifecycle::{LifecycleConfiguration, MINIMUM_SIZE_HEADER, MinimumSize};
 use crate::error::{ErrorCode, S3Error};
 use crate::request::name::OperationName::{self, *};
 use crate::request::{RequestBody, Target};
 use crate::sigv4::PayloadMode;
 
-/// The longest document of any setting, in bytes: a lifecycle configuration with a thousand rules.
+/// The longest document of a setting other than the lifecycle rules and the policy, in bytes.
 const DOCUMENT_LEN_MAX: usize = 256 << 10;
+/// The longest policy, in bytes. As at AWS, white space outside of strings does not count.
+pub const POLICY_LEN_MAX: usize = 20 << 10;
+/// The longest policy with its white space, in bytes.
+const POLICY_BODY_LEN_MAX: usize = 200 << 10;
+
+/// The error for a policy beyond [`POLICY_LEN_MAX`].
+pub fn policy_too_long() -> S3Error {
+    let message = format!("Your policy exceeds the maximum allowed document size of {POLICY_LEN_MAX} bytes");
+    S3Error::with_message(ErrorCode::MalformedPolicy, message)
+        .field("MaxSizeAllowed", POLICY_LEN_MAX.to_string())
+}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BucketSetting {
@@ -66,6 +78,8 @@ pub struct PutBucketSetting {
     pub setting: BucketSetting,
     /// The access control list that the headers set; [`AclRequest::None`] for every other setting.
     pub acl: AclRequest,
+    /// Only with lifecycle rules.
+    pub minimum_size: Option<MinimumSize>,
     /// The body with the setting's document. It may be empty.
     pub body: RequestBody,
 }
@@ -97,11 +111,23 @@ impl PutBucketSetting {
             BucketSetting::Acl => AclRequest::from_headers(head.headers)?,
             _ => AclRequest::None,
         };
-        let body = document(&target)?;
+        let body = match setting {
+            BucketSetting::Lifecycle => document(&target, LifecycleConfiguration::LEN_MAX)?,
+            BucketSetting::Policy => {
+                document(&target, POLICY_BODY_LEN_MAX).map_err(|error| match error.code {
+                    ErrorCode::MaxMessageLengthExceeded => policy_too_long(),
+                    _ => error,
+                })?
+            }
+            _ => document(&target, DOCUMENT_LEN_MAX)?,
+        };
+        let minimum_size =
+            head.filled_header(MINIMUM_SIZE_HEADER)?.filter(|_| setting == BucketSetting::Lifecycle);
+        let minimum_size = minimum_size.map(MinimumSize::parse).transpose()?;
         if matches!(setting, BucketSetting::ObjectLock | BucketSetting::Lifecycle) {
             require_digest(&body)?;
         }
-        Ok(Self { acl, body, bucket: target.bucket, setting })
+        Ok(Self { acl, minimum_size, body, bucket: target.bucket, setting })
     }
 }
 
@@ -118,7 +144,7 @@ impl PutObjectSetting {
             ObjectSetting::Acl => AclRequest::from_headers(target.head.headers)?,
             _ => AclRequest::None,
         };
-        let body = document(&target)?;
+        let body = document(&target, DOCUMENT_LEN_MAX)?;
         if matches!(setting, ObjectSetting::Retention | ObjectSetting::LegalHold) {
             require_digest(&body)?;
         }
@@ -131,8 +157,8 @@ impl PutObjectSetting {
     }
 }
 
-fn document(target: &Target<'_>) -> Result<RequestBody, S3Error> {
-    RequestBody::of_document(target, BodyChecksum::from_head(target.head)?, DOCUMENT_LEN_MAX)
+fn document(target: &Target<'_>, max_len: usize) -> Result<RequestBody, S3Error> {
+    RequestBody::of_document(target, BodyChecksum::from_head(target.head)?, max_len)
 }
 
 /// Fails with `InvalidRequest` if nothing tells whether a document arrives as it was sent. A year that was damaged on its way

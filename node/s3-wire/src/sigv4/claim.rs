@@ -125,7 +125,7 @@ impl Claim {
         Ok(Self {
             signature: parse_signature(signature, &access_key, &to_sign)?,
             access_key,
-            session_token: head.header("x-amz-security-token")?.map(str::to_owned),
+            session_token: head.filled_header("x-amz-security-token")?.map(str::to_owned),
             payload: PayloadMode::parse(payload)?,
             place,
             signed_at_ms,
@@ -187,7 +187,7 @@ impl Claim {
         };
         let canonical = canonical_request(head, &signed_headers, payload)?;
         let to_sign = string_to_sign(date, &scope, &canonical);
-        let header_token = head.header("x-amz-security-token")?;
+        let header_token = head.filled_header("x-amz-security-token")?;
         Ok(Self {
             signature: parse_signature(signature, &access_key, &to_sign)?,
             access_key,

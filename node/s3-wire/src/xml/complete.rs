@@ -7,9 +7,19 @@ use crate::conditions::strip_etag;
 use crate::error::{ErrorCode, S3Error};
 use crate::request::parse_part_number;
 use crate::xml::COMPLETE_LEN_MAX;
-use crate::xml::reader::{Element, malformed, parse};
+use crate::xml::reader::{Element, ListLimit, malformed, parse_list};
 
 const PARTS_MAX: usize = 10_000;
+const PARTS: ListLimit = ListLimit {
+    name: "Part",
+    max: PARTS_MAX,
+    error: || {
+        S3Error::with_message(
+            ErrorCode::MalformedXml,
+            format!("An upload may have at most {PARTS_MAX} parts."),
+        )
+    },
+};
 
 /// One part of the list.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,10 +38,10 @@ pub struct CompletedPart {
 /// Fails with `InvalidPartOrder` if the numbers do not ascend, with `InvalidArgument` for a number out of
 /// range, with `InvalidPart` for a malformed checksum, and with `MalformedXML` for everything else.
 pub fn parse_complete(body: &[u8]) -> Result<Vec<CompletedPart>, S3Error> {
-    let root = parse(body, COMPLETE_LEN_MAX, "CompleteMultipartUpload")?;
+    let root = parse_list(body, COMPLETE_LEN_MAX, "CompleteMultipartUpload", Some(&PARTS))?;
     let mut parts: Vec<CompletedPart> = Vec::new();
     for child in &root.children {
-        if child.name != "Part" || parts.len() == PARTS_MAX {
+        if child.name != "Part" {
             return Err(malformed());
         }
         let part = parse_part(child)?;

@@ -4,10 +4,20 @@ use crate::conditions::strip_etag;
 use crate::error::{ErrorCode, S3Error};
 use crate::xml::DELETE_LEN_MAX;
 use crate::xml::escape::XmlWriter;
-use crate::xml::reader::{Element, malformed, parse};
+use crate::xml::reader::{Element, ListLimit, malformed, parse_list};
 
 /// The most keys of one request.
 const KEYS_MAX: usize = 1_000;
+const KEYS: ListLimit = ListLimit {
+    name: "Object",
+    max: KEYS_MAX,
+    error: || {
+        S3Error::with_message(
+            ErrorCode::MalformedXml,
+            format!("A request may delete at most {KEYS_MAX} keys."),
+        )
+    },
+};
 
 /// The body of a `DeleteObjects`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,12 +45,12 @@ pub struct DeleteKey {
 /// Fails with `MalformedXML` for no key or more than 1,000, and with `NotImplemented` for conditions other
 /// than the entity tag.
 pub fn parse_delete(body: &[u8]) -> Result<DeleteRequest, S3Error> {
-    let root = parse(body, DELETE_LEN_MAX, "Delete")?;
+    let root = parse_list(body, DELETE_LEN_MAX, "Delete", Some(&KEYS))?;
     let mut request = DeleteRequest { quiet: false, keys: Vec::new() };
     for child in &root.children {
         match child.name.as_str() {
             "Quiet" => request.quiet = parse_bool(child.leaf()?)?,
-            "Object" if request.keys.len() < KEYS_MAX => request.keys.push(parse_object(child)?),
+            "Object" => request.keys.push(parse_object(child)?),
             _ => return Err(malformed()),
         }
     }

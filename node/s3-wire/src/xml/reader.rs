@@ -44,22 +44,50 @@ pub(crate) fn malformed() -> S3Error {
 /// is not well-formed, is nested too deep, has too many elements, or has a document type, an entity of its
 /// own, or a processing instruction.
 pub(crate) fn parse(body: &[u8], max_len: usize, root: &str) -> Result<Element, S3Error> {
+    parse_list(body, max_len, root, None)
+}
+
+/// The most children of one name that the root may have, and the error for more.
+pub(crate) struct ListLimit {
+    pub(crate) name: &'static str,
+    pub(crate) max: usize,
+    pub(crate) error: fn() -> S3Error,
+}
+
+/// Like [`parse`], but stops at the first child beyond the `limit`.
+pub(crate) fn parse_list(
+    body: &[u8],
+    max_len: usize,
+    root: &str,
+    limit: Option<&ListLimit>,
+) -> Result<Element, S3Error> {
     if body.len() > max_len {
-        return Err(S3Error::new(ErrorCode::MaxMessageLengthExceeded)
-            .field("MaxMessageLengthBytes", max_len.to_string()));
+        return Err(S3Error::document_too_long(max_len));
     }
     let text = std::str::from_utf8(body).map_err(|_| malformed())?;
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     let mut reader = Reader::from_str(text);
     let mut open: Vec<Element> = Vec::new();
     let mut done: Option<Element> = None;
-    let mut count = 0;
+    let (mut count, mut items) = (0, 0);
     loop {
         let event = reader.read_event().map_err(|_| malformed())?;
-        if let Event::Start(_) | Event::Empty(_) = event {
+        if let Event::Start(start) | Event::Empty(start) = &event {
             count += 1;
-            if done.is_some() || open.len() == DEPTH_MAX || count > ELEMENTS_MAX {
+            if done.is_some() || open.len() == DEPTH_MAX {
                 return Err(malformed());
+            }
+            if count > ELEMENTS_MAX {
+                let message = format!("The XML you provided has more than {ELEMENTS_MAX} elements.");
+                return Err(S3Error::with_message(ErrorCode::MalformedXml, message));
+            }
+            if let Some(limit) =
+                limit.filter(|limit| open.len() == 1 && start.local_name().into_inner() == limit.name)
+            {
+                items += 1;
+                if items > limit.max {
+                    return Err((limit.error)());
+                }
             }
         }
         match event {
