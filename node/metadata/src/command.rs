@@ -4,6 +4,7 @@
 //! format version. `docs/formats/metadata.md` explains how to add one.
 
 mod buckets;
+mod copies;
 mod declaration;
 mod events;
 mod maintenance;
@@ -26,6 +27,7 @@ use serde::de::{Error as _, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 
 pub use buckets::*;
+pub use copies::*;
 pub(crate) use declaration::Execution;
 pub use declaration::{Returning, TypedCommand};
 pub use events::*;
@@ -59,6 +61,7 @@ domains! {
         Peer(PeerCommand),
         Replication(ReplicationCommand),
         Rebuild(RebuildCommand),
+        Copy(CopyCommand),
     }
 }
 

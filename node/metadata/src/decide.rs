@@ -3,11 +3,13 @@
 
 pub(crate) mod bucket;
 pub(crate) mod chunk;
+pub(crate) mod copies;
 pub(crate) mod directory;
 pub(crate) mod event_queue;
 pub(crate) mod exchange;
 pub(crate) mod feed;
 pub(crate) mod garbage;
+pub(crate) mod losses;
 pub(crate) mod merger;
 pub(crate) mod missing;
 pub(crate) mod notification;

@@ -1,6 +1,7 @@
 //! The keys of all rows. A table byte comes first; numbers are big-endian, so
 //! that bytes sort as values do. Table byte 0 belongs to the log itself.
 
+mod copies;
 mod exchange;
 
 use mucura_types::{
@@ -10,6 +11,10 @@ use mucura_types::{
 use crate::changes::NotedKey;
 use crate::record::{BucketDocument, EventTarget, FoundObject, FoundWhat, GarbageClass};
 
+pub(crate) use copies::{
+    ALL_INCOMING_BUCKETS, ALL_LOSSES, ALL_LOST_VERSIONS, copy_note, copy_notes_of, incoming_bucket, loss,
+    lost_version, lost_versions_of, replication_document,
+};
 pub(crate) use exchange::{
     acknowledged, change, early_removal, early_removals_of, exchange, exchange_of, followed_directory,
     invitation, missing_bodies_of, missing_body, missing_sum, parse_change, parse_early_removal,
@@ -40,6 +45,7 @@ const INVITATION: u8 = 0x0b;
 const EXCHANGE: u8 = 0x0c;
 const RETURN_REPORT: u8 = 0x0d;
 const FOUND_OBJECT: u8 = 0x0e;
+const LOSS: u8 = 0x0f;
 const NODE: u8 = 0x10;
 const DRIVE: u8 = 0x11;
 const TABLE: u8 = 0x12;
@@ -56,6 +62,9 @@ const BUCKET_OF_USER: u8 = 0x31;
 const BUCKET_ID: u8 = 0x32;
 pub(crate) const BUCKET_DOCUMENT: u8 = 0x33;
 const NOTIFICATION_RULE: u8 = 0x34;
+const INCOMING_BUCKET: u8 = 0x37;
+const COPY_NOTE: u8 = 0x38;
+const REPLICATION_DOCUMENT: u8 = 0x39;
 pub(crate) const CURRENT_VERSION: u8 = 0x40;
 const UPLOAD: u8 = 0x41;
 const PART: u8 = 0x42;
@@ -66,6 +75,7 @@ const CONFLICT: u8 = 0x46;
 const MISSING_BODY: u8 = 0x47;
 const MISSING_SUM: u8 = 0x48;
 const TRASH: u8 = 0x49;
+const LOST_VERSION: u8 = 0x4a;
 const CHUNK: u8 = 0x50;
 const CHUNK_AT_RISK: u8 = 0x51;
 const GARBAGE: u8 = 0x60;

@@ -36,40 +36,44 @@ pub use batch::{Batch, Envelope, SEQUENCE_WINDOW};
 pub use codec::{DecodeError, Record, Version, decode, encode, encode_single_version};
 pub use command::*;
 pub use decide::chunk::MOVED_CHUNKS_MAX;
+pub use decide::copies::REPLICATION_DOCUMENT_BYTES_MAX;
 pub use decide::merger::COMPARED_VERSIONS_MAX;
 pub use execute::{ExecuteError, Executed, WriteSet, execute};
 pub use format_version::{FIRST_LEVEL, LEVEL};
 pub use keys::is_about_site;
 pub use query::{
-    COUNTED_CHANGES_MAX, ConflictVersion, Entry, EntryKind, Lag, ListPage, ListQuery, ListedObject,
-    ListedPart, ListedUpload, ListedVersion, PartPage, PartPlace, UploadPage, UploadQuery, VersionPage,
-    VersionQuery, acknowledged, all_trash, bucket, bucket_by_id, bucket_by_id_is_empty, bucket_document,
-    bucket_name, buckets_from, buckets_of, changes_after, chunk, chunk_at, chunks_at_risk, chunks_from,
-    chunks_of_write, completed_upload, conflicts, current_version, directory_after, directory_of,
-    directory_page, drives, entries, events, exchange, first_untaken, followed_directory, format_version,
-    found_objects, garbage, garbage_of_write, has_objects, hiding_markers, is_handed_over, is_incomplete,
-    is_invited, is_shared, keys_of_user, lag, last_directory_change, last_removed, last_start, list_objects,
-    list_parts, list_uploads, list_versions, lost_sites, maintenance, missing_bodies, missing_body,
-    missing_bytes, newest_version, node, node_labels, nodes, notification_rules, overlong_feeds, page, part,
-    parts_of_upload, parts_within, paused_works, peers, places, progress, queue, queues, rebuild, recovery,
-    refusal_of_write, removed_nodes, return_reports, scope, session, sessions, settings, shared_keys,
+    COPY_NOTES_MAX, COUNTED_CHANGES_MAX, ConflictVersion, Entry, EntryKind, Lag, ListPage, ListQuery,
+    ListedObject, ListedPart, ListedUpload, ListedVersion, PartPage, PartPlace, Recipient, ReplacedVersion,
+    UploadPage, UploadQuery, VersionPage, VersionQuery, acknowledged, all_trash, bucket, bucket_by_id,
+    bucket_by_id_is_empty, bucket_document, bucket_name, buckets_from, buckets_of, changes_after, chunk,
+    chunk_at, chunks_at_risk, chunks_from, chunks_of_write, completed_upload, conflicts, copy_note,
+    copy_notes_for, copy_notes_from, current_version, directory_after, directory_of, directory_page, drives,
+    entries, events, exchange, first_untaken, followed_directory, format_version, found_objects, garbage,
+    garbage_of_write, has_objects, hiding_markers, incoming_buckets, is_accepted_by, is_handed_over,
+    is_incomplete, is_invited, is_shared, keys_of_user, lag, last_directory_change, last_removed, last_start,
+    list_objects, list_parts, list_uploads, list_versions, losses, lost_sites, lost_versions, maintenance,
+    missing_bodies, missing_body, missing_bytes, newest_version, node, node_labels, nodes,
+    notification_rules, overlong_feeds, page, part, parts_of_upload, parts_within, paused_works, peers,
+    places, progress, queue, queues, rebuild, recallable_versions, recovery, refusal_of_write, removed_nodes,
+    replaced_versions, replication_document, return_reports, scope, session, sessions, settings, shared_keys,
     shared_with, shortened, site, site_clock, table, tables, target_users, upload, user, user_by_key,
     user_by_name, users, version, version_at, version_modified, versions_from, visit_versions, was_set_back,
     webhook, webhooks, whole_through,
 };
 pub use record::{
-    AccessKeyRecord, Acknowledged, Acl, Attributes, Body, Brake, BucketDocument, BucketRecord, Checksum,
-    ChecksumAlgorithm, ChecksumKind, ChecksumType, ChunkRecord, ComparisonRecord, CompletedRecord,
-    DefaultRetention, DirectoryItem, DriveRecord, ETag, Encryption, EncryptionMethod, Event, EventRecord,
-    EventTarget, ExchangeRecord, Exchanged, FollowedDirectory, FoundObject, FoundShards, FoundWhat, Garbage,
-    GarbageClass, GarbageItem, Grant, Grantee, Lock, MergeState, MissingBody, MissingBytes, NamedBucket,
-    NewSiteKey, NodeLabel, NodeLabels, NodeRecord, NotAVersionId, NotificationRule, ObjectAction,
-    ObjectEvent, ObjectLock, Origin, OriginKind, OtherUsers, Ownership, PartRecord, PeerRecord, Permission,
-    PublicAccessBlock, QueueRecord, RebuildRecord, RecoveryRecord, Replication, RequestIds, Retention,
-    RetentionMode, RetentionPeriod, ReturnReport, RootKeyRecord, Scope, ScopeRecord, Seal, Seen, SentItem,
-    SentVersion, SessionRecord, ShardException, SharedKeysRecord, SiteRecord, Software, TargetUsers,
-    TrashPlace, TrashedVersion, UploadRecord, UserRecord, VersionId, VersionPlace, VersionRecord,
-    VersionSummary, Versioning, VotePreference, WebhookRecord, WritingSites,
+    APPROVE_INCOMING, AccessKeyRecord, Acknowledged, Acl, Admission, Attributes, Body, Brake, BucketDocument,
+    BucketRecord, Checksum, ChecksumAlgorithm, ChecksumKind, ChecksumType, ChunkRecord, ComparisonRecord,
+    CompletedRecord, CopyNote, DefaultRetention, DirectoryItem, DriveRecord, ETag, Encryption,
+    EncryptionMethod, Event, EventRecord, EventTarget, ExchangeRecord, Exchanged, FollowedDirectory,
+    FoundObject, FoundShards, FoundWhat, Garbage, GarbageClass, GarbageItem, Grant, Grantee, IncomingBucket,
+    Lock, Loss, LossRecord, LostVersion, MergeState, MissingBody, MissingBytes, NamedBucket, NewSiteKey,
+    NodeLabel, NodeLabels, NodeRecord, NotAVersionId, NotificationRule, ObjectAction, ObjectEvent,
+    ObjectLock, Origin, OriginKind, OtherUsers, Ownership, PartRecord, PeerRecord, Permission,
+    PublicAccessBlock, QueueRecord, RebuildRecord, RecoveryRecord, Replication, ReplicationDocument,
+    RequestIds, Retention, RetentionMode, RetentionPeriod, ReturnReport, RootKeyRecord, Scope, ScopeRecord,
+    Seal, Seen, SentItem, SentVersion, SessionRecord, ShardException, SharedKeysRecord, SiteRecord, Software,
+    TargetUsers, TrashPlace, TrashedVersion, UploadRecord, UserRecord, VersionId, VersionPlace,
+    VersionRecord, VersionSummary, Versioning, VotePreference, WebhookRecord, WritingSites,
 };
 pub use reply::{MalformedCommand, Outcome, Rejection, Reply};
 pub use reply_type::{

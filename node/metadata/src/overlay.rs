@@ -31,6 +31,11 @@ impl<'a> Overlay<'a> {
         Overlay::new(self, self.format_version)
     }
 
+    /// The format version of the site. A released command may have a new effect only from a new format version on.
+    pub(crate) fn format_version(&self) -> u32 {
+        self.format_version
+    }
+
     /// Writes a record, in the newest version that the site's format version allows.
     pub(crate) fn put<R: Record>(&self, key: impl Into<Bytes>, record: &R) {
         self.put_opaque(key, encode(record, self.format_version).into());

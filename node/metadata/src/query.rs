@@ -1,10 +1,12 @@
 //! Reads records from the rows of a view, for other crates and for `decide`.
 
 mod chunks;
+mod copies;
 mod directory;
 mod entries;
 mod lag;
 mod listing;
+mod losses;
 mod notification;
 mod rebuild;
 mod recovery;
@@ -32,13 +34,19 @@ use crate::view::View;
 use version_rows::each_version;
 
 pub use chunks::{chunk, chunk_at, chunks_at_risk, chunks_from, chunks_of_write, garbage, garbage_of_write};
+pub use copies::{
+    COPY_NOTES_MAX, copy_note, copy_notes_for, copy_notes_from, incoming_buckets, is_accepted_by,
+    replication_document,
+};
+pub(crate) use copies::{accepting_sites, incoming_bucket};
 pub use directory::{
-    directory_after, directory_of, directory_page, followed_directory, last_directory_change,
+    Recipient, directory_after, directory_of, directory_page, followed_directory, last_directory_change,
 };
 pub(crate) use directory::{directory_changed_since, items_from};
 pub use entries::{Entry, EntryKind, entries};
 pub use lag::{COUNTED_CHANGES_MAX, Lag, exchange, first_untaken, lag, missing_bytes, return_reports};
 pub use listing::{ListPage, ListQuery, ListedObject, list_objects};
+pub use losses::{losses, lost_versions, recallable_versions};
 pub(crate) use notification::{count_queues_of, waiting_of_bucket};
 pub use notification::{events, notification_rules, queue, queues, target_users, webhook, webhooks};
 pub use rebuild::{found_objects, rebuild};
@@ -58,7 +66,7 @@ pub use topology::{
     drives, format_version, maintenance, node, node_labels, nodes, removed_nodes, session, sessions,
     shared_keys, site, table, tables,
 };
-pub use trash::{all_trash, hiding_markers, last_removed};
+pub use trash::{ReplacedVersion, all_trash, hiding_markers, last_removed, replaced_versions};
 pub(crate) use trash::{trash, trashed, trashed_at};
 pub use uploads::{
     ListedPart, ListedUpload, PartPage, PartPlace, UploadPage, UploadQuery, completed_upload, list_parts,

@@ -3,11 +3,13 @@
 mod bucket;
 mod change;
 mod chunk;
+mod copies;
 mod encryption;
 mod etag;
 mod exchange;
 mod garbage;
 mod lock;
+mod losses;
 mod notification;
 mod object;
 mod rebuild;
@@ -23,11 +25,13 @@ pub use bucket::{BucketDocument, BucketRecord, ObjectLock, Versioning};
 pub(crate) use change::{ChangeRecord, TouchedKey};
 pub use change::{DirectoryItem, FollowedDirectory, NamedBucket, ObjectAction, Scope, SentItem};
 pub use chunk::{ChunkRecord, ShardException};
+pub use copies::{APPROVE_INCOMING, Admission, CopyNote, IncomingBucket, ReplicationDocument};
 pub use encryption::{Encryption, EncryptionMethod, Seal};
 pub use etag::ETag;
 pub use exchange::{Brake, ExchangeRecord, Exchanged, MissingBytes, RecoveryRecord, ReturnReport};
 pub use garbage::{Garbage, GarbageClass, GarbageItem};
 pub use lock::Lock;
+pub use losses::{Loss, LossRecord, LostVersion};
 pub use mucura_types::{
     Acl, ChecksumAlgorithm, ChecksumType, DefaultRetention, Grant, Grantee, ObjectEvent, Ownership,
     Permission, PublicAccessBlock, Retention, RetentionMode, RetentionPeriod,

@@ -237,7 +237,7 @@ pub enum Rejection {
     #[error("the versions of the bucket are still being removed")]
     BucketLeaves,
     /// It may be a mistake, so an operator has to look.
-    #[error("other sites have emptied {emptied} keys within ten minutes")]
+    #[error("other sites have deleted or overwritten {emptied} keys within ten minutes")]
     TooManyDeletions { emptied: u64 },
     /// The changes may be allowed by settings that this site does not have yet.
     #[error("the users and settings of the other site were not taken so far")]
@@ -245,6 +245,13 @@ pub enum Rejection {
     /// What another site sends shows it. Before this is noted, what is missing here would count as removed.
     #[error("this site was set back to an old state: it does not know its own change {seen}")]
     SetBack { seen: u64 },
+    #[error("the bucket is a detached, read-only copy of a bucket of another site")]
+    Detached,
+    /// Only a copy that is no longer replicated can be removed.
+    #[error("the bucket is not a detached copy")]
+    NotDetached,
+    #[error("no other site replicates this bucket to this site")]
+    NotIncoming,
 }
 
 /// How a command contradicts itself.
@@ -258,7 +265,9 @@ pub enum MalformedCommand {
     TableDrives,
     #[error("more chunks than one command moves")]
     TooManyChunks,
-    #[error("a text is empty or too long")]
+    #[error(
+        "a name, path or URL is empty or longer than 1024 bytes, or a setting is longer than 245760 bytes"
+    )]
     TextLength,
     #[error("an inline body is too long")]
     InlineLength,

@@ -16,11 +16,11 @@ use crate::commit::Commit;
 
 /// Repeats `mucura_metadata::LEVEL` for the programs that do not link that crate. The server does not
 /// compile if the two differ.
-const FORMAT_VERSION: u32 = 1;
+const FORMAT_VERSION: u32 = 2;
 /// How many hexadecimal digits of the commit id are printed.
 const COMMIT_DIGITS: usize = 12;
 
-/// Expands to a `&'static str` such as `0.2.0 (commit 45b246a01234, format version 1)`.
+/// Expands to a `&'static str` such as `0.3.0 (commit 0123456789ab, format version 2)`.
 #[proc_macro]
 pub fn version(_: TokenStream) -> TokenStream {
     let package = PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").unwrap_or_default());

@@ -108,7 +108,7 @@ impl BucketChange {
 }
 
 /// The notification settings of a bucket.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Notification {
     /// The XML document, as clients read it.
     pub text: Bytes,

@@ -30,6 +30,10 @@ commands! {
             number: 57, since: 1, reply: StoredVersion,
             decide: |c, cx| trash::restore(c.bucket, &c.place, cx.stamps, cx.rows),
         }
+        RestoreOver {
+            number: 79, since: 2, reply: StoredVersion,
+            decide: |c, cx| trash::restore_over(c.bucket, &c.place, c.current, cx.stamps, cx.rows),
+        }
         EmptyTrash {
             number: 58, since: 1, reply: (),
             decide: |c, cx| trash::empty(c.bucket, &c.places, cx.stamps, cx.rows),
@@ -86,6 +90,16 @@ pub struct ChangeVersion {
 pub struct RestoreVersion {
     pub bucket: BucketId,
     pub place: TrashPlace,
+}
+
+/// Brings back a version that was removed, above the current version of its key. Without versioning, the current
+/// version goes to the trash.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct RestoreOver {
+    pub bucket: BucketId,
+    pub place: TrashPlace,
+    /// The version that must be current; none: the key must be deleted.
+    pub current: Option<Order>,
 }
 
 /// Removes versions from the trash for good.

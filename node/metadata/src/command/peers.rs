@@ -74,7 +74,7 @@ pub struct LinkPeer {
     pub managed_this: bool,
 }
 
-/// Ends the link with another site. Its users, access keys and buckets are removed here.
+/// Ends the link with another site. Its users and access keys are removed here, and its buckets are detached.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ClosePeer {
     pub site: SiteId,
@@ -137,7 +137,7 @@ pub struct NoteReturned {
 pub enum LinkEnd {
     /// Only if the sites have no buckets in common.
     InOrder,
-    /// Copies of the other site's buckets are removed, with what was written to them and has not been sent.
+    /// Copies of the other site's buckets are detached. At format version 1 they are removed.
     Forced,
     /// The other site will never come back. Its users stay, and this site decides over them from now on.
     Lost,

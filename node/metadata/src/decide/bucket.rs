@@ -119,6 +119,7 @@ pub(super) fn remove(
 /// The settings of a bucket are changed at its home, which tells the other sites.
 fn check_home(bucket: &BucketRecord, stamps: &Stamps, rows: &Overlay<'_>) -> Result<(), Refused> {
     match &bucket.replication {
+        Some(replication) if replication.is_detached() => Err(Rejection::Detached.into()),
         Some(Replication { home, .. }) if *home != stamps.site() => {
             Err(Rejection::ManagedElsewhere { home: query::site_name(rows, *home)? }.into())
         }
@@ -178,8 +179,15 @@ pub(crate) fn change(
                 // It may have the only copy of what this one still gets back.
                 return Err(Rejection::BucketRecovers.into());
             }
+            let had =
+                |site: &SiteId| bucket.replication.as_ref().is_some_and(|before| before.sites.contains(site));
+            for site in new.sites.iter().filter(|site| !had(site)) {
+                if !query::recallable_versions(rows, id, *site, 1)?.is_empty() {
+                    return Err(Rejection::OutOfTurn.into());
+                }
+            }
             feed::change_sites(id, bucket.replication.as_ref(), new, stamps, rows)?;
-            // A site that is left out removes its copy. If it gets the bucket again, it has nothing of it.
+            // A site that is left out may remove its copy. If it gets the bucket again, it may have nothing of it.
             for site in bucket.replication.iter().flat_map(|before| &before.sites) {
                 if !new.sites.contains(site) {
                     rows.delete(keys::acknowledged(Scope::Bucket(id), *site));

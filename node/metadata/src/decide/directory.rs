@@ -5,21 +5,25 @@
 
 use std::collections::BTreeSet;
 
+use bytes::Bytes;
 use mucura_types::{BucketId, SiteId, Timestamp, UserId};
 
 use crate::changes;
-use crate::command::{DirectoryRange, TakeDirectory};
-use crate::decide::{Decided, Refused, bucket, feed, users};
+use crate::command::{DirectoryRange, Notification, TakeDirectory};
+use crate::decide::{Decided, Refused, bucket, copies, feed, losses, notification, users};
 use crate::execute::ExecuteError;
 use crate::keys;
 use crate::overlay::Overlay;
 use crate::query;
 use crate::record::{
-    BucketDocument, BucketRecord, DirectoryItem, FollowedDirectory, LostSites, NamedBucket, Scope,
-    ScopeRecord, SentItem, UserRecord,
+    BucketDocument, BucketRecord, DirectoryItem, FollowedDirectory, LostSites, NamedBucket, NotificationRule,
+    Scope, ScopeRecord, SentItem, UserRecord,
 };
 use crate::reply::Rejection;
 use crate::site_clock::Stamps;
+
+/// The longest name of a bucket that S3 clients accept.
+const BUCKET_NAME_LEN_MAX: usize = 63;
 
 pub(crate) fn take(take: &TakeDirectory, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
     let TakeDirectory { from, changes, acknowledged } = take;
@@ -47,14 +51,19 @@ pub(crate) fn take(take: &TakeDirectory, stamps: &mut Stamps, rows: &Overlay<'_>
     if !follows_on {
         return Err(Rejection::OutOfTurn.into());
     }
+    if rows.format_version() >= 2 {
+        losses::note_replaced_settings(&changes.items, *from, stamps, rows)?;
+    }
     // Users come before what belongs to them, and go after it.
     let mut items: Vec<&SentItem> = changes.items.iter().collect();
     items.sort_by_cached_key(|item| item.item());
     let (new, gone): (Vec<_>, Vec<_>) = items.into_iter().partition(|item| item.exists());
     // A site that hands a bucket over tells its documents along with that, and does not decide over them afterwards.
-    let documents: Vec<_> =
-        new.iter().copied().filter(|item| matches!(item, SentItem::Document { .. })).collect();
-    for item in gone.into_iter().rev().chain(documents).chain(new) {
+    let is_document = |item: &&SentItem| matches!(item.item(), DirectoryItem::Document { .. });
+    let documents: Vec<_> = new.iter().copied().filter(is_document).collect();
+    let mut gone: Vec<_> = gone.into_iter().rev().collect();
+    gone.sort_by_key(|item| removal_rank(&item.item(), rows));
+    for item in gone.into_iter().chain(documents).chain(new) {
         replace(item, *from, stamps, rows)?;
     }
     if let Some(range) = &changes.range {
@@ -71,6 +80,11 @@ pub(crate) fn take(take: &TakeDirectory, stamps: &mut Stamps, rows: &Overlay<'_>
     Ok(())
 }
 
+/// Sorts buckets before the other items that are gone. A copy is detached first, so that it keeps its documents.
+fn removal_rank(item: &DirectoryItem, rows: &Overlay<'_>) -> bool {
+    rows.format_version() < 2 || !matches!(item, DirectoryItem::Bucket(_))
+}
+
 /// Removes what another site had in a range and has no more.
 fn remove_others(
     there: &[SentItem],
@@ -81,8 +95,13 @@ fn remove_others(
 ) -> Result<(), Refused> {
     let there: BTreeSet<DirectoryItem> = there.iter().map(SentItem::item).collect();
     let mut here = query::items_from(rows, from, false, range.start.as_ref(), usize::MAX)?;
+    let offered = query::incoming_buckets(rows)?.into_iter().filter(|(_, incoming)| incoming.from == from);
+    let offered = offered.map(|(bucket, _)| DirectoryItem::Bucket(bucket));
+    here.extend(offered.filter(|item| range.start.as_ref().is_none_or(|start| item >= start)));
     here.retain(|item| range.end.as_ref().is_none_or(|end| item < end));
-    for item in here.into_iter().rev() {
+    here.reverse();
+    here.sort_by_key(|item| removal_rank(item, rows));
+    for item in here {
         if !there.contains(&item) {
             replace(&SentItem::gone(item), from, stamps, rows)?;
         }
@@ -104,8 +123,8 @@ pub(super) fn forget_keys(site: SiteId, stamps: &Stamps, rows: &Overlay<'_>) -> 
     Ok(())
 }
 
-/// Removes up to `max` of the buckets and users of a site that is linked no more, and gives their number. Users who own
-/// buckets here stay.
+/// Detaches or removes up to `max` of the buckets and users of a site that is linked no more, and gives their number. Users
+/// who own buckets here stay.
 pub(super) fn forget(
     site: SiteId,
     max: usize,
@@ -121,7 +140,9 @@ pub(super) fn forget(
     for item in query::items_from(rows, site, false, None, usize::MAX)?.into_iter().rev() {
         let is_due = match &item {
             DirectoryItem::User(user) => query::buckets_of(rows, *user, 1)?.is_empty(),
-            DirectoryItem::Bucket(_) => true,
+            DirectoryItem::Bucket(bucket) => {
+                query::bucket_by_id(rows, *bucket)?.is_some_and(|copy| !copy.is_detached())
+            }
             // They went with the link, or go with their bucket.
             DirectoryItem::AccessKey(_) | DirectoryItem::Document { .. } => false,
         };
@@ -155,16 +176,33 @@ fn replace(item: &SentItem, from: SiteId, stamps: &mut Stamps, rows: &Overlay<'_
         }
         SentItem::Bucket { bucket, record } => replace_bucket(*bucket, record.as_ref(), from, stamps, rows),
         SentItem::Document { bucket, document, text } => {
-            let Some(name) = query::bucket_name(rows, *bucket)? else { return Ok(()) };
-            let Some(mut record) = query::bucket(rows, &name)?.filter(|record| is_home(record, from)) else {
-                return Ok(());
-            };
-            bucket::replace_document(&mut record, *document, text.as_ref(), rows)?;
-            rows.put_bucket(&name, &record);
-            Ok(())
+            replace_document(*bucket, *document, text.as_ref(), &[], from, stamps, rows)
+        }
+        SentItem::Notification { bucket, settings: Notification { text, rules } } => {
+            replace_document(*bucket, BucketDocument::Notification, Some(text), rules, from, stamps, rows)
         }
         SentItem::User { .. } => Ok(()),
     }
+}
+
+fn replace_document(
+    bucket: BucketId,
+    document: BucketDocument,
+    text: Option<&Bytes>,
+    rules: &[NotificationRule],
+    from: SiteId,
+    stamps: &mut Stamps,
+    rows: &Overlay<'_>,
+) -> Result<(), Refused> {
+    let Some(name) = query::bucket_name(rows, bucket)? else { return Ok(()) };
+    let is_updated = |record: &BucketRecord| is_home(record, from) && !record.is_detached();
+    let Some(mut record) = query::bucket(rows, &name)?.filter(is_updated) else { return Ok(()) };
+    if document == BucketDocument::Notification && rows.format_version() >= 2 {
+        notification::copy_rules(&record, rules, stamps, rows)?;
+    }
+    bucket::replace_document(&mut record, document, text, rows)?;
+    rows.put_bucket(&name, &record);
+    Ok(())
 }
 
 fn replace_user(user: UserId, record: Option<&UserRecord>, rows: &Overlay<'_>) -> Result<(), ExecuteError> {
@@ -190,8 +228,9 @@ fn settle_name(
     (created, user): (Timestamp, UserId),
     rows: &Overlay<'_>,
 ) -> Result<String, ExecuteError> {
-    let numbered =
-        |user: UserId| free_name(wanted, user.site(), |name| Ok(query::user_by_name(rows, name)?.is_none()));
+    let numbered = |user: UserId| {
+        free_name(wanted, user.site(), usize::MAX, |name| Ok(query::user_by_name(rows, name)?.is_none()))
+    };
     let Some(holder) = query::user_by_name(rows, wanted)? else { return Ok(wanted.to_owned()) };
     match query::user(rows, holder)? {
         Some(record) if (created, user) < (record.created, holder) => {
@@ -222,20 +261,42 @@ fn replace_bucket(
         }
         _ => false,
     };
+    if named.is_none() {
+        copies::withdraw(id, from, rows)?;
+    }
     if !is_later && before.as_ref().is_some_and(|(_, record)| !is_home(record, from)) {
         return Ok(());
     }
-    match (named.filter(|named| is_later || is_home(&named.record, from)), before) {
+    let named = named.filter(|named| is_later || is_home(&named.record, from));
+    let is_attached = before.as_ref().is_some_and(|(_, record)| !record.is_detached());
+    if let Some(named) = named.filter(|_| !is_attached)
+        && let Some(replication) = &named.record.replication
+        && !copies::admit(named, replication.home, stamps, rows)?
+    {
+        return Ok(());
+    }
+    match (named, before) {
         (Some(named), Some((name, mut before))) => {
-            // The documents are sent one by one. Those that only an earlier home had go, but for the notifications, whose
-            // targets are those of each site.
-            for document in before.documents.clone().into_iter().filter(|_| is_later) {
-                if document != BucketDocument::Notification && !named.record.documents.contains(&document) {
+            // The documents are sent one by one. Those that only an earlier home or a detached copy had go. A new home with
+            // an older release has no notification rules, so these stay.
+            for document in before.documents.clone() {
+                let is_notification = document == BucketDocument::Notification;
+                if !named.record.has(document) && (!is_attached || (is_later && !is_notification)) {
+                    if is_notification {
+                        notification::remove_rules(id, rows)?;
+                    }
                     bucket::replace_document(&mut before, document, None, rows)?;
                 }
             }
-            if let Some(new) = &named.record.replication {
-                feed::change_sites(id, before.replication.as_ref(), new, stamps, rows)?;
+            match &named.record.replication {
+                Some(new) if is_attached => {
+                    feed::change_sites(id, before.replication.as_ref(), new, stamps, rows)?
+                }
+                Some(new) => copies::attach(&before, new, stamps, rows)?,
+                None => {}
+            }
+            if !is_attached || is_later {
+                copies::note_accepted(named, &name, from, stamps, rows);
             }
             rows.put_bucket(&name, &BucketRecord { documents: before.documents, ..named.record.clone() });
         }
@@ -243,12 +304,15 @@ fn replace_bucket(
             return Err(Rejection::BucketLeaves.into());
         }
         (Some(named), None) => {
-            let name = free_name(&named.name, from, |name| Ok(query::bucket(rows, name)?.is_none()))?;
+            let len_max = if rows.format_version() >= 2 { BUCKET_NAME_LEN_MAX } else { usize::MAX };
+            let name =
+                free_name(&named.name, from, len_max, |name| Ok(query::bucket(rows, name)?.is_none()))?;
+            copies::note_accepted(named, &name, from, stamps, rows);
             rows.create_bucket(&name, &BucketRecord { documents: Vec::new(), ..named.record.clone() });
             let record = ScopeRecord { lost_through: stamps.clock().sequence, ..ScopeRecord::default() };
             rows.put(keys::scope(Scope::Bucket(id)), &record);
         }
-        (None, Some((name, before))) => bucket::remove(&name, &before, stamps, rows)?,
+        (None, Some((name, before))) => copies::end(&name, &before, stamps, rows)?,
         (None, None) => {}
     }
     Ok(())
@@ -259,21 +323,27 @@ fn is_home(record: &BucketRecord, site: SiteId) -> bool {
 }
 
 /// The name that something of another site gets here. If the name is taken, the number of the site is added, and then a
-/// count: the two are not the same user or bucket.
+/// count: the two are not the same user or bucket. The name is shortened if the result would exceed `len_max` bytes.
 fn free_name(
     name: &str,
     site: SiteId,
+    len_max: usize,
     is_free: impl Fn(&str) -> Result<bool, ExecuteError>,
 ) -> Result<String, ExecuteError> {
     if is_free(name)? {
         return Ok(name.to_owned());
     }
-    let mut numbered = format!("{name}--{site}");
+    let with = |suffix: String| match name.get(..len_max.saturating_sub(suffix.len())) {
+        // A dot must not stand next to a hyphen in the name of a bucket.
+        Some(start) if start.len() < name.len() => format!("{}{suffix}", start.trim_end_matches('.')),
+        _ => format!("{name}{suffix}"),
+    };
+    let mut numbered = with(format!("--{site}"));
     for count in 2u32.. {
         if is_free(&numbered)? {
             break;
         }
-        numbered = format!("{name}--{site}-{count}");
+        numbered = with(format!("--{site}-{count}"));
     }
     Ok(numbered)
 }

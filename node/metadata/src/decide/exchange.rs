@@ -16,8 +16,8 @@ use crate::view::View;
 const CUT_MS: u64 = 60_000;
 /// The most reports that are kept.
 const REPORTS_MAX: usize = 200;
-/// The time in which emptied keys are counted together.
-const BRAKE_MS: u64 = 600_000;
+/// The time in which deleted and overwritten keys are counted together.
+pub(super) const BRAKE_MS: u64 = 600_000;
 
 /// Adds to what this site has taken from another one. `conflicts` is how many more there are: a change that saw both sides
 /// ends some.
@@ -68,7 +68,7 @@ pub(crate) fn note_in_step(
 }
 
 impl Brake {
-    /// Counts keys that another site has emptied. Refuses more than `max` within ten minutes.
+    /// Counts keys that another site has deleted or overwritten. Refuses more than `max` within ten minutes.
     pub(super) fn count(&mut self, emptied: u64, max: u64, now: Timestamp) -> Result<(), Refused> {
         if emptied == 0 {
             return Ok(());

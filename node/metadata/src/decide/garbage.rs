@@ -112,7 +112,9 @@ fn forget_bucket(bucket: BucketId, stamps: &mut Stamps, rows: &Overlay<'_>) -> R
         discard_body(&trashed.version.body, GarbageClass::AtOnce, stamps, rows);
         gone += 1;
     }
-    for prefix in keys::ids_of_versions(bucket).into_iter().chain(keys::exchange_of(Scope::Bucket(bucket))) {
+    let others = [keys::lost_versions_of(bucket), keys::replication_document(bucket)];
+    let prefixes = keys::ids_of_versions(bucket).into_iter().chain(others);
+    for prefix in prefixes.chain(keys::exchange_of(Scope::Bucket(bucket))) {
         let (first, end) = keys::all(&prefix);
         let mut found = Vec::new();
         if gone < STEP {

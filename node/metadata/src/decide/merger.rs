@@ -156,6 +156,8 @@ struct Merger<'a> {
     conflicts: i64,
     /// The keys at which something stood, and from which the command removes it.
     emptied: BTreeSet<Bytes>,
+    /// The keys that lose the data of a version, by an overwrite or by a deletion that names the version.
+    overwritten: BTreeSet<Bytes>,
 }
 
 impl<'a> Merger<'a> {
@@ -177,8 +179,8 @@ impl<'a> Merger<'a> {
             }
         }
         let taken = taken_so_far(&record, noted.clone(), stamps);
-        let (sum, conflicts, emptied) = <_>::default();
-        Ok(Self { bucket, taken, record, noted, sum, conflicts, emptied })
+        let (sum, conflicts, emptied, overwritten) = <_>::default();
+        Ok(Self { bucket, taken, record, noted, sum, conflicts, emptied, overwritten })
     }
 
     fn take(
@@ -283,6 +285,9 @@ impl<'a> Merger<'a> {
             (Some(before), Some(after)) if before == after => return Ok(()),
             (Some(before), None) => {
                 self.sum.removed += 1;
+                if !by_rule && rows.format_version() >= 2 && counts_for_brake(&before, stamps) {
+                    self.overwritten.insert(key.clone());
+                }
                 slot.remove((order, &before), stamps, rows)?;
                 slot.promote_after(order, rows)?;
                 if before.is_replaceable() {
@@ -372,13 +377,17 @@ impl<'a> Merger<'a> {
         rows: &Overlay<'_>,
     ) -> Result<(), ExecuteError> {
         let scope = Scope::Bucket(self.bucket.id);
+        // The peer sent this before it detached its copy.
+        if !query::is_accepted_by(rows, peer, self.bucket.id)? {
+            return Ok(());
+        }
         let mut known = query::acknowledged(rows, scope, peer)?;
         known.context.merge(&acknowledged.context);
         known.whole = known.whole.max(acknowledged.whole);
         (known.missing, known.is_comparing) = (acknowledged.missing, acknowledged.is_comparing);
         rows.put(keys::acknowledged(scope, peer), &known);
-        let sites = self.bucket.replication.iter().flat_map(|replication| replication.sites.iter().copied());
-        feed::trim(scope, &mut self.record, sites, stamps, rows)?;
+        let sites = query::accepting_sites(rows, self.bucket)?;
+        feed::trim(scope, &mut self.record, sites.into_iter(), stamps, rows)?;
         Ok(())
     }
 
@@ -391,8 +400,8 @@ impl<'a> Merger<'a> {
         rows: &Overlay<'_>,
     ) -> Result<(), Refused> {
         let scope = Scope::Bucket(self.bucket.id);
-        let mut emptied = 0;
-        for key in &self.emptied {
+        let mut emptied = self.overwritten.len() as u64;
+        for key in self.emptied.difference(&self.overwritten) {
             emptied += u64::from(query::current_version(rows, self.bucket.id, key)?.is_none());
         }
         self.record.brake.count(emptied, deletions_max, stamps.timestamp())?;
@@ -411,6 +420,14 @@ impl<'a> Merger<'a> {
             rows.put_empty(keys::early_removal(scope, *dot));
         }
     }
+}
+
+/// Whether the removal of a version counts for the deletion brake. A key that is overwritten again and again, such as a
+/// state file, counts once in each period.
+fn counts_for_brake(removed: &VersionRecord, stamps: &Stamps) -> bool {
+    let was_overwrite = removed.is_replaceable() && removed.seen.as_ref().is_some_and(|seen| seen.has_others);
+    let is_recent = stamps.timestamp().since_ms(removed.summary.modified) <= exchange::BRAKE_MS;
+    !(removed.summary.delete_marker || (was_overwrite && is_recent))
 }
 
 fn their_taken(page: &SentPage) -> Taken {

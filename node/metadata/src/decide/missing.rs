@@ -7,8 +7,8 @@ use crate::command::TakeBody;
 use crate::decide::Decided;
 use crate::decide::garbage::{discard_body, discard_upload};
 use crate::decide::object::store_body;
-use crate::decide::trash;
 use crate::decide::version::Slot;
+use crate::decide::{losses, trash};
 use crate::execute::ExecuteError;
 use crate::keys;
 use crate::merge::Dot;
@@ -117,11 +117,16 @@ pub(crate) fn give_up(
         return Err(Rejection::NoSuchVersion.into());
     };
     // A site that is taken for lost may come back with the bytes.
-    let is_gone = sites.contains(&order.site) && query::lost_sites(rows)?.is_empty();
+    let is_gone = sites.contains(&order.site) && query::lost_sites(rows)?.is_empty() && !bucket.is_detached();
     if let Some(refusal) = query::refusal_of_write(rows, &bucket, true)?
         && (is_home || is_gone)
     {
         return Err(refusal.into());
+    }
+    let is_from_lost_site =
+        is_home && query::lost_sites(rows)?.contains_key(&order.site) && !sites.contains(&order.site);
+    if rows.format_version() >= 2 && (is_gone || is_from_lost_site || sites.len() <= 1) {
+        return Ok(losses::remove_version(&bucket, key, (*order, version), stamps, rows)?);
     }
     if is_gone {
         // If the version stayed, tools that copy only what is missing would not bring it again.

@@ -11,7 +11,9 @@ use crate::execute::ExecuteError;
 use crate::keys;
 use crate::overlay::Overlay;
 use crate::query;
-use crate::record::{Event, EventRecord, EventTarget, NotificationRule, Origin, RequestIds, Versioning};
+use crate::record::{
+    BucketRecord, Event, EventRecord, EventTarget, NotificationRule, Origin, RequestIds, Versioning,
+};
 use crate::reply::{MalformedCommand, Rejection};
 use crate::site_clock::Stamps;
 
@@ -106,6 +108,29 @@ pub(super) fn set_rules(
     (0u8..).zip(&old).for_each(|(place, _)| rows.delete(keys::notification_rule(bucket, place)));
     for (place, rule) in (0u8..).zip(new_rules) {
         rows.put(keys::notification_rule(bucket, place), rule);
+    }
+    Ok(())
+}
+
+/// Replaces the rules of a copy by those of its home site, which has checked them. Queues are made as needed. A rule for a
+/// webhook that this site lacks has no effect until an operator adds that webhook.
+pub(super) fn copy_rules(
+    bucket: &BucketRecord,
+    new_rules: &[NotificationRule],
+    stamps: &mut Stamps,
+    rows: &Overlay<'_>,
+) -> Result<(), Refused> {
+    check_rules(new_rules)?;
+    let targets: BTreeSet<&EventTarget> = new_rules.iter().map(|rule| &rule.target).collect();
+    // The new rules are counted first, so that a queue which both name is not removed in between.
+    for target in targets {
+        if matches!(target, EventTarget::Queue(_)) || query::queue(rows, target)?.is_some() {
+            join(target, bucket.owner, stamps, rows)?;
+        }
+    }
+    remove_rules(bucket.id, rows)?;
+    for (place, rule) in (0u8..).zip(new_rules) {
+        rows.put(keys::notification_rule(bucket.id, place), rule);
     }
     Ok(())
 }

@@ -204,6 +204,13 @@ pub(crate) fn change(change: &ChangeVersion, stamps: &mut Stamps, rows: &Overlay
         VersionChange::Rewrap(_) => {
             query::bucket_by_id(rows, change.bucket)?.ok_or(Rejection::NoSuchBucket)?
         }
+        // Otherwise a legal hold would keep a detached copy for ever.
+        VersionChange::Retention { .. } | VersionChange::LegalHold(_)
+            if let Some(copy) =
+                query::bucket_by_id(rows, change.bucket)?.filter(BucketRecord::is_detached) =>
+        {
+            copy
+        }
         _ => writable_bucket(change.bucket, false, rows)?,
     };
     let slot = Slot::open(&bucket, &change.key, rows)?;

@@ -5,14 +5,14 @@ use mucura_types::{SiteId, Timestamp};
 use crate::command::LinkEnd;
 use crate::decide::garbage::discard;
 use crate::decide::topology::SECRETS_MAX;
-use crate::decide::{Decided, check_text, directory, feed, recovery};
+use crate::decide::{Decided, check_text, copies, directory, feed, losses, recovery};
 use crate::execute::ExecuteError;
 use crate::keys;
 use crate::overlay::Overlay;
 use crate::query;
 use crate::record::{
-    BucketRecord, Garbage, GarbageClass, Invitation, LostSites, PeerRecord, Replication, Scope, ScopeRecord,
-    WritingSites,
+    BucketRecord, Garbage, GarbageClass, Invitation, Loss, LostSites, PeerRecord, Replication, Scope,
+    ScopeRecord, WritingSites,
 };
 use crate::reply::{MalformedCommand, Rejection};
 use crate::reply_type::Completion;
@@ -116,6 +116,10 @@ pub(crate) fn close(site: SiteId, end: LinkEnd, stamps: &mut Stamps, rows: &Over
     let mut lost = query::lost_sites(rows)?;
     if end == LinkEnd::Lost {
         lost.insert(site, false);
+        if rows.format_version() >= 2 {
+            let in_sync = Some(query::exchange(rows, site)?.in_step).filter(|at| *at != Timestamp::default());
+            losses::note(site, Loss::ChangesAfter(in_sync), stamps, rows)?;
+        }
     } else {
         // Its users go, so that there is nothing to give back to it.
         lost.remove(&site);
@@ -137,6 +141,7 @@ pub(crate) fn close(site: SiteId, end: LinkEnd, stamps: &mut Stamps, rows: &Over
         recovery.managed_by.remove(&site);
         rows.put(keys::RECOVERY, &recovery);
     }
+    copies::forget_site(site, rows)?;
     rows.delete(keys::peer(site));
     rows.delete(keys::exchange(site));
     rows.delete(keys::followed_directory(site));

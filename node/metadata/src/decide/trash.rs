@@ -87,6 +87,63 @@ pub(crate) fn restore(
     Ok(StoredVersion { order, modified: stamps.timestamp(), null })
 }
 
+/// Brings a removed version back as a new one, if `current` is still the current version of its key.
+pub(crate) fn restore_over(
+    bucket: BucketId,
+    place: &TrashPlace,
+    current: Option<Order>,
+    stamps: &mut Stamps,
+    rows: &Overlay<'_>,
+) -> Decided<StoredVersion> {
+    let bucket = writable_bucket(bucket, false, rows)?;
+    let trashed = query::trashed(rows, bucket.id, place)?.ok_or(Rejection::NoSuchVersion)?;
+    let slot = Slot::open(&bucket, &place.key, rows)?;
+    if slot.newest_order().filter(|_| slot.current().is_some()) != current {
+        return Err(Rejection::PreconditionFailed.into());
+    }
+    if bucket.versioning != Versioning::Enabled {
+        for (order, mut version) in slot.replaceable(rows)? {
+            // Only a bucket with other sites keeps what is removed, so the data goes to the trash here.
+            if version.body != Body::Elsewhere && !version.summary.delete_marker {
+                keep(bucket.id, &place.key, (order, &version), stamps, rows)?;
+                version.body = Body::Elsewhere;
+            }
+            let slot = slot.reopened(rows)?;
+            slot.remove((order, &version), stamps, rows)?;
+            slot.promote_after(order, rows)?;
+        }
+    }
+    let (order, null) = add_again(&slot.reopened(rows)?, place, trashed, stamps, rows)?;
+    Ok(StoredVersion { order, modified: stamps.timestamp(), null })
+}
+
+/// Brings back the version that `lost` had overwritten, after `lost` was removed because its data never arrived.
+pub(super) fn fall_back(
+    bucket: &BucketRecord,
+    key: &Bytes,
+    lost: &VersionRecord,
+    stamps: &mut Stamps,
+    rows: &Overlay<'_>,
+) -> Result<(), ExecuteError> {
+    // If the key was empty when the version was written, what is in the trash was deleted on purpose.
+    if !lost.is_replaceable() || !lost.seen.as_ref().is_some_and(|seen| seen.has_others) {
+        return Ok(());
+    }
+    let slot = Slot::open(bucket, key, rows)?;
+    let removed = query::last_removed(rows, bucket.id, key, None, 1)?.pop();
+    let Some((place, trashed)) = removed.filter(|(place, trashed)| {
+        place.key == *key && trashed.version.is_replaceable() && slot.newest_order() < Some(place.order)
+    }) else {
+        return Ok(());
+    };
+    if bucket.is_detached() {
+        // The version keeps its identity, so that the home site's overwrite removes it if the copy is attached again.
+        rows.delete(keys::trash(bucket.id, &place));
+        return slot.add(place.order, trashed.version, rows);
+    }
+    add_again(&slot, &place, trashed, stamps, rows).map(drop)
+}
+
 /// Puts a version of the trash above all others of its key. Gives its new order, and whether clients know it as `null`.
 fn add_again(
     slot: &Slot<'_>,

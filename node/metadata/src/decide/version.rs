@@ -279,12 +279,25 @@ impl<'a> Slot<'a> {
         stamps: &mut Stamps,
         rows: &Overlay<'_>,
     ) -> Result<(), ExecuteError> {
+        if self.object.bucket.replication.is_some() {
+            let ended = dots(&version.merge_state(order).dots);
+            merger::note_removals(self.object.bucket.id, &ended, stamps, rows)?;
+        }
+        self.remove_locally((order, version), stamps, rows)
+    }
+
+    /// As [`Slot::remove`], but another site can still send the version if its change does not count as applied here.
+    pub(super) fn remove_locally(
+        &self,
+        (order, version): (Order, &VersionRecord),
+        stamps: &mut Stamps,
+        rows: &Overlay<'_>,
+    ) -> Result<(), ExecuteError> {
         let ObjectKey { bucket, key } = self.object;
         let mut ended = Vec::new();
         if bucket.replication.is_some() {
             let state = version.merge_state(order);
             ended = dots(&state.dots);
-            merger::note_removals(bucket.id, &ended, stamps, rows)?;
             if state.is_conflict {
                 rows.delete(keys::conflict(bucket.id, key, order));
             }

@@ -9,7 +9,7 @@ use super::{
     Found, bucket_by_id, bucket_document, bucket_name, each, get, number, site_clock, user, user_by_key,
 };
 use crate::codec::{decode, encoded_len};
-use crate::command::{DirectoryChanges, DirectoryRange};
+use crate::command::{DirectoryChanges, DirectoryRange, Notification};
 use crate::execute::ExecuteError;
 use crate::keys;
 use crate::record::{
@@ -20,6 +20,19 @@ use crate::view::View;
 
 /// The most items in one answer.
 const ITEMS_MAX: usize = 2000;
+
+/// A site that asks for the directory, and the format version whose items it can read.
+#[derive(Clone, Copy, Debug)]
+pub struct Recipient {
+    pub site: SiteId,
+    pub format_version: u32,
+}
+
+impl From<SiteId> for Recipient {
+    fn from(site: SiteId) -> Self {
+        Self { site, format_version: crate::FIRST_LEVEL }
+    }
+}
 
 /// How far the site follows the directory of another; none if it has not begun.
 ///
@@ -44,10 +57,11 @@ pub fn last_directory_change(view: &dyn View) -> Found<u64> {
 /// Rows cannot be read.
 pub fn directory_after(
     view: &dyn View,
-    peer: SiteId,
+    peer: impl Into<Recipient>,
     after: u64,
     max_bytes: usize,
 ) -> Found<Option<DirectoryChanges>> {
+    let peer = peer.into();
     if after < super::scope(view, Scope::Directory)?.trimmed {
         return Ok(None);
     }
@@ -59,7 +73,11 @@ pub fn directory_after(
     );
     each(view, range, |key, value| {
         let number = keys::parse_change(key).ok_or(ExecuteError::Key { what: "change" })?;
-        for item in decode::<DirectoryChange>(value)?.0 {
+        let mut changed = decode::<DirectoryChange>(value)?.0;
+        if peer.format_version >= 2 {
+            changed.extend(unshared_buckets(view, &changed, peer.site)?);
+        }
+        for item in changed {
             if items.insert(item.clone()) {
                 let item = sent_item(view, item, peer)?;
                 bytes += encoded_len(&item);
@@ -75,6 +93,20 @@ pub fn directory_after(
     Ok(Some(DirectoryChanges { after, through, items: sent, range: None }))
 }
 
+/// The buckets of these documents that the peer no longer gets. It must learn that before it hears that the documents
+/// are gone, or its detached copy would lose its policy.
+fn unshared_buckets(view: &dyn View, items: &[DirectoryItem], peer: SiteId) -> Found<Vec<DirectoryItem>> {
+    let mut found = Vec::new();
+    for item in items {
+        if let DirectoryItem::Document { bucket, .. } = item
+            && !super::is_shared(view, *bucket, peer)?
+        {
+            found.push(DirectoryItem::Bucket(*bucket));
+        }
+    }
+    Ok(found)
+}
+
 /// A range of this site's directory, for the site `peer` that compares it with what it has. `since` is the last change
 /// that came with the page before; none with the first page. Gives none if the feed does not reach back to it: the
 /// comparison must then begin again.
@@ -83,11 +115,12 @@ pub fn directory_after(
 /// Rows cannot be read.
 pub fn directory_page(
     view: &dyn View,
-    peer: SiteId,
+    peer: impl Into<Recipient>,
     start: Option<DirectoryItem>,
     since: Option<u64>,
     max_bytes: usize,
 ) -> Found<Option<DirectoryChanges>> {
+    let peer = peer.into();
     let last = site_clock(view)?.sequence;
     let Some(mut page) = directory_after(view, peer, since.unwrap_or(last), max_bytes)? else {
         return Ok(None);
@@ -164,11 +197,11 @@ pub(crate) fn items_from(
 }
 
 /// An item as it is by now. What is not for the peer is as good as gone.
-fn sent_item(view: &dyn View, item: DirectoryItem, peer: SiteId) -> Found<SentItem> {
+fn sent_item(view: &dyn View, item: DirectoryItem, peer: Recipient) -> Found<SentItem> {
     let shared = |bucket: BucketId| {
         let record = bucket_by_id(view, bucket)?;
         Ok::<_, ExecuteError>(record.filter(|record| {
-            record.replication.as_ref().is_some_and(|replication| replication.sites.contains(&peer))
+            record.replication.as_ref().is_some_and(|replication| replication.sites.contains(&peer.site))
         }))
     };
     Ok(match item {
@@ -185,9 +218,15 @@ fn sent_item(view: &dyn View, item: DirectoryItem, peer: SiteId) -> Found<SentIt
             SentItem::Bucket { bucket, record: named }
         }
         DirectoryItem::Document { bucket, document } => {
-            let is_sent = document != BucketDocument::Notification && shared(bucket)?.is_some();
-            let text = if is_sent { bucket_document(view, bucket, document)? } else { None };
-            SentItem::Document { bucket, document, text }
+            let is_notification = document == BucketDocument::Notification;
+            let is_sent = (!is_notification || peer.format_version >= 2) && shared(bucket)?.is_some();
+            match if is_sent { bucket_document(view, bucket, document)? } else { None } {
+                Some(text) if is_notification => {
+                    let rules = super::notification_rules(view, bucket)?;
+                    SentItem::Notification { bucket, settings: Notification { text, rules } }
+                }
+                text => SentItem::Document { bucket, document, text },
+            }
         }
     })
 }
@@ -208,7 +247,7 @@ pub fn directory_of(
         if bytes >= max_bytes || place == ITEMS_MAX {
             return Ok((found, Some(item)));
         }
-        let item = sent_item(view, item, peer)?;
+        let item = sent_item(view, item, peer.into())?;
         if item.exists() {
             bytes += encoded_len(&item);
             found.push(item);

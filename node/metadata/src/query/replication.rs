@@ -73,8 +73,9 @@ pub fn overlong_feeds(view: &dyn View, max: u64) -> Found<Vec<(Scope, u64)>> {
     let last = site_clock(view)?.sequence;
     let mut scopes = vec![(Scope::Directory, has_peers(view)?)];
     for (bucket, _) in bucket_scopes(view)? {
-        let replication = super::bucket_by_id(view, bucket)?.and_then(|bucket| bucket.replication);
-        scopes.push((Scope::Bucket(bucket), replication.is_some_and(|replication| replication.has_peers())));
+        let record = super::bucket_by_id(view, bucket)?;
+        let sites = record.map(|record| super::accepting_sites(view, &record)).transpose()?;
+        scopes.push((Scope::Bucket(bucket), sites.is_some_and(|sites| sites.len() > 1)));
     }
     let mut found = Vec::new();
     for (scope, is_followed) in scopes {

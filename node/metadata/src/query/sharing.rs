@@ -104,6 +104,9 @@ pub fn refusal_of_write(
     is_conditional: bool,
 ) -> Found<Option<Rejection>> {
     let Some(Replication { home, writes, .. }) = bucket.replication else { return Ok(None) };
+    if bucket.is_detached() {
+        return Ok(Some(Rejection::Detached));
+    }
     let is_home = super::site(view)?.is_some_and(|site| site.site == home);
     // The next home must know all that this one has decided. The others go on, as the line to them may be cut just then.
     let goes_on = writes == WritingSites::Moving { writes_anywhere: true } && !is_home && !is_conditional;
@@ -131,14 +134,17 @@ pub fn refusal_of_write(
 /// # Errors
 /// Rows cannot be read.
 pub fn is_handed_over(view: &dyn View, bucket: BucketId, change: u64) -> Found<bool> {
+    let has_heard = |home: SiteId| {
+        let followed = super::followed_directory(view, home)?;
+        Found::Ok(followed.is_some_and(|followed| followed.next.is_none() && followed.through >= change))
+    };
     let (Some(record), Some(site)) = (super::bucket_by_id(view, bucket)?, super::site(view)?) else {
-        return Ok(false);
+        // Nothing was written to a bucket that waits for approval or was refused.
+        return super::incoming_bucket(view, bucket)?.map_or(Ok(false), |incoming| has_heard(incoming.from));
     };
     let Some(replication) = record.replication else { return Ok(false) };
     let (scope, own) = (Scope::Bucket(bucket), site.site);
-    let followed = super::followed_directory(view, replication.home)?;
-    let has_heard = followed.is_some_and(|followed| followed.next.is_none() && followed.through >= change);
-    if replication.home != own && !has_heard {
+    if replication.home != own && !has_heard(replication.home)? {
         return Ok(false);
     }
     let (first, settings) = (super::scope(view, scope)?.trimmed, super::last_directory_change(view)?);

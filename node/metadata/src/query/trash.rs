@@ -61,6 +61,68 @@ pub fn last_removed(
     Ok(found)
 }
 
+/// A version in the trash that can replace the current version of its key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ReplacedVersion {
+    pub place: TrashPlace,
+    /// The version that is current now; none if the key is deleted.
+    pub current: Option<Order>,
+}
+
+/// Finds the versions that undo what was done since a time, among about `max` trash entries of the keys that begin with
+/// `prefix` and come after `after`. Gives also the key after which to go on; none at the end.
+///
+/// For each key this is the version that was current at that time, or else the first one written since. A key is left
+/// out if its current version is older than that time or that version, so a second run finds nothing.
+///
+/// # Errors
+/// Rows cannot be read.
+pub fn replaced_versions(
+    view: &dyn View,
+    bucket: BucketId,
+    prefix: &[u8],
+    after: Option<&[u8]>,
+    since: Timestamp,
+    max: usize,
+) -> Found<(Vec<ReplacedVersion>, Option<Bytes>)> {
+    let (first, end) = keys::all(&keys::trash_of(bucket, prefix));
+    let from = after.map_or(first, |key| keys::trash_behind(bucket, key));
+    // The best version of each key so far, with the time when it was written.
+    let mut chosen: Vec<(TrashPlace, Timestamp)> = Vec::new();
+    let (mut last_key, mut next, mut count) = (None, None, 0);
+    each(view, (from, end), |row, value| {
+        let (_, place) = keys::parse_trash(row).ok_or(ExecuteError::Key { what: "removed version" })?;
+        if count >= max && last_key.as_ref() != Some(&place.key) {
+            next = last_key.take();
+            return Ok(ControlFlow::Break(()));
+        }
+        (count, last_key) = (count + 1, Some(place.key.clone()));
+        let TrashedVersion { removed, version } = decode(value)?;
+        let modified = version.summary.modified;
+        match chosen.last_mut().filter(|(best, _)| best.key == place.key) {
+            _ if removed < since => {}
+            None => chosen.push((place, modified)),
+            Some(best) => {
+                let is_better =
+                    if best.1 < since { best.1 < modified && modified < since } else { modified < best.1 };
+                if is_better {
+                    *best = (place, modified);
+                }
+            }
+        }
+        Ok(ControlFlow::Continue(()))
+    })?;
+    let mut found = Vec::new();
+    for (place, modified) in chosen {
+        let current = super::current_version(view, bucket, &place.key)?;
+        let written = current.as_ref().map(|(_, version)| version.summary.modified);
+        if written.is_none_or(|written| written >= since && written > modified) {
+            found.push(ReplacedVersion { place, current: current.map(|(order, _)| order) });
+        }
+    }
+    Ok((found, next))
+}
+
 /// Delete markers that were made since a time and hide an object, among about `max` versions of the keys that begin with
 /// `prefix` and come after `after`. Gives also the key after which to go on; none at the end.
 ///

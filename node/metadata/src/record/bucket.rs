@@ -58,9 +58,30 @@ pub enum BucketDocument {
     Logging = 8,
 }
 
+impl BucketDocument {
+    /// The name of the setting, for messages.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Policy => "policy",
+            Self::Cors => "CORS configuration",
+            Self::Lifecycle => "lifecycle configuration",
+            Self::Website => "website configuration",
+            Self::Tagging => "tags",
+            Self::Encryption => "default encryption",
+            Self::Notification => "notification configuration",
+            Self::Logging => "logging configuration",
+        }
+    }
+}
+
 impl BucketRecord {
     /// Whether it has such a document.
     pub fn has(&self, document: BucketDocument) -> bool {
         self.documents.contains(&document)
+    }
+
+    /// Whether this is a read-only copy of another site's bucket that is no longer replicated.
+    pub fn is_detached(&self) -> bool {
+        self.replication.as_ref().is_some_and(Replication::is_detached)
     }
 }

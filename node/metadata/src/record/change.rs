@@ -5,6 +5,7 @@ use bytes::Bytes;
 use mucura_types::{BucketId, Order, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
+use crate::command::Notification;
 use crate::merge::Dot;
 use crate::record::{AccessKeyRecord, BucketDocument, BucketRecord, UserRecord};
 
@@ -53,10 +54,28 @@ pub enum DirectoryItem {
 /// A part of the directory as it is by now; none if it is gone.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SentItem {
-    User { user: UserId, record: Option<UserRecord> },
-    AccessKey { access_key: String, record: Option<AccessKeyRecord> },
-    Bucket { bucket: BucketId, record: Option<NamedBucket> },
-    Document { bucket: BucketId, document: BucketDocument, text: Option<Bytes> },
+    User {
+        user: UserId,
+        record: Option<UserRecord>,
+    },
+    AccessKey {
+        access_key: String,
+        record: Option<AccessKeyRecord>,
+    },
+    Bucket {
+        bucket: BucketId,
+        record: Option<NamedBucket>,
+    },
+    Document {
+        bucket: BucketId,
+        document: BucketDocument,
+        text: Option<Bytes>,
+    },
+    /// The notification document with its rules. A site that cannot read this is told that there is no document.
+    Notification {
+        bucket: BucketId,
+        settings: Notification,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -71,6 +90,7 @@ impl SentItem {
     pub(crate) fn since_of_all(items: &[Self]) -> u32 {
         let since = |item: &Self| match item {
             Self::User { .. } | Self::AccessKey { .. } | Self::Bucket { .. } | Self::Document { .. } => 1,
+            Self::Notification { .. } => 2,
         };
         items.iter().map(since).max().unwrap_or(1)
     }
@@ -91,6 +111,7 @@ impl SentItem {
             Self::AccessKey { record, .. } => record.is_some(),
             Self::Bucket { record, .. } => record.is_some(),
             Self::Document { text, .. } => text.is_some(),
+            Self::Notification { .. } => true,
         }
     }
 
@@ -101,6 +122,9 @@ impl SentItem {
             Self::Bucket { bucket, .. } => DirectoryItem::Bucket(*bucket),
             Self::Document { bucket, document, .. } => {
                 DirectoryItem::Document { bucket: *bucket, document: *document }
+            }
+            Self::Notification { bucket, .. } => {
+                DirectoryItem::Document { bucket: *bucket, document: BucketDocument::Notification }
             }
         }
     }

@@ -83,7 +83,7 @@ pub struct ReturnReport {
 pub struct Brake {
     /// Since when they are counted.
     pub since: Timestamp,
-    /// The keys at which nothing stands any more since then.
+    /// The keys that were deleted or lost a version since then.
     pub emptied: u64,
     /// The sites whose changes wait until an operator has looked, each with the time since when.
     pub held: BTreeMap<SiteId, Timestamp>,

@@ -22,8 +22,8 @@ pub struct Replication {
     /// Counts the homes that the bucket has had. Of two sites that both take themselves for the home, the later one counts.
     pub epoch: u64,
     pub writes: WritingSites,
-    /// How many keys other sites may empty within ten minutes, before an operator is asked. A twentieth of the objects may
-    /// always go.
+    /// How many keys other sites may delete or overwrite within ten minutes, before an operator is asked. A twentieth of
+    /// the objects may always go.
     pub deletions_max: u64,
 }
 
@@ -65,6 +65,11 @@ impl Replication {
     /// Whether this is to replace what a site knows of the same bucket, though that is its own.
     pub(crate) fn is_later_than(&self, other: &Self) -> bool {
         (self.epoch, self.home) > (other.epoch, other.home)
+    }
+
+    /// Whether this is a read-only copy that its home site no longer updates.
+    pub fn is_detached(&self) -> bool {
+        !self.sites.contains(&self.home)
     }
 
     /// Whether more than one site has the bucket.

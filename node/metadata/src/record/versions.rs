@@ -29,6 +29,7 @@ records! {
     ChangeRecord, "change": [Version::current(1)];
     ChunkRecord, "chunk": [Version::current(1)];
     CompletedRecord, "completed upload": [Version::current(1)];
+    CopyNote, "copy note": [Version::current(1)];
     CounterRecord, "counters": [Version::current(1)];
     DirectoryChange, "directory change": [Version::current(1)];
     DriveRecord, "drive": [Version::current(1)];
@@ -36,9 +37,12 @@ records! {
     ExchangeRecord, "exchange": [Version::current(1)];
     FollowedDirectory, "followed directory": [Version::current(1)];
     GarbageItem, "garbage": [Version::current(1)];
+    IncomingBucket, "incoming bucket": [Version::current(1)];
     Invitation, "invitation": [Version::current(1)];
     LastDirectoryChange, "last directory change": [Version::current(1)];
+    LossRecord, "loss": [Version::current(1)];
     LostSites, "lost sites": [Version::current(1)];
+    LostVersion, "lost version": [Version::current(1)];
     MaintenanceEnd, "maintenance": [Version::current(1)];
     MissingBody, "missing body": [Version::current(1)];
     MissingSum, "missing sum": [Version::current(1)];
@@ -54,6 +58,7 @@ records! {
     QueueRecord, "queue": [Version::current(1)];
     RebuildRecord, "rebuild": [Version::current(1)];
     RecoveryRecord, "recovery": [Version::current(1)];
+    ReplicationDocument, "replication document": [Version::current(1)];
     ResultRecord, "result": [Version::current(1)];
     ReturnReport, "return report": [Version::current(1)];
     ScopeRecord, "scope": [Version::current(1)];

@@ -4,6 +4,7 @@
 
 mod agreement;
 mod commands;
+mod copies;
 mod cost;
 mod directories;
 mod history;

@@ -7,10 +7,11 @@ use bytes::Bytes;
 use mucura_metadata::merge::Dot;
 use mucura_metadata::{
     Acknowledged, BucketChange, ChangeVersion, Command, CreateBucket, Envelope, ForgetGarbage, InitSite,
-    LinkPeer, NewBucket, NoteSetBack, PeerRecord, Rejection, Replication, Scope, SiteSeed, TakeChanges,
-    TakeDirectory, TakePage, TrimFeed, VersionChange, VersionRecord, Versioning, WriteCondition,
-    WritingSites, changes_after, current_version, directory_after, directory_page, followed_directory,
-    missing_bytes, newest_version, page, scope, version, versions_from, whole_through,
+    LinkPeer, NewBucket, NodeRecord, NoteSetBack, PeerRecord, Recipient, Rejection, Replication, Scope,
+    SiteSeed, Software, TakeChanges, TakeDirectory, TakePage, TrimFeed, VersionChange, VersionRecord,
+    Versioning, WriteCondition, WritingSites, bucket_by_id, changes_after, current_version, directory_after,
+    directory_page, followed_directory, format_version, missing_bytes, newest_version, page, scope, version,
+    versions_from, whole_through,
 };
 use mucura_types::{BucketId, LegalHold, Order, SiteId};
 use proptest::prelude::*;
@@ -31,13 +32,27 @@ pub struct Site {
 
 impl Site {
     pub fn new(id: u16) -> Self {
+        Self::at_format(id, 1)
+    }
+
+    pub fn at_format(id: u16, level: u32) -> Self {
         let mut rows = Rows::default();
+        let node = NodeRecord {
+            name: "node1".into(),
+            mesh: "192.0.2.1:7400".into(),
+            s3: "http://192.0.2.1:9000".into(),
+            admin: "https://192.0.2.1:9400".into(),
+            sites: String::new(),
+            store: None,
+            key: None,
+            software: Software { version: "test".into(), level },
+        };
         let seed = SiteSeed {
             site: SiteId(id),
             name: format!("site{id}"),
             ca_certificate: String::new(),
             sealed_secrets: Bytes::new(),
-            nodes: Vec::new(),
+            nodes: Vec::from_iter((level > 1).then_some(node)),
         };
         rows.one(1, InitSite(seed)).unwrap();
         Self { id: SiteId(id), rows, wall: 1000 }
@@ -79,17 +94,18 @@ impl Site {
 /// What `to` would get if it asked `of` for news of the directory.
 pub fn ask_for_directory(to: &Site, of: &Site, max_bytes: usize) -> Command {
     let known = followed_directory(&to.rows, of.id).unwrap();
+    let asker = Recipient { site: to.id, format_version: format_version(&to.rows).unwrap() };
     let changes = match &known {
         None => None,
         Some(known) => match &known.next {
-            None => directory_after(&of.rows, to.id, known.through, max_bytes).unwrap(),
+            None => directory_after(&of.rows, asker, known.through, max_bytes).unwrap(),
             Some(next) => {
-                directory_page(&of.rows, to.id, Some(next.clone()), Some(known.through), max_bytes).unwrap()
+                directory_page(&of.rows, asker, Some(next.clone()), Some(known.through), max_bytes).unwrap()
             }
         },
     };
     let changes =
-        changes.or_else(|| directory_page(&of.rows, to.id, None, None, max_bytes).unwrap()).unwrap();
+        changes.or_else(|| directory_page(&of.rows, asker, None, None, max_bytes).unwrap()).unwrap();
     let acknowledged = followed_directory(&of.rows, to.id).unwrap().filter(|of| of.next.is_none());
     Command::from(TakeDirectory {
         from: of.id,
@@ -223,7 +239,12 @@ pub struct World {
 
 impl World {
     pub fn new(versioning: Versioning, locks: bool) -> Self {
-        let mut sites: Vec<Site> = (2..5).take(SITES).map(Site::new).collect();
+        Self::at_formats(versioning, locks, [1; SITES])
+    }
+
+    pub fn at_formats(versioning: Versioning, locks: bool, formats: [u32; SITES]) -> Self {
+        let mut sites: Vec<Site> =
+            (2..).zip(formats).map(|(id, format)| Site::at_format(id, format)).collect();
         let ids: Vec<SiteId> = sites.iter().map(|site| site.id).collect();
         for site in &mut sites {
             ids.iter()
@@ -281,6 +302,12 @@ impl World {
     pub fn change(&mut self, site: usize, key: u8, what: What) {
         let (bucket, name) = (self.bucket, [b'a' + key]);
         let site = &mut self.sites[site];
+        // A hold that is placed on a detached copy concerns that copy alone.
+        if matches!(what, What::Hold(_))
+            && bucket_by_id(&site.rows, bucket).unwrap().is_some_and(|copy| copy.is_detached())
+        {
+            return;
+        }
         let before = site.marks(bucket);
         let of_key: Vec<_> = site.versions(bucket).into_iter().filter(|(of, ..)| of[..] == name).collect();
         let change = |which: prop::sample::Index, change| {
@@ -307,7 +334,9 @@ impl World {
         match site.one(command) {
             Ok(_) => {}
             Err(Rejection::NoSuchBucket | Rejection::Locked | Rejection::NoObjectLock) => return,
-            Err(Rejection::DeleteMarker { .. } | Rejection::WrittenElsewhere { .. }) => return,
+            Err(
+                Rejection::DeleteMarker { .. } | Rejection::WrittenElsewhere { .. } | Rejection::Detached,
+            ) => return,
             Err(other) => panic!("{what:?}: {other}"),
         }
         let after = site.marks(bucket);
@@ -397,8 +426,7 @@ impl World {
     }
 }
 
-fn play(versioning: Versioning, locks: bool, steps: &[Step]) {
-    let mut world = World::new(versioning, locks);
+fn play(mut world: World, steps: &[Step]) {
     for step in steps {
         match *step {
             Step::Change { site, key, what } => world.change(site, key, what),
@@ -471,6 +499,7 @@ proptest! {
     #[test]
     fn sites_hold_just_what_nobody_removed_who_had_seen_it(
         kind in 0..4,
+        formats in [1..=2u32, 1..=2u32, 1..=2u32],
         steps in proptest::collection::vec(step(), 0..60),
     ) {
         let (versioning, locks) = match kind {
@@ -479,7 +508,7 @@ proptest! {
             2 => (Versioning::Enabled, false),
             _ => (Versioning::Enabled, true),
         };
-        play(versioning, locks, &steps);
+        play(World::at_formats(versioning, locks, formats), &steps);
     }
 }
 
