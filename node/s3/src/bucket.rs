@@ -30,6 +30,7 @@ use crate::answer::headers::VERSION_ID;
 use crate::answer::set;
 use crate::errors::{Failure, no_object_lock};
 use crate::request::call::Call;
+use mucura_access::policy::for_bucket;
 
 pub(crate) struct Bucket {
     pub(crate) name: String,
@@ -37,6 +38,9 @@ pub(crate) struct Bucket {
     pub(crate) acl: Acl,
     pub(crate) policy: Option<Arc<Policy>>,
 }
+
+/// A site with a later release can replicate a policy that this one cannot evaluate.
+const UNREADABLE_POLICY: &str = "This site cannot evaluate the policy of the bucket. Use its home site.";
 
 impl Bucket {
     /// Finds a bucket. `expected_owner` is whose it must be, if the client
@@ -54,12 +58,17 @@ impl Bucket {
         let policy = match call.fresh.policy(&record).await? {
             None => None,
             Some(text) => {
-                let parse = |text: &[u8]| Policy::parse(std::str::from_utf8(text).ok()?, name).ok();
+                let parse = |text: &[u8]| {
+                    Policy::parse(&for_bucket(std::str::from_utf8(text).ok()?, name).ok()?, name).ok()
+                };
                 let policy = call.shared.policies.get(record.id, &text, parse);
                 // Without it, those whom it denies access would get in.
                 Some(policy.ok_or_else(|| {
                     tracing::error!(bucket = name, "the stored policy of a bucket cannot be read");
-                    ErrorCode::InternalError
+                    match record.replication {
+                        Some(_) => S3Error::with_message(ErrorCode::AccessDenied, UNREADABLE_POLICY),
+                        None => ErrorCode::InternalError.into(),
+                    }
                 })?)
             }
         };

@@ -22,6 +22,8 @@ pub struct S3Config {
     pub signature_v2: OldSignatures,
     /// Whether users learn the names of others, and may grant them access by e-mail address.
     pub user_directory: bool,
+    /// Whether browsers are told to run no scripts in what the endpoint serves. Web sites are exempt.
+    pub sandbox: bool,
     /// The names under which buckets appear as host names (`BUCKET.domain`).
     pub domains: Vec<String>,
     /// The storage classes that there are besides `STANDARD`.
@@ -49,6 +51,7 @@ impl S3Config {
             region: region.into(),
             signature_v2: OldSignatures::Nowhere,
             user_directory: false,
+            sandbox: false,
             domains,
             storage_classes: Vec::new(),
             website_domains: Vec::new(),

@@ -144,6 +144,9 @@ pub(crate) fn s3_error(error: &StoreError) -> S3Error {
             ErrorCode::ServiceUnavailable,
             "The object, or its bytes, may not have come from the other site yet. Try again later, or there.",
         ),
+        StoreError::NotHandedOver { .. } => {
+            S3Error::with_message(ErrorCode::ServiceUnavailable, format!("Service Unavailable: {error}."))
+        }
         StoreError::WrongKey => wrong_customer_key(),
         StoreError::Busy | StoreError::MetadataFull => ErrorCode::SlowDown.into(),
         StoreError::Body => ErrorCode::IncompleteBody.into(),
@@ -197,9 +200,15 @@ fn rejected(rejection: &Rejection) -> S3Error {
         | Rejection::BucketLeaves
         | Rejection::TooManyDeletions { .. }
         | Rejection::DirectoryMissing
+        | Rejection::NotDetached
+        | Rejection::NotIncoming
         | Rejection::Malformed(_) => ErrorCode::InternalError.into(),
-        Rejection::NoSuchPeer => {
-            S3Error::with_message(ErrorCode::InvalidRequest, "Destination bucket must exist.")
+        Rejection::NoSuchPeer => S3Error::with_message(
+            ErrorCode::InvalidRequest,
+            "Destination bucket must exist. Here the destination is a linked site: use arn:aws:s3:::SITE with its name.",
+        ),
+        Rejection::Detached => {
+            S3Error::with_message(ErrorCode::AccessDenied, format!("Access Denied because {rejection}."))
         }
         // Removed while the request ran, or one queue too many.
         Rejection::NoSuchWebhook | Rejection::TooManyTargets => {
@@ -230,7 +239,7 @@ fn rejected(rejection: &Rejection) -> S3Error {
         Rejection::BucketState => ErrorCode::InvalidBucketState.into(),
         Rejection::WrittenAtSites => S3Error::with_message(
             ErrorCode::InvalidBucketState,
-            "The bucket is written at several sites, and may have objects that are not here yet. An operator has to end that first.",
+            "The bucket is written at several sites, and may have objects that are not here yet. Delete its replication configuration first.",
         ),
         Rejection::AclNotPrivate => ErrorCode::InvalidBucketAclWithObjectOwnership.into(),
         Rejection::AclsDisabled => ErrorCode::AccessControlListNotSupported.into(),

@@ -6,11 +6,11 @@ use axum::Router;
 use axum::extract::{Request, State};
 use axum::response::Response;
 use futures_util::future::BoxFuture;
-use http::{HeaderMap, Method, header};
+use http::{HeaderMap, HeaderValue, Method, header};
 use mucura_runtime::Runtime;
 use mucura_s3_wire::auth::{Claim, Plus, with_plus_as_space};
 use mucura_s3_wire::request::{OperationName, Route, WebsiteHost, route, with_hoisted};
-use mucura_s3_wire::{ErrorCode, RequestHead};
+use mucura_s3_wire::{ErrorCode, RequestHead, without_empty_headers};
 use mucura_store::Store;
 use mucura_telemetry::Metrics;
 use tokio::time::Instant;
@@ -131,7 +131,13 @@ async fn serve(
                 Err(_) if incoming.head.method == Method::OPTIONS => HeaderMap::new(),
                 Err(_) => cors_of_refusal(&incoming).await,
             };
-            incoming.answer(result, cors)
+            let mut answer = incoming.answer(result, cors);
+            // In path style all buckets share one origin, so an upload must not become a script of that origin.
+            answer.headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+            if config.sandbox {
+                answer.headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static("sandbox"));
+            }
+            answer
         }
     };
     shared.set_common_headers(&mut answer.headers, &id);
@@ -196,7 +202,9 @@ async fn answer(
         return cors::preflight(&fresh, &head, bucket.as_deref(), key.is_some()).await;
     }
     let merged = with_hoisted(&head)?;
-    let merged = RequestHead { headers: merged.as_ref().unwrap_or(head.headers), ..head };
+    let merged = merged.as_ref().unwrap_or(head.headers);
+    let filled = without_empty_headers(merged);
+    let merged = RequestHead { headers: filled.as_ref().unwrap_or(merged), ..head };
     let mut request = route.parse(&merged, shared.runtime.clock.now_ms())?;
     let mut call = Call::new(*incoming, fresh, signer, merged);
     call.verified = verified;

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use bytes::Bytes;
-use mucura_metadata::{NoteProgress, Replication, buckets_from, progress};
+use mucura_metadata::{NoteProgress, Replication, buckets_from, is_accepted_by, progress};
 use mucura_store::{Next, Pausing, RunsOn, StepFailed, StoreError, Work, WorkKind, WorkRun};
 use mucura_types::{Order, SiteId, Timestamp};
 use tokio::time::Instant;
@@ -48,7 +48,9 @@ impl AuditBuckets {
             for (name, bucket) in buckets_from(view, "", usize::MAX)? {
                 let replication = bucket.replication.filter(Replication::has_peers);
                 let sites = replication.into_iter().flat_map(|replication| replication.sites);
-                found.extend(sites.filter(|site| *site > own).map(|site| (name.clone(), site, None)));
+                for site in sites.filter(|site| *site > own) {
+                    found.extend(is_accepted_by(view, site, bucket.id)?.then(|| (name.clone(), site, None)));
+                }
             }
             Ok(found)
         };

@@ -6,8 +6,9 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use mucura_metadata as metadata;
 use mucura_metadata::{
-    BucketRecord, COUNTED_CHANGES_MAX, Lag, MissingBytes, Rejection, ReleaseChanges, Replication,
-    ReturnReport, Scope, View, WritingSites, buckets_from, lag, missing_bytes, return_reports, scope,
+    BucketRecord, COUNTED_CHANGES_MAX, CopyNote, Lag, MissingBytes, Rejection, ReleaseChanges, Replication,
+    ReturnReport, Scope, View, WritingSites, buckets_from, copy_note, lag, missing_bytes, return_reports,
+    scope,
 };
 use mucura_store::StoreError;
 use mucura_types::{SiteId, Timestamp};
@@ -33,6 +34,8 @@ pub struct SharedBucket {
     pub missing: Option<MissingBytes>,
     /// Since when changes of the other site wait here, because it deletes so much that it may be a mistake.
     pub held: Option<Timestamp>,
+    /// What the other site reports about its copy.
+    pub note: Option<CopyNote>,
 }
 
 impl Sites {
@@ -98,5 +101,6 @@ fn status(
         behind: lag(view, bucket.id, site, COUNTED_CHANGES_MAX)?,
         missing: missing_bytes(view, bucket.id)?,
         held: scope(view, Scope::Bucket(bucket.id))?.brake.held.get(&site).copied(),
+        note: copy_note(view, site, bucket.id)?,
     })
 }

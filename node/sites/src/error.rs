@@ -19,8 +19,16 @@ pub enum SitesError {
     Unreachable(CallError),
     #[error("the site has no peer of this name")]
     NoSuchSite,
+    #[error("{site} is this site: run the command at {home}, the present home site of the bucket")]
+    AskHome { site: String, home: String },
+    #[error("{locked} versions of the copy are protected by Object Lock, so it cannot be removed")]
+    CopyIsLocked { locked: u64 },
+    #[error("{name} names more than one bucket of other sites: add --from SITE")]
+    AmbiguousBucket { name: String },
     /// Something that was written there is not everywhere yet, or the site does not answer.
-    #[error("not all sites have what was written at {site}: run the same again later")]
+    #[error(
+        "not all sites have what was written at {site}, so nothing was changed: run the same again later"
+    )]
     NotHandedOver { site: String },
     #[error(
         "{site} is connected with this site. If it must not decide over its buckets all the same, add --force"

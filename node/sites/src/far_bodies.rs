@@ -103,7 +103,7 @@ async fn ask(
     Err(SitesError::Unreachable(last))
 }
 
-async fn ask_node(
+pub(crate) async fn ask_node(
     sites: &Sites,
     node: NodeId,
     request: &AskBody,

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use mucura_consensus::PROPOSAL_BYTES_MAX;
-use mucura_mesh::CallError;
+use mucura_mesh::{CallError, Refused};
 use mucura_metadata as metadata;
 use mucura_metadata::{
-    Command, Exchanged, HoldChanges, NoteInStep, NotePeer, PeerRecord, Rejection, ReplicationCommand, Scope,
-    TakeChanges, TakeDirectory, TakePage, View, bucket_by_id, followed_directory, has_objects, peers,
-    shared_with, shortened,
+    Command, CopyNote, Exchanged, HoldChanges, NoteCopies, NoteInStep, NotePeer, PeerRecord, Rejection,
+    ReplicationCommand, Scope, TakeChanges, TakeDirectory, TakePage, View, bucket_by_id, copy_notes_from,
+    followed_directory, format_version, has_objects, peers, shared_with, shortened,
 };
 use mucura_store::{Next, Pausing, RunsOn, StepFailed, StoreError, Work, WorkKind, WorkRun};
 use mucura_types::{BucketId, NodeId, SiteId};
@@ -19,8 +19,8 @@ use tokio::time::{Instant, sleep};
 
 use crate::error::SitesError;
 use crate::protocol::{
-    AskBuckets, AskDirectory, BUCKETS, BucketNews, DIRECTORY, DirectoryNews, NODES, Position, ROOM_MAX,
-    decode, encode,
+    AskBuckets, AskDirectory, BUCKETS, BucketNews, DIRECTORY, DIRECTORY_2, DirectoryNews, DirectoryNews2,
+    NODES, Position, ROOM_MAX, decode, encode,
 };
 use crate::sites::{PROPOSE, Sites};
 
@@ -204,20 +204,45 @@ impl Follower {
         self.sites.take_back(site, self.sites.node_in_turn(site, self.turn).await?).await?;
         let followed = self.sites.read(move |view| followed_directory(view, site)).await?;
         let request = AskDirectory { followed, wait_ms: wait_ms(), room: self.room };
-        let news: DirectoryNews =
-            decode(&self.sites.ask(site, self.turn, DIRECTORY, encode(&request)).await?)?;
+        let (news, copies) = self.ask_directory(encode(&request)).await?;
         let DirectoryNews { mut changes, acknowledged, about, behind_ms, taken } = news;
         self.note_peer(about).await?;
         // The other site may have heard of more than this one knows, as after it was set back.
         self.sites.check_whole(acknowledged.into_iter().collect()).await.or_else(only_failures)?;
         self.sites.inner().store.seal_secrets(&mut changes.items)?;
         let is_new = !changes.items.is_empty() || changes.range.is_some();
+        let watch = self.sites.watch_copies(&changes).await?;
         let take = TakeDirectory { from: site, changes, acknowledged };
         self.take(Command::from(take)).await?;
         if is_new {
             self.run.count("take_directory");
         }
+        if let Some(before) = watch {
+            self.sites.report_copies(site, before).await?;
+        }
+        if let Some(notes) = copies
+            && self.sites.scan(move |view| copy_notes_from(view, site)).await?.as_ref() != Some(&notes)
+        {
+            self.sites.propose(NoteCopies { site, notes }).await?;
+        }
         self.note_in_step(behind_ms, taken).await
+    }
+
+    /// Asks for the changes of the directory, in the newest form that both sites understand.
+    async fn ask_directory(
+        &self,
+        request: Bytes,
+    ) -> Result<(DirectoryNews, Option<BTreeMap<BucketId, CopyNote>>), SitesError> {
+        if self.sites.read(format_version).await? >= 2 {
+            match self.sites.ask(self.site, self.turn, DIRECTORY_2, request.clone()).await {
+                Err(SitesError::Unreachable(CallError::Refused(Refused::UnknownMethod))) => {}
+                answer => {
+                    let DirectoryNews2 { news, copies } = decode(&answer?)?;
+                    return Ok((news, Some(copies)));
+                }
+            }
+        }
+        Ok((decode(&self.sites.ask(self.site, self.turn, DIRECTORY, request).await?)?, None))
     }
 
     /// Notes from time to time that both sites have all changes of each other. `behind_ms` tells for how long this one has
@@ -341,7 +366,8 @@ impl Follower {
         }
         self.allowed.remove(&bucket);
         let from = self.site;
-        tracing::warn!(site = %from, %bucket, emptied, "another site deletes a great deal: its changes wait for an operator");
+        let name = self.sites.read(move |view| metadata::bucket_name(view, bucket)).await?;
+        tracing::warn!(site = %from, %bucket, name, emptied, "another site deletes a great deal: its changes wait for an operator");
         self.sites.propose(HoldChanges { bucket, from }).await?;
         Ok(false)
     }

@@ -1,20 +1,25 @@
 //! Moves the homes of buckets to another site: in order, or because the old one is gone.
 
+use std::time::Duration;
+
 use futures_util::future::{BoxFuture, join_all};
 use mucura_mesh::CallError;
 use mucura_metadata as metadata;
 use mucura_metadata::{
     ClosePeer, Completion, LinkEnd, PeerRecord, Rejection, Replication, TakeOver, WritingSites, bucket_by_id,
-    peers, shared_with,
+    exchange, peers, shared_with,
 };
 use mucura_store::StoreError;
-use mucura_types::{BucketId, NodeId, SiteId};
-use tokio::time::Instant;
+use mucura_types::{BucketId, NodeId, SiteId, Timestamp};
+use tokio::time::{Instant, timeout};
 
 use crate::error::SitesError;
 use crate::protocol::{AskHandedOver, HANDED_OVER, encode};
 use crate::share::ANSWER;
 use crate::sites::{PROPOSE, Sites, find};
+
+/// How long `site lost` waits until the versions without data are removed.
+const GIVE_UP_WAIT: Duration = Duration::from_secs(10);
 
 /// A site whose buckets have their home here by now.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,6 +27,8 @@ pub struct TakenOver {
     pub site: SiteId,
     pub name: String,
     pub buckets: usize,
+    /// When both sites last had all changes of each other; none: never.
+    pub in_step: Option<Timestamp>,
 }
 
 impl Sites {
@@ -53,18 +60,22 @@ impl Sites {
                 Ok(count)
             });
             let buckets = buckets.await?;
+            let in_step = self.read(move |view| exchange(view, site)).await?.in_step;
+            let in_step = Some(in_step).filter(|at| *at != Timestamp::default());
             let store = &self.inner().store;
             while store.about_sites(TakeOver { site }, Instant::now() + PROPOSE).await? == Completion::More {}
             if is_lost {
                 self.propose(ClosePeer { site, end: LinkEnd::Lost }).await?;
+                // With very many versions in flight, the answer does not wait for all of them.
+                timeout(GIVE_UP_WAIT, self.give_up_soon()).await.ok();
             }
             tracing::info!(%site, name, buckets, is_lost, "took over the buckets of another site");
-            Ok(TakenOver { site, name, buckets })
+            Ok(TakenOver { site, name, buckets, in_step })
         })
     }
 
     /// Whether any node of another site answers.
-    async fn answers(&self, site: SiteId, peer: &PeerRecord) -> bool {
+    pub(crate) async fn answers(&self, site: SiteId, peer: &PeerRecord) -> bool {
         self.ping(site, peer).await.iter().any(|answer| matches!(answer, Ok(_) | Err(CallError::Refused(_))))
     }
 
@@ -95,6 +106,15 @@ impl Sites {
         let (known, record) =
             self.read(move |view| Ok((peers(view)?, metadata::bucket(view, &name)?))).await?;
         let record = record.ok_or(StoreError::Rejected(Rejection::NoSuchBucket))?;
+        let (own, names) = (self.inner().site, self.names().await?);
+        if names.get(&own).is_some_and(|name| name == wanted) || own.to_string() == wanted {
+            let home = record.replication.map_or(own, |replication| replication.home);
+            let name = names.get(&home).cloned().unwrap_or_else(|| home.to_string());
+            return match home == own {
+                true => Ok(name),
+                false => Err(SitesError::AskHome { site: wanted.to_owned(), home: name }),
+            };
+        }
         let (home, peer) = find(&known, wanted)?;
         let before = record.replication.filter(|before| before.includes(home));
         let before = before.ok_or(StoreError::Rejected(Rejection::NotShared))?;

@@ -9,7 +9,6 @@ use mucura_metadata::{Command, InviteSite, LinkPeer, PeerRecord, TypedCommand, l
 use mucura_types::{SiteId, Timestamp};
 use tokio::time::Instant;
 
-use crate::address_book::resolve;
 use crate::error::SitesError;
 use crate::invitation::Invitation;
 use crate::protocol::{AboutSite, AskLink, Linked, decode, encode};
@@ -28,6 +27,16 @@ pub struct OtherSite {
     pub nodes: usize,
 }
 
+/// An invitation that this site has made.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NewInvitation {
+    pub text: String,
+    /// The Unix time in milliseconds at which it expires.
+    pub until_ms: u64,
+    /// What the invited site shows as [`OtherSite::fingerprint`].
+    pub fingerprint: String,
+}
+
 impl OtherSite {
     fn of(about: &AboutSite) -> Result<Self, SitesError> {
         let authority = about.record.ca_certificates.first().ok_or(SitesError::Malformed)?;
@@ -42,14 +51,15 @@ impl OtherSite {
 }
 
 impl Sites {
-    /// Makes a text by which one other site can link itself to this one, within `life`. Gives also the Unix time in
-    /// milliseconds at which the text is over.
+    /// Makes a text by which one other site can link itself to this one, within `life`.
     ///
     /// # Errors
     /// `NoAddress`, `Store`.
-    pub fn invite(&self, life: Duration) -> BoxFuture<'_, Result<(String, u64), SitesError>> {
+    pub fn invite(&self, life: Duration) -> BoxFuture<'_, Result<NewInvitation, SitesError>> {
         Box::pin(async move {
-            let AboutSite { record: PeerRecord { ca_certificates, nodes, .. }, .. } = self.about().await?;
+            let about = self.about().await?;
+            let fingerprint = OtherSite::of(&about)?.fingerprint;
+            let PeerRecord { ca_certificates, nodes, .. } = about.record;
             if nodes.is_empty() {
                 return Err(SitesError::NoAddress);
             }
@@ -68,7 +78,7 @@ impl Sites {
                 ca_fingerprint: identity::fingerprint(authority)?,
                 contacts: nodes.into_iter().map(|(_, address)| address).collect(),
             };
-            Ok((invitation.to_string(), until))
+            Ok(NewInvitation { text: invitation.to_string(), until_ms: until, fingerprint })
         })
     }
 
@@ -91,7 +101,10 @@ impl Sites {
             let request = encode(&AskLink { secret, from: links.then_some(own), manages });
             let mut last = CallError::Unreachable { reason: "the invitation names no node".to_owned() };
             for contact in contacts {
-                let Some(address) = resolve(&contact).await else { continue };
+                let Some(address) = self.mesh().resolve(&contact).await else {
+                    last = CallError::Unreachable { reason: format!("{contact} does not resolve") };
+                    continue;
+                };
                 let (runtime, deadline) = (&self.inner().runtime, Instant::now() + ANSWER);
                 match ask(address, ca_fingerprint, request.clone(), runtime, &self.inner().sockets, deadline)
                     .await

@@ -1,9 +1,11 @@
 //! The calls between sites, in postcard (`docs/formats/sites.md`).
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use mucura_metadata::{
-    Acknowledged, DirectoryChanges, DirectoryItem, Exchanged, FollowedDirectory, PeerRecord, SentItem,
-    SentPage, SiteChanges, VersionPlace,
+    Acknowledged, CopyNote, DirectoryChanges, DirectoryItem, Exchanged, FollowedDirectory, PeerRecord,
+    SentItem, SentPage, SiteChanges, VersionPlace,
 };
 use mucura_types::{BucketId, Order, SiteId};
 use serde::de::DeserializeOwned;
@@ -23,6 +25,8 @@ pub(crate) const TELL_AGAIN: u16 = 4;
 pub(crate) const LACKS_BODY: u16 = 5;
 /// Tells where the nodes of the caller's site are.
 pub(crate) const NODES: u16 = 6;
+/// As [`DIRECTORY`], from a site at format version 2. The answer is a [`DirectoryNews2`].
+pub(crate) const DIRECTORY_2: u16 = 7;
 /// Asks for what has changed in the buckets that both sites have.
 pub(crate) const BUCKETS: u16 = 256;
 
@@ -106,6 +110,14 @@ pub(crate) struct DirectoryNews {
     pub(crate) behind_ms: Option<u64>,
     /// What this site has taken from the caller so far.
     pub(crate) taken: Exchanged,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct DirectoryNews2 {
+    /// Its items include notification rules.
+    pub(crate) news: DirectoryNews,
+    /// What this site reports about its copies of the caller's buckets.
+    pub(crate) copies: BTreeMap<BucketId, CopyNote>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -209,7 +221,7 @@ mod tests {
     fn the_messages_of_version_1_are_understood() {
         mucura_recorded::replay!("sites", Postcard:
             AskOwnDirectory, OwnDirectory, AskVersion, AskRead, AskBody, AskHandedOver, AskDirectory, DirectoryNews,
-            AskBuckets, BucketNews, Linked, AskLink, AskDigest, RangeDigest, mucura_store::SentBody,
+            AskBuckets, BucketNews, Linked, AskLink, AskDigest, RangeDigest, mucura_store::SentBody, DirectoryNews2,
         );
     }
 }

@@ -7,9 +7,9 @@ use futures_util::StreamExt as _;
 use mucura_consensus::LogIndex;
 use mucura_mesh::{BoxFuture, BulkRecv, BulkSend, Refusal, Service};
 use mucura_metadata::{
-    Acknowledged, DirectoryChanges, ExecuteError, Scope, ScopeRecord, View, changes_after, directory_after,
-    directory_page, exchange, followed_directory, is_handed_over, missing_body, missing_bytes, page, scope,
-    whole_through,
+    Acknowledged, DirectoryChanges, ExecuteError, Recipient, Scope, ScopeRecord, View, changes_after,
+    copy_notes_for, directory_after, directory_page, exchange, followed_directory, is_handed_over,
+    missing_body, missing_bytes, page, scope, whole_through,
 };
 use mucura_store::{ObjectStream, SentBody};
 use mucura_types::{BucketId, NodeId, SiteId};
@@ -20,8 +20,8 @@ use crate::audit::AskDigest;
 use crate::error::SitesError;
 use crate::protocol::{
     AskBody, AskBuckets, AskDirectory, AskHandedOver, AskRead, AskVersion, BODY, BUCKETS, BucketNews, DIGEST,
-    DIRECTORY, DirectoryNews, HANDED_OVER, LACKS_BODY, NODES, OWN_DIRECTORY, Position, READ, ROOM_MAX,
-    TELL_AGAIN, decode, encode,
+    DIRECTORY, DIRECTORY_2, DirectoryNews, DirectoryNews2, HANDED_OVER, LACKS_BODY, NODES, OWN_DIRECTORY,
+    Position, READ, ROOM_MAX, TELL_AGAIN, decode, encode,
 };
 use crate::share::ANSWER;
 use crate::sites::Sites;
@@ -54,7 +54,14 @@ impl AsRef<[u8]> for Piece {
 pub(crate) struct ServeSites(pub(crate) Sites);
 
 impl ServeSites {
-    async fn directory(&self, peer: SiteId, request: &[u8]) -> Result<Bytes, SitesError> {
+    async fn directory_2(&self, peer: SiteId, request: &[u8]) -> Result<Bytes, SitesError> {
+        let news = self.directory(Recipient { site: peer, format_version: 2 }, request).await?;
+        let copies = self.0.scan(move |view| copy_notes_for(view, peer)).await?;
+        Ok(encode(&DirectoryNews2 { news, copies }))
+    }
+
+    async fn directory(&self, to: Recipient, request: &[u8]) -> Result<DirectoryNews, SitesError> {
+        let peer = to.site;
         let AskDirectory { followed, wait_ms, room } = decode(request)?;
         self.0.check_whole(followed.iter().map(|followed| followed.through).collect()).await?;
         let room = command_bytes(room);
@@ -62,12 +69,12 @@ impl ServeSites {
             let known = followed.as_ref();
             let news = match known.map(|known| (known.through, known.next.clone())) {
                 None => None,
-                Some((through, None)) => directory_after(view, peer, through, room)?,
-                Some((through, next)) => directory_page(view, peer, next, Some(through), room)?,
+                Some((through, None)) => directory_after(view, to, through, room)?,
+                Some((through, next)) => directory_page(view, to, next, Some(through), room)?,
             };
             let changes = match news {
                 Some(changes) => Some(changes),
-                None => directory_page(view, peer, None, None, room)?,
+                None => directory_page(view, to, None, None, room)?,
             };
             let acknowledged = followed_directory(view, peer)?.filter(|known| known.next.is_none());
             Ok((changes, acknowledged.map(|known| known.through)))
@@ -81,7 +88,7 @@ impl ServeSites {
         let about = self.0.about().await?.record;
         let behind_ms = self.0.behind(peer, 1).await?.ms(self.0.now());
         let taken = self.0.read(move |view| exchange(view, peer)).await?.taken;
-        Ok(encode(&DirectoryNews { changes, acknowledged, about, behind_ms, taken }))
+        Ok(DirectoryNews { changes, acknowledged, about, behind_ms, taken })
     }
 
     async fn buckets(&self, peer: SiteId, request: &[u8]) -> Result<Bytes, SitesError> {
@@ -281,7 +288,8 @@ impl Service for ServeSites {
         Box::pin(async move {
             let peer = from.site_and_node().0;
             let answer = match method {
-                DIRECTORY => self.directory(peer, &payload).await,
+                DIRECTORY => self.directory(peer.into(), &payload).await.map(|news| encode(&news)),
+                DIRECTORY_2 => self.directory_2(peer, &payload).await,
                 BUCKETS => self.buckets(peer, &payload).await,
                 HANDED_OVER => self.handed_over(&payload).await,
                 OWN_DIRECTORY => self.own_directory(peer, &payload).await,

@@ -2,11 +2,13 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use mucura_metadata as metadata;
 use mucura_metadata::{
-    BucketChange, ChangeBucket, PeerRecord, Rejection, Replication, WritingSites, bucket_by_id,
-    is_handed_over, last_directory_change, peers,
+    BucketChange, ChangeBucket, Completion, PeerRecord, REPLICATION_DOCUMENT_BYTES_MAX, RecallVersions,
+    Rejection, Replication, ReplicationDocument, SetReplicationDocument, WritingSites, bucket_by_id,
+    format_version, is_handed_over, last_directory_change, peers, recallable_versions,
 };
 use mucura_store::StoreError;
 use mucura_types::{BucketId, NodeId, SiteId};
@@ -14,13 +16,15 @@ use tokio::time::{Instant, sleep};
 
 use crate::error::SitesError;
 use crate::protocol::{AskHandedOver, HANDED_OVER, decode, encode};
-use crate::sites::{Sites, find};
+use crate::sites::{PROPOSE, Sites, find};
 
 /// How long other sites may take to hand over what was written there, before the operator is told to come back.
 const HAND_OVER: Duration = Duration::from_secs(20);
 pub(crate) const ANSWER: Duration = Duration::from_secs(5);
 /// How many keys another site may empty within ten minutes, if the operator says nothing.
 const DELETIONS_MAX: u64 = 10_000;
+/// The background job that gives up lost versions may remove them again while they are put back.
+const RECALL_ATTEMPTS: usize = 5;
 /// The pause between two questions.
 const REST: Duration = Duration::from_millis(200);
 
@@ -28,7 +32,8 @@ const REST: Duration = Duration::from_millis(200);
 #[derive(Clone, Debug)]
 pub struct Sharing {
     pub bucket: String,
-    /// The names or numbers of all other sites that are to have the bucket.
+    /// The names or numbers of all other sites that are to have the bucket. If it is empty and another setting is
+    /// given, the bucket keeps its sites.
     pub to: Vec<String>,
     /// Whether clients write at all of them. None: as before; at all, if the bucket was not shared.
     pub writes_anywhere: Option<bool>,
@@ -36,6 +41,8 @@ pub struct Sharing {
     pub loses_changes: bool,
     /// How many keys another site may empty within ten minutes before an operator is asked. None: as before.
     pub deletions_max: Option<u64>,
+    /// The replication configuration in which a client asks for this, to be read back as it is.
+    pub document: Option<Bytes>,
 }
 
 /// How a bucket is shared.
@@ -44,11 +51,13 @@ pub struct Shared {
     /// The names of the other sites that have the bucket.
     pub to: Vec<String>,
     pub writes_anywhere: bool,
+    /// The names of the sites that no longer get the bucket. They keep a detached copy.
+    pub detached: Vec<String>,
 }
 
 impl Sites {
-    /// Has other sites share a bucket. Those that are left out remove their copies. Where clients may write no more, all that
-    /// they wrote is brought here first; until then they can write at this site alone.
+    /// Has other sites share a bucket. Those that are left out keep a detached copy. Where clients may write no
+    /// more, all that they wrote is brought here first; until then they can write at this site alone.
     ///
     /// # Errors
     /// `NoSuchSite`; `NotHandedOver`; `Store`: there is no such bucket, or it belongs to another site.
@@ -73,12 +82,20 @@ impl Sites {
             self.read(move |view| Ok((peers(view)?, metadata::bucket(view, &name)?))).await?;
         let record = record.ok_or(StoreError::Rejected(Rejection::NoSuchBucket))?;
         let home = self.inner().site;
-        let (mut sites, mut to) = (vec![home], Vec::new());
+        let had = record.replication.as_ref().map(|before| before.sites.clone()).unwrap_or_default();
+        let mut sites = vec![home];
         for wanted in &wanted.to {
-            let (site, peer) = find(&known, wanted)?;
-            sites.push(site);
-            to.push(peer.name.clone());
+            sites.push(find(&known, wanted)?.0);
         }
+        if wanted.to.is_empty() && (wanted.writes_anywhere.is_some() || wanted.deletions_max.is_some()) {
+            sites.extend(&had);
+        }
+        // The answer names the sites in the order in which they were given.
+        let names = |sites: &[SiteId]| -> Vec<String> {
+            sites.iter().filter_map(|site| known.get(site)).map(|peer| peer.name.clone()).collect()
+        };
+        let to = names(&sites);
+        let detached = names(&had.iter().copied().filter(|site| !sites.contains(site)).collect::<Vec<_>>());
         sites.sort_unstable();
         sites.dedup();
         let before = record.replication.filter(|before| before.has_peers() && before.home == home);
@@ -99,17 +116,62 @@ impl Sites {
             let ends = |site: &SiteId| *site != home && !(writes_anywhere && sites.contains(site));
             let ending: Vec<SiteId> = before.sites.iter().copied().filter(ends).collect();
             if !ending.is_empty() {
-                self.change_sharing(
-                    record.id,
-                    Replication { writes: WritingSites::Returning { writes_anywhere: could }, ..before },
-                )
-                .await?;
-                self.wait_for_changes(record.id, &ending).await?;
+                self.collect_writes(record.id, before, could, &ending).await?;
             }
         }
         let writes = if writes_anywhere { WritingSites::Any } else { WritingSites::Home };
-        self.change_sharing(record.id, Replication { sites, home, epoch: 0, writes, deletions_max }).await?;
-        Ok(Shared { to, writes_anywhere })
+        let text = wanted.document.clone().filter(|text| text.len() <= REPLICATION_DOCUMENT_BYTES_MAX);
+        let document = text.map(|text| ReplicationDocument { sites: sites.clone(), text });
+        let is_document_outdated = wanted.document.is_some() || sites != had;
+        self.change_sites(record.id, Replication { sites, home, epoch: 0, writes, deletions_max }).await?;
+        if is_document_outdated && self.read(format_version).await? >= 2 {
+            self.propose(SetReplicationDocument { bucket: record.id, document }).await?;
+        }
+        if !detached.is_empty() {
+            self.give_up_soon();
+        }
+        Ok(Shared { to, writes_anywhere, detached })
+    }
+
+    /// Stops the writes at other sites, and waits until those of the sites `ending` have arrived. If they do not,
+    /// the other sites take writes again, provided that they `could` before.
+    async fn collect_writes(
+        &self,
+        bucket: BucketId,
+        before: Replication,
+        could: bool,
+        ending: &[SiteId],
+    ) -> Result<(), SitesError> {
+        let during = Replication { writes: WritingSites::Returning { writes_anywhere: could }, ..before };
+        self.change_sharing(bucket, during.clone()).await?;
+        let collected = self.wait_for_changes(bucket, ending).await;
+        if collected.is_err() && could {
+            let now = self.read(move |view| bucket_by_id(view, bucket)).await?;
+            // Another request may have changed the replication in the meantime.
+            if now.and_then(|now| now.replication).as_ref() == Some(&during) {
+                self.change_sharing(bucket, Replication { writes: WritingSites::Any, ..during }).await?;
+            }
+        }
+        collected
+    }
+
+    /// Sets the sites of a bucket, after putting back the lost versions that they may have the data of.
+    async fn change_sites(&self, bucket: BucketId, new: Replication) -> Result<(), SitesError> {
+        for _ in 0..RECALL_ATTEMPTS {
+            match self.change_sharing(bucket, new.clone()).await {
+                Err(SitesError::Store(StoreError::Rejected(Rejection::OutOfTurn))) => {}
+                done => return done,
+            }
+            for &site in &new.sites {
+                if !self.scan(move |view| recallable_versions(view, bucket, site, 1)).await?.is_empty() {
+                    let (store, recall) = (&self.inner().store, RecallVersions { bucket, site });
+                    while store.about_sites(recall.clone(), Instant::now() + PROPOSE).await?
+                        == Completion::More
+                    {}
+                }
+            }
+        }
+        Err(SitesError::Recovering)
     }
 
     pub(crate) async fn change_sharing(&self, bucket: BucketId, new: Replication) -> Result<(), SitesError> {

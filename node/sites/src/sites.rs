@@ -10,7 +10,8 @@ use mucura_mesh::{Mesh, SocketFactory};
 use mucura_metadata as metadata;
 use mucura_metadata::{
     COUNTED_CHANGES_MAX, ClosePeer, ConflictVersion, ExecuteError, Lag, LinkEnd, PeerRecord, Rejection,
-    VersionPlace, View, conflicts, exchange, followed_directory, lag, nodes, peers, shared_with, site,
+    VersionPlace, View, conflicts, exchange, followed_directory, is_accepted_by, lag, nodes, peers,
+    shared_with, site,
 };
 use mucura_runtime::{AnyResult, Runtime, Typed};
 use mucura_store::{Store, StoreError};
@@ -180,7 +181,7 @@ impl Sites {
     ///
     /// # Errors
     /// `NoSuchSite`; `Store`: both have buckets in common, and `is_forced` is not set. Else copies of the other site's
-    /// buckets are removed.
+    /// buckets are detached.
     pub fn close<'a>(
         &'a self,
         wanted: &'a str,
@@ -191,6 +192,7 @@ impl Sites {
             let (site, peer) = find(&known, wanted)?;
             let end = if is_forced { LinkEnd::Forced } else { LinkEnd::InOrder };
             self.propose(ClosePeer { site, end }).await?;
+            self.give_up_soon();
             tracing::info!(%site, name = peer.name, "the link with another site was ended");
             Ok((site, peer.name.clone()))
         })
@@ -273,9 +275,14 @@ impl Sites {
     /// What another site lacks of this one's changes, in all buckets that both have. In each, at most `max` changes are counted.
     pub(crate) async fn behind(&self, peer: SiteId, max: u64) -> Result<Lag, SitesError> {
         let read = move |view: &dyn View| {
-            shared_with(view, peer)?
-                .into_iter()
-                .try_fold(Lag::default(), |sum, (bucket, _)| Ok(sum.and(lag(view, bucket, peer, max)?)))
+            let mut sum = Lag::default();
+            for (bucket, _) in shared_with(view, peer)? {
+                // Otherwise one bucket that waits for approval would keep the sites from ever being in sync.
+                if is_accepted_by(view, peer, bucket)? {
+                    sum = sum.and(lag(view, bucket, peer, max)?);
+                }
+            }
+            Ok(sum)
         };
         self.scan(read).await
     }

@@ -45,6 +45,9 @@ pub enum StoreError {
     /// The bytes of the object are at another site, and have not come yet.
     #[error("the bytes of the object have not come from another site yet")]
     Elsewhere,
+    /// Replication to a site cannot end while writes that were made there may not have arrived. Nothing was changed.
+    #[error("the site {site} has not handed over its writes to the bucket, so nothing was changed")]
+    NotHandedOver { site: String },
     /// This node has too much under way: memory for bodies, a place for an upload or a number for a command
     /// was not free in time. The caller may try again.
     #[error("no buffers are free")]

@@ -48,7 +48,7 @@ pub use objects::replicas::{OtherSites, ReplicationStatus, SentBody, TakenVersio
 pub use objects::undelete::{Undelete, UndeletePlace};
 pub use objects::uploads::{CompleteRequest, NewUpload, PART_BYTES_MIN, PartInfo, PutPartRequest};
 pub use objects::users::{ANONYMOUS_USER, KeyPair, NewUser, ROOT_NAME, ROOT_USER};
-pub use shards::{DriveHealth, DriveServiceState};
+pub use shards::{DriveDetails, DriveHealth, DriveServiceState};
 pub use site::clock::{NodeClock, SiteTime};
 pub use site::leaving::LeavingError;
 pub use site::plan::{Change, Growth, Plan};

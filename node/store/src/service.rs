@@ -7,6 +7,7 @@ use mucura_mesh::{BoxFuture, BulkRecv, BulkSend, Refusal, Service};
 use mucura_types::NodeId;
 use tokio::time::Instant;
 
+use crate::error::StoreError;
 use crate::shards::{Method, NodeHealth, decode, encode};
 use crate::store::Store;
 
@@ -30,7 +31,8 @@ impl Service for Store {
                     let drives = self.local_drives().keeper.health().await;
                     let fetches = self.fetches().of(self.config().node);
                     let serves_clients = self.chunk_io().clients.is_here();
-                    Ok(encode(&NodeHealth { drives, metadata_is_short, fetches, serves_clients }).into())
+                    let health = NodeHealth { drives, metadata_is_short, fetches, serves_clients };
+                    Ok(encode(&(health, self.local_drives().keeper.details())).into())
                 }
                 Some(Method::Header) => {
                     let (drive, shard) = decode(&payload).map_err(|_| Refusal::Malformed)?;
@@ -60,7 +62,11 @@ impl Service for Store {
                 Some(Method::ReplaceDrive) => {
                     let request = decode(&payload).map_err(|_| Refusal::Malformed)?;
                     let result =
-                        self.local_drives().replace_own_drive(request).await.map_err(|e| e.to_string());
+                        self.local_drives().replace_own_drive(request).await.map_err(|error| match error {
+                            // The caller wraps the reason in this variant again.
+                            StoreError::Unavailable { reason } => reason,
+                            other => other.to_string(),
+                        });
                     Ok(encode(&result).into())
                 }
                 Some(Method::Write | Method::Read) | None => Err(Refusal::UnknownMethod),

@@ -6,5 +6,7 @@ mod protocol;
 
 pub(crate) use client::ShardClient;
 pub(crate) use keeper::{DriveAudit, FailedDrive, Keeper};
-pub use protocol::{DriveHealth, DriveServiceState};
-pub(crate) use protocol::{DriveRef, METHODS, Method, NodeHealth, ShardFault, ShardRef, decode, encode};
+pub use protocol::{DriveDetails, DriveHealth, DriveServiceState};
+pub(crate) use protocol::{
+    DriveRef, METHODS, Method, NodeHealth, ShardFault, ShardRef, decode, decode_health, encode,
+};

@@ -163,6 +163,7 @@ impl Store {
             counted: tokio::sync::Mutex::default(),
         });
         let drives = Arc::new(LocalDrives {
+            problem: std::sync::Mutex::default(),
             metadata: metadata.clone(),
             runtime: runtime.clone(),
             mesh: mesh.clone(),
@@ -286,6 +287,8 @@ impl Parts {
             health: health(),
             clients: clients(),
             fetches,
+            rollbacks: 0,
+            hung: std::collections::BTreeMap::new(),
         };
         self.start(poll, identity);
         self.start((metadata(), self.config.session_life), |(metadata, life)| {

@@ -9,6 +9,7 @@ pub(crate) mod find_shards;
 pub(crate) mod found_bodies;
 pub(crate) mod lifecycle;
 pub(crate) mod lost_drives;
+mod lost_versions;
 pub(crate) mod pace;
 pub(crate) mod planner;
 pub(crate) mod poll;

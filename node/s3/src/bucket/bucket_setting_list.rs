@@ -6,7 +6,7 @@ use mucura_access::policy::Action;
 use mucura_metadata::{BucketChange, BucketDocument, Versioning};
 use mucura_s3_wire::config::cors::CorsConfiguration;
 use mucura_s3_wire::config::encryption::EncryptionConfiguration;
-use mucura_s3_wire::config::lifecycle::LifecycleConfiguration;
+use mucura_s3_wire::config::lifecycle::{LifecycleConfiguration, MinimumSize, StoredLifecycle};
 use mucura_s3_wire::config::lock::ObjectLockConfiguration;
 use mucura_s3_wire::config::logging::{logging_off_xml, parse_logging_off};
 use mucura_s3_wire::config::notification::NotificationConfiguration;
@@ -39,6 +39,8 @@ pub(crate) enum Source {
     Document(BucketDocument, Absent),
     /// The policy, which is JSON, and is stored with ids in place of names.
     Policy,
+    /// The lifecycle rules, which may be compressed.
+    Lifecycle,
     /// The record of the bucket; the error is for one that lacks the setting.
     Bucket(fn(&Bucket, &S3Config) -> Result<String, ErrorCode>),
     /// The access control list, whose grantees are looked up for their names.
@@ -80,6 +82,7 @@ pub(crate) struct NewDocument {
     pub(crate) text: Bytes,
     /// The storage classes that the operator named.
     pub(crate) storage_classes: Vec<String>,
+    pub(crate) minimum_size: Option<MinimumSize>,
 }
 
 pub(crate) fn entry(setting: BucketSetting) -> Setting {
@@ -110,11 +113,7 @@ pub(crate) fn entry(setting: BucketSetting) -> Setting {
             delete: Some((Action::PutEncryptionConfiguration, remove(BucketDocument::Encryption))),
         },
         BucketSetting::Lifecycle => Setting {
-            get: document(
-                Action::GetLifecycleConfiguration,
-                BucketDocument::Lifecycle,
-                ErrorCode::NoSuchLifecycleConfiguration,
-            ),
+            get: (Action::GetLifecycleConfiguration, Source::Lifecycle),
             put: Some((Action::PutLifecycleConfiguration, Change::Document(read_lifecycle))),
             delete: Some((Action::PutLifecycleConfiguration, remove(BucketDocument::Lifecycle))),
         },
@@ -250,7 +249,7 @@ fn document(action: Action, document: BucketDocument, missing: ErrorCode) -> (Ac
     (action, Source::Document(document, Absent::Error(missing)))
 }
 
-fn store(document: BucketDocument, text: String) -> Result<Option<BucketChange>, S3Error> {
+fn store(document: BucketDocument, text: impl Into<Bytes>) -> Result<Option<BucketChange>, S3Error> {
     Ok(Some(BucketChange::Document { document, text: Some(text.into()) }))
 }
 
@@ -270,7 +269,7 @@ fn read_lifecycle(new: &NewDocument) -> Result<Option<BucketChange>, S3Error> {
         number += 1;
         format!("rule-{number}")
     });
-    store(BucketDocument::Lifecycle, lifecycle.to_xml())
+    store(BucketDocument::Lifecycle, StoredLifecycle::encode(&lifecycle, new.minimum_size)?)
 }
 
 fn read_logging(new: &NewDocument) -> Result<Option<BucketChange>, S3Error> {

@@ -1,6 +1,8 @@
 //! The three operations on the settings of buckets: read, set and delete.
 
-use mucura_metadata::BucketChange;
+use http::HeaderName;
+use mucura_metadata::{BucketChange, BucketDocument};
+use mucura_s3_wire::config::lifecycle::{MINIMUM_SIZE_HEADER, MinimumSize, StoredLifecycle};
 use mucura_s3_wire::request::{BucketSetting, BucketSettingRequest, PutBucketSetting};
 use mucura_s3_wire::{ErrorCode, S3Error};
 
@@ -31,9 +33,18 @@ pub(crate) async fn get(
             }
         }
         Source::Policy => match call.fresh.policy(&bucket.record).await? {
-            Some(text) => policy::answer(call, &text).await?,
+            Some(text) => policy::answer(call, &bucket, &text).await?,
             None => return Err(missing(ErrorCode::NoSuchBucketPolicy).into()),
         },
+        Source::Lifecycle => {
+            let stored = call.fresh.document(&bucket.record, BucketDocument::Lifecycle).await?;
+            let stored = stored.ok_or_else(|| missing(ErrorCode::NoSuchLifecycleConfiguration))?;
+            let decode = move || {
+                StoredLifecycle::decode(&stored).map(|rules| (rules.xml.into_owned(), rules.minimum_size))
+            };
+            let (xml, minimum_size) = call.shared.compute(decode).await??;
+            with_minimum_size(Answer::document(xml.into()), minimum_size)
+        }
         Source::Bucket(document) => Answer::xml(document(&bucket, &call.shared.config).map_err(missing)?),
         Source::Encryption => Answer::xml(
             encryption::of_bucket(call, &bucket)
@@ -69,12 +80,12 @@ pub(crate) async fn put(
         Change::Policy => Some(policy::requested(call, bucket.into_inner(), text).await?),
         Change::Notification => Some(notification::requested(call, &text).await?),
         Change::Replication => {
-            replication::set(call, &bucket, &text).await?;
+            replication::set(call, &bucket, text).await?;
             None
         }
         Change::Document(read) => {
             let storage_classes = call.shared.config.storage_classes.clone();
-            let new = NewDocument { text, storage_classes };
+            let new = NewDocument { text, storage_classes, minimum_size: request.minimum_size };
             call.shared.compute(move || read(&new)).await??
         }
     };
@@ -83,8 +94,15 @@ pub(crate) async fn put(
     }
     Ok(match request.setting {
         BucketSetting::Policy | BucketSetting::Tagging => Answer::no_content(),
-        _ => Answer::ok(),
+        _ => with_minimum_size(Answer::ok(), request.minimum_size),
     })
+}
+
+fn with_minimum_size(answer: Answer, size: Option<MinimumSize>) -> Answer {
+    match size {
+        Some(size) => answer.with(HeaderName::from_static(MINIMUM_SIZE_HEADER), size.as_str()),
+        None => answer,
+    }
 }
 
 pub(crate) async fn delete(
@@ -94,7 +112,7 @@ pub(crate) async fn delete(
 ) -> Result<Answer, Failure> {
     match entry(request.setting).delete {
         None => return Err(ErrorCode::MethodNotAllowed.into()),
-        Some((_, Removal::Replication)) => call.store().share(&bucket.name, Vec::new()).await?,
+        Some((_, Removal::Replication)) => call.store().share(&bucket.name, Vec::new(), None).await?,
         Some((_, Removal::Change(change))) => {
             call.store().change_bucket(bucket.record.id, change, call.origin(), call.deadline()).await?;
         }

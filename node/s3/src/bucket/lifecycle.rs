@@ -35,7 +35,7 @@ impl Lifecycle {
         let Some(text) = call.fresh.document(&bucket.record, BucketDocument::Lifecycle).await? else {
             return Ok(Self(None));
         };
-        let parse = |text: &[u8]| LifecycleConfiguration::parse(text).ok();
+        let parse = |text: &[u8]| LifecycleConfiguration::from_stored(text).ok();
         let rules = call.shared.lifecycles.get(bucket.record.id, &text, parse);
         if rules.is_none() {
             // The lifecycle deletes nothing by rules that cannot be read.

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use http::{HeaderValue, header};
-use mucura_access::policy::{Policy, names_of_users, users_by_name, with_ids, with_names};
+use mucura_access::policy::{Policy, for_bucket, names_of_users, users_by_name, with_ids, with_names};
 use mucura_metadata::{BucketChange, BucketDocument};
 use mucura_s3_wire::{ErrorCode, S3Error};
 
@@ -14,7 +14,9 @@ use crate::request::call::Call;
 /// The change of the bucket that a new policy asks for.
 pub(crate) async fn requested(call: &Call<'_>, bucket: Bucket, text: Bytes) -> Result<BucketChange, Failure> {
     let checked = move || {
-        let text = std::str::from_utf8(&text).map_err(|_| ErrorCode::MalformedPolicy)?;
+        let not_text =
+            |_| S3Error::with_message(ErrorCode::MalformedPolicy, "The policy is not valid UTF-8.");
+        let text = std::str::from_utf8(&text).map_err(not_text)?.trim_start_matches('\u{feff}');
         bucket.check_new_policy(&Policy::parse_new(text, &bucket.name)?)?;
         Ok::<_, S3Error>((text.to_owned(), names_of_users(text)?))
     };
@@ -25,8 +27,9 @@ pub(crate) async fn requested(call: &Call<'_>, bucket: Bucket, text: Bytes) -> R
 }
 
 /// The answer to a request for the policy.
-pub(crate) async fn answer(call: &Call<'_>, stored: &[u8]) -> Result<Answer, Failure> {
+pub(crate) async fn answer(call: &Call<'_>, bucket: &Bucket, stored: &[u8]) -> Result<Answer, Failure> {
     let stored = std::str::from_utf8(stored).map_err(|_| ErrorCode::InternalError)?;
+    let stored = &for_bucket(stored, &bucket.name)?;
     let names = call.fresh.user_names(users_by_name(stored)?).await?;
     let mut answer = Answer::document(with_names(stored, &names)?.into());
     answer.headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));

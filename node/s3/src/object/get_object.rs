@@ -117,7 +117,7 @@ pub(crate) async fn show(
     let mut part_checksum = None;
     let (partial, spans) = match (&request.part_number, &request.range) {
         (Some(number), _) => {
-            let part = part_span(call, object, *number).await?;
+            let part = part_span(call, object, &reader, *number).await?;
             if let Some(count) = part.count {
                 headers.insert(PARTS_COUNT, HeaderValue::from(count));
             }

@@ -2,17 +2,17 @@
 
 use http::header;
 use mucura_access::policy::Action;
-use mucura_metadata::Body;
 use mucura_s3_wire::config::attributes::{
     Attribute, ObjectAttributesAnswer, PartAttributes, PartsAttributes,
 };
 use mucura_s3_wire::request::GetObjectAttributes;
 use mucura_s3_wire::time::http_date;
-use mucura_store::ObjectInfo;
+use mucura_store::{ObjectInfo, ObjectReader};
 
 use crate::access::grant::{Granted, Object};
 use crate::answer::Answer;
 use crate::errors::Failure;
+use crate::object::part_span::first_parts;
 use crate::object::{checksums, encryption, storage_class};
 use crate::request::call::Call;
 
@@ -29,7 +29,7 @@ pub(crate) async fn get(
     let Object { bucket, key, info: object, .. } = &*granted;
     let encryption = object.record.attributes.encryption.as_ref();
     let customer = encryption::of_read(&call.facts.head, encryption)?;
-    call.fresh.reader(bucket.record.id, key, object, customer.as_ref())?;
+    let reader = call.fresh.reader(bucket.record.id, key, object, customer.as_ref())?;
     let summary = &object.record.summary;
     request.conditions.check(&summary.etag.to_string(), summary.modified.0)?;
     let wants = |attribute| request.wanted.wants(attribute);
@@ -40,7 +40,7 @@ pub(crate) async fn get(
             _ => None,
         },
         parts: match wants(Attribute::ObjectParts) {
-            true => parts_of(call, object, &request).await?,
+            true => parts_of(call, object, &reader, &request).await?,
             false => None,
         },
         storage_class: wants(Attribute::StorageClass)
@@ -58,18 +58,16 @@ pub(crate) async fn get(
 async fn parts_of(
     call: &Call<'_>,
     object: &ObjectInfo,
+    reader: &ObjectReader,
     request: &GetObjectAttributes,
 ) -> Result<Option<PartsAttributes>, Failure> {
-    object.check_parts_are_known()?;
-    let (Body::Parts(upload), Some(count)) = (&object.record.body, object.record.summary.etag.parts) else {
-        return Ok(None);
-    };
+    let Some(count) = object.record.summary.etag.parts else { return Ok(None) };
+    let Some(all) = first_parts(call, object, reader, count).await? else { return Ok(None) };
     let (skipped, max) = (request.wanted.part_number_marker, request.wanted.max_parts);
-    let all = call.fresh.parts(*upload, 0, usize::from(count)).await?.parts;
     let page = (1u16..).zip(&all).filter(|(number, _)| u32::from(*number) > skipped);
     let parts: Vec<PartAttributes> = page
         .take(usize::try_from(max).unwrap_or(usize::MAX))
-        .map(|(part_number, (_, part))| PartAttributes {
+        .map(|(part_number, part)| PartAttributes {
             part_number,
             size: part.size,
             checksum: part.checksum.as_ref().and_then(checksums::to_wire).map(|checksum| checksum.value),

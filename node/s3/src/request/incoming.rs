@@ -49,8 +49,14 @@ impl<'a> Incoming<'a> {
         let headers = self.head.headers.iter();
         let headers: usize = headers.map(|(name, value)| name.as_str().len() + value.len()).sum();
         let query = self.head.uri.query().map_or(0, str::len);
-        if headers > HEADERS_BYTES_MAX || query > QUERY_BYTES_MAX {
-            return Err(ErrorCode::RequestHeaderSectionTooLarge.into());
+        for (part, len, max) in
+            [("header section", headers, HEADERS_BYTES_MAX), ("query", query, QUERY_BYTES_MAX)]
+        {
+            if len > max {
+                let message = format!("Your request {part} exceeds the maximum allowed size of {max} bytes.");
+                let error = S3Error::with_message(ErrorCode::RequestHeaderSectionTooLarge, message);
+                return Err(error.field("MaxSizeAllowed", max.to_string()));
+            }
         }
         Ok(())
     }

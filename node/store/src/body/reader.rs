@@ -7,11 +7,11 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, StreamExt};
 use mucura_metadata as metadata;
-use mucura_metadata::{Body, PartPlace, Seal, VersionRecord};
+use mucura_metadata::{Body, EncryptionMethod, PartPlace, PartRecord, Seal, VersionRecord};
 use mucura_types::{BucketId, WriteId};
 
 use crate::body::remote::{Location, RemoteBody};
-use crate::encryption::{BodyKey, BodySalt, CustomerKey, DataKey, SealedLayout, open_sealed};
+use crate::encryption::{BodyKey, BodySalt, CustomerKey, DataKey, SealedLayout, SealedSpan, open_sealed};
 use crate::error::StoreError;
 use crate::fresh::Fresh;
 use crate::objects::Objects;
@@ -81,6 +81,12 @@ impl ObjectReader {
             let record = &self.record;
             let end = range.end.min(record.summary.size);
             let range = range.start.min(end)..end;
+            let method = record.attributes.encryption.as_ref().map(|encryption| &encryption.method);
+            if let (Some(EncryptionMethod::SseC { .. }), Some(data_key)) = (method, &self.data_key)
+                && self.remote.as_ref().is_some_and(|(body, _)| !body.is_held())
+            {
+                return self.open_at_other_site(range, data_key).await;
+            }
             if let Some((body, version)) = &self.remote
                 && let Some(plain) = body.open_plain(&self.objects.remote, version, range.clone())
             {
@@ -111,18 +117,85 @@ impl ObjectReader {
             self.objects.metadata.read(move |view| metadata::parts_within(view, upload, range, from)).await?;
         *self.place.lock().unwrap_or_else(PoisonError::into_inner) = place;
         let (objects, data_key) = (self.objects.clone(), data_key.clone());
-        let mut opened = parts.into_iter().map(move |(part, within)| {
+        join(parts.into_iter().map(move |(part, within)| {
             let (objects, data_key) = (objects.clone(), data_key.clone());
             async move { open_body(&objects, part.body, part.seal, part.size, within, &data_key).await }
-        });
-        // Open the first part before this returns: if it cannot be read, the client gets an error status.
-        let Some(first) = opened.next() else { return Ok(Box::pin(stream::empty())) };
-        let first = first.await?;
-        let rest = stream::iter(opened).then(|part| async move {
-            part.await.unwrap_or_else(|error| Box::pin(stream::iter([Err(error)])))
-        });
-        Ok(Box::pin(first.chain(rest.flatten())))
+        }))
+        .await
     }
+
+    /// The parts of a multipart version with the numbers under which they were uploaded, if only another site has them.
+    ///
+    /// # Errors
+    /// `Elsewhere`: no site that has the version can be reached.
+    pub async fn parts_at_other_site(&self) -> Result<Option<Vec<(u16, PartRecord)>>, StoreError> {
+        let is_multipart = self.record.summary.etag.parts.is_some();
+        let Some((body, version)) = self.remote.as_ref().filter(|(body, _)| is_multipart && !body.is_held())
+        else {
+            return Ok(None);
+        };
+        let (bodies, _) = body.open_bodies(&self.objects.remote, version, 0, u64::MAX).await?;
+        Ok(Some(bodies.into_iter().filter_map(|body| body.part).collect()))
+    }
+
+    /// Streams a range of a version that is encrypted with a customer's key and has not arrived from another site. That
+    /// site sends the encrypted bytes, so the key stays at this one.
+    async fn open_at_other_site(
+        &self,
+        range: Range<u64>,
+        data_key: &Arc<DataKey>,
+    ) -> Result<ObjectStream, StoreError> {
+        let (body, version) = self.remote.clone().ok_or(StoreError::Elsewhere)?;
+        let bodies = match self.parts_at_other_site().await? {
+            Some(parts) => parts.into_iter().map(|(number, part)| (number, part.seal, part.size)).collect(),
+            None => vec![(0, self.record.seal, self.record.summary.size)],
+        };
+        let (mut wanted, mut start) = (Vec::new(), 0_u64);
+        for (number, seal, size) in bodies {
+            let within = range.start.saturating_sub(start)..range.end.saturating_sub(start).min(size);
+            if !within.is_empty() {
+                wanted.push((number.saturating_sub(1), sealed_span(seal, size, within, data_key)?));
+            }
+            start = start.saturating_add(size);
+        }
+        let objects = self.objects.clone();
+        join(wanted.into_iter().map(move |(after, (span, key))| {
+            let (objects, body, version) = (objects.clone(), body.clone(), version.clone());
+            async move {
+                let Range { start, end } = span.sealed();
+                let (_, sealed) = body.open_bodies(&objects.remote, &version, after, start).await?;
+                let sealed = first_bytes(sealed, end - start);
+                open_sealed(sealed, Arc::new(key), span, objects.chunks.blocking.clone()).await
+            }
+        }))
+        .await
+    }
+}
+
+/// Joins the streams of consecutive parts, each of which is opened when it is reached.
+async fn join<F>(mut parts: impl Iterator<Item = F> + Send + 'static) -> Result<ObjectStream, StoreError>
+where
+    F: Future<Output = Result<ObjectStream, StoreError>> + Send + 'static,
+{
+    // Open the first part before this returns: if it cannot be read, the client gets an error status.
+    let Some(first) = parts.next() else { return Ok(Box::pin(stream::empty())) };
+    let first = first.await?;
+    let rest = stream::iter(parts)
+        .then(|part| async move { part.await.unwrap_or_else(|error| Box::pin(stream::iter([Err(error)]))) });
+    Ok(Box::pin(first.chain(rest.flatten())))
+}
+
+/// Ends a stream after `len` bytes.
+fn first_bytes(bytes: ObjectStream, len: u64) -> ObjectStream {
+    Box::pin(stream::try_unfold((bytes, len), |(mut bytes, left)| async move {
+        if left == 0 {
+            return Ok(None);
+        }
+        let mut piece = bytes.next().await.ok_or(StoreError::Elsewhere)??;
+        piece.truncate(usize::try_from(left).unwrap_or(usize::MAX));
+        let left = left - piece.len() as u64;
+        Ok(Some((piece, (bytes, left))))
+    }))
 }
 
 /// Streams the plaintext `range` of a body that is stored encrypted; its plaintext has `size` bytes.
@@ -134,11 +207,22 @@ async fn open_body(
     range: Range<u64>,
     data_key: &DataKey,
 ) -> Result<ObjectStream, StoreError> {
+    let (span, key) = sealed_span(seal, size, range, data_key)?;
+    let sealed = objects.open_body(body, span.sealed(), &Mutex::default()).await?;
+    open_sealed(sealed, Arc::new(key), span, objects.chunks.blocking.clone()).await
+}
+
+/// Finds the encrypted bytes that hold the plaintext `range` of a body, and the key that decrypts them.
+fn sealed_span(
+    seal: Option<Seal>,
+    size: u64,
+    range: Range<u64>,
+    data_key: &DataKey,
+) -> Result<(SealedSpan, BodyKey), StoreError> {
     let contradiction = || StoreError::internal("the record of a sealed body contradicts itself");
     let seal = seal.ok_or_else(contradiction)?;
     let layout = SealedLayout::of_plain(size).filter(|layout| layout.sealed_len() == seal.stored);
     let span = layout.and_then(|layout| layout.span(range)).ok_or_else(contradiction)?;
     let key = BodyKey::derive(data_key, BodySalt(seal.salt)).map_err(StoreError::internal)?;
-    let sealed = objects.open_body(body, span.sealed(), &Mutex::default()).await?;
-    open_sealed(sealed, Arc::new(key), span, objects.chunks.blocking.clone()).await
+    Ok((span, key))
 }

@@ -16,7 +16,7 @@ use mucura_types::WriteId;
 
 use crate::body::read::ObjectStream;
 use crate::error::StoreError;
-use crate::objects::replicas::{OtherSites, TakenVersion};
+use crate::objects::replicas::{OtherSites, SentBody, TakenVersion};
 
 /// What a record that is sent to another site has in place of a body that does not travel with it.
 pub(crate) const NOT_SENT: Body = Body::Elsewhere;
@@ -80,6 +80,15 @@ pub(crate) trait RemoteBody: Debug + Send + Sync {
         version: &'a TakenVersion,
         range: Range<u64>,
     ) -> Option<BoxFuture<'a, Result<ObjectStream, StoreError>>>;
+
+    /// For a version that this site does not hold: see [`OtherSites::read_stored`].
+    fn open_bodies<'a>(
+        &'a self,
+        sources: &'a RemoteSources,
+        version: &'a TakenVersion,
+        after: u16,
+        start: u64,
+    ) -> BoxFuture<'a, Result<(Vec<SentBody>, ObjectStream), StoreError>>;
 }
 
 /// A version that was replicated from another site, and whose bytes have not arrived yet.
@@ -109,5 +118,18 @@ impl RemoteBody for AtOtherSite {
             let sites = sources.other_sites.get().ok_or(StoreError::Elsewhere)?;
             sites.read(version.clone(), range).await
         }))
+    }
+
+    fn open_bodies<'a>(
+        &'a self,
+        sources: &'a RemoteSources,
+        version: &'a TakenVersion,
+        after: u16,
+        start: u64,
+    ) -> BoxFuture<'a, Result<(Vec<SentBody>, ObjectStream), StoreError>> {
+        Box::pin(async move {
+            let sites = sources.other_sites.get().ok_or(StoreError::Elsewhere)?;
+            sites.read_stored(version.clone(), after, start).await
+        })
     }
 }

@@ -55,6 +55,9 @@ impl<'a> OpenChunk<'a> {
             io.news_of_drives().await;
             chosen = io.health.choose(&topology, mapped);
         }
+        if count_drives(&chosen) < profile.write_quorum() {
+            io.health.add_hung(&topology, mapped, &mut chosen);
+        }
         let usable = count_drives(&chosen);
         if usable < profile.write_quorum() {
             return Err(StoreError::NotEnoughDrives { stored: usable, needed: profile.write_quorum() });

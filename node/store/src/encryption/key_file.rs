@@ -124,8 +124,9 @@ impl KeyText {
         if self.len > KEY_FILE_BYTES_MAX {
             return Err(fault(KeyFileReason::TooLong));
         }
-        let text = std::str::from_utf8(self.as_bytes());
-        KeyRing::parse(text.map_err(|_| fault(KeyFileReason::NotText))?)
+        // `text::decode` would leave copies of the keys in freed memory.
+        let text = std::str::from_utf8(self.as_bytes()).map_err(|_| fault(KeyFileReason::NotText))?;
+        KeyRing::parse(text.trim_start_matches('\u{feff}'))
     }
 }
 

@@ -16,7 +16,6 @@ use tokio::time::Instant;
 
 use crate::body::digest::{Sums, checksum_record};
 use crate::body::note::BodyOf;
-use crate::body::remote::Location;
 use crate::body::request_body::{Body, BodyFailed, BodySize};
 use crate::chunk_io::write::Label;
 use crate::encryption::encrypted::SealWith;
@@ -42,17 +41,6 @@ impl ObjectInfo {
     /// Whether this is not an object but a delete marker, which hides the versions before it.
     pub fn is_delete_marker(&self) -> bool {
         self.record.summary.delete_marker
-    }
-
-    /// Checks that this site knows the parts of the version, if it was uploaded in parts.
-    ///
-    /// # Errors
-    /// `Elsewhere`: the parts have not arrived from another site yet.
-    pub fn check_parts_are_known(&self) -> Result<(), StoreError> {
-        if self.record.summary.etag.parts.is_some() && !Location::of(&self.record.body).is_held() {
-            return Err(StoreError::Elsewhere);
-        }
-        Ok(())
     }
 }
 

@@ -15,7 +15,7 @@ use mucura_metadata::{
     Body, BucketRecord, COUNTED_CHANGES_MAX, Encryption, EncryptionMethod, Lag, Origin, PartRecord,
     Rejection, Replication, Scope, Seal, SentItem, SentVersion, TakeBody, TakenPart, TypedCommand,
     VersionRecord, View, acknowledged, exchange, is_incomplete, lag, parts_of_upload, peers,
-    refusal_of_write, scope, version_at,
+    refusal_of_write, replication_document, scope, version_at,
 };
 use mucura_types::{BucketId, Order, SiteId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
@@ -120,11 +120,22 @@ pub trait OtherSites: Send + Sync + 'static {
         range: Range<u64>,
     ) -> Pin<Box<dyn Future<Output = Result<ObjectStream, StoreError>> + Send + '_>>;
 
-    /// Has just these other sites share a bucket. They are given by their names.
+    /// Lists the bodies of a version after the part with the number `after`, and streams them one after the other as they
+    /// are stored, from byte `start` of the first.
+    fn read_stored(
+        &self,
+        version: TakenVersion,
+        after: u16,
+        start: u64,
+    ) -> BoxFuture<'_, Result<(Vec<SentBody>, ObjectStream), StoreError>>;
+
+    /// Has just these other sites share a bucket. They are given by their names. `document` is the replication
+    /// configuration in which a client has asked for it.
     fn share(
         &self,
         bucket: String,
         sites: Vec<String>,
+        document: Option<Bytes>,
     ) -> Pin<Box<dyn Future<Output = Result<(), StoreError>> + Send + '_>>;
 }
 
@@ -213,6 +224,15 @@ impl Fresh {
         .await
     }
 
+    /// The replication configuration that a client has put, if the bucket still has the sites that it names.
+    ///
+    /// # Errors
+    /// `Unavailable`, `Internal`.
+    pub async fn replication_document(&self, bucket: &BucketRecord) -> Result<Option<Bytes>, StoreError> {
+        let bucket = bucket.clone();
+        self.read(move |view| replication_document(view, &bucket)).await
+    }
+
     /// For how many seconds this site and another may not have had all changes of each other in a bucket; none if no other
     /// site has it, or they never had.
     ///
@@ -267,10 +287,15 @@ impl Store {
     /// Has just these other sites share a bucket. Those that are left out first hand over what was written there.
     ///
     /// # Errors
-    /// `Rejected`: there is no such site, or the bucket belongs to another one; `Unavailable`: a site does not answer.
-    pub async fn share(&self, bucket: &str, sites: Vec<String>) -> Result<(), StoreError> {
+    /// `Rejected`: there is no such site, or the bucket belongs to another one; `NotHandedOver`; `Unavailable`.
+    pub async fn share(
+        &self,
+        bucket: &str,
+        sites: Vec<String>,
+        document: Option<Bytes>,
+    ) -> Result<(), StoreError> {
         match self.objects().remote.other_sites.get() {
-            Some(others) => others.share(bucket.to_owned(), sites).await,
+            Some(others) => others.share(bucket.to_owned(), sites, document).await,
             None if sites.is_empty() => Ok(()),
             None => Err(Rejection::NoSuchPeer.into()),
         }

@@ -5,8 +5,8 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::{self, StreamExt as _};
 use mucura_metadata as metadata;
 use mucura_metadata::{
-    Command, DeleteCondition, DeleteObject, Rejection, RestoreVersion, TrashPlace, VersionId, hiding_markers,
-    last_removed,
+    Command, DeleteCondition, DeleteObject, Rejection, ReplacedVersion, RestoreOver, RestoreVersion,
+    VersionId, Versioning, View, current_version, hiding_markers, last_removed, replaced_versions,
 };
 use mucura_types::{BucketId, Timestamp};
 use tokio::time::Instant;
@@ -28,6 +28,10 @@ pub struct Undelete {
     pub prefix: String,
     /// Only what was deleted at this time or later.
     pub since: Timestamp,
+    /// Whether versions that were overwritten or deleted by id also come back, in place of the current ones.
+    pub replaced: bool,
+    /// Whether the objects are only counted.
+    pub is_dry_run: bool,
     /// Where to go on, as the page before said.
     pub place: UndeletePlace,
 }
@@ -45,7 +49,8 @@ impl Store {
     /// Brings back some objects, and tells how many, and where to go on; none at the end.
     ///
     /// # Errors
-    /// `Rejected`: there is no such bucket, or it is written at another site; `Unavailable`, `TimedOut`.
+    /// `Rejected`: there is no such bucket, it is written at another site, or it keeps nothing that could come back
+    /// (`NotShared`); `Unavailable`, `TimedOut`.
     pub fn undelete<'a>(
         &'a self,
         wanted: &'a Undelete,
@@ -54,11 +59,15 @@ impl Store {
         Box::pin(async move {
             let name = wanted.bucket.clone();
             let bucket = self.metadata().read(move |view| metadata::bucket(view, &name)).await?;
-            let bucket = bucket.ok_or(StoreError::Rejected(Rejection::NoSuchBucket))?.id;
+            let record = bucket.ok_or(StoreError::Rejected(Rejection::NoSuchBucket))?;
+            if record.replication.is_none() && (wanted.replaced || record.versioning == Versioning::Never) {
+                return Err(Rejection::NotShared.into());
+            }
+            let bucket = record.id;
             let (prefix, since) = (Bytes::from(wanted.prefix.clone()), wanted.since);
             let (commands, next) = match wanted.place.clone() {
                 UndeletePlace::Markers { after } => {
-                    let read = move |view: &dyn metadata::View| {
+                    let read = move |view: &dyn View| {
                         hiding_markers(view, bucket, &prefix, after.as_deref(), since, PAGE)
                     };
                     let (markers, next) = self.metadata().scan(read).await?;
@@ -71,18 +80,15 @@ impl Store {
                     (commands.collect::<Vec<_>>(), Some(next))
                 }
                 UndeletePlace::Removed { after } => {
-                    let read = move |view: &dyn metadata::View| {
-                        last_removed(view, bucket, &prefix, after.as_deref(), PAGE)
-                    };
-                    let removed = self.metadata().scan(read).await?;
-                    let last =
-                        removed.last().filter(|_| removed.len() == PAGE).map(|(place, _)| place.key.clone());
-                    let due = removed.into_iter().filter(|(_, trashed)| trashed.removed >= since);
-                    let restore =
-                        |(place, _): (TrashPlace, _)| Command::from(RestoreVersion { bucket, place });
-                    (due.map(restore).collect(), last.map(|key| UndeletePlace::Removed { after: Some(key) }))
+                    let find = if wanted.replaced { restore_replaced } else { restore_deleted };
+                    let read = move |view: &dyn View| find(view, bucket, &prefix, after.as_deref(), since);
+                    let (commands, last) = self.metadata().scan(read).await?;
+                    (commands, last.map(|key| UndeletePlace::Removed { after: Some(key) }))
                 }
             };
+            if wanted.is_dry_run {
+                return Ok((commands.len() as u64, next));
+            }
             let mut done = stream::iter(commands)
                 .map(|command| self.metadata().gateway.repeatable(command, deadline))
                 .buffer_unordered(AT_ONCE);
@@ -98,6 +104,39 @@ impl Store {
             Ok((count, next))
         })
     }
+}
+
+/// The commands for one page of keys, and the last key of the page unless it is the last page.
+type Page = Result<(Vec<Command>, Option<Bytes>), metadata::ExecuteError>;
+
+fn restore_deleted(
+    view: &dyn View,
+    bucket: BucketId,
+    prefix: &[u8],
+    after: Option<&[u8]>,
+    since: Timestamp,
+) -> Page {
+    let removed = last_removed(view, bucket, prefix, after, PAGE)?;
+    let last = removed.last().filter(|_| removed.len() == PAGE).map(|(place, _)| place.key.clone());
+    let mut commands = Vec::new();
+    for (place, trashed) in removed {
+        if trashed.removed >= since && current_version(view, bucket, &place.key)?.is_none() {
+            commands.push(RestoreVersion { bucket, place }.into());
+        }
+    }
+    Ok((commands, last))
+}
+
+fn restore_replaced(
+    view: &dyn View,
+    bucket: BucketId,
+    prefix: &[u8],
+    after: Option<&[u8]>,
+    since: Timestamp,
+) -> Page {
+    let (found, last) = replaced_versions(view, bucket, prefix, after, since, PAGE)?;
+    let restore = |ReplacedVersion { place, current }| Command::from(RestoreOver { bucket, place, current });
+    Ok((found.into_iter().map(restore).collect(), last))
 }
 
 fn remove_marker(bucket: BucketId, key: Bytes, version: VersionId) -> Command {

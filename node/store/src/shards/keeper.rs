@@ -14,8 +14,8 @@ use mucura_types::{CELL_BYTES, DriveId};
 use tokio::time::{Instant, timeout};
 
 use super::protocol::{
-    DriveHealth, DriveRef, DriveServiceState, ReadHeader, RemoveRequest, ShardFault, ShardNames, ShardRef,
-    WriteHeader, WritePart, decode, encode,
+    DriveDetails, DriveHealth, DriveRef, DriveServiceState, ReadHeader, RemoveRequest, ShardFault,
+    ShardNames, ShardRef, WriteHeader, WritePart, decode, encode,
 };
 use crate::work::Bell;
 
@@ -332,6 +332,28 @@ impl Keeper {
             });
         }
         all
+    }
+
+    /// The details of the drives that are in service. Does no I/O.
+    pub(crate) fn details(&self) -> Vec<DriveDetails> {
+        let details = |drive: &Drive| {
+            let inodes = drive.space().and_then(|space| space.inodes);
+            DriveDetails {
+                drive: drive.identity().drive,
+                is_hung: drive.is_hung(),
+                is_limited_by_inodes: inodes.is_some_and(|inodes| inodes.are_the_limit),
+                inodes: inodes.map(|inodes| (inodes.total, inodes.free)),
+            }
+        };
+        self.drives().iter().map(details).collect()
+    }
+
+    /// Has every drive compared with the metadata again.
+    pub(crate) fn audit_all(&self) {
+        for served in self.in_service().values_mut() {
+            (served.audit.complete, served.audit.due) = (false, true);
+        }
+        self.found_damage.ring();
     }
 
     fn failed(&self) -> MutexGuard<'_, BTreeMap<DriveId, FailedDrive>> {

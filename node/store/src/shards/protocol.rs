@@ -259,6 +259,24 @@ pub struct DriveHealth {
     pub latency: Option<Duration>,
 }
 
+/// More about the health of a drive. A list of these follows [`NodeHealth`], where version 0.1.0 ignores it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DriveDetails {
+    pub drive: DriveId,
+    /// Whether its operations neither finish nor fail.
+    pub is_hung: bool,
+    /// Whether its inodes run out before its bytes do.
+    pub is_limited_by_inodes: bool,
+    /// How many inodes its file system has, and how many are free; none if there is no fixed number.
+    pub inodes: Option<(u64, u64)>,
+}
+
+/// Decodes the response to [`Method::Health`].
+pub(crate) fn decode_health(bytes: &[u8]) -> Result<(NodeHealth, Vec<DriveDetails>), ShardFault> {
+    let (health, rest) = postcard::take_from_bytes(bytes).map_err(|_| ShardFault::Malformed)?;
+    Ok((health, if rest.is_empty() { Vec::new() } else { decode(rest)? }))
+}
+
 pub(crate) fn encode<T: Serialize>(message: &T) -> Vec<u8> {
     // Serialising plain structs into memory cannot fail: see `metadata::encode`.
     postcard::to_extend(message, Vec::new()).unwrap_or_default()
@@ -280,7 +298,23 @@ mod tests {
     fn the_messages_of_version_1_are_understood() {
         mucura_recorded::replay!("store", Postcard:
             ShardFault, NodeHealth, ShardNames, WriteHeader, WritePart, ReadHeader, RemoveRequest,
-            ReplaceRequest, NodeReport, KeysStatus, WorkStatus, BodyNote,
+            ReplaceRequest, NodeReport, KeysStatus, WorkStatus, BodyNote, DriveDetails,
         );
+    }
+
+    #[test]
+    fn nodes_with_and_without_drive_details_understand_each_other() {
+        let health = NodeHealth {
+            drives: Vec::new(),
+            metadata_is_short: true,
+            fetches: [].into(),
+            serves_clients: true,
+        };
+        let details =
+            DriveDetails { drive: DriveId(3), is_hung: true, is_limited_by_inodes: false, inodes: None };
+        let (old, new) = (encode(&health), encode(&(&health, vec![details])));
+        assert_eq!(encode(&decode::<NodeHealth>(&new).unwrap()), old);
+        assert_eq!(decode_health(&old).unwrap().1, []);
+        assert_eq!(decode_health(&new).unwrap().1, [details]);
     }
 }

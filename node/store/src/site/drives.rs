@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
@@ -47,6 +47,8 @@ pub(crate) struct LocalDrives {
     pub(crate) dirs: Vec<PathBuf>,
     /// Bytes that are left free on each drive; `None`: the default.
     pub(crate) reserve_bytes: Option<u64>,
+    /// Why one of the drives is not in service, as [`ServeDrives`] has last found.
+    pub(crate) problem: Mutex<Option<String>>,
 }
 
 /// Asks the node of a drive to put another directory in its place.
@@ -198,6 +200,10 @@ impl Work for ServeDrives {
     async fn step(&mut self, run: &WorkRun) -> Result<Next, StepFailed> {
         // The metadata says which drives there are, so a node that starts must read it first.
         self.drives.metadata.topology().await?;
+        // `drive replace` and `drive add` take a directory into service themselves.
+        let served = self.drives.keeper.drives();
+        self.waiting.retain(|dir, _| !served.iter().any(|drive| drive.dir() == dir));
+        drop(served);
         for dir in self.waiting.keys().cloned().collect::<Vec<_>>() {
             match self.drives.take_into_service(&dir).await {
                 Ok(drive) => {
@@ -225,7 +231,9 @@ impl Work for ServeDrives {
         let served = self.drives.keeper.drives().len() as u64;
         run.begin("drives", served, Some(served + left));
         let waiting = self.waiting.iter().find(|(_, reason)| !reason.is_empty());
-        match waiting.map(|(dir, reason)| format!("{}: {reason}", dir.display())).or(failed) {
+        let problem = waiting.map(|(dir, reason)| format!("{}: {reason}", dir.display())).or(failed);
+        self.drives.problem.lock().unwrap_or_else(PoisonError::into_inner).clone_from(&problem);
+        match problem {
             Some(reason) => Err(StepFailed::new(reason)),
             None => Ok(Next::after(RETRY)),
         }

@@ -8,7 +8,7 @@ use mucura_types::{DriveId, NodeId};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use crate::shards::{DriveHealth, DriveServiceState, ShardFault};
+use crate::shards::{DriveDetails, DriveHealth, DriveServiceState, ShardFault};
 use crate::site::topology::{Target, Topology};
 
 /// How long the last report of a drive is believed.
@@ -38,6 +38,7 @@ struct Entry {
     /// A drive that failed a request is passed over until this moment.
     suspect_until: Option<Instant>,
     health: DriveHealth,
+    details: Option<DriveDetails>,
 }
 
 impl HealthBoard {
@@ -52,11 +53,36 @@ impl HealthBoard {
             let was_there = known.is_some_and(|e| e.heard.elapsed() < STALE && is_readable(e.health.state));
             returned |= !was_there && is_readable(health.state);
             let suspect_until = known.and_then(|entry| entry.suspect_until);
-            board.insert(health.drive, Entry { node, heard: now, suspect_until, health });
+            let details = known.filter(|_| is_readable(health.state)).and_then(|entry| entry.details);
+            board.insert(health.drive, Entry { node, heard: now, suspect_until, health, details });
         }
         if returned {
             self.returns.send_modify(|count| *count += 1);
         }
+    }
+
+    /// Adds details to the reports that [`HealthBoard::heard`] has just taken in.
+    pub(crate) fn heard_details(&self, all: &[DriveDetails]) {
+        let mut returned = false;
+        for details in all {
+            if let Some(entry) = self.board().get_mut(&details.drive) {
+                let before = entry.details.replace(*details);
+                returned |= before.is_some_and(|before| before.is_hung) && !details.is_hung;
+            }
+        }
+        if returned {
+            self.returns.send_modify(|count| *count += 1);
+        }
+    }
+
+    /// The details that came with the report which [`HealthBoard::health`] returns.
+    pub(crate) fn details(&self, target: Target) -> Option<DriveDetails> {
+        self.health(target)?;
+        self.board().get(&target.drive)?.details
+    }
+
+    fn is_hung(&self, target: Target) -> bool {
+        self.details(target).is_some_and(|details| details.is_hung)
     }
 
     /// Changes when a drive becomes readable again: what failed for want of shards is then worth another try.
@@ -137,14 +163,12 @@ impl HealthBoard {
     }
 
     fn state(&self, target: Target) -> Option<DriveServiceState> {
-        let suspect = {
-            let board = self.board();
-            board.get(&target.drive).and_then(|entry| entry.suspect_until)
-        };
-        match suspect {
-            Some(until) if Instant::now() < until => None,
-            _ => self.health(target).map(|health| health.state),
-        }
+        let board = self.board();
+        let entry = board.get(&target.drive)?;
+        let is_current = entry.heard.elapsed() < STALE && entry.health.store == target.store;
+        let is_suspect = entry.suspect_until.is_some_and(|until| Instant::now() < until);
+        let is_hung = entry.details.is_some_and(|details| details.is_hung);
+        (is_current && !is_suspect && !is_hung).then_some(entry.health.state)
     }
 
     /// Chooses a drive for each shard of a new chunk: the one that the placement table maps it to, or, if
@@ -161,6 +185,14 @@ impl HealthBoard {
             }
         }
         chosen
+    }
+
+    /// Adds hung drives to those `chosen`, for a write that has too few without them. If storage that many drives share
+    /// stalls for some seconds, writes should wait instead of failing.
+    pub(crate) fn add_hung(&self, topology: &Topology, mapped: &[DriveId], chosen: &mut [Option<Target>]) {
+        for (slot, drive) in chosen.iter_mut().zip(mapped).filter(|(slot, _)| slot.is_none()) {
+            *slot = topology.target(*drive).filter(|target| self.is_hung(*target));
+        }
     }
 
     /// Chooses a drive that takes a shard in place of one of `mapped`, and is not among those already chosen.
@@ -306,6 +338,30 @@ mod tests {
         assert!(slow([1, 40, 1, 1, 1, 1]).is_empty(), "a disk among SSDs");
         assert!(slow([400, 900, 300, 500, 700, 20]).is_empty(), "a busy site");
         assert!(slow([0, 900, 0, 0, 0, 0]).is_empty(), "nothing to compare with");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_hung_drive_is_used_only_if_no_other_can_take_its_place() {
+        let (topology, board) = site();
+        let hang = |drive, is_hung| {
+            let drive = DriveId(drive);
+            board.heard_details(&[DriveDetails {
+                drive,
+                is_hung,
+                is_limited_by_inodes: false,
+                inodes: None,
+            }]);
+        };
+        let mapped = [DriveId(1), DriveId(3), DriveId(5)];
+        hang(5, true);
+        assert_eq!(drives(&board.choose(&topology, &mapped)), [Some(1), Some(3), Some(6)]);
+        (1..=6).for_each(|drive| hang(drive, true));
+        let mut chosen = board.choose(&topology, &mapped);
+        assert_eq!(drives(&chosen), [None; 3]);
+        board.add_hung(&topology, &mapped, &mut chosen);
+        assert_eq!(drives(&chosen), [Some(1), Some(3), Some(5)]);
+        hang(5, false);
+        assert!(board.writable(topology.target(DriveId(5)).unwrap()));
     }
 
     #[tokio::test(start_paused = true)]

@@ -99,7 +99,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn writes_stop_here_if_this_disk_is_nearly_full_and_everywhere_if_a_majority_would_be() {
         let room = MetadataRoom::new(NodeId(1), None);
-        let measure = |free| room.measured(Space { total: 20 * GIB, free });
+        let measure = |free| room.measured(Space { total: 20 * GIB, free, inodes: None });
         assert!(room.check().is_ok(), "nothing is known yet");
         measure(GIB);
         room.others_are(&[NodeId(2), NodeId(3)].into());

@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use mucura_metadata::{ChangeSetting, ExecuteError, View, settings};
 use mucura_types::Profile;
+use mucura_types::units::{parse_duration_in, parse_switch};
 use tokio::time::Instant;
 
 use crate::error::StoreError;
@@ -93,8 +94,15 @@ pub(crate) const CHANGES_PER_S: Setting = Setting {
     about: "Versions and uploads that lifecycle deletes or changes in a second, at most.",
 };
 
+const APPROVE_INCOMING: Setting = Setting {
+    name: mucura_metadata::APPROVE_INCOMING,
+    values: Values::Switch,
+    default: 0,
+    about: "Whether a bucket that another site starts to replicate to this one waits for `mucuractl bucket approve`.",
+};
+
 /// All settings, in the order in which operators see them.
-pub const SETTINGS: [Setting; 9] = [
+pub const SETTINGS: [Setting; 10] = [
     ENCRYPT_ALL,
     PROFILE,
     GC_GRACE_S,
@@ -104,6 +112,7 @@ pub const SETTINGS: [Setting; 9] = [
     REPAIR_PERCENT,
     LOOKS_PER_S,
     CHANGES_PER_S,
+    APPROVE_INCOMING,
 ];
 
 /// Why a setting is not changed.
@@ -128,7 +137,14 @@ impl Setting {
             allowed: self.values.allowed(),
             value: text.to_owned(),
         };
-        self.values.parse(text).ok_or_else(wrong)
+        let text = text.trim();
+        let unit = match self.name.rsplit_once('_') {
+            Some((_, "days")) => Some(Duration::from_secs(86_400)),
+            Some((name, "s")) if !name.ends_with("_per") => Some(Duration::from_secs(1)),
+            _ => None,
+        };
+        let count = unit.and_then(|unit| parse_duration_in::<u64>(text, unit).ok());
+        self.values.parse(&count.map_or_else(|| text.to_owned(), |count| count.to_string())).ok_or_else(wrong)
     }
 }
 
@@ -149,14 +165,16 @@ impl Values {
     /// Reads a value as operators write it.
     fn parse(self, text: &str) -> Option<u64> {
         match self {
-            Self::Switch => ["off", "on"].iter().position(|word| *word == text).map(|at| at as u64),
+            Self::Switch => parse_switch(text).map(u64::from),
             Self::Number { min, max } => text.parse().ok().filter(|value| (min..=max).contains(value)),
-            Self::Profile if text == "auto" => Some(0),
-            Self::Profile => match text.split_once('+').map(|(k, m)| (k.parse::<u64>(), m.parse::<u64>()))? {
-                // The pools of memory are sized for the stripes of 8+3.
-                (Ok(data @ 1..=8), Ok(parity @ 1..=3)) => Some(256 * data + parity),
-                _ => None,
-            },
+            Self::Profile if text.eq_ignore_ascii_case("auto") => Some(0),
+            Self::Profile => {
+                match text.split_once('+').map(|(k, m)| (k.trim().parse::<u64>(), m.trim().parse::<u64>()))? {
+                    // The pools of memory are sized for the stripes of 8+3.
+                    (Ok(data @ 1..=8), Ok(parity @ 1..=3)) => Some(256 * data + parity),
+                    _ => None,
+                }
+            }
         }
     }
 
@@ -283,7 +301,8 @@ mod tests {
         for wrong in ["4", "4+0", "0+2", "9+3", "4+2+1", "260+2"] {
             assert!(parse_profile(wrong).is_err(), "{wrong}");
         }
-        for wrong in ["yes", "1", "", "ON"] {
+        assert_eq!(ENCRYPT_ALL.values.parse("Yes"), Some(1));
+        for wrong in ["maybe", "2", ""] {
             assert_eq!(ENCRYPT_ALL.values.parse(wrong), None);
         }
         for wrong in ["0", "3651", "-1", "1.5", "1d", ""] {

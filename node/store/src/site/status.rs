@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
+use std::sync::PoisonError;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
@@ -16,7 +17,7 @@ use tokio::time::Instant;
 
 use crate::encryption::key_keeper::KeysStatus;
 use crate::error::StoreError;
-use crate::shards::{DriveHealth, DriveServiceState, Method, decode};
+use crate::shards::{DriveDetails, DriveHealth, DriveServiceState, Method, decode};
 use crate::site::clock::NodeClock;
 use crate::site::nodes::Nodes;
 use crate::site::safety::DataSafety;
@@ -136,6 +137,7 @@ pub struct DriveStatus {
     pub slow: bool,
     /// The last report of its node; none if that does not answer.
     pub health: Option<DriveHealth>,
+    pub details: Option<DriveDetails>,
 }
 
 impl Store {
@@ -163,6 +165,7 @@ impl Store {
                     slow: (record.leaves && slow.contains(&id))
                         || topology.target(id).is_some_and(|target| self.chunk_io().health.is_slow(target)),
                     health: topology.target(id).and_then(|target| self.chunk_io().health.health(target)),
+                    details: topology.target(id).and_then(|target| self.chunk_io().health.details(target)),
                 })
                 .collect();
             let safety = self.survey().safety(self.survey().damage().await?).await?;
@@ -236,6 +239,11 @@ impl Store {
         self.local_drives().keeper.health().await
     }
 
+    /// Returns the details of those drives of this node that are in service.
+    pub fn own_drive_details(&self) -> Vec<DriveDetails> {
+        self.local_drives().keeper.details()
+    }
+
     /// What each drive of this node has done since it was opened, by operation.
     pub fn drive_timings(&self) -> Vec<(DriveId, BTreeMap<&'static str, Timing>)> {
         self.local_drives()
@@ -275,6 +283,16 @@ impl Store {
     /// Whether the certificate by which this node connects to others is valid by its dates.
     pub fn certificate_is_valid(&self) -> bool {
         self.nodes().certificate_is_valid()
+    }
+
+    /// The host names of other nodes that do not resolve now, each with the reason.
+    pub fn unresolved_names(&self) -> BTreeMap<String, String> {
+        self.nodes().mesh.unresolved_names()
+    }
+
+    /// Why one of this node's drives is not in service; none if all are.
+    pub fn drive_problem(&self) -> Option<String> {
+        self.local_drives().problem.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Returns the state of the connections to other nodes.
@@ -334,6 +352,9 @@ impl Nodes {
                 self.metadata.consensus.linearize(deadline.saturating_duration_since(Instant::now())).await
             {
                 reasons.push(format!("metadata: {error}"));
+            }
+            if self.metadata.consensus.is_rolled_back() {
+                reasons.push("it was rolled back to an earlier state, and is catching up".to_owned());
             }
             let drives = self.keeper.health().await;
             if drives.iter().all(|drive| drive.state == DriveServiceState::Failed) && self.has_drives {

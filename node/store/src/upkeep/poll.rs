@@ -1,15 +1,15 @@
 //! Background work that asks every node how its drives are, for the health board.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use mucura_mesh::{CallError, Mesh};
-use mucura_types::NodeId;
+use mucura_types::{DriveId, NodeId};
 use tokio::time::Instant;
 
-use crate::shards::{Keeper, Method, NodeHealth, decode};
+use crate::shards::{Keeper, Method, NodeHealth, decode_health};
 use crate::site::fetches::Fetches;
 use crate::site::health::HealthBoard;
 use crate::site::load::ClientLoad;
@@ -29,6 +29,10 @@ pub(crate) struct PollDrives {
     pub(crate) health: HealthBoard,
     pub(crate) clients: Arc<ClientLoad>,
     pub(crate) fetches: Arc<Fetches>,
+    /// How many rollbacks of this node have been handled.
+    pub(crate) rollbacks: u64,
+    /// For how many polls in a row each hung drive of this node has been hung.
+    pub(crate) hung: BTreeMap<DriveId, u32>,
 }
 
 impl Work for PollDrives {
@@ -42,13 +46,38 @@ impl Work for PollDrives {
     async fn step(&mut self, _: &WorkRun) -> Result<Next, StepFailed> {
         let next = Instant::now() + PERIOD;
         self.poll_nodes().await;
+        self.log_hung_drives();
+        let rollbacks = self.metadata.consensus.rollbacks();
+        if std::mem::replace(&mut self.rollbacks, rollbacks) != rollbacks {
+            // A virtual machine that resumes from a snapshot keeps its drives open, without the newer shards.
+            self.keeper.audit_all();
+        }
         Ok(Next::Idle(next))
     }
 }
 
 impl PollDrives {
+    fn log_hung_drives(&mut self) {
+        let before = std::mem::take(&mut self.hung);
+        for details in self.keeper.details() {
+            let (drive, polls) = (details.drive, before.get(&details.drive).copied().unwrap_or(0));
+            if details.is_hung {
+                self.hung.insert(drive, polls.saturating_add(1));
+            }
+            match details.is_hung {
+                // After the whole process was paused, every drive seems to hang for one poll.
+                true if polls == 1 => {
+                    tracing::warn!(%drive, "drive hangs; other drives are used in its place")
+                }
+                false if polls > 1 => tracing::info!(%drive, "drive responds again"),
+                _ => {}
+            }
+        }
+    }
+
     async fn poll_nodes(&self) {
         self.health.heard(self.metadata.node, self.keeper.health().await);
+        self.health.heard_details(&self.keeper.details());
         if let Some(space) = self.metadata.consensus.space().await {
             self.metadata.room.measured(space);
         }
@@ -64,13 +93,14 @@ impl PollDrives {
         let deadline = Instant::now() + TIMEOUT;
         let answer = self.mesh.call(node, Method::Health as u16, Vec::new().into(), deadline).await;
         match answer {
-            Ok(bytes) => match decode::<NodeHealth>(&bytes) {
-                Ok(NodeHealth { drives, metadata_is_short, fetches, serves_clients }) => {
+            Ok(bytes) => match decode_health(&bytes) {
+                Ok((NodeHealth { drives, metadata_is_short, fetches, serves_clients }, details)) => {
                     if serves_clients {
                         self.clients.heard();
                     }
                     self.fetches.heard(node, fetches);
                     self.health.heard(node, drives);
+                    self.health.heard_details(&details);
                     self.metadata.room.heard(node, metadata_is_short);
                 }
                 Err(fault) => tracing::warn!(%node, %fault, "ask a node how its drives are"),

@@ -4,16 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mucura_metadata::{
-    BucketRecord, ExecuteError, GiveUpBody, MissingBody, TrashPlace, TrashedVersion, VersionPlace,
-    Versioning, View, all_trash, bucket_by_id, current_version, first_untaken, last_removed, missing_bodies,
-};
-use mucura_types::{BucketId, SiteId, Timestamp};
+use mucura_metadata::{TrashPlace, TrashedVersion, View, all_trash, first_untaken};
+use mucura_types::{BucketId, Timestamp};
 use tokio::time::Instant;
 
-use crate::error::StoreError;
 use crate::site::metadata::SiteMetadata;
 use crate::site::settings::GC_GRACE_S;
+use crate::upkeep::lost_versions::give_up_lost;
 use crate::work::{Bell, Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
 /// Removed versions that one read of the metadata returns at most, and one command removes.
@@ -45,7 +42,7 @@ impl Work for EmptyTrash {
 
     async fn step(&mut self, run: &WorkRun) -> Result<Next, StepFailed> {
         if self.after.is_none() {
-            self.give_up_lost(run).await?;
+            (0..give_up_lost(&self.metadata).await?).for_each(|_| run.count("give_up_bytes"));
         }
         let after = self.after.take();
         let read = move |view: &dyn View| {
@@ -98,63 +95,4 @@ impl EmptyTrash {
         };
         u128::from(settled.since_ms(trashed.removed)) > stays.as_millis()
     }
-
-    /// Waits no more for bytes that only a lost site had, in buckets that no other site has. In those whose home this site became
-    /// since it was known that the bytes are lost, it brings back what they had replaced.
-    async fn give_up_lost(&self, run: &WorkRun) -> Result<(), StoreError> {
-        let (own, mut after) = (self.metadata.site, None);
-        loop {
-            let read = move |view: &dyn View| {
-                let missing = missing_bodies(view, after, PAGE)?;
-                let last = missing.last().filter(|_| missing.len() == PAGE);
-                let last = last.map(|(bucket, missing)| (*bucket, missing.order));
-                let mut commands = Vec::new();
-                for (bucket, missing) in missing {
-                    let Some(record) = bucket_by_id(view, bucket)? else { continue };
-                    if is_given_up_here(view, own, &record, &missing)? {
-                        let sites =
-                            record.replication.map(|replication| replication.sites).unwrap_or_default();
-                        let asked = sites.into_iter().filter(|site| *site != own).collect();
-                        let version = VersionPlace { key: missing.key, order: missing.order };
-                        commands.push(GiveUpBody { bucket, version, asked });
-                    }
-                }
-                Ok((commands, last))
-            };
-            let (commands, last) = self.metadata.scan(read).await?;
-            for command in commands {
-                match self.metadata.gateway.repeatable(command, Instant::now() + TIMEOUT).await {
-                    Ok(_) => run.count("give_up_bytes"),
-                    // The bucket moves, or has changed since.
-                    Err(StoreError::Rejected(_)) => {}
-                    Err(error) => return Err(error),
-                }
-            }
-            after = last;
-            if after.is_none() {
-                return Ok(());
-            }
-        }
-    }
-}
-
-fn is_given_up_here(
-    view: &dyn View,
-    own: SiteId,
-    bucket: &BucketRecord,
-    missing: &MissingBody,
-) -> Result<bool, ExecuteError> {
-    let Some(replication) = &bucket.replication else { return Ok(!missing.is_given_up) };
-    if !missing.is_given_up {
-        return Ok(!replication.has_peers());
-    }
-    let may_come_back = replication.home == own
-        && !replication.sites.contains(&missing.order.site)
-        && bucket.versioning != Versioning::Enabled;
-    let stands = || current_version(view, bucket.id, &missing.key);
-    Ok(may_come_back
-        && stands()?.is_some_and(|(current, _)| current == missing.order)
-        && last_removed(view, bucket.id, &missing.key, None, 1)?
-            .iter()
-            .any(|(place, _)| place.key == missing.key))
 }

@@ -143,7 +143,7 @@ fn rules_of(view: &dyn View, name: &str, bucket: &BucketRecord) -> Found<Option<
         return Ok(None);
     }
     let Some(text) = bucket_document(view, bucket.id, BucketDocument::Lifecycle)? else { return Ok(None) };
-    match LifecycleConfiguration::parse(&text) {
+    match LifecycleConfiguration::from_stored(&text) {
         Ok(rules) => Ok(Some(rules)),
         Err(error) => {
             tracing::error!(bucket = name, %error, "the stored lifecycle rules of a bucket cannot be read");
