@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, bail};
+use anyhow::{Context as _, anyhow, bail};
 use mucura_s3_wire::sigv4::Credentials;
 use serde::Deserialize;
 
@@ -68,8 +68,13 @@ impl Access {
 impl Profile {
     fn read(path: &Path) -> anyhow::Result<Self> {
         let text =
-            std::fs::read_to_string(path).with_context(|| format!("read profile {}", path.display()))?;
-        toml::from_str(&text).with_context(|| format!("profile {}", path.display()))
+            crate::text_file::read(path).with_context(|| format!("read profile {}", path.display()))?;
+        // The parser's own message quotes the line or the value, which may be the secret key.
+        toml::from_str(&text).map_err(|error: toml::de::Error| {
+            let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
+            let (path, line) = (path.display(), before.matches('\n').count() + 1);
+            anyhow!("profile {path}, line {line}: expected admin = [\"URL\"], access_key = \"KEY\" or secret_key = \"KEY\"")
+        })
     }
 }
 
@@ -101,6 +106,17 @@ mod tests {
         assert_eq!(given.admin, ["https://a:1", "https://b:1"]);
         assert_eq!(given.credentials.access_key, "ea");
         assert_eq!(given.credentials.secret_key, "ps");
+    }
+
+    #[test]
+    fn an_error_gives_the_line_of_a_secret_but_not_the_secret() {
+        for line in
+            ["secret_key = 31415926", "secret_key = x31415926", "admin = \"31415926\"", "x31415926 = 1"]
+        {
+            let error =
+                format!("{:#}", profile(&format!("\u{feff}access_key = \"a\"\r\n{line}\r\n")).unwrap_err());
+            assert!(error.contains("line 2") && !error.contains("31415926"), "{error}");
+        }
     }
 
     #[test]

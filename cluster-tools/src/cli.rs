@@ -18,6 +18,8 @@ const EXAMPLES: &str = "Examples:
   mucuractl bench put --size 4MiB --concurrency 16 --duration 30
 The help of each command has more examples, such as `mucuractl user --help`.
 
+Exit codes: 0 done, 1 failed, 2 wrong arguments, 3 the answer of a check is no.
+
 The site is found by --admin, or MUCURA_ADMIN, MUCURA_ACCESS_KEY and MUCURA_SECRET_KEY,
 or ~/.config/mucura/profile.toml:
   admin = [\"https://10.0.0.1:9400\", \"https://10.0.0.2:9400\"]
@@ -56,7 +58,7 @@ pub(crate) async fn run(arguments: Arguments) -> anyhow::Result<Outcome> {
     }
     let access = Access::find(&arguments.access)?;
     let client = Client::new(access.admin, access.credentials, now_ms);
-    arguments.command.run(&client, &Output { json: arguments.json }).await
+    arguments.command.run(&client, &Output::new(arguments.json)).await
 }
 
 #[cfg(test)]

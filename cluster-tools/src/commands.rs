@@ -7,12 +7,14 @@ mod bench;
 mod buckets;
 mod clock;
 mod config;
+mod copies;
 mod doctor;
 mod drain;
 mod drives;
 mod encryption;
 mod events;
 mod keys;
+mod losses;
 mod metadata;
 mod nodes;
 mod plans;
@@ -130,6 +132,6 @@ impl Command {
             Self::Top(arguments) => arguments.run(client, out).await,
             Self::Bench(arguments) => bench::run(client, arguments, out).await,
         }?;
-        Ok(Outcome::Done)
+        Ok(out.outcome())
     }
 }

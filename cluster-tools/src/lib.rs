@@ -2,7 +2,7 @@
 //!
 //! Answers are printed as tables, or with `--json` as the admin API gives them. The site is found by
 //! `--admin`, the environment, or a profile file; several admin URLs are tried in turn. Exit codes: 0
-//! done, 1 failed, 2 wrong arguments, 3 denied (`policy explain`).
+//! done, 1 failed, 2 wrong arguments, 3 the answer of a check is no.
 //!
 //! Invariant: `mucuractl` reads no files of a node, and learns all that it prints from the admin API. Only
 //! the benchmark also speaks S3.
@@ -13,15 +13,17 @@ mod clock;
 mod commands;
 mod output;
 mod table;
+mod text_file;
 mod units;
 
 use std::process::ExitCode;
 
 use clap::{CommandFactory as _, FromArgMatches as _};
+use mucura_types::text::escape_lines;
 
 use crate::output::Outcome;
 
-const DENIED: u8 = 3;
+const NEGATIVE: u8 = 3;
 
 /// Runs the program. `version` is what `--version` prints after its name.
 pub fn main(version: &'static str) -> ExitCode {
@@ -34,9 +36,9 @@ pub fn main(version: &'static str) -> ExitCode {
     };
     match result {
         Ok(Outcome::Done) => ExitCode::SUCCESS,
-        Ok(Outcome::Denied) => ExitCode::from(DENIED),
+        Ok(Outcome::Negative) => ExitCode::from(NEGATIVE),
         Err(error) => {
-            eprintln!("mucuractl: {error:#}");
+            eprintln!("mucuractl: {}", escape_lines(&format!("{error:#}")));
             ExitCode::FAILURE
         }
     }

@@ -1,31 +1,50 @@
 //! Prints the answer to a command: as a table for people, or as JSON for programs.
 
 use std::io::{ErrorKind, Write as _};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::Context as _;
+use mucura_types::text::{escape_json, escape_lines};
 use serde::Serialize;
 
 /// How a command ended that did not fail. The exit code depends on it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Outcome {
     Done,
-    /// `policy explain` found that the request would be denied.
-    Denied,
+    /// The command is a check, and its answer is no: access is denied, data is unreadable, a restart is unsafe.
+    Negative,
 }
 
 pub(crate) struct Output {
     /// Whether `--json` was given.
     pub(crate) json: bool,
+    is_negative: AtomicBool,
 }
 
 impl Output {
+    pub(crate) fn new(json: bool) -> Self {
+        Self { json, is_negative: AtomicBool::new(false) }
+    }
+
+    /// Records the result of a check, which decides the exit code.
+    pub(crate) fn verdict(&self, is_positive: bool) {
+        self.is_negative.fetch_or(!is_positive, Ordering::Relaxed);
+    }
+
+    pub(crate) fn outcome(&self) -> Outcome {
+        if self.is_negative.load(Ordering::Relaxed) { Outcome::Negative } else { Outcome::Done }
+    }
+
     /// Prints an answer of the admin API: as JSON with `--json`, else as the text that `text` makes of it.
     pub(crate) fn print<T: Serialize>(
         &self,
         answer: &T,
         text: impl FnOnce(&T) -> String,
     ) -> anyhow::Result<()> {
-        let text = if self.json { serde_json::to_string(answer)? + "\n" } else { text(answer) };
+        let text = match self.json {
+            true => format!("{}\n", escape_json(&serde_json::to_string(answer)?)),
+            false => escape_lines(&text(answer)).into_owned(),
+        };
         match std::io::stdout().write_all(text.as_bytes()) {
             // Whoever reads has seen enough, as `head` does.
             Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(()),

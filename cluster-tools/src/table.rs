@@ -1,5 +1,7 @@
 //! Tables of text, for people who read the output of a command.
 
+use mucura_types::text::escape;
+
 pub(crate) struct Table {
     headings: Vec<&'static str>,
     rows: Vec<Vec<String>>,
@@ -10,8 +12,9 @@ impl Table {
         Self { headings: headings.to_vec(), rows: Vec::new() }
     }
 
+    /// Cells are escaped, because keys and names may hold line breaks and commands for the terminal.
     pub(crate) fn row(&mut self, cells: impl IntoIterator<Item = String>) {
-        self.rows.push(cells.into_iter().collect());
+        self.rows.push(cells.into_iter().map(|cell| escape(&cell).into_owned()).collect());
     }
 }
 
@@ -69,6 +72,13 @@ mod tests {
         table.row(["longer".to_owned(), "12 MiB".to_owned(), String::new()]);
         let expected = "NAME      SIZE  PATH\né            5  /a\nlonger  12 MiB\n";
         assert_eq!(table.to_string(), expected);
+    }
+
+    #[test]
+    fn a_cell_cannot_forge_a_row_or_clear_the_screen() {
+        let mut table = Table::new(&["KEY"]);
+        table.row(["a\nforged\u{1b}[2J\u{202e}".to_owned()]);
+        assert_eq!(table.to_string(), "KEY\na\\nforged\\u{1b}[2J\\u{202e}\n");
     }
 
     #[test]

@@ -1,6 +1,9 @@
 //! Sizes and durations with their units, as people read and write them.
 
+use std::fmt::Display;
 use std::time::Duration;
+
+use mucura_types::units::{UnitError, parse_duration, parse_duration_in};
 
 const UNITS: [&str; 5] = ["KiB", "MiB", "GiB", "TiB", "PiB"];
 
@@ -21,38 +24,24 @@ pub(crate) fn bytes(count: u64) -> String {
     format!("{value:.digits$} {unit}")
 }
 
-/// Parses a size, such as `4096`, `64KiB`, `1 GiB` or `5M`. All units are powers of 1024.
-pub(crate) fn parse_bytes(text: &str) -> Result<u64, String> {
-    let text = text.trim();
-    let digits = text.bytes().take_while(u8::is_ascii_digit).count();
-    let number: u64 =
-        text[..digits].parse().map_err(|_| format!("{text:?} is not a size, such as 4096 or 64KiB"))?;
-    let shift = match text[digits..].trim().to_ascii_lowercase().as_str() {
-        "" | "b" => 0,
-        "k" | "kib" => 10,
-        "m" | "mib" => 20,
-        "g" | "gib" => 30,
-        "t" | "tib" => 40,
-        other => return Err(format!("{other:?} is not a unit: B, KiB, MiB, GiB or TiB")),
-    };
-    number
-        .checked_shl(shift)
-        .filter(|size| size >> shift == number)
-        .ok_or_else(|| format!("{text:?} is too large"))
+/// Parses a duration as whole minutes. The unit is required, because the option's name does not give it.
+pub(crate) fn parse_minutes(text: &str) -> Result<u32, UnitError> {
+    parse_duration(text)?;
+    parse_minutes_or_number(text)
 }
 
-/// Parses a time span of whole minutes, such as `90m`, `2h` or `1d`.
-pub(crate) fn parse_minutes(text: &str) -> Result<u32, String> {
-    let error = || format!("{text:?} is not a time span, such as 90m, 2h or 1d");
-    let (number, unit) =
-        text.trim().split_at_checked(text.trim().len().saturating_sub(1)).ok_or_else(error)?;
-    let minutes = match unit {
-        "m" => 1,
-        "h" => 60,
-        "d" => 1440,
-        _ => return Err(error()),
-    };
-    number.parse::<u32>().ok().and_then(|number| number.checked_mul(minutes)).ok_or_else(error)
+pub(crate) fn parse_minutes_or_number(text: &str) -> Result<u32, UnitError> {
+    parse_duration_in(text, Duration::from_secs(60))
+}
+
+pub(crate) fn parse_seconds(text: &str) -> Result<u32, UnitError> {
+    parse_duration_in(text, Duration::from_secs(1))
+}
+
+/// Writes a number with its noun, such as `1 node` or `3 nodes`.
+pub(crate) fn counted<T: Display>(count: T, noun: &str) -> String {
+    let count = count.to_string();
+    format!("{count} {noun}{}", if count == "1" { "" } else { "s" })
 }
 
 /// Writes a duration in milliseconds or seconds, such as `5.00 ms`.
@@ -107,21 +96,9 @@ mod tests {
 
     #[test]
     fn time_spans_are_read_as_people_write_them() {
-        assert_eq!(["90m", "2h", " 1d "].map(parse_minutes), [Ok(90), Ok(120), Ok(1440)]);
-        for text in ["", "5", "h", "2 weeks", "-1h", "9999999d"] {
+        assert_eq!(["90min", "2 h", " 1d "].map(parse_minutes), [Ok(90), Ok(120), Ok(1440)]);
+        for text in ["", "5", "h", "90s", "-1h", "9999999d"] {
             assert!(parse_minutes(text).is_err(), "{text}");
-        }
-    }
-
-    #[test]
-    fn sizes_are_read_as_people_write_them() {
-        for (text, count) in
-            [("4096", 4096), ("64KiB", 64 << 10), ("1 GiB", 1 << 30), ("5m", 5 << 20), ("0", 0)]
-        {
-            assert_eq!(parse_bytes(text), Ok(count));
-        }
-        for text in ["", "KiB", "1 parsec", "-1", "99999999999TiB"] {
-            assert!(parse_bytes(text).is_err(), "{text}");
         }
     }
 }

@@ -4,14 +4,17 @@ use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
 use mucura_admin_api::Client;
 use mucura_admin_api::calls::buckets::{
-    Conflicts, ListConflicts, ListSharedBuckets, MoveBucket, ReleaseBucket, ReplicateBucket, SharedBuckets,
-    Undelete, Undeleted, WritingSites,
+    Conflicts, ListConflicts, ListSharedBuckets, MoveBucket, ReleaseBucket, ReplicateBucket,
+    ReplicatedBucket, SharedBuckets, Undelete, Undeleted, WritingSites,
 };
+use mucura_admin_api::calls::copies::CopyState;
 
+use crate::commands::copies::CopyCommand;
+use crate::commands::nodes::confirm;
 use crate::commands::sites::lag;
 use crate::output::Output;
 use crate::table::{Table, or_dash};
-use crate::units::{bytes, parse_minutes};
+use crate::units::{bytes, counted, parse_minutes};
 
 pub(super) const CONFLICTS_EXAMPLES: &str = "Example, and how to bring a version back:
   mucuractl conflicts runs
@@ -20,14 +23,22 @@ pub(super) const CONFLICTS_EXAMPLES: &str = "Example, and how to bring a version
 pub(super) const BUCKET_EXAMPLES: &str = "Examples:
   mucuractl bucket replicate runs --to beijing
   mucuractl bucket replicate backups --to beijing --writes home
-  mucuractl bucket replicate runs              ends the replication
+  mucuractl bucket replicate runs --deletions-max 500
+  mucuractl bucket replicate runs              ends the replication; beijing keeps a read-only copy
   mucuractl bucket home runs --to beijing
   mucuractl bucket list
-  mucuractl bucket release runs";
+  mucuractl bucket release runs
+
+At the receiving site:
+  mucuractl bucket copies
+  mucuractl bucket approve runs
+  mucuractl bucket detach runs
+  mucuractl bucket remove runs";
 
 pub(super) const UNDELETE_EXAMPLES: &str = "Examples:
   mucuractl undelete runs
-  mucuractl undelete runs --within 90m --prefix 2026/";
+  mucuractl undelete runs --within 90m --prefix 2026/
+  mucuractl undelete runs --within 2h --replaced    also undoes overwrites";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum BucketCommand {
@@ -42,8 +53,8 @@ pub(crate) enum BucketCommand {
     Replicate {
         /// Name of the bucket.
         bucket: String,
-        /// Name or number of another site that is to have the bucket; may be given several times. Sites that are left out
-        /// lose their copy.
+        /// Name or number of another site that is to have the bucket; may be given several times. A site that is left
+        /// out keeps a detached, read-only copy. With --writes or --deletions-max alone, the sites stay as they are.
         #[arg(long, value_name = "SITE")]
         to: Vec<String>,
         /// Where clients may write: at each site, or at this one alone. Choose `home` for backups that prune, Terraform, and
@@ -53,8 +64,8 @@ pub(crate) enum BucketCommand {
         /// Go on though something that was written at another site has not come, and is lost.
         #[arg(long)]
         force: bool,
-        /// How many keys another site may empty within ten minutes before its changes wait for `bucket release`. A twentieth of
-        /// the objects may always go. Default: as before, and 10000 for a new one.
+        /// How many keys another site may delete or overwrite within ten minutes before its changes wait for
+        /// `bucket release`. A twentieth of the objects may always go. Default: as before, and 10000 for a new one.
         #[arg(long, value_name = "KEYS")]
         deletions_max: Option<u64>,
     },
@@ -67,6 +78,8 @@ pub(crate) enum BucketCommand {
         #[arg(long, value_name = "SITE")]
         to: String,
     },
+    #[command(flatten)]
+    Copy(CopyCommand),
 }
 
 /// The argument of `mucuractl conflicts`.
@@ -119,28 +132,63 @@ pub(crate) struct UndeleteCommand {
     /// Only objects whose keys begin with this.
     #[arg(long)]
     prefix: Option<String>,
+    /// Also undo overwrites and deletions by version id: each key gets the version that it had at the start of the
+    /// time, or else its first one since. It shows how many objects that changes, and asks first.
+    #[arg(long)]
+    replaced: bool,
+    /// Only count the objects.
+    #[arg(long, conflicts_with = "yes")]
+    dry_run: bool,
+    /// With --replaced: do it without asking.
+    #[arg(long)]
+    yes: bool,
 }
 
 impl UndeleteCommand {
     pub(super) async fn run(self, client: &Client, out: &Output) -> anyhow::Result<()> {
-        let Self { bucket, within, prefix } = self;
-        let mut request = Undelete { bucket, prefix, minutes: within, place: None };
-        let mut all = Undeleted { restored: 0, place: None };
-        loop {
-            let page = client.call(&request).await?;
-            all.restored += page.restored;
-            request.place = page.place;
-            if request.place.is_none() {
-                break;
+        let Self { bucket, within, prefix, replaced, dry_run, yes } = self;
+        let request = Undelete {
+            bucket,
+            prefix,
+            minutes: within,
+            replaced: replaced.then_some(true),
+            dry_run: None,
+            place: None,
+        };
+        if dry_run || (replaced && !yes) {
+            let found = undelete(Undelete { dry_run: Some(true), ..request.clone() }, client).await?;
+            let plan =
+                format!("{} would be restored in {}.", counted(found.restored, "object"), request.bucket);
+            if dry_run {
+                return out.print(&found, |_| plan + "\n");
+            }
+            if found.restored > 0 {
+                let warning = format!("{plan} They replace the current versions at all sites.");
+                confirm(&warning, &format!("restore {}", request.bucket))?;
             }
         }
-        out.print(&all, |all| match all.restored {
-            0 => {
-                "Nothing was brought back: at each key something stands, or nothing was deleted.\n".to_owned()
+        out.print(&undelete(request, client).await?, |all| match all.restored {
+            0 if replaced => {
+                "Nothing was brought back: no version was removed within that time.\n".to_owned()
             }
+            0 => "Nothing was brought back: no deleted key was found. To undo overwrites, add --replaced.\n"
+                .to_owned(),
             1 => "One object was brought back.\n".to_owned(),
             count => format!("{count} objects were brought back.\n"),
         })
+    }
+}
+
+/// Repeats the call until it has gone through all keys.
+async fn undelete(mut request: Undelete, client: &Client) -> anyhow::Result<Undeleted> {
+    let mut restored = 0;
+    loop {
+        let page = client.call(&request).await?;
+        restored += page.restored;
+        request.place = page.place;
+        if request.place.is_none() {
+            return Ok(Undeleted { restored, place: None });
+        }
     }
 }
 
@@ -148,6 +196,7 @@ impl BucketCommand {
     pub(super) async fn run(self, client: &Client, out: &Output) -> anyhow::Result<()> {
         let request = match self {
             Self::List => return out.print(&client.call(&ListSharedBuckets {}).await?, list),
+            Self::Copy(command) => return command.run(client, out).await,
             Self::Release { bucket } => {
                 let released = client.call(&ReleaseBucket { bucket }).await?;
                 return out
@@ -162,16 +211,24 @@ impl BucketCommand {
                     .print(&moved, |moved| format!("The home of {} is {} now.\n", moved.bucket, moved.home));
             }
         };
-        let replicated = client.call(&request).await?;
-        out.print(&replicated, |answer| match (answer.to.is_empty(), answer.writes) {
-            (true, _) => format!("Only this site has the bucket {}.\n", answer.bucket),
-            (false, writes) => {
-                let place = if writes == WritingSites::Any { "each of them" } else { "this site alone" };
-                let to = answer.to.join(", ");
-                format!("The bucket {} is shared with {to}. Clients write to it at {place}.\n", answer.bucket)
-            }
-        })
+        out.print(&client.call(&request).await?, replicated)
     }
+}
+
+fn replicated(answer: &ReplicatedBucket) -> String {
+    let ReplicatedBucket { bucket, to, writes, detached } = answer;
+    let place = if *writes == WritingSites::Any { "each of them" } else { "this site alone" };
+    let mut text = match to.is_empty() {
+        true => format!("The bucket {bucket} is not replicated to another site.\n"),
+        false => {
+            format!("The bucket {bucket} is shared with {}. Clients write to it at {place}.\n", to.join(", "))
+        }
+    };
+    for site in detached {
+        text +=
+            &format!("{site} keeps a read-only copy until its operator runs `mucuractl bucket remove`.\n");
+    }
+    text
 }
 
 fn writing_sites() -> impl TypedValueParser<Value = WritingSites> {
@@ -194,8 +251,18 @@ fn list(answer: &SharedBuckets) -> String {
         "MISSING HERE",
         "HELD SINCE",
     ]);
+    let mut renamed = String::new();
     for shared in &answer.buckets {
-        let [behind, changes, lacks] = lag(&shared.behind);
+        let [mut behind, changes, lacks] = lag(&shared.behind);
+        if shared.state != CopyState::Replicating {
+            shared.state.as_str().clone_into(&mut behind);
+        }
+        if let Some(name) = &shared.name_there {
+            renamed += &format!(
+                "At {}, the name {} is taken and the copy is called {name}.\n",
+                shared.site, shared.bucket
+            );
+        }
         table.row([
             shared.bucket.clone(),
             shared.home.clone(),
@@ -208,5 +275,5 @@ fn list(answer: &SharedBuckets) -> String {
             or_dash(shared.held.as_ref()),
         ]);
     }
-    table.to_string()
+    table.to_string() + &renamed
 }

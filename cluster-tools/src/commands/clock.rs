@@ -2,7 +2,7 @@
 
 use clap::Subcommand;
 use mucura_admin_api::Client;
-use mucura_admin_api::calls::clock::{AcceptClock, Clocks, GetClocks};
+use mucura_admin_api::calls::clock::{AcceptClock, Clocks, GetClocks, NodeClock};
 use mucura_s3_wire::time::iso8601;
 use mucura_types::NodeId;
 
@@ -42,7 +42,11 @@ impl ClockArguments {
     pub(super) async fn run(self, client: &Client, out: &Output) -> anyhow::Result<()> {
         let clocks = client.call(&GetClocks {}).await?;
         match self.command.unwrap_or(ClockCommand::List) {
-            ClockCommand::List => out.print(&clocks, list),
+            ClockCommand::List => {
+                let is_wrong = |clock: &_| matches!(state(clock), "WRONG" | "disputed");
+                out.verdict(!clocks.has_jumped && !clocks.nodes.iter().any(is_wrong));
+                out.print(&clocks, list)
+            }
             ClockCommand::Accept => {
                 let day = iso8601(clocks.now_ms).chars().take(DAY_LEN).collect::<String>();
                 confirm(&list(&clocks), &format!("it is {day}"))?;
@@ -55,17 +59,20 @@ impl ClockArguments {
     }
 }
 
+fn state(clock: &NodeClock) -> &'static str {
+    match clock.ahead_ms {
+        None => "not compared",
+        Some(_) if !clock.is_right => "WRONG",
+        Some(_) if clock.disputed_ms >= DIFFERENCE_MS => "disputed",
+        Some(_) => "right",
+    }
+}
+
 fn list(clocks: &Clocks) -> String {
     let mut table = Table::new(&["NODE", "NAME", "CLOCK", "AHEAD"]);
     for clock in &clocks.nodes {
-        let state = match clock.ahead_ms {
-            None => "not compared",
-            Some(_) if !clock.is_right => "WRONG",
-            Some(_) if clock.disputed_ms >= DIFFERENCE_MS => "disputed",
-            Some(_) => "right",
-        };
         let ahead = clock.ahead_ms.map(|ms| format!("{}{}", if ms < 0 { "-" } else { "" }, span(ms)));
-        table.row([clock.node.to_string(), clock.name.clone(), state.to_owned(), or_dash(ahead)]);
+        table.row([clock.node.to_string(), clock.name.clone(), state(clock).to_owned(), or_dash(ahead)]);
     }
     let jumped = if clocks.has_jumped { format!("{JUMPED}\n") } else { String::new() };
     format!("Time of the site: {}\n{jumped}\n{table}", iso8601(clocks.now_ms))

@@ -11,6 +11,7 @@ use serde::Serialize;
 
 use crate::output::Output;
 use crate::table::Table;
+use crate::units::counted;
 
 pub(super) const EXAMPLES: &str = "Examples:
   mucuractl doctor
@@ -37,7 +38,7 @@ impl DoctorArguments {
         out.print(&report, |report| text(report, self.all))?;
         match count(&report, Severity::Fault) {
             0 => Ok(()),
-            faults => bail!("{faults} faults were found"),
+            faults => bail!("found {}", counted(faults, "fault")),
         }
     }
 }
@@ -74,8 +75,11 @@ fn text(report: &Report, all: bool) -> String {
     let (faults, warnings) = (count(report, Severity::Fault), count(report, Severity::Warning));
     let table = if all || faults + warnings > 0 { table.to_string() } else { String::new() };
     format!(
-        "{table}{versions}{checks} things looked at on {} nodes: {faults} faults, {warnings} warnings.\n",
-        report.nodes.len()
+        "{table}{versions}{} on {}: {}, {}.\n",
+        counted(checks, "check"),
+        counted(report.nodes.len(), "node"),
+        counted(faults, "fault"),
+        counted(warnings, "warning")
     )
 }
 
@@ -88,7 +92,7 @@ mod tests {
     #[test]
     fn what_is_fine_is_only_counted() {
         let mut report = Report { nodes: vec![ExamineNode::example().1] };
-        assert_eq!(text(&report, false), "1 things looked at on 1 nodes: 0 faults, 0 warnings.\n");
+        assert_eq!(text(&report, false), "1 check on 1 node: 0 faults, 0 warnings.\n");
         assert!(
             text(&report, true).contains("1  fine  /mnt/disk1  xfs, a sync takes 4.2 ms"),
             "{}",

@@ -132,7 +132,12 @@ fn state(drive: &Drive) -> String {
         Some(0) => ", empty",
         _ => ", draining",
     };
-    format!("{}{}{leaves}", drive.state, if drive.slow { ", slow" } else { "" })
+    let state = match drive.state {
+        _ if drive.hung => "hung".to_owned(),
+        DriveState::Full if drive.limited_by_inodes => "full (no free inodes)".to_owned(),
+        state => state.to_string(),
+    };
+    format!("{state}{}{leaves}", if drive.slow { ", slow" } else { "" })
 }
 
 pub(super) fn table(drives: &[Drive]) -> Table {

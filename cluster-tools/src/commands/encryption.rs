@@ -39,6 +39,7 @@ impl EncryptionCommand {
         match self {
             Self::Status => {
                 let status = client.call(&GetStatus {}).await?;
+                out.verdict(disagreement(&status.nodes).is_none());
                 out.print(&status, |status| key_text(&status.nodes))
             }
             Self::Rewrap { from } => rewrap(client, from, out).await,

@@ -8,6 +8,7 @@ use mucura_admin_api::calls::events::{
     DropEvents, EventNumber, ListQueues, Queue, QueueKind, ReadEvents, ShareTarget,
 };
 use mucura_admin_api::{Client, ClientError};
+use mucura_types::text::{escape, escape_json};
 use serde_json::Value;
 use tokio::time::sleep;
 
@@ -183,10 +184,10 @@ fn is_final(error: &anyhow::Error) -> bool {
 /// An event in one line. The record has the form that S3 defines, or that of a test message.
 fn line(record: &Value, as_json: bool) -> String {
     if as_json {
-        return format!("{record}\n");
+        return format!("{}\n", escape_json(&record.to_string()));
     }
     let text = |path: &str| match record.pointer(path) {
-        Some(Value::String(text)) => text.clone(),
+        Some(Value::String(text)) => escape(text).into_owned(),
         Some(other) => other.to_string(),
         None => "-".to_owned(),
     };
@@ -244,7 +245,7 @@ mod tests {
             no_ack: false,
             share: None,
         };
-        let out = Output { json: true };
+        let out = Output::new(true);
         let mut reader = Reader::new(&client, "q", &arguments);
         assert!(reader.step(&out).await.is_err());
         assert_eq!(reader.step(&out).await.unwrap(), 0);

@@ -135,6 +135,8 @@ fn rebuilt(site: &Rebuilt) -> String {
         "Chunks that had moved: {}, lost: {}. Newer objects that are back: {}, that are not: {}.\n",
         site.moved_chunks, site.lost_chunks, site.objects_back, site.objects_unknown
     );
+    text += "Unknown: which objects of up to 8 KiB, deletions, users and settings were newer than the copy. They left no \
+             trace on the drives, so they are lost and are not counted above.\n";
     if !site.objects.is_empty() {
         let mut table = Table::new(&["OBJECT", "BUCKET", "KEY"]);
         for object in &site.objects {
@@ -156,6 +158,7 @@ mod tests {
         let text = show(&GetMetadata::example().1);
         for part in [
             "0 of 1",
+            "Unknown: which objects of up to 8 KiB",
             "takes longer than 30 s",
             "ends at 2026-",
             "1 min before",

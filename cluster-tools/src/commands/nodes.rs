@@ -13,12 +13,13 @@ use mucura_admin_api::calls::site::{GetStatus, NodeState};
 use mucura_admin_api::{Client, ClientError, ErrorCode};
 use mucura_s3_wire::time::iso8601;
 use mucura_types::NodeId;
+use mucura_types::text::{escape, escape_lines};
 
 use crate::commands::drain::{drain, node_named, nodes_named, undrain};
 use crate::commands::drives::find_node;
 use crate::output::Output;
 use crate::table::or_dash;
-use crate::units::parse_minutes;
+use crate::units::{parse_minutes, parse_minutes_or_number};
 
 pub(super) const EXAMPLES: &str = "Examples:
   mucuractl node token --minutes 10
@@ -36,7 +37,7 @@ pub(crate) enum NodeCommand {
     /// Prints a token with which one more machine can ask to join.
     Token {
         /// How long the token can be used, in minutes.
-        #[arg(long, default_value_t = 60)]
+        #[arg(long, default_value_t = 60, value_parser = parse_minutes_or_number)]
         minutes: u32,
         /// Fingerprint of the machine, from `mucura fingerprint` there. It need not be admitted then.
         #[arg(long, value_name = "FINGERPRINT")]
@@ -245,7 +246,7 @@ fn parse_vote(text: &str) -> Result<Vote, serde_json::Error> {
 
 /// Says what is about to happen, and fails unless the operator types `words`.
 pub(super) fn confirm(warning: &str, words: &str) -> anyhow::Result<()> {
-    write!(std::io::stderr(), "{warning}\nTo accept this, type: {words}\n> ")
+    write!(std::io::stderr(), "{}\nTo accept this, type: {}\n> ", escape_lines(warning), escape(words))
         .context("ask for a confirmation")?;
     let mut answer = String::new();
     std::io::stdin().lock().read_line(&mut answer).context("read the confirmation")?;

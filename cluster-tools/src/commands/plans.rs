@@ -6,11 +6,12 @@ use clap::Subcommand;
 use mucura_admin_api::Client;
 use mucura_admin_api::calls::plans::{NewDrives, Plan, PlanChange, SpaceNeeded};
 use mucura_types::DriveId;
+use mucura_types::units::parse_size;
 
 use crate::commands::drain::{node_named, nodes_named, undrain};
 use crate::output::Output;
 use crate::table::{Table, or_dash};
-use crate::units::{bytes, parse_bytes, time_span};
+use crate::units::{bytes, time_span};
 
 pub(super) const EXAMPLES: &str = "Examples:
   mucuractl plan drain node4
@@ -51,7 +52,7 @@ pub(crate) enum PlanCommand {
         #[arg(long, default_value_t = 1)]
         drives: u32,
         /// Size of each, such as 16TiB.
-        #[arg(long, value_parser = parse_bytes)]
+        #[arg(long, value_parser = parse_size)]
         size: u64,
         /// Number or name of the node that gets them; by default a new machine.
         #[arg(long)]
@@ -87,7 +88,9 @@ impl PlanCommand {
                 return undrain(client, out, drives, nodes_named(client, &nodes).await?).await;
             }
         }
-        out.print(&client.call(&request).await?, text)
+        let plan = client.call(&request).await?;
+        out.verdict(plan.objections.is_empty());
+        out.print(&plan, text)
     }
 }
 

@@ -62,7 +62,7 @@ impl PolicyCommand {
         let Self::Explain(arguments) = self;
         let explained = client.call(&arguments.into_request()).await?;
         out.print(&explained, explained_text)?;
-        Ok(if explained.allowed { Outcome::Done } else { Outcome::Denied })
+        Ok(if explained.allowed { Outcome::Done } else { Outcome::Negative })
     }
 }
 

@@ -34,7 +34,11 @@ impl SiteCommand {
                 let works = if out.json { Vec::new() } else { client.call(&ListWorks {}).await?.works };
                 out.print(&site, |site| status::page(site, &works, all))
             }
-            Self::Unreadable => out.print(&client.call(&ListUnreadable {}).await?, unreadable_text),
+            Self::Unreadable => {
+                let unreadable = client.call(&ListUnreadable {}).await?;
+                out.verdict(unreadable.count == 0);
+                out.print(&unreadable, unreadable_text)
+            }
             Self::Scrub => {
                 let started = client.call(&StartScrub {}).await?;
                 out.print(&started, |started| {

@@ -1,6 +1,7 @@
 //! `mucuractl site`: links this site with others.
 
 use std::fmt::Write as _;
+use std::io::Write as _;
 
 use clap::Subcommand;
 use mucura_admin_api::Client;
@@ -10,18 +11,22 @@ use mucura_admin_api::calls::sites::{
     Rejoining, Returns, Site, TakeOverSite,
 };
 use mucura_s3_wire::time::iso8601;
+use mucura_types::text::escape;
 use serde::Serialize;
 
 use crate::clock::now_ms;
+use crate::commands::losses;
 use crate::commands::nodes::confirm;
 use crate::output::Output;
 use crate::table::{Table, or_dash};
-use crate::units::{bytes, time_span};
+use crate::units::{bytes, parse_minutes_or_number, time_span};
 
 /// The MTU of a path without tunnels, less what IP and UDP need.
 const MTU_USUAL: u16 = 1400;
 /// A line loses too much if it loses one datagram of so many.
 const LOSS_SHARE: u64 = 100;
+/// The most lost objects that `site lost` lists.
+const LOSSES_SHOWN: usize = 20;
 
 pub(super) const EXAMPLES: &str = "Examples:
   mucuractl site invite                  at one site
@@ -32,6 +37,7 @@ pub(super) const EXAMPLES: &str = "Examples:
   mucuractl site audit                   whether both have the same
   mucuractl site takeover beijing        while it cannot be reached
   mucuractl site lost beijing            if it will never come back
+  mucuractl site losses                  what was lost with it
   mucuractl site close beijing";
 
 #[derive(Debug, Subcommand)]
@@ -40,6 +46,8 @@ pub(crate) enum SitesCommand {
     List,
     /// Lists what was exchanged after other sites could not be reached for over a minute.
     Returns,
+    /// Lists the objects and settings that were lost with another site, or by a takeover.
+    Losses,
     /// Measures the line to another site, and says what to ask of the owner of a firewall.
     Check {
         /// Name or number of the other site.
@@ -62,7 +70,7 @@ pub(crate) enum SitesCommand {
     /// Prints an invitation by which one other site can link itself to this one.
     Invite {
         /// How long the invitation can be used, in minutes.
-        #[arg(long, default_value_t = 60)]
+        #[arg(long, default_value_t = 60, value_parser = parse_minutes_or_number)]
         minutes: u32,
     },
     /// Links this site with the one that has made an invitation. You are shown that site first.
@@ -101,8 +109,7 @@ pub(crate) enum SitesCommand {
     Close {
         /// Name or number of the other site.
         site: String,
-        /// End it though both sites have buckets in common. Copies of its buckets are removed here, with what was written
-        /// to them and has not been sent.
+        /// End it though both sites have buckets in common. The copies of its buckets stay here, detached and read-only.
         #[arg(long)]
         force: bool,
         /// End it without asking.
@@ -116,16 +123,25 @@ impl SitesCommand {
         match self {
             Self::List => out.print(&client.call(&ListSites {}).await?, |answer| table(&answer.sites)),
             Self::Returns => out.print(&client.call(&ListReturns {}).await?, returns),
+            Self::Losses => out.print(&losses::read(client).await?, |all| losses::report(all, usize::MAX)),
             Self::Check { site } => {
                 let lines = client.call(&CheckSite { site: site.clone() }).await?;
+                out.verdict(!lines.lines.is_empty() && lines.lines.iter().all(|line| line.failure.is_none()));
                 out.print(&lines, |lines| lines_and_advice(lines, &site))
             }
             Self::Audit { bucket } => audit(bucket.as_deref(), client, out).await,
             Self::Rejoin { alone } => {
-                out.print(&client.call(&RejoinSites { alone: Some(alone) }).await?, rejoining)
+                let answer = client.call(&RejoinSites { alone: Some(alone) }).await?;
+                out.verdict(answer.sites.is_empty() && answer.buckets.is_empty());
+                out.print(&answer, rejoining)
             }
             Self::Invite { minutes } => {
                 let invitation = client.call(&InviteSite { minutes: Some(minutes) }).await?;
+                if let Some(fingerprint) = invitation.fingerprint.as_ref().filter(|_| !out.json) {
+                    // Scripts read the invitation from the standard output.
+                    let note = "The other operator must see this fingerprint when accepting the invitation:";
+                    writeln!(std::io::stderr(), "{note}\n{}", escape(fingerprint)).ok();
+                }
                 out.print(&invitation, |invitation| format!("{}\n", invitation.invitation))
             }
             Self::Accept { invitation, yes } => {
@@ -147,7 +163,7 @@ impl SitesCommand {
             Self::Close { site, force, yes } => {
                 if !yes {
                     let copies = match force {
-                        true => " Copies of its buckets are removed here, with what has not been sent.",
+                        true => " The copies of its buckets stay here, detached and read-only.",
                         false => "",
                     };
                     let warning =
@@ -171,14 +187,24 @@ async fn take_over(
 ) -> anyhow::Result<()> {
     if !yes {
         let warning = match is_lost {
-            true => format!("{site} can never be linked again. What it had not sent is lost."),
+            true => format!(
+                "The link with {site} ends, and this site manages its users. What it has not sent is lost."
+            ),
             false => format!("This site will decide over the buckets of {site}, also when that is back."),
         };
         confirm(&warning, &format!("take over {site}"))?;
     }
     let taken = client.call(&TakeOverSite { site, lost: Some(is_lost), force: Some(force) }).await?;
+    let report = if is_lost && !out.json { losses::read(client).await.ok() } else { None };
     out.print(&taken, |taken| {
-        format!("This site is the home of all buckets that it has of {}: {}.\n", taken.name, taken.buckets)
+        let missing = match report.filter(|report| !report.sites.is_empty()) {
+            Some(report) => losses::report(&report, LOSSES_SHOWN),
+            None => losses::unknown_changes(&taken.name, taken.in_step.as_deref()) + "\n",
+        };
+        format!(
+            "This site is the home of all buckets that it has of {}: {}.\n{missing}",
+            taken.name, taken.buckets
+        )
     })
 }
 
@@ -306,6 +332,10 @@ async fn audit(bucket: Option<&str>, client: &Client, out: &Output) -> anyhow::R
         audited.at = iso8601(now_ms());
         all.push(audited);
     }
+    let is_found = bucket.is_none() || !all.is_empty();
+    out.verdict(
+        is_found && all.iter().all(|audited| audited.failure.is_none() && audited.differences.is_empty()),
+    );
     out.print(&all, |all| {
         if all.is_empty() {
             return "No other site has such a bucket.\n".to_owned();
@@ -330,7 +360,7 @@ async fn audit(bucket: Option<&str>, client: &Client, out: &Output) -> anyhow::R
                     (false, true) => "only there",
                     _ => "changed at one site alone",
                 };
-                writeln!(text, "  {} {} {place}", difference.version, difference.key).ok();
+                writeln!(text, "  {} {} {place}", difference.version, escape(&difference.key)).ok();
             }
         }
         text
@@ -338,8 +368,13 @@ async fn audit(bucket: Option<&str>, client: &Client, out: &Output) -> anyhow::R
 }
 
 fn returns(answer: &Returns) -> String {
+    let pending: String = answer.pending.iter().map(|line| format!("{line}\n")).collect();
     if answer.returns.is_empty() {
-        return "No other site was away for over a minute.\n".to_owned();
+        return if pending.is_empty() {
+            "No other site was away for over a minute.\n".to_owned()
+        } else {
+            pending
+        };
     }
     let mut table = Table::new(&[
         "SITE",
@@ -371,5 +406,5 @@ fn returns(answer: &Returns) -> String {
             ]);
         }
     }
-    table.to_string()
+    table.to_string() + &pending
 }

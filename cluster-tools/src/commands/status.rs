@@ -67,6 +67,7 @@ pub(super) fn summary(status: &SiteStatus) -> String {
     warnings.extend(status.clock_jumped.then(|| clock::JUMPED.to_owned()));
     warnings.extend((status.authority == Some(Vec::new())).then(|| NO_AUTHORITY.to_owned()));
     warnings.extend(encryption::disagreement(&status.nodes).map(ToString::to_string));
+    warnings.extend(status.replication.iter().cloned());
     let usages = || status.drives.iter().filter_map(|drive| drive.usage.as_ref());
     let warnings: String = warnings.into_iter().map(|warning| warning + "\n").collect();
     format!(

@@ -35,7 +35,7 @@ const BAR: u64 = 12;
 #[derive(Debug, clap::Args)]
 pub(crate) struct TopArguments {
     /// Seconds between two looks at the site.
-    #[arg(long, value_name = "SECONDS", default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..=3600))]
+    #[arg(long, value_name = "SECONDS", default_value_t = 2, value_parser = parse_interval)]
     every: u64,
     /// Print one screen and end, for terminals and programs that cannot show a live one.
     #[arg(long)]
@@ -165,6 +165,13 @@ fn cells(
 }
 
 /// How much of something is used, as a bar and in percent.
+fn parse_interval(text: &str) -> Result<u64, String> {
+    match crate::units::parse_seconds(text).map_err(|error| error.to_string())? {
+        seconds @ 1..=3600 => Ok(seconds.into()),
+        _ => Err("the interval is from 1 second to 1 hour".to_owned()),
+    }
+}
+
 fn bar(used: u64, total: u64) -> String {
     if total == 0 {
         return or_dash::<u64>(None);

@@ -12,11 +12,11 @@ use crate::commands::site::numbers;
 use crate::output::Output;
 
 pub(super) const EXAMPLES: &str = "Examples:
-  mucuractl upgrade check";
+  mucuractl upgrade check && systemctl restart mucura";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum UpgradeCommand {
-    /// Shows which nodes run which version, and whether the next one may be restarted now.
+    /// Shows which nodes run which version, and whether the next one may be restarted now. Exits with 3 if not.
     Check,
 }
 
@@ -38,7 +38,9 @@ struct Upgrade {
 impl UpgradeCommand {
     pub(super) async fn run(self, client: &Client, out: &Output) -> anyhow::Result<()> {
         let Self::Check = self;
-        out.print(&upgrade(&client.call(&GetStatus {}).await?), text)
+        let upgrade = upgrade(&client.call(&GetStatus {}).await?);
+        out.verdict(upgrade.obstacles.is_empty());
+        out.print(&upgrade, text)
     }
 }
 

@@ -89,8 +89,8 @@ fn table(webhooks: &[Webhook]) -> Table {
 
 /// Reads a secret from a file, without the end of its line.
 fn read_secret(path: &Path) -> anyhow::Result<String> {
-    let text = std::fs::read_to_string(path).with_context(|| format!("read {}", path.display()))?;
-    let secret = text.trim_end_matches(['\r', '\n']);
+    let text = crate::text_file::read(path).with_context(|| format!("read {}", path.display()))?;
+    let secret = text.trim_end_matches('\n');
     if !(1..=SECRET_BYTES_MAX).contains(&secret.len()) {
         bail!("{} must hold a secret of 1 to {SECRET_BYTES_MAX} bytes", path.display());
     }
@@ -105,8 +105,10 @@ mod tests {
     fn a_secret_is_one_line_of_a_file() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("secret");
-        std::fs::write(&path, "s3 cret\n").unwrap();
-        assert_eq!(read_secret(&path).unwrap(), "s3 cret");
+        for text in ["s3 cret\n", "\u{feff}s3 cret\r\n"] {
+            std::fs::write(&path, text).unwrap();
+            assert_eq!(read_secret(&path).unwrap(), "s3 cret");
+        }
         for text in ["", "\n", &"x".repeat(257)] {
             std::fs::write(&path, text).unwrap();
             assert!(read_secret(&path).is_err(), "{text:?}");

@@ -6,11 +6,13 @@
 pub mod buckets;
 pub mod clock;
 pub mod config;
+pub mod copies;
 pub mod doctor;
 pub mod drives;
 pub mod encryption;
 pub mod events;
 pub mod keys;
+pub mod losses;
 pub mod metadata;
 pub mod nodes;
 pub mod nonces;
@@ -26,7 +28,7 @@ pub mod work;
 use crate::call::Declaration;
 use crate::description::object;
 
-const GROUPS: [(&str, &[Declaration]); 19] = [
+const GROUPS: [(&str, &[Declaration]); 21] = [
     ("Nonces", nonces::CALLS),
     ("Site", site::CALLS),
     ("Settings", config::CALLS),
@@ -38,6 +40,8 @@ const GROUPS: [(&str, &[Declaration]); 19] = [
     ("Metadata", metadata::CALLS),
     ("Other sites", sites::CALLS),
     ("Buckets at several sites", buckets::CALLS),
+    ("Copies of the buckets of other sites", copies::CALLS),
+    ("Losses", losses::CALLS),
     ("Users", users::CALLS),
     ("Access keys", keys::CALLS),
     ("Policies", policy::CALLS),

@@ -86,20 +86,20 @@ impl<T: Described> Described for Vec<T> {
     }
 }
 
-/// Writes a struct with public fields that is a JSON object.
+/// Writes a struct with public fields that is a JSON object. A field that older nodes do not send needs `#[serde(default)]`.
 macro_rules! object {
     (
         $(#[doc = $about:literal])+
         $(#[serde($($option:tt)+)])?
         pub struct $name:ident {
-            $($(#[doc = $field_about:literal])+ pub $field:ident: $type:ty,)*
+            $($(#[doc = $field_about:literal])+ $(#[serde($($field_option:tt)+)])? pub $field:ident: $type:ty,)*
         }
     ) => {
         $(#[doc = $about])+
         #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
         $(#[serde($($option)+)])?
         pub struct $name {
-            $($(#[doc = $field_about])+ pub $field: $type,)*
+            $($(#[doc = $field_about])+ $(#[serde($($field_option)+)])? pub $field: $type,)*
         }
 
         impl $crate::description::DescribedObject for $name {

@@ -10,6 +10,7 @@ mod authority;
 mod buckets;
 mod clock;
 mod config;
+mod copies;
 mod doctor;
 mod drives;
 mod encryption;
@@ -17,6 +18,7 @@ mod error;
 mod events;
 mod handler;
 mod keys;
+mod losses;
 mod metadata;
 mod nodes;
 mod nonces;
@@ -37,7 +39,7 @@ pub(crate) use crate::admin::nonces::Nonces;
 use crate::serve::RunningNode;
 
 /// The handlers of all calls, by group.
-const GROUPS: [&[handler::Route]; 19] = [
+const GROUPS: [&[handler::Route]; 21] = [
     nonces::ROUTES,
     site::ROUTES,
     config::ROUTES,
@@ -49,6 +51,8 @@ const GROUPS: [&[handler::Route]; 19] = [
     metadata::ROUTES,
     sites::ROUTES,
     buckets::ROUTES,
+    copies::ROUTES,
+    losses::ROUTES,
     users::ROUTES,
     keys::ROUTES,
     policy::ROUTES,

@@ -77,18 +77,27 @@ pub struct NewNode {
     /// The node's name, by which operators know it; by default the host name.
     #[arg(long)]
     pub name: Option<String>,
-    /// UDP address at which the other nodes reach this one.
-    #[arg(long, value_name = "ADDRESS:PORT")]
+    /// UDP address at which the other nodes reach this one. With a host name, the node listens on all its addresses.
+    #[arg(long, value_name = "HOST:PORT")]
     pub mesh: String,
     /// TCP address of the S3 endpoint.
-    #[arg(long, value_name = "ADDRESS:PORT")]
+    #[arg(long, value_name = "HOST:PORT")]
     pub s3: String,
     /// TCP address of the admin API.
-    #[arg(long, value_name = "ADDRESS:PORT")]
+    #[arg(long, value_name = "HOST:PORT")]
     pub admin: String,
     /// TCP address of health checks and metrics, for load balancers and Prometheus; by default there is none.
-    #[arg(long, value_name = "ADDRESS:PORT")]
+    #[arg(long, value_name = "HOST:PORT")]
     pub health: Option<String>,
+    /// The address that the other nodes are told, if it differs from --mesh.
+    #[arg(long, value_name = "HOST:PORT")]
+    pub mesh_advertise: Option<String>,
+    /// The URL at which clients reach the S3 endpoint, if it differs from --s3.
+    #[arg(long, value_name = "URL")]
+    pub s3_url: Option<String>,
+    /// The URL at which operators reach the admin API, if it differs from --admin.
+    #[arg(long, value_name = "URL")]
+    pub admin_url: Option<String>,
     /// Directory for data, one for each disk; may be given several times.
     #[arg(long = "drive", value_name = "PATH", required = true)]
     pub drives: Vec<PathBuf>,
@@ -228,8 +237,11 @@ pub struct Demo {
 }
 
 fn milliseconds(text: &str) -> Result<Duration, String> {
-    let number = text.strip_suffix("ms").unwrap_or(text).parse().ok().filter(|ms| *ms <= 10_000);
-    number.map(Duration::from_millis).ok_or_else(|| "not a time up to 10000ms".to_owned())
+    match mucura_types::units::parse_duration_in(text, Duration::from_millis(1)) {
+        Ok(ms @ ..=10_000) => Ok(Duration::from_millis(ms)),
+        Ok(_) => Err("the limit is 10s".to_owned()),
+        Err(error) => Err(error.to_string()),
+    }
 }
 
 #[derive(Debug, Args)]

@@ -1,9 +1,9 @@
 //! Carries out the commands of `mucura`: checks their arguments, and prints what an operator needs next.
 
 use std::io::Write as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use anyhow::Context as _;
+use anyhow::{Context as _, ensure};
 use mucura_admin_api::calls::nodes::CreateJoinToken;
 use mucura_member::{NodeDir, SiteCopy, machine_fingerprint};
 use mucura_runtime::{Runtime, read_file};
@@ -12,15 +12,15 @@ use mucura_telemetry::{LogFormat, start_logging};
 
 use crate::admin_client::admin_client;
 use crate::boot_disk::machine;
+use crate::check_config::check_config;
 use crate::cli::{
-    Arguments, Command, Demo, DemoNode, Fingerprint, Init, Join, JoinToken, MetadataCopies, NewNode,
-    RebuildMetadata, RenewCertificate, Serve,
+    Arguments, Command, Demo, DemoNode, Fingerprint, Init, Join, JoinToken, MetadataCopies, RebuildMetadata,
+    RenewCertificate, Serve,
 };
 use crate::config::{CONFIG_BYTES_MAX, Environment, RootKey, Settings, example};
 use crate::demo::{self, DemoOptions};
-use crate::found::{NodePlan, found_site};
-use crate::site_keys::KeySource;
-use crate::tls::CertificateFiles;
+use crate::found::found_site;
+use crate::new_node::{absolute, plan, start_command};
 use crate::{formats, join, rebuild, rehearsal, serve};
 
 /// Prints a line. Whoever reads may have gone away, as `head` does, which must not end a command half-way.
@@ -32,6 +32,7 @@ macro_rules! say {
 
 /// Threads for blocking work of the commands that do not run a node.
 const THREADS: usize = 8;
+const NO_COPY: &str = "there is no copy of a site's metadata that can be used";
 
 /// Carries out a command.
 ///
@@ -72,11 +73,7 @@ async fn serve_node(arguments: Serve, environment: Environment) -> anyhow::Resul
     if arguments.print_config {
         say!("{}", settings.to_toml().trim_end());
     } else if arguments.check_config {
-        let runtime = machine(THREADS, &environment);
-        formats::check_node(&runtime, &settings.node.dir, &settings.storage.drives).await?;
-        check_certificate(&runtime, &path, &settings).await?;
-        check_keys(&runtime, &settings).await?;
-        say!("{} is valid", path.display());
+        say!("{}", check_config(&machine(THREADS, &environment), &path, &settings, &environment).await?);
     } else {
         start_logging(settings.log.format.parse()?, &settings.log.filter)?;
         let runtime = machine(usize::try_from(settings.node.threads)?, &environment);
@@ -106,22 +103,7 @@ async fn read_text(runtime: &Runtime, path: &Path) -> anyhow::Result<String> {
     let (disk, file) = (runtime.disk.clone(), path.to_owned());
     let read = runtime.blocking.run(move || read_file(&*disk, &file, CONFIG_BYTES_MAX)).await?;
     let bytes = read.with_context(|| format!("read {}", path.display()))?;
-    String::from_utf8(bytes).with_context(|| format!("{} is not text", path.display()))
-}
-
-/// Checks that the certificate and the key of the S3 endpoint can be used, if it speaks HTTPS.
-async fn check_certificate(runtime: &Runtime, path: &Path, settings: &Settings) -> anyhow::Result<()> {
-    let Some(files) = CertificateFiles::of(&settings.s3) else { return Ok(()) };
-    let (disk, path) = (runtime.disk.clone(), std::path::absolute(path)?);
-    let read = move || files.read(&*disk).and_then(|contents| files.server_config(&contents));
-    runtime.blocking.run(read).await?.map(drop).map_err(|error| error.in_config(path).into())
-}
-
-/// Checks that the encryption keys can be read and parsed, if the settings name a source of them.
-async fn check_keys(runtime: &Runtime, settings: &Settings) -> anyhow::Result<()> {
-    let Some(source) = KeySource::of(&settings.encryption) else { return Ok(()) };
-    source.parse(&source.read(runtime).await?)?;
-    Ok(())
+    mucura_types::text::decode(&bytes).with_context(|| format!("read {}", path.display()))
 }
 
 async fn init(arguments: Init, environment: &Environment) -> anyhow::Result<()> {
@@ -132,7 +114,7 @@ async fn init(arguments: Init, environment: &Environment) -> anyhow::Result<()> 
         }
         _ => RootKey::random(&runtime).context("make the root key")?,
     };
-    let plan = plan(arguments.new_node)?;
+    let plan = plan(arguments.new_node).await?;
     let founded = found_site(&runtime, &arguments.site, &root, std::slice::from_ref(&plan)).await?;
     let config = plan.dir.join(mucura_member::CONFIG_FILE);
     say!("Site {} is created. Its first node is in {}.", arguments.site, plan.dir.display());
@@ -141,10 +123,10 @@ async fn init(arguments: Init, environment: &Environment) -> anyhow::Result<()> 
         say!("  {}", path.display());
     }
     say!("\nThe root user's keys are in {}.", plan.dir.join("root.key").display());
-    say!("\nStart the node:\n  mucura serve --config {}", config.display());
+    say!("\nStart the node:\n  {}", start_command(&plan.dir));
     say!("\nTo let another machine join, run on this one\n  mucura join-token --config {}", config.display());
     say!(
-        "and on the other\n  mucura join --token TOKEN --dir DIR --mesh ADDRESS:PORT --s3 ADDRESS:PORT --admin ADDRESS:PORT --drive PATH"
+        "and on the other\n  mucura join --token TOKEN --dir DIR --mesh HOST:PORT --s3 HOST:PORT --admin HOST:PORT --health HOST:PORT --drive PATH"
     );
     say!("which waits until you let it in with\n  mucuractl node admit FINGERPRINT");
     Ok(())
@@ -175,20 +157,23 @@ async fn metadata_copies(arguments: MetadataCopies, environment: &Environment) -
         };
         let copies: Vec<_> = copies.iter().map(json).collect();
         say!("{}", serde_json::json!({ "copies": copies, "unusable": faults }));
+        ensure!(!copies.is_empty(), NO_COPY);
         return Ok(());
     }
-    if copies.is_empty() {
-        say!("There is no copy of a site's metadata that can be used.");
-    } else {
+    if !copies.is_empty() {
         say!("{:<20} {:<26} {:>12}  COPY", "SITE", "LAST CHANGE", "LOG ENTRY");
     }
     for copy in &copies {
-        let (last_change, entry) = (iso8601(copy.last_change().0), copy.position().1);
+        let entry = copy.position().1;
+        // A copy from before the first change has no time.
+        let last_change =
+            Some(copy.last_change().0).filter(|ms| *ms > 0).map_or_else(|| "unknown".to_owned(), iso8601);
         say!("{:<20} {last_change:<26} {entry:>12}  {}", copy.site_name(), copy.path().display());
     }
     for fault in faults {
         say!("Cannot be used: {fault}");
     }
+    ensure!(!copies.is_empty(), NO_COPY);
     Ok(())
 }
 
@@ -199,16 +184,16 @@ async fn rebuild_metadata(arguments: RebuildMetadata, environment: &Environment)
         return Ok(());
     }
     let RebuildMetadata { kept, copy, new_node, .. } = arguments;
-    let plan = plan(new_node)?;
+    let plan = plan(new_node).await?;
     let (membership, copy) = rebuild::rebuild(&runtime, &plan, &kept, copy.as_deref(), environment).await?;
     let config = plan.dir.join(mucura_member::CONFIG_FILE);
     say!("Site {} is as it was at {}.", copy.site_name(), iso8601(copy.last_change().0));
     say!("This machine is its node {}, in {}.", membership.node, plan.dir.display());
-    say!("\nStart the node:\n  mucura serve --config {}", config.display());
+    say!("\nStart the node:\n  {}", start_command(&plan.dir));
     say!("\nThen have each other machine join again, with the drives that it had:");
     say!("  mucura join-token --config {}", config.display());
     say!(
-        "  mucura join --token TOKEN --dir DIR --mesh ADDRESS:PORT --s3 ADDRESS:PORT --admin ADDRESS:PORT --drive PATH"
+        "  mucura join --token TOKEN --dir DIR --mesh HOST:PORT --s3 HOST:PORT --admin HOST:PORT --health HOST:PORT --drive PATH"
     );
     say!(
         "\nOnce all drives are back, objects that are newer than the copy are looked for:\n  mucuractl metadata"
@@ -227,7 +212,7 @@ async fn renew_certificate(arguments: RenewCertificate, environment: &Environmen
 
 async fn join_site(arguments: Join) -> anyhow::Result<()> {
     let runtime = machine(THREADS, &Environment::of_process());
-    let plan = plan(arguments.new_node)?;
+    let plan = plan(arguments.new_node).await?;
     let waits = |fingerprint: &str| {
         say!(
             "This machine waits to be let in. Where you operate the site, run\n  mucuractl node admit {fingerprint}"
@@ -235,40 +220,8 @@ async fn join_site(arguments: Join) -> anyhow::Result<()> {
     };
     let joined = join::join(&runtime, &arguments.token, &plan, waits).await?;
     say!("This machine is node {} of site {}, in {}.", joined.node, joined.site_name, plan.dir.display());
-    say!(
-        "\nStart the node:\n  mucura serve --config {}",
-        plan.dir.join(mucura_member::CONFIG_FILE).display()
-    );
+    say!("\nStart the node:\n  {}", start_command(&plan.dir));
     Ok(())
-}
-
-fn plan(new_node: NewNode) -> anyhow::Result<NodePlan> {
-    let dir = absolute(&new_node.dir)?;
-    let mut settings = Settings::default();
-    let name = match new_node.name {
-        Some(name) => name,
-        None => rustix::system::uname().nodename().to_string_lossy().into_owned(),
-    };
-    settings.mesh.listen = new_node.mesh;
-    settings.s3.listen = new_node.s3;
-    settings.admin.listen = new_node.admin;
-    settings.health.listen = new_node.health.unwrap_or_default();
-    settings.storage.drives =
-        new_node.drives.iter().map(|drive| absolute(drive)).collect::<anyhow::Result<_>>()?;
-    for drive in settings.storage.drives.iter().filter(|drive| is_on_system_disk(drive)) {
-        let drive = drive.display();
-        writeln!(std::io::stderr(), "Note: {drive} is on the system disk. Is its own disk mounted?").ok();
-    }
-    Ok(NodePlan { name, dir, settings })
-}
-
-fn is_on_system_disk(path: &Path) -> bool {
-    let device = |path: &Path| rustix::fs::stat(path).ok().map(|stat| stat.st_dev);
-    path.ancestors().find_map(device) == device(Path::new("/"))
-}
-
-fn absolute(path: &Path) -> anyhow::Result<PathBuf> {
-    std::path::absolute(path).with_context(|| format!("path {}", path.display()))
 }
 
 async fn run_demo(arguments: Demo) -> anyhow::Result<()> {

@@ -6,6 +6,7 @@ mod faults;
 mod keys;
 mod root_key;
 mod settings;
+mod values;
 
 pub use environment::Environment;
 pub use faults::{ConfigError, Fault};

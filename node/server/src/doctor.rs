@@ -7,6 +7,8 @@ use std::path::Path;
 
 use mucura_admin_api::calls::doctor::{Finding, Severity};
 use mucura_runtime::{Disk, OpenMode};
+use mucura_s3_wire::time::iso8601;
+use mucura_sites::Problem;
 use rustix::process::{Resource, getrlimit};
 
 use crate::serve::Node;
@@ -15,19 +17,39 @@ use crate::serve::Node;
 const FILES_ENOUGH: u64 = 65_536;
 /// The buffer that a node asks the kernel for, for packets that wait to be read.
 const SOCKET_BUFFER: u64 = 8 << 20;
+/// A certificate that expires sooner than this gives a warning.
+const RENEWAL_MS: u64 = 14 * 86_400_000;
 const PIECE: usize = 1 << 16;
 const KERNEL_FILE_MAX: usize = 16 << 20;
 const SOCKET_LIMIT: &str = "/proc/sys/net/core/rmem_max";
 
 pub(crate) async fn examine(node: &Node) -> Vec<Finding> {
     let mut findings = vec![clock(node), certificate(node), open_files()];
+    findings.extend(s3_certificate(node));
+    findings.extend(drives(node));
     let disk = node.runtime.disk.clone();
     if let Ok(buffers) = node.runtime.blocking.run(move || socket_buffers(&*disk)).await {
         findings.push(buffers);
     }
     findings.extend(file_systems::examine(&node.runtime, &node.dir, &node.store.own_drive_dirs()).await);
-    findings.extend(network::examine(node).await);
+    let (network, replication) = tokio::join!(network::examine(node), replication_problems(node, true));
+    findings.extend(network);
+    for Problem { is_fault, text } in replication {
+        findings.push(finding(
+            if is_fault { Severity::Fault } else { Severity::Warning },
+            "replication",
+            text,
+        ));
+    }
     findings
+}
+
+/// See [`mucura_sites::Sites::problems`]. If the problems cannot be read, that is reported as one.
+pub(crate) async fn replication_problems(node: &Node, pings: bool) -> Vec<Problem> {
+    let Some(sites) = &node.member.sites else { return Vec::new() };
+    sites.problems(pings).await.unwrap_or_else(|error| {
+        vec![Problem { is_fault: false, text: format!("The state of the replication is unknown: {error}") }]
+    })
 }
 
 fn finding(severity: Severity, subject: &str, text: impl Into<String>) -> Finding {
@@ -68,6 +90,31 @@ fn certificate(node: &Node) -> Finding {
     }
 }
 
+fn s3_certificate(node: &Node) -> Option<Finding> {
+    const SUBJECT: &str = "S3 certificate";
+    let (dates, now_ms) = (node.s3_certificate()?, node.runtime.clock.now_ms());
+    let until = iso8601(dates.until_ms);
+    Some(match dates.until_ms.checked_sub(now_ms) {
+        None => fault(SUBJECT, format!("it expired at {until}: replace the file of s3.tls_certificate")),
+        Some(_) if now_ms < dates.from_ms => {
+            fault(SUBJECT, format!("it is not valid before {}", iso8601(dates.from_ms)))
+        }
+        Some(left_ms) if left_ms < RENEWAL_MS => warning(SUBJECT, format!("it expires at {until}: renew it")),
+        Some(_) => fine(SUBJECT, format!("valid until {until}")),
+    })
+}
+
+/// Finds drives that hang, and those that have failed or could not be taken into service.
+fn drives(node: &Node) -> Vec<Finding> {
+    let hung = node.store.own_drive_details().into_iter().filter(|details| details.is_hung);
+    let hung = hung.map(|details| {
+        fault(&format!("drive {}", details.drive), "it hangs: see docs/runbooks/slow-drive.md")
+    });
+    let unused =
+        node.store.drive_problem().map(|reason| fault("drives", format!("not in service: {reason}")));
+    hung.chain(unused).collect()
+}
+
 fn open_files() -> Finding {
     match getrlimit(Resource::Nofile).current {
         Some(files) if files < FILES_ENOUGH => warning(
@@ -104,6 +151,6 @@ fn socket_buffers(disk: &dyn Disk) -> Finding {
         ),
         Some(limit) => fine("UDP buffers", format!("up to {limit} bytes")),
         // Older kernels do not show it in containers.
-        None => fine("UDP buffers", format!("{SOCKET_LIMIT} cannot be read")),
+        None => fine("UDP buffers", format!("unknown, because {SOCKET_LIMIT} cannot be read")),
     }
 }

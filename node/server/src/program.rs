@@ -24,7 +24,7 @@ pub fn main(version: &'static str) -> ExitCode {
     match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            eprintln!("mucura: {error:#}");
+            eprintln!("mucura: {}", mucura_types::text::escape_lines(&format!("{error:#}")));
             ExitCode::FAILURE
         }
     }

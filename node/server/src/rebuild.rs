@@ -104,5 +104,5 @@ async fn read(runtime: &Runtime, path: PathBuf) -> anyhow::Result<String> {
     let (disk, file) = (runtime.disk.clone(), path.clone());
     let bytes = runtime.blocking.run(move || read_file(&*disk, &file, CONFIG_BYTES_MAX)).await?;
     let bytes = bytes.with_context(|| format!("read {}", path.display()))?;
-    String::from_utf8(bytes).with_context(|| format!("{} is not text", path.display()))
+    mucura_types::text::decode(&bytes).with_context(|| format!("read {}", path.display()))
 }

@@ -17,6 +17,7 @@ use anyhow::bail;
 use mucura_runtime::Runtime;
 use tokio::time::sleep;
 
+pub(crate) use self::key_files::check_key_files;
 use crate::config::{Environment, Settings};
 use crate::serve::listeners::Listeners;
 use crate::serve::loaded::Loaded;

@@ -1,8 +1,9 @@
 //! The arguments of `mucuractl bench`.
 
 use clap::{Args, ValueEnum};
+use mucura_types::units::parse_size;
 
-use crate::units::parse_bytes;
+use crate::units::parse_seconds;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Workload {
@@ -25,13 +26,13 @@ pub(crate) struct BenchArguments {
     /// The requests to send.
     pub(crate) workload: Workload,
     /// Size of each object, such as 4KiB or 64MiB.
-    #[arg(long, default_value = "1MiB", value_parser = parse_bytes)]
+    #[arg(long, default_value = "1MiB", value_parser = parse_size)]
     pub(crate) size: u64,
     /// Number of clients that send requests at once.
     #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u32).range(1..=4096))]
     pub(crate) concurrency: u32,
-    /// Duration of the measurement in seconds; 10 unless --count is given.
-    #[arg(long, conflicts_with = "count")]
+    /// Duration of the measurement, such as 30s or 1m; 10s unless --count is given.
+    #[arg(long, conflicts_with = "count", value_parser = parse_seconds)]
     pub(crate) duration: Option<u32>,
     /// Number of requests of all clients together.
     #[arg(long)]

@@ -31,7 +31,7 @@ impl Screen {
         let mut out = stdout().lock();
         queue!(out, cursor::MoveTo(0, 0))?;
         for line in page.lines().take(usize::from(height.saturating_sub(1))) {
-            let line: String = line.chars().take(usize::from(width)).collect();
+            let line: String = mucura_types::text::escape(line).chars().take(usize::from(width)).collect();
             // A line is cleared only behind its text, so that the screen does not flicker.
             write!(out, "{line}")?;
             queue!(out, Clear(ClearType::UntilNewLine), cursor::MoveToNextLine(1))?;

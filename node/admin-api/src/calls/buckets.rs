@@ -5,6 +5,7 @@ use std::time::Duration;
 use http::Method;
 
 use crate::call::{Call, Declaration};
+use crate::calls::copies::CopyState;
 use crate::calls::sites::Lag;
 use crate::description::{choice, object};
 
@@ -52,6 +53,11 @@ object! {
         /// Since when changes of the other site wait here, because it deletes so much that it may be a mistake; `null`:
         /// they do not. `ReleaseBucket` lets them pass.
         pub held: Option<String>,
+        /// Whether the other site accepts the bucket. Only the home site knows if it does not.
+        #[serde(default = "CopyState::usual")]
+        pub state: CopyState,
+        /// The name of the bucket at the other site, if its own was taken there; else `null`.
+        pub name_there: Option<String>,
     }
 }
 
@@ -69,6 +75,8 @@ impl Call for ListSharedBuckets {
             missing: 0,
             missing_bytes: 0,
             held: None,
+            state: CopyState::Replicating,
+            name_there: None,
         };
         (Self {}, SharedBuckets { buckets: vec![bucket] })
     }
@@ -103,8 +111,9 @@ impl Call for ReleaseBucket {
 }
 
 object! {
-    /// Brings back objects that were deleted from a bucket that several sites have. Where something stands at the key by now,
-    /// it stays. One call brings back some hundred objects; repeat it with `place` until that is `null`.
+    /// Brings back objects that were deleted from a bucket that several sites have. A key that holds an object is
+    /// left alone, unless `replaced` is set. One call brings back some hundred objects; repeat it with `place`
+    /// until that is `null`.
     #[serde(deny_unknown_fields)]
     pub struct Undelete {
         /// The name of the bucket.
@@ -113,6 +122,14 @@ object! {
         pub prefix: Option<String>,
         /// Only what was deleted within so many minutes.
         pub minutes: u32,
+        /// Whether overwrites and deletions by version id are undone too. Each key then gets the version that it
+        /// had that many minutes ago, or else its first one since. Without versioning, the present version goes to
+        /// the trash.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub replaced: Option<bool>,
+        /// Whether the objects are only counted.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub dry_run: Option<bool>,
         /// What the answer before gave; without it from the beginning.
         pub place: Option<String>,
     }
@@ -133,8 +150,14 @@ impl Call for Undelete {
     const METHOD: Method = Method::POST;
 
     fn example() -> (Self, Undeleted) {
-        let request =
-            Self { bucket: "runs".to_owned(), prefix: Some("2026/".to_owned()), minutes: 90, place: None };
+        let request = Self {
+            bucket: "runs".to_owned(),
+            prefix: Some("2026/".to_owned()),
+            minutes: 90,
+            replaced: None,
+            dry_run: None,
+            place: None,
+        };
         (request, Undeleted { restored: 212, place: Some("removed:2026/run-0911.h5".to_owned()) })
     }
 }
@@ -178,14 +201,17 @@ object! {
     pub struct ReplicateBucket {
         /// The name of the bucket.
         pub bucket: String,
-        /// The names or numbers of all other sites that are to have it. A site that is left out loses its copy.
+        /// The names or numbers of all other sites that are to have it. A site that is left out keeps a detached,
+        /// read-only copy. If the list is empty and `writes` or `deletions_max` is given, the sites stay as they
+        /// are.
         pub to: Vec<String>,
         /// Where clients may write. By default as before; at any site, if the bucket was not shared.
         pub writes: Option<WritingSites>,
         /// Whether to go on though something that was written at another site has not come, and is lost.
         pub force: Option<bool>,
-        /// How many keys another site may empty within ten minutes before its changes are held and an operator is asked. A
-        /// twentieth of the objects may always go. By default as before, and 10,000 for a new one.
+        /// How many keys another site may delete or overwrite within ten minutes before its changes are held and an
+        /// operator is asked. A twentieth of the objects may always go. By default as before, and 10,000 for a new
+        /// one.
         pub deletions_max: Option<u64>,
     }
 }
@@ -209,6 +235,9 @@ object! {
         pub to: Vec<String>,
         /// Where clients may write.
         pub writes: WritingSites,
+        /// The names of the sites that were left out, and keep a detached copy.
+        #[serde(default)]
+        pub detached: Vec<String>,
     }
 }
 
@@ -225,7 +254,7 @@ impl Call for ReplicateBucket {
             force: None,
             deletions_max: None,
         };
-        (request, ReplicatedBucket { bucket, to, writes: WritingSites::Any })
+        (request, ReplicatedBucket { bucket, to, writes: WritingSites::Any, detached: Vec::new() })
     }
 }
 

@@ -42,7 +42,7 @@ choice! {
         Full = "full",
         /// The drive failed and is not used.
         Failed = "failed",
-        /// The node of the drive does not answer.
+        /// The drive hangs, or its node does not answer.
         Unknown = "unknown",
     }
 }
@@ -64,6 +64,12 @@ object! {
         pub given_up: bool,
         /// Whether it is ten times slower than the other drives, or was emptied by the site for that.
         pub slow: bool,
+        /// Whether its operations have neither finished nor failed for 4 seconds. Other drives are used in its place.
+        #[serde(default)]
+        pub hung: bool,
+        /// Whether its inodes run out before its bytes do.
+        #[serde(default)]
+        pub limited_by_inodes: bool,
         /// What is on the drive; `null` if its node does not answer.
         pub usage: Option<DriveUsage>,
     }
@@ -74,7 +80,7 @@ object! {
     pub struct DriveUsage {
         /// Size of the file system, in bytes.
         pub bytes_total: u64,
-        /// Free space on the file system, in bytes.
+        /// Free space on the file system, in bytes. If only a tenth of the inodes is free, at most a tenth of the size is.
         pub bytes_free: u64,
         /// Number of shards on the drive.
         pub shards: u64,
@@ -102,6 +108,8 @@ pub(super) fn example_drive(id: DriveId) -> Drive {
         draining: false,
         given_up: false,
         slow: false,
+        hung: false,
+        limited_by_inodes: false,
         usage: Some(usage),
     }
 }

@@ -54,6 +54,9 @@ object! {
         pub placement: Placement,
         /// Events of buckets that are not delivered yet.
         pub events: EventTotals,
+        /// One sentence for each problem with the replication between sites, such as held changes or a site out of sync.
+        #[serde(default)]
+        pub replication: Vec<String>,
         /// All nodes of the site.
         pub nodes: Vec<Node>,
         /// All drives of the site.
@@ -228,6 +231,7 @@ impl Call for GetStatus {
             may_fail: MayFail { nodes: Some(2), drives: Some(2), racks: None, voters: 1 },
             placement: Placement { profile: Some("4+2".to_owned()), epoch: 7, groups: 256, drives: 6 },
             events: EventTotals { waiting: 12, lost: 0 },
+            replication: Vec::new(),
             nodes: vec![node],
             drives: vec![drives::example_drive(DriveId(1))],
         };

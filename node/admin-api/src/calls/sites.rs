@@ -105,6 +105,8 @@ object! {
         pub invitation: String,
         /// When it can no longer be used.
         pub expires: String,
+        /// The SHA-256 of the certificate of this site's authority, which `mucuractl site accept` shows at the other site.
+        pub fingerprint: Option<String>,
     }
 }
 
@@ -116,7 +118,11 @@ impl Call for InviteSite {
         let invitation = "mucura-site-1.AR1b6fx41c3vnbpsO0".to_owned();
         (
             Self { minutes: Some(30) },
-            Invitation { invitation, expires: "2026-03-01T12:30:00.000Z".to_owned() },
+            Invitation {
+                invitation,
+                expires: "2026-03-01T12:30:00.000Z".to_owned(),
+                fingerprint: Some("5f2c".repeat(16)),
+            },
         )
     }
 }
@@ -169,8 +175,8 @@ object! {
     pub struct CloseSite {
         /// The name or number of the other site.
         pub site: String,
-        /// Whether the link ends though both sites have buckets in common: copies of the other site's buckets are removed
-        /// here, with what was written to them and has not been sent.
+        /// Whether the link ends though both sites have buckets in common: the copies of the other site's buckets stay
+        /// here, detached and read-only.
         pub force: Option<bool>,
     }
 }
@@ -217,17 +223,29 @@ object! {
         pub name: String,
         /// How many buckets got their home here.
         pub buckets: u64,
+        /// When both sites were last in sync; `null` if they never were. Later changes of the other site may be missing.
+        pub in_step: Option<String>,
     }
 }
 
 impl Call for TakeOverSite {
     type Answer = TakenOver;
     const METHOD: Method = Method::POST;
+    /// The other site is asked whether it answers, and versions whose data is lost are removed.
+    const PATIENCE: Duration = Duration::from_secs(60);
 
     fn example() -> (Self, TakenOver) {
         let name = "beijing".to_owned();
         let request = Self { site: name.clone(), lost: Some(false), force: None };
-        (request, TakenOver { number: 31_337, name, buckets: 12 })
+        (
+            request,
+            TakenOver {
+                number: 31_337,
+                name,
+                buckets: 12,
+                in_step: Some("2026-12-23T19:00:00.000Z".to_owned()),
+            },
+        )
     }
 }
 
@@ -242,6 +260,9 @@ object! {
     pub struct Returns {
         /// One object for each, the latest first.
         pub returns: Vec<Return>,
+        /// One sentence for each site that is out of sync now. Its return is listed once it is in sync again.
+        #[serde(default)]
+        pub pending: Vec<String>,
     }
 }
 
@@ -290,7 +311,7 @@ impl Call for ListReturns {
             given: Exchanged { versions: 64, bytes: 16_777_216, removed: 0, conflicts: 2, kept: 1 },
             taken,
         };
-        (Self {}, Returns { returns: vec![returned] })
+        (Self {}, Returns { returns: vec![returned], pending: Vec::new() })
     }
 }
 

@@ -1,15 +1,17 @@
 //! Handlers of the calls about buckets that several sites have.
 
 use bytes::Bytes;
+use mucura_admin_api::ErrorCode;
 use mucura_admin_api::calls::buckets::{
     AuditBucket, AuditedBucket, Conflict, Conflicts, Difference, ListConflicts, ListSharedBuckets,
     MoveBucket, MovedBucket, ReleaseBucket, ReleasedBucket, ReplicateBucket, ReplicatedBucket, SharedBucket,
     SharedBuckets, Undelete, Undeleted, WritingSites,
 };
-use mucura_metadata::{ConflictVersion, VersionPlace};
+use mucura_admin_api::calls::copies::CopyState;
+use mucura_metadata::{ConflictVersion, CopyNote, Rejection, VersionPlace};
 use mucura_s3_wire::time::iso8601;
 use mucura_sites::Sharing;
-use mucura_store::UndeletePlace;
+use mucura_store::{StoreError, UndeletePlace};
 use mucura_types::Timestamp;
 use tokio::time::Instant;
 
@@ -28,6 +30,8 @@ pub(super) const ROUTES: &[Route] = &[
     Route::to::<AuditBucket>(),
 ];
 
+const NO_TRASH: &str =
+    "this bucket is not replicated to another site, so it keeps no versions that were removed";
 /// About how many conflicts one answer lists.
 const CONFLICTS: usize = 1000;
 
@@ -61,6 +65,12 @@ impl Handler for ListSharedBuckets {
             missing: shared.missing.map_or(0, |missing| missing.versions),
             missing_bytes: shared.missing.map_or(0, |missing| missing.bytes),
             held: shared.held.map(|since| iso8601(since.0)),
+            state: match shared.note {
+                Some(CopyNote::Waiting) => CopyState::Waiting,
+                Some(CopyNote::Refused) => CopyState::Refused,
+                Some(CopyNote::Renamed(_)) | None => CopyState::Replicating,
+            },
+            name_there: if let Some(CopyNote::Renamed(name)) = shared.note { Some(name) } else { None },
         };
         Ok(SharedBuckets { buckets: sites(node)?.buckets().await?.into_iter().map(show).collect() })
     }
@@ -86,9 +96,14 @@ impl Handler for Undelete {
             bucket: self.bucket,
             prefix: self.prefix.unwrap_or_default(),
             since: Timestamp(now_ms.saturating_sub(u64::from(self.minutes) * 60_000)),
+            replaced: self.replaced.unwrap_or(false),
+            is_dry_run: self.dry_run.unwrap_or(false),
             place,
         };
-        let (restored, next) = node.store.undelete(&wanted, deadline).await?;
+        let (restored, next) = node.store.undelete(&wanted, deadline).await.map_err(|error| match error {
+            StoreError::Rejected(Rejection::NotShared) => AdminError::new(ErrorCode::Conflict, NO_TRASH),
+            error => error.into(),
+        })?;
         let text = |key: Option<Bytes>| String::from_utf8_lossy(&key.unwrap_or_default()).into_owned();
         let place = next.map(|next| match next {
             UndeletePlace::Markers { after } => format!("hidden:{}", text(after)),
@@ -141,10 +156,16 @@ impl Handler for ReplicateBucket {
             writes_anywhere: self.writes.map(|writes| writes == WritingSites::Any),
             loses_changes: self.force.unwrap_or(false),
             deletions_max: self.deletions_max,
+            document: None,
         };
         let bucket = sharing.bucket.clone();
         let shared = sites(node)?.share(sharing).await?;
-        Ok(ReplicatedBucket { bucket, to: shared.to, writes: writes(shared.writes_anywhere) })
+        Ok(ReplicatedBucket {
+            bucket,
+            to: shared.to,
+            writes: writes(shared.writes_anywhere),
+            detached: shared.detached,
+        })
     }
 }
 

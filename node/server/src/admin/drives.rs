@@ -34,8 +34,10 @@ impl Handler for ListDrives {
 }
 
 pub(super) fn drive_answer(drive: DriveStatus) -> Drive {
+    let hung = drive.details.is_some_and(|details| details.is_hung);
     let state = match drive.health.as_ref().map(|health| health.state) {
         None => DriveState::Unknown,
+        Some(_) if hung => DriveState::Unknown,
         Some(DriveServiceState::Online) => DriveState::Online,
         Some(DriveServiceState::Full) => DriveState::Full,
         Some(DriveServiceState::Failed) => DriveState::Failed,
@@ -55,6 +57,8 @@ pub(super) fn drive_answer(drive: DriveStatus) -> Drive {
         draining: drive.leaves,
         given_up: drive.given_up,
         slow: drive.slow,
+        hung,
+        limited_by_inodes: drive.details.is_some_and(|details| details.is_limited_by_inodes),
         usage,
     }
 }

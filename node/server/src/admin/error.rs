@@ -58,6 +58,7 @@ impl From<StoreError> for AdminError {
             | StoreError::NotEnoughShards { .. }
             | StoreError::NoKey { .. }
             | StoreError::Elsewhere
+            | StoreError::NotHandedOver { .. }
             | StoreError::MetadataFull
             | StoreError::Busy => Self::unavailable(error.to_string()),
             StoreError::Body | StoreError::WrongKey | StoreError::Internal { .. } => {
@@ -98,10 +99,12 @@ impl From<SitesError> for AdminError {
     fn from(error: SitesError) -> Self {
         let code = match error {
             SitesError::Store(error) => return error.into(),
-            SitesError::Invitation(_) => ErrorCode::InvalidRequest,
+            SitesError::Invitation(_) | SitesError::AmbiguousBucket { .. } => ErrorCode::InvalidRequest,
             SitesError::NoSuchSite => ErrorCode::NotFound,
             SitesError::NotListening
             | SitesError::NoAddress
+            | SitesError::AskHome { .. }
+            | SitesError::CopyIsLocked { .. }
             | SitesError::NotHandedOver { .. }
             | SitesError::StillThere { .. } => ErrorCode::Conflict,
             SitesError::Unreachable(_)
@@ -169,6 +172,7 @@ impl From<Rejection> for AdminError {
             | Rejection::NoSuchUser
             | Rejection::NoSuchWebhook
             | Rejection::NoSuchTarget
+            | Rejection::NotIncoming
             | Rejection::NoSuchAccessKey => ErrorCode::NotFound,
             Rejection::UserExists => ErrorCode::UserExists,
             Rejection::WebhookExists => ErrorCode::WebhookExists,

@@ -9,7 +9,7 @@ use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
 use http::request::Parts;
 use http::{Method, Request, StatusCode};
-use http_body_util::{BodyExt as _, Limited};
+use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use mucura_admin_api::calls::nonces::GetNonce;
 use mucura_admin_api::{Call, DescribedObject as _, PATH_PREFIX};
 use mucura_s3::Connection;
@@ -77,7 +77,11 @@ async fn authorise_and_run(node: &Node, request: Request<Body>) -> Result<Respon
     let address = parts.extensions.get::<Connection>().map(|connection| connection.peer.ip());
     let body = timeout(BODY_TIMEOUT, Limited::new(body, BODY_BYTES_MAX).collect()).await;
     let body = body.map_err(|_| AdminError::invalid("the body did not arrive in time"))?;
-    let body = body.map_err(|_| AdminError::invalid("the body is cut, or too long"))?.to_bytes();
+    let body = body.map_err(|error| match error.is::<LengthLimitError>() {
+        true => AdminError::invalid(format!("the body is longer than the limit of {BODY_BYTES_MAX} bytes")),
+        false => AdminError::invalid("the connection ended before the body did"),
+    });
+    let body = body?.to_bytes();
     let at_ms = node.runtime.clock.now_ms();
     let call = parts.uri.path().strip_prefix(PATH_PREFIX).unwrap_or_default();
     let only_reads = parts.method == Method::GET || call == GetNonce::NAME;

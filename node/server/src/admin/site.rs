@@ -13,6 +13,7 @@ use tokio::time::Instant;
 use crate::admin::drives;
 use crate::admin::error::AdminError;
 use crate::admin::handler::{Handler, Route};
+use crate::doctor::replication_problems;
 use crate::serve::Node;
 
 pub(super) const ROUTES: &[Route] = &[
@@ -49,6 +50,11 @@ impl Handler for GetStatus {
                 drives: status.placed_drives,
             },
             events: EventTotals { waiting: status.events_waiting, lost: status.events_lost },
+            replication: replication_problems(node, false)
+                .await
+                .into_iter()
+                .map(|problem| problem.text)
+                .collect(),
             nodes: status.nodes.into_iter().map(node_answer).collect(),
             drives: status.drives.into_iter().map(drives::drive_answer).collect(),
         })

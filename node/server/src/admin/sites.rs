@@ -61,9 +61,12 @@ impl Handler for InviteSite {
         if !(1..=MINUTES_MAX).contains(&minutes) {
             return Err(AdminError::invalid(format!("minutes must be 1 to {MINUTES_MAX}")));
         }
-        let (invitation, until_ms) =
-            sites(node)?.invite(Duration::from_secs(u64::from(minutes) * 60)).await?;
-        Ok(Invitation { invitation, expires: iso8601(until_ms) })
+        let new = sites(node)?.invite(Duration::from_secs(u64::from(minutes) * 60)).await?;
+        Ok(Invitation {
+            invitation: new.text,
+            expires: iso8601(new.until_ms),
+            fingerprint: Some(new.fingerprint),
+        })
     }
 }
 
@@ -87,7 +90,12 @@ impl Handler for TakeOverSite {
         let (is_lost, is_forced) = (self.lost.unwrap_or(false), self.force.unwrap_or(false));
         let taken = sites(node)?.take_over(&self.site, is_lost, is_forced).await?;
         let buckets = u64::try_from(taken.buckets).unwrap_or(u64::MAX);
-        Ok(TakenOver { number: taken.site.0, name: taken.name, buckets })
+        Ok(TakenOver {
+            number: taken.site.0,
+            name: taken.name,
+            buckets,
+            in_step: taken.in_step.map(|at| iso8601(at.0)),
+        })
     }
 }
 
@@ -114,7 +122,8 @@ impl Handler for ListReturns {
             taken: exchanged(report.taken),
             given: exchanged(report.given),
         };
-        Ok(Returns { returns: sites.reports().await?.into_iter().rev().map(show).collect() })
+        let pending = sites.sites_out_of_sync(false).await?.into_iter().map(|problem| problem.text).collect();
+        Ok(Returns { returns: sites.reports().await?.into_iter().rev().map(show).collect(), pending })
     }
 }
 

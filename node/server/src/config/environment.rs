@@ -7,9 +7,19 @@ use toml::{Table, Value};
 
 use crate::config::faults::Fault;
 use crate::config::keys::KEYS;
+use crate::config::values;
 
 /// Variables that are named like keys of the section `root`, but exist in the environment only.
 const SECRETS: [&str; 2] = ["MUCURA_ROOT_ACCESS_KEY", "MUCURA_ROOT_SECRET_KEY"];
+
+/// Keys that commit f155c24 had in the file.
+const MOVED_KEYS: [&str; 5] = [
+    "storage.gc_grace_s",
+    "storage.scrub_days",
+    "lifecycle.enabled",
+    "lifecycle.looks_per_s",
+    "lifecycle.changes_per_s",
+];
 
 /// The environment variables whose names begin with `MUCURA_`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -45,14 +55,16 @@ impl Environment {
 pub(crate) fn merge(text: &str, environment: &Environment) -> (Table, Vec<Fault>, BTreeMap<String, usize>) {
     let (mut faults, mut lines) = (Vec::new(), BTreeMap::new());
     let mut merged = Table::new();
+    let line_ends: Vec<usize> = text.match_indices('\n').map(|(offset, _)| offset).collect();
+    let line_of = |offset: usize| line_ends.partition_point(|end| *end < offset) + 1;
     match DeTable::parse(text) {
         Err(error) => {
-            let line = error.span().map(|span| line_of(text, span.start));
+            let line = error.span().map(|span| line_of(span.start));
             faults.push(Fault::at(line, "", error.message()));
         }
         Ok(root) => {
             for (section, keys) in root.get_ref() {
-                let line = line_of(text, section.span().start);
+                let line = line_of(section.span().start);
                 let section = section.get_ref();
                 let DeValue::Table(keys) = keys.get_ref() else {
                     faults.push(Fault::at(Some(line), section, "there is no such key"));
@@ -63,7 +75,7 @@ pub(crate) fn merge(text: &str, environment: &Environment) -> (Table, Vec<Fault>
                     continue;
                 }
                 for key in keys.keys() {
-                    lines.insert(format!("{section}.{}", key.get_ref()), line_of(text, key.span().start));
+                    lines.insert(format!("{section}.{}", key.get_ref()), line_of(key.span().start));
                 }
             }
         }
@@ -76,19 +88,19 @@ pub(crate) fn merge(text: &str, environment: &Environment) -> (Table, Vec<Fault>
             let line = lines.get(&full).copied();
             let Some(key) = KEYS.iter().find(|known| known.section == section && known.name == name) else {
                 if KEYS.iter().any(|known| known.section == section) {
-                    faults.push(Fault::at(line, &full, "there is no such key"));
+                    faults.push(Fault::at(line, &full, &unknown_key(|name| name == full)));
                 }
                 continue;
             };
-            match check(&value, key.default) {
-                Ok(()) => put(&mut merged, key.section, key.name, value),
+            match values::from_file(key, value) {
+                Ok(value) => put(&mut merged, key.section, key.name, value),
                 Err(expected) => faults.push(Fault::at(line, &full, &format!("expected {expected}"))),
             }
         }
     }
     for (variable, text) in environment.iter().filter(|(_, value)| !value.is_empty()) {
         if let Some(key) = KEYS.iter().find(|known| known.variable() == variable) {
-            match parse(text, key.default) {
+            match values::from_text(key, text) {
                 Ok(value) => {
                     lines.remove(&format!("{}.{}", key.section, key.name));
                     put(&mut merged, key.section, key.name, value);
@@ -96,9 +108,12 @@ pub(crate) fn merge(text: &str, environment: &Environment) -> (Table, Vec<Fault>
                 Err(expected) => faults.push(Fault::at(None, variable, &format!("expected {expected}"))),
             }
         } else if !SECRETS.contains(&variable)
+            && !is_service_link(variable, text)
             && KEYS.iter().any(|known| is_in_section(variable, known.section))
         {
-            faults.push(Fault::at(None, variable, "there is no such key"));
+            let is_named =
+                |name: &str| variable == format!("MUCURA_{}", name.replace('.', "_")).to_uppercase();
+            faults.push(Fault::at(None, variable, &unknown_key(is_named)));
         }
     }
     (merged, faults, lines)
@@ -116,35 +131,23 @@ fn put(table: &mut Table, section: &str, name: &str, value: Value) {
     }
 }
 
-/// Checks that a value has the type of the key's default: a text, a list of texts, or a whole number.
-fn check(value: &Value, default: &str) -> Result<(), &'static str> {
-    let fits = match default.as_bytes().first() {
-        Some(b'"') => value.is_str(),
-        Some(b'[') => value.as_array().is_some_and(|items| items.iter().all(Value::is_str)),
-        _ => value.as_integer().is_some_and(|number| u32::try_from(number).is_ok()),
-    };
-    if fits { Ok(()) } else { Err(expected(default)) }
-}
-
-fn parse(text: &str, default: &str) -> Result<Value, &'static str> {
-    match default.as_bytes().first() {
-        Some(b'"') => Ok(Value::String(text.to_owned())),
-        Some(b'[') => {
-            let items = text.split(',').map(str::trim).filter(|item| !item.is_empty());
-            Ok(Value::Array(items.map(|item| Value::String(item.to_owned())).collect()))
+/// Says what has replaced a key that is not known.
+fn unknown_key(is_named: impl Fn(&str) -> bool) -> String {
+    match MOVED_KEYS.iter().find(|name| is_named(name)) {
+        Some(&"lifecycle.enabled") => {
+            "this key was removed; pause the rules with `mucuractl work pause lifecycle`".to_owned()
         }
-        _ => text.parse::<u32>().map(|number| Value::Integer(number.into())).map_err(|_| expected(default)),
+        Some(name) => format!("this is now a setting of the whole site: `mucuractl config set {name} VALUE`"),
+        None => "there is no such key".to_owned(),
     }
 }
 
-fn expected(default: &str) -> &'static str {
-    match default.as_bytes().first() {
-        Some(b'"') => "a text",
-        Some(b'[') => "a list of texts",
-        _ => "a whole number from 0 to 4294967295",
-    }
-}
-
-fn line_of(text: &str, offset: usize) -> usize {
-    text.as_bytes().iter().take(offset).filter(|byte| **byte == b'\n').count() + 1
+/// Whether Kubernetes has set this variable for a Service whose name begins like a section, such as `mucura-s3`.
+fn is_service_link(variable: &str, value: &str) -> bool {
+    let has_port_number =
+        variable.split("_PORT_").skip(1).any(|rest| rest.starts_with(|c: char| c.is_ascii_digit()));
+    has_port_number
+        || variable.ends_with("_SERVICE_HOST")
+        || variable.contains("_SERVICE_PORT")
+        || (variable.ends_with("_PORT") && value.contains("://"))
 }

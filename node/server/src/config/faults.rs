@@ -3,6 +3,8 @@
 use std::fmt;
 use std::path::PathBuf;
 
+const FAULTS_SHOWN: usize = 100;
+
 /// One thing that is wrong with a configuration.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Fault {
@@ -44,9 +46,12 @@ impl std::error::Error for ConfigError {}
 impl fmt::Display for ConfigError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "configuration {}:", self.path.display())?;
-        for fault in &self.faults {
+        for fault in self.faults.iter().take(FAULTS_SHOWN) {
             write!(f, "\n  {fault}")?;
         }
-        Ok(())
+        match self.faults.len().saturating_sub(FAULTS_SHOWN) {
+            0 => Ok(()),
+            more => write!(f, "\n  and {more} more"),
+        }
     }
 }

@@ -25,7 +25,7 @@ const fn key(section: &'static str, name: &'static str, default: &'static str, a
 }
 
 /// Every key, in the order of the example file.
-pub const KEYS: [Key; 39] = [
+pub const KEYS: [Key; 40] = [
     key(
         "node",
         "dir",
@@ -130,6 +130,13 @@ pub const KEYS: [Key; 39] = [
         "proxy_protocol",
         "0",
         "1: each connection of a trusted proxy begins with a header of the PROXY protocol, version 1 or 2. 0: none does.",
+    ),
+    key(
+        "s3",
+        "sandbox",
+        "0",
+        "1: objects are served with `Content-Security-Policy: sandbox`, so that browsers run no scripts in uploaded \
+         HTML or SVG. Web sites under `website_domains` are exempt. 0: objects are served without it, as by AWS.",
     ),
     key(
         "s3",

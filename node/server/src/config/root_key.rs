@@ -82,7 +82,9 @@ impl RootKey {
             runtime.blocking.run(move || mucura_runtime::read_file(&*disk, &file, KEY_FILE_BYTES_MAX)).await;
         let failed = |source| RootKeyError::Io { path: path.display().to_string(), source };
         let bytes = read.map_err(|e| failed(e.into()))?.map_err(failed)?;
-        let text = String::from_utf8_lossy(&bytes);
+        // The keys are ASCII, so a comment in an unknown encoding does no harm.
+        let text = mucura_types::text::decode(&bytes)
+            .unwrap_or_else(|_| String::from_utf8_lossy(&bytes).into_owned());
         Self::parse(&text)
             .map_err(|reason| RootKeyError::Malformed { place: path.display().to_string(), reason })
     }

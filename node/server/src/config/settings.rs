@@ -80,6 +80,7 @@ section!(S3Settings {
     user_directory: u32 = 0,
     trusted_proxies: Vec<String> = Vec::new(),
     proxy_protocol: u32 = 0,
+    sandbox: u32 = 0,
     domains: Vec<String> = Vec::new(),
     storage_classes: Vec<String> = Vec::new(),
     website_domains: Vec<String> = Vec::new(),
@@ -264,6 +265,16 @@ impl Settings {
         if !self.health.listen.is_empty() && self.health.listen.parse::<SocketAddr>().is_err() {
             faults.push(("health.listen", format!("{:?} is not ADDRESS:PORT", self.health.listen)));
         }
+        for (key, address, other_key, other) in [
+            ("admin.listen", &self.admin.listen, "s3.listen", &self.s3.listen),
+            ("health.listen", &self.health.listen, "s3.listen", &self.s3.listen),
+            ("health.listen", &self.health.listen, "admin.listen", &self.admin.listen),
+            ("sites.listen", &self.sites.listen, "mesh.listen", &self.mesh.listen),
+        ] {
+            if share_a_port(address, other) {
+                faults.push((key, format!("{address} has the same port as {other_key}")));
+            }
+        }
         let limits = self.sites.limits.iter().map(|limit| limit.parse::<HourlyLimit>());
         faults.extend(limits.filter_map(Result::err).map(|reason| ("sites.limits", reason)));
         for (key, address) in
@@ -360,6 +371,7 @@ impl Settings {
             ("s3.signature_v2", self.s3.signature_v2, 0, 2),
             ("s3.user_directory", self.s3.user_directory, 0, 1),
             ("s3.proxy_protocol", self.s3.proxy_protocol, 0, 1),
+            ("s3.sandbox", self.s3.sandbox, 0, 1),
             ("storage.buffers_mib", buffers_mib, BUFFERS_MIB_MIN, 65_536),
             ("lifecycle.day_s", self.lifecycle.day_s, 1, 86_400),
             ("audit.max_mib", self.audit.max_mib, 0, 1 << 20),
@@ -380,6 +392,13 @@ impl Settings {
         }
         faults
     }
+}
+
+/// Whether two sockets of one protocol cannot both be bound to these addresses.
+fn share_a_port(one: &str, other: &str) -> bool {
+    let (Ok(one), Ok(other)) = (one.parse::<SocketAddr>(), other.parse::<SocketAddr>()) else { return false };
+    let overlap = one.ip().is_unspecified() || other.ip().is_unspecified() || one.ip() == other.ip();
+    one.port() != 0 && one.port() == other.port() && one.is_ipv4() == other.is_ipv4() && overlap
 }
 
 fn is_url(text: &str) -> bool {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use mucura_admin_api::calls::doctor::Finding;
-use mucura_runtime::{Disk, OpenMode, Runtime};
+use mucura_runtime::{Disk, Inodes, OpenMode, Runtime};
 use tokio::time::{Instant, timeout};
 
 use super::{fault, fine, read_from_kernel, warning};
@@ -22,7 +22,12 @@ const SLOW: Duration = Duration::from_millis(50);
 /// These keep nothing after a power cut.
 const IN_MEMORY: [&str; 2] = ["tmpfs", "ramfs"];
 /// With these, other machines decide what a sync means, and a lost line stops the node.
-const REMOTE: [&str; 5] = ["nfs", "nfs4", "cifs", "ceph", "glusterfs"];
+const REMOTE: [&str; 10] =
+    ["nfs", "nfs4", "cifs", "smb3", "ceph", "glusterfs", "lustre", "gpfs", "beegfs", "afs"];
+/// These are known to keep what was synced. Any other file system gives a warning.
+const SUPPORTED: [&str; 4] = ["xfs", "ext4", "btrfs", "zfs"];
+/// A file system with a smaller share of free inodes gives a warning, if they run out before its bytes.
+const FREE_INODES_PERCENT: u64 = 15;
 /// With these options, a sync does not reach the disk.
 const WITHOUT_SYNC: [&str; 2] = ["nobarrier", "barrier=0"];
 
@@ -84,17 +89,29 @@ fn examine_mount(disk: &dyn Disk, subject: &str, path: &Path, mount: &Mount) -> 
     if IN_MEMORY.contains(&kind.as_str()) {
         return fault(subject, format!("{kind} keeps nothing when the machine stops: use a disk"));
     }
-    if REMOTE.contains(&kind.as_str()) {
+    if REMOTE.contains(&kind.trim_start_matches("fuse.")) {
         return fault(subject, format!("{kind} is not on this machine: use disks of its own"));
     }
     if let Some(option) = mount.options.split(',').find(|option| WITHOUT_SYNC.contains(option)) {
         return fault(subject, format!("mounted with {option}: a power cut loses what was acknowledged"));
     }
+    let inodes = disk.space(path).ok().and_then(|space| space.inodes).filter(|inodes| inodes.are_the_limit);
+    if let Some(Inodes { total, free, .. }) = inodes
+        && free.saturating_mul(100) < total.saturating_mul(FREE_INODES_PERCENT)
+    {
+        let text = format!("only {free} of {total} inodes are free: see docs/runbooks/full-drives.md");
+        return if free == 0 { fault(subject, text) } else { warning(subject, text) };
+    }
     match sync_time(disk, path) {
         Err(error) => fault(subject, format!("{kind}, and a file cannot be written: {error}")),
         Ok(took) => {
             let text = format!("{kind}, a sync takes {:.1} ms", took.as_secs_f64() * 1000.0);
-            if took > SLOW {
+            if !SUPPORTED.contains(&kind.as_str()) {
+                warning(
+                    subject,
+                    format!("{text}; it is unknown whether it survives a power cut: use XFS or ext4"),
+                )
+            } else if took > SLOW {
                 warning(subject, format!("{text}: writes of clients wait for it"))
             } else {
                 fine(subject, text)
@@ -145,7 +162,8 @@ fn mount_of<'a>(path: &Path, mounts: &'a [Mount]) -> Option<&'a Mount> {
 
 #[cfg(test)]
 mod tests {
-    use mucura_runtime::RealDisk;
+    use mucura_admin_api::calls::doctor::Severity;
+    use mucura_runtime::{RealDisk, SimDisk, SimFault};
 
     use super::*;
 
@@ -162,6 +180,22 @@ mod tests {
             ["/srv/a", "/mnt/disk 1/b", "/mnt/fast", "/mnt/faster"].map(kind),
             ["ext4", "xfs", "tmpfs", "ext4"]
         );
+    }
+
+    #[test]
+    fn only_a_known_local_file_system_with_free_inodes_is_fine() {
+        let disk = SimDisk::new(1);
+        let examine = |kind: &str| {
+            let mount = parse(&format!("22 1 8:1 / / rw - {kind} /dev/sda1 rw")).unwrap();
+            examine_mount(&disk, "d", Path::new("/"), &mount)
+        };
+        for kind in ["lustre", "gpfs", "beegfs", "smb3", "fuse.glusterfs"] {
+            assert_eq!(examine(kind).severity, Severity::Fault, "{kind}");
+        }
+        assert_eq!(["overlay", "fuse.sshfs"].map(|kind| examine(kind).severity), [Severity::Warning; 2]);
+        assert_eq!(examine("xfs").severity, Severity::Fine);
+        disk.fail("/", SimFault::NoInodes);
+        assert!(examine("xfs").text.contains("only 0 of 1000 inodes"));
     }
 
     #[test]

@@ -22,6 +22,10 @@ const LOST_PER_MILLE: u64 = 10;
 
 pub(super) async fn examine(node: &Node) -> Vec<Finding> {
     let mut findings: Vec<Finding> = node.store.peers().iter().map(examine_line).collect();
+    let unresolved = node.store.unresolved_names().into_iter();
+    findings.extend(
+        unresolved.map(|(name, reason)| warning("DNS", format!("{name} does not resolve: {reason}"))),
+    );
     let others = match node.store.endpoints().await {
         Ok(others) => others,
         Err(error) => return vec![fault("metadata", format!("the other nodes are not known: {error}"))],

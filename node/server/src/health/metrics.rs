@@ -42,11 +42,15 @@ async fn sample(node: &Node) -> NodeSample {
         snapshot: index(status.snapshot),
     };
     let drives = node.store.own_drives().await;
+    let details = node.store.own_drive_details();
+    let details = |drive| details.iter().find(|details| details.drive == drive);
     let drives = drives.iter().map(|drive| DriveSample {
         drive: drive.drive.to_string(),
         online: drive.state != DriveServiceState::Failed,
         total_bytes: drive.bytes_total,
         free_bytes: drive.bytes_free,
+        hung: details(drive.drive).is_some_and(|details| details.is_hung),
+        inodes: details(drive.drive).and_then(|details| details.inodes),
     });
     let (used, all) = node.store.buffers();
     let peers = node.store.peers();
@@ -68,6 +72,9 @@ async fn sample(node: &Node) -> NodeSample {
         clock_disputed_s: clock.disputed_ms / 1000,
         audit_lines_lost: node.audit_lines_lost(),
         certificate_valid: node.store.certificate_is_valid(),
+        s3_certificate_left_s: node
+            .s3_certificate()
+            .map(|dates| dates.until_ms.saturating_sub(now_ms) / 1000),
         site: node.counted(),
         other_sites: if raft.leads { other_sites(node).await } else { Vec::new() },
         drive_operations: node

@@ -19,7 +19,7 @@ pub(super) struct Exposed {
 
 /// Checks the files with keys in the node's directory, and that of the root user. Files that are not there are left
 /// to whoever reads them.
-pub(super) async fn check_key_files(settings: &Settings, runtime: &Runtime) -> anyhow::Result<()> {
+pub(crate) async fn check_key_files(settings: &Settings, runtime: &Runtime) -> anyhow::Result<()> {
     let of_node = ["site.key", "tls/node.pem", "recovery.pem", "joining"];
     let mut paths: Vec<PathBuf> = of_node.iter().map(|name| settings.node.dir.join(name)).collect();
     paths.push(settings.root.key_file.clone());

@@ -9,11 +9,13 @@ use anyhow::Context as _;
 use mucura_consensus::Consensus;
 use mucura_member::{LockedDir, Member, Membership};
 use mucura_mesh::SocketFactory;
+use mucura_mesh::identity::Validity;
 use mucura_runtime::{Runtime, Timings};
 use mucura_s3::{OldSignatures, S3, S3Config, operation_names};
 use mucura_server_http::notify::{HttpCourier, trusted_authorities};
 use mucura_store::{Store, Work};
 use mucura_telemetry::{Metrics, SiteSample};
+use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::admin::Nonces;
@@ -46,6 +48,8 @@ pub(crate) struct Node {
     audit: Option<Audit>,
     /// SHA-256 of the certificate of the admin API, in hexadecimal digits.
     pub(crate) certificate: String,
+    /// The dates of the certificate of the S3 endpoint; not set without HTTPS.
+    s3_certificate: OnceLock<watch::Receiver<Validity>>,
     pub(crate) nonces: Nonces,
     pub(crate) admin_calls: Timings<&'static str>,
     pub(super) counted: RwLock<Option<SiteSample>>,
@@ -94,6 +98,7 @@ impl Node {
             metrics,
             audit,
             certificate,
+            s3_certificate: OnceLock::new(),
             nonces: Nonces::default(),
             admin_calls: Timings::default(),
             counted: RwLock::default(),
@@ -121,6 +126,7 @@ impl Node {
             self.store.run(move || ReloadKeys { keys: source.clone(), store: store.clone() });
         }
         if let Some(certificate) = certificate {
+            self.s3_certificate.get_or_init(|| certificate.validity());
             self.store.run(move || certificate.clone());
         }
         let store = self.store.clone();
@@ -132,6 +138,10 @@ impl Node {
             }
         });
         Ok(())
+    }
+
+    pub(crate) fn s3_certificate(&self) -> Option<Validity> {
+        self.s3_certificate.get().map(|validity| *validity.borrow())
     }
 
     /// The figures of the last count of the site; none if that count failed.
@@ -165,6 +175,7 @@ fn s3_config(settings: &Settings, membership: &Membership) -> S3Config {
             _ => OldSignatures::Everywhere,
         },
         user_directory: settings.s3.user_directory == 1,
+        sandbox: settings.s3.sandbox == 1,
         kms_keys: settings.encryption.kms_keys.clone(),
         ..S3Config::new(settings.s3.region.clone(), settings.s3.domains.clone(), host_id)
     }

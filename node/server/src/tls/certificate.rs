@@ -5,7 +5,9 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use mucura_mesh::identity::Validity;
 use mucura_runtime::{Disk, read_file};
+use mucura_s3_wire::time::iso8601;
 use rustls::crypto::{self, CryptoProvider};
 use rustls::pki_types::pem::{self, PemObject as _};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -35,6 +37,13 @@ pub(crate) struct Contents {
     key: Vec<u8>,
 }
 
+/// A certificate that can be served.
+pub(crate) struct Served {
+    pub(crate) config: Arc<ServerConfig>,
+    /// When both the certificate and that of its issuer are valid. Clients often replace the rest of a chain.
+    pub(crate) validity: Validity,
+}
+
 /// Why HTTPS cannot be served with the files: the faults of both at once.
 #[derive(Debug, thiserror::Error)]
 pub(crate) struct CertificateError(Vec<CertificateFault>);
@@ -60,7 +69,7 @@ enum Reason {
     NotPem(pem::Error),
     #[error("holds no certificate")]
     NoCertificate,
-    #[error("begins with a certificate that is damaged")]
+    #[error("begins with a certificate that is damaged, or older than X.509 version 3")]
     BadCertificate,
     #[error("holds no private key that can be read without a password")]
     NoKey,
@@ -68,6 +77,10 @@ enum Reason {
     BadKey,
     #[error("is not the key of the certificate in {}", .0.display())]
     Mismatch(PathBuf),
+    #[error("holds a certificate that expired at {}", iso8601(*.0))]
+    Expired(u64),
+    #[error("holds a certificate that is not valid before {}", iso8601(*.0))]
+    NotYetValid(u64),
     #[error("cannot be served: {0}")]
     Refused(rustls::Error),
 }
@@ -91,19 +104,19 @@ impl CertificateFiles {
     }
 
     /// Checks that the files hold a certificate and its key, and configures a TLS server with them.
-    pub(crate) fn server_config(&self, contents: &Contents) -> Result<Arc<ServerConfig>, CertificateError> {
+    pub(crate) fn server_config(&self, contents: &Contents) -> Result<Served, CertificateError> {
         let provider = Arc::new(crypto::ring::default_provider());
         let chain = chain(&contents.certificate).map_err(|reason| self.fault(PemFile::Certificate, reason));
         let key = signing_key(&contents.key, &provider).map_err(|reason| self.fault(PemFile::Key, reason));
         let (chain, key) = both(chain, key)?;
-        let certified = CertifiedKey::new(chain, key);
-        match certified.keys_match() {
-            Ok(()) | Err(rustls::Error::InconsistentKeys(InconsistentKeys::Unknown)) => {}
-            Err(_) => {
-                let reason = Reason::Mismatch(self.certificate.clone());
-                return Err(CertificateError(vec![self.fault(PemFile::Key, reason)]));
-            }
-        }
+        let mismatch =
+            || CertificateError(vec![self.fault(PemFile::Key, Reason::Mismatch(self.certificate.clone()))]);
+        let certified = leaf_first(chain, key).ok_or_else(mismatch)?;
+        let dates = certified.cert.iter().take(2).filter_map(|certificate| Validity::read(certificate));
+        let validity = dates.fold(Validity { from_ms: 0, until_ms: u64::MAX }, |all, one| Validity {
+            from_ms: all.from_ms.max(one.from_ms),
+            until_ms: all.until_ms.min(one.until_ms),
+        });
         let refused =
             |error| CertificateError(vec![self.fault(PemFile::Certificate, Reason::Refused(error))]);
         let mut config = ServerConfig::builder_with_provider(provider)
@@ -112,7 +125,17 @@ impl CertificateFiles {
             .with_no_client_auth()
             .with_cert_resolver(Arc::new(SingleCertAndKey::from(certified)));
         config.alpn_protocols = vec![b"http/1.1".to_vec()];
-        Ok(Arc::new(config))
+        Ok(Served { config: Arc::new(config), validity })
+    }
+
+    /// Checks that clients accept a certificate of these files at the time `now_ms`.
+    pub(crate) fn check_dates(&self, validity: Validity, now_ms: u64) -> Result<(), CertificateError> {
+        let reason = match now_ms {
+            now_ms if now_ms > validity.until_ms => Reason::Expired(validity.until_ms),
+            now_ms if now_ms < validity.from_ms => Reason::NotYetValid(validity.from_ms),
+            _ => return Ok(()),
+        };
+        Err(CertificateError(vec![self.fault(PemFile::Certificate, reason)]))
     }
 
     fn path(&self, file: PemFile) -> &PathBuf {
@@ -145,16 +168,34 @@ fn both<A, B>(
     }
 }
 
+/// Undoes what editors, mail and `cat` do to PEM. The parser would silently skip a certificate whose first line has a
+/// byte order mark, is indented, or follows the previous certificate without a line break.
+fn tidied(pem: &[u8]) -> Vec<u8> {
+    let text = mucura_types::text::decode(pem).unwrap_or_else(|_| String::from_utf8_lossy(pem).into_owned());
+    let text = text.replace('\u{feff}', "").replace("-----BEGIN ", "\n-----BEGIN ");
+    text.lines().flat_map(|line| [line.trim(), "\n"]).collect::<String>().into_bytes()
+}
+
+/// Puts the certificate of `key` first, as TLS requires. None if the chain does not have it.
+fn leaf_first(mut chain: Vec<CertificateDer<'static>>, key: Arc<dyn SigningKey>) -> Option<CertifiedKey> {
+    let position = chain.iter().position(|certificate| {
+        let matches = CertifiedKey::new(vec![certificate.clone()], key.clone()).keys_match();
+        matches!(matches, Ok(()) | Err(rustls::Error::InconsistentKeys(InconsistentKeys::Unknown)))
+    })?;
+    chain.get_mut(..=position)?.reverse();
+    Some(CertifiedKey::new(chain, key))
+}
+
 fn chain(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, Reason> {
     let chain: Vec<_> =
-        CertificateDer::pem_slice_iter(pem).collect::<Result<_, _>>().map_err(Reason::NotPem)?;
+        CertificateDer::pem_slice_iter(&tidied(pem)).collect::<Result<_, _>>().map_err(Reason::NotPem)?;
     let first = chain.first().ok_or(Reason::NoCertificate)?;
     ParsedCertificate::try_from(first).map_err(|_| Reason::BadCertificate)?;
     Ok(chain)
 }
 
 fn signing_key(pem: &[u8], provider: &CryptoProvider) -> Result<Arc<dyn SigningKey>, Reason> {
-    let key = PrivateKeyDer::from_pem_slice(pem).map_err(|error| match error {
+    let key = PrivateKeyDer::from_pem_slice(&tidied(pem)).map_err(|error| match error {
         pem::Error::NoItemsFound => Reason::NoKey,
         error => Reason::NotPem(error),
     })?;
@@ -211,6 +252,28 @@ mod tests {
         let chain = format!("{}{}", papers.certificate, papers.ca);
         let commented = format!("Bag Attributes\n{chain}");
         assert_eq!(error_text(&commented, &papers.key), "");
+    }
+
+    #[test]
+    fn a_chain_is_read_whole_however_it_was_put_together() {
+        let Papers { certificate: leaf, ca, key } = Papers::issue();
+        let provider = crypto::ring::default_provider();
+        let read = |text: String| {
+            let key = signing_key(format!("\u{feff}{key}").as_bytes(), &provider).unwrap();
+            leaf_first(chain(text.as_bytes()).unwrap(), key).unwrap().cert
+        };
+        let whole = read(format!("{leaf}{ca}"));
+        assert_eq!(whole.len(), 2);
+        for text in [
+            format!("\u{feff}{leaf}{ca}"),
+            format!("{leaf}\u{feff}{ca}"),
+            format!("{}{ca}", leaf.trim_end()),
+            format!("{}\u{feff}{ca}", leaf.trim_end()),
+            format!("{ca}{leaf}"),
+            format!("{leaf}{ca}").replace('\n', " \r\n  "),
+        ] {
+            assert_eq!(read(text.clone()), whole, "{text}");
+        }
     }
 
     #[test]

@@ -1,15 +1,17 @@
 //! Background work that follows changes of the S3 endpoint's certificate while the node runs.
 
-use std::sync::Arc;
-
 use anyhow::Context as _;
+use mucura_mesh::identity::Validity;
 use mucura_runtime::Runtime;
 use mucura_server_http::Tls;
 use mucura_store::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
-use rustls::ServerConfig;
+use tokio::sync::watch;
 
 use crate::reload::{CHECK_PERIOD, Changes, Fingerprint, Occasion};
-use crate::tls::certificate::{CertificateError, CertificateFiles};
+use crate::tls::certificate::{CertificateError, CertificateFiles, Served};
+
+/// A new certificate may begin this far in the future, because its issuer's clock may be ahead.
+const CLOCK_SKEW_MS: u64 = 300_000;
 
 /// Takes a new certificate into use when the files of an endpoint change.
 #[derive(Clone)]
@@ -18,6 +20,7 @@ pub(crate) struct CertificateKeeper {
     files: CertificateFiles,
     tls: Tls,
     changes: Changes,
+    validity: watch::Sender<Validity>,
 }
 
 #[derive(Debug)]
@@ -32,8 +35,18 @@ impl CertificateKeeper {
     /// Reads the files for the first time.
     pub(crate) async fn load(runtime: Runtime, files: CertificateFiles) -> anyhow::Result<Self> {
         let (fingerprint, config) = read(&runtime, &files).await?;
-        let tls = Tls::new(config.context("load the certificate of the S3 endpoint")?);
-        Ok(Self { runtime, files, tls, changes: Changes::since(fingerprint) })
+        let Served { config, validity } = config.context("load the certificate of the S3 endpoint")?;
+        // The node still starts, because the other nodes need its vote and its drives.
+        if let Err(error) = files.check_dates(validity, runtime.clock.now_ms()) {
+            tracing::error!(%error, "S3 clients will reject the certificate of this node");
+        }
+        let (tls, validity) = (Tls::new(config), watch::Sender::new(validity));
+        Ok(Self { runtime, files, tls, changes: Changes::since(fingerprint), validity })
+    }
+
+    /// Follows the dates of the certificate that is in use.
+    pub(crate) fn validity(&self) -> watch::Receiver<Validity> {
+        self.validity.subscribe()
     }
 
     /// The TLS endpoint whose certificate this keeper replaces.
@@ -46,9 +59,15 @@ impl CertificateKeeper {
         if !self.changes.accept(fingerprint, occasion) {
             return Ok(CheckOutcome::Unchanged);
         }
-        match config {
-            Ok(config) => {
+        let now_ms = self.runtime.clock.now_ms();
+        let checked = config.and_then(|served| {
+            let soon_ms = served.validity.from_ms.clamp(now_ms, now_ms.saturating_add(CLOCK_SKEW_MS));
+            self.files.check_dates(served.validity, soon_ms).map(|()| served)
+        });
+        match checked {
+            Ok(Served { config, validity }) => {
                 self.tls.replace(config);
+                self.validity.send_replace(validity);
                 Ok(CheckOutcome::Replaced)
             }
             Err(error) => Ok(CheckOutcome::Refused(error)),
@@ -84,7 +103,7 @@ impl Work for CertificateKeeper {
 async fn read(
     runtime: &Runtime,
     files: &CertificateFiles,
-) -> anyhow::Result<(Fingerprint, Result<Arc<ServerConfig>, CertificateError>)> {
+) -> anyhow::Result<(Fingerprint, Result<Served, CertificateError>)> {
     let (disk, files) = (runtime.disk.clone(), files.clone());
     let read = move || match files.read(&*disk) {
         Ok(contents) => (contents.fingerprint(), files.server_config(&contents)),
@@ -146,6 +165,21 @@ mod tests {
             mend();
             check(&mut keeper, Occasion::Time).await;
             assert!(matches!(check(&mut keeper, Occasion::Time).await, CheckOutcome::Replaced));
+        }
+    }
+
+    #[tokio::test]
+    async fn a_certificate_outside_its_dates_does_not_replace_a_valid_one() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut keeper = keeper(dir.path(), &Papers::issue()).await;
+        let valid = *keeper.validity().borrow();
+        for (issued_ms, reason) in [(100_000_000_000, "expired at"), (2 * valid.until_ms, "not valid before")]
+        {
+            let papers = Papers::issue_at(issued_ms);
+            files_in(dir.path(), &papers.certificate, &papers.key);
+            let CheckOutcome::Refused(error) = check(&mut keeper, Occasion::Request).await else { panic!() };
+            assert!(error.to_string().contains(reason), "{error}");
+            assert_eq!(*keeper.validity().borrow(), valid);
         }
     }
 

@@ -3,13 +3,11 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use mucura_runtime::RealDisk;
+use mucura_runtime::{Clock as _, RealDisk, SystemClock};
 use rustls::ServerConfig;
 
 use crate::demo::Authority;
 use crate::tls::certificate::CertificateFiles;
-
-const NOW: u64 = 1_790_000_000_000;
 
 /// A certificate for this machine with its key, and the certificate authority that signed only it. All PEM.
 pub(crate) struct Papers {
@@ -20,8 +18,12 @@ pub(crate) struct Papers {
 
 impl Papers {
     pub(crate) fn issue() -> Self {
-        let authority = Authority::make(NOW).unwrap();
-        let (certificate, key) = authority.issue(NOW).unwrap();
+        Self::issue_at(SystemClock.now_ms())
+    }
+
+    pub(crate) fn issue_at(now_ms: u64) -> Self {
+        let authority = Authority::make(now_ms).unwrap();
+        let (certificate, key) = authority.issue(now_ms).unwrap();
         Self { ca: authority.certificate_pem(), certificate, key }
     }
 
@@ -29,7 +31,7 @@ impl Papers {
     pub(crate) fn server_config(&self) -> Arc<ServerConfig> {
         let dir = tempfile::tempdir().unwrap();
         let files = files_in(dir.path(), &self.certificate, &self.key);
-        files.server_config(&files.read(&RealDisk).unwrap()).unwrap()
+        files.server_config(&files.read(&RealDisk).unwrap()).unwrap().config
     }
 }
 

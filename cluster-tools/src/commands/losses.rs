@@ -1,0 +1,70 @@
+//! `mucuractl site losses`: what was lost with another site, or by a takeover.
+
+use mucura_admin_api::Client;
+use mucura_admin_api::calls::losses::{ListLosses, Losses};
+
+use crate::table::Table;
+use crate::units::{bytes, counted};
+
+/// Reads all pages of the report.
+pub(super) async fn read(client: &Client) -> anyhow::Result<Losses> {
+    let mut all = client.call(&ListLosses { place: None }).await?;
+    while let Some(place) = all.place.take() {
+        let page = client.call(&ListLosses { place: Some(place) }).await?;
+        all.objects.extend(page.objects);
+        all.place = page.place;
+    }
+    all.objects.sort_by(|a, b| (&a.bucket, &a.key).cmp(&(&b.bucket, &b.key)));
+    Ok(all)
+}
+
+/// The report for people. It lists at most `objects_max` objects.
+pub(super) fn report(losses: &Losses, objects_max: usize) -> String {
+    let mut parts: Vec<String> = Vec::new();
+    for site in &losses.sites {
+        parts.push(format!(
+            "{} was declared lost at {}.\n{}\n",
+            site.site,
+            site.at,
+            unknown_changes(&site.site, site.in_step.as_deref())
+        ));
+    }
+    if !losses.settings.is_empty() {
+        let mut table = Table::new(&["BUCKET", "SETTING", "REPLACED AT", "TAKEN OVER BY"]);
+        for lost in &losses.settings {
+            table.row([&lost.bucket, &lost.setting, &lost.at, &lost.site].map(Clone::clone));
+        }
+        parts.push(format!(
+            "Settings that a takeover has replaced (--json has the previous documents):\n{table}"
+        ));
+    }
+    if !losses.objects.is_empty() {
+        let mut table = Table::new(&["BUCKET", "KEY", "SIZE", "WRITTEN", "THE KEY NOW"]);
+        for lost in losses.objects.iter().take(objects_max) {
+            let now = if lost.replaced { "has its previous version" } else { "does not exist" };
+            table.row([
+                lost.bucket.clone(),
+                lost.key.clone(),
+                bytes(lost.size),
+                lost.modified.clone(),
+                now.to_owned(),
+            ]);
+        }
+        let more = match losses.objects.len().saturating_sub(objects_max) {
+            0 => String::new(),
+            more => format!("and {more} more, which `mucuractl site losses` lists\n"),
+        };
+        parts.push(format!(
+            "The data of {} never arrived:\n{table}{more}\
+             If an object was renamed, `mucuractl undelete` restores it under its old name.\n",
+            counted(losses.objects.len(), "object version")
+        ));
+    }
+    if parts.is_empty() { "No loss is recorded at this site.\n".to_owned() } else { parts.join("\n") }
+}
+
+/// Says which changes of another site may be missing.
+pub(super) fn unknown_changes(site: &str, in_sync: Option<&str>) -> String {
+    let when = in_sync.map_or_else(|| "at any time".to_owned(), |time| format!("after {time}"));
+    format!("Objects, bucket settings, users and access keys that {site} changed {when} may be missing here.")
+}

@@ -1,0 +1,110 @@
+//! The call that lists what was lost with another site, or by a takeover.
+
+use http::Method;
+
+use crate::call::{Call, Declaration};
+use crate::description::object;
+
+pub(super) const CALLS: &[Declaration] = &[Declaration::of::<ListLosses>()];
+
+object! {
+    /// Lists what was lost with other sites or by takeovers. Repeat the call with `place` until that is `null`.
+    #[serde(deny_unknown_fields)]
+    pub struct ListLosses {
+        /// What the previous answer gave; without it from the beginning.
+        pub place: Option<String>,
+    }
+}
+
+object! {
+    /// What was lost.
+    pub struct Losses {
+        /// The sites that were declared lost, oldest first. Only the first page has them.
+        pub sites: Vec<LostSite>,
+        /// The settings that takeovers have replaced, oldest first. Only the first page has them.
+        pub settings: Vec<LostSetting>,
+        /// The object versions that were removed because their data never arrived.
+        pub objects: Vec<LostObject>,
+        /// For the next call; `null` if this was the last page.
+        pub place: Option<String>,
+    }
+}
+
+object! {
+    /// A site that was declared lost.
+    pub struct LostSite {
+        /// The name that its operator gave the site.
+        pub site: String,
+        /// When it was declared lost.
+        pub at: String,
+        /// When both sites were last in sync; `null` if they never were. Objects, settings, users and access keys that were
+        /// changed there after this time may be missing, and cannot be listed.
+        pub in_step: Option<String>,
+    }
+}
+
+object! {
+    /// A bucket setting of this site that was replaced when another site took the bucket over.
+    pub struct LostSetting {
+        /// The name of the bucket.
+        pub bucket: String,
+        /// Which setting it is, such as `policy`.
+        pub setting: String,
+        /// The name of the site that took the bucket over.
+        pub site: String,
+        /// When the setting was replaced.
+        pub at: String,
+        /// The previous document, as it was stored; `null` if there was none, it exceeds 24 KiB, or the setting is no document.
+        pub previous: Option<String>,
+    }
+}
+
+object! {
+    /// An object version whose data never arrived.
+    pub struct LostObject {
+        /// The name of the bucket.
+        pub bucket: String,
+        /// The key of the object.
+        pub key: String,
+        /// The id of the version.
+        pub version: String,
+        /// Its size in bytes.
+        pub size: u64,
+        /// When it was written.
+        pub modified: String,
+        /// Whether another version of the key became current. If not, the key no longer exists.
+        pub replaced: bool,
+    }
+}
+
+impl Call for ListLosses {
+    type Answer = Losses;
+    const METHOD: Method = Method::POST;
+
+    fn example() -> (Self, Losses) {
+        let at = || "2026-12-23T20:00:00.000Z".to_owned();
+        let site = LostSite {
+            site: "lyon".to_owned(),
+            at: at(),
+            in_step: Some("2026-12-23T19:00:00.000Z".to_owned()),
+        };
+        let setting = LostSetting {
+            bucket: "runs".to_owned(),
+            setting: "versioning".to_owned(),
+            site: "lyon".to_owned(),
+            at: at(),
+            previous: None,
+        };
+        let object = LostObject {
+            bucket: "runs".to_owned(),
+            key: "2026/run-0911.h5".to_owned(),
+            version: "null".to_owned(),
+            size: 268_435_456,
+            modified: "2026-12-23T19:00:04.000Z".to_owned(),
+            replaced: true,
+        };
+        let losses =
+            Losses { sites: vec![site], settings: vec![setting], objects: vec![object], place: None };
+        (Self { place: None }, losses)
+    }
+}
