@@ -22,6 +22,7 @@ mod seed;
 mod shrink;
 mod stage;
 mod testbed;
+mod text_file;
 mod timing;
 mod volume;
 mod workload;

@@ -113,7 +113,7 @@ impl Drill {
     /// It is neither the name of a built-in drill nor a TOML file that describes one.
     pub fn find(name: &str) -> anyhow::Result<Self> {
         if Path::new(name).extension().is_some_and(|ending| ending == "toml") {
-            let text = std::fs::read_to_string(name).with_context(|| format!("read {name}"))?;
+            let text = crate::text_file::read(Path::new(name)).with_context(|| format!("read {name}"))?;
             return toml::from_str(&text).map(Self::completed).with_context(|| format!("read {name}"));
         }
         let found = Self::all()?.into_iter().find(|drill| drill.name == name);

@@ -88,6 +88,7 @@ enum Measure {
     ErrorsPercent,
     RecoveryS,
     LostDataS,
+    UsualLagS,
     MedianLatencyMs,
     P99LatencyMs,
 }
@@ -227,6 +228,7 @@ impl Report {
                 availability::lost_data_window_s(history, &self.faults),
                 Some(limits.lost_data_s),
             ),
+            (Measure::UsualLagS, usual_lag_s(&self.samples, &self.faults), None),
             (Measure::MedianLatencyMs, latency_ms(promised.clone(), 50), None),
             (Measure::P99LatencyMs, latency_ms(promised, 99), None),
         ];
@@ -281,6 +283,15 @@ impl Report {
     }
 }
 
+/// The longest replication lag that was sampled outside the faults and their recovery. None with one site.
+fn usual_lag_s(samples: &[Sample], faults: &[FaultRecord]) -> Option<f64> {
+    let is_disturbed = |at_s: f64| {
+        faults.iter().any(|fault| (fault.began_s..=fault.recovered_s.unwrap_or(f64::MAX)).contains(&at_s))
+    };
+    let lags = samples.iter().filter(|sample| !is_disturbed(sample.at_s)).filter_map(|sample| sample.lag_s);
+    lags.max().map(|lag_s| lag_s as f64)
+}
+
 /// The time within which so many percent of the successful requests were answered.
 fn latency_ms<'a>(requests: impl Iterator<Item = &'a Request>, percent: usize) -> Option<f64> {
     let mut times: Vec<f64> = requests
@@ -333,5 +344,13 @@ mod tests {
             verdict(1.0, |report| report.failures.push("no nft".into())).await,
             Conclusion::HarnessFailed
         );
+    }
+
+    #[test]
+    fn the_usual_lag_is_the_longest_outside_the_faults() {
+        let sample = |(at_s, lag_s)| Sample { at_s, lag_s: Some(lag_s), ..Sample::default() };
+        let samples = [(10.0, 70), (20.0, 0), (40.0, 200), (60.0, 3)].map(sample);
+        let fault = FaultRecord { began_s: 25.0, recovered_s: Some(50.0), ..FaultRecord::default() };
+        assert_eq!((usual_lag_s(&samples, &[fault]), usual_lag_s(&[], &[])), (Some(70.0), None));
     }
 }

@@ -30,6 +30,8 @@ const SAMPLE_PERIOD: Duration = Duration::from_millis(1500);
 const PROCESSOR_PERIOD: Duration = Duration::from_secs(5);
 /// While clients write, sites count as caught up if neither is further behind than this.
 const LAG_S: u64 = 5;
+/// While the drill waits for the sites, it says why at this interval, in seconds.
+const SILENCE_MAX_S: f64 = 15.0;
 /// The only node of a site warns of this at every start.
 const ONE_NODE: &[&str] = &["the metadata has one copy", "new data has no redundancy"];
 const INTERRUPTED: &str = "The drill was stopped before its end.";
@@ -120,12 +122,7 @@ impl Run<'_> {
         self.workload.resume();
         sleep(if self.deployment.sites.len() > 1 { WARM_UP } else { CALM }).await;
         for (number, step) in (1..).zip(&self.plan.steps) {
-            let (count, site) = (self.plan.steps.len(), &self.deployment.sites[step.site].name);
-            self.say(&format!(
-                "Fault {number} of {count} at {site}, {}: {}",
-                step.fault.name, step.fault.about
-            ));
-            let result = Box::pin(self.inject(step)).await.context(step.fault.name);
+            let result = Box::pin(self.inject(number, step)).await.context(step.fault.name);
             self.file_fault();
             if !self.holds(Promise::Recovery, result.map(|()| 1))? {
                 // An audit of sites that have not recovered would report as lost what may only be late.
@@ -178,10 +175,12 @@ impl Run<'_> {
         Ok(())
     }
 
-    async fn inject(&self, step: &Step) -> anyhow::Result<()> {
+    async fn inject(&self, number: usize, step: &Step) -> anyhow::Result<()> {
         // Something may have failed by itself since the last look, and the fault must not come on top of that.
         self.deployment.lease(self.deployment.dead_man).await?;
         self.settle(LAG_S).await?;
+        let (count, site) = (self.plan.steps.len(), &self.deployment.sites[step.site].name);
+        self.say(&format!("Fault {number} of {count} at {site}, {}: {}", step.fault.name, step.fault.about));
         let (name, about, began_s) =
             (step.fault.name.into(), step.fault.about.into(), self.workload.clock.now_s());
         self.fault.replace(FaultRecord {
@@ -330,11 +329,22 @@ impl Run<'_> {
 
     /// Waits until all sites are healthy, and none is more than `lag_s` behind another.
     async fn settle(&self, lag_s: u64) -> anyhow::Result<()> {
-        let is_settled = async || {
+        let check = async || {
             for site in &self.deployment.sites {
                 site.status().await?.ensure_healthy().with_context(|| site.name.clone())?;
             }
             self.workload.ensure_replicated(lag_s).await
+        };
+        let mut said_s = self.workload.clock.now_s();
+        let is_settled = async || {
+            let (checked, now_s) = (check().await, self.workload.clock.now_s());
+            if let Err(reason) = &checked
+                && now_s - said_s >= SILENCE_MAX_S
+            {
+                said_s = now_s;
+                self.say(&format!("  Waiting until the sites are healthy and in sync: {reason:#}"));
+            }
+            checked
         };
         Ok(wait_until("the sites are healthy and in step", self.patience().max(PATIENCE), is_settled).await?)
     }

@@ -68,7 +68,7 @@ impl Inventory {
     /// # Errors
     /// The file cannot be read, is no inventory, or does not name that site.
     pub fn read(path: &Path, target: Option<&str>) -> anyhow::Result<Self> {
-        let text = std::fs::read_to_string(path).with_context(|| format!("read {}", path.display()))?;
+        let text = crate::text_file::read(path).with_context(|| format!("read {}", path.display()))?;
         let mut inventory: Self =
             toml::from_str(&text).with_context(|| format!("read {}", path.display()))?;
         ensure!(
@@ -100,7 +100,7 @@ impl Inventory {
 
     async fn site(&self, entry: &SiteEntry, mucuractl: &Path) -> anyhow::Result<Site> {
         let path = entry.profile.display();
-        let text = std::fs::read_to_string(&entry.profile).with_context(|| format!("read {path}"))?;
+        let text = crate::text_file::read(&entry.profile).with_context(|| format!("read {path}"))?;
         // The parser's own message would quote the line, which may hold the secret key.
         let profile = toml::from_str(&text)
             .ok()

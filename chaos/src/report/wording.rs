@@ -140,7 +140,14 @@ impl Measure {
             Self::LostDataS => (
                 "Lost-data window",
                 "s",
-                "Had the site never come back, the other would lack writes of up to this long before the fault.",
+                "Had the site never come back, the other would lack writes of up to this long before the fault. The drill \
+                 starts a fault only when the sites have caught up, so this is the best case.",
+            ),
+            Self::UsualLagS => (
+                "Longest lag without a fault",
+                "s",
+                "How far one site was behind the other between the faults. A site that was lost at that moment would \
+                 have lost the writes of this time.",
             ),
             Self::MedianLatencyMs => ("Median latency", "ms", "Half of the successful requests took less."),
             Self::P99LatencyMs => {
