@@ -57,6 +57,8 @@ spec:
       # More than `node.notice_s` and `node.drain_s` together.
       terminationGracePeriodSeconds: 90
       automountServiceAccountToken: false
+      # The variables for a Service such as `mucura-s3` look like configuration keys.
+      enableServiceLinks: false
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:

@@ -51,6 +51,13 @@ groups:
         annotations:
           summary: "{{ $value }} drives of {{ $labels.site }} are much slower than the others"
           runbook: docs/runbooks/slow-drive.md
+      - alert: MucuraDriveHung
+        expr: mucura_drive_hung_state == 1
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: "drive {{ $labels.drive }} of {{ $labels.instance }} hangs"
+          runbook: docs/runbooks/slow-drive.md
       - alert: MucuraDrivesFill
         expr: sum by (site) (mucura_drive_free_bytes) < 0.15 * sum by (site) (mucura_drive_size_bytes)
         for: 1h
@@ -78,6 +85,13 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "the certificate of {{ $labels.instance }} has expired, or is not valid yet"
+          runbook: docs/runbooks/expired-certificates.md
+      - alert: MucuraS3CertificateExpires
+        expr: mucura_s3_certificate_left_seconds < 14 * 86400
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "the S3 certificate of {{ $labels.instance }} has expired, or expires within two weeks"
           runbook: docs/runbooks/expired-certificates.md
       - alert: MucuraServerErrors
         expr: |
