@@ -242,6 +242,7 @@ impl Handler {
             Ask::Share { with } => self.share(with).await,
             Ask::TakeOver { of } => self.take_over(&of).await,
             Ask::MoveHome { to } => self.move_home(to).await,
+            Ask::SettleCopy { removes } => self.settle_copy(removes).await,
             Ask::DropChanges => self.drop_changes().await,
         }
     }

@@ -12,7 +12,7 @@ use crate::{faults, sites};
 
 /// What nodes log on code paths that are seldom taken, and the name of each path in the table. The message
 /// without a name counts only if it tells of a torn log: see [`TORN`].
-const PATHS: [(&str, &str); 24] = [
+const PATHS: [(&str, &str); 28] = [
     ("certificate renewed", "certificate renewed"),
     ("sending a request to the leader again", "command sent again"),
     ("made a snapshot", "snapshot made"),
@@ -35,7 +35,11 @@ const PATHS: [(&str, &str); 24] = [
     ("began a new log segment", "log continued in a new segment"),
     ("drive out of service until it can be used again or is replaced", "drive out of service"),
     ("drive back in service", "drive back in service"),
-    ("drive became full, or has room again", "drive fill changed"),
+    ("drive is full", "drive found full"),
+    ("drive is full (no free inodes)", "drive found without inodes"),
+    ("drive hangs; other drives are used in its place", "drive found hung"),
+    ("host name does not resolve", "host name that did not resolve"),
+    ("this node has caught up after its rollback, and votes again", "rolled-back node caught up"),
     ("opened the write-ahead log", ""),
 ];
 /// What the field `recovered` contains if the torn end of a log was cut off, and the name of that path in the
@@ -43,8 +47,10 @@ const PATHS: [(&str, &str); 24] = [
 const TORN: (&str, &str) = ("cut: Some", "torn end of a log cut");
 
 /// The same for linked sites.
-const PATHS_BETWEEN_SITES: [(&str, &str); 3] = [
+const PATHS_BETWEEN_SITES: [(&str, &str); 5] = [
     ("linked with another site", "sites linked"),
+    ("another site has ended a replication; the copy here is detached", "copy detached"),
+    ("an operator removed a detached copy", "detached copy removed"),
     ("took over the buckets of another site", "home taken over"),
     ("the bytes of an object were not sent to another site", "bytes on their way when a line was cut"),
 ];

@@ -82,6 +82,30 @@ pub(crate) enum Fault {
         node: usize,
         drive: usize,
     },
+    /// A few shards on a drive get a sector that cannot be read.
+    BadSectors {
+        node: usize,
+        drive: usize,
+    },
+    /// Operations on a drive neither finish nor fail for this long.
+    DriveHung {
+        node: usize,
+        drive: usize,
+        ms: u64,
+    },
+    /// A drive has free bytes, but no file can be created on it.
+    NoInodes {
+        node: usize,
+        drive: usize,
+    },
+    /// No host name resolves. In a run with this fault, the nodes know each other by name.
+    ResolverAway,
+    /// A machine is restored from a snapshot that is a few seconds old. If `cuts_leader`, the leader is cut off at that
+    /// moment, so that the others would like the node's vote. Always the last fault.
+    RolledBack {
+        node: usize,
+        cuts_leader: bool,
+    },
     /// A drive is lost and replaced by an empty one.
     DriveLost {
         node: usize,
@@ -132,7 +156,7 @@ pub(crate) enum Fault {
 }
 
 /// The names of all kinds of faults, which [`Fault::kind`] gives.
-pub(crate) const KINDS: [&str; 30] = [
+pub(crate) const KINDS: [&str; 35] = [
     "process of a node killed",
     "process of the leader killed",
     "power of one machine",
@@ -163,6 +187,11 @@ pub(crate) const KINDS: [&str; 30] = [
     "wrong date of the leader",
     "clocks that drift apart",
     "drive emptied",
+    "bad sectors",
+    "drive hung",
+    "no inodes",
+    "resolver away",
+    "node rolled back",
 ];
 
 impl Fault {
@@ -198,6 +227,11 @@ impl Fault {
             Self::WrongDateOfLeader { .. } => 27,
             Self::Drift { .. } => 28,
             Self::DriveEmptied { .. } => 29,
+            Self::BadSectors { .. } => 30,
+            Self::DriveHung { .. } => 31,
+            Self::NoInodes { .. } => 32,
+            Self::ResolverAway => 33,
+            Self::RolledBack { .. } => 34,
         }]
     }
 
@@ -211,13 +245,22 @@ impl Fault {
                 | Self::PowerAtVote { .. }
                 | Self::Halves { .. }
                 | Self::Bridge { .. }
+                | Self::RolledBack { cuts_leader: true, .. }
         )
     }
 
-    /// Whether the fault destroys synced bytes. The site must then be whole when it begins, or some chunks
-    /// would lose more shards than they can spare.
-    pub(crate) fn destroys(self) -> bool {
-        matches!(self, Self::Rot { .. } | Self::DriveLost { .. } | Self::NodeLost { .. })
+    /// Whether the site must be whole when the fault begins. If it destroys synced bytes, some chunks would otherwise
+    /// lose more shards than they can spare. A node that is still starting needs the resolver.
+    pub(crate) fn needs_whole_site(self) -> bool {
+        matches!(
+            self,
+            Self::Rot { .. }
+                | Self::BadSectors { .. }
+                | Self::DriveLost { .. }
+                | Self::NodeLost { .. }
+                | Self::RolledBack { .. }
+                | Self::ResolverAway
+        )
     }
 }
 
@@ -267,6 +310,18 @@ pub(crate) fn plan(seed: u64, shape: Shape) -> Plan {
     if drives.below(5) == 0 {
         let (node, drive) = (drives.below(shape.nodes), drives.below(shape.drives));
         faults[drives.below(FAULTS)].fault = Fault::DriveEmptied { node, drive };
+    }
+    let mut machines = Choices::new(seed, "machines");
+    let (node, drive) = (machines.below(shape.nodes), machines.below(shape.drives));
+    let (any, long_ms) = (machines.below(FAULTS), machines.within(JUDGED_MS..JUDGED_MS + 8000));
+    let long = Duration::from_millis(long_ms);
+    match machines.below(12) {
+        0 => faults[any].fault = Fault::BadSectors { node, drive },
+        1 => (faults[any].fault, faults[any].lasts) = (Fault::DriveHung { node, drive, ms: long_ms }, long),
+        2 => faults[any].fault = Fault::NoInodes { node, drive },
+        3 => (faults[any].fault, faults[any].lasts) = (Fault::ResolverAway, long),
+        4..6 => faults[FAULTS - 1].fault = Fault::RolledBack { node, cuts_leader: machines.below(2) == 0 },
+        _ => {}
     }
     // The first node stays, as the final checks ask it. With three nodes, no other could be lost afterwards.
     if shape.nodes > 3

@@ -34,6 +34,8 @@ struct Inner {
     digests: BTreeMap<u64, (usize, [u8; 32])>,
     /// The last vote that each node gave: term and candidate.
     votes: BTreeMap<usize, (u64, u64)>,
+    /// A node that was rolled back. It has forgotten its last vote, and still must not contradict it.
+    rolled_back: Option<usize>,
     votes_given: u64,
     voter: Option<usize>,
     /// The latest term in which a leader was seen, and that leader.
@@ -49,7 +51,10 @@ impl Monitor {
     /// Watches a node until its process ends. Must be called before the node answers any call.
     pub(crate) fn watch(self, node: usize, consensus: Consensus) -> impl Future<Output = ()> + Send {
         // The last vote is read now, as the node may vote again before its status is known.
-        let vote = self.inner.lock().unwrap().votes.get(&node).copied();
+        let vote = {
+            let inner = self.inner.lock().unwrap();
+            inner.votes.get(&node).copied().filter(|_| inner.rolled_back != Some(node))
+        };
         async move {
             let mut known = false;
             loop {
@@ -143,6 +148,10 @@ impl Monitor {
         let mut inner = self.inner.lock().unwrap();
         let (leader, changes_of_leader) = (inner.leader, inner.changes_of_leader);
         *inner = Inner { leader, changes_of_leader, ..Inner::default() };
+    }
+
+    pub(crate) fn roll_back(&self, node: usize) {
+        self.inner.lock().unwrap().rolled_back = Some(node);
     }
 
     /// How many votes were given so far, and which node gave the last.

@@ -30,7 +30,7 @@ pub(crate) const EPOCH_MS: u64 = 1_800_000_000_000;
 pub(crate) const CERTIFICATE_LIFE: Duration = Duration::from_secs(1830);
 /// The length of a day in lifecycle rules.
 pub(crate) const DAY: Duration = Duration::from_secs(4);
-const MESH_PORT: u16 = 7700;
+pub(crate) const MESH_PORT: u16 = 7700;
 /// The port for nodes of other sites.
 const SITES_PORT: u16 = 7701;
 /// The directory of the node, on every machine.

@@ -161,6 +161,10 @@ pub(crate) enum Ask {
     },
     /// Forget what other sites have not taken yet of the changes in the bucket, as if there were too many.
     DropChanges,
+    /// Succeed only if the site has no copy of the bucket that is still replicated. If `removes`, remove a detached one.
+    SettleCopy {
+        removes: bool,
+    },
 }
 
 #[derive(Clone, Debug)]
@@ -246,6 +250,7 @@ pub(crate) fn failure_of(error: StoreError) -> Failure {
         | StoreError::NoKey { .. }
         | StoreError::Body
         | StoreError::Elsewhere
+        | StoreError::NotHandedOver { .. }
         | StoreError::MetadataFull
         | StoreError::Busy => Failure::Refused(error.to_string()),
     }

@@ -1,5 +1,6 @@
 //! How large the simulated site is, and how fast its machines work.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -8,6 +9,7 @@ use std::time::Duration;
 use mucura_runtime::Blocking;
 
 use crate::choices::Choices;
+use crate::world::elapsed;
 
 /// The size of the site in a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,6 +46,8 @@ pub(crate) struct Pace {
     /// The longest extra delay of a slow machine, ms. Each piece of work has two, one before it begins and
     /// one before its result is known, each at least half as long as this. 0: the machine is not slow.
     slow_ms: Arc<AtomicU64>,
+    /// A drive on which no work is done, and the time of the run until which that lasts.
+    hung: Arc<Mutex<Option<(PathBuf, Duration)>>>,
 }
 
 impl Pace {
@@ -52,11 +56,15 @@ impl Pace {
         self.slow_ms.store(most, Ordering::Relaxed);
     }
 
+    pub(crate) fn hang(&self, drive: PathBuf, until: Duration) {
+        *self.hung.lock().unwrap() = Some((drive, until));
+    }
+
     /// Runs blocking work at this pace. Most of it is done at once and some after a few milliseconds, so that
     /// other work comes in between.
     pub(crate) fn blocking(&self, seed: u64, part: &str) -> Blocking {
         let (slow_ms, choices) = (self.slow_ms.clone(), Mutex::new(Choices::new(seed, part)));
-        Blocking::paced(move || {
+        let delay = move || {
             let mut choices = choices.lock().unwrap();
             let usual = match choices.below(64) {
                 0..54 => 0,
@@ -66,6 +74,13 @@ impl Pace {
             let slow = slow_ms.load(Ordering::Relaxed);
             let slow = if slow == 0 { 0 } else { choices.within(slow / 2..slow) };
             Duration::from_millis(usual + slow)
+        };
+        let hung = self.hung.clone();
+        Blocking::paced(move |dir| {
+            let hung = hung.lock().unwrap();
+            let hung = hung.as_ref().filter(|(drive, _)| dir.is_some_and(|dir| dir == drive));
+            let wait = hung.map(|(_, until)| until.saturating_sub(elapsed())).unwrap_or_default();
+            mucura_runtime::Pace { before: delay() + wait, after: delay() }
         })
     }
 }

@@ -11,10 +11,10 @@ use turmoil::Sim;
 use crate::choices::Choices;
 use crate::console::Console;
 use crate::coverage::Coverage;
-use crate::faults::plan;
+use crate::faults::{Fault, plan};
 use crate::history::History;
 use crate::monitor::Monitor;
-use crate::node::{CERTIFICATE_LIFE, Machine, Place, SITE, name, node_id, record};
+use crate::node::{CERTIFICATE_LIFE, MESH_PORT, Machine, Place, SITE, name, node_id, record};
 use crate::scenario::Outcome;
 use crate::shape::Shape;
 use crate::shared_state::SharedState;
@@ -29,7 +29,9 @@ pub(crate) fn simulate(seed: u64, trace: &Trace, coverage: &Coverage) -> Outcome
     let mut sim = empty_simulation(seed, TICK);
     let shape = Shape::of(seed);
     let history = History::new(trace.clone(), coverage.clone());
-    let machines = machines(&sim, seed, shape, &history);
+    let plan = plan(seed, shape);
+    let has_names = plan.faults.iter().any(|planned| planned.fault == Fault::ResolverAway);
+    let machines = machines(&sim, seed, shape, has_names, &history);
     let shared = SharedState::new(shape.nodes, machines[0].monitor.clone());
     let first = machines[0].record.clone();
     let mut founding =
@@ -41,9 +43,8 @@ pub(crate) fn simulate(seed: u64, trace: &Trace, coverage: &Coverage) -> Outcome
     let console = Console { shared: shared.clone(), history: history.clone(), patience: SETTLE };
     let workload = Workload { seed, shape, console, added };
     sim.client("clients", async move { workload.run().await.map_err(Into::into) });
-    let plan = plan(seed, shape);
     let choices = Choices::new(seed, "damage");
-    let mut world = World { sim, machines, shared, history: history.clone(), choices };
+    let mut world = World { sim, machines, shared, history: history.clone(), choices, snapshot: None };
     match world.live(&plan) {
         Ok(()) => world.inspect(std::iter::once(0..shape.nodes)),
         Err(error) => history.wrong(error),
@@ -54,12 +55,15 @@ pub(crate) fn simulate(seed: u64, trace: &Trace, coverage: &Coverage) -> Outcome
     Outcome::new(&history, format!("{}x{} drives", shape.nodes, shape.drives), faults, world.sim.elapsed())
 }
 
-fn machines(sim: &Sim<'_>, seed: u64, shape: Shape, history: &History) -> Vec<Machine> {
+fn machines(sim: &Sim<'_>, seed: u64, shape: Shape, has_names: bool, history: &History) -> Vec<Machine> {
     let monitor = Monitor::new(history.clone());
     (0..shape.nodes)
         .map(|node| {
             let place = Place { site: SITE, node: node_id(node) };
-            let record = record(node, sim.lookup(name(node)));
+            let mut record = record(node, sim.lookup(name(node)));
+            if has_names {
+                record.mesh = format!("{}:{MESH_PORT}", name(node));
+            }
             Machine::new(node, place, seed, shape, record, &history.trace, monitor.clone())
         })
         .collect()

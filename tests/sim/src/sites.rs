@@ -75,7 +75,7 @@ pub(crate) fn simulate(seed: u64, trace: &Trace, coverage: &Coverage) -> Outcome
     };
     sim.client("clients", async move { workload.run().await.map_err(Into::into) });
     let choices = Choices::new(seed, "damage");
-    let world = World { sim, machines, shared, history: history.clone(), choices };
+    let world = World { sim, machines, shared, history: history.clone(), choices, snapshot: None };
     let mut sites = LinkedSites { world, shape, lines, orders, ledger };
     sites.set_latency(sites.shape.latency);
     match sites.live(&plan) {

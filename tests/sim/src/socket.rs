@@ -4,6 +4,7 @@ use std::future::Future;
 use std::io::{self, ErrorKind, IoSliceMut};
 use std::net::SocketAddr;
 use std::pin::Pin;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll};
 
@@ -23,6 +24,7 @@ type Readable = Pin<Box<dyn Future<Output = io::Result<()>> + Send>>;
 pub(crate) struct Plug {
     open: Arc<Mutex<Vec<Arc<SimSocket>>>>,
     loss: Arc<Mutex<Loss>>,
+    is_resolver_away: Arc<AtomicBool>,
     trace: Trace,
 }
 
@@ -34,12 +36,21 @@ struct Loss {
 
 impl Plug {
     pub(crate) fn new(trace: Trace, choices: Choices) -> Self {
-        Self { open: Arc::default(), loss: Arc::new(Mutex::new(Loss { per_mille: 0, choices })), trace }
+        Self {
+            open: Arc::default(),
+            is_resolver_away: Arc::default(),
+            loss: Arc::new(Mutex::new(Loss { per_mille: 0, choices })),
+            trace,
+        }
     }
 
     /// From now on, so many in a thousand datagrams that the machine sends are lost.
     pub(crate) fn lose(&self, per_mille: u32) {
         self.loss.lock().unwrap().per_mille = per_mille;
+    }
+
+    pub(crate) fn set_resolver_away(&self, is_away: bool) {
+        self.is_resolver_away.store(is_away, Ordering::Relaxed);
     }
 
     /// Closes the sockets of the process before. Must be called on the machine's simulated host.
@@ -52,7 +63,7 @@ impl Plug {
 
     /// Makes sockets of the simulated network. All that they send is part of the trace.
     pub(crate) fn sockets(&self) -> SocketFactory {
-        let plug = self.clone();
+        let (plug, is_away) = (self.clone(), self.is_resolver_away.clone());
         SocketFactory::simulated(move |addr| {
             let bound = UdpSocket::bind(addr).now_or_never().unwrap_or(Err(ErrorKind::WouldBlock.into()))?;
             let socket = Arc::new(SimSocket {
@@ -64,6 +75,19 @@ impl Plug {
             });
             plug.open.lock().unwrap().push(socket.clone());
             Ok(socket)
+        })
+        .with_names(move |host_and_port| {
+            let (host, port) = host_and_port.rsplit_once(':').ok_or(ErrorKind::InvalidInput)?;
+            let port = port.parse().map_err(|_| ErrorKind::InvalidInput)?;
+            if is_away.load(Ordering::Relaxed) {
+                return Err(io::Error::other("the resolver is away"));
+            }
+            // Each name also has an IPv6 address, which the machines cannot reach.
+            let unreachable = SocketAddr::from(([0xfd00, 0, 0, 0, 0, 0, 0, 1], port));
+            Ok(vec![
+                unreachable,
+                SocketAddr::new(host.parse().unwrap_or_else(|_| turmoil::lookup(host)), port),
+            ])
         })
     }
 }

@@ -10,6 +10,7 @@ use std::sync::atomic::AtomicUsize;
 use std::time::{Duration, UNIX_EPOCH};
 
 use mucura_member::Papers;
+use mucura_runtime::DiskImage;
 use tokio::time::Instant;
 use turmoil::Sim;
 
@@ -44,6 +45,8 @@ pub(crate) struct World<'a> {
     pub(crate) shared: SharedState,
     pub(crate) history: History,
     pub(crate) choices: Choices,
+    /// The disk of the machine that is to be rolled back.
+    pub(crate) snapshot: Option<DiskImage>,
 }
 
 /// A simulation without machines, whose network makes its choices from the seed. Nodes run and datagrams are delivered in

@@ -88,8 +88,8 @@ impl Handler {
     }
 
     pub(super) async fn invite_site(&self) -> Result<Reply, Failure> {
-        let (invitation, _) = self.sites()?.invite(TOKEN_LIFE).await.map_err(refused)?;
-        Ok(Reply::Invitation(invitation))
+        let invitation = self.sites()?.invite(TOKEN_LIFE).await.map_err(refused)?;
+        Ok(Reply::Invitation(invitation.text))
     }
 
     pub(super) async fn accept_site(&self, invitation: &str) -> Result<Reply, Failure> {
@@ -104,6 +104,7 @@ impl Handler {
             writes_anywhere: None,
             loses_changes: false,
             deletions_max: None,
+            document: None,
         };
         self.sites()?.share(sharing).await.map_err(refused)?;
         Ok(Reply::Done)
@@ -116,6 +117,18 @@ impl Handler {
 
     pub(super) async fn move_home(&self, to: String) -> Result<Reply, Failure> {
         self.sites()?.move_home(BUCKET.to_owned(), to).await.map_err(refused)?;
+        Ok(Reply::Done)
+    }
+
+    pub(super) async fn settle_copy(&self, removes: bool) -> Result<Reply, Failure> {
+        match self.fresh().await?.bucket(BUCKET).await.map_err(nothing_done)? {
+            None => {}
+            Some(copy) if !copy.is_detached() => {
+                return Err(Failure::Refused("the copy is replicated".into()));
+            }
+            Some(_) if removes => drop(self.sites()?.remove_copy(BUCKET, false).await.map_err(refused)?),
+            Some(_) => drop(self.store.give_up_lost_versions().await.map_err(failure_of)?),
+        }
         Ok(Reply::Done)
     }
 

@@ -8,6 +8,8 @@ use crate::world::World;
 
 /// How long clients work before anything goes wrong.
 const WEATHER_AFTER: Duration = Duration::from_secs(3);
+/// How long a machine runs on after the snapshot from which it is restored.
+const SNAPSHOT_AGE: Duration = Duration::from_secs(4);
 /// How long the site may take to be whole again once all its nodes are up.
 const WHOLE: Duration = Duration::from_secs(60);
 
@@ -21,7 +23,11 @@ impl World<'_> {
         let mut weather = plan.weather.map(|weather| self.begin(weather)).transpose()?;
         for planned in &plan.faults {
             self.pass(planned.after)?;
-            if planned.fault.destroys() {
+            if let Fault::RolledBack { node, .. } = planned.fault {
+                self.snapshot = Some(self.machines[node].disk.image());
+                self.pass(SNAPSHOT_AGE)?;
+            }
+            if planned.fault.needs_whole_site() {
                 self.await_whole(&mut weather)?;
             }
             let changes = self.history.counts().changes;

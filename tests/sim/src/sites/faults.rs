@@ -176,7 +176,7 @@ pub(super) fn plan(seed: u64, shape: &SitesShape) -> Plan {
     let orders = match choices.below(4) {
         _ if shape.grows => vec![Order::ShareWithAll],
         0 => vec![Order::TakeOver { by: other }],
-        1 => vec![Order::ShareAnew { with: other }],
+        1 => vec![Order::ShareAnew { with: other, removes: Choices::new(seed, "copy").below(3) == 0 }],
         2 if !shape.keeps_versions => versioning.map(Order::SetVersioning).to_vec(),
         _ => Vec::new(),
     };

@@ -18,8 +18,9 @@ pub(super) enum Order {
     ShareWithAll,
     /// Have the bucket keep versions from now on, or keep no more.
     SetVersioning(Versioning),
-    /// Have a site give the bucket back, and then share it with all again.
-    ShareAnew { with: usize },
+    /// End the replication to a site, and then share the bucket with all again. If `removes`, that site removes its
+    /// detached copy in between.
+    ShareAnew { with: usize, removes: bool },
 }
 
 impl Order {

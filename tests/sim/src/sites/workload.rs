@@ -190,7 +190,7 @@ impl Workload {
             Order::DropChanges { at } => (at, Ask::DropChanges),
             Order::SetVersioning(versioning) => (0, Ask::SetVersioning(versioning)),
             Order::ShareWithAll => return self.share(1..self.shape.sites()).await,
-            Order::ShareAnew { with } => return self.share_anew(with).await,
+            Order::ShareAnew { with, removes } => return self.share_anew(with, removes).await,
         };
         if let Order::TakeOver { by: home } | Order::MoveHome { to: home } = order {
             self.ledger.records().homes.insert(home);
@@ -198,19 +198,11 @@ impl Workload {
         self.console.ask_within(self.first(site), ask, OPERATOR_LIMIT).await.map(drop)
     }
 
-    async fn share_anew(&self, site: usize) -> Result<(), String> {
+    async fn share_anew(&self, site: usize, removes: bool) -> Result<(), String> {
         self.note_break(site);
         self.share((1..self.shape.sites()).filter(|other| *other != site)).await?;
-        self.console
-            .until("a site gives the bucket back", || async {
-                // A node that is down has not given anything back.
-                self.console.status(self.first(site)).await?;
-                match self.versions(self.first(site)).await {
-                    Ok(_) => Err("it has the bucket".into()),
-                    Err(_) => Ok(()),
-                }
-            })
-            .await?;
+        let settle = || self.console.ask(self.first(site), Ask::SettleCopy { removes });
+        self.console.until("the copy of a site is detached", settle).await?;
         self.note_break(site);
         self.console.until("the bucket is shared again", || self.share(1..self.shape.sites())).await?;
         self.console

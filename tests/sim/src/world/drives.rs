@@ -26,6 +26,19 @@ impl World<'_> {
         self.shared.order(Order::Scrub);
     }
 
+    /// Makes a sector unreadable in a few shards on a drive, and orders a scrub.
+    pub(super) fn break_sectors(&mut self, node: usize, drive: usize) {
+        let disk = self.machines[node].disk.clone();
+        let mut files = files_below(&disk, &drive_dir(drive));
+        for _ in 0..files.len().min(3) {
+            let path = files.swap_remove(self.choices.below(files.len()));
+            if let Ok(len @ 1..) = disk.open(&path, OpenMode::Read).and_then(|file| file.len()) {
+                disk.break_sector(&path, self.choices.within(0..len)).ok();
+            }
+        }
+        self.shared.order(Order::Scrub);
+    }
+
     /// Stops the machine and empties the directory of one of its drives, for the node to find when it comes
     /// back.
     pub(super) fn lose_drive(&mut self, node: usize, drive: usize) -> Result<(), String> {

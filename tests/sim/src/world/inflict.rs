@@ -79,6 +79,19 @@ impl World<'_> {
                 self.machines[node].disk.fail(meta_dir(), error);
             }
             Fault::Rot { node, drive } => self.rot(node, drive),
+            Fault::BadSectors { node, drive } => self.break_sectors(node, drive),
+            Fault::DriveHung { node, drive, ms } => {
+                self.machines[node]
+                    .pace
+                    .hang(drive_dir(drive), self.sim.elapsed() + Duration::from_millis(ms));
+            }
+            Fault::NoInodes { node, drive } => {
+                self.machines[node].disk.fail(drive_dir(drive), SimFault::NoInodes)
+            }
+            Fault::ResolverAway => {
+                self.machines.iter().for_each(|machine| machine.plug.set_resolver_away(true))
+            }
+            Fault::RolledBack { node, cuts_leader } => self.roll_back(node, cuts_leader)?,
             Fault::DriveLost { node, drive } => self.lose_drive(node, drive)?,
             Fault::Skew { node, ms } => self.set_clock(node, ms),
             Fault::WrongDate { node, days } => self.set_clock(node, days * 86_400_000),
@@ -122,7 +135,7 @@ impl World<'_> {
                 self.restart(node);
             }
             // The node takes the drive back by itself.
-            Fault::DriveFull { node, .. } | Fault::DriveError { node, .. } => {
+            Fault::DriveFull { node, .. } | Fault::DriveError { node, .. } | Fault::NoInodes { node, .. } => {
                 self.machines[node].disk.clear_faults()
             }
             Fault::DriveLost { node, drive } => {
@@ -139,7 +152,16 @@ impl World<'_> {
             }
             Fault::SlowLinks { node, .. } => self.set_latency(node, LATENCY),
             Fault::LossyLinks { .. } => self.lose(0),
-            Fault::Rot { .. } | Fault::DriveAdded { .. } | Fault::NodeLost { .. } => {}
+            Fault::ResolverAway => {
+                self.machines.iter().for_each(|machine| machine.plug.set_resolver_away(false))
+            }
+            Fault::RolledBack { cuts_leader: true, .. } => self.mend_links(),
+            Fault::Rot { .. }
+            | Fault::BadSectors { .. }
+            | Fault::DriveHung { .. }
+            | Fault::RolledBack { .. }
+            | Fault::DriveAdded { .. }
+            | Fault::NodeLost { .. } => {}
             Fault::PowerAtVote { .. }
             | Fault::KillLeader
             | Fault::WrongDateOfLeader { .. }
@@ -166,6 +188,20 @@ impl World<'_> {
         self.machines[node].disk.restart();
         self.shared.excuse(node, false);
         self.sim.bounce(name(node));
+    }
+
+    /// Restores a machine, with its log and its drives, from the snapshot. Nobody tells the site.
+    fn roll_back(&mut self, node: usize, cuts_leader: bool) -> Result<(), String> {
+        let snapshot = self.snapshot.take().ok_or("no snapshot was taken")?;
+        if cuts_leader {
+            self.cut_links(Fault::Cut { node: self.leader() });
+        }
+        self.machines[node].disk.kill();
+        self.stop(node);
+        self.machines[node].disk.put_back(&snapshot);
+        self.machines[node].monitor.roll_back(node);
+        self.restart(node);
+        Ok(())
     }
 
     /// Cuts the power of `nodes` while the disk of the node `at` is at work: at one of its next operations,
