@@ -18,6 +18,7 @@ import pytest
 from harness import tiers
 from harness.demo import REPOSITORY, STEADY_LEADER, Demo
 from harness.drills import KEPT_REPORTS, Drill, hold
+from harness.provoked import LINK_BEGUN
 from harness.site_log import UnannouncedLines, check_all_sites, logs_of_all_sites
 
 FULL = os.environ.get("MUCURA_FULL_SIZE") == "1"
@@ -150,6 +151,21 @@ def demo_of_module(request: pytest.FixtureRequest) -> Iterator[Demo]:
             yield demo.start()
         finally:
             demo.kill_all()
+
+
+@pytest.fixture(scope="module")
+def linked_demos(request: pytest.FixtureRequest) -> Iterator[tuple[Demo, Demo]]:
+    """The linked sites lyon and beijing, of one node each, for the tests of a file."""
+    with _work_folder(request.module.__name__.rsplit(".", 1)[-1]) as root:
+        lyon, beijing = (Demo(root / name, nodes=1, options=["--name", name]) for name in ("lyon", "beijing"))
+        try:
+            for demo in (lyon, beijing):
+                demo.start().log.announce(LINK_BEGUN)
+            beijing.ctl().run("site", "accept", "--yes", lyon.ctl().json("site", "invite")["invitation"])
+            yield lyon, beijing
+        finally:
+            lyon.kill_all()
+            beijing.kill_all()
 
 
 @pytest.fixture

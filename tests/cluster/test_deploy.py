@@ -123,3 +123,17 @@ def test_clients_work_through_a_proxy_while_a_node_is_down(
         began = time.monotonic()
         assert all(works(f"later/{number}", b"small") for number in range(30))
         assert time.monotonic() - began < 20, "the dead node holds nobody up"
+
+
+@pytest.mark.full
+@pytest.mark.needs("haproxy")
+def test_a_refused_upload_does_not_spoil_the_next_request_behind_haproxy(new_demo: Callable[..., Demo], folder: Path) -> None:
+    with proxy_before(new_demo(), "haproxy", folder) as site:
+        s3 = boto3_client(site)
+        wait_for(lambda: s3.create_bucket(Bucket="data"), 30, "the proxy serves")
+        s3.put_object(Bucket="data", Key="lock", Body=b"mine")
+        for _ in range(5):
+            # boto3 sends `Expect: 100-continue`, and no body after the refusal.
+            with pytest.raises(ClientError, match="PreconditionFailed"):
+                s3.put_object(Bucket="data", Key="lock", Body=bytes(50), IfNoneMatch="*")
+            assert s3.get_object(Bucket="data", Key="lock")["Body"].read() == b"mine"

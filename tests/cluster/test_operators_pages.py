@@ -17,7 +17,7 @@ pytestmark = pytest.mark.full
 BUCKET = "runs"
 ARRIVES_S = 90.0
 # These ask for a typed sentence, which a person copies from the screen.
-ASK = ("accept", "takeover", "lost", "close")
+ASK = ("accept", "takeover", "lost", "close", "detach", "remove")
 
 
 def test_every_command_of_the_pages_works_as_they_say(new_demo: Callable[..., Demo]) -> None:
@@ -26,7 +26,7 @@ def test_every_command_of_the_pages_works_as_they_say(new_demo: Callable[..., De
     pages = Pages("link-sites", "../runbooks/site-unreachable")
 
     def run(demo: Demo, command: str, **values: str) -> Any:
-        return pages.run(demo, command, *(["--yes"] if command.split()[1] in ASK else []), **values)
+        return pages.run(demo, command, *(["--yes"] if command.split()[1] in ASK or "--replaced" in command else []), **values)
 
     def link(inviting: Demo, accepting: Demo) -> None:
         invitation = run(inviting, "site invite")["invitation"]
@@ -57,21 +57,26 @@ def test_every_command_of_the_pages_works_as_they_say(new_demo: Callable[..., De
     wait_for(lambda: run(lyon, "site check beijing")["lines"][0]["failure"] is None, ARRIVES_S, "the line works")
     here.create_bucket(Bucket=BUCKET)
     here.put_object(Bucket=BUCKET, Key="first", Body=b"1")
+    run(beijing, "config set replication.approve_incoming on")
     run(lyon, "bucket replicate runs --to beijing")
+    wait_for(lambda: run(beijing, "bucket copies")["copies"][0]["state"] == "waiting", ARRIVES_S, "the bucket waits")
+    run(beijing, "bucket detach runs")
+    run(beijing, "bucket approve runs")
     wait_for(has(there, "first"), ARRIVES_S, "the object is there")
-    run(lyon, "bucket replicate runs --to beijing --deletions-max 500")
+    run(lyon, "bucket replicate runs --deletions-max 500")
     assert run(lyon, "site list")["sites"][0]["name"] == "beijing"
     assert run(lyon, "bucket list")["buckets"][0]["bucket"] == BUCKET
 
     # site-unreachable.md: after a partition
     for demo in (lyon, beijing):
         demo.log.announce(LINK_ENDED)
-    assert run(lyon, "site returns") == {"returns": []}
+    assert run(lyon, "site returns") ["returns"] == []
     assert run(lyon, "conflicts runs") == {"conflicts": [], "place": None}
     here.delete_object(Bucket=BUCKET, Key="first")
     run(beijing, "bucket release runs")
     assert run(lyon, "undelete runs --within 2h")["restored"] == 1
     wait_for(has(there, "first"), ARRIVES_S, "the object is back")
+    assert run(lyon, "undelete runs --within 2h --replaced")["restored"] == 0
     # It says so if the sites have changes on their way, and is run again then.
     wait_for(lambda: audited(run, lyon), ARRIVES_S, "both have the same")
 
@@ -79,6 +84,7 @@ def test_every_command_of_the_pages_works_as_they_say(new_demo: Callable[..., De
     lyon.kill(0)
     wait_for(lambda: taken_over(run, beijing), ARRIVES_S, "the line counts as lost")
     run(beijing, "site lost lyon")
+    assert run(beijing, "site losses")["sites"][0]["site"] == "lyon"
     there.put_object(Bucket=BUCKET, Key="meanwhile", Body=b"2")
     lyon.start_node(0)
     here = at(lyon)
@@ -98,7 +104,8 @@ def test_every_command_of_the_pages_works_as_they_say(new_demo: Callable[..., De
     run(lyon, "bucket home runs --to beijing")
     wait_for(lambda: beijing.ctl().json("bucket", "list")["buckets"][0]["home"] == "beijing", ARRIVES_S, "and back")
     run(beijing, "bucket replicate runs")
-    wait_for(lambda: not names(here), ARRIVES_S, "the copy is gone")
+    wait_for(lambda: run(lyon, "bucket remove runs")["removed"], ARRIVES_S, "the copy is detached, and removed")
+    assert not names(here)
     run(lyon, "site close beijing")
     beijing.ctl().run("site", "close", "lyon", "--yes")
     pages.check()
@@ -115,6 +122,6 @@ def taken_over(run: Callable[..., Any], demo: Demo) -> bool:
 
 def audited(run: Callable[..., Any], demo: Demo) -> bool:
     try:
-        return all(not found["differences"] for found in run(demo, "site audit"))
+        return all(not found["differences"] and not found["failure"] for found in run(demo, "site audit"))
     except AssertionError:
         return False

@@ -93,6 +93,7 @@ def test_a_bucket_lives_at_two_sites_through_a_cut_and_killed_nodes(new_demo: Ca
         "bucket": BUCKET,
         "to": ["beijing"],
         "writes": "home",
+        "detached": [],
     }
 
     # The user of one site signs at the other with the same key, and finds what was there before.
@@ -124,11 +125,15 @@ def test_a_bucket_lives_at_two_sites_through_a_cut_and_killed_nodes(new_demo: Ca
     arrives("with their bytes", lambda: body(there, "cut/large") == LARGE)
     assert code(there.get_object, Key="old") == "NoSuchKey"
 
-    # A bucket that its home no longer shares is gone elsewhere.
+    # A bucket that its home no longer shares stays readable elsewhere.
     ctl = lyon.ctl(lyon.running()[0])
     assert ctl.json("bucket", "replicate", BUCKET)["to"] == []
-    wait_for(lambda: not there.list_buckets()["Buckets"], ARRIVES_S, "the copy is gone")
-    assert body(survivor, "cut/large") == LARGE
+    wait_until_detached(beijing)
+    assert body(survivor, "cut/large") == body(there, "cut/large") == LARGE
+
+
+def wait_until_detached(demo: Demo) -> None:
+    wait_for(lambda: demo.ctl().json("bucket", "copies")["copies"][0]["state"] == "ended", ARRIVES_S, "the copy is detached")
 
 
 def status(s3: Any, key: str) -> str:
@@ -202,11 +207,11 @@ def test_a_link_ends_and_can_be_made_again(new_demo: Callable[..., Demo]) -> Non
         beijing.ctl().run(*close, "lyon")
     for demo in (lyon, beijing):
         demo.log.announce(LINK_ENDED)
-    # What was written there comes home before the copy goes.
+    # What was written there comes home before the copy is detached.
     there.put_object(Bucket=BUCKET, Key="last", Body=LARGE)
     lyon.ctl().run("bucket", "replicate", BUCKET)
     assert body(here, "last") == LARGE
-    wait_for(lambda: not there.list_buckets()["Buckets"], ARRIVES_S, "the copy is gone")
+    wait_until_detached(beijing)
     beijing.ctl().run(*close, "lyon")
     assert code(there.get_object, Key="kept") == "InvalidAccessKeyId"
     assert not beijing.ctl().json("site", "list")["sites"]
@@ -411,8 +416,8 @@ def test_s3_clients_share_buckets(new_demo: Callable[..., Demo]) -> None:
     missing = raw_get(there, "missing")
     assert missing["HTTPStatusCode"] == 404 and int(missing["HTTPHeaders"][lag]) < 60
     here.delete_bucket_replication(Bucket=BUCKET)
-    wait_for(lambda: not there.list_buckets()["Buckets"], ARRIVES_S, "the copy is gone")
-    assert body(here, "a") == SMALL
+    wait_until_detached(beijing)
+    assert body(here, "a") == body(there, "a") == SMALL
 
 
 def raw_get(s3: Any, key: str) -> dict[str, Any]:

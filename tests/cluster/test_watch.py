@@ -58,7 +58,7 @@ def test_objects_that_cannot_be_read_are_named(new_demo: Callable[..., Demo]) ->
     client.complete_multipart_upload(**upload, MultipartUpload={"Parts": [{"PartNumber": 1, "ETag": part["ETag"]}]})
 
     def unreadable() -> list[str]:
-        return [f"{found['bucket']}/{found['key']}" for found in demo.ctl().json("unreadable")["objects"]]
+        return [f"{found['bucket']}/{found['key']}" for found in demo.ctl().verdict("unreadable")["objects"]]
 
     assert unreadable() == []
     demo.log.announce(SHARDS_DAMAGED)

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from harness.demo import binary
-from harness.fleet import Fleet
+from harness.fleet import Fleet, Machine
 from harness.pages import Pages
 from harness.ports import PortBlock
 from harness.provoked import LINK_BEGUN, LINK_ENDED
@@ -39,9 +39,15 @@ def test_a_site_is_upgraded_and_taken_back_under_load(folder: Path, seed: int, o
         written = pool.submit(write_with_one_retry, fleet, ends)
         try:
             with Workload(fleet.site(), seed) as load:
-                # The way back stays open after the last node, because both have format version 1.
-                for program in (binary("mucura"), old):
-                    replace_programs(fleet, program, page, load)
+                # The way back stays open until the last node runs the new program.
+                new = binary("mucura")
+                for program, machines, level in ((new, 2, 1), (old, 2, 1), (new, 3, 2)):
+                    replace_programs(fleet, fleet.machines[:machines], program, page, load)
+                    wait_for(
+                        lambda n=level: page.run(fleet, "upgrade check")["level"] == n,
+                        30,
+                        f"the format version is {level}",
+                    )
         finally:
             ends.set()
         bodies |= written.result()
@@ -51,8 +57,10 @@ def test_a_site_is_upgraded_and_taken_back_under_load(folder: Path, seed: int, o
     page.check("status", "node maintenance node3 --for 4h")
 
 
-def replace_programs(fleet: Fleet, program: Path, page: Pages, load: Workload) -> None:
-    for machine in fleet.machines:
+def replace_programs(
+    fleet: Fleet, machines: list[Machine], program: Path, page: Pages, load: Workload
+) -> None:
+    for machine in machines:
         wait_for(lambda: not page.run(fleet, "upgrade check")["obstacles"], 120, "a node may restart", 1)
         machine.stop()
         load.writes_progress(10)
@@ -62,10 +70,10 @@ def replace_programs(fleet: Fleet, program: Path, page: Pages, load: Workload) -
         for leader in (1, 3):
             fleet.make_leader(leader)
             load.writes_progress(20)
-    versions = {fleet.machines[0].mucura("--version").split()[1]: [1, 2, 3]}
+    versions: dict[str, list[int]] = {}
+    for number, machine in enumerate(fleet.machines, 1):
+        versions.setdefault(machine.mucura("--version").split()[1], []).append(number)
     wait_for(lambda: page.run(fleet, "upgrade check")["versions"] == versions, 30, f"nodes run {versions}")
-    upgrade = page.run(fleet, "upgrade check")
-    assert upgrade["level"] == upgrade["newest_level"] == 1
 
 
 def write_with_one_retry(fleet: Fleet, ends: threading.Event) -> dict[str, bytes]:

@@ -25,6 +25,7 @@ dpkg --listfiles base-files bash coreutils dash grep hostname libacl1 libattr1 l
         libselinux1 libtinfo6 |
     sed --regexp-extended 's,^/(bin|lib|lib64)/,/usr&,' | grep --extended-regexp '^/(bin|lib|lib64|usr/(bin|lib|lib64)/.*)$' | sort --unique |
     tar --create --no-recursion --files-from - --file /run/base.tar
+tar --append --file /run/base.tar /etc/ssl/certs/ca-certificates.crt
 podman import --quiet /run/base.tar docker.io/library/debian:stable-slim
 podman build --quiet --file deploy/container/Containerfile --tag mucura .
 """

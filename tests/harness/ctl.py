@@ -29,11 +29,22 @@ class Ctl:
             raise CtlFailed(f"mucuractl {' '.join(arguments)}: {done.returncode}\n{done.stdout}{done.stderr}")
         return done.stdout
 
-    def _done(self, *arguments: str, timeout_s: float) -> "subprocess.CompletedProcess[str]":
+    def attempt(self, *arguments: str, typed: str = "") -> "subprocess.CompletedProcess[str]":
+        """Runs a command that may fail. `typed` is the answer to its question."""
+        return self._done(*arguments, timeout_s=90, typed=typed)
+
+    def verdict(self, *arguments: str, timeout_s: float = 60) -> Any:
+        """The JSON answer of a check, whether that is yes (exit code 0) or no (exit code 3)."""
+        done = self._done(*arguments, "--json", timeout_s=timeout_s)
+        if done.returncode not in (0, 3):
+            raise CtlFailed(f"mucuractl {' '.join(arguments)}: {done.returncode}\n{done.stdout}{done.stderr}")
+        return json.loads(done.stdout)
+
+    def _done(self, *arguments: str, timeout_s: float, typed: str = "") -> "subprocess.CompletedProcess[str]":
         return subprocess.run(
             [str(self._program), *arguments],
             env=self._environment,
-            stdin=subprocess.DEVNULL,
+            input=typed,
             capture_output=True,
             text=True,
             timeout=timeout_s,

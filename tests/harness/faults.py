@@ -25,16 +25,25 @@ def flip_bytes(path: Path, count: int, seed: int, start: float = 0.0, end: float
 
 
 @contextmanager
+def frozen(mount: Path) -> Iterator[None]:
+    """Meanwhile, writes to a file system neither finish nor fail."""
+    assert mount.is_mount() and mount != Path("/"), f"{mount} is no volume of a test"
+    subprocess.run(["fsfreeze", "--freeze", mount], check=True)
+    try:
+        yield
+    finally:
+        subprocess.run(["fsfreeze", "--unfreeze", mount], check=True)
+
+
+@contextmanager
 def stalling(mount: Path, stall_s: float) -> Iterator[None]:
     """Freezes a file system again and again, so that writes to it take long and none fails."""
-    assert mount.is_mount() and mount != Path("/"), f"{mount} is no volume of a test"
     ends = threading.Event()
 
     def stall() -> None:
         while not ends.is_set():
-            subprocess.run(["fsfreeze", "--freeze", mount], check=True)
-            ends.wait(stall_s)
-            subprocess.run(["fsfreeze", "--unfreeze", mount], check=True)
+            with frozen(mount):
+                ends.wait(stall_s)
 
     thread = threading.Thread(target=stall)
     thread.start()

@@ -19,7 +19,7 @@ class Pages:
         """Runs a command as a page shows it, but with these values in place of words in it."""
         assert command in self._shown, f"no page shows {command}"
         self._left.discard(command)
-        return demo.ctl().json(*(values.get(word, word) for word in command.split()), *more)
+        return demo.ctl().verdict(*(values.get(word, word) for word in command.split()), *more)
 
     def shown(self, command: str) -> str:
         """A command that cannot answer with JSON, which the caller runs."""

@@ -21,6 +21,7 @@ from .wire import get
 PROGRAMS = ("mucura", "mucuractl", "mucura-chaos")
 # Commands of `mucuractl` that change nothing in a site which `populate` has filled.
 QUERIES = (
+    "bucket copies",
     "bucket list",
     "clock",
     "config",
@@ -38,6 +39,7 @@ QUERIES = (
     "plan profile 2+1",
     "policy explain --user ada --action s3:GetObject --resource runs/a",
     "site list",
+    "site losses",
     "site returns",
     "status",
     "unreadable",
@@ -163,7 +165,8 @@ def _answers(ctl: Ctl, query: str) -> list[Any]:
         output = ctl.run(*query.split(), "--json")
     except CtlFailed as failure:
         # The doctor prints its findings and then fails if it dislikes the machine, for example its tmpfs.
-        if query != "doctor":
+        # A check prints its answer and then exits with 3 if that is no.
+        if query != "doctor" and ": 3\n" not in str(failure):
             raise
         output = str(failure)
     return [json.loads(line) for line in output.splitlines() if line.startswith("{")]

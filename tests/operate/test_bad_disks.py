@@ -1,5 +1,7 @@
 """Disks that do not simply die: they get slow or read-only, mix up files, or come back with old contents."""
 
+import itertools
+import re
 import shutil
 import subprocess
 from collections.abc import Iterator
@@ -8,9 +10,9 @@ from pathlib import Path
 import pytest
 
 from harness import layout
-from harness.faults import stalling
+from harness.faults import frozen, stalling
 from harness.fleet import Fleet
-from harness.provoked import DRIVE_LOST, DRIVE_SLOW, SHARDS_DAMAGED
+from harness.provoked import DRIVE_LOST, DRIVE_SLOW, DRIVES_FULL, SHARDS_DAMAGED
 from harness.shard_files import not_whole
 from harness.volumes import Volume
 from harness.waiting import wait_for
@@ -93,3 +95,28 @@ def test_a_larger_disk_in_the_place_of_another_gets_a_larger_share(fleet: Fleet)
     fleet.ctl().run("drive", "replace", str(number))
     wait_for(lambda: len(layout.shards(replaced)) > 3 * len(layout.shards(small)), 120, "the large disk has most", 1)
     wait_until_mended(fleet, bodies)
+
+
+def test_a_disk_that_hangs_is_shown_and_bypassed(fleet: Fleet) -> None:
+    bodies, machine = fleet.fill(5), fleet.machines[1]
+    drive = machine.drives[0]
+    fleet.log.announce(DRIVE_SLOW)
+    with frozen(drive):
+        wait_for(lambda: bodies.update(fleet.fill(1, str(len(bodies)))) or fleet.drive(drive)["hung"], 60, "the drive is shown as hung")
+        assert "hung" in fleet.ctl().run("drive", "list") and "it hangs" in fleet.ctl().attempt("doctor").stdout
+        assert re.search(r"^mucura_drive_hung_state\S+ 1$", machine.metrics(), re.M)
+        bodies |= fleet.fill(20, "bypassed")
+    wait_for(lambda: not fleet.drive(drive)["hung"], 60, "the drive is used again")
+    wait_until_mended(fleet, bodies)
+
+
+def test_a_disk_without_inodes_is_shown_as_full(fleet: Fleet) -> None:
+    drive = fleet.machines[1].drives[0]
+    fleet.log.announce(DRIVES_FULL)
+    (drive / "other").mkdir()
+    with pytest.raises(OSError, match="No space left"):
+        for number in itertools.count():
+            (drive / "other" / str(number)).touch()
+    fleet.assert_holds(fleet.fill(20))
+    wait_for(lambda: "full (no free inodes)" in fleet.ctl().run("drive", "list"), 60, "the cause is shown")
+    assert "inodes" in fleet.ctl().attempt("doctor").stdout

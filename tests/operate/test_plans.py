@@ -33,14 +33,14 @@ def test_plans_come_true_and_cancel_undoes_a_drain(folder: Path) -> None:
             return wait_for(files, 120, "all shards have moved", 0.5)
 
         first = settled(8)
-        assert "a new drive lacks" in ctl.run("plan", "add", "--drives=2", "--size=4KiB")
+        assert "a new drive lacks" in ctl.attempt("plan", "add", "--drives=2", "--size=4KiB").stdout
         plan = ctl.json("plan", "add", "--drives=2", f"--size={shutil.disk_usage(folder).total}")
         fleet.join(fleet.machines[4])
         grown = settled(10)
         assert (plan["shards"], plan["least_spare_shards"]) == (len(grown - first), 2)
 
         plan = ctl.json("plan", "drain", "node2")
-        assert ctl.json("plan", "remove", "node2")["least_spare_shards"] < plan["least_spare_shards"] == 2
+        assert ctl.verdict("plan", "remove", "node2")["least_spare_shards"] < plan["least_spare_shards"] == 2
         assert {space["node"] for space in plan["space"]} == {1, 3, 4, 5}
         with pytest.raises(CtlFailed, match="would be lost with the next node"):
             ctl.run("drive", "drain", *map(str, range(1, 7)))

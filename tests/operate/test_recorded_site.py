@@ -1,7 +1,7 @@
-"""Today's program serves from the log, snapshot, rows, shards and copies that version 1 left on its disks.
+"""Today's program serves from the log, snapshot, rows, shards and copies that each format version left on its disks.
 
-The site was recorded by running this file as a program, under a clock that was two years behind: so its certificates have
-expired, and the test goes the same way in any year. A later version records a site of its own beside it.
+Each site was recorded by running this file as a program, under a clock that was two years behind: so its certificates have
+expired, and the test goes the same way in any year. A later version records a site of its own beside them.
 """
 
 import json
@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from botocore.exceptions import ClientError
 
 from harness import layout
 from harness.clients import boto3_client
@@ -22,15 +23,16 @@ from harness.provoked import CERTIFICATES_EXPIRED, OFF_FOR_LONG, POWER_CUT
 from harness.site import Keys
 from harness.waiting import wait_for
 
-RECORDED = REPOSITORY / "tests" / "recorded" / "v1" / "site.tar.xz"
+RECORDED = REPOSITORY / "tests" / "recorded"
 DRIVES = 6
 # Bytes that repeat keep the archive small.
 BODY = bytes(range(256)) * 40
 
 
 @pytest.mark.parametrize("source", ["rows", "log", "copy"])
-def test_a_site_of_version_1_is_served_and_repaired(folder: Path, source: str) -> None:
-    with tarfile.open(RECORDED) as archive:
+@pytest.mark.parametrize("version", ["v1", "v2"])
+def test_a_recorded_site_is_served_and_repaired(folder: Path, version: str, source: str) -> None:
+    with tarfile.open(RECORDED / version / "site.tar.xz") as archive:
         # Python 3.11.2 has no filters yet.
         archive.extraction_filter = getattr(tarfile, "data_filter", None)
         archive.extractall(folder)
@@ -52,7 +54,7 @@ def test_a_site_of_version_1_is_served_and_repaired(folder: Path, source: str) -
         assert answers(boto3_client(fleet.site(), keys=Keys(*recorded["keys"]))) == recorded["answers"]
         fleet.assert_holds(fleet.fill(2))
         stamp = machine.folder / "format"
-        wait_for(lambda: stamp.read_text() == "mucura node directory, format version 1\n", 30, "the directory is stamped")
+        wait_for(lambda: stamp.read_text() == "mucura node directory, format version 2\n", 30, "the directory is stamped")
 
 
 def answers(s3: Any) -> dict[str, Any]:
@@ -70,7 +72,17 @@ def answers(s3: Any) -> dict[str, Any]:
         "markers": [marker["Key"] for marker in versions["DeleteMarkers"]],
         "uploads": [upload["UploadId"] for upload in s3.list_multipart_uploads(Bucket="recorded")["Uploads"]],
         "cors": s3.get_bucket_cors(Bucket="recorded")["CORSRules"],
-    }
+    } | lifecycle(s3)
+
+
+def lifecycle(s3: Any) -> dict[str, Any]:
+    """From format version 2 on, the recorded bucket has lifecycle rules, which are stored compressed."""
+    try:
+        found = s3.get_bucket_lifecycle_configuration(Bucket="recorded")
+    except ClientError as error:
+        assert error.response["Error"]["Code"] == "NoSuchLifecycleConfiguration"
+        return {}
+    return {"lifecycle": [len(found["Rules"]), found["Rules"][-1], found["TransitionDefaultMinimumObjectSize"]]}
 
 
 def write_examples(s3: Any, prefix: str) -> None:
@@ -101,6 +113,9 @@ def record(folder: Path, to: Path) -> None:
         while not layout.snapshots(fleet.machines[0].folder):
             s3.put_bucket_cors(Bucket="recorded", CORSConfiguration=cors)
         write_examples(s3, "in-log")
+        rules = [{"ID": str(n), "Status": "Enabled", "Filter": {"Prefix": "x" * 300}, "Expiration": {"Days": 1}} for n in range(1000)]
+        size = {"TransitionDefaultMinimumObjectSize": "varies_by_storage_class"}
+        s3.put_bucket_lifecycle_configuration(Bucket="recorded", LifecycleConfiguration={"Rules": rules}, **size)
         (folder / "answers.json").write_text(json.dumps({"keys": keys, "answers": answers(s3)}))
         # A back-up waits until the copies on the drives have everything.
         fleet.ctl().run("metadata", "backup", str(folder / "backup"))
