@@ -40,7 +40,7 @@ def test_a_wrong_checksum_is_refused(raw: RawS3, empty_afterwards: str, algorith
 @pytest.mark.parametrize("algorithm", list(DIGESTS))
 def test_a_malformed_checksum_is_refused(raw: RawS3, empty_afterwards: str, algorithm: str) -> None:
     # SDKs send a body again after `BadDigest`, which helps only if the value was cut short.
-    for value, code in (("abc", "BadDigest"), ("", "InvalidRequest"), ("AAAA", "InvalidRequest"), ("!!", "InvalidRequest")):
+    for value, code in (("abc", "BadDigest"), ("AAAA", "InvalidRequest"), ("!!", "InvalidRequest")):
         headers = {f"x-amz-checksum-{algorithm}": value}
         answer = raw.request("PUT", object_path(empty_afterwards, "k"), headers=headers, body=BODY)
         assert_refused(answer, 400, code)

@@ -78,6 +78,7 @@ def test_an_unknown_object_lock_header_is_refused(raw, bucket):
         "x-amz-server-side-encryption",
         "x-amz-object-lock-mode",
         "Content-MD5",
+        "x-amz-checksum-sha256",
         "If-Match",
     ],
 )

@@ -65,6 +65,6 @@ def test_a_setting_takes_only_what_it_can_be(new_demo: Callable[..., Demo]) -> N
     assert page.run(demo, "config unset repair.percent")["value"] == "50"
     page.run(demo, "config set storage.encrypt on")
     page.check()
-    for name, value in (("repair.percent", "0"), ("storage.encrypt", "yes"), ("storage.encryption", "on")):
+    for name, value in (("repair.percent", "0"), ("storage.encrypt", "maybe"), ("storage.encryption", "on")):
         with pytest.raises(CtlFailed, match=name):
             demo.ctl().json("config", "set", name, value)

@@ -125,7 +125,8 @@ def test_a_bucket_lives_at_two_sites_through_a_cut_and_killed_nodes(new_demo: Ca
     arrives("with their bytes", lambda: body(there, "cut/large") == LARGE)
     assert code(there.get_object, Key="old") == "NoSuchKey"
 
-    # A bucket that its home no longer shares stays readable elsewhere.
+    # A bucket that its home no longer shares stays readable elsewhere, with the objects whose data had arrived.
+    arrives("all data", lambda: beijing.ctl().json("bucket", "list")["buckets"][0]["missing"] == 0)
     ctl = lyon.ctl(lyon.running()[0])
     assert ctl.json("bucket", "replicate", BUCKET)["to"] == []
     wait_until_detached(beijing)
