@@ -39,7 +39,7 @@ def test_an_operator_sees_what_is_wrong(new_demo: Callable[..., Demo]) -> None:
 
     demo.kill(2)
     wait_for(lambda: may_fail() == {"nodes": 0, "drives": 0, "racks": None, "voters": 0}, 30, "no other node may fail")
-    with pytest.raises(CtlFailed, match="faults were found") as failed:
+    with pytest.raises(CtlFailed, match=r"found \d+ faults?") as failed:
         demo.ctl().json("doctor")
     findings = json.loads(str(failed.value).splitlines()[1])["nodes"][0]["findings"]
     assert any(found["severity"] == "FAULT" and found["subject"] == "node 3" for found in findings), findings
