@@ -334,9 +334,9 @@ impl Drive {
             } else {
                 let watched = self.workers.watchdog.watch(Direction::Read);
                 let check = self.run(move |volume| {
-                    let space = volume.check().inspect(|_| volume.sweep());
-                    watched.finish();
-                    space
+                    // The check can be answered from caches, so its success does not show that reads work.
+                    let _watched = watched;
+                    volume.check().inspect(|_| volume.sweep())
                 });
                 check.await.ok()
             };

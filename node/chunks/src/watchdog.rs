@@ -6,15 +6,17 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// A drive hangs if an operation has been waiting for this long, and none of its direction has finished meanwhile. A
+/// A drive hangs if an operation has been waiting for this long, and none of its direction has succeeded meanwhile. A
 /// drive that is merely overloaded still finishes some.
 pub const HUNG_AFTER: Duration = Duration::from_secs(4);
 
-/// Reads and writes are watched separately, because a frozen file system still answers reads.
+/// These are watched separately: a frozen file system still answers reads, and the page cache still accepts writes
+/// when the disk below it hangs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Direction {
     Read,
     Write,
+    Sync,
 }
 
 #[derive(Clone, Default)]
@@ -28,7 +30,8 @@ struct Operations {
     last_finished: BTreeMap<Direction, Instant>,
 }
 
-/// An unfinished operation. Dropping it without [`Watched::finish`] means that it never reached the disk.
+/// An unfinished operation. Dropping it without [`Watched::finish`] ends it without counting it as a sign that the
+/// disk works.
 pub(crate) struct Watched {
     watchdog: Watchdog,
     key: (Direction, u64),

@@ -65,12 +65,18 @@ impl Workers {
         W: FnOnce() -> Result<T, ChunkError> + Send + 'static,
     {
         let meter = self.meter.clone();
-        let watched =
-            self.watchdog.watch(if operation == "read" { Direction::Read } else { Direction::Write });
+        let watched = self.watchdog.watch(match operation {
+            "read" => Direction::Read,
+            "sync" => Direction::Sync,
+            _ => Direction::Write,
+        });
         let measured = move || {
             let begun = Instant::now();
             let result = work();
-            watched.finish();
+            // A refusal may come from memory, for example because a write that hangs still holds the shard.
+            if result.is_ok() {
+                watched.finish();
+            }
             let failed =
                 !matches!(result, Ok(_) | Err(ChunkError::NotFound { .. } | ChunkError::Exists { .. }));
             meter.add(operation, mib, begun, failed);
@@ -134,5 +140,23 @@ mod tests {
         assert_eq!(workers.latency(), Some(slow / 4));
         tokio::time::advance(RECENT).await;
         assert_eq!(workers.latency(), None);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn work_that_needs_no_disk_does_not_hide_that_the_disk_hangs() {
+        let workers = Workers::new(&Blocking::inline(), Path::new("/"));
+        for (direction, operation) in [(Direction::Write, "create"), (Direction::Sync, "sync")] {
+            let _stuck = workers.watchdog.watch(direction);
+            tokio::time::advance(crate::HUNG_AFTER).await;
+            let refused = workers.timed(operation, 1, || Err::<(), _>(ChunkError::Busy { what: "in use" }));
+            assert!(refused.await.is_err());
+            assert!(workers.watchdog.is_hung(), "a refused {operation}");
+            if direction == Direction::Sync {
+                workers.timed("write", 1, || Ok(())).await.unwrap();
+                assert!(workers.watchdog.is_hung(), "a write to the page cache");
+            }
+            workers.timed(operation, 1, || Ok(())).await.unwrap();
+            assert!(!workers.watchdog.is_hung(), "a {operation} that succeeds");
+        }
     }
 }
