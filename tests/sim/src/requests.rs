@@ -242,6 +242,8 @@ pub(crate) fn failure_of(error: StoreError) -> Failure {
         | StoreError::Rejected(
             Rejection::SessionEnded | Rejection::WriteSessionEnded | Rejection::SequenceForgotten,
         ) => Failure::Unknown(error.to_string()),
+        // An operator may end the replication to the client's site at any time.
+        StoreError::Rejected(Rejection::Detached) => Failure::Refused(error.to_string()),
         StoreError::Rejected(rejection) => Failure::Rejected(rejection),
         StoreError::Internal { .. } | StoreError::WrongKey => Failure::Wrong(error.to_string()),
         StoreError::Unavailable { .. }

@@ -126,10 +126,19 @@ impl Handler {
             Some(copy) if !copy.is_detached() => {
                 return Err(Failure::Refused("the copy is replicated".into()));
             }
-            Some(_) if removes => drop(self.sites()?.remove_copy(BUCKET, false).await.map_err(refused)?),
+            Some(_) if removes && self.remove_copy().await? => {}
             Some(_) => drop(self.store.give_up_lost_versions().await.map_err(failure_of)?),
         }
         Ok(Reply::Done)
+    }
+
+    /// Returns false if the copy stays because a client has placed a legal hold on one of its versions.
+    async fn remove_copy(&self) -> Result<bool, Failure> {
+        match self.sites()?.remove_copy(BUCKET, false).await {
+            Ok(_) => Ok(true),
+            Err(SitesError::CopyIsLocked { .. }) => Ok(false),
+            Err(error) => Err(refused(error)),
+        }
     }
 
     pub(super) async fn drop_changes(&self) -> Result<Reply, Failure> {
