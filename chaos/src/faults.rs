@@ -13,7 +13,7 @@ mod replication;
 mod rot;
 
 use futures_util::future::LocalBoxFuture;
-pub(crate) use injection::{FaultRecord, Injection, POWER_CUT, REQUESTS_FAIL};
+pub(crate) use injection::{DRIVE_HANGS, FaultRecord, Injection, POWER_CUT, REQUESTS_FAIL};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 pub const FAULT_GROUPS: [(&str, &[Fault]); 10] = [

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
 
-use super::{Fault, Injection, Need, POWER_CUT, Radius};
+use super::{DRIVE_HANGS, Fault, Injection, Need, POWER_CUT, Radius};
 use crate::deployment::Machine;
 use crate::program::quoted;
 use crate::testbed::{PATIENCE, insert_disk, insist, volume};
@@ -173,7 +173,8 @@ async fn full(fault: &Injection<'_>) -> anyhow::Result<()> {
     let [machine] = fault.choose()?;
     let index = fault.shuffled((0..machine.drives.len()).collect()).pop().unwrap_or(0);
     let drive = fault.hit_drive(machine, index)?;
-    fault.logs.expect(&["drive became full, or has room again"]);
+    // Nodes before release 0.3.0 log the second message.
+    fault.logs.expect(&["drive is full", "drive became full, or has room again"]);
     fault.install(machine, &format!("DRIVE={}\n{FILL}", quoted(drive)), "true").await?;
     verify_state(fault, machine, drive, "full").await;
     fault.hold().await;
@@ -201,6 +202,7 @@ async fn read_only(fault: &Injection<'_>) -> anyhow::Result<()> {
 async fn slow(fault: &Injection<'_>) -> anyhow::Result<()> {
     let [machine] = fault.choose()?;
     fault.hit_drive(machine, FILTERED)?;
+    fault.logs.expect(DRIVE_HANGS);
     let rate = |bits| format!(r#"echo {bits} >"$DIR/rate.new"; mv "$DIR/rate.new" "$DIR/rate""#);
     fault.install(machine, &rate("2M"), &rate("100G")).await?;
     let write = r#"before=$(date +%s%3N); dd if=/dev/urandom of="$DIR/disk1/probe" bs=1M count=1 conv=fsync

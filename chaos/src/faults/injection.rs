@@ -30,6 +30,8 @@ pub(crate) const REQUESTS_FAIL: &[&str] = &[
     "a shard was lost; it will be rebuilt",
 ];
 pub(crate) const POWER_CUT: &[&str] = &["state store was not closed in order"];
+/// A node logs this if a disk, or the node itself, is so slow that no operation finishes for some seconds.
+pub(crate) const DRIVE_HANGS: &[&str] = &["drive hangs"];
 
 /// Times are seconds since the start of the drill.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -2,7 +2,7 @@
 
 use futures_util::future::try_join_all;
 
-use super::{Fault, Injection, Need, Radius};
+use super::{DRIVE_HANGS, Fault, Injection, Need, Radius};
 use crate::deployment::Machine;
 use crate::program::quoted;
 
@@ -196,6 +196,7 @@ async fn squeeze(fault: &Injection<'_>, limit: &str, hits: &str) -> anyhow::Resu
         fault.doubt("This machine has no cgroups that the drill could use.");
         return Ok(());
     };
+    fault.logs.expect(DRIVE_HANGS);
     fault.install(machine, limit, &format!("usual_limits; {START}")).await?;
     fault
         .verify_on(

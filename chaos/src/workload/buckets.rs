@@ -147,9 +147,17 @@ impl Workload<'_> {
                         sites[home].shared_buckets(&name).await?.iter().find(|shared| shared.bucket == name)
                 {
                     home = sites.iter().position(|site| site.name == shared.home).unwrap_or(home);
+                    // When the replication ends, another site keeps its copy unless that is empty.
+                    empty(self.client(home, bucket, Phase::Fill)).await;
+                    for (number, site) in sites.iter().enumerate() {
+                        let left = versions(self.client(number, bucket, Phase::Fill)).await?.len();
+                        ensure!(left == 0, "{} still has {left} versions", site.name);
+                    }
                     sites[home].command(&format!("bucket replicate {name}")).await?;
                 }
-                Ok(empty_and_remove(self.client(home, bucket, Phase::Fill)).await?)
+                let client = self.client(home, bucket, Phase::Fill);
+                empty(client).await;
+                Ok(manage(client, client.call(Method::DELETE, ""), "NoSuchBucket").await?)
             };
             wait_until(&format!("the bucket {name} is removed"), PATIENCE, remove).await?;
         }
@@ -164,7 +172,7 @@ impl Workload<'_> {
 }
 
 /// It takes several passes: a hold must be lifted first, and of two conflicting versions one gets another id when the other goes.
-async fn empty_and_remove(client: Client<'_>) -> Result<(), Failure> {
+async fn empty(client: Client<'_>) {
     let delete = async |entry: &Entry| {
         if let Err(Failure::Error { status: 403, .. }) =
             manage(client, client.call_version(Method::DELETE, entry), "").await
@@ -174,16 +182,23 @@ async fn empty_and_remove(client: Client<'_>) -> Result<(), Failure> {
     };
     let mut before = usize::MAX;
     loop {
-        let mut listed = client.begin(Verb::ListVersions, "");
         // Whatever fails here or in a deletion makes the removal of the bucket fail, too.
-        client.list_pages(&mut listed, 1000).await.ok();
-        if !(1..before).contains(&listed.listing.len()) {
+        let listing = versions(client).await.unwrap_or_default();
+        if !(1..before).contains(&listing.len()) {
             break;
         }
-        before = listed.listing.len();
-        iter(&listed.listing).for_each_concurrent(AT_ONCE, &delete).await;
+        before = listing.len();
+        iter(&listing).for_each_concurrent(AT_ONCE, &delete).await;
     }
-    manage(client, client.call(Method::DELETE, ""), "NoSuchBucket").await
+}
+
+/// A site that does not have the bucket has no versions of it.
+async fn versions(client: Client<'_>) -> Result<Vec<Entry>, Failure> {
+    let mut listed = client.begin(Verb::ListVersions, "");
+    match client.list_pages(&mut listed, 1000).await {
+        Err(Failure::Error { code, .. }) if code == "NoSuchBucket" => Ok(Vec::new()),
+        result => result.map(|()| listed.listing),
+    }
 }
 
 /// Sends a call that is no part of the history. The error `harmless` counts as success.
