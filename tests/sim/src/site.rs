@@ -41,7 +41,8 @@ pub(crate) fn simulate(seed: u64, trace: &Trace, coverage: &Coverage) -> Outcome
     }
     let added = machines.iter().map(|machine| machine.added.clone()).collect();
     let console = Console { shared: shared.clone(), history: history.clone(), patience: SETTLE };
-    let workload = Workload { seed, shape, console, added };
+    let clocks_drift = matches!(plan.weather, Some(Fault::Drift { .. }));
+    let workload = Workload { seed, shape, console, added, clocks_drift };
     sim.client("clients", async move { workload.run().await.map_err(Into::into) });
     let choices = Choices::new(seed, "damage");
     let mut world = World { sim, machines, shared, history: history.clone(), choices, snapshot: None };

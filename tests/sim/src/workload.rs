@@ -38,6 +38,7 @@ pub(crate) struct Workload {
     pub(crate) console: Console,
     /// The drives that were added to each machine. Its node serves them from its next start on.
     pub(crate) added: Vec<Arc<Mutex<Vec<PathBuf>>>>,
+    pub(crate) clocks_drift: bool,
 }
 
 impl Workload {
@@ -64,7 +65,9 @@ impl Workload {
         recovered?;
         self.clear_archive(archivist).await?;
         self.agree().await?;
-        self.console.shared.leave(self.console.settle(0).await?);
+        // While the site cannot tell which clock is right, it dates garbage by the later one, and collects it later.
+        let patience = if self.clocks_drift { 4 * SETTLE } else { SETTLE };
+        self.console.shared.leave(Console { patience, ..self.console.clone() }.settle(0).await?);
         Ok(())
     }
 
