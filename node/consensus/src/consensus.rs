@@ -336,6 +336,11 @@ impl Consensus {
         self.shared.parts.rollback.is_rolled_back()
     }
 
+    #[cfg(test)]
+    pub(crate) fn rollback(&self) -> &crate::rollback::Rollback {
+        &self.shared.parts.rollback
+    }
+
     /// How often this node was found to be rolled back since it started.
     pub fn rollbacks(&self) -> u64 {
         self.shared.parts.rollback.count()

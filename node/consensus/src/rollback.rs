@@ -97,6 +97,12 @@ impl Rollback {
         self.known().rollbacks
     }
 
+    /// The highest committed entry that `node` has reported to this node.
+    #[cfg(test)]
+    pub(crate) fn reported_by(&self, node: NodeId) -> Option<u64> {
+        self.known().highest.get(&node)?.committed
+    }
+
     /// Waits until `caller` and the voters have had the chance to tell this node that it was rolled back.
     pub(crate) async fn wait_until_asked(&self, caller: NodeId) {
         if self.asked.borrow().contains(&caller) {

@@ -367,7 +367,7 @@ impl Follower {
         self.allowed.remove(&bucket);
         let from = self.site;
         let name = self.sites.read(move |view| metadata::bucket_name(view, bucket)).await?;
-        tracing::warn!(site = %from, %bucket, name, emptied, "another site deletes a great deal: its changes wait for an operator");
+        tracing::warn!(site = %from, %bucket, name, emptied, "replication is paused after a mass deletion at another site; see `mucuractl bucket release`");
         self.sites.propose(HoldChanges { bucket, from }).await?;
         Ok(false)
     }

@@ -32,8 +32,10 @@ const MARK_FILE: &str = "rolled-back";
 /// Returns the forgotten vote, if the node was rolled back and stopped before it had caught up.
 pub(crate) fn read_mark(disk: &dyn Disk, dir: &Path) -> io::Result<Option<Ballot>> {
     match read_file(disk, &dir.join(MARK_FILE), 64) {
-        // A damaged mark still shows the rollback.
-        Ok(bytes) => Ok(Some(encoding::decode("rollback mark", &bytes).unwrap_or_default())),
+        Ok(bytes) => Ok(Some(encoding::decode("rollback mark", &bytes).unwrap_or_else(|error| {
+            tracing::warn!(%error, "the rollback mark is corrupt; this node does not vote until it has caught up");
+            Ballot::default()
+        }))),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(error),
     }

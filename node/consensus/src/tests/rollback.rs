@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use mucura_runtime::{DiskImage, SimDisk};
+use mucura_types::NodeId;
 use tokio::time::sleep;
 
 use super::cluster::{Cluster, Machine, until};
 use crate::message::Method;
 
-/// Simulated time in which the nodes exchange their positions, and several elections could take place.
+/// Simulated time in which a wrong election or a second report of the rollback would have happened.
 const SETTLE: Duration = Duration::from_secs(20);
 
 fn disk(cluster: &Cluster, node: u64) -> &SimDisk {
@@ -21,10 +22,17 @@ async fn backed_up(nodes: u64) -> (Cluster, Vec<DiskImage>) {
     cluster.begin().await;
     cluster.agree().await;
     let images = (1..=nodes).map(|node| disk(&cluster, node).image()).collect();
+    let mut last = None;
     for number in 0..10 {
-        cluster.put(1, &format!("bucket-{number}")).await.1.unwrap();
+        let (index, outcome) = cluster.put(1, &format!("bucket-{number}")).await;
+        outcome.unwrap();
+        last = Some(index.0);
     }
-    sleep(SETTLE).await;
+    for (number, node) in cluster.running() {
+        for other in (1..=nodes).filter(|other| *other != number) {
+            until(|| (node.rollback().reported_by(NodeId(other)) >= last).then_some(())).await;
+        }
+    }
     (cluster, images)
 }
 
@@ -90,7 +98,7 @@ async fn the_one_intact_node_leads_if_the_majority_was_rolled_back() {
         for node in (1..=3).filter(|node| *node != intact) {
             cluster.start(node).await;
         }
-        sleep(SETTLE).await;
+        until(|| cluster.running().all(|(n, node)| n == intact || node.rollbacks() == 1).then_some(())).await;
         assert_recovered(&cluster).await;
     }
 }
