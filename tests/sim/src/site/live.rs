@@ -24,6 +24,8 @@ impl World<'_> {
         for planned in &plan.faults {
             self.pass(planned.after)?;
             if let Fault::RolledBack { node, .. } = planned.fault {
+                // A snapshot from before the replacement of a drive would lose that drive a second time.
+                self.await_whole(&mut weather)?;
                 self.snapshot = Some(self.machines[node].disk.image());
                 self.pass(SNAPSHOT_AGE)?;
             }
