@@ -94,6 +94,30 @@ suite_fuzz() {
     done
 }
 
+# MUCURA_ARM_RUST may name the bin directory of another toolchain that has this target. It may be slightly older.
+suite_arm() {
+    local target=aarch64-unknown-linux-gnu linker=aarch64-linux-gnu-gcc
+    local -x PATH=${MUCURA_ARM_RUST:+$MUCURA_ARM_RUST:}$PATH CARGO_PROFILE_DEV_DEBUG=false CARGO_INCREMENTAL=0
+    local -x CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER=$linker
+    local emulator=(qemu-aarch64 -L /usr/aarch64-linux-gnu)
+    local -x CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_RUNNER=${emulator[*]}
+    local options=(--locked --ignore-rust-version --target "$target" --target-dir "$TARGET/arm") program
+    if [[ ! -d $(rustc --print target-libdir --target "$target") ]]; then
+        skip "arm: Rust lacks the target (rustup target add $target)"
+        return
+    fi
+    if ! command -v "$linker" >/dev/null || ! command -v qemu-aarch64 >/dev/null; then
+        skip "arm: $linker or qemu-aarch64 is missing (tests/run arm --install)"
+        return
+    fi
+    cargo build "${options[@]}" || return 1
+    for program in "$TARGET/arm/$target"/debug/{mucura,mucuractl,mucura-chaos}; do
+        check "${emulator[@]}" "$program" --version
+        check deploy/package/check-glibc "$program"
+    done
+    count cargo test "${options[@]}" --package mucura-chunks --lib --test simd --test drive -- codec:: golden vector
+}
+
 suite_extended() {
     prepare_full_tier && pytest_side_by_side --ignore compat -m "full and not alone and not drill" "$@"
 }

@@ -10,10 +10,13 @@ PYTHON=$(realpath -m "$VENV")/bin/python
 DEFAULT_TIER_PROGRAMS=(git:git rclone:rclone)
 FULL_TIER_PROGRAMS=(
     # Clients.
-    fusermount3:fuse3 s3fs:s3fs restic:restic davix-get:davix node:nodejs npm:npm
+    fusermount3:fuse3 s3fs:s3fs restic:restic davix-get:davix curl:curl jq:jq node:nodejs npm:npm
     # What operators run beside a site, or run it with.
     prometheus:prometheus nginx:nginx haproxy:haproxy systemd-analyze:systemd dh:debhelper iptables:iptables
     podman:podman runc:runc /usr/lib/podman/netavark:netavark /usr/lib/podman/aardvark-dns:aardvark-dns
+    # Packages, and the build for ARM64.
+    rpmbuild:rpm man:man-db zsh:zsh qemu-aarch64:qemu-user aarch64-linux-gnu-gcc:gcc-aarch64-linux-gnu
+    /usr/aarch64-linux-gnu/lib/libc.so:libc6-dev-arm64-cross
     # The disks, networks and clocks of a testbed.
     mkfs.ext4:e2fsprogs xfs_io:xfsprogs ip:iproute2 nft:nftables nbdkit:nbdkit nbdfuse:libnbd-bin
     faketime:faketime ssh:openssh-client /usr/sbin/sshd:openssh-server

@@ -1,6 +1,6 @@
-//! The linked erasure code uses AVX2. Without it, coding is ten times slower,
+//! The linked erasure code uses AVX2 or NEON. Without them, coding is ten times slower,
 //! and no other test would notice.
-#![cfg(target_arch = "x86_64")]
+#![cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use mucura_chunks::{ErasureCode, cpu_supported};
@@ -8,7 +8,7 @@ use mucura_runtime::{RealDisk, read_file};
 use mucura_types::Profile;
 
 #[test]
-fn the_linked_erasure_code_shuffles_32_bytes_at_once() {
+fn the_linked_erasure_code_uses_vector_shuffles() {
     // A use of the code, so that the linker does not drop it.
     let mut stripe = vec![1; 3 * 64];
     ErasureCode::new(Profile::new(2, 1)).unwrap().encode_stripe(&mut stripe).unwrap();
@@ -16,14 +16,23 @@ fn the_linked_erasure_code_shuffles_32_bytes_at_once() {
     let binary = read_file(&RealDisk, "/proc/self/exe".as_ref(), 1 << 30).unwrap();
     for symbol in ["reedsolomon_gal_mul", "reedsolomon_gal_mul_xor"] {
         let code = code_of(&binary, symbol).expect("a symbol of the erasure code's C part");
-        assert!(code.windows(5).any(is_wide_shuffle), "no vpshufb on ymm registers in {symbol}");
+        assert!(has_vector_shuffle(code), "{symbol} has no vector shuffle");
     }
     assert!(cpu_supported(), "this machine cannot run what was compiled");
 }
 
 /// `vpshufb ymm, ymm, ymm`: VEX.256.66.0F38 00.
-fn is_wide_shuffle(bytes: &[u8]) -> bool {
-    bytes[0] == 0xc4 && bytes[1] & 0x1f == 0x02 && bytes[2] & 0x07 == 0x05 && bytes[3] == 0x00
+#[cfg(target_arch = "x86_64")]
+fn has_vector_shuffle(code: &[u8]) -> bool {
+    code.windows(5).any(|bytes| {
+        bytes[0] == 0xc4 && bytes[1] & 0x1f == 0x02 && bytes[2] & 0x07 == 0x05 && bytes[3] == 0x00
+    })
+}
+
+/// NEON's `tbl`, with any registers and any length of table.
+#[cfg(target_arch = "aarch64")]
+fn has_vector_shuffle(code: &[u8]) -> bool {
+    code.as_chunks().0.iter().any(|bytes| u32::from_le_bytes(*bytes) & 0xbfe0_9c00 == 0x0e00_0000)
 }
 
 /// The machine code of a symbol in an ELF file of 64 bits, little-endian.
