@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
+use mucura_manual::ManualCommand;
 
 use crate::commands::{Usage, check, compare, hardware, hold, line, list, load, schedule, up};
 use crate::{Conclusion, Refusal};
@@ -17,7 +18,7 @@ const EXAMPLES: &str = "Examples:
 #[derive(Debug, Parser)]
 #[command(
     name = "mucura-chaos",
-    about = "Holds drills: breaks sites of Mucura on purpose, and checks what clients are answered",
+    about = "Runs failure drills: injects faults into a Mucura site and checks the responses that clients get",
     after_help = EXAMPLES
 )]
 struct Arguments {
@@ -27,46 +28,49 @@ struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Explains each drill: its precondition, blast radius and time to recover
+    /// Lists the drills, with their preconditions, blast radius and recovery time
     List(list::ListArguments),
-    /// Holds a drill, on a testbed on this machine or on real sites, and leaves a report
+    /// Runs a drill on a testbed on this machine or on real sites, and writes a report
     #[command(after_help = hold::RUN_EXAMPLES)]
     Run(hold::RunArguments),
-    /// Shows a run beside the last one of the same drill
+    /// Compares a run with the previous run of the same drill
     #[command(after_help = compare::EXAMPLES)]
     Compare(compare::CompareArguments),
-    /// Prints the systemd units that hold a drill every month
+    /// Prints systemd units that run a drill every month
     #[command(after_help = schedule::EXAMPLES)]
     Schedule(schedule::ScheduleArguments),
     /// Repeats the faults of an earlier run on a testbed
     #[command(after_help = hold::REPLAY_EXAMPLES)]
     Replay(hold::ReplayArguments),
-    /// Finds the fewest faults of a run that still break the same promise
+    /// Finds the shortest list of a run's faults that still violates the same guarantee
     #[command(after_help = hold::REPLAY_EXAMPLES)]
     Shrink(hold::ReplayArguments),
     #[command(hide = true)]
     InSandbox { folder: PathBuf },
-    /// Runs the clients and checkers of a drill against a site, while you work on it by hand
+    /// Runs the clients and checks of a drill against a site while you operate the site by hand
     #[command(after_help = load::EXAMPLES)]
     Load(load::LoadArguments),
-    /// Carries UDP packets between two addresses as a long line would, until it is stopped
-    #[command(after_help = line::EXAMPLES)]
+    /// Relays UDP packets between two addresses with the delay and loss of a WAN link, until it is stopped
+    #[command(visible_alias = "wan", after_help = line::EXAMPLES)]
     Line(line::LineArguments),
-    /// Runs linked sites of real processes with long lines between them, until it is stopped
+    /// Runs linked sites on this machine with emulated WAN links between them, until it is stopped
     #[command(after_help = up::EXAMPLES)]
     Up(up::UpArguments),
-    /// Tells whether what clients were answered can be, given what they did
+    /// Checks whether a recorded history of client operations is linearizable
     #[command(after_help = check::EXAMPLES)]
     Check(check::CheckArguments),
-    /// Makes file systems whose power can be cut. Needs root
+    /// Creates file systems on which a power cut can be simulated. Needs root
     #[command(subcommand, after_help = hardware::VOLUME_EXAMPLES)]
     Volume(hardware::VolumeCommand),
-    /// Makes machines with addresses and disks of their own, until it is stopped or its input ends. Needs root
+    /// Creates simulated machines with their own addresses and disks, until it is stopped or its input ends.
+    /// Needs root
     #[command(after_help = hardware::MACHINES_EXAMPLES)]
     Machines(hardware::MachinesArguments),
-    /// Runs a line of a shell on one of these machines
+    /// Runs a shell command on one of the simulated machines
     #[command(after_help = hardware::MACHINES_EXAMPLES)]
     On(hardware::OnArguments),
+    #[command(flatten)]
+    Manual(ManualCommand),
 }
 
 /// Runs the program. `version` is what `--version` prints after its name.
@@ -113,6 +117,7 @@ async fn run(command: Command) -> anyhow::Result<ExitCode> {
         Command::Volume(command) => hardware::volume(command).await,
         Command::Machines(arguments) => hardware::machines(arguments).await,
         Command::On(arguments) => hardware::on(&arguments),
+        Command::Manual(command) => Ok(command.run(Arguments::command())?),
     };
     done.map(|()| ExitCode::SUCCESS)
 }

@@ -95,7 +95,7 @@ impl std::fmt::Display for Radius {
         f.pad(match self {
             Self::Drive => "one drive",
             Self::Node => "one node",
-            Self::Line => "the line",
+            Self::Line => "the WAN link",
             Self::Minority => "up to two nodes",
             Self::Site => "a whole site",
         })

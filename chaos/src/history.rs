@@ -45,7 +45,7 @@ pub fn read_history(path: &Path) -> anyhow::Result<BTreeMap<String, Vec<Operatio
     let mut operations = BTreeMap::new();
     for (number, line) in (1..).zip(BufReader::new(file).lines()) {
         let operation: Operation = serde_json::from_str(&line?)
-            .with_context(|| format!("line {number} of {} is no operation", path.display()))?;
+            .with_context(|| format!("line {number} of {} is not an operation", path.display()))?;
         operations.insert(operation.id, operation);
     }
     let mut keys: BTreeMap<String, Vec<Operation>> = BTreeMap::new();

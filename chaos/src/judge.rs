@@ -159,7 +159,7 @@ impl Moment {
         let [etag, target] = [&request.etag, &request.target].map(|etag| etag.as_deref().map(short));
         let detail = match request.verb {
             Verb::PutIf => format!(
-                " of {}, in place of {}",
+                " of {}, instead of {}",
                 etag.unwrap_or_default(),
                 target.as_deref().unwrap_or("nothing")
             ),
@@ -168,10 +168,10 @@ impl Moment {
         };
         let seen: Vec<String> = request.seen(key).into_iter().map(short).collect();
         let answer = match (&request.error, request.outcome) {
-            (Some(error), Outcome::Unknown) => format!("{error} (it may have been done)"),
+            (Some(error), Outcome::Unknown) => format!("{error} (the outcome is unknown)"),
             (Some(error), _) => error.clone(),
             (None, _) if !request.verb.reads() => "acknowledged".to_owned(),
-            (None, _) if seen.is_empty() => "not there".to_owned(),
+            (None, _) if seen.is_empty() => "not found".to_owned(),
             (None, _) => seen.join(", "),
         };
         let Request { id, began_s, ended_s, .. } = *request;

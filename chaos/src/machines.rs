@@ -57,7 +57,7 @@ impl Machines {
         let dir = std::path::absolute(dir)?;
         let link = dir.join(NETWORK);
         if is_theirs(&link) {
-            bail!("machines run in {} already", dir.display());
+            bail!("simulated machines are already running in {}", dir.display());
         }
         create(&dir.join(PROGRAMS))?;
         for machine in 1..=count {
@@ -65,7 +65,7 @@ impl Machines {
             create(&disks(&dir, machine).join("mnt"))?;
         }
         std::fs::set_permissions(&dir, Permissions::from_mode(0o755))
-            .with_context(|| format!("open {} to everybody", dir.display()))?;
+            .with_context(|| format!("make {} accessible to all users", dir.display()))?;
         let mut command = tokio::process::Command::new("unshare");
         command.args(["--net", "sh", "-ec", KEEP, "sh"]);
         command.args((1..=count).map(|machine| address(machine).to_string()));
@@ -73,7 +73,7 @@ impl Machines {
         let mut keeper = command.spawn().context("start unshare")?;
         let out = keeper.stdout.take().context("unshare has no output")?;
         let line = timeout(START_TIME_MAX, BufReader::new(out).lines().next_line()).await;
-        line.context("make a network namespace")??.context("unshare makes no network namespace")?;
+        line.context("create a network namespace")??.context("unshare did not create a network namespace")?;
 
         let namespace = PathBuf::from(format!("/proc/{}/ns/net", keeper.id().context("unshare has ended")?));
         let network = identity(&namespace).context("the network namespace is gone")?;
@@ -117,7 +117,7 @@ impl Machines {
         let dir = std::path::absolute(dir)?;
         let network = dir.join(NETWORK);
         if !is_theirs(&network) {
-            bail!("no machines run in {}", dir.display());
+            bail!("no simulated machines are running in {}", dir.display());
         }
         let disks = disks(&dir, machine);
         if !disks.is_dir() {

@@ -192,7 +192,7 @@ impl DrillPlan {
         );
         ensure!(
             (1..=200).contains(rate) && (1..=3600).contains(hold_s),
-            "the rate must be from 1 to 200, and a fault lasts 1 to 3600 s"
+            "the rate must be from 1 to 200, and a fault must last 1 to 3600 s"
         );
         ensure!(!self.steps.is_empty(), "the drill has no fault");
         ensure!(

@@ -24,7 +24,7 @@ pub(crate) async fn output(command: &mut Command, input: &str) -> anyhow::Result
         }
         child.wait_with_output().await
     };
-    let done = timeout(TIME_MAX, running).await.with_context(|| format!("{line}: takes too long"))??;
+    let done = timeout(TIME_MAX, running).await.with_context(|| format!("{line}: timed out"))??;
     ensure!(
         done.status.success(),
         "{line}: {}: {}",

@@ -192,14 +192,17 @@ impl Report {
             if fault.evidence.is_empty() || !fault.doubts.is_empty() {
                 self.findings.doubt(
                     Promise::Coverage,
-                    format!("The fault {name} was not seen to be in force. {}", fault.doubts.join(" ")),
+                    format!(
+                        "The drill could not confirm that the fault {name} took effect. {}",
+                        fault.doubts.join(" ")
+                    ),
                 );
             }
             self.findings.checked(Promise::Rot, *mended_shards);
             if mended_shards < damaged_shards && has_overdue {
                 self.findings.violated(
                     Promise::Rot,
-                    format!("{name}: {mended_shards} of {damaged_shards} damaged shards were mended."),
+                    format!("{name}: {mended_shards} of {damaged_shards} corrupt shards were repaired."),
                 );
             }
         }
@@ -210,7 +213,7 @@ impl Report {
         let promised = history.iter().filter(|request| request.is_promised());
         let count = promised.clone().count();
         if count == 0 {
-            return self.findings.doubt(Promise::Coverage, "No client has worked.".to_owned());
+            return self.findings.doubt(Promise::Coverage, "No client has sent a request.".to_owned());
         }
         self.findings.checked(Promise::Availability, count);
         let recovery_s =

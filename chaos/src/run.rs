@@ -51,7 +51,7 @@ pub async fn hold_drill(
     let held = async {
         let deployment = match real {
             Some(deployment) => deployment,
-            None => Testbed::make(plan).await.context("make the testbed")?,
+            None => Testbed::make(plan).await.context("create the testbed")?,
         };
         let (workload, logs) = (Workload::new(&deployment, Clock::start())?, Logs::new(folder.join("logs")));
         let run = Run {
@@ -132,7 +132,7 @@ impl Run<'_> {
             self.logs.collect(self.deployment).await?;
         }
         self.workload.pause().await;
-        self.say("Reading everything that the sites hold.");
+        self.say("Reading all objects of the sites.");
         if !self.holds(Promise::Recovery, self.settle(0).await.map(|()| 0))? {
             return Ok(());
         }
@@ -300,7 +300,7 @@ impl Run<'_> {
                 .undo()
                 .await
                 .map(drop)
-                .context("undo a fault, which its dead-man timer will go on trying"),
+                .context("undo a fault; its dead-man timer will keep trying"),
         );
         self.file_fault();
         self.workload.pause().await;
@@ -314,9 +314,10 @@ impl Run<'_> {
             report.findings.checked(Promise::Logs, self.logs.lines());
             for line in self.logs.take_unexpected() {
                 match report.is_real {
-                    true => report
-                        .findings
-                        .doubt(Promise::Logs, format!("Users may have caused this, or the drill: {line}")),
+                    true => report.findings.doubt(
+                        Promise::Logs,
+                        format!("Either users or the drill may have caused this: {line}"),
+                    ),
                     false => report.findings.violated(Promise::Logs, line),
                 }
             }
@@ -346,7 +347,7 @@ impl Run<'_> {
             }
             checked
         };
-        Ok(wait_until("the sites are healthy and in step", self.patience().max(PATIENCE), is_settled).await?)
+        Ok(wait_until("the sites are healthy and in sync", self.patience().max(PATIENCE), is_settled).await?)
     }
 
     async fn sample(&self, number: usize, site: &Site) {

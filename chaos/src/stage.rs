@@ -159,7 +159,7 @@ impl Site {
         let line = timeout(PATIENCE, BufReader::new(out).lines().next_line()).await;
         match line {
             Ok(Ok(Some(line))) => {
-                let access = serde_json::from_str(&line).context("read what mucura demo says")?;
+                let access = serde_json::from_str(&line).context("read the output of mucura demo")?;
                 Ok(Self { name: name.to_owned(), access, process })
             }
             _ => bail!("{name} does not start: see {}", log.display()),
@@ -173,11 +173,11 @@ impl Site {
         command.env("MUCURA_ADMIN", self.access.admin.first().context("the site has no node")?);
         command.env("MUCURA_ACCESS_KEY", &self.access.access_key);
         command.env("MUCURA_SECRET_KEY", &self.access.secret_key);
-        let done = timeout(PATIENCE, command.output()).await.context("mucuractl does not end")??;
+        let done = timeout(PATIENCE, command.output()).await.context("mucuractl timed out")??;
         if !done.status.success() {
             bail!("mucuractl {}: {}", arguments.join(" "), String::from_utf8_lossy(&done.stderr));
         }
-        serde_json::from_slice(&done.stdout).context("read what mucuractl says")
+        serde_json::from_slice(&done.stdout).context("read the output of mucuractl")
     }
 
     async fn knows(&self, programs: &Path, other: &Self) -> anyhow::Result<bool> {
@@ -195,7 +195,8 @@ async fn link(programs: &Path, one: &Site, other: &Site) -> anyhow::Result<()> {
             return Ok(());
         }
         let invitation = one.ctl(programs, &["site", "invite"]).await?;
-        let invitation = invitation["invitation"].as_str().context("the site makes no invitation")?;
+        let invitation =
+            invitation["invitation"].as_str().context("the site did not create an invitation")?;
         failure = other.ctl(programs, &["site", "accept", "--yes", invitation]).await.err();
         if failure.is_none() {
             return Ok(());

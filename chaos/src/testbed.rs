@@ -120,7 +120,7 @@ impl Testbed {
             quoted(self.programs.old_server.as_ref().unwrap_or(&self.programs.server))
         );
         output(Command::new("sh").arg("-e"), &connect).await?;
-        let seed = crate::seed::stream(plan.seed, &format!("line to {name}")).random();
+        let seed = crate::seed::stream(plan.seed, &format!("WAN link to {name}")).random();
         let relay =
             Relay::start((line, SITES_PORT).into(), (ip, SITES_PORT).into(), [self.quality; 2], seed)?;
         self.lines.push((usize::from(site - 1), relay));
@@ -184,7 +184,7 @@ impl Testbed {
         let fingerprint = machine.run(r#""$DIR/mucura" fingerprint --dir "$DIR/system/node""#).await?;
         let request = format!("node token --machine {}", fingerprint.trim());
         let token =
-            wait_until("the site gives a token", PATIENCE, async || site.text(&request, "token").await)
+            wait_until("the site creates a token", PATIENCE, async || site.text(&request, "token").await)
                 .await?;
         let join = format!("# join the site\n\"$DIR/mucura\" join --token {token} {}", options(machine));
         wait_until(&format!("{} has joined", machine.name), PATIENCE, async || machine.run(&join).await)
@@ -283,7 +283,7 @@ pub(crate) async fn pause_work(site: &Site, name: &str) -> anyhow::Result<()> {
         let answer: serde_json::Value = site.query("work").await?;
         let works = answer["works"].as_array().into_iter().flatten();
         let paused = works.filter(|work| work["name"] == name && work["state"] == "paused").count();
-        ensure!(paused == site.members().len(), "it is on {paused}");
+        ensure!(paused == site.members().len(), "it is paused on {paused}");
         Ok(())
     };
     Ok(wait_until(&format!("{name} is paused on all nodes"), PATIENCE, is_paused).await?)

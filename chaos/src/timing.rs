@@ -27,7 +27,7 @@ pub(crate) fn wall_time() -> SystemTime {
 
 /// A site did not get into the state that it promises. All other errors of a drill are failures of the drill itself.
 #[derive(Debug, thiserror::Error)]
-#[error("Waited {seconds} s in vain until {condition}: {last}")]
+#[error("timed out after {seconds} s while waiting until {condition}: {last}")]
 pub(crate) struct Overdue {
     seconds: u64,
     condition: String,

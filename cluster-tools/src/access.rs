@@ -52,7 +52,9 @@ impl Access {
             None => profile.admin,
         };
         if admin.is_empty() {
-            bail!("no site is named: give --admin URL, or set MUCURA_ADMIN, or write a profile (see --help)");
+            bail!(
+                "no admin URL is configured: use --admin URL, set MUCURA_ADMIN, or create a profile (see --help)"
+            );
         }
         for url in &admin {
             if !url.starts_with("https://") {

@@ -2,8 +2,10 @@
 
 use std::path::PathBuf;
 
-use clap::{Args, Parser};
-use mucura_admin_api::Client;
+use anyhow::Context as _;
+use clap::{Args, CommandFactory as _, Parser, Subcommand};
+use mucura_admin_api::{Client, openapi_document};
+use mucura_manual::ManualCommand;
 
 use crate::access::Access;
 use crate::clock::now_ms;
@@ -18,10 +20,10 @@ const EXAMPLES: &str = "Examples:
   mucuractl bench put --size 4MiB --concurrency 16 --duration 30
 The help of each command has more examples, such as `mucuractl user --help`.
 
-Exit codes: 0 done, 1 failed, 2 wrong arguments, 3 the answer of a check is no.
+Exit codes: 0 success, 1 failure, 2 wrong arguments, 3 a check has a negative result.
 
-The site is found by --admin, or MUCURA_ADMIN, MUCURA_ACCESS_KEY and MUCURA_SECRET_KEY,
-or ~/.config/mucura/profile.toml:
+The admin URLs and the root key come from --admin, from MUCURA_ADMIN, MUCURA_ACCESS_KEY and
+MUCURA_SECRET_KEY, or from ~/.config/mucura/profile.toml:
   admin = [\"https://10.0.0.1:9400\", \"https://10.0.0.2:9400\"]
   access_key = \"...\"
   secret_key = \"...\"";
@@ -31,40 +33,61 @@ or ~/.config/mucura/profile.toml:
 pub(crate) struct Arguments {
     #[command(flatten)]
     pub(crate) access: AccessArguments,
-    /// Print the answer as JSON, in the form of docs/reference/admin-api.md.
+    /// Print the response of the admin API as JSON.
     #[arg(long, global = true)]
     pub(crate) json: bool,
     #[command(subcommand)]
-    pub(crate) command: Command,
+    command: Action,
+}
+
+/// Only the commands of `Site` need the address and the keys of a site.
+#[derive(Debug, Subcommand)]
+enum Action {
+    #[command(flatten)]
+    Site(Box<Command>),
+    /// Prints the OpenAPI document of the admin API.
+    Openapi,
+    #[command(flatten)]
+    Manual(ManualCommand),
 }
 
 #[derive(Clone, Debug, Default, Args)]
 pub(crate) struct AccessArguments {
-    /// Admin URL of a node, or several separated by commas, which are tried in turn.
+    /// Admin URL of a node, or several URLs separated by commas, which are tried in turn.
     #[arg(long, global = true, value_name = "URL", env = "MUCURA_ADMIN")]
     pub(crate) admin: Option<String>,
-    /// File with admin URLs and keys.
+    /// File with the admin URLs and the root key.
     #[arg(long, global = true, value_name = "FILE", env = "MUCURA_PROFILE")]
     pub(crate) profile: Option<PathBuf>,
 }
 
 /// Carries out a command line.
 pub(crate) async fn run(arguments: Arguments) -> anyhow::Result<Outcome> {
-    if let Command::Metadata(metadata) = &arguments.command
+    let output = Output::new(arguments.json);
+    let command = match arguments.command {
+        Action::Site(command) => *command,
+        Action::Openapi => {
+            let printed = output.print(openapi_document(), |document| format!("{document:#}\n"));
+            return printed.map(|()| Outcome::Done);
+        }
+        Action::Manual(command) => {
+            return command.run(Arguments::command()).context("write the output").map(|()| Outcome::Done);
+        }
+    };
+    if let Command::Metadata(metadata) = &command
         && let Some(restore) = metadata.restore()
     {
-        // This alone needs neither the address of a site nor its keys.
+        // This needs neither the address of a site nor its keys.
         return restore.run().map(|()| Outcome::Done);
     }
     let access = Access::find(&arguments.access)?;
     let client = Client::new(access.admin, access.credentials, now_ms);
-    arguments.command.run(&client, &Output::new(arguments.json)).await
+    command.run(&client, &output).await
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use clap::CommandFactory as _;
 
     #[test]
     fn the_arguments_are_consistent() {

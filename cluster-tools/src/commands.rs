@@ -38,37 +38,37 @@ use crate::output::{Outcome, Output};
 pub(crate) enum Command {
     #[command(flatten)]
     Site(site::SiteCommand),
-    /// Compares the clocks of the nodes, and accepts the time after a jump.
+    /// Compares the clocks of the nodes, and confirms the time after a clock jump.
     #[command(after_help = clock::EXAMPLES)]
     Clock(clock::ClockArguments),
-    /// Shows and changes the settings that hold for all nodes of the site.
+    /// Shows and changes the site-wide settings.
     #[command(after_help = config::EXAMPLES)]
     Config(config::ConfigArguments),
-    /// Has every node examine its disks, clock, limits, and the way to the others.
+    /// Checks the disks, clock, limits and network connections of every node.
     #[command(after_help = doctor::EXAMPLES)]
     Doctor(doctor::DoctorArguments),
-    /// Lists, adds, empties, removes and replaces drives.
+    /// Lists, adds, drains, removes and replaces drives.
     #[command(subcommand, after_help = drives::EXAMPLES)]
     Drive(drives::DriveCommand),
-    /// Lets machines join the site, empties, replaces and removes them, and sets their racks and votes.
+    /// Adds, drains, replaces and removes nodes, and configures racks and voters.
     #[command(subcommand, after_help = nodes::EXAMPLES)]
     Node(nodes::NodeCommand),
-    /// Shows how old the copies of the metadata are, and makes and restores back-ups of it.
+    /// Shows the age of the metadata copies, and creates and restores metadata backups.
     #[command(after_help = metadata::EXAMPLES)]
     Metadata(metadata::MetadataArguments),
-    /// Shows what a change would mean, before it is made.
+    /// Shows the effect of a change without making it.
     #[command(subcommand, after_help = plans::EXAMPLES)]
     Plan(plans::PlanCommand),
-    /// Links this site with others.
+    /// Links this site with other sites, and manages the links.
     #[command(name = "site", subcommand, after_help = sites::EXAMPLES)]
     Sites(sites::SitesCommand),
-    /// Shares buckets with other sites.
+    /// Replicates buckets to other sites, and manages the copies of their buckets.
     #[command(subcommand, after_help = buckets::BUCKET_EXAMPLES)]
     Bucket(buckets::BucketCommand),
-    /// Lists versions that somebody at another site replaced without having seen them
+    /// Lists the versions that lost a conflict with a concurrent write at another site.
     #[command(after_help = buckets::CONFLICTS_EXAMPLES)]
     Conflicts(buckets::ConflictsCommand),
-    /// Brings back objects that were deleted from a bucket which several sites have
+    /// Restores deleted objects of a replicated bucket.
     #[command(after_help = buckets::UNDELETE_EXAMPLES)]
     Undelete(buckets::UndeleteCommand),
     /// Lists, creates and deletes users.
@@ -77,28 +77,28 @@ pub(crate) enum Command {
     /// Lists, creates, disables and deletes access keys of users.
     #[command(subcommand, after_help = keys::EXAMPLES)]
     Key(keys::KeyCommand),
-    /// Explains whether a user may do something.
+    /// Explains why a request would be allowed or denied.
     #[command(subcommand)]
     Policy(policy::PolicyCommand),
-    /// Lists the queues that hold events of buckets, or reads one of them.
+    /// Lists the queues of bucket notifications, or reads the events of one queue.
     #[command(after_help = events::EXAMPLES)]
     Events(events::EventsArguments),
-    /// Lists, adds and removes URLs that events of buckets are sent to.
+    /// Lists, adds and removes the URLs that bucket notifications are sent to.
     #[command(subcommand, after_help = webhooks::EXAMPLES)]
     Webhook(webhooks::WebhookCommand),
-    /// Compares the encryption keys of the nodes, and retires old ones.
+    /// Compares the encryption keys of the nodes, and retires old keys.
     #[command(subcommand, after_help = encryption::EXAMPLES)]
     Encryption(encryption::EncryptionCommand),
-    /// Replaces the keys that all nodes share.
+    /// Replaces the root key, the site key or the CA.
     #[command(subcommand, after_help = rotate::EXAMPLES)]
     Rotate(rotate::RotateCommand),
-    /// Shows the site live: requests, drives, and the work that is under way.
+    /// Shows a live view of the site: requests, drives and running background jobs.
     #[command(after_help = top::EXAMPLES)]
     Top(top::TopArguments),
-    /// Lists the background work of the nodes, such as repair and scrub, and pauses, resumes or starts it.
-    #[command(after_help = work::EXAMPLES)]
+    /// Lists, pauses, resumes and starts background jobs, such as repair and scrub.
+    #[command(visible_alias = "jobs", after_help = work::EXAMPLES)]
     Work(work::WorkArguments),
-    /// Shows how far an upgrade is, and whether to go on.
+    /// Shows the progress of an upgrade, and whether the next node can be restarted.
     #[command(subcommand, after_help = upgrade::EXAMPLES)]
     Upgrade(upgrade::UpgradeCommand),
     /// Measures the throughput and latency of the site through S3.

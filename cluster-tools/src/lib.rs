@@ -19,7 +19,7 @@ mod units;
 use std::process::ExitCode;
 
 use clap::{CommandFactory as _, FromArgMatches as _};
-use mucura_types::text::escape_lines;
+use mucura_types::text::{error_chain, escape_lines};
 
 use crate::output::Outcome;
 
@@ -38,7 +38,7 @@ pub fn main(version: &'static str) -> ExitCode {
         Ok(Outcome::Done) => ExitCode::SUCCESS,
         Ok(Outcome::Negative) => ExitCode::from(NEGATIVE),
         Err(error) => {
-            eprintln!("mucuractl: {}", escape_lines(&format!("{error:#}")));
+            eprintln!("mucuractl: {}", escape_lines(&error_chain(&*error)));
             ExitCode::FAILURE
         }
     }

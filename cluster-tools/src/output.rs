@@ -48,7 +48,7 @@ impl Output {
         match std::io::stdout().write_all(text.as_bytes()) {
             // Whoever reads has seen enough, as `head` does.
             Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(()),
-            written => written.context("write the answer"),
+            written => written.context("write the output"),
         }
     }
 }

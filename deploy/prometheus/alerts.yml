@@ -1,4 +1,4 @@
-# Each alert names the page that says what to do. "page": somebody should look now. "ticket": within days.
+# Each alert names its runbook. The severity "page" needs attention now, and "ticket" within days.
 groups:
   - name: mucura
     rules:
@@ -7,35 +7,35 @@ groups:
         for: 3m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
+          summary: "{{ $labels.instance }} is unreachable"
           runbook: docs/runbooks/dead-machine.md
       - alert: MucuraNodeNotReady
         expr: mucura_node_ready_state == 0
         for: 3m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} runs, and serves no clients"
+          summary: "{{ $labels.instance }} is running but not ready to serve clients"
           runbook: docs/runbooks/node-not-ready.md
       - alert: MucuraNoLeader
         expr: (sum by (site) (mucura_raft_leader_state) or sum by (site) (up{job="mucura"})) == 0
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.site }} has no leader: it takes no writes"
+          summary: "{{ $labels.site }} has no leader and is unavailable"
           runbook: docs/runbooks/no-majority.md
       - alert: MucuraDataAtRisk
         expr: max by (site) (mucura_site_at_risk_stripes) > 0
         for: 1h
         labels: {severity: page}
         annotations:
-          summary: "{{ $value }} stripes of {{ $labels.site }} could not bear every further failure"
+          summary: "{{ $value }} chunks of {{ $labels.site }} are degraded"
           runbook: docs/runbooks/data-at-risk.md
       - alert: MucuraDataUnreadable
         expr: max by (site) (mucura_site_unreadable_stripes) > 0
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "{{ $value }} stripes of {{ $labels.site }} cannot be read"
+          summary: "{{ $value }} chunks of {{ $labels.site }} are unreadable"
           runbook: docs/runbooks/unreadable-data.md
       - alert: MucuraDriveOut
         expr: mucura_drive_online_state == 0
@@ -63,14 +63,14 @@ groups:
         for: 1h
         labels: {severity: ticket}
         annotations:
-          summary: "the drives of {{ $labels.site }} have less than 15 % left"
+          summary: "the drives of {{ $labels.site }} have less than 15 % free space"
           runbook: docs/runbooks/full-drives.md
       - alert: MucuraMetadataDiskFills
         expr: mucura_metadata_disk_free_bytes < 0.1 * mucura_metadata_disk_size_bytes
         for: 10m
         labels: {severity: page}
         annotations:
-          summary: "the metadata disk of {{ $labels.instance }} has less than 10 % left"
+          summary: "the metadata disk of {{ $labels.instance }} has less than 10 % free space"
           runbook: docs/runbooks/full-metadata-disk.md
       - alert: MucuraClockWrong
         expr: abs(mucura_clock_ahead_seconds) > 1 or mucura_clock_disputed_seconds > 0 or mucura_site_clock_jumped_state == 1
@@ -107,20 +107,20 @@ groups:
         for: 1h
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.work }} fails again and again at {{ $labels.instance }}"
+          summary: "the background job {{ $labels.work }} keeps failing on {{ $labels.instance }}"
           runbook: docs/runbooks/failing-work.md
       - alert: MucuraMetadataCopyOld
         expr: mucura_work_completed_age_seconds{work="metadata-copies"} > 600
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} has no new copy of the metadata on its drives"
+          summary: "{{ $labels.instance }} has no up-to-date metadata copy on its drives"
           runbook: docs/runbooks/failing-work.md
       - alert: MucuraEventsLost
         expr: delta(mucura_site_lost_events[1h]) > 0
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.site }} has dropped notifications of buckets"
+          summary: "{{ $labels.site }} has dropped bucket notifications"
           runbook: docs/runbooks/lost-records.md
       - alert: MucuraAuditLinesLost
         expr: increase(mucura_audit_lost_lines[1h]) > 0
@@ -133,11 +133,11 @@ groups:
         for: 15m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.site }} does not reach {{ $labels.exported_site }}"
+          summary: "{{ $labels.site }} cannot reach {{ $labels.exported_site }}"
           runbook: docs/runbooks/site-unreachable.md
       - alert: MucuraDeletionsHeld
         expr: max by (site, exported_site) (mucura_site_held_buckets) > 0
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.exported_site }} deletes so much that {{ $labels.site }} waits for an operator"
+          summary: "replication from {{ $labels.exported_site }} to {{ $labels.site }} is paused after a mass deletion"
           runbook: docs/runbooks/site-unreachable.md

@@ -174,10 +174,10 @@ def test_a_broken_file_changes_nothing(demo: Demo, s3: Any, folder: Path, keep: 
 def test_a_hang_up_signal_has_the_files_read_at_once(demo: Demo, keep: Callable[..., Kept]) -> None:
     pid = demo.pid(0)
     assert pid is not None
-    assert not log_lines(demo, "read anew")
+    assert not log_lines(demo, "reloaded the certificate")
     os.kill(pid, signal.SIGHUP)
     # Only the signal can have done this, as a node never reads unchanged files again by itself.
-    wait_for(lambda: log_lines(demo, "read anew"), TAKEN_S, "the node does as it was told")
+    wait_for(lambda: log_lines(demo, "reloaded the certificate"), TAKEN_S, "the node does as it was told")
     other = papers(demo, 1)[0].read_text()
     give(demo, *papers(demo, 1))
     os.kill(pid, signal.SIGHUP)

@@ -238,7 +238,7 @@ def test_only_operators_allow_webhooks(s3: Any, site: Site, demo: Demo, new_webh
     assert receiver.records()[0]["userIdentity"] == {"principalId": user["id"]}
     with pytest.raises(CtlFailed, match="the URL must begin with"):
         demo.ctl().run("webhook", "add", "strange", "ftp://example.org/")
-    with pytest.raises(CtlFailed, match="there is a webhook of that name"):
+    with pytest.raises(CtlFailed, match="a webhook of that name already exists"):
         demo.ctl().run("webhook", "add", arn.rsplit(":", 1)[1], receiver.url)
     with pytest.raises(CtlFailed, match="no such webhook"):
         demo.ctl().run("webhook", "remove", "never-was")

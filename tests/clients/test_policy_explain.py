@@ -175,10 +175,10 @@ SITUATIONS = [
     (open_to_cid, "cid", get("hers"), (), True, "names the caller"),
     (open_to_cid, "bob", get("hers"), (), False, "no policy, ACL or ownership"),
     (open_but_not_to_bob, "bob", get("hers"), (), False, '"NotBob"'),
-    (open_but_not_to_bob, "anonymous", get("hers"), (), True, "speaks of everyone"),
+    (open_but_not_to_bob, "anonymous", get("hers"), (), True, "applies to everyone"),
     (owner_shut_out, "ann", get("hers"), (), False, "denied by statement 1"),
-    (owner_shut_out, "ann", get_policy(), (), True, "keeps its policy"),
-    (open_to_all, "cid", get("his"), (), False, "not the bucket owner's"),
+    (owner_shut_out, "ann", get_policy(), (), True, "manage its policy"),
+    (open_to_all, "cid", get("his"), (), False, "does not own the object"),
     (public_acl, "anonymous", get("hers"), (), True, "grants READ to all users"),
     (public_acl_ignored, "anonymous", get("hers"), (), False, "IgnorePublicAcls"),
     (public_policy_restricted, "cid", get("hers"), (), False, "RestrictPublicBuckets"),
@@ -186,7 +186,7 @@ SITUATIONS = [
     (owner_enforced, "bob", get("his"), (), False, "BucketOwnerEnforced"),
     (listing_of_home, "cid", list_keys("home/cid/"), ("--prefix", "home/cid/"), True, "names the caller"),
     (listing_of_home, "cid", list_keys(""), (), False, "no policy, ACL or ownership"),
-    (from_here, "cid", get("hers"), HERE, True, "speaks of everyone"),
+    (from_here, "cid", get("hers"), HERE, True, "applies to everyone"),
     (over_tls, "cid", get("hers"), (), False, "denied by statement 2"),
     (only_private_uploads, "cid", put(ACL="private"), PRIVATE, True, "names the caller"),
     (only_private_uploads, "cid", put(), (), False, "no policy, ACL or ownership"),
@@ -255,10 +255,10 @@ def test_questions_without_sense_are_refused(scene: Scene) -> None:
     for user, action, resource, message in [
         ("nobody-of-that-name", "s3:GetObject", f"{scene.bucket}/k", "there is no user"),
         ("anonymous", "s3:GetObject", "no-such-bucket-here/k", "there is no bucket no-such-bucket-here"),
-        ("anonymous", "s3:GetObject", scene.bucket, "name a key"),
-        ("anonymous", "s3:ListBucket", f"{scene.bucket}/k", "name no key"),
-        ("anonymous", "s3:Fly", scene.bucket, "is no action"),
-        ("anonymous", "s3:CreateBucket", scene.bucket, "every user may"),
+        ("anonymous", "s3:GetObject", scene.bucket, "add a key"),
+        ("anonymous", "s3:ListBucket", f"{scene.bucket}/k", "leave out the key"),
+        ("anonymous", "s3:Fly", scene.bucket, "is not an action"),
+        ("anonymous", "s3:CreateBucket", scene.bucket, "allowed for every user"),
     ]:
         with pytest.raises(CtlFailed, match=message):
             scene.ctl.explain(user, action, resource)

@@ -72,7 +72,7 @@ def test_a_deleted_user_is_gone(site: Site, demo: Demo, new_user: Any) -> None:
 
 def test_a_name_is_given_once_and_a_user_with_buckets_stays(site: Site, demo: Demo, new_user: Any) -> None:
     user = new_user()
-    with pytest.raises(CtlFailed, match="there is a user of that name"):
+    with pytest.raises(CtlFailed, match="a user of that name already exists"):
         demo.ctl().create_user(user["name"])
     own = client_of(site, user)
     own.create_bucket(Bucket=f"own-{user['name']}")

@@ -1,4 +1,4 @@
-"""Tests what somebody gains who sees the requests of an operator to the admin API, or stands between."""
+"""Tests what somebody gains who sees the requests of an operator to the admin API, or intercepted."""
 
 import json
 import socket
@@ -94,7 +94,7 @@ def test_who_stands_between_an_operator_and_a_node_learns_nothing(new_demo: Call
         assert listener.heard and b"admin" not in listener.heard, "it hears nothing but TLS"
     certificate = (demo.path(0) / "s3.pem", demo.path(0) / "s3.key")
     with _between(admin, certificate) as listener:
-        with pytest.raises(CtlFailed, match="stands between"):
+        with pytest.raises(CtlFailed, match="intercepted"):
             Ctl(binary("mucuractl"), listener.url, keys).run("node", "token")
         assert b"GetNonce" in listener.heard and b"CreateJoinToken" not in listener.heard
 
@@ -112,7 +112,7 @@ def test_a_machine_with_a_token_gets_neither_keys_nor_a_number_before_it_is_admi
             assert "waits" in join.stdout.readline()
             assert len(demo.status()["nodes"]) == 2
             assert not any(list(newcomer.folder.glob(name)) for name in ("*.key", "node.toml", "tls/*"))
-            with pytest.raises(CtlFailed, match="waits to be let in"):
+            with pytest.raises(CtlFailed, match="is waiting to be admitted"):
                 demo.ctl(0).run("node", "admit", "somebody-else")
             assert demo.ctl(0).json("node", "admit", "newcomer")["fingerprint"] in join.stdout.read()
             assert join.wait(30) == 0

@@ -22,7 +22,7 @@ def test_a_stale_read_is_found_in_a_history_of_other_clients(folder: Path) -> No
         return folder / "history.jsonl"
 
     chaos("check", history("etag2"))
-    assert re.search(r"(?s)run1: the last answer cannot be.*etag2.*etag1", chaos("check", history("etag1"), status=VIOLATED).stdout)
+    assert re.search(r"(?s)run1: no order of these operations explains.*etag2.*etag1", chaos("check", history("etag1"), status=VIOLATED).stdout)
 
 
 @pytest.mark.full

@@ -39,14 +39,14 @@ def test_machines_and_disks_come_and_go(new_demo: Callable[..., Demo], seed: int
         newcomer.start()
         try:
             wait_for(lambda: shards(drives(4)) > 20, MOVED_S, "the new machine gets a share of what there was")
-            assert page.run(demo, "work")["works"]
+            assert page.run(demo, "jobs")["works"]
 
             assert not page.run(demo, "plan drain node2")["objections"]
             page.run(demo, "node drain node2")
             page.run(demo, "node undrain node2")
             assert page.run(demo, "plan remove node2")["least_spare_shards"] == 0
             page.run(demo, "node replace node2 node13", node13="newcomer")
-            wait_for(lambda: ways_made(page.run(demo, "work")["works"]), MOVED_S, "clients get their part of the drives")
+            wait_for(lambda: ways_made(page.run(demo, "jobs")["works"]), MOVED_S, "clients get their part of the drives")
             demo.ctl().json("config", "set", "repair.percent", "100")
             wait_for(lambda: shards(drives(2)) == 0, MOVED_S, "the old machine is empty")
             load.avoid(1)

@@ -70,7 +70,7 @@ def test_every_command_of_the_pages_works_as_they_say(new_demo: Callable[..., De
     # site-unreachable.md: after a partition
     for demo in (lyon, beijing):
         demo.log.announce(LINK_ENDED)
-    assert run(lyon, "site returns") ["returns"] == []
+    assert run(lyon, "site resyncs") ["returns"] == []
     assert run(lyon, "conflicts runs") == {"conflicts": [], "place": None}
     here.delete_object(Bucket=BUCKET, Key="first")
     run(beijing, "bucket release runs")

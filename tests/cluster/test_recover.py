@@ -29,7 +29,7 @@ def test_a_site_is_back_after_its_machines_lost_their_metadata(folder: Path) -> 
         site.client("put", "first")
 
         rehearsal = PAGE.shown("mucura rebuild-metadata --verify").replace("/var/tmp", "/mnt/scratch")
-        assert "can be rebuilt with the kept files" in machines.run(1, rehearsal)
+        assert "with the saved key files" in machines.run(1, rehearsal)
 
         # One machine lost its metadata.
         lose_metadata(site, 3)

@@ -11,10 +11,10 @@ def test_damaged_shards_are_never_served_and_are_rebuilt(drill: Drill) -> None:
 
 
 def test_a_damaged_state_store_is_rebuilt_and_a_damaged_snapshot_is_not_used(drill: Drill) -> None:
-    assert "snapshot is damaged" in logs_of(drill("state-flips", "state-deleted", "snapshot-flips", rate=3))
+    assert "snapshot is corrupt" in logs_of(drill("state-flips", "state-deleted", "snapshot-flips", rate=3))
 
 
 def test_a_node_without_its_whole_log_refuses_to_start_and_says_what_to_do(drill: Drill) -> None:
     logs = logs_of(drill("log-flips", "log-deleted", rate=2))
-    assert all(words in logs for words in ("write-ahead log", "is damaged", "join under a new id"))
+    assert all(words in logs for words in ("write-ahead log", "is corrupt", "as a new node"))
     assert logs.count("must not vote") >= 2

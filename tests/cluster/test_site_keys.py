@@ -219,7 +219,7 @@ def test_a_file_that_cannot_be_used_changes_nothing(demo: Demo, key_file: KeyFil
         bodies |= put(demo, f"meanwhile-{told}", **SITE)
     read_all(demo, bodies)
     key_file.write(first)
-    wait_for(lambda: log_lines(demo, "read anew are in use"), TAKEN_S, "a good file is taken")
+    wait_for(lambda: log_lines(demo, "reloaded the encryption keys"), TAKEN_S, "a good file is taken")
     assert len(log_lines(demo, "WARN", "keys")) == len(spoilt), "each is told once"
     assert not log_lines(demo, "nonsense") and not log_lines(demo, first.text[:20])
 
@@ -255,14 +255,14 @@ def test_nodes_with_different_keys_are_told(
 ) -> None:
     demo.log.announce(BAD_KEYS)
     wait_for_keys(demo, 1, [1])
-    assert "same encryption keys" not in demo.ctl().run("status")
+    assert "different encryption keys" not in demo.ctl().run("status")
     demo.terminate(2)
     alone = KeyFile(folder / "other.keys", second, first)
     demo.environment["MUCURA_ENCRYPTION_KEY_FILE"] = str(alone.path)
     demo.start_node(2)
     for command in (["status"], ["encryption", "status"]):
-        wait_for(lambda command=command: "same encryption keys" in demo.ctl(0).attempt(*command).stdout, 20, "the nodes differ")
-    with pytest.raises(CtlFailed, match="same encryption keys"):
+        wait_for(lambda command=command: "different encryption keys" in demo.ctl(0).attempt(*command).stdout, 20, "the nodes differ")
+    with pytest.raises(CtlFailed, match="different encryption keys"):
         demo.ctl(0).run("encryption", "rewrap")
     boto3_client(demo.site(), 2).put_object(Bucket=BUCKET, Key="k", Body=b"x", **SITE)
     with pytest.raises(ClientError):

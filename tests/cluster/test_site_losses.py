@@ -76,7 +76,9 @@ def test_during_a_cut_the_reports_say_so_and_a_failed_end_changes_nothing(stage)
     bucket = ReplicatedBucket(*stage.demos).replicate()
     ctl = bucket.lyon.ctl()
     with stage.cut():
-        with pytest.raises(ClientError, match="beijing has not handed over its writes"):
+        with pytest.raises(
+            ClientError, match="writes of the site beijing to the bucket have not all arrived"
+        ):
             bucket.home.delete_bucket_replication(Bucket=bucket.name)
         wait_for(
             lambda: "beijing has not been in sync" in ctl.run("status"), ARRIVES_S, "status shows the cut"

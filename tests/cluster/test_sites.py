@@ -204,7 +204,7 @@ def test_a_link_ends_and_can_be_made_again(new_demo: Callable[..., Demo]) -> Non
     arrives("the object is at both sites", lambda: status(here, "kept") == "COMPLETED")
 
     close = ["site", "close", "--yes"]
-    with pytest.raises(AssertionError, match="buckets in common"):
+    with pytest.raises(AssertionError, match="are replicated between the two sites"):
         beijing.ctl().run(*close, "lyon")
     for demo in (lyon, beijing):
         demo.log.announce(LINK_ENDED)

@@ -30,12 +30,12 @@ def test_an_operator_sees_what_is_wrong(new_demo: Callable[..., Demo]) -> None:
 
     wait_for(lambda: may_fail() == {"nodes": 1, "drives": 1, "racks": None, "voters": 1}, 30, "any node may fail")
     assert page.run(demo, "upgrade check")["obstacles"] == []
-    assert page.run(demo, "work")["works"] and page.run(demo, "drive list")["drives"]
+    assert page.run(demo, "jobs")["works"] and page.run(demo, "drive list")["drives"]
     examined = page.run(demo, "doctor")["nodes"]
     assert [node["node"] for node in examined] == [1, 2, 3]
     assert {"clock", "certificate", "UDP buffers", "node 1"} <= {found["subject"] for found in examined[1]["findings"]}
     screen = demo.ctl().run(*page.shown("top").split(), "--once")
-    assert "May fail now: any 1 node" in screen and "node3" in screen, screen
+    assert "Data tolerates the loss of 1 node" in screen and "node3" in screen, screen
 
     demo.kill(2)
     wait_for(lambda: may_fail() == {"nodes": 0, "drives": 0, "racks": None, "voters": 0}, 30, "no other node may fail")

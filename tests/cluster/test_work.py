@@ -71,5 +71,5 @@ def test_operators_see_every_work_and_can_begin_one(new_demo: Callable[..., Demo
         assert f"\n{name} " in table, table
     with pytest.raises(CtlFailed, match="cannot be paused"):
         demo.ctl().run("work", "pause", "session")
-    with pytest.raises(CtlFailed, match="no background work"):
+    with pytest.raises(CtlFailed, match="no background job"):
         demo.ctl().run("work", "pause", "scrubbing")

@@ -20,7 +20,7 @@ from harness.waiting import wait_for
 RECORDED = REPOSITORY / "tests" / "recorded"
 OLDER = ("format version 0", "old program", "over S3")
 NEWER = ("format version 7", "Run the newer program")
-DAMAGED = ("format stamp", "is damaged", "from another node")
+DAMAGED = ("format stamp", "is corrupt", "from another node")
 # Commands that are given a node's directory and a drive.
 NEW_NODE = "--dir={node} --drive={drive} {addresses}"
 WITH_DIRECTORY_AND_DRIVE = (

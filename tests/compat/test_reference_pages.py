@@ -54,7 +54,9 @@ def test_the_page_of_commands_lists_every_command_once() -> None:
     names = surface.of_programs()
     commands = {name.removeprefix("command ") for name in names if name.startswith("command ")}
     groups = {command.rpartition(" ")[0] for command in commands}
-    listed = re.findall(r"^\| `(mucura[^`]*)` \|", (PAGES / "commands.md").read_text(), re.M)
+    listed = re.findall(
+        r"^\| (?:`mucura[^`]*`, )?`(mucura[^`]*)` \|", (PAGES / "commands.md").read_text(), re.M
+    )
     assert sorted(listed) == sorted(commands - groups)
 
 

@@ -13,13 +13,12 @@ from harness.demo import REPOSITORY, Demo, binary
 from harness.waiting import wait_for
 
 RECORDS = REPOSITORY / "tests" / "recorded" / "surface"
-REFERENCE = REPOSITORY / "docs" / "reference" / "admin-api.md"
 
 
 def test_every_released_name_still_exists(new_demo: Callable[..., Demo]) -> None:
     site = new_demo(nodes=3, drives=1, options=["--name", "lyon"])
     other = new_demo(nodes=1, drives=1, options=["--name", "beijing"])
-    present = surface.of_programs() | surface.of_reference(REFERENCE.read_text())
+    present = surface.of_programs() | surface.of_admin_api()
     present -= {name for name in present if name.startswith("route ") and not surface.serves(site, name)}
     present |= surface.populate(site, other)
     released = {name for record in RECORDS.glob("*.txt") for name in record.read_text().splitlines()}

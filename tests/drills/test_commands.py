@@ -43,10 +43,10 @@ def test_systemd_takes_the_units_and_would_hold_the_drill_once_a_month(folder: P
         ("run lose-node --faults flood", "there is no fault flood"),
         ("run lose-node --faults site-cut", "needs two sites"),
         ("run lose-node --nodes 2", "3 to 9 nodes"),
-        ("run power-cut --inventory INVENTORY", "not for real sites"),
+        ("run power-cut --inventory INVENTORY", "cannot be used on real sites"),
         ("run partitions --inventory INVENTORY --confirm lyon", "blast_radius in the inventory allows one node"),
         ("run lose-node --inventory INVENTORY --site paris", "has no site paris"),
-        ("schedule bit-rot --inventory INVENTORY", "not for real sites"),
+        ("schedule bit-rot --inventory INVENTORY", "cannot be used on real sites"),
         ("replay nowhere", "read nowhere"),
         ("compare", "has no report"),
     ],
@@ -69,7 +69,7 @@ def test_a_fault_that_is_not_in_force_makes_the_run_inconclusive(folder: Path) -
     (folder / "nft").chmod(0o755)
     (folder / "ours.toml").write_text('name = "ours"\nfaults = ["isolate"]\nhold_s = 1\nrate = 1')
     report = hold(folder, "run", folder / "ours.toml", status=INCONCLUSIVE, PATH=f"{folder}:{os.environ['PATH']}")
-    assert "isolate was not seen to be in force" in report["findings"]["coverage"]["doubts"][0]
+    assert "could not confirm that the fault isolate took effect" in report["findings"]["coverage"]["doubts"][0]
 
 
 @pytest.mark.drill

@@ -60,12 +60,12 @@ def test_a_violation_is_shown_and_shrunk_and_is_gone_with_its_bug(folder: Path) 
     drill = "run bit-rot --faults=transfer-leader,shard-flips --hold-s=1 --rate=1 --recovery-s=30 --seed=1".split()
     first = hold(folder, *drill, planted, status=VIOLATED, PLANTED_BUG=bug)
     assert "integrity" in broken(first)
-    assert "damaged shards were mended" in str(first["findings"]["rot"])
+    assert "corrupt shards were repaired" in str(first["findings"]["rot"])
     assert "is not what was stored" in (first["folder"] / "report.html").read_text()
 
     shrunk = hold(folder, "shrink", first["folder"], planted, status=VIOLATED, PLANTED_BUG=bug)
     assert [(fault["name"], fault["drives"]) for fault in shrunk["faults"]] == [("shard-flips", first["faults"][1]["drives"])]
 
-    assert "0 of 2 runs broke a promise" in chaos("replay", shrunk["folder"], "--times=2", "--reports", folder).stderr
+    assert "0 of 2 runs violated a guarantee" in chaos("replay", shrunk["folder"], "--times=2", "--reports", folder).stderr
     assert re.search(r"Verdict +passed +passed", chaos("compare", folder).stdout)
     assert re.search(r"Integrity +violated +held", chaos("compare", folder, first["folder"]).stdout)

@@ -132,8 +132,8 @@ def centre(installed: Centre) -> Centre:
 
 
 def test_a_drill_passes_and_leaves_the_site_as_it_was(centre: Centre) -> None:
-    centre.run(Page("drills").shown(drill("lose-leader") + " --check"))
-    centre.run(Page("drills").shown(drill("lose-leader")) + " --hold-s 4")
+    centre.run(Page("drills").shown("mucura-chaos run lose-leader --inventory inventory.toml --check"))
+    centre.run(Page("drills").shown("mucura-chaos run lose-leader --inventory inventory.toml") + " --hold-s 4")
     (run,) = (centre.folder / "drills").iterdir()
     report = read_report(run)
     assert report["is_real"] and report["findings"]["logs"]["checked"]
@@ -151,7 +151,7 @@ def test_the_pre_flight_check_refuses(centre: Centre) -> None:
     centre.write_inventory(("10.0.0.3", "10.0.0.4"))
     assert "Connection refused" in centre.run(drill("lose-node"), INCONCLUSIVE)
     centre.write_inventory(('name = "lyon"', 'name = "beijing"'))
-    assert "leads to the site lyon" in centre.run(drill("lose-node"), INCONCLUSIVE)
+    assert "belongs to the site lyon" in centre.run(drill("lose-node"), INCONCLUSIVE)
     centre.write_inventory()
     centre.on(3, "systemctl stop mucura")
     wait_for(lambda: centre.site.ready() == 2, 60, "the node is shown as down")

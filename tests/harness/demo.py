@@ -157,7 +157,7 @@ class Demo:
         """Shuts one node down in an orderly way."""
         self.log.announce(NODE_DOWN)
         pid = self.pid(node)
-        assert pid is not None, f"node {node} does not run"
+        assert pid is not None, f"node {node} is not running"
         os.kill(pid, signal.SIGTERM)
         wait_for(lambda: not processes.alive(pid), STOP_S, f"node {node} has shut down")
         self._recover_from_loss()

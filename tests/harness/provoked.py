@@ -34,11 +34,11 @@ DRIVES_FULL = Provoked("the drives were filled")
 METADATA_FULL = Provoked("the disk of the metadata was filled")
 REFUSES_TO_START = Provoked(
     "a node was left without something that it does not start without",
-    ("node ends",),
+    ("node stopped with an error",),
 )
 BAD_KEYS = Provoked(
     "the site's encryption keys were spoilt or taken away",
-    ("an object cannot be opened", "a data key cannot be wrapped anew"),
+    ("an object cannot be decrypted", "a data key cannot be rewrapped"),
 )
 CERTIFICATES_EXPIRED = Provoked(
     "the clocks of all nodes are ahead by more than the life of their certificates",

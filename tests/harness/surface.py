@@ -68,18 +68,20 @@ def of_programs() -> set[str]:
     return names | {f"variable {name}" for name in re.findall(r"\bMUCURA_\w+", example)}
 
 
-def of_reference(page: str) -> set[str]:
-    """The routes of the admin API and the fields of its requests and responses, from the reference page that
-    is generated from the declarations of the calls."""
+def openapi_document() -> dict[str, Any]:
+    return dict(json.loads(_output("mucuractl", "openapi")))
+
+
+def of_admin_api() -> set[str]:
+    """The routes of the admin API and the fields of its requests and responses, from the examples in the
+    OpenAPI document."""
     names = set()
-    for section in page.split("\n### ")[1:]:
-        route = re.search(r"^`((?:GET|POST) /admin/v1/(\w+))`$", section, re.M)
-        if route:
-            names.add(f"route {route[1]}")
-            request, _, response = section.partition("\nAnswer")
-            for part, text in (("request", request), ("response", response)):
-                for example in re.findall(r"^```json\n(.*?)^```", text, re.M | re.S):
-                    names.update(_fields(f"admin {route[2]} {part} $", json.loads(example)))
+    for path, methods in openapi_document()["paths"].items():
+        ((method, call),) = methods.items()
+        names.add(f"route {method.upper()} {path}")
+        for part, body in (("request", call.get("requestBody")), ("response", call["responses"]["200"])):
+            if body and (example := body["content"]["application/json"]["example"]):
+                names.update(_fields(f"admin {call['operationId']} {part} $", example))
     return names
 
 
@@ -179,6 +181,7 @@ def _commands(*command: str) -> Iterator[str]:
         yield from (f"flag {name} {flag}" for flag in flags if flag)
     yield from (f"variable {variable}" for variable in re.findall(r"\[env: (\w+)", text))
     listed = text.partition("\nCommands:\n")[2].partition("\n\n")[0]
+    yield from (f"alias {name} {alias}" for alias in re.findall(r"\[alias(?:es)?: ([\w-]+)\]", listed))
     for word in re.findall(r"^  ([\w-]+)", listed, re.M):
         if word != "help":
             yield from _commands(*command, word)

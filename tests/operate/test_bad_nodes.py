@@ -67,7 +67,7 @@ def test_a_node_whose_clock_is_200_days_ahead_is_shown_and_does_no_harm(folder: 
         wrong.launch()
         wait_for(lambda: "Node 3 is not ready: clock" in fleet.ctl().run("status"), 60, "the wrong clock is shown")
         # The leader may not have connected to the new process yet.
-        with pytest.raises(CtlFailed, match="its clock is wrong|it does not answer"):
+        with pytest.raises(CtlFailed, match="its clock is wrong|it is unreachable"):
             fleet.ctl().run("node", "transfer-leader", "--to=3")
         with pytest.raises(ClientError, match="AccessDenied"):
             s3.delete_object(Bucket="locked", Key="evidence", VersionId=version)
@@ -79,14 +79,14 @@ def test_mistakes_of_operators_are_named_and_leave_nothing_behind(folder: Path) 
     with Fleet(folder, 2, 1) as fleet:
         fleet.found(1)
         first, second = fleet.machines
-        with pytest.raises(AssertionError, match="the node runs already"):
+        with pytest.raises(AssertionError, match="the node is already running"):
             first.mucura("serve", "--config", first.folder / "mucura.toml")
         with pytest.raises(CtlFailed, match="Not a directory"):
             fleet.ctl().run("drive", "add", str(first.folder / "mucura.toml" / "disk"))
         stray = second.drives[0] / "shards" / "00" / "1-1-0.0"
         stray.parent.mkdir(parents=True)
         stray.touch()
-        with pytest.raises(AssertionError, match="has lost its id file") as refused:
+        with pytest.raises(AssertionError, match="its ID file is missing") as refused:
             fleet.join(second)
         assert ("Is its own disk mounted?" in str(refused.value)) == (folder.stat().st_dev == Path("/").stat().st_dev)
         assert len(fleet.status()["nodes"]) == 1

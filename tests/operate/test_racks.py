@@ -23,7 +23,7 @@ def test_any_rack_may_fail_once_the_site_knows_them(folder: Path) -> None:
     page = Pages("plan-and-size")
     with Fleet(folder, 6, 1) as fleet:
         fleet.found(6)
-        assert page.run(fleet, "plan profile 4+2")["objections"] == []
+        assert page.run(fleet, "plan erasure-code 4+2")["objections"] == []
         assert fleet.ctl().verdict("plan", "profile", "8+3")["objections"]
         with pytest.raises(CtlFailed, match="too few nodes or drives"):
             fleet.ctl().run("config", "set", "storage.profile", "8+3")

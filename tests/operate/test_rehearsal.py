@@ -44,7 +44,7 @@ def test_a_rehearsal_tells_what_a_rebuild_would_lose(folder: Path) -> None:
             machine.mucura(*verify, "--copy", backup)
         (fleet.kept / "site.key").write_text(key)
         flip_bytes(written, 1, seed=1, end=0.0001)
-        with pytest.raises(AssertionError, match="no copy of the metadata that can be used"):
+        with pytest.raises(AssertionError, match="no usable metadata copy"):
             machine.mucura(*verify, "--copy", backup)
         flip_bytes(written, 1, seed=1, end=0.0001)
         assert not list(scratch.iterdir())

@@ -18,7 +18,7 @@ pub enum Preset {
     /// 250 ms round trip, 200 Mbit/s, 0.1 % lost
     #[default]
     LyonBeijing,
-    /// 300 ms round trip, 50 Mbit/s, 1 % lost and as much again in bursts, 2 % reordered, 1 % duplicated
+    /// 300 ms round trip, 50 Mbit/s, 1 % lost at random and 1 % in bursts, 2 % reordered, 1 % duplicated
     Flaky,
 }
 

@@ -83,7 +83,7 @@ impl std::fmt::Display for RelayError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(
             f,
-            "the relay lost or delayed {} packets because it was too slow: the run says nothing",
+            "the WAN emulator was too slow and lost or delayed {} packets, so the run is inconclusive",
             self.packets
         )
     }

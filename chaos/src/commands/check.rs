@@ -11,14 +11,15 @@ use crate::{Action, Operation, Verdict, check_key, contradiction, read_history};
 pub(crate) const EXAMPLES: &str = "Each line of the file is one operation of a client on one key:
   {\"id\":1,\"client\":\"anna\",\"key\":\"run1\",\"action\":\"put\",\"value\":\"9a0364b9\",\"began\":1000,\"ended\":5000}
   {\"id\":2,\"client\":\"bert\",\"key\":\"run1\",\"action\":\"read\",\"value\":null,\"began\":6000,\"ended\":7000}
-Times are in nanoseconds. A value names the bytes, and no two writes share one; null means that there was no object. A write
-whose outcome is not known has no \"ended\". Here bert should have seen what anna had stored, so this prints both lines.
+Times are in nanoseconds. A value identifies the data and must be unique to its write; null means that the
+object did not exist. A write with an unknown outcome has no \"ended\". In this example, the read should have
+returned the data of the write, so the check prints both lines.
 
-Ends with 0 if all answers are explained, with 1 if one is not, and with 2 if that cannot be decided.";
+Exit codes: 0 linearizable, 1 not linearizable, 2 undecided.";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct CheckArguments {
-    /// What clients did and were answered
+    /// File with the operations of the clients and their results
     history: PathBuf,
     /// Print the result as JSON
     #[arg(long)]
@@ -57,7 +58,7 @@ pub(crate) fn run(arguments: &CheckArguments) -> anyhow::Result<ExitCode> {
         for (key, operations) in &shown {
             writeln!(
                 out,
-                "\n{key}: the last answer cannot be, whatever the order was\n{}",
+                "\n{key}: no order of these operations explains the last response\n{}",
                 table(operations)
             )?;
         }
@@ -72,9 +73,9 @@ pub(crate) fn run(arguments: &CheckArguments) -> anyhow::Result<ExitCode> {
 
 fn summary(violated: usize, undecided: usize) -> String {
     match (violated, undecided) {
-        (0, 0) => "All answers are explained.".to_owned(),
-        (0, _) => format!("{undecided} keys have so many writes under way at once that nothing can be said."),
-        _ => format!("{violated} keys have answers that cannot be."),
+        (0, 0) => "The history is linearizable.".to_owned(),
+        (0, _) => format!("{undecided} keys have too many concurrent writes to be checked."),
+        _ => format!("{violated} keys have a history that is not linearizable."),
     }
 }
 
@@ -93,7 +94,7 @@ fn table(operations: &[Operation]) -> String {
             Action::Read => "read",
         };
         let value = operation.value.as_deref().unwrap_or("no object");
-        let ended = operation.ended.map_or_else(|| "no answer".to_owned(), time);
+        let ended = operation.ended.map_or_else(|| "no response".to_owned(), time);
         let (began, client) = (time(operation.began), &operation.client);
         text += &format!("  {began:>15}  {ended:>15}  {action:<7} {value:<34} {client}\n");
     }

@@ -14,10 +14,10 @@ pub(crate) const EXAMPLES: &str = "Examples:
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct CompareArguments {
-    /// The folder of a run, or one with many of them, of which the newest is taken
+    /// Directory of a run, or a directory of many runs, of which the newest is used
     #[arg(default_value = "drills")]
     run: PathBuf,
-    /// The folder of the other run [default: the last one before it, of the same drill]
+    /// Directory of the other run [default: the previous run of the same drill]
     earlier: Option<PathBuf>,
     /// Print both reports as JSON
     #[arg(long)]

@@ -26,26 +26,26 @@ const PROGRAMS: [&str; 2] = ["mucura", "mucuractl"];
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum VolumeCommand {
-    /// Makes and mounts a file system, and moves what is in the folder onto it
+    /// Creates and mounts a file system, and moves the contents of the directory onto it
     Create {
         #[command(flatten)]
         place: Place,
         #[arg(long, default_value_t = 1024, value_parser = clap::value_parser!(u64).range(16..=1 << 20))]
         size_mib: u64,
     },
-    /// Mounts it again
+    /// Mounts the file system again
     Mount(Place),
-    /// Cuts its power: what was not synced is lost, and nothing can be written until it is mounted again
+    /// Simulates a power cut: unsynced data is lost, and writes fail until the file system is mounted again
     Cut(Place),
-    /// Unmounts it as soon as no files are open on it, for which it waits up to 30 seconds
+    /// Unmounts the file system, after waiting up to 30 seconds for open files to be closed
     Unmount(Place),
 }
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Place {
-    /// File with the file system
+    /// Image file of the file system
     image: PathBuf,
-    /// Where it is mounted
+    /// Mount point
     folder: PathBuf,
 }
 
@@ -54,7 +54,7 @@ pub(crate) struct MachinesArguments {
     /// Directory for the disks of the machines: each has its own /srv and /mnt
     #[arg(long)]
     dir: PathBuf,
-    /// How many; they have the addresses 10.0.0.1 and so on
+    /// Number of machines; their addresses start at 10.0.0.1
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=254))]
     count: u8,
 }
@@ -65,7 +65,7 @@ pub(crate) struct OnArguments {
     dir: PathBuf,
     /// Number of the machine, from 1
     machine: u8,
-    /// Line of a shell. Begin it with exec if signals are to reach the program itself
+    /// Shell command. Begin it with exec if signals must reach the program itself
     #[arg(required = true, trailing_var_arg = true, allow_hyphen_values = true)]
     command: Vec<String>,
 }

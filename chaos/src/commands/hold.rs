@@ -21,54 +21,54 @@ pub(crate) const RUN_EXAMPLES: &str = "Examples:
   sudo mucura-chaos run random --faults kill,ring --rounds 3 --seed 7
 
 Ctrl-C undoes the fault and writes the report.
-Ends with 0 passed, 1 violated, 2 inconclusive or refused by the pre-flight check, 3 harness failed, 4 wrong usage.";
+Exit codes: 0 passed, 1 violated, 2 inconclusive or refused by the pre-flight check, 3 harness failed, 4 wrong usage.";
 
 pub(crate) const REPLAY_EXAMPLES: &str = "Examples:
   sudo mucura-chaos replay drills/20261225T101500Z-random --times 5
   sudo mucura-chaos shrink drills/20261225T101500Z-random --times 2
 
-The faults are the same each time and the timing is not, so a violation may need several tries.
-Both end with 1 if a violation came again.";
+The faults are the same each time but the timing is not, so a violation may need several attempts.
+Both commands exit with 1 if the violation occurs again.";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct RunArguments {
     /// A name from `mucura-chaos list`, or a file NAME.toml that describes a drill
     drill: String,
-    /// Decides which machines are hit and what clients do [default: a new one]
+    /// Seed that selects the affected machines and the operations of the clients [default: random]
     #[arg(long)]
     seed: Option<u64>,
-    /// How often each fault comes
+    /// How many times each fault is injected
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=100))]
     rounds: u16,
-    /// Other faults than the drill's, separated by commas
+    /// Faults to inject instead of the drill's own, separated by commas
     #[arg(long, value_delimiter = ',')]
     faults: Vec<Fault>,
     /// Seconds that each fault lasts [default: the drill's]
     #[arg(long)]
     hold_s: Option<u16>,
-    /// Operations a second at each node [default: the drill's]
+    /// Operations per second at each node [default: the drill's]
     #[arg(long)]
     rate: Option<u16>,
     /// Seconds that the sites may take to recover from a fault [default: the drill's]
     #[arg(long)]
     recovery_s: Option<u16>,
-    /// Hold the drill on the real sites that this file describes
+    /// Run the drill on the real sites that this file describes
     #[arg(long, value_name = "FILE", help_heading = "Real sites", conflicts_with_all = ["nodes", "line", "server", "upgrade_from"])]
     inventory: Option<PathBuf>,
-    /// The site that the faults hit [default: the first in the inventory]
+    /// The site in which the faults are injected [default: the first in the inventory]
     #[arg(long, requires = "inventory", help_heading = "Real sites")]
     site: Option<String>,
     /// Name of a site that the drill may take out of service. Without it, you are asked to type the name
     #[arg(long, value_name = "SITE", requires = "inventory", help_heading = "Real sites")]
     confirm: Vec<String>,
-    /// Only make the pre-flight check
+    /// Only run the pre-flight check
     #[arg(long, requires = "inventory", conflicts_with = "json", help_heading = "Real sites")]
     check: bool,
     /// Nodes of each site [default: the drill's]
     #[arg(long, help_heading = "Testbed")]
     nodes: Option<u8>,
-    /// The line between the sites [default: the drill's]
-    #[arg(long, help_heading = "Testbed")]
+    /// The type of WAN link between the sites [default: the drill's]
+    #[arg(long, visible_alias = "wan", value_name = "TYPE", help_heading = "Testbed")]
     line: Option<Preset>,
     #[command(flatten)]
     options: Options,
@@ -76,9 +76,9 @@ pub(crate) struct RunArguments {
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct ReplayArguments {
-    /// The folder of an earlier run. For replay, its plan.json is enough
+    /// Directory of an earlier run. For replay, its plan.json is enough
     run: PathBuf,
-    /// How often to hold the drill; for shrink, how often to try each list of faults
+    /// How many times to run the drill; for shrink, how many times to try each list of faults
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..))]
     times: u16,
     #[command(flatten)]
@@ -87,13 +87,13 @@ pub(crate) struct ReplayArguments {
 
 #[derive(Debug, clap::Args)]
 struct Options {
-    /// Where each run gets its folder
+    /// Directory in which each run creates a subdirectory for its report
     #[arg(long, value_name = "DIR", default_value = "drills")]
     reports: PathBuf,
     /// Print the report of each run as one line of JSON
     #[arg(long)]
     json: bool,
-    /// The program of the nodes [default: mucura beside this program]
+    /// The server program of the nodes [default: the mucura in this program's directory]
     #[arg(long, value_name = "PROGRAM", help_heading = "Testbed")]
     server: Option<PathBuf>,
     /// An older mucura, which the nodes run until a rolling upgrade
@@ -134,7 +134,7 @@ pub(crate) async fn replay(arguments: ReplayArguments) -> anyhow::Result<Conclus
         verdicts.push(on_testbed(&plan, &arguments.options, &interrupt).await?.0.verdict);
     }
     let violated = verdicts.iter().filter(|verdict| **verdict == Conclusion::Violated).count();
-    eprintln!("\n{violated} of {} runs broke a promise.", verdicts.len());
+    eprintln!("\n{violated} of {} runs violated a guarantee.", verdicts.len());
     let by_weight = [Conclusion::Violated, Conclusion::HarnessFailed, Conclusion::Inconclusive];
     Ok(by_weight.into_iter().find(|verdict| verdicts.contains(verdict)).unwrap_or(Conclusion::Passed))
 }
@@ -144,7 +144,7 @@ pub(crate) async fn shrink(arguments: ReplayArguments) -> anyhow::Result<Conclus
     let broken = Report::read(&arguments.run).map_err(Usage)?.broken_promises();
     let gravest = broken
         .first()
-        .ok_or_else(|| Usage(anyhow!("this run broke no promise, so there is nothing to shrink")))?;
+        .ok_or_else(|| Usage(anyhow!("this run violated no guarantee, so there is nothing to shrink")))?;
     let mut smallest = None;
     let still_fails = async |steps: &[Step]| {
         let smaller = DrillPlan { steps: steps.to_vec(), ..plan.clone() };
@@ -161,12 +161,13 @@ pub(crate) async fn shrink(arguments: ReplayArguments) -> anyhow::Result<Conclus
     let steps = crate::shrink(plan.steps.clone(), still_fails).await?;
     let Some(folder) = smallest else {
         eprintln!(
-            "\nNo shorter list of faults broke the same promise. All may be needed, or more tries with --times."
+            "\nNo shorter list of faults violated the same guarantee. Either all faults are needed, or more \
+             attempts (--times)."
         );
         return Ok(Conclusion::Inconclusive);
     };
     eprintln!(
-        "\nThe fewest faults that still fail: {}\nTo see it again: mucura-chaos replay {}",
+        "\nThe shortest list of faults that still fails: {}\nTo repeat it: mucura-chaos replay {}",
         names(&steps),
         folder.display()
     );
@@ -218,7 +219,7 @@ fn is_typed(site: &str, reason: &str) -> bool {
     if !std::io::stdin().is_terminal() {
         return false;
     }
-    eprint!("{reason}\nType the name of the site to go on: ");
+    eprint!("{reason}\nType the name of the site to continue: ");
     std::io::stdin().lines().next().is_some_and(|line| line.is_ok_and(|line| line.trim() == site))
 }
 
@@ -230,8 +231,9 @@ impl RunArguments {
     fn plan(&self) -> anyhow::Result<DrillPlan> {
         let mut drill = Drill::find(&self.drill)?;
         if !self.faults.is_empty() {
-            let about = "The sites keep their promises under the faults that were named on the command line."
-                .to_owned();
+            let about =
+                "The sites keep their guarantees under the faults that were given on the command line."
+                    .to_owned();
             drill = Drill {
                 name: "custom".to_owned(),
                 about,
@@ -283,7 +285,7 @@ impl Options {
             .map(|name| self.reports.join(name));
         let folder = folders.find(|folder| std::fs::create_dir(folder).is_ok());
         let folder =
-            folder.with_context(|| format!("no folder can be made in {}", self.reports.display()))?;
+            folder.with_context(|| format!("cannot create a directory in {}", self.reports.display()))?;
         plan.write(&folder)?;
         Ok(folder)
     }

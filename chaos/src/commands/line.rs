@@ -12,18 +12,18 @@ pub(crate) const EXAMPLES: &str = "Examples:
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct LineArguments {
-    /// Where packets come in
+    /// Address on which packets are received
     #[arg(long)]
     listen: SocketAddr,
-    /// Where they go to. The answers come back
+    /// Address to which packets are sent. Its replies are relayed back
     #[arg(long)]
     to: SocketAddr,
-    /// Lose all answers
+    /// Drop all replies
     #[arg(long)]
     one_way: bool,
     #[command(flatten)]
     quality: LineQuality,
-    /// Decides which packets are lost
+    /// Seed that selects the lost packets
     #[arg(long, default_value_t = 0)]
     seed: u64,
     /// Print a line of JSON each second
@@ -33,31 +33,31 @@ pub(crate) struct LineArguments {
 
 #[derive(Debug, clap::Args)]
 pub(super) struct LineQuality {
-    /// A typical line, which the options below change
+    /// A typical WAN link, which the options below modify
     #[arg(long)]
     preset: Option<Preset>,
-    /// The time there and back [default: 0 for line, 250 for up]
+    /// Round-trip time [default: 0 for `line`, 250 for `up`]
     #[arg(long)]
     round_trip_ms: Option<u32>,
-    /// The most time that a packet may take beyond half of the round trip
+    /// Maximum extra delay of a packet, in addition to half of the round-trip time
     #[arg(long)]
     jitter_ms: Option<u32>,
-    /// The share of the packets of each direction that is lost
+    /// Percentage of packets that are lost in each direction
     #[arg(long = "loss-percent", value_name = "PERCENT", value_parser = per_million)]
     lost: Option<u32>,
-    /// The share of the packets at which a burst begins that loses about ten in a row
+    /// Percentage of packets that start a burst of about ten lost packets
     #[arg(long = "burst-percent", value_name = "PERCENT", value_parser = per_million)]
     bursts: Option<u32>,
-    /// The share of the packets that later ones overtake
+    /// Percentage of packets that are reordered
     #[arg(long = "reorder-percent", value_name = "PERCENT", value_parser = per_million)]
     reordered: Option<u32>,
-    /// The share of the packets that arrives twice
+    /// Percentage of packets that are duplicated
     #[arg(long = "duplicate-percent", value_name = "PERCENT", value_parser = per_million)]
     duplicated: Option<u32>,
-    /// Packets with a longer UDP payload vanish, as in an MTU black hole
+    /// Drop packets with a longer UDP payload, as an MTU black hole does
     #[arg(long, value_name = "BYTES")]
     payload_max: Option<usize>,
-    /// The rate of each direction, in Mbit/s [default: no limit]
+    /// Bandwidth in each direction, in Mbit/s [default: no limit]
     #[arg(long)]
     mbit: Option<u64>,
 }
@@ -104,7 +104,7 @@ pub(crate) async fn run(arguments: LineArguments) -> anyhow::Result<()> {
             writeln!(out, "{line}")?;
         } else {
             let [there, back] = [0, 1].map(|way| text(counts[way], last[way]));
-            writeln!(out, "there {there}   back {back}")?;
+            writeln!(out, "forward {there}   back {back}")?;
         }
         drop(out);
         last = counts;

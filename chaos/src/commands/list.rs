@@ -7,7 +7,7 @@ use crate::{Drill, FAULT_GROUPS};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct ListArguments {
-    /// List the faults that drills are made of
+    /// List the faults that drills can inject
     #[arg(long)]
     faults: bool,
     /// Print the list as JSON

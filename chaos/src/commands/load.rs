@@ -10,14 +10,14 @@ use crate::{Conclusion, Deployment, Load, Tally, fresh_seed};
 pub(crate) const EXAMPLES: &str = "Example, with a key in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY:
   mucura-chaos load http://127.0.0.1:9000 http://127.0.0.1:9001 http://127.0.0.1:9002
 
-Then type one of these, and Enter:
+Then type one of these commands and press Enter:
   count           shows how many writes were acknowledged, and how many requests failed
   use 1 3         sends requests to these nodes only; without numbers, to all
   pause, resume   stops and starts the clients
-  audit           pauses, reads every object, and checks all answers so far
+  audit           pauses, reads every object, and checks all responses so far
 
-Ctrl-C or the end of the input makes a last audit and removes the buckets, which grow until then.
-Ends with 0 if all audits passed, with 1 if one found a violation, and with 2 if one could not decide.";
+The test buckets grow until Ctrl-C or the end of the input, which runs a last audit and deletes them.
+Exit codes: 0 all audits passed, 1 an audit found a violation, 2 an audit was inconclusive.";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct LoadArguments {
@@ -27,10 +27,10 @@ pub(crate) struct LoadArguments {
     /// The region of the site
     #[arg(long, default_value = "us-east-1")]
     region: String,
-    /// Operations a second at each node
+    /// Operations per second at each node
     #[arg(long, default_value_t = 6, value_parser = clap::value_parser!(u16).range(1..=200))]
     rate: u16,
-    /// Decides what clients do [default: a new one]
+    /// Seed that selects the operations of the clients [default: random]
     #[arg(long)]
     seed: Option<u64>,
     /// Print one line of JSON at the start, and one for each line of the input
@@ -82,7 +82,7 @@ impl Console<'_> {
             ["count"] | [] => {}
             ["use", nodes @ ..] => {
                 let numbers: Result<Vec<usize>, _> = nodes.iter().map(|node| node.parse()).collect();
-                self.load.use_nodes(&numbers.context("name the nodes by their numbers")?)?;
+                self.load.use_nodes(&numbers.context("give the nodes by their numbers")?)?;
             }
             ["pause"] => self.load.pause().await,
             ["resume"] => self.load.resume(),

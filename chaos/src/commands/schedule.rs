@@ -11,20 +11,21 @@ pub(crate) const EXAMPLES: &str = "Example:
   mucura-chaos schedule lose-leader --inventory /etc/mucura/inventory.toml --write /etc/systemd/system
   systemctl enable --now mucura-drill-lose-leader.timer
 
-The reports go to /var/lib/mucura-drills. A drill that does not pass leaves its service failed.";
+The reports are written to /var/lib/mucura-drills. If a drill does not pass, its service is left in the failed state.";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct ScheduleArguments {
     /// A name from `mucura-chaos list`, or a file NAME.toml that describes a drill
     #[arg(default_value = "lose-leader")]
     drill: String,
-    /// Hold it on the real sites that this file describes [default: on a testbed]
+    /// Run the drill on the real sites that this file describes [default: on a testbed]
     #[arg(long, value_name = "FILE")]
     inventory: Option<PathBuf>,
-    /// When, as systemd's OnCalendar. The default is the first Tuesday of each month, while people are at work
+    /// The schedule, in the format of systemd's OnCalendar. The default is the first Tuesday of each month,
+    /// in office hours
     #[arg(long, default_value = "Tue *-*-01..07 10:00")]
     calendar: String,
-    /// Write the two units into this directory, in place of printing them
+    /// Write the two units into this directory instead of printing them
     #[arg(long, value_name = "DIR")]
     write: Option<PathBuf>,
 }
@@ -74,7 +75,7 @@ TimeoutStopSec=10min
 Description=Monthly Mucura drill {name}
 
 [Timer]
-# A missed drill is not made up for, as that could be in the middle of a real outage.
+# A missed drill is not run later, because that could be during a real outage.
 OnCalendar={calendar}
 
 [Install]

@@ -15,7 +15,7 @@ use crate::{Plan, Stage};
 pub(crate) const EXAMPLES: &str = "Examples:
   mucura-chaos up                                            Lyon and Beijing, with 250 ms between them
   mucura-chaos up --nodes 3 --mbit 200 --loss-percent 0.1
-Then type cut, mend or count, and Enter. Ctrl-C stops the sites. The next start goes on with them.";
+Then type cut, heal or count, and press Enter. Ctrl-C stops the sites. The next start reuses their data.";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct UpArguments {
@@ -31,12 +31,12 @@ pub(crate) struct UpArguments {
     /// Drives of each node
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u16).range(1..=16))]
     drives: u16,
-    /// First port; each node takes five [default: those that are free]
+    /// First port; each node uses five [default: free ports]
     #[arg(long)]
     s3_port: Option<u16>,
     #[command(flatten)]
     line: LineQuality,
-    /// Print the sites as one line of JSON, and answer each word with another one
+    /// Print the sites as one line of JSON, and one more line for each command
     #[arg(long)]
     json: bool,
 }
@@ -80,14 +80,14 @@ fn answer(stage: &Stage, word: &str, is_json: bool) -> String {
     let said = match word {
         "cut" => {
             stage.cut(true);
-            "Nothing passes between the sites."
+            "The sites are partitioned."
         }
-        "mend" => {
+        "heal" | "mend" => {
             stage.cut(false);
-            "The lines are whole again."
+            "The partition has ended."
         }
         "count" => "",
-        _ => return "Type cut, mend or count.".to_owned(),
+        _ => return "Type cut, heal or count.".to_owned(),
     };
     let counts = stage.counts();
     match (is_json, said) {
@@ -111,7 +111,7 @@ fn described(stage: &Stage) -> serde_json::Value {
 
 fn welcome(stage: &Stage) -> String {
     let mut text =
-        "The sites run and are linked. Try them with any S3 client, or with mucuractl:\n".to_owned();
+        "The sites are running and linked. Try them with any S3 client, or with mucuractl:\n".to_owned();
     for (name, access) in stage.sites() {
         let (s3, admin) = (access.endpoints.join(" "), access.admin.first().map_or("", String::as_str));
         let (key, secret) = (&access.access_key, &access.secret_key);
@@ -119,7 +119,7 @@ fn welcome(stage: &Stage) -> String {
             "\n{name}: {s3}\n  export MUCURA_ADMIN={admin} MUCURA_ACCESS_KEY={key} MUCURA_SECRET_KEY={secret}\n"
         );
     }
-    text + "\nType cut, mend or count, and Enter. Ctrl-C stops the sites."
+    text + "\nType cut, heal or count, and press Enter. Ctrl-C stops the sites."
 }
 
 fn print(text: &str) -> anyhow::Result<()> {

@@ -93,7 +93,7 @@ pub(crate) struct Behind {
 
 impl Status {
     pub(crate) fn leader(&self) -> anyhow::Result<&Node> {
-        self.nodes.iter().find(|node| Some(node.id) == self.leader).context("no node leads")
+        self.nodes.iter().find(|node| Some(node.id) == self.leader).context("the site has no leader")
     }
 
     /// The newest node of a machine that has joined more than once.
@@ -122,10 +122,10 @@ impl Status {
             ensure!(drive.state == "online", "drive {} is {}", drive.id, drive.state);
         }
         let voters = self.nodes.iter().filter(|node| node.log.as_ref().is_some_and(|log| log.voter)).count();
-        ensure!(voters >= 3 || self.nodes.len() < 3, "only {voters} nodes vote");
-        let at_risk = self.stripes_at_risk.context("the stripes at risk are not counted yet")?;
-        ensure!(at_risk == 0, "{at_risk} stripes are at risk");
-        ensure!(self.bytes_waiting.unwrap_or(0) == 0, "data waits to be moved or repaired");
+        ensure!(voters >= 3 || self.nodes.len() < 3, "only {voters} nodes are voters");
+        let at_risk = self.stripes_at_risk.context("the degraded chunks are not counted yet")?;
+        ensure!(at_risk == 0, "{at_risk} chunks are degraded");
+        ensure!(self.bytes_waiting.unwrap_or(0) == 0, "data is waiting to be moved or repaired");
         Ok(())
     }
 }
@@ -149,7 +149,7 @@ impl Site {
             .env("MUCURA_SECRET_KEY", &self.profile.secret_key);
         let answer = output(&mut command, "").await?;
         let answer = if answer.trim().is_empty() { "null" } else { &answer };
-        serde_json::from_str(answer).with_context(|| format!("read the answer to `mucuractl {line}`"))
+        serde_json::from_str(answer).with_context(|| format!("read the output of `mucuractl {line}`"))
     }
 
     pub(crate) async fn command(&self, line: &str) -> anyhow::Result<()> {
@@ -159,7 +159,10 @@ impl Site {
     /// One text of the answer to a command, such as a token.
     pub(crate) async fn text(&self, line: &str, field: &str) -> anyhow::Result<String> {
         let answer: serde_json::Value = self.query(line).await?;
-        Ok(answer[field].as_str().with_context(|| format!("`mucuractl {line}` gives no {field}"))?.to_owned())
+        Ok(answer[field]
+            .as_str()
+            .with_context(|| format!("the output of `mucuractl {line}` has no {field}"))?
+            .to_owned())
     }
 
     pub(crate) async fn status(&self) -> anyhow::Result<Status> {

@@ -116,7 +116,7 @@ impl Inventory {
             calls: 0.into(),
         };
         let status = site.status().await?;
-        ensure!(status.site == site.name, "{path} leads to the site {}", status.site);
+        ensure!(status.site == site.name, "{path} belongs to the site {}", status.site);
         status.ensure_healthy()?;
         for node in &status.nodes {
             let name = &node.name;

@@ -52,7 +52,8 @@ impl Machine {
 
     /// Runs a shell script, which ends at its first error, and gives its output.
     pub(crate) async fn run(&self, script: &str) -> anyhow::Result<String> {
-        let (program, arguments) = self.entry.split_first().context("no command leads to the machine")?;
+        let (program, arguments) =
+            self.entry.split_first().context("no command is configured to reach the machine")?;
         // The braces keep the shell from running half a script when the connection breaks.
         let input = format!("{{\n{}\n{script}\n}} </dev/null\n", self.functions);
         let done = output(Command::new(program).args(arguments).args(["sh", "-e"]), &input).await;

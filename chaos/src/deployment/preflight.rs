@@ -51,7 +51,7 @@ impl Inventory {
                 && !is_confirmed(&site.name, &reason)
             {
                 return Err(Refusal::NotAllowed(anyhow::anyhow!(
-                    "{reason} To do it all the same, add --confirm {}",
+                    "{reason} To run the drill anyway, add --confirm {}",
                     site.name
                 )));
             }
@@ -73,11 +73,12 @@ impl Inventory {
             let (name, radius, cap) = (fault.name, fault.radius, self.blast_radius);
             ensure!(
                 fault.is_for_real_sites(),
-                "the fault {name} is not for real sites, as no timer could undo it there. Leave out --inventory to hold the drill on a testbed"
+                "the fault {name} cannot be used on real sites, because no timer could undo it there. Leave \
+                 out --inventory to run the drill on a testbed"
             );
             ensure!(
                 radius <= cap,
-                "the fault {name} hits {radius}, and blast_radius in the inventory allows {cap}"
+                "the fault {name} affects {radius}, but blast_radius in the inventory allows only {cap}"
             );
         }
         Ok(())
@@ -85,7 +86,11 @@ impl Inventory {
 }
 
 async fn beyond_tolerance(plan: &DrillPlan, number: usize, site: &Site) -> anyhow::Result<Option<String>> {
-    let may_fail = site.status().await?.may_fail.context("the site does not know yet how much may fail")?;
+    let may_fail = site
+        .status()
+        .await?
+        .may_fail
+        .context("the site has not yet calculated how many failures it tolerates")?;
     let nodes = may_fail.nodes.unwrap_or(usize::MAX).min(may_fail.voters);
     let mut faults = plan.steps.iter().filter(|step| step.site == number).map(|step| step.fault);
     let beyond = faults.find(|fault| match fault.radius {
@@ -97,7 +102,7 @@ async fn beyond_tolerance(plan: &DrillPlan, number: usize, site: &Site) -> anyho
     });
     Ok(beyond.map(|fault| {
         format!(
-            "The fault {} hits {}, which is more than {} can bear: its users will get errors.",
+            "The fault {} affects {}, which is more than {} tolerates: its users will get errors.",
             fault.name, fault.radius, site.name
         )
     }))
@@ -115,7 +120,7 @@ async fn ensure_ready(plan: &DrillPlan, deployment: &Deployment) -> anyhow::Resu
             let cuts = plan.steps.iter().any(|step| step.fault.radius == Radius::Line);
             ensure!(
                 !cuts || links["sites"][1].is_null(),
-                "the cut would also part {} from a third site",
+                "the partition would also separate {} from a third site",
                 site.name
             );
         }

@@ -11,56 +11,58 @@ use crate::timing::wait_until;
 pub(super) const FAULTS: &[Fault] = &[
     Fault {
         name: "add-node",
-        about: "A machine joins and gets its share of the data. Then it is drained and removed again.",
+        about: "A node joins and gets its share of the data. Then it is drained and removed again.",
         radius: Radius::Node,
         needs: &[Need::Testbed],
         inject: |fault| Box::pin(add(fault)),
     },
     Fault {
         name: "remove-node",
-        about: "A machine joins. Another one dies, and is taken out with `mucuractl node remove`.",
+        about: "A node joins. Another node fails and is removed with `mucuractl node remove`.",
         radius: Radius::Node,
         needs: &[Need::Testbed],
         inject: |fault| Box::pin(remove(fault)),
     },
     Fault {
         name: "replace-node",
-        about: "A machine dies for good. An empty one joins, and takes its place by `mucuractl node replace`.",
+        about: "A node fails permanently. A new node joins and replaces it through `mucuractl node replace`.",
         radius: Radius::Node,
         needs: &[Need::Testbed],
         inject: |fault| Box::pin(replace(fault)),
     },
     Fault {
         name: "drain-node",
-        about: "A machine joins. Another one is emptied with `mucuractl node drain`, and removed.",
+        about: "A node joins. Another node is drained with `mucuractl node drain` and removed.",
         radius: Radius::Node,
         needs: &[Need::Testbed],
         inject: |fault| Box::pin(drain(fault)),
     },
     Fault {
         name: "transfer-leader",
-        about: "The leader hands over to another node, three times.",
+        about: "The leadership is transferred to another node, three times.",
         radius: Radius::Node,
         needs: &[],
         inject: |fault| Box::pin(transfer_leader(fault)),
     },
     Fault {
         name: "profile-change",
-        about: "New data is stored with the erasure code 2+1 for a while, in place of 4+2.",
+        about: "New data is stored with the erasure code 2+1 for a while, instead of 4+2.",
         radius: Radius::Drive,
         needs: &[Need::Testbed],
         inject: |fault| Box::pin(profile_change(fault)),
     },
     Fault {
         name: "takeover",
-        about: "A site goes down, and the other takes over its buckets. It returns, and gets them back.",
+        about: "A site goes down, and the other site takes over its buckets. The first site returns and \
+                becomes their home site again.",
         radius: Radius::Site,
         needs: &[Need::TwoSites, Need::Testbed],
         inject: |fault| Box::pin(takeover(fault)),
     },
     Fault {
         name: "restore",
-        about: "Clients pause, a back-up is made, and all nodes of a site lose their metadata. The site is rebuilt from the back-up.",
+        about: "Clients pause, a backup is made, and all nodes of a site lose their metadata. The site is \
+                rebuilt from the backup.",
         radius: Radius::Site,
         needs: &[Need::Testbed],
         inject: |fault| Box::pin(restore(fault)),
@@ -72,13 +74,13 @@ pub(super) const FAULTS: &[Fault] = &[
 const JOINED: &[&str] = &[
     "peer refused the connection",
     "the peer is not a valid node of this site",
-    "a machine has to ask again",
+    "a join request failed; the machine will retry",
 ];
 /// A back-up lists deleted objects whose shards are collected after it, and lacks failed writes that left shards. The audit would
 /// show a real loss.
 const REBUILT: &[&str] = &[
     "the metadata has one copy",
-    "this site was set back to an old state",
+    "this site was rolled back to an earlier state",
     "too few shards of a chunk are left",
     "newer than the copy",
 ];
@@ -118,9 +120,10 @@ async fn transfer_leader(fault: &Injection<'_>) -> anyhow::Result<()> {
     for _ in 0..3 {
         let before = fault.leader().await?;
         insist(fault.site, "node transfer-leader").await?;
-        let has_changed =
-            async || (fault.leader().await?.name != before.name).then_some(()).context("the same does");
-        fault.verify("another node leads", has_changed).await;
+        let has_changed = async || {
+            (fault.leader().await?.name != before.name).then_some(()).context("the leader has not changed")
+        };
+        fault.verify("another node is the leader", has_changed).await;
         fault.hold_part(3).await;
     }
     Ok(())
@@ -136,9 +139,9 @@ async fn profile_change(fault: &Injection<'_>) -> anyhow::Result<()> {
                 .await?
                 .placement
                 .filter(|now| now.profile == profile)
-                .context("it shows another")
+                .context("the site shows another value")
         };
-        fault.verify(&format!("the site shows the profile {profile}"), is_used).await;
+        fault.verify(&format!("the site shows the erasure code {profile}"), is_used).await;
         fault.hold_part(2).await;
     }
     Ok(())
@@ -150,13 +153,13 @@ async fn takeover(fault: &Injection<'_>) -> anyhow::Result<()> {
     process::kill(fault, &fault.hit_all()).await?;
     insist(other, &format!("site takeover --yes {}", away.name)).await?;
     fault
-        .verify(&format!("{} is the home of the buckets", other.name), async || {
+        .verify(&format!("{} is the home site of the buckets", other.name), async || {
             ensure_home(fault, other, other).await
         })
         .await;
     fault.hold_apart().await;
     fault.undo().await?;
-    wait_until("the site that returns hears of the takeover", PATIENCE, async || {
+    wait_until("the returning site learns of the takeover", PATIENCE, async || {
         ensure_home(fault, away, other).await
     })
     .await?;
@@ -172,12 +175,12 @@ async fn move_home(fault: &Injection<'_>, from: &Site, to: &Site) -> anyhow::Res
         }
         ensure_home(fault, to, to).await
     };
-    Ok(wait_until(&format!("{} is the home of the buckets", to.name), PATIENCE, has_moved).await?)
+    Ok(wait_until(&format!("{} is the home site of the buckets", to.name), PATIENCE, has_moved).await?)
 }
 
 async fn ensure_home(fault: &Injection<'_>, witness: &Site, home: &Site) -> anyhow::Result<()> {
     for shared in witness.shared_buckets(&fault.workload.prefix).await? {
-        ensure!(shared.home == home.name, "{} says that {} is", witness.name, shared.home);
+        ensure!(shared.home == home.name, "{} reports {} as the home site", witness.name, shared.home);
     }
     Ok(())
 }
@@ -189,7 +192,7 @@ async fn restore(fault: &Injection<'_>) -> anyhow::Result<()> {
     let (safe, backup) = (testbed.safe(fault.site), testbed.safe(fault.site).join("backup"));
     fault.logs.expect(REBUILT);
     fault.workload.pause().await;
-    wait_until("the sites are in step", fault.patience, async || fault.workload.ensure_replicated(0).await)
+    wait_until("the sites are in sync", fault.patience, async || fault.workload.ensure_replicated(0).await)
         .await?;
     insist(fault.site, &format!("metadata backup {}", backup.display())).await?;
     for machine in &machines {
@@ -212,9 +215,9 @@ async fn restore(fault: &Injection<'_>) -> anyhow::Result<()> {
     }
     let has_searched = async || {
         let metadata: serde_json::Value = fault.site.query("metadata").await?;
-        metadata["rebuilt"]["searched_ms"].as_u64().context("it still does")
+        metadata["rebuilt"]["searched_ms"].as_u64().context("the comparison is still running")
     };
-    wait_until("the site has compared its drives with the back-up", fault.patience, has_searched).await?;
+    wait_until("the site has compared its drives with the backup", fault.patience, has_searched).await?;
     Ok(())
 }
 
@@ -226,7 +229,7 @@ pub(super) async fn rejoin<'a>(fault: &Injection<'a>, machine: &'a Machine) -> a
     let are_taken = async || {
         ensure!(
             fault.site.status().await?.drives.iter().all(|drive| drive.node != old),
-            "the old one has some"
+            "the old node still has drives"
         );
         Ok(())
     };
@@ -245,7 +248,7 @@ async fn grow<'a>(fault: &Injection<'a>) -> anyhow::Result<&'a Machine> {
     wait_until_laid_out(fault.site).await?;
     fault
         .verify("the new machine holds shards", async || {
-            (shard_count(new) > 0).then_some(()).context("it has none")
+            (shard_count(new) > 0).then_some(()).context("it has no shards")
         })
         .await;
     Ok(new)

@@ -11,28 +11,29 @@ use crate::timing::wait_until;
 pub(super) const FAULTS: &[Fault] = &[
     Fault {
         name: "partition-and-join",
-        about: "The leader is cut off. Meanwhile a machine joins, and is given its vote.",
+        about: "The leader is isolated. Meanwhile a node joins and is made a voter in its place.",
         radius: Radius::Node,
         needs: &[Need::Testbed],
         inject: |fault| Box::pin(partition_and_join(fault)),
     },
     Fault {
         name: "power-cut-in-repair",
-        about: "A dead disk is replaced, and the site loses power while it fills the new one.",
+        about: "A failed disk is replaced, and the site loses power while it rebuilds the data on the new disk.",
         radius: Radius::Site,
         needs: &[Need::Testbed],
         inject: |fault| Box::pin(power_cut_in_repair(fault)),
     },
     Fault {
         name: "drive-gone-in-repair",
-        about: "A node comes back after it has missed writes, and a disk of another dies before these are repaired.",
+        about: "A node returns after missing writes, and a disk of another node fails before the missing \
+                shards are repaired.",
         radius: Radius::Minority,
         needs: &[Need::Testbed],
         inject: |fault| Box::pin(drive_gone_in_repair(fault)),
     },
     Fault {
         name: "rot-and-lost-drive",
-        about: "A disk dies, and bits flip in shards on another machine.",
+        about: "A disk fails, and bits flip in shards on another machine.",
         radius: Radius::Minority,
         needs: &[Need::Testbed],
         inject: |fault| Box::pin(rot_and_lost_drive(fault)),
@@ -47,10 +48,13 @@ async fn partition_and_join(fault: &Injection<'_>) -> anyhow::Result<()> {
     cluster::join(fault, new).await?;
     insist(site, &format!("node vote avoid {}", old.name)).await?;
     let votes = async || {
-        ensure!(site.status().await?.node(new)?.log.as_ref().is_some_and(|log| log.voter), "it does not");
+        ensure!(
+            site.status().await?.node(new)?.log.as_ref().is_some_and(|log| log.voter),
+            "it is not a voter"
+        );
         Ok(())
     };
-    fault.verify("the new node votes", votes).await;
+    fault.verify("the new node is a voter", votes).await;
     fault.hold().await;
     fault.undo().await?;
     wait_until_laid_out(site).await?;
@@ -69,13 +73,13 @@ async fn power_cut_in_repair(fault: &Injection<'_>) -> anyhow::Result<()> {
             lost.iter().filter(|path| path.starts_with(pulled.path)).partition(|path| path.exists());
         ensure!(
             !back.is_empty() && !missing.is_empty(),
-            "{} are back, {} are not",
+            "{} are rebuilt, {} are not",
             back.len(),
             missing.len()
         );
         Ok(())
     };
-    fault.verify("some shards of the dead disk are back, and some are not", is_under_way).await;
+    fault.verify("some shards of the failed disk are rebuilt, and some are not", is_under_way).await;
     drive::power_cut_site(fault).await?;
     insist(fault.site, "config set repair.percent 100").await
 }

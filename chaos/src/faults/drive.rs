@@ -13,28 +13,28 @@ use crate::timing::wait_until;
 pub(super) const FAULTS: &[Fault] = &[
     Fault {
         name: "power-cut",
-        about: "One machine loses power, and with it all that it had not synced.",
+        about: "One machine loses power, and with it all unsynced data.",
         radius: Radius::Node,
         needs: &[Need::Testbed],
         inject: |fault| Box::pin(power_cut_node(fault)),
     },
     Fault {
         name: "power-cut-leader",
-        about: "The machine of the leader loses power, and with it all that it had not synced.",
+        about: "The machine of the leader loses power, and with it all unsynced data.",
         radius: Radius::Node,
         needs: &[Need::Testbed],
         inject: |fault| Box::pin(power_cut_leader(fault)),
     },
     Fault {
         name: "power-cut-site",
-        about: "All machines of a site lose power at once, and with it all that they had not synced.",
+        about: "All machines of a site lose power at once, and with it all unsynced data.",
         radius: Radius::Site,
         needs: &[Need::Testbed],
         inject: |fault| Box::pin(power_cut_site(fault)),
     },
     Fault {
         name: "drive-gone",
-        about: "A disk dies. A blank one is put in its place with `mucuractl drive replace`.",
+        about: "A disk fails. It is replaced with an empty disk through `mucuractl drive replace`.",
         radius: Radius::Drive,
         needs: &[Need::Testbed],
         inject: |fault| Box::pin(gone(fault)),
@@ -48,14 +48,14 @@ pub(super) const FAULTS: &[Fault] = &[
     },
     Fault {
         name: "drive-full",
-        about: "A foreign file takes all free space of one disk.",
+        about: "An unrelated file takes all free space of one disk.",
         radius: Radius::Drive,
         needs: &[],
         inject: |fault| Box::pin(full(fault)),
     },
     Fault {
         name: "read-only",
-        about: "The file system of one disk refuses writes after an error, until it is mounted again.",
+        about: "The file system of one disk becomes read-only after an error, until it is mounted again.",
         radius: Radius::Drive,
         needs: &[Need::Testbed],
         inject: |fault| Box::pin(read_only(fault)),
@@ -69,7 +69,7 @@ pub(super) const FAULTS: &[Fault] = &[
     },
     Fault {
         name: "drive-stale",
-        about: "A disk is pulled, and comes back with what it held some time before.",
+        about: "A disk is removed, and returns with the contents that it had some time earlier.",
         radius: Radius::Drive,
         needs: &[Need::Testbed],
         inject: |fault| Box::pin(stale(fault)),
@@ -190,7 +190,7 @@ async fn read_only(fault: &Injection<'_>) -> anyhow::Result<()> {
     fault
         .verify_on(
             machine,
-            "no file can be made there",
+            "no file can be created there",
             &format!("if touch {}/probe; then exit 1; fi", quoted(drive)),
         )
         .await;
@@ -236,7 +236,7 @@ async fn stale(fault: &Injection<'_>) -> anyhow::Result<()> {
 async fn unplug(fault: &Injection<'_>, drive: &Path) -> anyhow::Result<()> {
     fault.logs.expect(DRIVE_LOST);
     volume(drive).cut_power().await?;
-    Ok(wait_until("the node closes its files on the dead disk", PATIENCE, async || {
+    Ok(wait_until("the node closes its files on the failed disk", PATIENCE, async || {
         volume(drive).unmount().await
     })
     .await?)

@@ -20,16 +20,16 @@ const WRITES_MIN: u64 = 5;
 
 /// What nodes rightly log under any fault: calls fail, and a node that dies leaves unfinished shards.
 pub(crate) const REQUESTS_FAIL: &[&str] = &[
-    "a drive did not take a shard",
+    "a drive did not accept a shard",
     "complete a chunk",
     "a request could not be served",
-    "an answer is cut off",
+    "a response was aborted",
     "handshake failed",
     "shard file missing or incomplete",
     "a shard cannot be read; it will be rebuilt",
     "a shard was lost; it will be rebuilt",
 ];
-pub(crate) const POWER_CUT: &[&str] = &["state store was not closed in order"];
+pub(crate) const POWER_CUT: &[&str] = &["state store was not closed cleanly"];
 /// A node logs this if a disk, or the node itself, is so slow that no operation finishes for some seconds.
 pub(crate) const DRIVE_HANGS: &[&str] = &["drive hangs"];
 
@@ -101,7 +101,7 @@ impl<'a> Injection<'a> {
     }
 
     pub(super) async fn leader(&self) -> anyhow::Result<&'a Machine> {
-        let name = wait_until("a node leads", PATIENCE, async || {
+        let name = wait_until("the site has a leader", PATIENCE, async || {
             Ok(self.site.status().await?.leader()?.name.clone())
         })
         .await?;
@@ -186,10 +186,13 @@ impl<'a> Injection<'a> {
     async fn wait_for_writes(&self, total: u64, patience: Duration) -> Result<(), Overdue> {
         let serves = async || {
             let has_written = self.workload.acknowledged_writes(self.site_number()) >= total;
-            ensure!(has_written || !self.site.should_serve(), "it takes no write, so the fault is undone");
+            ensure!(
+                has_written || !self.site.should_serve(),
+                "the site accepts no writes, so the fault is undone"
+            );
             Ok(())
         };
-        wait_until("the site serves", patience, serves).await
+        wait_until("the site serves requests", patience, serves).await
     }
 
     /// Waits for one of so many equal parts of the fault's duration.

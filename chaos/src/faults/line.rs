@@ -7,21 +7,21 @@ use super::{Fault, Injection, Need, Radius};
 pub(super) const FAULTS: &[Fault] = &[
     Fault {
         name: "line-one-way",
-        about: "One site hears the other, and is not heard.",
+        about: "The WAN link drops all packets in one direction.",
         radius: Radius::Line,
         needs: &[Need::TwoSites, Need::Testbed],
         inject: |fault| Box::pin(one_way(fault)),
     },
     Fault {
         name: "line-flaky",
-        about: "The line loses packets, also in bursts, and reorders and duplicates them.",
+        about: "The WAN link loses packets, also in bursts, and reorders and duplicates them.",
         radius: Radius::Line,
         needs: &[Need::TwoSites, Need::Testbed],
         inject: |fault| Box::pin(flaky(fault)),
     },
     Fault {
         name: "line-black-hole",
-        about: "Packets of over 1,280 bytes vanish on the line, and nobody is told.",
+        about: "The WAN link silently drops packets of over 1,280 bytes.",
         radius: Radius::Line,
         needs: &[Need::TwoSites, Need::Testbed],
         inject: |fault| Box::pin(black_hole(fault)),
@@ -58,7 +58,7 @@ async fn worsen(
         anyhow::ensure!(counter(testbed.line_counts()) > before, "no such packet was sent");
         Ok(())
     };
-    fault.verify("the line counts such packets", has_counted).await;
+    fault.verify("the WAN link counts such packets", has_counted).await;
     fault.hold().await;
     towards.iter().for_each(|site| testbed.set_line_to(*site, testbed.quality));
     Ok(())

@@ -12,21 +12,23 @@ use crate::timing::wait_until;
 pub(super) const FAULTS: &[Fault] = &[
     Fault {
         name: "log-flips",
-        about: "Bits flip in the metadata log of one node, which must refuse to start. Its machine then joins anew, with its disks.",
+        about: "Bits flip in the metadata log of one node, which must refuse to start. Its machine then \
+                joins as a new node, with its drives.",
         radius: Radius::Node,
         needs: &[Need::Testbed],
         inject: |fault| Box::pin(log_flips(fault)),
     },
     Fault {
         name: "log-deleted",
-        about: "One node loses its metadata log, and must refuse to start. Its machine then joins anew, with its disks.",
+        about: "One node loses its metadata log, and must refuse to start. Its machine then joins as a new \
+                node, with its drives.",
         radius: Radius::Node,
         needs: &[Need::Testbed],
         inject: |fault| Box::pin(log_deleted(fault)),
     },
     Fault {
         name: "state-flips",
-        about: "Bits flip in the state store of one node: after it was killed, and again after it was stopped in order.",
+        about: "Bits flip in the state store of one node: once after it was killed, and once after a clean shutdown.",
         radius: Radius::Node,
         needs: &[Need::Testbed],
         inject: |fault| Box::pin(state_flips(fault)),
@@ -51,11 +53,11 @@ const METADATA: &str = r#""$DIR"/system/node/meta"#;
 const STATE_FILES: &str = "state/sled-*/db";
 /// sled may panic on a damaged file, which the node catches.
 const STATE_DAMAGED: &[&str] = &[
-    "state store is bad",
-    "state store is damaged",
+    "state store is unusable",
+    "state store is corrupt",
     "state store failed",
     "state store does not open",
-    "state store was not closed in order",
+    "state store was not closed cleanly",
     "/sled-0.",
 ];
 const FLIPS: usize = 40;
@@ -85,7 +87,7 @@ async fn state_flips(fault: &Injection<'_>) -> anyhow::Result<()> {
     let (machine, files) = (fault.hit_one()?, format!("{METADATA}/{STATE_FILES}"));
     fault.logs.expect(STATE_DAMAGED);
     for is_killed in [true, false] {
-        write_until(fault, machine, "the state store has rows", &format!("[ -s {files} ]")).await?;
+        write_until(fault, machine, "the state store has records", &format!("[ -s {files} ]")).await?;
         match is_killed {
             true => process::kill(fault, &[machine]).await?,
             false => process::stop(fault, machine).await?,
@@ -107,7 +109,7 @@ async fn state_deleted(fault: &Injection<'_>) -> anyhow::Result<()> {
 async fn snapshot_flips(fault: &Injection<'_>) -> anyhow::Result<()> {
     let (machine, newest_first) = (fault.hit_one()?, format!("ls -t {METADATA}/snapshots/*.snap"));
     fault.logs.expect(STATE_DAMAGED);
-    fault.logs.expect(&["snapshot is damaged"]);
+    fault.logs.expect(&["snapshot is corrupt"]);
     write_until(
         fault,
         machine,
@@ -138,14 +140,14 @@ async fn write_until(
 async fn start_and_hold(fault: &Injection<'_>, machine: &Machine) -> anyhow::Result<()> {
     fault.undo().await?;
     let answers = async || fault.workload.ensure_serves(fault.site_number(), machine).await;
-    wait_until("the node serves", fault.patience, answers).await?;
+    wait_until("the node serves requests", fault.patience, answers).await?;
     fault.hold().await;
     Ok(())
 }
 
 /// A node that ran without all of its log could vote twice, or for a leader that lacks acknowledged writes.
 async fn start_in_vain(fault: &Injection<'_>, machine: &Machine) -> anyhow::Result<()> {
-    fault.logs.expect(&["node ends"]);
+    fault.logs.expect(&["node stopped with an error"]);
     fault.undo().await?;
     wait_until("the node refuses to start", PATIENCE, async || machine.run(process::NO_PROCESS).await)
         .await?;

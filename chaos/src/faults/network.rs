@@ -8,28 +8,29 @@ use crate::deployment::Machine;
 pub(super) const FAULTS: &[Fault] = &[
     Fault {
         name: "isolate",
-        about: "One node is cut off from the others. Its clients still reach it.",
+        about: "One node is isolated from the others. Its clients still reach it.",
         radius: Radius::Node,
         needs: &[],
         inject: |fault| Box::pin(isolate_any(fault)),
     },
     Fault {
         name: "isolate-leader",
-        about: "The leader is cut off from the other nodes. Its clients still reach it.",
+        about: "The leader is isolated from the other nodes. Its clients still reach it.",
         radius: Radius::Node,
         needs: &[],
         inject: |fault| Box::pin(isolate_leader(fault)),
     },
     Fault {
         name: "halves",
-        about: "The nodes are split in two groups, with the leader in the smaller one.",
+        about: "The nodes are partitioned into two groups, with the leader in the smaller group.",
         radius: Radius::Minority,
         needs: &[],
         inject: |fault| Box::pin(halves(fault)),
     },
     Fault {
         name: "ring",
-        about: "Each node hears only its two neighbours in a ring; of three nodes, only the one before it.",
+        about: "Each node receives packets only from its two neighbours in a ring; with three nodes, only \
+                from the previous node.",
         radius: Radius::Site,
         needs: &[],
         inject: |fault| Box::pin(ring(fault)),
@@ -43,21 +44,21 @@ pub(super) const FAULTS: &[Fault] = &[
     },
     Fault {
         name: "one-way",
-        about: "One node hears the others and is not heard, or the other way round.",
+        about: "One node receives packets from the others but cannot send to them, or the other way round.",
         radius: Radius::Node,
         needs: &[],
         inject: |fault| Box::pin(one_way(fault)),
     },
     Fault {
         name: "flapping",
-        about: "One node is cut off and connected again, three times.",
+        about: "One node is isolated and reconnected, three times.",
         radius: Radius::Node,
         needs: &[],
         inject: |fault| Box::pin(flapping(fault)),
     },
     Fault {
         name: "site-cut",
-        about: "Nothing passes between the sites.",
+        about: "The WAN link between the sites is down.",
         radius: Radius::Line,
         needs: &[Need::TwoSites],
         inject: |fault| Box::pin(site_cut(fault)),

@@ -23,7 +23,7 @@ pub(super) const FAULTS: &[Fault] = &[
     },
     Fault {
         name: "stop-leader",
-        about: "The leader is stopped in order, and started again later.",
+        about: "The leader is shut down cleanly, and started again later.",
         radius: Radius::Node,
         needs: &[],
         inject: |fault| Box::pin(stop_leader(fault)),
@@ -44,7 +44,7 @@ pub(super) const FAULTS: &[Fault] = &[
     },
     Fault {
         name: "pause",
-        about: "The process of one node stands still, and then goes on as if nothing had happened.",
+        about: "The process of one node is suspended, and later resumed.",
         radius: Radius::Node,
         needs: &[],
         inject: |fault| Box::pin(pause(fault)),
@@ -58,7 +58,7 @@ pub(super) const FAULTS: &[Fault] = &[
     },
     Fault {
         name: "rolling-upgrade",
-        about: "One node after another is stopped in order, and started with the program that is installed now.",
+        about: "One node after another is shut down cleanly and started with the currently installed program.",
         radius: Radius::Node,
         needs: &[],
         inject: |fault| Box::pin(rolling_upgrade(fault)),
@@ -133,7 +133,7 @@ pub(super) async fn verify_gone(fault: &Injection<'_>, machine: &Machine) {
         machine.run(NO_PROCESS).await?;
         anyhow::ensure!(
             fault.workload.ensure_answers(fault.site, machine).await.is_err(),
-            "its S3 URL still answers"
+            "its S3 URL still responds"
         );
         Ok(())
     };

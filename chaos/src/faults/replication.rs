@@ -15,42 +15,43 @@ use crate::workload::{Client, SHARDED_BYTES};
 pub(super) const FAULTS: &[Fault] = &[
     Fault {
         name: "cut-and-conflicts",
-        about: "The line is cut. One site deletes objects that the other replaces, or puts under a legal hold.",
+        about: "The sites are partitioned. One site deletes objects that the other site overwrites or puts \
+                under a legal hold.",
         radius: Radius::Line,
         needs: &[Need::TwoSites, Need::Testbed],
         inject: |fault| Box::pin(cut_and_conflicts(fault)),
     },
     Fault {
         name: "cut-in-backlog",
-        about: "The line is cut while one site knows of new objects, and still lacks their bytes.",
+        about: "The sites are partitioned while one site has the metadata of new objects but not yet their data.",
         radius: Radius::Line,
         needs: &[Need::TwoSites, Need::Testbed],
         inject: |fault| Box::pin(cut_in_backlog(fault)),
     },
     Fault {
         name: "kill-in-catch-up",
-        about: "The line is cut and heals. A leader is killed as soon as its site begins to catch up.",
+        about: "The sites are partitioned and reconnected. A leader is killed as soon as its site begins to catch up.",
         radius: Radius::Line,
         needs: &[Need::TwoSites, Need::Testbed],
         inject: |fault| Box::pin(kill_in_catch_up(fault)),
     },
     Fault {
         name: "new-users",
-        about: "One site makes many users, of which the other must hear before it takes any newer object.",
+        about: "One site creates many users, which the other site must receive before it accepts any newer object.",
         radius: Radius::Line,
         needs: &[Need::TwoSites, Need::Testbed],
         inject: |fault| Box::pin(new_users(fault)),
     },
     Fault {
         name: "wrong-bytes",
-        about: "One site sends the other wrong bytes that its own hashes do not show, as with bad memory.",
+        about: "One site sends corrupt data that matches its own checksums, as it would with faulty memory.",
         radius: Radius::Drive,
         needs: &[Need::TwoSites, Need::Testbed],
         inject: |fault| Box::pin(wrong_bytes(fault)),
     },
     Fault {
         name: "site-clock-behind",
-        about: "All clocks of one site are 90 s behind, while it replaces objects of the other.",
+        about: "All clocks of one site are 90 s behind while it overwrites objects of the other site.",
         radius: Radius::Site,
         needs: &[Need::TwoSites, Need::FakeClocks],
         inject: |fault| Box::pin(site_clock_behind(fault)),
@@ -61,7 +62,7 @@ const PLAIN: Bucket = Bucket { site: None, is_versioned: false };
 const VERSIONED: Bucket = Bucket { site: None, is_versioned: true };
 /// The background work by which a site gets the bytes of another.
 const FETCHING: &str = "site-bytes";
-const WRONG_BYTES: &str = "another site sent bytes that do not match their MD5";
+const WRONG_BYTES: &str = "another site sent data that does not match its MD5";
 const USERS: u32 = 30;
 /// Parity stands in for a shard that is slow, so one forged shard alone might never be sent.
 const FORGED_OBJECTS: usize = 4;
@@ -88,12 +89,15 @@ async fn cut_and_conflicts(fault: &Injection<'_>) -> anyhow::Result<()> {
         ensure_done(here.hold(version).await)?;
         ensure_done(there.delete_version(version).await)
     };
-    let sign = "one site has deleted what the other has replaced";
+    let sign = "one site has deleted objects that the other has overwritten";
     tokio::join!(
         fault.hold_apart(),
         fault.verify(sign, async || conflict(&plain).await),
         fault.verify(sign, async || conflict(&versioned).await),
-        fault.verify("one site has deleted what the other holds", hold_and_delete),
+        fault.verify(
+            "one site has deleted objects that the other has put under a legal hold",
+            hold_and_delete
+        ),
     );
     Ok(())
 }
@@ -104,9 +108,11 @@ async fn cut_in_backlog(fault: &Injection<'_>) -> anyhow::Result<()> {
     fault.workload.extend_archive(fault.site_number(), PLAIN).await;
     let lacks_bytes = async || {
         let buckets = other.shared_buckets(&fault.workload.prefix).await?;
-        buckets.into_iter().find(|shared| shared.missing > 0).context("it lacks none")
+        buckets.into_iter().find(|shared| shared.missing > 0).context("no data is missing")
     };
-    fault.verify(&format!("{} lacks the bytes of objects that it knows", other.name), lacks_bytes).await;
+    fault
+        .verify(&format!("{} has the metadata of objects but not their data", other.name), lacks_bytes)
+        .await;
     // Meanwhile the other site says how far it has come, and a false claim would show in the probes.
     fault.hold_part(2).await;
     network::cut_sites(fault).await?;
@@ -132,7 +138,7 @@ async fn new_users(fault: &Injection<'_>) -> anyhow::Result<()> {
     };
     let mut newest = String::new();
     for _ in 0..USERS {
-        newest = wait_until("a user is made", PATIENCE, create).await?;
+        newest = wait_until("a user is created", PATIENCE, create).await?;
         store(fault, here).await?;
         fault.hold_part(2 * USERS).await;
     }
@@ -173,9 +179,9 @@ async fn wrong_bytes(fault: &Injection<'_>) -> anyhow::Result<()> {
     let search = format!("node_log | grep -F '{WRONG_BYTES}' | grep -qwE '{}'", keys.join("|"));
     let is_logged = async || {
         let found = join_all(other.members().iter().map(|machine| machine.run(&search))).await;
-        found.into_iter().flatten().next().context("none of its nodes does")
+        found.into_iter().flatten().next().context("none of its nodes has logged it")
     };
-    fault.verify(&format!("{} logs that it got wrong bytes", other.name), is_logged).await;
+    fault.verify(&format!("{} logs that it received corrupt data", other.name), is_logged).await;
     fault.end();
     originals.iter().try_for_each(|(path, right)| overwrite(path, right))
 }
@@ -197,7 +203,7 @@ async fn site_clock_behind(fault: &Injection<'_>) -> anyhow::Result<()> {
     let older = store(fault, there).await?;
     wait_for_arrival(here, &older).await?;
     let replace = async || ensure_done(here.put(&older.key, SHARDED_BYTES).await);
-    fault.verify("it has replaced an object from its future", replace).await;
+    fault.verify("the site has overwritten an object that is dated in its future", replace).await;
     fault.end();
     Ok(())
 }
@@ -218,7 +224,8 @@ async fn store(fault: &Injection<'_>, client: Client<'_>) -> anyhow::Result<Requ
 }
 
 async fn wait_for_arrival(client: Client<'_>, write: &Request) -> anyhow::Result<()> {
-    let is_there = async || client.head(&write.key).await.saw(write).then_some(()).context("it does not");
+    let is_there =
+        async || client.head(&write.key).await.saw(write).then_some(()).context("it is not a voter");
     Ok(wait_until(&format!("the other site shows {}", write.key), PATIENCE, is_there).await?)
 }
 

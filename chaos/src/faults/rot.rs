@@ -24,28 +24,29 @@ pub(super) const FAULTS: &[Fault] = &[
     },
     Fault {
         name: "shard-truncated",
-        about: "Some shards of one disk lose their end.",
+        about: "Some shards of one disk are truncated.",
         radius: Radius::Drive,
         needs: &[Need::Testbed],
         inject: |fault| Box::pin(rot(fault, Damage::Truncate)),
     },
     Fault {
         name: "shard-swapped",
-        about: "Some shard files of one disk get the contents of each other.",
+        about: "Some shard files of one disk swap their contents.",
         radius: Radius::Drive,
         needs: &[Need::Testbed],
         inject: |fault| Box::pin(rot(fault, Damage::Swap)),
     },
     Fault {
         name: "shard-deleted",
-        about: "Some shard files of one disk vanish.",
+        about: "Some shard files of one disk disappear.",
         radius: Radius::Drive,
         needs: &[Need::Testbed],
         inject: |fault| Box::pin(rot(fault, Damage::Delete)),
     },
 ];
 
-pub(super) const SHARDS_DAMAGED: &[&str] = &["damaged shard moved to quarantine", "scrub found damage"];
+pub(super) const SHARDS_DAMAGED: &[&str] =
+    &["corrupt shard moved to quarantine", "scrub found a corrupt shard"];
 const SHARDS_MAX: usize = 24;
 
 #[derive(Clone, Copy)]
@@ -97,9 +98,9 @@ impl Rot {
                 usize::from(done.is_ok() && !std::fs::read(&shard.path).is_ok_and(|now| now == *bytes));
         }
         fault.record.borrow_mut().damaged_shards = shards.len();
-        let sign = format!("{changed} shard files lack their bytes");
+        let sign = format!("{changed} shard files are corrupt or missing");
         fault
-            .verify(&sign, async || (changed > 0).then_some(()).context("the drive has no shard to damage"))
+            .verify(&sign, async || (changed > 0).then_some(()).context("the drive has no shard to corrupt"))
             .await;
         Ok(Self(shards))
     }
@@ -123,10 +124,11 @@ impl Rot {
         let are_mended = async || {
             let mended = self.0.iter().filter(is_mended).count();
             fault.record.borrow_mut().mended_shards = mended;
-            ensure!(mended == self.0.len(), "{mended} of {} do", self.0.len());
+            ensure!(mended == self.0.len(), "{mended} of {} are repaired", self.0.len());
             Ok(())
         };
-        Ok(wait_until("the damaged shards have their old bytes again", fault.patience, are_mended).await?)
+        Ok(wait_until("the corrupt shards have their original contents again", fault.patience, are_mended)
+            .await?)
     }
 }
 

@@ -19,7 +19,7 @@ pub(super) fn check_each(history: &[Request], findings: &mut Findings) {
             if !matches!(request.status, None | Some(503 | 507)) {
                 findings.violated(
                     Promise::Errors,
-                    alone("clients do not repeat a request after this error, or take it for a bug."),
+                    alone("clients do not retry a request after this error, or treat it as a bug."),
                 );
             }
         }
@@ -72,12 +72,14 @@ pub(super) fn check_key(key: &Key<'_>, findings: &mut Findings) {
         for (place, etag) in seen.iter().enumerate() {
             let write = key.all().find(|write| write.verb.stores() && write.etag.as_deref() == Some(etag));
             let (promise, summary) = match write {
-                None => (Promise::Integrity, "a read shows an object that nobody has stored under this key."),
+                None => {
+                    (Promise::Integrity, "a read returns an object that no client has stored under this key.")
+                }
                 Some(write) if !write.may_have_written() => {
-                    (Promise::Errors, "a write was done though its error says that it was not.")
+                    (Promise::Errors, "a write took effect although its error says that it did not.")
                 }
                 Some(_) if seen[..place].contains(etag) => {
-                    (Promise::Listings, "one write has made two versions.")
+                    (Promise::Listings, "one write has created two versions.")
                 }
                 Some(_) => continue,
             };

@@ -24,13 +24,13 @@ pub(super) fn check(key: &Key<'_>, faults: &[FaultRecord], findings: &mut Findin
             if !rivals.any(|rival| rival.may_have_written() && rival.began_s <= one.ended_s) {
                 findings.violated(
                     Promise::Conditions,
-                    key.violation("a write was refused though its condition held.", [one]),
+                    key.violation("a write was rejected although its condition was true.", [one]),
                 );
             }
         } else if let Some(rival) = rivals.find(|rival| rival.id < one.id && has_won(one) && has_won(rival)) {
             findings.violated(
                 Promise::Conditions,
-                key.violation("two writes with the same condition were both done.", [rival, one]),
+                key.violation("two writes with the same condition both succeeded.", [rival, one]),
             );
         }
     }

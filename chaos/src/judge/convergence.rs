@@ -65,7 +65,7 @@ fn loss(key: &Key<'_>, apart: &[(f64, f64)]) -> Option<Violation> {
     let lost = missing.into_iter().rfind(|version| version.is_done())?;
     let later = key.writes().filter(|write| is_aimed_at(write, lost) && write.ended_s >= lost.began_s);
     Some(key.violation(
-        "an acknowledged write is gone, and nobody who can have seen it removed it.",
+        "an acknowledged write is missing, and no client that could have seen it removed it.",
         later.chain([lost, last]),
     ))
 }
@@ -76,7 +76,9 @@ fn broken_hold(key: &Key<'_>) -> Option<Violation> {
     missing.find_map(|version| {
         let hold = key.holds(version).find(|hold| hold.is_done())?;
         let deletions = key.writes().filter(|write| is_aimed_at(write, version));
-        Some(key.violation("a version under a legal hold is gone.", deletions.chain([version, hold, last])))
+        Some(
+            key.violation("a version under a legal hold is missing.", deletions.chain([version, hold, last])),
+        )
     })
 }
 
@@ -99,7 +101,10 @@ fn hidden_unseen(key: &Key<'_>, apart: &[(f64, f64)]) -> Option<Violation> {
     });
     (!key.loses_versions() && !may_tie && deletions.iter().all(spares_it)).then(|| {
         let timeline = deletions.iter().copied().chain([newest, current]);
-        key.violation("the newest version is hidden, and nobody who can have seen it deleted it.", timeline)
+        key.violation(
+            "the newest version is hidden, and no client that could have seen it deleted it.",
+            timeline,
+        )
     })
 }
 
@@ -120,7 +125,7 @@ fn resurrection(key: &Key<'_>) -> Option<Violation> {
                 if arrival.is_some() || read.is_audit() {
                     let between = arrival.filter(|arrival| arrival.id != remover.id);
                     return Some(key.violation(
-                        "what was deleted or replaced is there again.",
+                        "a deleted or overwritten version has reappeared.",
                         [proof, remover, read].into_iter().chain(between),
                     ));
                 }
@@ -148,5 +153,8 @@ fn false_completion(key: &Key<'_>) -> Option<Violation> {
         .find(|(one, next)| one.status == Some(503) && next.status == Some(503))
         .map(|(_, next)| next);
     let miss = later.clone().find(|read| read.is_done() && read.seen(key.name).is_empty()).or(lacks_bytes)?;
-    Some(key.violation("one site said that all have the object, and another lacks it.", [promise, miss]))
+    Some(key.violation(
+        "one site reported the object as replicated, but another site does not have it.",
+        [promise, miss],
+    ))
 }

@@ -52,10 +52,8 @@ fn check_register<'a>(
     findings.checked(Promise::Linearizability, 1);
     match check_key(&operations) {
         Verdict::Explained => {}
-        Verdict::Undecided => findings.doubt(
-            Promise::Linearizability,
-            format!("Too many writes to {} were under way at once.", key.name),
-        ),
+        Verdict::Undecided => findings
+            .doubt(Promise::Linearizability, format!("Too many writes to {} were concurrent.", key.name)),
         Verdict::Violated => {
             let fewest = contradiction(&operations).unwrap_or_default();
             let requests =

@@ -86,7 +86,7 @@ impl TimeAxis<'_> {
         };
         self.frame(
             "Leader and term",
-            &html! { span.note { "In a gap, the site named no leader." } },
+            &html! { span.note { "A gap means that the site reported no leader." } },
             STRIP_HEIGHT,
             &plot,
         )

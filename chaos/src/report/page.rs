@@ -12,24 +12,30 @@ use crate::request::{Phase, Request};
 /// A chart has one point a second, but no more than these.
 const POINTS_MAX: u16 = 400;
 const WORDS: [(&str, &str); 7] = [
-    ("Site, node", "A site is the machines of one centre. Each runs one node, and clients can use any node."),
-    ("Acknowledged", "The site has answered a write with success, and from then on must not lose it."),
+    (
+        "Site, node",
+        "A site is one cluster. Each of its machines runs one node, and clients can use any node.",
+    ),
+    ("Acknowledged", "The site has reported a write as successful, and must not lose it from then on."),
     (
         "Leader, term",
-        "The nodes of a site elect a leader, which puts all writes in order. The term rises with each election.",
+        "The nodes of a site elect a leader, which orders all writes. The term increases with each election.",
     ),
     (
         "Chunk, shard",
-        "An object is cut into chunks of up to 64 MiB. With the erasure code 4+2, each is stored as six shards on six disks, and any four give it back.",
+        "An object is split into chunks of up to 64 MiB. With the erasure code 4+2, each chunk is stored as \
+         six shards on six disks, and any four are enough to read it.",
     ),
     (
-        "Stripe at risk",
-        "A chunk that lacks a shard, or whose shards are not spread as they should be. It can be read, and the site repairs it.",
+        "Degraded chunk",
+        "A chunk with a missing shard, or with too many shards on one node. It is still readable, and the \
+         site repairs it.",
     ),
     ("Testbed", "Sites of real nodes that the drill builds on one machine, and removes afterwards."),
     (
         "Seed",
-        "The number from which the drill draws its choices. The same seed gives the same faults, though not the same timing.",
+        "The number from which the drill derives its random choices. The same seed gives the same faults, \
+         but not the same timing.",
     ),
 ];
 
@@ -47,7 +53,7 @@ pub(super) fn render(report: &Report, history: &[Request], folder: &Path) -> Mar
             body {
                 h1 { "Mucura drill: " (drill.name) }
                 p.note { (report.began) ", " (format!("{:.0}", report.duration_s)) " s, " @if report.is_real { "on real sites" } @else { "on a testbed" } }
-                p { b { "What should happen. " } (prose(&drill.about)) }
+                p { b { "Expected behaviour. " } (prose(&drill.about)) }
                 p class={ "verdict " (verdict.name()) } { b { (verdict.name()) } span { (prose(verdict.advice())) } }
                 (problems(report))
                 (figures(report))
@@ -55,11 +61,11 @@ pub(super) fn render(report: &Report, history: &[Request], folder: &Path) -> Mar
                 (charts(report, history))
                 (promises(report))
                 @if !drill.in_earnest.is_empty() {
-                    h2 { "When it really happens" }
+                    h2 { "In a real incident" }
                     p { (prose(&drill.in_earnest)) " The runbook is " code { (drill.runbook) } "." }
                 }
                 (setting(report, folder))
-                h2 { "Words" }
+                h2 { "Terms" }
                 table { @for (word, meaning) in WORDS { tr { th { (word) } td { (meaning) } } } }
             }
         }
@@ -81,10 +87,11 @@ fn problems(report: &Report) -> Markup {
         @for (promise, finding) in report.findings.0.iter().filter(|(_, finding)| finding.violated + finding.doubts.len() > 0) {
             h2 class=(finding.result()) { (promise.wording().name) ": " (finding.result()) }
             p.note {
-                "The promise: " (promise.wording().meaning)
+                "The guarantee: " (promise.wording().meaning)
                 @if finding.violated > finding.violations.len() { " These are the first of " (finding.violated) " violations." }
                 @if finding.violations.iter().any(|violation| !violation.timeline.is_empty()) {
-                    " Each table has the fewest requests to one bucket/key that show it. Eight hex digits stand for the contents of an object."
+                    " Each table shows the fewest requests to one key that prove the violation. Eight hex \
+                     digits identify the contents of an object."
                 }
             }
             @for doubt in &finding.doubts { p { (prose(doubt)) } }
@@ -97,7 +104,7 @@ fn timeline(violation: &Violation) -> Markup {
     html! {
         p { (prose(&violation.summary)) }
         @if !violation.timeline.is_empty() { table {
-            thead { tr { th.number { "Sent" } th.number { "Answered" } th { "Node" } th { "Request" } th { "Answer" } th.number { "Id in the history" } } }
+            thead { tr { th.number { "Sent" } th.number { "Completed" } th { "Node" } th { "Request" } th { "Response" } th.number { "ID in the history" } } }
             @for moment in &violation.timeline { tr {
                 @for at_s in [moment.began_s, moment.ended_s] { td.number { (format!("{at_s:.3} s")) } }
                 td { (moment.node) } td { (moment.request) } td { (moment.answer) } td.number { (moment.id) }
@@ -108,7 +115,7 @@ fn timeline(violation: &Violation) -> Markup {
 
 fn figures(report: &Report) -> Markup {
     html! {
-        h2 { "What clients noticed" }
+        h2 { "Effect on clients" }
         table {
             thead { tr { th {} th.number { "Measured" } th.number { "Limit" } th { "Meaning" } } }
             @for figure in &report.figures { tr {
@@ -123,9 +130,9 @@ fn figures(report: &Report) -> Markup {
 
 fn faults(report: &Report) -> Markup {
     html! {
-        h2 { "What was broken" }
+        h2 { "Injected faults" }
         table {
-            thead { tr { th {} th { "Fault" } th { "Where" } th { "How the drill saw it in force" } th.number { "Began" } th.number { "Lasted" } th.number { "Recovery" } } }
+            thead { tr { th {} th { "Fault" } th { "Where" } th { "Evidence that it took effect" } th.number { "Began" } th.number { "Lasted" } th.number { "Recovery" } } }
             @for (number, fault) in (1..).zip(&report.faults) { tr {
                 @let places = [fault.drives.as_slice(), &fault.nodes].concat().join(", ");
                 th { (number) " " (fault.name) }
@@ -140,7 +147,7 @@ fn faults(report: &Report) -> Markup {
                 (seconds(fault.ended_s - fault.began_s))
                 @match fault.recovered_s {
                     Some(recovered_s) => (seconds(recovered_s - fault.ended_s)),
-                    None => td.number.unclear { "not seen" },
+                    None => td.number.unclear { "not observed" },
                 }
             } }
         }
@@ -161,16 +168,17 @@ fn charts(report: &Report, history: &[Request]) -> Markup {
             @let samples = report.samples.iter().filter(|sample| sample.site == number && (axis.from_s..axis.to_s).contains(&sample.at_s));
             @let samples: Vec<&Sample> = samples.collect();
             @let series = |value: fn(&Sample) -> Option<u64>| [sampled(&samples, value)];
-            h2 { "Over time at " (site.name) }
+            h2 { "Timeline of " (site.name) }
             @if number == 0 { p.note {
-                "Bands show when " span.fault { "a fault was in force" } " and when " span.recovery { "the sites recovered" } ". "
-                "A failure is expected at a node that the fault hits, and where a request needs the other site."
+                "Bands show when " span.fault { "a fault was active" } " and when " span.recovery { "the sites were recovering" } ". "
+                "Failures are expected at a node that the fault affects, and for requests that need the \
+                 other site."
             } }
             (traffic(&axis, &load.iter().copied().filter(|request| request.site == number).collect::<Vec<_>>()))
             (axis.leaders(&samples))
-            (axis.lines("Stripes at risk", Scale::Linear, &series(|sample| sample.stripes_at_risk)))
+            (axis.lines("Degraded chunks", Scale::Linear, &series(|sample| sample.stripes_at_risk)))
             @if report.sites.len() > 1 {
-                (axis.lines("Replication lag: for how many seconds the other site has lacked a change", Scale::Linear, &series(|sample| sample.lag_s)))
+                (axis.lines("Replication lag in seconds", Scale::Linear, &series(|sample| sample.lag_s)))
             }
         }
     }
@@ -205,7 +213,7 @@ fn traffic(axis: &TimeAxis<'_>, requests: &[&Request]) -> Markup {
     let rates = [
         rate("served", "main", |request| !request.has_failed()),
         rate("failed, as expected", "minor", |request| request.has_failed() && !request.is_promised()),
-        rate("failed, and should be served", "bad", |request| request.has_failed() && request.is_promised()),
+        rate("failed unexpectedly", "bad", |request| request.has_failed() && request.is_promised()),
     ];
     html! {
         (axis.lines("Requests per second", Scale::Linear, &rates))
@@ -215,9 +223,9 @@ fn traffic(axis: &TimeAxis<'_>, requests: &[&Request]) -> Markup {
 
 fn promises(report: &Report) -> Markup {
     html! {
-        h2 { "What was checked" }
+        h2 { "Guarantees that were checked" }
         table {
-            thead { tr { th {} th { "Result" } th.number { "Checked" } th { "The promise" } } }
+            thead { tr { th {} th { "Result" } th.number { "Checked" } th { "Guarantee" } } }
             @for promise in Promise::ALL { tr {
                 @let finding = report.findings.0.get(&promise).cloned().unwrap_or_default();
                 th { (promise.wording().name) }
@@ -226,7 +234,8 @@ fn promises(report: &Report) -> Markup {
                 td { (promise.wording().meaning) }
             } }
         }
-        p.note { "Untested: this run gave no occasion. On real sites, a drill neither cuts the power nor reads the disks." }
+        p.note { "Untested means that this run did not exercise the guarantee. On real sites, a drill \
+                  neither cuts the power nor reads the disks." }
     }
 }
 
@@ -242,17 +251,18 @@ fn setting(report: &Report, folder: &Path) -> Markup {
                 (row(&format!("Site {}", site.name), html! { (site.nodes) " nodes, " (site.drives) " disks, erasure code " (site.profile) ", Mucura " (versions) }))
             }
             @if let Some(line) = report.line {
-                (row("Line", html! {
+                (row("WAN link", html! {
                     (report.plan.drill.line.quality().delay.as_millis() * 2) " ms round trip. Packets: " (line.carried) " carried, "
                     (line.lost + line.queue_full) " lost, " (line.reordered) " reordered, " (line.duplicated) " duplicated, "
                     (line.faults_of_the_relay) " late or lost because the drill's machine was busy"
                 }))
             }
-            (row("Clients", html! { "One at each node, in buckets of the drill's own. " (report.requests.values().sum::<usize>()) " requests: " (requests.join(", ")) }))
+            (row("Clients", html! { "One at each node, using the drill's own buckets. " (report.requests.values().sum::<usize>()) " requests: " (requests.join(", ")) }))
             (row("Seed", html! { (report.plan.seed) }))
             @if let Some(commit) = &report.commit { (row("Commit", html! { (commit) })) }
-            (row("Files", prose("Beside this page: `report.json` for programs, `history.jsonl` with every request, `plan.json` with the faults, and the `logs` of the nodes")))
-            (row("Again", prose(&format!("`mucura-chaos replay {}` repeats the faults on a testbed", folder.display()))))
+            (row("Files", prose("In this page's directory: `report.json` for programs, `history.jsonl` with \
+                                 every request, `plan.json` with the faults, and the `logs` of the nodes")))
+            (row("To repeat", prose(&format!("`mucura-chaos replay {}` repeats the faults on a testbed", folder.display()))))
         }
     }
 }

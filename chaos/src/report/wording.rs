@@ -31,58 +31,60 @@ impl Promise {
     pub(super) fn wording(self) -> Wording {
         let (name, unit, meaning) = match self {
             Self::Integrity => {
-                ("Integrity", "reads", "Every read gives exactly the bytes that a client stored.")
+                ("Integrity", "reads", "Every read returns exactly the bytes that a client stored.")
             }
             Self::Linearizability => (
                 "Linearizability",
                 "keys and versions",
-                "Once a write is acknowledged, every node of its site shows it or a newer one.",
+                "Once a write is acknowledged, every node of its site returns it or a newer write.",
             ),
             Self::Listings => (
                 "Listings",
                 "listings",
-                "A listing has every object that is there, once and in order, and no other.",
+                "A listing contains every existing object exactly once, in order, and no other object.",
             ),
             Self::Conditions => (
                 "Conditional writes",
                 "writes",
-                "Of several writes that ask to replace the same object, exactly one succeeds.",
+                "Of several conditional writes that replace the same object, exactly one succeeds.",
             ),
             Self::Durability => (
                 "Durability",
                 "objects",
-                "After the faults, every acknowledged object that nobody removed can be read.",
+                "After the faults, every acknowledged object that no client deleted is readable.",
             ),
             Self::ColdRestart => (
                 "Cold restart",
                 "objects",
-                "The same holds after a power cut of all machines, and with one node stopped.",
+                "The objects are also readable after a power cut of all machines, and with one node stopped.",
             ),
             Self::Convergence => (
                 "Convergence",
                 "keys",
-                "In the end both sites hold the same. No acknowledged write is lost, and nothing deleted is back.",
+                "In the end both sites have the same objects. No acknowledged write is lost, and no deleted \
+                 object reappears.",
             ),
             Self::Errors => (
                 "Error codes",
                 "errors",
-                "A request that cannot be served gets no error but \"try again\" (503) or \"full\" (507).",
+                "A request that cannot be served fails only with 503 (try again) or 507 (full).",
             ),
             Self::Availability => (
                 "Availability",
                 "requests",
-                "The nodes that a fault does not hit go on serving, within the limits of the drill.",
+                "The nodes that a fault does not affect stay available, within the limits of the drill.",
             ),
             Self::Recovery => (
                 "Recovery",
                 "faults",
-                "After each fault, the sites get healthy and catch up with each other in time.",
+                "After each fault, the sites become healthy and catch up with each other in time.",
             ),
-            Self::Rot => ("Rot", "shards", "Damaged shards are found, and have their old bytes again."),
+            Self::Rot => ("Rot", "shards", "Corrupt shards are detected and repaired."),
             Self::Redundancy => (
                 "Redundancy",
                 "chunks",
-                "The disks, read without the nodes, hold all shards of the objects that stay, and enough of them without any one machine.",
+                "The disks, read directly, hold all shards of the remaining objects, and enough shards to \
+                 tolerate the loss of any one machine.",
             ),
             Self::Garbage => {
                 ("Garbage", "shards", "Once all objects are deleted, no shard is left on any disk.")
@@ -93,7 +95,7 @@ impl Promise {
             Self::Coverage => (
                 "Coverage",
                 "faults",
-                "Each fault was seen to be in force. Otherwise the drill proves nothing.",
+                "The drill confirmed that each fault took effect. Otherwise it would prove nothing.",
             ),
         };
         Wording { name, unit, meaning }
@@ -125,31 +127,35 @@ impl Measure {
             Self::OutageS => (
                 "Longest outage",
                 "s",
-                "The longest time in which a site that should serve took no new write, or served no new read.",
+                "The longest time in which a site that should be available accepted no new write, or served \
+                 no new read.",
             ),
             Self::ErrorsPercent => (
                 "Failed requests",
                 "%",
-                "Of the requests that should be served. The drill tries each once; real clients try again.",
+                "As a percentage of the requests that should succeed. The drill tries each request once; \
+                 real clients retry.",
             ),
             Self::RecoveryS => (
                 "Time to recover",
                 "s",
-                "From the end of a fault until nothing was at risk and the sites had caught up. The longest counts.",
+                "The longest time from the end of a fault until no chunk was degraded and the sites were in \
+                 sync.",
             ),
             Self::LostDataS => (
                 "Lost-data window",
                 "s",
-                "Had the site never come back, the other would lack writes of up to this long before the fault. The drill \
-                 starts a fault only when the sites have caught up, so this is the best case.",
+                "If the site had never returned, the other site would lack the writes of up to this long \
+                 before the fault. The drill starts a fault only when the sites are in sync, so this is the \
+                 best case.",
             ),
             Self::UsualLagS => (
                 "Longest lag without a fault",
                 "s",
-                "How far one site was behind the other between the faults. A site that was lost at that moment would \
-                 have lost the writes of this time.",
+                "How far one site was behind the other between the faults. The loss of a site at that \
+                 moment would have lost the writes of this period.",
             ),
-            Self::MedianLatencyMs => ("Median latency", "ms", "Half of the successful requests took less."),
+            Self::MedianLatencyMs => ("Median latency", "ms", "Half of the successful requests were faster."),
             Self::P99LatencyMs => {
                 ("99th percentile", "ms", "One successful request in a hundred took longer.")
             }
@@ -180,17 +186,17 @@ impl Conclusion {
 
     pub(super) fn advice(self) -> &'static str {
         match self {
-            Self::Passed => {
-                "Every fault was in force, and every promise that was tested held. There is nothing to do."
-            }
+            Self::Passed => "Every fault took effect, and every tested guarantee held. No action is needed.",
             Self::Violated => {
-                "A site broke a promise. Send this folder to the developers of Mucura. If the site is a real one, first look at `mucuractl status`."
+                "A site violated a guarantee. Send this directory to the developers of Mucura. For a real \
+                 site, check `mucuractl status` first."
             }
             Self::Inconclusive => {
-                "No promise was broken, but the drill did not test all that it should. Remove the reason below, and hold it again."
+                "No guarantee was violated, but the drill did not test everything that it should. Fix the \
+                 cause shown below, and run the drill again."
             }
             Self::HarnessFailed => {
-                "The drill itself could not do its work. Remove the reason below, and hold it again."
+                "The drill itself failed. Fix the cause shown below, and run the drill again."
             }
         }
     }

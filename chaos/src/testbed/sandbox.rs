@@ -27,7 +27,7 @@ const PACKAGES: [(Option<Need>, &str, &str); 8] = [
 pub async fn ensure_testbed_possible(plan: &DrillPlan) -> anyhow::Result<()> {
     ensure!(
         rustix::process::geteuid().is_root(),
-        "a testbed has networks and disks of its own, which only root can make: use sudo"
+        "a testbed has its own networks and disks, which only root can create: use sudo"
     );
     let mut missing = Vec::new();
     for (need, search, package) in PACKAGES {

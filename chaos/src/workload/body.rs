@@ -38,7 +38,7 @@ impl Body {
         }
         Some(match stored.iter().zip(read).position(|(stored, read)| stored != read) {
             Some(place) => format!("byte {} is not what was stored", range.start + place),
-            None => format!("{} bytes came in place of {}", read.len(), stored.len()),
+            None => format!("received {} bytes instead of {}", read.len(), stored.len()),
         })
     }
 }

@@ -50,7 +50,7 @@ impl Workload<'_> {
                 }
                 Ok(())
             };
-            wait_until("a bucket is made", PATIENCE, create).await?;
+            wait_until("a bucket is created", PATIENCE, create).await?;
             if let (None, [home, other]) = (bucket.site, self.deployment.sites.as_slice()) {
                 insist(
                     home,
@@ -73,7 +73,7 @@ impl Workload<'_> {
             let store = |size| self.add_to_archive(self.client(site, bucket, Phase::Fill), size);
             iter(body::first_sizes()).for_each_concurrent(AT_ONCE, store).await;
         }
-        Ok(wait_until("both sites have the shared buckets", PATIENCE, async || {
+        Ok(wait_until("both sites have the replicated buckets", PATIENCE, async || {
             self.ensure_replicated(0).await
         })
         .await?)
@@ -84,15 +84,15 @@ impl Workload<'_> {
         let count = self.buckets().filter(|bucket| bucket.site.is_none()).count();
         for site in self.deployment.sites.iter().filter(|_| count > 0) {
             let (buckets, name) = (site.shared_buckets(&self.prefix).await?, &site.name);
-            ensure!(buckets.len() == count, "{name} lacks a shared bucket");
+            ensure!(buckets.len() == count, "{name} lacks a replicated bucket");
             for shared in buckets {
                 let Some(seconds) = shared.behind.seconds else {
-                    anyhow::bail!("a bucket of {name} is being compared")
+                    anyhow::bail!("a bucket of {name} is being synchronised")
                 };
                 ensure!(seconds <= lag_s, "the other site is {seconds} s behind {name}");
                 ensure!(
                     lag_s > 0 || shared.behind.changes + shared.missing == 0,
-                    "{name} still exchanges changes or bytes"
+                    "{name} is still replicating changes or data"
                 );
             }
         }

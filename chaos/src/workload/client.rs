@@ -176,7 +176,7 @@ impl Client<'_> {
 
     /// Records a write that was due, and that this client did not send as too many others wait for an answer.
     pub(super) fn skip(self) {
-        let failure = Failure::NotSent(anyhow::anyhow!("too many requests wait for this node"));
+        let failure = Failure::NotSent(anyhow::anyhow!("too many requests are waiting for this node"));
         self.finish(self.begin(Verb::Put, "skipped"), Err(failure), Outcome::Failed);
     }
 
@@ -185,7 +185,7 @@ impl Client<'_> {
             if matches!(request.verb, Verb::Put | Verb::PutIf)
                 && answer.header("etag").map(unquoted) != request.etag
             {
-                request.flaw = Some("the ETag in the answer is not the MD5 of the bytes".to_owned());
+                request.flaw = Some("the ETag in the response is not the MD5 of the data".to_owned());
             }
         });
         // `docs/CONSISTENCY.md`, section 5, says which failures leave the outcome open.
@@ -218,7 +218,9 @@ impl Client<'_> {
         match request.verb {
             Verb::Head => (answer.header("content-length") != Some(&body.size.to_string()))
                 .then(|| "the length is wrong".to_owned()),
-            Verb::GetVersion if request.etag != request.target => Some("another version came".to_owned()),
+            Verb::GetVersion if request.etag != request.target => {
+                Some("another version was returned".to_owned())
+            }
             _ => body.difference(range, answer.body()),
         }
     }

@@ -42,7 +42,7 @@ pub(super) struct Answer(http::Response<Bytes>);
 pub(super) enum Failure {
     #[error("not sent: {0:#}")]
     NotSent(anyhow::Error),
-    #[error("no answer: {0:#}")]
+    #[error("no response: {0:#}")]
     NoAnswer(anyhow::Error),
     #[error("{status} {code}: {message}")]
     Error { status: u16, code: String, message: String },

@@ -16,7 +16,7 @@ use crate::output::Output;
 use crate::table::{Table, or_dash};
 use crate::units::{bytes, counted, parse_minutes};
 
-pub(super) const CONFLICTS_EXAMPLES: &str = "Example, and how to bring a version back:
+pub(super) const CONFLICTS_EXAMPLES: &str = "Example, and how to make a listed version current again:
   mucuractl conflicts runs
   aws s3api copy-object --bucket runs --key notes.txt --copy-source 'runs/notes.txt?versionId=VERSION'";
 
@@ -42,35 +42,39 @@ pub(super) const UNDELETE_EXAMPLES: &str = "Examples:
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum BucketCommand {
-    /// Lists the buckets that other sites have, too, and how far those are.
+    /// Lists the replicated buckets and their replication lag.
     List,
-    /// Takes over what another site deleted, though it is so much that it may be a mistake. For an hour nothing more is held.
+    /// Resumes replication that was paused after a mass deletion at another site. This applies the deletions,
+    /// and disables the pause for one hour.
     Release {
         /// Name of the bucket.
         bucket: String,
     },
-    /// Shares a bucket with other sites.
+    /// Replicates a bucket to other sites, changes its replication settings, or ends its replication.
     Replicate {
         /// Name of the bucket.
         bucket: String,
-        /// Name or number of another site that is to have the bucket; may be given several times. A site that is left
-        /// out keeps a detached, read-only copy. With --writes or --deletions-max alone, the sites stay as they are.
+        /// Name or number of a site to replicate the bucket to; may be given several times. A site that is
+        /// left out keeps a detached, read-only copy. With only --writes or --deletions-max, the list of
+        /// sites does not change.
         #[arg(long, value_name = "SITE")]
         to: Vec<String>,
-        /// Where clients may write: at each site, or at this one alone. Choose `home` for backups that prune, Terraform, and
-        /// all else that must see everything before it decides. Default: as before, and `any` for a new one.
+        /// Where clients may write: at any site, or only at the home site. Choose `home` for backup tools
+        /// that prune, Terraform and other programs that need strong consistency. Default: unchanged, or
+        /// `any` for a new replication.
         #[arg(long, value_parser = writing_sites())]
         writes: Option<WritingSites>,
-        /// Go on though something that was written at another site has not come, and is lost.
+        /// Continue even if writes from another site have not arrived. These writes are lost.
         #[arg(long)]
         force: bool,
-        /// How many keys another site may delete or overwrite within ten minutes before its changes wait for
-        /// `bucket release`. A twentieth of the objects may always go. Default: as before, and 10000 for a new one.
+        /// How many keys another site may delete or overwrite within ten minutes before replication pauses
+        /// until `bucket release`. Up to 5 % of the objects are always allowed. Default: unchanged, or 10000
+        /// for a new replication.
         #[arg(long, value_name = "KEYS")]
         deletions_max: Option<u64>,
     },
-    /// Makes another site the home of a bucket, where its settings are changed and conditions are decided. Until
-    /// that site has everything, clients of the old home cannot write.
+    /// Changes the home site of a bucket, which manages its settings and accepts conditional writes. Clients
+    /// of the old home site cannot write until the new home site has caught up.
     Home {
         /// Name of the bucket.
         bucket: String,
@@ -103,7 +107,7 @@ impl ConflictsCommand {
         }
         out.print(&answer, |answer| {
             if answer.conflicts.is_empty() {
-                return "No version was replaced by somebody who had not seen it.\n".to_owned();
+                return "The bucket has no conflicts.\n".to_owned();
             }
             let mut table = Table::new(&["KEY", "VERSION", "SIZE", "WRITTEN", "AT", "NEWER VERSION"]);
             for conflict in &answer.conflicts {
@@ -126,20 +130,21 @@ impl ConflictsCommand {
 pub(crate) struct UndeleteCommand {
     /// Name of the bucket.
     bucket: String,
-    /// Only what was deleted within this time, such as 90m, 2h or 1d.
+    /// Restore only objects that were deleted within this time, such as 90m, 2h or 1d.
     #[arg(long, default_value = "1d", value_parser = parse_minutes)]
     within: u32,
-    /// Only objects whose keys begin with this.
+    /// Restore only objects whose keys begin with this prefix.
     #[arg(long)]
     prefix: Option<String>,
-    /// Also undo overwrites and deletions by version id: each key gets the version that it had at the start of the
-    /// time, or else its first one since. It shows how many objects that changes, and asks first.
+    /// Also undo overwrites and deletions by version ID. Each key gets the version that it had at the start
+    /// of the period, or else its first later version. The command shows how many objects would change, and
+    /// asks first.
     #[arg(long)]
     replaced: bool,
     /// Only count the objects.
     #[arg(long, conflicts_with = "yes")]
     dry_run: bool,
-    /// With --replaced: do it without asking.
+    /// With --replaced: do not ask for confirmation.
     #[arg(long)]
     yes: bool,
 }
@@ -168,13 +173,11 @@ impl UndeleteCommand {
             }
         }
         out.print(&undelete(request, client).await?, |all| match all.restored {
-            0 if replaced => {
-                "Nothing was brought back: no version was removed within that time.\n".to_owned()
-            }
-            0 => "Nothing was brought back: no deleted key was found. To undo overwrites, add --replaced.\n"
+            0 if replaced => "Restored 0 objects: no version was removed within that time.\n".to_owned(),
+            0 => "Restored 0 objects: no deleted key was found. To undo overwrites, add --replaced.\n"
                 .to_owned(),
-            1 => "One object was brought back.\n".to_owned(),
-            count => format!("{count} objects were brought back.\n"),
+            1 => "Restored 1 object.\n".to_owned(),
+            count => format!("Restored {count} objects.\n"),
         })
     }
 }
@@ -200,15 +203,16 @@ impl BucketCommand {
             Self::Release { bucket } => {
                 let released = client.call(&ReleaseBucket { bucket }).await?;
                 return out
-                    .print(&released, |bucket| format!("Changes of {} are taken over.\n", bucket.released));
+                    .print(&released, |bucket| format!("Replication of {} is resumed.\n", bucket.released));
             }
             Self::Replicate { bucket, to, writes, force, deletions_max } => {
                 ReplicateBucket { bucket, to, writes, force: Some(force), deletions_max }
             }
             Self::Home { bucket, to } => {
                 let moved = client.call(&MoveBucket { bucket, to }).await?;
-                return out
-                    .print(&moved, |moved| format!("The home of {} is {} now.\n", moved.bucket, moved.home));
+                return out.print(&moved, |moved| {
+                    format!("The home site of {} is now {}.\n", moved.bucket, moved.home)
+                });
             }
         };
         out.print(&client.call(&request).await?, replicated)
@@ -217,11 +221,14 @@ impl BucketCommand {
 
 fn replicated(answer: &ReplicatedBucket) -> String {
     let ReplicatedBucket { bucket, to, writes, detached } = answer;
-    let place = if *writes == WritingSites::Any { "each of them" } else { "this site alone" };
+    let place = if *writes == WritingSites::Any { "any of these sites" } else { "this site only" };
     let mut text = match to.is_empty() {
         true => format!("The bucket {bucket} is not replicated to another site.\n"),
         false => {
-            format!("The bucket {bucket} is shared with {}. Clients write to it at {place}.\n", to.join(", "))
+            format!(
+                "The bucket {bucket} is replicated to {}. Clients can write to it at {place}.\n",
+                to.join(", ")
+            )
         }
     };
     for site in detached {
@@ -238,7 +245,7 @@ fn writing_sites() -> impl TypedValueParser<Value = WritingSites> {
 
 fn list(answer: &SharedBuckets) -> String {
     if answer.buckets.is_empty() {
-        return "No other site has a bucket of this one.\n".to_owned();
+        return "This site has no replicated buckets.\n".to_owned();
     }
     let mut table = Table::new(&[
         "BUCKET",
@@ -249,7 +256,7 @@ fn list(answer: &SharedBuckets) -> String {
         "CHANGES",
         "BYTES",
         "MISSING HERE",
-        "HELD SINCE",
+        "PAUSED SINCE",
     ]);
     let mut renamed = String::new();
     for shared in &answer.buckets {

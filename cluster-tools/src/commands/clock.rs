@@ -16,8 +16,9 @@ pub(super) const EXAMPLES: &str = "Examples:
   mucuractl clock accept";
 
 /// What an operator is told after a jump of the time.
-pub(super) const JUMPED: &str = "The time has jumped by more than a month: lifecycle rules and the end of \
-                                 retentions wait. If the time is right: `mucuractl clock accept`.";
+pub(super) const JUMPED: &str = "The site's time has jumped by more than a month, so lifecycle rules and \
+                                 the expiry of retention periods are suspended. If the time is correct, run \
+                                 `mucuractl clock accept`.";
 /// The length of the day in a time as ISO 8601 has it, such as `2026-12-21`.
 const DAY_LEN: usize = 10;
 /// Smaller differences are not worth a warning.
@@ -31,10 +32,10 @@ pub(crate) struct ClockArguments {
 
 #[derive(Debug, Subcommand)]
 enum ClockCommand {
-    /// Compares the clocks of all nodes. `mucuractl clock` alone does the same.
+    /// Compares the clocks of all nodes. This is the default command.
     List,
-    /// Says that the present time is right, after the site was off for more than a month or its clock was set. Shows
-    /// the time first, and asks for a confirmation.
+    /// Confirms that the current time is correct, after the site was off for more than a month or its clocks
+    /// were changed. The command shows the time and asks first.
     Accept,
 }
 
@@ -52,7 +53,7 @@ impl ClockArguments {
                 confirm(&list(&clocks), &format!("it is {day}"))?;
                 let accepted = client.call(&AcceptClock { now_ms: clocks.now_ms }).await?;
                 out.print(&accepted, |accepted| {
-                    format!("The site goes by its present time, {}.\n", iso8601(accepted.now_ms))
+                    format!("The site has accepted its current time, {}.\n", iso8601(accepted.now_ms))
                 })
             }
         }
@@ -87,7 +88,7 @@ pub(super) fn difference(node: NodeId, ahead_ms: Option<i64>, disputed_ms: u64) 
     }
     (disputed_ms >= DIFFERENCE_MS).then(|| {
         let differ = time_span(disputed_ms / 1000);
-        format!("Node {node} sees clocks that differ by {differ}, and cannot say which is right.")
+        format!("Node {node} sees clocks that differ by {differ}, and cannot determine which is correct.")
     })
 }
 

@@ -22,13 +22,13 @@ pub(crate) struct ConfigArguments {
 
 #[derive(Debug, Subcommand)]
 enum ConfigCommand {
-    /// Lists all settings. `mucuractl config` alone does the same.
+    /// Lists all settings. This is the default command.
     List,
-    /// Shows a setting, and what it does.
+    /// Shows the value and the description of a setting.
     Get { name: String },
-    /// Gives a setting another value, on all nodes at once.
+    /// Changes a setting on all nodes at once.
     Set { name: String, value: String },
-    /// Gives a setting its default again.
+    /// Resets a setting to its default.
     Unset { name: String },
 }
 
@@ -39,13 +39,18 @@ impl ConfigArguments {
             ConfigCommand::Get { name } => {
                 let all = client.call(&ListSettings {}).await?.settings;
                 let setting = all.into_iter().find(|setting| setting.name == name);
-                return out.print(&setting.with_context(|| format!("there is no setting {name}"))?, details);
+                return out.print(
+                    &setting.with_context(|| {
+                        format!("there is no setting {name}; `mucuractl config` lists all settings")
+                    })?,
+                    details,
+                );
             }
             ConfigCommand::Set { name, value } => (name, Some(value)),
             ConfigCommand::Unset { name } => (name, None),
         };
         let changed = client.call(&ChangeSetting { name, value }).await?;
-        out.print(&changed, |setting| format!("{} is {} now.\n", setting.name, setting.value))
+        out.print(&changed, |setting| format!("{} is now {}.\n", setting.name, setting.value))
     }
 }
 
@@ -54,7 +59,7 @@ fn list(all: &Settings) -> String {
     for setting in &all.settings {
         table.row([setting.name.clone(), setting.value.clone(), setting.default.clone()]);
     }
-    format!("{table}`mucuractl config get SETTING` says what one does.\n")
+    format!("{table}`mucuractl config get SETTING` describes a setting.\n")
 }
 
 fn details(setting: &Setting) -> String {

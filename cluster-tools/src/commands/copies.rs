@@ -17,34 +17,36 @@ use crate::units::{bytes, counted};
 pub(crate) enum CopyCommand {
     /// Lists the buckets that other sites replicate to this one, and the detached copies.
     Copies,
-    /// Accepts a bucket of another site that waits for approval, or was detached here. A detached copy is brought up to
-    /// date, including deletions.
+    /// Accepts a bucket of another site that is waiting for approval or was detached here. A detached copy is
+    /// brought up to date, including deletions.
     Approve {
         /// Name of the bucket.
         bucket: String,
-        /// Its home site, if several sites have a bucket of this name.
+        /// The bucket's home site, if several sites have a bucket of this name.
         #[arg(long, value_name = "SITE")]
         from: Option<String>,
     },
-    /// Stops replicating a bucket of another site, or refuses one that waits for approval. The copy stays, read-only.
+    /// Stops replicating a bucket of another site, or refuses a bucket that is waiting for approval. The copy
+    /// stays, read-only.
     Detach {
         /// Name of the bucket.
         bucket: String,
-        /// Its home site, if several sites have a bucket of this name.
+        /// The bucket's home site, if several sites have a bucket of this name.
         #[arg(long, value_name = "SITE")]
         from: Option<String>,
-        /// Do it without asking.
+        /// Do not ask for confirmation.
         #[arg(long)]
         yes: bool,
     },
-    /// Removes a detached copy from this site, with all its objects. It shows what the copy holds, and asks first.
+    /// Deletes a detached copy from this site, with all its objects. The command shows the size of the copy
+    /// and asks first.
     Remove {
         /// Name of the copy at this site.
         bucket: String,
         /// Only show what would be removed.
         #[arg(long, conflicts_with = "yes")]
         dry_run: bool,
-        /// Do it without asking.
+        /// Do not ask for confirmation.
         #[arg(long)]
         yes: bool,
     },
@@ -135,7 +137,7 @@ fn list(answer: &Copies) -> String {
     if answer.copies.is_empty() {
         return "No other site replicates a bucket to this one.\n".to_owned();
     }
-    let mut table = Table::new(&["BUCKET", "HOME", "NAME THERE", "STORED HERE", "STATE"]);
+    let mut table = Table::new(&["BUCKET", "HOME", "NAME AT HOME SITE", "STORED HERE", "STATE"]);
     for copy in &answer.copies {
         let state = match copy.state {
             CopyState::Replicating => "replicating",

@@ -19,7 +19,7 @@ pub(super) const EXAMPLES: &str = "Examples:
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct DoctorArguments {
-    /// Show also what is as it should be.
+    /// Also show the checks that passed.
     #[arg(long)]
     all: bool,
 }
@@ -69,7 +69,7 @@ fn text(report: &Report, all: bool) -> String {
         report.nodes.iter().map(|node| node.version.as_str()).filter(|version| !version.is_empty()).collect();
     let versions = match versions.len() {
         0 | 1 => String::new(),
-        _ => "The nodes run different versions: `mucuractl upgrade check`.\n".to_owned(),
+        _ => "The nodes run different versions: see `mucuractl upgrade check`.\n".to_owned(),
     };
     let checks: usize = report.nodes.iter().map(|node| node.findings.len()).sum();
     let (faults, warnings) = (count(report, Severity::Fault), count(report, Severity::Warning));

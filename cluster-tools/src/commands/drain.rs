@@ -39,7 +39,7 @@ pub(super) async fn drain(
         other => other?,
     };
     out.print(&plan, |plan| {
-        format!("Emptying has begun. `mucuractl status` shows how far it is.\n{}", plans::text(plan))
+        format!("Draining has started. `mucuractl status` shows the progress.\n{}", plans::text(plan))
     })
 }
 
@@ -52,5 +52,7 @@ pub(super) async fn undrain(
 ) -> anyhow::Result<()> {
     let drives = drives.into_iter().map(DriveId).collect();
     let kept = client.call(&UndrainDrives { drives: Some(drives), nodes: Some(nodes) }).await?;
-    out.print(&kept, |_| "They take new data again, and what has moved comes back.\n".to_owned())
+    out.print(&kept, |_| {
+        "The drives accept new data again, and the data that was moved returns to them.\n".to_owned()
+    })
 }

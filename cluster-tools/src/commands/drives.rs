@@ -22,7 +22,7 @@ pub(super) const EXAMPLES: &str = "Examples:
   mucuractl drive remove 3";
 
 /// An empty mount point is as good a directory as the disk that belongs there.
-const MOUNTED: &str = "Check with `df` on that node that it is on the right disk.";
+const MOUNTED: &str = "Check with `df` on that node that the directory is on the right disk.";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum DriveCommand {
@@ -32,31 +32,31 @@ pub(crate) enum DriveCommand {
     Add {
         /// The directory, as an absolute path on the node.
         path: PathBuf,
-        /// Number or name of the node; by default the one that --admin names first.
+        /// Number or name of the node; by default the node of the first admin URL.
         #[arg(long)]
         node: Option<String>,
     },
-    /// Empties drives: their data moves to others, and they get no new data.
+    /// Drains drives: their data moves to other drives, and they get no new data.
     Drain {
         /// Numbers of the drives.
         #[arg(required = true)]
         drives: Vec<u32>,
-        /// Do it even if data is less safe by that, or lacks space. You are asked first.
+        /// Continue even if this reduces redundancy or the other drives lack space. The command asks first.
         #[arg(long)]
         force: bool,
     },
-    /// Has drives take new data again that were being emptied.
+    /// Cancels the draining of drives, so that they accept new data again.
     Undrain {
         /// Numbers of the drives.
         #[arg(required = true)]
         drives: Vec<u32>,
     },
-    /// Takes a drive out of the site that was emptied.
+    /// Removes a drained drive from the site.
     Remove {
         /// Number of the drive.
         drive: u32,
     },
-    /// Replaces a lost drive by an empty directory, where its data is rebuilt.
+    /// Replaces a failed drive with an empty directory, in which its data is rebuilt.
     Replace {
         /// Number of the drive.
         drive: u32,
@@ -94,7 +94,7 @@ impl DriveCommand {
                 let removed = client.call(&RemoveDrive { drive: DriveId(drive) }).await?;
                 out.print(&removed, |removed| {
                     let drive = removed.drive;
-                    format!("Drive {drive} is removed. Take its directory out of the node's configuration.\n")
+                    format!("Drive {drive} is removed. Remove its directory from the node's configuration.\n")
                 })
             }
             Self::Replace { drive, path } => {
@@ -115,8 +115,14 @@ pub(super) fn find_node<'a>(nodes: &'a [Node], wanted: &str) -> anyhow::Result<&
         return Ok(node);
     }
     // A machine that replaces another often has its name.
-    ensure!(nodes.iter().filter(named).count() <= 1, "several nodes are named {wanted}: give the number");
-    nodes.iter().find(named).with_context(|| format!("there is no node {wanted}"))
+    ensure!(
+        nodes.iter().filter(named).count() <= 1,
+        "several nodes are named {wanted}: use the node's number"
+    );
+    nodes
+        .iter()
+        .find(named)
+        .with_context(|| format!("there is no node {wanted}; `mucuractl status --all` lists the nodes"))
 }
 
 /// Whether an operator should know of the drive without asking for it.
@@ -128,7 +134,7 @@ pub(super) fn needs_a_look(drive: &Drive) -> bool {
 fn state(drive: &Drive) -> String {
     let leaves = match drive.usage.as_ref().map(|usage| usage.shards) {
         _ if !drive.draining => "",
-        _ if drive.given_up => ", given up",
+        _ if drive.given_up => ", presumed lost",
         Some(0) => ", empty",
         _ => ", draining",
     };

@@ -19,16 +19,16 @@ pub(super) const EXAMPLES: &str = "Examples:
 
 const POLL_PERIOD: Duration = Duration::from_secs(1);
 const DISAGREEMENT: &str =
-    "The nodes do not have the same encryption keys: give all of them the same key file.";
+    "The nodes have different encryption keys. Install the same key file on all nodes.";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum EncryptionCommand {
-    /// Shows which keys each node has; all should have the same.
+    /// Shows the encryption keys of each node. All nodes should have the same keys.
     Status,
-    /// Wraps data keys with the active key that are still wrapped by an old one, and waits for the end. The
-    /// old key can then be removed from the key file.
+    /// Re-encrypts (rewraps) data keys from an old key to the active key, and waits until this is complete.
+    /// The old key can then be removed from the key file.
     Rewrap {
-        /// Number of the old key; by default all keys but the active one.
+        /// Number of the old key; by default all keys except the active key.
         #[arg(long, value_name = "KEY")]
         from: Option<u32>,
     },
@@ -55,18 +55,18 @@ async fn rewrap(client: &Client, from: Option<u32>, out: &Output) -> anyhow::Res
     }
     let mut rewrap = client.call(&StartRewrap { from }).await?;
     if rewrap.from != from {
-        bail!("another run is under way, with --from {}: wait for its end", or_dash(rewrap.from));
+        bail!("another rewrap is running, with --from {}: wait until it is complete", or_dash(rewrap.from));
     }
     let to = rewrap.to.clone();
     while !rewrap.finished {
         sleep(POLL_PERIOD).await;
         let last = client.call(&GetRewrap {}).await?.rewrap;
-        rewrap = last.context("the site has lost track of the run: start it again")?;
+        rewrap = last.context("the site has no record of this rewrap any more: start it again")?;
         if rewrap.to != to {
-            bail!("another key became active meanwhile: start again");
+            bail!("another key became active during the rewrap: start it again");
         }
         if !out.json {
-            let progress = format!("{} seen, {} rewrapped", rewrap.seen, rewrap.rewrapped);
+            let progress = format!("{} checked, {} rewrapped", rewrap.seen, rewrap.rewrapped);
             // A closed standard error must not end the wait.
             writeln!(std::io::stderr(), "{progress}").ok();
         }
@@ -75,16 +75,15 @@ async fn rewrap(client: &Client, from: Option<u32>, out: &Output) -> anyhow::Res
     match rewrap.left {
         0 => Ok(()),
         _ => bail!(
-            "some data keys could not be rewrapped; the leader's log says why. Do not remove the old key yet"
+            "some data keys could not be rewrapped; see the leader's log for the cause. Do not remove the \
+             old key yet"
         ),
     }
 }
 
 fn rewrap_text(rewrap: &Rewrap) -> String {
     let Rewrap { seen, rewrapped, left, .. } = rewrap;
-    format!(
-        "Of {seen} versions and uploads that the site encrypts, {rewrapped} were rewrapped; {left} could not be.\n"
-    )
+    format!("Of {seen} encrypted versions and uploads, {rewrapped} were rewrapped and {left} failed.\n")
 }
 
 fn key_text(nodes: &[Node]) -> String {
@@ -99,7 +98,7 @@ fn key_table(nodes: &[Node]) -> Table {
             [node.id.to_string(), node.name.clone(), key, fingerprint, used.to_owned()]
         };
         let Some(keys) = &node.encryption else {
-            table.row(row("-".to_owned(), "-".to_owned(), "not known now"));
+            table.row(row("-".to_owned(), "-".to_owned(), "unknown"));
             continue;
         };
         for key in &keys.keys {
@@ -135,7 +134,7 @@ mod tests {
     fn keys_are_listed_by_node_with_a_warning_if_they_differ() {
         let silent = Node { encryption: None, ..node(1, "bb") };
         let text = key_text(&[node(1, "bb"), node(1, "bb"), silent]);
-        for part in ["bb", "encrypts", "decrypts only", "not known now"] {
+        for part in ["bb", "encrypts", "decrypts only", "unknown"] {
             assert!(text.contains(part), "{part:?} is not in\n{text}");
         }
         assert!(!text.contains(DISAGREEMENT));

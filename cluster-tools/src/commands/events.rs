@@ -27,24 +27,24 @@ const RETRY_WAIT_MAX: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Args)]
 pub(crate) struct EventsArguments {
-    /// Lists all queues: how many events wait, since when, and how many were lost. This is also what
-    /// happens without any option.
+    /// List all queues with the number and age of their waiting events, and the number of lost events. This
+    /// is the default.
     #[arg(long, conflicts_with_all = ["queue", "follow", "max", "no_ack"])]
     list: bool,
-    /// Prints the events of this queue, one on a line, and removes them from it.
+    /// Print the events of this queue, one per line, and remove them from the queue.
     #[arg(long, value_name = "NAME")]
     queue: Option<String>,
-    /// Waits for more events, until the command is stopped.
+    /// Wait for more events until the command is stopped.
     #[arg(long, requires = "queue")]
     follow: bool,
-    /// Prints at most this many events.
+    /// Print at most this many events.
     #[arg(long, requires = "queue", value_name = "N")]
     max: Option<u64>,
-    /// Leaves the events in the queue.
+    /// Leave the events in the queue.
     #[arg(long, requires = "queue")]
     no_ack: bool,
-    /// Instead of reading the queue, sets the users whose buckets may send events to it, besides those of
-    /// its owner. `*` stands for all users, and an empty text for none.
+    /// Instead of reading the queue, set the users whose buckets may send events to it, in addition to its
+    /// owner. `*` means all users, and an empty string means none.
     #[arg(long, requires = "queue", conflicts_with_all = ["follow", "max", "no_ack"])]
     #[arg(value_name = "USERS", value_delimiter = ',')]
     share: Option<Vec<String>>,

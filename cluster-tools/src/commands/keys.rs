@@ -16,17 +16,17 @@ pub(super) const EXAMPLES: &str = "Examples:
 pub(crate) enum KeyCommand {
     /// Creates another access key for a user. The secret key cannot be printed again later.
     Create {
-        /// Name or id of the user.
+        /// Name or ID of the user.
         user: String,
     },
     /// Lists the access keys of a user.
     List {
-        /// Name or id of the user.
+        /// Name or ID of the user.
         user: String,
     },
     /// Deletes an access key.
     Delete { access_key: String },
-    /// Refuses requests that are signed with an access key, until it is enabled again.
+    /// Disables an access key: requests that are signed with it are rejected until it is enabled again.
     Disable { access_key: String },
     /// Enables a disabled access key again.
     Enable { access_key: String },

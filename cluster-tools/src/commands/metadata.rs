@@ -29,20 +29,21 @@ pub(crate) struct MetadataArguments {
 
 #[derive(Debug, Subcommand)]
 enum MetadataCommand {
-    /// Shows how old the copies on the drives are, and how the site was rebuilt. `mucuractl metadata` alone does the same.
+    /// Shows the age of the metadata copies on the drives, and the result of the last rebuild. This is the
+    /// default command.
     Show,
-    /// Writes a copy of the metadata into a directory, for a safe place outside of the site.
+    /// Writes a backup of the metadata into a directory, to be stored outside the site.
     Backup {
-        /// Created if it does not exist. Older back-ups in it stay.
+        /// The directory; created if it does not exist. Older backups in it are kept.
         dir: PathBuf,
     },
-    /// Makes this machine the first node of a site that lost its metadata, from a back-up.
+    /// Rebuilds a site that has lost its metadata from a backup, with this machine as its first node.
     Restore(Restore),
 }
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Restore {
-    /// The directory of the back-up, and then the options that `mucura rebuild-metadata --help` lists.
+    /// The directory of the backup, followed by the options that `mucura rebuild-metadata --help` lists.
     #[arg(value_name = "DIR [OPTION]", required = true, trailing_var_arg = true)]
     arguments: Vec<String>,
 }
@@ -89,7 +90,7 @@ impl MetadataArguments {
 }
 
 async fn backup(client: &Client, dir: &Path) -> anyhow::Result<Written> {
-    std::fs::create_dir_all(dir).with_context(|| format!("make {}", dir.display()))?;
+    std::fs::create_dir_all(dir).with_context(|| format!("create {}", dir.display()))?;
     let mut copy = CopyDownload::begin(client).await?;
     let (file, part) = (dir.join(&copy.name), dir.join(format!("{}.part", copy.name)));
     // The copy holds small objects and the names of all others: only who makes it may read it.
@@ -125,14 +126,14 @@ fn rebuilt(site: &Rebuilt) -> String {
         iso8601(site.copied_ms)
     );
     text += &match (site.compared_ms, site.searched_ms) {
-        (None, _) => "Its drives are still being compared with the copy: see `mucuractl work`.\n".to_owned(),
+        (None, _) => "The drives are still being compared with the copy: see `mucuractl jobs`.\n".to_owned(),
         (Some(_), None) => {
-            "Its drives were compared with it, and newer objects are coming back.\n".to_owned()
+            "The drives were compared with the copy, and newer objects are being recovered.\n".to_owned()
         }
-        (Some(_), Some(at)) => format!("All drives were searched until {}.\n", iso8601(at)),
+        (Some(_), Some(at)) => format!("The search of all drives finished at {}.\n", iso8601(at)),
     };
     text += &format!(
-        "Chunks that had moved: {}, lost: {}. Newer objects that are back: {}, that are not: {}.\n",
+        "Chunks that had moved: {}, lost: {}. Newer objects that were recovered: {}, not recovered: {}.\n",
         site.moved_chunks, site.lost_chunks, site.objects_back, site.objects_unknown
     );
     text += "Unknown: which objects of up to 8 KiB, deletions, users and settings were newer than the copy. They left no \
@@ -159,7 +160,7 @@ mod tests {
         for part in [
             "0 of 1",
             "Unknown: which objects of up to 8 KiB",
-            "takes longer than 30 s",
+            "timed out after 30 s",
             "ends at 2026-",
             "1 min before",
             "lost    runs    2026/raw-17",

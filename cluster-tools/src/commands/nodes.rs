@@ -34,67 +34,69 @@ pub(super) const EXAMPLES: &str = "Examples:
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum NodeCommand {
-    /// Prints a token with which one more machine can ask to join.
+    /// Prints a token with which one machine can ask to join the site.
     Token {
-        /// How long the token can be used, in minutes.
+        /// How long the token is valid, in minutes.
         #[arg(long, default_value_t = 60, value_parser = parse_minutes_or_number)]
         minutes: u32,
-        /// Fingerprint of the machine, from `mucura fingerprint` there. It need not be admitted then.
+        /// Fingerprint of the machine, as `mucura fingerprint` prints it there. That machine is then admitted
+        /// automatically.
         #[arg(long, value_name = "FINGERPRINT")]
         machine: Option<String>,
     },
-    /// Lets in a machine that waits in `mucura join`.
+    /// Admits a machine that is waiting in `mucura join`.
     Admit {
         /// Name or fingerprint of the machine, as `mucura join` prints them.
         machine: String,
     },
-    /// Empties all drives of a node, so that it can be removed without any data at risk.
+    /// Drains all drives of a node, so that the node can be removed without degrading any data.
     Drain {
         /// Number or name of the node.
         node: String,
-        /// Do it even if data is less safe by that, or lacks space. You are asked first.
+        /// Continue even if this reduces redundancy or the other drives lack space. The command asks first.
         #[arg(long)]
         force: bool,
     },
-    /// Has the drives of a node take new data again.
+    /// Cancels the draining of a node, so that its drives accept new data again.
     Undrain {
         /// Number or name of the node.
         node: String,
     },
-    /// Has the site not mind for some time that a node is down: its data stays where it is.
+    /// Puts a node into maintenance: for the given time, its data is not rebuilt elsewhere while it is down.
     Maintenance {
         /// Number or name of the node.
         node: String,
-        /// How long, such as 90m, 2h or 1d.
+        /// Duration of the maintenance, such as 90m, 2h or 1d.
         #[arg(long = "for", value_name = "TIME", value_parser = parse_minutes, required_unless_present = "end")]
         minutes: Option<u32>,
-        /// End it now.
+        /// End the maintenance now.
         #[arg(long, conflicts_with = "minutes")]
         end: bool,
     },
-    /// Removes a node for good that is dead or not trusted any more. Its data is rebuilt on the other nodes, and its number is never used
-    /// again.
+    /// Permanently removes a node that has failed or is no longer trusted. Its data is rebuilt on the other
+    /// nodes, and its number is never reused.
     Remove {
         /// Number or name of the node.
         node: String,
-        /// Remove it even if data is lost by that. You are asked first.
+        /// Remove the node even if this loses data. The command asks first.
         #[arg(long)]
         force: bool,
-        /// Remove it even if it still runs, because the machine was stolen.
+        /// Remove the node even if it is still running, for example because the machine was stolen.
         #[arg(long)]
         alive: bool,
     },
-    /// Puts a machine that has joined in the place of another, which is removed if it is down, and emptied if it runs.
+    /// Replaces a node with one that has just joined. The old node is removed if it is down, and drained if
+    /// it is running.
     Replace {
-        /// Number or name of the node that goes.
+        /// Number or name of the old node.
         old: String,
-        /// Number or name of the node that gets its rack.
+        /// Number or name of the new node, which gets the rack of the old node.
         new: String,
-        /// Do it even if data is lost or less safe by that. You are asked first.
+        /// Continue even if this loses data or reduces redundancy. The command asks first.
         #[arg(long)]
         force: bool,
     },
-    /// Says in which rack nodes stand, so that shards and votes are spread over racks.
+    /// Assigns nodes to a rack, so that shards and voters are spread over racks.
     Rack {
         /// Name of the rack, or "none".
         rack: String,
@@ -102,7 +104,7 @@ pub(crate) enum NodeCommand {
         #[arg(required = true)]
         nodes: Vec<String>,
     },
-    /// Overrides the site's choice of the three or five nodes that vote.
+    /// Overrides the site's choice of its three or five voters.
     Vote {
         /// One of prefer, avoid and auto.
         #[arg(value_parser = parse_vote)]
@@ -113,7 +115,7 @@ pub(crate) enum NodeCommand {
     },
     /// Transfers the leadership of the metadata log to another node.
     TransferLeader {
-        /// Number of the node that is to lead; by default the site chooses one.
+        /// Number of the new leader; by default the site chooses one.
         #[arg(long, value_name = "NODE")]
         to: Option<u64>,
     },
@@ -128,7 +130,7 @@ impl NodeCommand {
             }
             Self::Admit { machine } => out.print(&admit(client, machine).await?, |admitted| {
                 let NodeAdmitted { name, mesh, fingerprint } = admitted;
-                format!("The machine {name} at {mesh}, with the fingerprint {fingerprint}, is let in.\n")
+                format!("The machine {name} at {mesh}, with the fingerprint {fingerprint}, is admitted.\n")
             }),
             Self::Drain { node, force } => {
                 let node = node_named(client, &node).await?;
@@ -141,9 +143,13 @@ impl NodeCommand {
                 let node = node_named(client, &node).await?;
                 let answer = client.call(&SetMaintenance { node, minutes: minutes.unwrap_or(0) }).await?;
                 out.print(&answer, |answer| match minutes {
-                    None => format!("Node {} is in maintenance no more.\n", answer.node),
+                    None => format!("The maintenance of node {} has ended.\n", answer.node),
                     Some(_) => {
-                        format!("Node {} may be down until {}.\n", answer.node, iso8601(answer.until_ms))
+                        format!(
+                            "Node {} is in maintenance until {}.\n",
+                            answer.node,
+                            iso8601(answer.until_ms)
+                        )
                     }
                 })
             }
@@ -162,22 +168,25 @@ impl NodeCommand {
                     rack: (rack != "none").then_some(rack),
                 };
                 out.print(&client.call(&request).await?, |_| {
-                    "The rack is set. Once the data has moved, `mucuractl status` shows whether a rack may fail.\n".to_owned()
+                    "The rack is set. Once the data has moved, `mucuractl status` shows whether the site \
+                     tolerates the loss of a rack.\n"
+                        .to_owned()
                 })
             }
             Self::Vote { vote, nodes } => {
                 let request = SetVote { nodes: nodes_named(client, &nodes).await?, vote };
                 out.print(&client.call(&request).await?, |_| {
-                    "The votes move one at a time. `mucuractl status` shows nodes without one as learners.\n"
+                    "The voters change one at a time. `mucuractl status` shows the other nodes as learners.\n"
                         .to_owned()
                 })
             }
             Self::TransferLeader { to } => {
                 let status = client.call(&GetStatus {}).await?;
                 let leader = status.nodes.iter().find(|node| Some(node.id) == status.leader);
-                let client = client.with_url(&leader.context("no node leads now")?.admin);
+                let client = client
+                    .with_url(&leader.context("the site has no leader at the moment; try again")?.admin);
                 let leader = client.call(&TransferLeader { to: to.map(NodeId) }).await?;
-                out.print(&leader, |answer| format!("Node {} leads.\n", or_dash(answer.leader)))
+                out.print(&leader, |answer| format!("Node {} is the leader.\n", or_dash(answer.leader)))
             }
         }
     }
@@ -195,7 +204,7 @@ async fn admit(client: &Client, machine: String) -> anyhow::Result<NodeAdmitted>
             done => return Ok(done?),
         }
     }
-    bail!("no machine with the name or fingerprint {:?} waits to be let in", request.machine)
+    bail!("no machine with the name or fingerprint {:?} is waiting to be admitted", request.machine)
 }
 
 async fn remove(client: &Client, out: &Output, request: RemoveNode, force: bool) -> anyhow::Result<()> {
@@ -208,7 +217,7 @@ async fn remove(client: &Client, out: &Output, request: RemoveNode, force: bool)
         other => other?,
     };
     out.print(&removed, |_| {
-        format!("Node {node} is removed. `mucuractl status` shows how many stripes are still at risk.\n")
+        format!("Node {node} is removed. `mucuractl status` shows how many chunks are still degraded.\n")
     })
 }
 
@@ -221,7 +230,7 @@ async fn replace(client: &Client, out: &Output, old: &str, new: &str, force: boo
         |drive: &Drive| drive.node == new.id && drive.state == DriveState::Online && !drive.draining;
     ensure!(
         status.drives.iter().any(takes_data),
-        "node {} has no drive that takes data: start it first",
+        "node {} has no drive that accepts data: start the node first",
         new.id
     );
     if new.rack.is_none() && old.rack.is_some() {

@@ -18,7 +18,7 @@ pub(super) const EXAMPLES: &str = "Examples:
   mucuractl plan drain --drive 7 --drive 8
   mucuractl plan remove node4
   mucuractl plan add --drives 4 --size 16TiB --rack a1
-  mucuractl plan profile 4+2
+  mucuractl plan erasure-code 4+2
   mucuractl plan cancel node4";
 
 /// A common speed of one disk while clients use it, too.
@@ -39,34 +39,35 @@ pub(crate) struct Emptied {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum PlanCommand {
-    /// Shows what it would mean to empty nodes or drives.
+    /// Shows the effect of draining nodes or drives.
     Drain(Emptied),
-    /// Shows what it would mean to remove a node without emptying it first.
+    /// Shows the effect of removing a node without draining it first.
     Remove {
         /// Number or name of the node.
         node: String,
     },
-    /// Shows what it would mean to add a machine, or disks to a node.
+    /// Shows the effect of adding a node, or of adding drives to a node.
     Add {
-        /// Number of new disks.
+        /// Number of new drives.
         #[arg(long, default_value_t = 1)]
         drives: u32,
-        /// Size of each, such as 16TiB.
+        /// Size of each drive, such as 16TiB.
         #[arg(long, value_parser = parse_size)]
         size: u64,
-        /// Number or name of the node that gets them; by default a new machine.
+        /// Number or name of the node that gets the drives; by default a new node.
         #[arg(long)]
         node: Option<String>,
-        /// Rack of the new machine.
+        /// Rack of the new node.
         #[arg(long, conflicts_with = "node")]
         rack: Option<String>,
     },
-    /// Shows what it would mean to set storage.profile, the erasure code of new data.
+    /// Shows the effect of changing the erasure code of new data (the setting storage.profile).
+    #[command(visible_alias = "erasure-code")]
     Profile {
         /// Data and parity shards, such as 4+2, or auto.
         code: String,
     },
-    /// Undoes a drain: what has moved comes back, and nothing else moves.
+    /// Cancels a drain: the data that was moved returns, and no other data moves.
     Cancel(Emptied),
 }
 
@@ -110,10 +111,11 @@ pub(super) fn text(plan: &Plan) -> String {
         (
             "spare shards",
             or_dash(
-                plan.least_spare_shards.map(|spare| format!("at least {spare} of every chunk on the way")),
+                plan.least_spare_shards
+                    .map(|spare| format!("at least {spare} for every chunk during the move")),
             ),
         ),
-        ("new data", format!("{now} now, {after} afterwards; old data keeps its code")),
+        ("new data", format!("{now} now, {after} afterwards; existing data keeps its erasure code")),
         ("objections", if objections.is_empty() { "none".to_owned() } else { objections }),
     ];
     lines.map(|(name, value)| format!("{name:<12}  {value}\n")).concat() + &space(&plan.space)

@@ -15,19 +15,19 @@ const EXPLAIN_EXAMPLES: &str = "Examples:
   mucuractl policy explain --user bob --action s3:ListBucket --resource photos --prefix home/bob/
   mucuractl policy explain --user bob --action s3:PutObject --resource photos/b.jpg --secure --header x-amz-acl=private
 
-The site says how it would decide on such a request now; the request is not carried out.
-Exit code: 0 allowed, 3 denied, 1 there is no answer, 2 wrong arguments.";
+The site evaluates the permissions for the request, but does not execute it.
+Exit codes: 0 allowed, 3 denied, 1 failure, 2 wrong arguments.";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum PolicyCommand {
-    /// Says whether a user may do something, and why.
+    /// Shows whether a user's request would be allowed, and why.
     #[command(after_help = EXPLAIN_EXAMPLES)]
     Explain(ExplainArguments),
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct ExplainArguments {
-    /// Name or id of a user, `root`, or `anonymous`.
+    /// Name or ID of a user, `root`, or `anonymous`.
     #[arg(long)]
     user: String,
     /// The action, named as in policies, such as s3:GetObject.
@@ -36,10 +36,10 @@ pub(crate) struct ExplainArguments {
     /// BUCKET or BUCKET/KEY, or the ARN of either.
     #[arg(long)]
     resource: String,
-    /// Address that the request comes from.
+    /// IP address of the client.
     #[arg(long, value_name = "IP")]
     source_ip: Option<IpAddr>,
-    /// The request comes over TLS.
+    /// Assume that the request uses TLS.
     #[arg(long)]
     secure: bool,
     /// A header of the request; may be given several times.
@@ -53,7 +53,7 @@ pub(crate) struct ExplainArguments {
 fn parse_header(text: &str) -> Result<(String, String), String> {
     match text.split_once('=') {
         Some((name, value)) if !name.is_empty() => Ok((name.to_owned(), value.to_owned())),
-        _ => Err("a header is NAME=VALUE".to_owned()),
+        _ => Err("a header must have the form NAME=VALUE".to_owned()),
     }
 }
 
@@ -83,7 +83,7 @@ impl ExplainArguments {
 fn explained_text(answer: &AccessExplained) -> String {
     let object = match answer.object {
         ObjectState::Found => format!("owned by {}", or_dash(answer.object_owner.as_ref().map(owner))),
-        ObjectState::Missing => "does not exist; only users who may list the bucket learn that".to_owned(),
+        ObjectState::Missing => "does not exist; only users who may list the bucket are told so".to_owned(),
         ObjectState::NotAsked => "does not matter for this action".to_owned(),
     };
     let mut table = Table::new(&["SETTING", "VALUE"]);

@@ -13,19 +13,21 @@ pub(super) const EXAMPLES: &str = "Examples, after a machine was stolen:
   mucuractl node remove 5 --alive
   mucuractl rotate root-key
   mucuractl rotate site-key
-  mucuractl rotate authority
+  mucuractl rotate ca
 All steps are in docs/runbooks/stolen-machine.md.";
 
-const COPY: &str = "Copy the file site.key of one of them to the place where you keep the old one.";
+const COPY: &str = "Copy the file site.key from one node to the safe place where you keep the old file.";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum RotateCommand {
-    /// Replaces the root user's access key, which signs the requests of mucuractl, and prints the new one. The old one
-    /// counts no more.
+    /// Replaces the root key, which signs the requests of mucuractl, and prints the new key. The old key
+    /// becomes invalid.
     RootKey,
-    /// Replaces the key by which nodes encrypt secrets and small objects. All nodes must run.
+    /// Replaces the site key, with which nodes encrypt secrets and small objects. All nodes must be running.
     SiteKey,
-    /// Replaces the authority that certifies the nodes. The node at --admin gets its key.
+    /// Replaces the CA that issues the certificates of the nodes. The node at --admin gets the CA's private
+    /// key.
+    #[command(visible_alias = "ca")]
     Authority,
 }
 
@@ -41,8 +43,8 @@ impl RotateCommand {
 
 fn root_key_text(key: &RootKeyRotated) -> String {
     format!(
-        "The root user has a new key. Put it where you keep the old one, such as ~/.config/mucura/profile.toml:\n\
-         access_key = \"{}\"\nsecret_key = \"{}\"\n",
+        "The root user has a new key. Replace the old key wherever you keep it, such as in \
+         ~/.config/mucura/profile.toml:\naccess_key = \"{}\"\nsecret_key = \"{}\"\n",
         key.access_key, key.secret_key
     )
 }
@@ -50,17 +52,18 @@ fn root_key_text(key: &RootKeyRotated) -> String {
 fn site_key_text(key: &SiteKeyRotated) -> String {
     match numbers(&key.waits_for) {
         _ if key.is_used => format!("All nodes have the new site key, and use it. {COPY}\n"),
-        None => format!("All nodes have the new site key, and use it within seconds. {COPY}\n"),
+        None => format!("All nodes have the new site key, and will use it within seconds. {COPY}\n"),
         Some(nodes) => format!(
-            "The new site key is used as soon as all nodes have it. Missing: node {nodes}. Start or remove them.\n"
+            "The new site key will be used as soon as all nodes have it. Missing: node {nodes}. Start or \
+             remove these nodes.\n"
         ),
     }
 }
 
 fn authority_text(authority: &AuthorityRotated) -> String {
     format!(
-        "The nodes get new certificates within seconds. The key of the new authority is on node {} only:\n  {}\n\
-         Copy the file to the place where you keep the old one.\n",
+        "The nodes will get new certificates within seconds. The private key of the new CA is on node {} \
+         only:\n  {}\nCopy the file to the safe place where you keep the old file.\n",
         authority.node,
         authority.file.display()
     )

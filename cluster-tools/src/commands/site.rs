@@ -2,7 +2,9 @@
 
 use clap::Subcommand;
 use mucura_admin_api::Client;
-use mucura_admin_api::calls::site::{GetStatus, ListUnreadable, StartScrub, Unreadable, UnreadableObject};
+use mucura_admin_api::calls::site::{
+    GetStatus, Health, ListUnreadable, StartScrub, Unreadable, UnreadableObject,
+};
 use mucura_admin_api::calls::work::ListWorks;
 use mucura_s3_wire::time::iso8601;
 use mucura_types::NodeId;
@@ -14,23 +16,28 @@ use crate::units::bytes;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum SiteCommand {
-    /// Shows on one page how safe the data is, what is being done about it, and the nodes and drives.
+    /// Shows the health, capacity and fault tolerance of the site, and its nodes and drives.
+    #[command(after_help = status::EXAMPLES)]
     Status {
-        /// List all nodes and drives. On a large site, the page has only those that need a look.
+        /// List all nodes and drives. By default, a large site lists only those that need attention.
         #[arg(long)]
         all: bool,
+        /// Exit with 3 unless the site is healthy.
+        #[arg(long)]
+        check: bool,
     },
-    /// Has every node read and verify all that it stores, now.
+    /// Starts a scrub: every node reads and verifies all its shards now.
     Scrub,
-    /// Names the objects that cannot be read now, because too much of them is lost or cannot be reached.
+    /// Lists the objects that are unreadable because too many of their shards are lost or unreachable.
     Unreadable,
 }
 
 impl SiteCommand {
     pub(super) async fn run(self, client: &Client, out: &Output) -> anyhow::Result<()> {
         match self {
-            Self::Status { all } => {
-                let site = client.call(&GetStatus {}).await?;
+            Self::Status { all, check } => {
+                let site = client.call(&GetStatus {}).await?.with_summary();
+                out.verdict(!check || site.summarise().health == Health::Healthy);
                 let works = if out.json { Vec::new() } else { client.call(&ListWorks {}).await?.works };
                 out.print(&site, |site| status::page(site, &works, all))
             }
@@ -42,7 +49,10 @@ impl SiteCommand {
             Self::Scrub => {
                 let started = client.call(&StartScrub {}).await?;
                 out.print(&started, |started| {
-                    format!("{} nodes are verifying every shard they hold.\n", started.nodes.len())
+                    format!(
+                        "Scrub has started on {} nodes. `mucuractl jobs` shows the progress.\n",
+                        started.nodes.len()
+                    )
                 })
             }
         }
@@ -51,7 +61,7 @@ impl SiteCommand {
 
 fn unreadable_text(answer: &Unreadable) -> String {
     if answer.count == 0 {
-        return "All objects can be read.\n".to_owned();
+        return "All objects are readable.\n".to_owned();
     }
     let mut table = Table::new(&["BUCKET", "KEY", "SIZE", "WRITTEN", "NEWEST"]);
     for object in &answer.objects {

@@ -30,89 +30,92 @@ const LOSSES_SHOWN: usize = 20;
 
 pub(super) const EXAMPLES: &str = "Examples:
   mucuractl site invite                  at one site
-  mucuractl site accept mucura-site-1.…  at the other
+  mucuractl site accept mucura-site-1.…  at the other site
   mucuractl site list
-  mucuractl site returns                 what was exchanged after each cut
-  mucuractl site check beijing           how the line is
-  mucuractl site audit                   whether both have the same
-  mucuractl site takeover beijing        while it cannot be reached
-  mucuractl site lost beijing            if it will never come back
+  mucuractl site resyncs                 what was replicated after each partition
+  mucuractl site check beijing           tests the WAN link
+  mucuractl site audit                   compares the replicated buckets
+  mucuractl site takeover beijing        while beijing is unreachable
+  mucuractl site lost beijing            if beijing will never return
   mucuractl site losses                  what was lost with it
   mucuractl site close beijing";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum SitesCommand {
-    /// Lists the sites that this one is linked with.
+    /// Lists the linked sites and their replication lag.
     List,
-    /// Lists what was exchanged after other sites could not be reached for over a minute.
+    /// Lists the resynchronisations after partitions of over a minute, and what was replicated in each.
+    #[command(visible_alias = "resyncs")]
     Returns,
     /// Lists the objects and settings that were lost with another site, or by a takeover.
     Losses,
-    /// Measures the line to another site, and says what to ask of the owner of a firewall.
+    /// Tests the WAN link to another site, and shows which firewall rules are missing.
     Check {
         /// Name or number of the other site.
         site: String,
     },
-    /// Compares the buckets that this site shares with what the others have, and mends what differs. This is also done every
-    /// day.
+    /// Compares the replicated buckets with their copies at other sites, and repairs differences. The site
+    /// also does this daily.
     Audit {
-        /// Name of a bucket; all, if none is given.
+        /// Name of a bucket; by default all replicated buckets.
         bucket: Option<String>,
     },
-    /// Tells what this site still gets back from others, after its disks were set back to an old state. It begins by itself as
-    /// soon as another site is reached.
+    /// Shows what this site is still recovering from other sites after it was rolled back to an earlier
+    /// state. The recovery starts automatically as soon as another site is reachable.
     Rejoin {
-        /// Go on with what is here, though not all came back: the other sites are gone, or were set back too. What only they
-        /// have of this site's changes then counts as deleted.
+        /// End the recovery although it is incomplete, because the other sites are lost or were rolled back
+        /// too. Changes of this site that only they still have are then treated as deleted.
         #[arg(long)]
         alone: bool,
     },
-    /// Prints an invitation by which one other site can link itself to this one.
+    /// Prints an invitation with which one other site can link to this site.
     Invite {
-        /// How long the invitation can be used, in minutes.
+        /// How long the invitation is valid, in minutes.
         #[arg(long, default_value_t = 60, value_parser = parse_minutes_or_number)]
         minutes: u32,
     },
-    /// Links this site with the one that has made an invitation. You are shown that site first.
+    /// Links this site with the site that created an invitation. The command shows that site and asks first.
     Accept {
-        /// What `mucuractl site invite` printed there.
+        /// The invitation that `mucuractl site invite` printed at the other site.
         invitation: String,
-        /// Link without asking.
+        /// Do not ask for confirmation.
         #[arg(long)]
         yes: bool,
     },
-    /// Makes this site the home of the buckets that it has of another one, which cannot be reached. If that comes back, it
-    /// hears of it, and no write of either is lost.
+    /// Makes this site the home site of the replicated buckets of an unreachable site. If that site returns,
+    /// it accepts the new home site, and no write of either site is lost.
     Takeover {
         /// Name or number of the other site.
         site: String,
-        /// Do it though the other site is connected.
+        /// Continue even if the other site is connected.
         #[arg(long)]
         force: bool,
-        /// Do it without asking.
+        /// Do not ask for confirmation.
         #[arg(long)]
         yes: bool,
     },
-    /// Says that another site will never come back: as `takeover`, and its users are managed here from now on. What it had not
-    /// sent is lost.
+    /// Declares another site permanently lost. This site takes over its buckets and its users. Changes that
+    /// it had not sent are lost.
     Lost {
         /// Name or number of the other site.
         site: String,
-        /// Do it though the other site is connected.
+        /// Continue even if the other site is connected.
         #[arg(long)]
         force: bool,
-        /// Do it without asking.
+        /// Do not ask for confirmation.
         #[arg(long)]
         yes: bool,
     },
-    /// Ends the link with another site: its users and access keys no longer count here. Do the same there.
+    /// Ends the link with another site. Its users and access keys become invalid here. Run the command at
+    /// both sites.
     Close {
         /// Name or number of the other site.
         site: String,
-        /// End it though both sites have buckets in common. The copies of its buckets stay here, detached and read-only.
+        /// End the link even if buckets are replicated between the sites. The copies of the other site's
+        /// buckets stay here, detached and read-only.
         #[arg(long)]
         force: bool,
-        /// End it without asking.
+        /// Do not ask for confirmation.
         #[arg(long)]
         yes: bool,
     },
@@ -149,8 +152,9 @@ impl SitesCommand {
                     let request = AcceptSite { invitation: invitation.clone(), link: None };
                     let other = client.call(&request).await?;
                     let warning = format!(
-                        "The invitation is of the site {} (number {}), whose authority has the fingerprint\n{}\n\
-                         Users and access keys of both sites will be known at both.",
+                        "The invitation is from the site {} (number {}), whose CA has the \
+                         fingerprint\n{}\nThe users and access keys of each site will be valid at both \
+                         sites.",
                         other.name, other.number, other.fingerprint
                     );
                     confirm(&warning, &format!("link {}", other.name))?;
@@ -167,7 +171,7 @@ impl SitesCommand {
                         false => "",
                     };
                     let warning =
-                        format!("Users and access keys of {site} will no longer count here.{copies}");
+                        format!("The users and access keys of {site} will no longer be valid here.{copies}");
                     confirm(&warning, &format!("close {site}"))?;
                 }
                 let closed = client.call(&CloseSite { site, force: Some(force) }).await?;
@@ -188,9 +192,13 @@ async fn take_over(
     if !yes {
         let warning = match is_lost {
             true => format!(
-                "The link with {site} ends, and this site manages its users. What it has not sent is lost."
+                "The link with {site} will end, and this site will manage its users. Changes that it has \
+                 not sent are lost."
             ),
-            false => format!("This site will decide over the buckets of {site}, also when that is back."),
+            false => format!(
+                "This site will become the home site of the buckets of {site}, and will remain \
+                              so when that site returns."
+            ),
         };
         confirm(&warning, &format!("take over {site}"))?;
     }
@@ -202,7 +210,7 @@ async fn take_over(
             None => losses::unknown_changes(&taken.name, taken.in_step.as_deref()) + "\n",
         };
         format!(
-            "This site is the home of all buckets that it has of {}: {}.\n{missing}",
+            "This site is now the home site of the replicated buckets of {}: {}.\n{missing}",
             taken.name, taken.buckets
         )
     })
@@ -259,39 +267,40 @@ fn lines_and_advice(answer: &Lines, site: &str) -> String {
         ]);
         if let Some(failure) = &line.failure {
             advice.push(format!(
-                "Node {} does not answer: {failure}\n  If it runs, ask who owns the firewalls of both sites to let UDP pass to {}, \
-                 and the answers back.\n",
+                "Node {} is unreachable: {failure}\n  If the node is running, ask the firewall \
+                 administrators of both sites to allow UDP to {}, and its replies.\n",
                 line.node, line.address
             ));
         } else if line.lost.saturating_mul(LOSS_SHARE) > line.sent {
             advice.push(format!(
-                "Of the datagrams to node {} more than 1 % are lost: ask who runs the line.\n",
+                "More than 1 % of the datagrams to node {} are lost: contact the operator of the WAN link.\n",
                 line.node
             ));
         }
         if line.mtu.is_some_and(|mtu| mtu < MTU_USUAL) {
             advice.push(format!(
-                "Only short datagrams reach node {}: ask who runs the line for an MTU of 1500 bytes.\n",
+                "Only short datagrams reach node {}: ask the operator of the WAN link for an MTU of 1500 \
+                 bytes.\n",
                 line.node
             ));
         }
     }
     if answer.lines.is_empty() {
-        return format!("{site} names no node that can be reached: set sites.advertise there.\n");
+        return format!("{site} advertises no node address: set sites.advertise there.\n");
     }
     table.to_string() + &advice.concat()
 }
 
 fn rejoining(answer: &Rejoining) -> String {
     if answer.sites.is_empty() && answer.buckets.is_empty() {
-        return "This site lacks nothing that other sites have of it.\n".to_owned();
+        return "This site has nothing to recover from other sites.\n".to_owned();
     }
     let list = |what: &str, names: &[String]| match names {
         [] => String::new(),
         names => format!("{what}: {}\n", names.join(", ")),
     };
-    list("Users and settings still come from", &answer.sites)
-        + &list("Buckets that are still compared", &answer.buckets)
+    list("Users and settings are still being recovered from", &answer.sites)
+        + &list("Buckets that are still being synchronised", &answer.buckets)
 }
 
 /// What came of comparing one bucket with one site.
@@ -338,7 +347,7 @@ async fn audit(bucket: Option<&str>, client: &Client, out: &Output) -> anyhow::R
     );
     out.print(&all, |all| {
         if all.is_empty() {
-            return "No other site has such a bucket.\n".to_owned();
+            return "No such bucket is replicated to another site.\n".to_owned();
         }
         let mut text = String::new();
         for Audited { bucket, site, versions, differences, failure, at } in all {
@@ -350,7 +359,7 @@ async fn audit(bucket: Option<&str>, client: &Client, out: &Output) -> anyhow::R
                 0 => writeln!(text, "{bucket} at {site}: equal, {versions} versions, as of {at}"),
                 count => writeln!(
                     text,
-                    "{bucket} at {site}: {count} of {versions} versions differed, and were mended:"
+                    "{bucket} at {site}: {count} of {versions} versions differed, and were repaired:"
                 ),
             }
             .ok();
@@ -358,7 +367,7 @@ async fn audit(bucket: Option<&str>, client: &Client, out: &Output) -> anyhow::R
                 let place = match (difference.here, difference.there) {
                     (true, false) => "only here",
                     (false, true) => "only there",
-                    _ => "changed at one site alone",
+                    _ => "changed at one site only",
                 };
                 writeln!(text, "  {} {} {place}", difference.version, escape(&difference.key)).ok();
             }
@@ -371,7 +380,7 @@ fn returns(answer: &Returns) -> String {
     let pending: String = answer.pending.iter().map(|line| format!("{line}\n")).collect();
     if answer.returns.is_empty() {
         return if pending.is_empty() {
-            "No other site was away for over a minute.\n".to_owned()
+            "There has been no partition of over a minute.\n".to_owned()
         } else {
             pending
         };

@@ -9,7 +9,7 @@ use mucura_s3_wire::time::iso8601;
 use crate::commands::site::numbers;
 use crate::commands::{clock, drives, encryption, work};
 use crate::table::{Table, or_dash};
-use crate::units::bytes;
+use crate::units::{bytes, counted};
 
 /// The lines of a terminal, but one for the prompt.
 const PAGE_LINES: usize = 23;
@@ -17,9 +17,20 @@ const PAGE_LINES: usize = 23;
 const FRAME_LINES: usize = 5;
 /// So many nodes and drives are listed however many warnings there are.
 const ROWS_MIN: usize = 4;
-const NO_AUTHORITY: &str = "No node that can be reached has recovery.pem, the key of the site's authority: certificates are \
-                            not renewed and no machine can join. Start the node that has it, or run `mucuractl rotate \
-                            authority`.";
+const NO_AUTHORITY: &str = "No reachable node has recovery.pem, the private key of the site's CA, so certificates \
+                            are not renewed and no machine can join. Start the node that has the file, or run \
+                            `mucuractl rotate ca`.";
+const UNREADABLE: &str = "`mucuractl unreadable` lists the objects that are unreadable.";
+
+pub(super) const EXAMPLES: &str = "Examples:
+  mucuractl status
+  mucuractl status --all
+  mucuractl status --check --json
+
+The first word is the health of the site:
+  healthy       all nodes and drives work, no chunk is degraded, and replication has no problem
+  degraded      the site serves all data, but something needs attention or is being repaired
+  unavailable   the site cannot serve requests, cannot accept writes, or has unreadable data";
 
 /// Unless `all` are wanted, good drives are left out if the page would be too long, and then good nodes.
 pub(super) fn page(status: &SiteStatus, works: &[Work], all: bool) -> String {
@@ -46,7 +57,7 @@ pub(super) fn page(status: &SiteStatus, works: &[Work], all: bool) -> String {
         let good = status.drives.iter().filter(|drive| !drives::needs_a_look(drive)).count();
         let (nodes, drives) = (status.nodes.len(), status.drives.len());
         text += &format!(
-            "{up} of {nodes} nodes are up, {good} of {drives} drives are fine. --all lists them all.\n"
+            "{up} of {nodes} nodes are up, {good} of {drives} drives need no attention. Use --all to list them.\n"
         );
     }
     text
@@ -54,10 +65,14 @@ pub(super) fn page(status: &SiteStatus, works: &[Work], all: bool) -> String {
 
 /// What concerns the site as a whole, and what is wrong with it.
 pub(super) fn summary(status: &SiteStatus) -> String {
-    let at_risk = match status.stripes_at_risk {
-        _ if status.counting => "being counted".to_owned(),
-        0 => "none".to_owned(),
-        count => count.to_string(),
+    let summary = status.summarise();
+    let reasons = match summary.reasons.is_empty() {
+        true => format!(
+            "{} and {} work",
+            counted(status.nodes.len(), "node"),
+            counted(status.drives.len(), "drive")
+        ),
+        false => summary.reasons.join(", "),
     };
     let lost = match status.events.lost {
         0 => String::new(),
@@ -68,48 +83,50 @@ pub(super) fn summary(status: &SiteStatus) -> String {
     warnings.extend((status.authority == Some(Vec::new())).then(|| NO_AUTHORITY.to_owned()));
     warnings.extend(encryption::disagreement(&status.nodes).map(ToString::to_string));
     warnings.extend(status.replication.iter().cloned());
-    let usages = || status.drives.iter().filter_map(|drive| drive.usage.as_ref());
+    warnings.extend((status.unreadable_stripes > 0).then(|| UNREADABLE.to_owned()));
     let warnings: String = warnings.into_iter().map(|warning| warning + "\n").collect();
+    let node =
+        |numbers: Option<String>| numbers.map_or("none".to_owned(), |numbers| format!("node {numbers}"));
     format!(
-        "Site {site}   leader: node {leader}   stripes at risk: {at_risk}\n\
-         {may_fail}\n\
-         Placement {profile} on {drives} drives, epoch {epoch}   free: {free} of {size}   to rebuild or move: {moving}\n\
-         Events waiting: {waiting}{lost}   certificates come from: node {authority}\n{warnings}",
+        "{health}   site {site}: {reasons}\n\
+         Usable capacity: {free} free of {size}, with the erasure code {code} on {drives}\n\
+         {tolerance}\n\
+         Leader: {leader}   CA: {ca}   to rebuild or move: {moving}   undelivered events: {waiting}{lost}\n{warnings}",
+        health = summary.health,
         site = status.site,
-        leader = or_dash(status.leader),
-        may_fail = may_fail(status),
-        profile = or_dash(status.placement.profile.as_ref()),
-        drives = status.placement.drives,
-        epoch = status.placement.epoch,
-        free = bytes(usages().map(|usage| usage.bytes_free).sum()),
-        size = bytes(usages().map(|usage| usage.bytes_total).sum()),
+        free = bytes(summary.usable_free_bytes),
+        size = bytes(summary.usable_bytes),
+        code = or_dash(status.placement.profile.as_ref()),
+        drives = counted(status.placement.drives, "drive"),
+        tolerance = tolerance(status),
+        leader = node(status.leader.map(|leader| leader.to_string())),
+        ca = status.authority.as_deref().map_or("unknown".to_owned(), |holders| node(numbers(holders))),
         moving = bytes(status.bytes_waiting),
         waiting = status.events.waiting,
-        authority = or_dash(status.authority.as_deref().and_then(numbers)),
     )
 }
 
-/// How much more may fail, for an operator who wonders whether to get up at night.
-fn may_fail(status: &SiteStatus) -> String {
-    let MayFail { nodes, drives, racks, voters } = &status.may_fail;
-    let any = |count: &u64, unit: &str| match count {
-        0 => format!("no {unit}"),
-        1 => format!("any 1 {unit}"),
-        _ => format!("any {count} {unit}s"),
+/// The further failures that the data and the quorum tolerate.
+fn tolerance(status: &SiteStatus) -> String {
+    let MayFail { nodes, drives, racks, voters } = status.may_fail;
+    let units = [(racks, "rack"), (nodes, "node"), (drives, "drive")];
+    let tolerated: Vec<String> = units
+        .into_iter()
+        .filter_map(|(count, unit)| Some(counted(count.filter(|count| *count > 0)?, unit)))
+        .collect();
+    let data = match (nodes, tolerated.join(" or ")) {
+        _ if status.unreadable_stripes > 0 => "Some data is already unreadable".to_owned(),
+        (None, _) => "No chunks are stored yet".to_owned(),
+        (_, losses) if losses.is_empty() => "The loss of any drive can make data unreadable".to_owned(),
+        (Some(0), losses) => format!("Data tolerates the loss of {losses}, but not of a whole node"),
+        (_, losses) => format!("Data tolerates the loss of {losses}"),
     };
-    let unreadable = match status.unreadable_stripes {
-        0 => String::new(),
-        count => format!("   UNREADABLE: {count} stripes, see `mucuractl unreadable`"),
+    let quorum = match voters {
+        _ if status.leader.is_none() => "The site has no quorum".to_owned(),
+        0 => "The loss of any voter stops the site".to_owned(),
+        _ => format!("The quorum tolerates the loss of {}", counted(voters, "voter")),
     };
-    let data = match (nodes, drives) {
-        (Some(nodes), Some(drives)) => {
-            let racks = racks.map(|racks| any(&racks, "rack") + ", ").unwrap_or_default();
-            format!("{racks}{} or {} without loss of data", any(nodes, "node"), any(drives, "drive"))
-        }
-        _ if !unreadable.is_empty() => "no node or drive".to_owned(),
-        _ => "there is no data".to_owned(),
-    };
-    format!("May fail now: {data}; {} without a stop{unreadable}", any(voters, "voter"))
+    format!("{data}. {quorum}.")
 }
 
 /// What is wrong with a node that answers.
@@ -134,7 +151,7 @@ pub(super) fn node_state(node: &Node) -> String {
 
 fn node_table(nodes: &[Node]) -> Table {
     let mut table =
-        Table::new(&["NODE", "NAME", "RACK", "STATE", "ROLE", "APPLIED", "META FREE", "S3", "ADMIN"]);
+        Table::new(&["NODE", "NAME", "RACK", "STATE", "ROLE", "APPLIED", "METADATA FREE", "S3", "ADMIN"]);
     for node in nodes {
         let log = node.log.as_ref();
         let wish = if node.vote == Vote::Auto { String::new() } else { format!(" ({})", node.vote) };
@@ -185,30 +202,42 @@ mod tests {
     }
 
     #[test]
+    fn the_tolerated_failures_are_written_as_sentences() {
+        let mut status = GetStatus::example().1;
+        for ((racks, nodes, drives), voters, expected) in [
+            ((None, None, None), 0, "No chunks are stored yet. The loss of any voter stops the site."),
+            (
+                (Some(1), Some(1), Some(2)),
+                2,
+                "loss of 1 rack or 1 node or 2 drives. The quorum tolerates the loss of 2 voters.",
+            ),
+            ((Some(0), Some(0), Some(1)), 1, "Data tolerates the loss of 1 drive, but not of a whole node."),
+            ((None, Some(0), Some(0)), 1, "The loss of any drive can make data unreadable."),
+        ] {
+            status.may_fail = MayFail { nodes, drives, racks, voters };
+            assert!(tolerance(&status).contains(expected), "{}", tolerance(&status));
+        }
+    }
+
+    #[test]
     fn a_status_names_what_an_operator_looks_for_first() {
         let mut status = GetStatus::example().1;
         status.events.lost = 2;
         let text = page(&status, &[], false);
-        for part in [
-            "leader: node 1",
-            "stripes at risk: none",
-            "May fail now: any 2 nodes or any 2 drives without loss of data; any 1 voter without a stop\n",
-            "Placement 4+2 on 6 drives",
-            "8.30 TiB",
-            "1042",
-            "90.0 GiB",
-            "Events waiting: 12, 2 LOST   certificates come from: node 1",
-        ] {
-            assert!(text.contains(part), "{part:?} is not in\n{text}");
-        }
+        let head = "healthy   site physics: 1 node and 6 drives work\n\
+                    Usable capacity: 33.2 TiB free of 58.2 TiB, with the erasure code 4+2 on 6 drives\n\
+                    Data tolerates the loss of 2 drives, but not of a whole node. The loss of any voter stops the site.\n\
+                    Leader: node 1   CA: node 1   to rebuild or move: 0 B   undelivered events: 12, 2 LOST\n";
+        assert!(text.starts_with(head), "{text}");
+        assert!(["8.30 TiB", "1042", "90.0 GiB"].iter().all(|part| text.contains(part)), "{text}");
         assert!(!text.contains("Node 1"), "{text}");
-        status.nodes[0].obstacles = vec!["clock: it is 99 s ahead".to_owned()];
+        status.nodes[0].obstacles = vec!["its clock is 99 s ahead".to_owned()];
         status.nodes[0].clock_ahead_ms = Some(99_000);
         status.nodes[0].certificate_valid = Some(false);
         status.clock_jumped = true;
         let text = page(&status, &[], false);
         for part in [
-            "Node 1 is not ready: clock: it is 99 s ahead\n",
+            "Node 1 is not ready: its clock is 99 s ahead\n",
             "The clock of node 1 is 1 min ahead.\n",
             "mucuractl clock accept",
             "The certificate of node 1 has expired",
@@ -220,7 +249,10 @@ mod tests {
         status.authority = Some(Vec::new());
         status.stripes_at_risk = 5;
         let text = page(&status, &[], false);
-        assert!(text.contains("leader: node -   stripes at risk: 5"), "{text}");
-        assert!(text.contains("No node that can be reached has recovery.pem"), "{text}");
+        assert!(
+            text.starts_with("unavailable   site physics: no leader, 1 node is not ready, 5 chunks"),
+            "{text}"
+        );
+        assert!(text.contains("No reachable node has recovery.pem"), "{text}");
     }
 }

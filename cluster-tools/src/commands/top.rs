@@ -25,7 +25,7 @@ pub(super) const EXAMPLES: &str = "Examples:
   mucuractl top --every 10
   mucuractl top --once
 
-Ends with q, Escape or Ctrl-C.";
+Press q, Escape or Ctrl-C to quit.";
 
 /// Time between two looks whether a key was pressed.
 const KEYS: Duration = Duration::from_millis(200);
@@ -34,10 +34,10 @@ const BAR: u64 = 12;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct TopArguments {
-    /// Seconds between two looks at the site.
+    /// Refresh interval in seconds.
     #[arg(long, value_name = "SECONDS", default_value_t = 2, value_parser = parse_interval)]
     every: u64,
-    /// Print one screen and end, for terminals and programs that cannot show a live one.
+    /// Print one screen and exit, for terminals and programs that cannot show a live view.
     #[arg(long)]
     once: bool,
 }
@@ -54,9 +54,7 @@ struct Look {
 impl TopArguments {
     pub(super) async fn run(self, client: &Client, out: &Output) -> anyhow::Result<()> {
         if out.json {
-            bail!(
-                "`top` is for people: `mucuractl status --json` and `mucuractl work --json` have the same figures"
-            );
+            bail!("`top` has no JSON output: use `mucuractl status --json` and `mucuractl jobs --json`");
         }
         let every = Duration::from_secs(self.every);
         let mut before = look(client).await?;
@@ -125,8 +123,8 @@ fn page(before: &Look, now: &Look) -> String {
         work.state == WorkState::Running && work.progress.as_ref().is_some_and(|p| p.total != Some(0))
     });
     let works = match works.works.is_empty() {
-        true => "\nNo background work is under way.\n".to_owned(),
-        false => format!("\n{}", work::list(&works)),
+        true => "\nNo background job is running.\n".to_owned(),
+        false => format!("\n{}", work::table(&works, |_| true)),
     };
     format!("{}\n{nodes}{drives}{works}", status::summary(&now.status))
 }
@@ -164,14 +162,14 @@ fn cells(
     ]
 }
 
-/// How much of something is used, as a bar and in percent.
 fn parse_interval(text: &str) -> Result<u64, String> {
     match crate::units::parse_seconds(text).map_err(|error| error.to_string())? {
         seconds @ 1..=3600 => Ok(seconds.into()),
-        _ => Err("the interval is from 1 second to 1 hour".to_owned()),
+        _ => Err("the interval must be from 1 second to 1 hour".to_owned()),
     }
 }
 
+/// How much of something is used, as a bar and in percent.
 fn bar(used: u64, total: u64) -> String {
     if total == 0 {
         return or_dash::<u64>(None);
@@ -204,7 +202,7 @@ mod tests {
         };
         let (before, mut now) = (look(begun, traffic), look(begun + Duration::from_secs(2), later));
         let text = page(&before, &now);
-        for part in ["May fail now", "30/s", "10.0 MiB/s", "1 of 1", "[#####.......]  43 %", "292/h"] {
+        for part in ["Usable capacity", "30/s", "10.0 MiB/s", "6 of 6", "[#####.......]  43 %", "292/h"] {
             assert!(text.contains(part), "{part:?} is not in\n{text}");
         }
         assert!(!text.contains("/mnt/disk1"), "a good drive is not named:\n{text}");

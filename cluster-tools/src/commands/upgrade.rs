@@ -16,7 +16,7 @@ pub(super) const EXAMPLES: &str = "Examples:
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum UpgradeCommand {
-    /// Shows which nodes run which version, and whether the next one may be restarted now. Exits with 3 if not.
+    /// Shows the version of each node, and whether the next node can be restarted now. Exits with 3 if not.
     Check,
 }
 
@@ -53,18 +53,18 @@ fn upgrade(status: &SiteStatus) -> Upgrade {
     let out: Vec<NodeId> = status.nodes.iter().filter(is_out).map(|node| node.id).collect();
     let mut obstacles = Vec::new();
     if let Some(out) = numbers(&out) {
-        obstacles.push(format!("these nodes do not serve yet: {out}"));
+        obstacles.push(format!("these nodes are not ready yet: {out}"));
     }
     if status.stripes_at_risk > 0 {
-        obstacles.push(format!("{} stripes are at risk: repair is under way", status.stripes_at_risk));
+        obstacles.push(format!("{} chunks are degraded, and repair is running", status.stripes_at_risk));
     }
     // One or two nodes cannot do without any.
     let is_small = status.nodes.len() < 3;
     if status.may_fail.voters == 0 && !is_small {
-        obstacles.push("without another node the site would have no leader".to_owned());
+        obstacles.push("with one more node down, the site would lose its quorum".to_owned());
     }
     if status.may_fail.nodes == Some(0) && !is_small {
-        obstacles.push("without another node some data could not be read".to_owned());
+        obstacles.push("with one more node down, some data would be unreadable".to_owned());
     }
     let newest_level = status.nodes.iter().map(|node| node.level).max().unwrap_or(status.level);
     Upgrade { versions, level: status.level, newest_level, stops: is_small, obstacles }
@@ -76,16 +76,17 @@ fn text(upgrade: &Upgrade) -> String {
         format!("Version {version}: node {nodes}\n")
     });
     let level = match upgrade.level < upgrade.newest_level {
-        true => "What is new in the newest version is switched on when all nodes run it.\n",
+        true => "The features of the newest version are enabled when all nodes run it.\n",
         false => "",
     };
     let next = match upgrade.obstacles.as_slice() {
         [] if upgrade.stops => {
-            "The next node may be restarted now. The site stops meanwhile, as it has fewer than three.\n"
+            "The next node can be restarted now. The site is unavailable meanwhile, because it has fewer \
+             than three nodes.\n"
                 .to_owned()
         }
-        [] => "The next node may be restarted now.\n".to_owned(),
-        obstacles => format!("Wait with the next restart: {}.\n", obstacles.join("; ")),
+        [] => "The next node can be restarted now.\n".to_owned(),
+        obstacles => format!("Do not restart the next node yet: {}.\n", obstacles.join("; ")),
     };
     versions.collect::<String>() + level + &next
 }
@@ -101,16 +102,20 @@ mod tests {
         let mut status = GetStatus::example().1;
         let shown = text(&upgrade(&status));
         assert!(
-            shown.starts_with("Version 0.1.0: node 1\nThe next node may be restarted now. The site stops"),
+            shown.starts_with(
+                "Version 0.1.0: node 1\nThe next node can be restarted now. The site is unavailable"
+            ),
             "{shown}"
         );
         let newer = Node { id: NodeId(2), version: "0.2.0".into(), level: 2, ..status.nodes[0].clone() };
         status.nodes.push(newer);
         status.stripes_at_risk = 3;
         let text = text(&upgrade(&status));
-        assert!(text.contains("0.2.0: node 2\nWhat is new"), "{text}");
+        assert!(text.contains("0.2.0: node 2\nThe features"), "{text}");
         assert!(
-            text.ends_with("Wait with the next restart: 3 stripes are at risk: repair is under way.\n"),
+            text.ends_with(
+                "Do not restart the next node yet: 3 chunks are degraded, and repair is running.\n"
+            ),
             "{text}"
         );
     }

@@ -18,7 +18,7 @@ pub(super) const EXAMPLES: &str = "Examples:
 pub(crate) enum UserCommand {
     /// Creates a user with an access key. The secret key cannot be printed again later.
     Create {
-        /// Name of the user; no other user may have it.
+        /// Name of the user, which must be unique.
         name: String,
         /// Email address, by which ACLs can name the user.
         #[arg(long)]
@@ -26,19 +26,19 @@ pub(crate) enum UserCommand {
     },
     /// Lists all users.
     List,
-    /// Gives a user another name. Access keys and policies go on to mean the same user.
+    /// Renames a user. Access keys and policies continue to refer to the same user.
     ///
-    /// If two linked sites have users of one name, the older keeps it, and the other is shown with the number of the own
-    /// site until an operator there renames the user.
+    /// If two linked sites have users of the same name, the older user keeps the name. The other user is
+    /// shown with the number of its home site until an operator there renames it.
     Rename {
-        /// Name or id of the user.
+        /// Name or ID of the user.
         user: String,
-        /// The new name; no other user may have it.
+        /// The new name, which must be unique.
         name: String,
     },
     /// Deletes a user who owns no buckets, together with the user's keys.
     Delete {
-        /// Name or id of the user.
+        /// Name or ID of the user.
         user: String,
     },
 }

@@ -22,30 +22,30 @@ const SECRET_BYTES_MAX: usize = 256;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum WebhookCommand {
-    /// Adds a URL that buckets can have their events sent to.
+    /// Adds a webhook: a URL to which buckets can send notifications.
     Add {
-        /// Name of the webhook; no other webhook may have it.
+        /// Name of the webhook, which must be unique.
         name: String,
         /// URL to which the site posts events, http or https.
         url: String,
-        /// File with the secret that the site signs its requests with.
+        /// File with the secret with which the site signs its requests.
         #[arg(long, value_name = "FILE")]
         secret_file: Option<PathBuf>,
-        /// User whose buckets may send events there, besides those of the operator. May be repeated; `*`
-        /// stands for all users.
+        /// User whose buckets may send events to the webhook, in addition to the root user. May be repeated;
+        /// `*` means all users.
         #[arg(long = "user", value_name = "USER")]
         users: Vec<String>,
     },
-    /// Sets the users whose buckets may send events to a webhook, besides those of the operator.
+    /// Sets the users whose buckets may send events to a webhook, in addition to the root user.
     Share {
         /// Name of the webhook.
         name: String,
-        /// Names of all users who may; `*` stands for every user. None: only the operator.
+        /// Names of all these users; `*` means every user. Without names, only the root user's buckets may.
         users: Vec<String>,
     },
     /// Lists all webhooks.
     List,
-    /// Removes a webhook, and discards the events that wait for it.
+    /// Removes a webhook and discards its undelivered events.
     Remove {
         /// Name of the webhook.
         name: String,
@@ -63,7 +63,10 @@ impl WebhookCommand {
                 let secret = secret_file.map(|path| read_secret(&path)).transpose()?;
                 let added = client.call(&AddWebhook { name, url, secret, users: Some(users) }).await?;
                 out.print(&added, |added| {
-                    format!("Webhook {} is added. Buckets name it by its ARN:\n{}\n", added.name, added.arn)
+                    format!(
+                        "Webhook {} is added. Notification configurations refer to it by its ARN:\n{}\n",
+                        added.name, added.arn
+                    )
                 })
             }
             Self::List => {
@@ -92,7 +95,7 @@ fn read_secret(path: &Path) -> anyhow::Result<String> {
     let text = crate::text_file::read(path).with_context(|| format!("read {}", path.display()))?;
     let secret = text.trim_end_matches('\n');
     if !(1..=SECRET_BYTES_MAX).contains(&secret.len()) {
-        bail!("{} must hold a secret of 1 to {SECRET_BYTES_MAX} bytes", path.display());
+        bail!("{} must contain a secret of 1 to {SECRET_BYTES_MAX} bytes", path.display());
     }
     Ok(secret.to_owned())
 }

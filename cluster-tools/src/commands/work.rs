@@ -1,4 +1,4 @@
-//! `mucuractl work`: lists the background work of the nodes, and pauses, resumes or starts it.
+//! `mucuractl jobs`, also called `work`: lists, pauses, resumes and starts the background jobs of the nodes.
 
 use clap::Subcommand;
 use mucura_admin_api::Client;
@@ -7,16 +7,20 @@ use mucura_admin_api::calls::work::{
 };
 use mucura_s3_wire::time::iso8601;
 
+use crate::clock::now_ms;
 use crate::output::Output;
 use crate::table::{Table, or_dash};
-use crate::units::time_span;
+use crate::units::{counted, time_span};
 
 pub(super) const EXAMPLES: &str = "Examples:
-  mucuractl work
-  mucuractl work pause scrub
-  mucuractl work resume scrub
-  mucuractl work run lifecycle";
+  mucuractl jobs
+  mucuractl jobs --all
+  mucuractl jobs pause scrub
+  mucuractl jobs resume scrub
+  mucuractl jobs run lifecycle";
 
+/// A job that has failed within this time is listed even if it is idle now.
+const RECENT_MS: u64 = 3_600_000;
 /// Characters of a progress bar.
 const BAR: u64 = 10;
 
@@ -24,25 +28,28 @@ const BAR: u64 = 10;
 pub(crate) struct WorkArguments {
     #[command(subcommand)]
     command: Option<WorkCommand>,
+    /// Also list the jobs that are idle or finished. --json always lists all jobs.
+    #[arg(long, global = true)]
+    all: bool,
 }
 
 #[derive(Debug, Subcommand)]
 enum WorkCommand {
-    /// Lists the background work of all nodes. `mucuractl work` alone does the same.
+    /// Lists the jobs that are running, failing or paused. This is the default command.
     List,
-    /// Pauses a kind of work on the whole site until it is resumed.
+    /// Pauses a job on all nodes until it is resumed.
     Pause {
-        /// Name of the work, as `mucuractl work` lists it.
+        /// Name of the job, as `mucuractl jobs --all` lists it.
         name: String,
     },
-    /// Resumes a kind of work that was paused.
+    /// Resumes a paused job.
     Resume {
-        /// Name of the work, as `mucuractl work` lists it.
+        /// Name of the job, as `mucuractl jobs --all` lists it.
         name: String,
     },
-    /// Starts a kind of work now, without waiting for its next turn.
+    /// Starts a job now, without waiting for its next scheduled run.
     Run {
-        /// Name of the work, as `mucuractl work` lists it.
+        /// Name of the job, as `mucuractl jobs --all` lists it.
         name: String,
     },
 }
@@ -50,35 +57,58 @@ enum WorkCommand {
 impl WorkArguments {
     pub(super) async fn run(self, client: &Client, out: &Output) -> anyhow::Result<()> {
         match self.command.unwrap_or(WorkCommand::List) {
-            WorkCommand::List => out.print(&client.call(&ListWorks {}).await?, list),
+            WorkCommand::List => {
+                let jobs = client.call(&ListWorks {}).await?;
+                out.print(&jobs, |jobs| list(jobs, self.all, now_ms()))
+            }
             WorkCommand::Pause { name } => {
                 let paused = client.call(&PauseWork { name }).await?;
-                out.print(&paused, |work| format!("{} is paused on the whole site.\n", work.name))
+                out.print(&paused, |work| format!("The job {} is paused on all nodes.\n", work.name))
             }
             WorkCommand::Resume { name } => {
                 let resumed = client.call(&ResumeWork { name }).await?;
-                out.print(&resumed, |work| format!("{} goes on.\n", work.name))
+                out.print(&resumed, |work| format!("The job {} is resumed.\n", work.name))
             }
             WorkCommand::Run { name } => {
                 let begun = client.call(&RunWork { name }).await?;
                 out.print(&begun, |work| {
                     let nodes: Vec<String> = work.nodes.iter().map(ToString::to_string).collect();
-                    format!("{} begins now on node {}.\n", work.name, nodes.join(", "))
+                    format!("The job {} has started on node {}.\n", work.name, nodes.join(", "))
                 })
             }
         }
     }
 }
 
-/// Writes the table of all work. Work that only one node does is listed for that node alone.
-pub(super) fn list(answer: &Works) -> String {
-    let mut table =
-        Table::new(&["WORK", "NODE", "STATE", "PROGRESS", "SPEED", "LEFT", "FAILURES", "LAST FAILURE"]);
-    for work in answer.works.iter().filter(|work| work.state != WorkState::Elsewhere) {
-        table.row(cells(work));
+/// Lists the jobs that need an operator's attention, or all jobs.
+fn list(jobs: &Works, all: bool, now_ms: u64) -> String {
+    let is_listed = |job: &Work| {
+        let has_just_failed =
+            job.last_failure.as_ref().is_some_and(|failure| now_ms.saturating_sub(failure.at_ms) < RECENT_MS);
+        all || has_just_failed
+            || matches!(job.state, WorkState::Running | WorkState::Resting | WorkState::Paused)
+    };
+    let hidden = jobs.works.iter().filter(|job| job.state != WorkState::Elsewhere && !is_listed(job)).count();
+    let table = table(jobs, is_listed);
+    match hidden {
+        0 => table,
+        _ => format!("{table}Use --all to also list {}.\n", counted(hidden, "idle job")),
     }
-    let silent = answer.silent_nodes.iter().map(|node| format!("Node {node} does not answer.\n"));
-    table.to_string() + &silent.collect::<String>()
+}
+
+/// Writes the table of the selected jobs. A job that only the leader runs is listed for that node alone.
+pub(super) fn table(jobs: &Works, is_listed: impl Fn(&Work) -> bool) -> String {
+    let mut table =
+        Table::new(&["JOB", "NODE", "STATE", "PROGRESS", "SPEED", "TIME LEFT", "FAILURES", "LAST FAILURE"]);
+    let listed: Vec<&Work> =
+        jobs.works.iter().filter(|job| job.state != WorkState::Elsewhere && is_listed(job)).collect();
+    listed.iter().for_each(|job| table.row(cells(job)));
+    let text = match listed.is_empty() {
+        true => "No background job is running, failing or paused.\n".to_owned(),
+        false => table.to_string(),
+    };
+    let unreachable = jobs.silent_nodes.iter().map(|node| format!("Node {node} is unreachable.\n"));
+    text + &unreachable.collect::<String>()
 }
 
 /// One line for each work that keeps the data safe and is under way or paused, summed over the nodes.
@@ -86,7 +116,7 @@ pub(super) fn upkeep(works: &[Work]) -> String {
     let line = |name: &str| {
         let in_state = |state| works.iter().filter(move |work| work.name == name && work.state == state);
         if in_state(WorkState::Paused).next().is_some() {
-            return Some(format!("{name:<9}  PAUSED: `mucuractl work resume {name}` lets it go on\n"));
+            return Some(format!("{name:<9}  PAUSED: resume it with `mucuractl jobs resume {name}`\n"));
         }
         let of_nodes = in_state(WorkState::Running).filter_map(|work| work.progress.clone());
         let sum = |one: Option<u64>, other| one.into_iter().chain(other).reduce(u64::saturating_add);
@@ -113,7 +143,11 @@ fn cells(work: &Work) -> [String; 8] {
     [
         work.name.clone(),
         work.node.to_string(),
-        work.state.to_string(),
+        match work.state {
+            WorkState::Resting => "failing".to_owned(),
+            WorkState::Waiting => "idle".to_owned(),
+            state => state.to_string(),
+        },
         or_dash(progress.map(bar)),
         or_dash(under_way.and_then(|progress| progress.per_hour).map(speed)),
         or_dash(under_way.and_then(|progress| progress.left_s).map(time_span)),
@@ -158,20 +192,43 @@ mod tests {
         let reason = "no drive answers".to_owned();
         answer.works[0].last_failure = Some(WorkFailure { reason, at_ms: 1_790_000_000_000 });
         answer.silent_nodes.push(NodeId(3));
-        let text = list(&answer);
+        let text = list(&answer, false, 0);
         assert!(text.contains("[###.......]  39 % of 210344 shards  292/h  18 d 0 h"), "{text}");
         assert!(text.contains(" 2  2026-09-21T14:13:20.000Z no drive answers\n"), "{text}");
-        assert!(text.ends_with("Node 3 does not answer.\n"), "{text}");
+        assert!(text.ends_with("Node 3 is unreachable.\n"), "{text}");
         answer.works[0].state = WorkState::Elsewhere;
-        assert!(!list(&answer).contains("scrub"));
+        assert!(!list(&answer, true, 0).contains("scrub"));
+    }
+
+    #[test]
+    fn idle_jobs_are_listed_only_on_request_or_after_a_recent_failure() {
+        let mut jobs = ListWorks::example().1;
+        for (state, shown) in
+            [(WorkState::Running, "running"), (WorkState::Resting, "failing"), (WorkState::Paused, "paused")]
+        {
+            jobs.works[0].state = state;
+            assert!(list(&jobs, false, 0).contains(&format!("1     {shown} ")), "{}", list(&jobs, false, 0));
+        }
+        jobs.works[0].state = WorkState::Waiting;
+        jobs.works[0].last_failure = Some(WorkFailure { reason: "timed out".to_owned(), at_ms: 0 });
+        assert!(list(&jobs, false, RECENT_MS - 1).contains("timed out"));
+        assert!(list(&jobs, true, RECENT_MS).contains(" idle "));
+        let quiet = "No background job is running, failing or paused.\n\
+                     Use --all to also list 1 idle job.\n";
+        assert_eq!(list(&jobs, false, RECENT_MS), quiet);
     }
 
     #[test]
     fn a_total_that_was_estimated_too_low_or_is_not_known_is_no_harm() {
-        let progress =
-            |done, total| WorkProgress { done, total, unit: "rows".to_owned(), per_hour: None, left_s: None };
-        assert_eq!(bar(&progress(30, Some(20))), "[##########] 100 % of 20 rows");
-        assert_eq!(bar(&progress(30, None)), "30 rows");
+        let progress = |done, total| WorkProgress {
+            done,
+            total,
+            unit: "records".to_owned(),
+            per_hour: None,
+            left_s: None,
+        };
+        assert_eq!(bar(&progress(30, Some(20))), "[##########] 100 % of 20 records");
+        assert_eq!(bar(&progress(30, None)), "30 records");
     }
 
     #[test]

@@ -56,7 +56,7 @@ mod tests {
                 "public-read-write",
                 vec!["all users READ", "all users WRITE", "user 0000000000000001 FULL_CONTROL"],
             ),
-            ("authenticated-read", vec!["all users who sign READ", "user 0000000000000001 FULL_CONTROL"]),
+            ("authenticated-read", vec!["authenticated users READ", "user 0000000000000001 FULL_CONTROL"]),
             ("aws-exec-read", vec!["user 0000000000000001 FULL_CONTROL"]),
             ("bucket-owner-read", vec!["user 0000000000000001 FULL_CONTROL", "user 0000000000000002 READ"]),
             (

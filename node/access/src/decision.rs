@@ -62,20 +62,22 @@ impl fmt::Display for Reason {
         match self {
             Self::Operator => f.write_str("the caller is an operator"),
             Self::PolicyAllows(by) => write!(f, "allowed by {by}"),
-            Self::OwnerKeepsPolicy => f.write_str("the caller owns the bucket and keeps its policy"),
+            Self::OwnerKeepsPolicy => {
+                f.write_str("the caller owns the bucket and can always manage its policy")
+            }
             Self::OwnsBucket => f.write_str("the caller owns the bucket"),
             Self::OwnsObject => f.write_str("the caller owns the object"),
             Self::StartedUpload => f.write_str("the caller started the upload"),
             Self::AclGrants { of, grantee, permission } => write!(f, "{of} grants {permission} to {grantee}"),
             Self::PolicyDenies(by) => write!(f, "denied by {by}"),
             Self::PublicPolicyRestricted => {
-                f.write_str("the bucket policy is public and opens nothing (RestrictPublicBuckets)")
+                f.write_str("the bucket policy is public and is therefore ignored (RestrictPublicBuckets)")
             }
-            Self::PolicyOfAnotherOwner => {
-                f.write_str("the object is not the bucket owner's, so the bucket policy cannot open it")
-            }
+            Self::PolicyOfAnotherOwner => f.write_str(
+                "the bucket owner does not own the object, so the bucket policy cannot grant access to it",
+            ),
             Self::PublicAclsIgnored => f.write_str("ACL grants to everyone are ignored (IgnorePublicAcls)"),
-            Self::AclsDisabled => f.write_str("ACLs count for nothing in the bucket (BucketOwnerEnforced)"),
+            Self::AclsDisabled => f.write_str("ACLs are disabled for the bucket (BucketOwnerEnforced)"),
             Self::NothingAllows => f.write_str("no policy, ACL or ownership allows it"),
         }
     }

@@ -212,7 +212,7 @@ fn reasons_are_lines_that_an_operator_understands() {
     let ignored = "ACL grants to everyone are ignored (IgnorePublicAcls)";
     assert_eq!(world.reason(OTHER, Action::GetObject), ignored);
     let world = World::with_policy("Deny", "s3:PutObject", "");
-    let denied = "denied by statement \"S\" of the bucket policy, which speaks of everyone";
+    let denied = "denied by statement \"S\" of the bucket policy, which applies to everyone";
     assert_eq!(world.reason(OWNER, Action::PutObject), denied);
 }
 

@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use http::Method;
 use mucura_s3_wire::sigv4::Expected;
+use schemars::{Schema, SchemaGenerator};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::description::{DescribedObject, Object};
+use crate::description::DescribedObject;
 
 /// Every call has this path, with its name after it.
 pub const PATH_PREFIX: &str = "/admin/v1/";
@@ -26,7 +27,7 @@ pub trait Call: DescribedObject + Serialize + DeserializeOwned + Send + Sync + '
     /// How long a node may take over the call.
     const PATIENCE: Duration = Duration::from_secs(30);
 
-    /// A request and its answer, for the reference page.
+    /// A request and its answer, for the OpenAPI document.
     fn example() -> (Self, Self::Answer);
 }
 
@@ -34,8 +35,9 @@ pub trait Call: DescribedObject + Serialize + DeserializeOwned + Send + Sync + '
 pub struct Declaration {
     pub name: &'static str,
     pub method: Method,
-    pub request: fn() -> Object,
-    pub answer: fn() -> Object,
+    /// Returns a reference to the schema of the request, which the generator then defines.
+    pub request: fn(&mut SchemaGenerator) -> Schema,
+    pub answer: fn(&mut SchemaGenerator) -> Schema,
     /// Writes the example as JSON.
     pub example: fn() -> serde_json::Result<Exchange>,
     /// Reads a request and an answer as their types, and writes them again.
@@ -54,8 +56,8 @@ impl Declaration {
         Self {
             name: C::NAME,
             method: C::METHOD,
-            request: C::object,
-            answer: C::Answer::object,
+            request: SchemaGenerator::subschema_for::<C>,
+            answer: SchemaGenerator::subschema_for::<C::Answer>,
             example: || {
                 let (request, answer) = C::example();
                 write(&request, &answer)

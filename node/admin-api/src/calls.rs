@@ -33,13 +33,13 @@ const GROUPS: [(&str, &[Declaration]); 21] = [
     ("Site", site::CALLS),
     ("Settings", config::CALLS),
     ("Clocks", clock::CALLS),
-    ("Examination", doctor::CALLS),
+    ("Checks", doctor::CALLS),
     ("Nodes", nodes::CALLS),
     ("Drives", drives::CALLS),
     ("Plans", plans::CALLS),
     ("Metadata", metadata::CALLS),
-    ("Other sites", sites::CALLS),
-    ("Buckets at several sites", buckets::CALLS),
+    ("Linked sites", sites::CALLS),
+    ("Replicated buckets", buckets::CALLS),
     ("Copies of the buckets of other sites", copies::CALLS),
     ("Losses", losses::CALLS),
     ("Users", users::CALLS),
@@ -48,19 +48,19 @@ const GROUPS: [(&str, &[Declaration]); 21] = [
     ("Events", events::CALLS),
     ("Webhooks", webhooks::CALLS),
     ("Encryption", encryption::CALLS),
-    ("Keys of the site", rotate::CALLS),
-    ("Background work", work::CALLS),
+    ("Key rotation", rotate::CALLS),
+    ("Background jobs", work::CALLS),
 ];
 
-/// Every call, by group, in the order of the reference page.
+/// Every call, by group, in the order of the OpenAPI document.
 pub fn groups() -> &'static [(&'static str, &'static [Declaration])] {
     const { &GROUPS }
 }
 
 object! {
-    /// The answer of a call that deletes something.
+    /// The response of a call that deletes something.
     pub struct Deleted {
-        /// The id or the name of what was deleted.
+        /// The ID or name of the deleted item.
         pub deleted: String,
     }
 }
@@ -115,7 +115,7 @@ mod tests {
     #[test]
     fn the_method_tells_whether_there_is_a_body() {
         for call in all() {
-            let has_fields = !(call.request)().fields.is_empty();
+            let has_fields = (call.example)().unwrap().request != "{}";
             assert!(matches!(call.method, Method::GET | Method::POST), "{}", call.name);
             assert!(call.method == Method::POST || !has_fields, "{} is a GET with fields", call.name);
         }

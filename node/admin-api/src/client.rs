@@ -35,29 +35,32 @@ pub enum ClientError {
     #[error(transparent)]
     Refused(#[from] Refusal),
     /// There was no connection, so the node has not seen the request.
-    #[error("{url}: cannot be reached")]
+    #[error("{url} is unreachable")]
     Unreachable { url: String },
     /// Nothing was sent but a signed request for a nonce.
     #[error(
-        "{url} has not proved that it knows the secret key: it is no node of this site, or somebody stands between"
+        "{url} did not prove that it knows the secret key: it is not a node of this site, or the connection \
+         is intercepted"
     )]
     Impostor { url: String },
-    #[error("{url} does not speak TLS as the admin API does: {reason}")]
+    #[error("the TLS handshake with {url} failed ({reason}); check that this is an admin URL")]
     NoTls { url: String, reason: String },
     /// No node carried out the request: each could not be reached, or said that it is unavailable.
-    #[error("no node could do it: {}", reasons.join("; "))]
+    #[error("no node could serve the request: {}", reasons.join("; "))]
     NoNode { reasons: Vec<String> },
     /// The request may have been carried out.
-    #[error("{url} did not answer within {} s", patience.as_secs())]
+    #[error("{url} did not respond within {} s; the outcome is unknown", patience.as_secs())]
     TimedOut { url: String, patience: Duration },
     /// The request may have been carried out.
-    #[error("the connection to {url} broke: {reason}")]
+    #[error("the connection to {url} was lost ({reason}); the outcome is unknown")]
     Broken { url: String, reason: String },
-    #[error("{url} gave no answer of the admin API: is this an admin URL? (status {status}, {source})")]
+    #[error(
+        "{url} did not send a response of the admin API (status {status}); check that this is an admin URL"
+    )]
     NotUnderstood { url: String, status: StatusCode, source: serde_json::Error },
     #[error("{url:?} is not the URL of an admin API, such as https://10.0.0.1:9400")]
     BadUrl { url: String },
-    #[error("the system gave no random bytes")]
+    #[error("the operating system's random number generator failed")]
     Entropy(#[source] std::io::Error),
     #[error("the request cannot be signed")]
     Sign(#[from] SignError),
@@ -303,6 +306,6 @@ mod tests {
     async fn an_answer_of_something_else_is_not_taken_for_the_admin_api() {
         let url = answering(200, "<html>").await;
         let error = client(&[&url]).call(&GetStatus {}).await.unwrap_err();
-        assert!(error.to_string().contains("is this an admin URL?"), "{error}");
+        assert!(error.to_string().contains("check that this is an admin URL"), "{error}");
     }
 }

@@ -10,7 +10,7 @@ use crate::client::{Client, ClientError};
 pub enum DownloadError {
     #[error(transparent)]
     Call(#[from] ClientError),
-    #[error("the copy of the metadata that the node sent {0}")]
+    #[error("the metadata copy that the node sent {0}")]
     Malformed(&'static str),
 }
 
@@ -31,7 +31,7 @@ impl<'a> CopyDownload<'a> {
         let first = client.call(&ReadMetadataCopy { copy: None, offset: 0 }).await?;
         // The name comes from the node: it must not lead out of the caller's directory.
         if first.copy.is_empty() || first.copy.contains(['/', '\\']) {
-            return Err(DownloadError::Malformed("has an impossible name"));
+            return Err(DownloadError::Malformed("has an invalid name"));
         }
         Ok(Self { name: first.copy.clone(), bytes: first.copy_bytes, client, first: Some(first), offset: 0 })
     }
@@ -52,7 +52,7 @@ impl<'a> CopyDownload<'a> {
         // The file on the node goes on growing.
         bytes.truncate(usize::try_from(self.bytes - offset).unwrap_or(usize::MAX));
         if bytes.is_empty() {
-            return Err(DownloadError::Malformed("ends early: try again"));
+            return Err(DownloadError::Malformed("is incomplete; try again"));
         }
         self.offset += bytes.len() as u64;
         Ok(Some((offset, bytes)))

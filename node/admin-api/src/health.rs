@@ -3,15 +3,15 @@
 use crate::description::object;
 
 object! {
-    /// The answer of `/health/live`.
+    /// The response of `/health/live`.
     pub struct Liveness {
-        /// Always `true`: a process that hangs gives no answer.
+        /// Always `true`. A process that hangs does not respond.
         pub live: bool,
     }
 }
 
 object! {
-    /// The answer of `/health/ready`.
+    /// The response of `/health/ready`.
     pub struct Readiness {
         /// Whether the node can serve clients.
         pub ready: bool,

@@ -2,7 +2,7 @@
 //! that answers it, and every program that makes it, compile the same two types.
 //!
 //! A call is declared in [`calls`]: its name, HTTP method, fields, meaning and an example. The router
-//! of the node, the client and `docs/reference/admin-api.md` are made from that declaration.
+//! of the node, the client and the OpenAPI document are made from that declaration.
 //!
 //! Invariant: this crate knows neither the store nor the metadata. It reads no clock: whoever makes a
 //! [`Client`] gives it one.
@@ -17,15 +17,16 @@ mod download;
 #[cfg(any(test, feature = "fake-node"))]
 pub mod fake_node;
 mod health;
+mod openapi;
 mod proof;
-#[cfg(test)]
-mod reference;
 mod refusal;
+mod site_summary;
 
 pub use call::{Call, Declaration, PATH_PREFIX, SIGNED_FOR};
 pub use client::{Client, ClientError, is_ready};
-pub use description::{Described, DescribedObject, Field, Object, Shape};
+pub use description::DescribedObject;
 pub use download::{CopyDownload, DownloadError};
 pub use health::{Liveness, Readiness};
+pub use openapi::{OPENAPI_PATH, openapi_document};
 pub use proof::NodeProof;
 pub use refusal::{ErrorCode, Refusal};

@@ -5,42 +5,42 @@ use http::StatusCode;
 use crate::description::{choice, object};
 
 choice! {
-    /// Why a request was not carried out.
+    /// Why a request failed.
     pub enum ErrorCode {
-        /// The request makes no sense; the message says what is wrong with it.
+        /// The request is invalid; the message gives the cause.
         InvalidRequest = "InvalidRequest",
-        /// The request is not signed by the root key, its signature does not match, or it lacks a nonce that
-        /// counts.
+        /// The request is not signed with the root key, its signature does not match, or it has no valid
+        /// nonce.
         AccessDenied = "AccessDenied",
-        /// There is no such call, or nothing that has the given name.
+        /// The call or the named item does not exist.
         NotFound = "NotFound",
         /// Another user has this name.
         UserExists = "UserExists",
-        /// The user cannot be deleted, because buckets belong to the user.
+        /// The user cannot be deleted, because the user owns buckets.
         UserOwnsBuckets = "UserOwnsBuckets",
         /// Another webhook has this name.
         WebhookExists = "WebhookExists",
-        /// Only the leader can do this, and this node does not lead; the message names the leader.
+        /// Only the leader accepts this call; the message names the leader.
         NotLeader = "NotLeader",
-        /// The chosen node cannot take over the lead now.
+        /// The chosen node cannot become the leader now.
         CannotTransfer = "CannotTransfer",
-        /// This background work cannot be paused.
+        /// This background job cannot be paused.
         NeverPaused = "NeverPaused",
-        /// The background work is paused and cannot be started before it is resumed.
+        /// The background job is paused. Resume it before you start it.
         Paused = "Paused",
-        /// The node cannot be removed while it is alive.
+        /// The node cannot be removed while it is running.
         NodeAlive = "NodeAlive",
         /// Stored data would be lost; the message says how much.
         LosesData = "LosesData",
-        /// The site would be less safe, or lack space; the message says how.
+        /// The change would reduce redundancy, or the site lacks space for it; the message gives the cause.
         Unsafe = "Unsafe",
-        /// The request contradicts the state of the site in another way.
+        /// The request conflicts with the state of the site in another way.
         Conflict = "Conflict",
-        /// The node failed; its log says more.
+        /// An internal error occurred; the node's log has the details.
         InternalError = "InternalError",
-        /// Nothing was done. Try another node, or try again later.
+        /// Nothing was changed. Try another node, or try again later.
         ServiceUnavailable = "ServiceUnavailable",
-        /// The node did not learn the outcome in time: the request may have been carried out.
+        /// The request timed out, and may or may not have taken effect.
         TimedOut = "TimedOut",
     }
 }
@@ -71,11 +71,11 @@ impl ErrorCode {
 }
 
 object! {
-    /// The answer to a request that was not carried out.
+    /// The response to a request that failed.
     pub struct Refusal {
-        /// The reason, for programs.
+        /// The error code, for programs.
         pub code: ErrorCode,
-        /// The reason, for people.
+        /// The error message, for people.
         pub message: String,
     }
 }

@@ -48,7 +48,7 @@ impl Volume {
         }
         match read() {
             Err(ReadFault::Disk(error)) if is_media_error(&error) && self.bad_sectors.record(shard) => {
-                Err(ReadFault::Corrupt("a sector of it cannot be read"))
+                Err(ReadFault::Corrupt("a sector is unreadable"))
             }
             other => other,
         }

@@ -39,7 +39,9 @@ struct Usage {
 /// No buffer came free before the deadline, or the pool is too small for one of
 /// this size.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("no buffer of {requested} bytes came free in time, of {budget} bytes in all")]
+#[error(
+    "timed out waiting for a buffer of {requested} bytes; the memory limit for buffers is {budget} bytes"
+)]
 pub struct PoolExhausted {
     /// The size of the buffer that was asked for, in bytes.
     pub requested: usize,

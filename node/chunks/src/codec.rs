@@ -28,7 +28,7 @@ impl ErasureCode {
     /// # Errors
     /// `Invalid`: no data cells, or more than 255 cells.
     pub fn new(profile: Profile) -> Result<Self, ChunkError> {
-        let matrix = CodeMatrix::new(profile).ok_or(ChunkError::invalid("no code has this profile"))?;
+        let matrix = CodeMatrix::new(profile).ok_or(ChunkError::invalid("the erasure code is invalid"))?;
         Ok(Self { profile, matrix })
     }
 

@@ -210,7 +210,7 @@ impl Drive {
         Box::pin(async move {
             const GROUP: u64 = HASH_GROUP_BYTES as u64;
             if range.start > range.end || range.end > CHUNK_BYTES_MAX as u64 {
-                return Err(ChunkError::invalid("no shard has this range"));
+                return Err(ChunkError::invalid("the range is outside the shard"));
             }
             if range.end - range.start > READ_BYTES_MAX as u64 {
                 return Err(ChunkError::invalid("a read of more than 4 MiB"));
@@ -218,9 +218,10 @@ impl Drive {
             // The buffer must hold whole hash groups, because only these can be
             // checked.
             let touched = range.end.next_multiple_of(GROUP) - range.start / GROUP * GROUP;
-            let len = usize::try_from(touched).map_err(|_| ChunkError::invalid("no shard has this range"))?;
+            let len = usize::try_from(touched)
+                .map_err(|_| ChunkError::invalid("the range is outside the shard"))?;
             let buffer = self.pool.acquire(len, deadline).await;
-            let buffer = buffer.map_err(|_| ChunkError::Busy { what: "no buffer came free in time" })?;
+            let buffer = buffer.map_err(|_| ChunkError::Busy { what: "timed out waiting for a buffer" })?;
             self.timed("read", move |volume| volume.read(shard, range, buffer)).await
         })
     }
@@ -272,7 +273,7 @@ impl Drive {
     /// `Failed`, `Busy`; `Invalid`: `limit` is 0.
     pub async fn list(&self, after: Option<ShardName>, limit: usize) -> Result<ShardPage, ChunkError> {
         if limit == 0 {
-            return Err(ChunkError::invalid("a page of no names"));
+            return Err(ChunkError::invalid("the page size is 0"));
         }
         self.run(move |volume| volume.page(after, limit)).await
     }

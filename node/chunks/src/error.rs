@@ -15,16 +15,16 @@ pub enum ChunkError {
     NotFound { shard: ShardName },
     /// The whole shard is on stable storage already. A caller that repeats a
     /// write may take this for success.
-    #[error("shard {shard} is on this drive already")]
+    #[error("shard {shard} is already on this drive")]
     Exists { shard: ShardName },
     /// The stored bytes do not match their hashes. The shard is in quarantine
     /// now; the caller should read another position of the chunk and have this
     /// one repaired.
-    #[error("shard {shard} is damaged: {what}")]
+    #[error("shard {shard} is corrupt: {what}")]
     Corrupt { shard: ShardName, what: &'static str },
     /// The drive has reached its reserve of free space. The caller should write
     /// to another drive. Reads and removals still work.
-    #[error("no space on drive at {}", path.display())]
+    #[error("the drive at {} is full", path.display())]
     NoSpace { path: PathBuf },
     /// The drive is out of service until it is opened again.
     #[error("drive at {} is out of service: {reason}", path.display())]
@@ -47,8 +47,8 @@ pub enum ChunkError {
     /// The drive was written by a release with another format version, and must not be touched.
     #[error(
         "drive {} has format version {found}, but this program opens only drives of format version \
-         {DRIVE_FORMAT}. Nothing was changed. {}. To go on without this drive, unmount it or name another \
-         directory",
+         {DRIVE_FORMAT}. Nothing was changed. {}. To continue without this drive, unmount it or configure \
+         another directory",
         path.display(),
         way_forward(*found)
     )]

@@ -59,7 +59,7 @@ impl DriveIdentity {
             (Some(Self { site: SITE_OF_FORMAT_0, .. }), _) => Err(ChunkError::OtherFormat { path, found: 0 }),
             (Some(identity), _) => Ok(identity),
             (None, Some(found)) if found > DRIVE_FORMAT => Err(ChunkError::OtherFormat { path, found }),
-            (None, _) => Err(ChunkError::WrongDrive { path, found: "its id file is damaged".to_owned() }),
+            (None, _) => Err(ChunkError::WrongDrive { path, found: "its ID file is corrupt".to_owned() }),
         }
     }
 
@@ -84,7 +84,7 @@ impl DriveIdentity {
         let disk = &*runtime.disk;
         let mut store = [0; 16];
         let io = |op| move |source| ChunkError::Io { op, path: dir.to_owned(), source };
-        runtime.entropy.fill(&mut store).map_err(io("make an id for"))?;
+        runtime.entropy.fill(&mut store).map_err(io("create an ID for"))?;
         let identity = Self { site, drive, store: StoreId(store), levels };
         let wrong =
             |found: &str| Err(ChunkError::WrongDrive { path: dir.to_owned(), found: found.to_owned() });
@@ -94,14 +94,14 @@ impl DriveIdentity {
                 return Ok(found);
             }
             Ok(found) if found.drive == UNNUMBERED => {}
-            Ok(_) => return wrong("it is formatted already"),
+            Ok(_) => return wrong("it is already formatted"),
             Err(error) => return Err(error),
         }
         // Parents of the directories that are about to be created. They are
         // listed now, because afterwards nobody can tell which were new.
         let mut above = vec![parent(dir)];
         for path in dir.ancestors().filter(|path| !path.as_os_str().is_empty()) {
-            if disk.exists(path).map_err(io("look at"))? {
+            if disk.exists(path).map_err(io("access"))? {
                 break;
             }
             above.push(parent(path));
@@ -109,12 +109,12 @@ impl DriveIdentity {
         disk.create_dir_all(dir).map_err(io("make"))?;
         let leaves = leaf_dirs(dir, levels);
         for leaf in &leaves {
-            disk.create_dir_all(leaf).map_err(io("make directories in"))?;
+            disk.create_dir_all(leaf).map_err(io("create directories in"))?;
             if disk.list(leaf).map_err(io("list"))?.iter().any(|entry| !entry.is_dir) {
-                return wrong("it holds shards, but has lost its id file");
+                return wrong("it contains shards, but its ID file is missing");
             }
         }
-        disk.create_dir_all(&quarantine_dir(dir)).map_err(io("make directories in"))?;
+        disk.create_dir_all(&quarantine_dir(dir)).map_err(io("create directories in"))?;
         // A new name is durable once the directory that holds it is synced. So
         // all parents of new directories are synced before the id file declares
         // this a drive.

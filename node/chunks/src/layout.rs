@@ -54,7 +54,7 @@ impl ChunkLayout {
             return Err(ChunkError::invalid("a chunk has 1 byte to 64 MiB"));
         }
         if profile.data == 0 || profile.shards() > usize::from(u8::MAX) {
-            return Err(ChunkError::invalid("no code has this profile"));
+            return Err(ChunkError::invalid("the erasure code is invalid"));
         }
         if cell_bytes == 0 || cell_bytes > CELL_BYTES || !cell_bytes.is_multiple_of(CELL_ALIGN) {
             return Err(ChunkError::invalid("a cell is a multiple of 64 bytes up to 1 MiB"));

@@ -100,10 +100,10 @@ impl ShardHeader {
     /// `Invalid`: the key is too long, or the profile has no such position.
     pub(crate) fn encode(&self) -> Result<Vec<u8>, ChunkError> {
         if usize::from(self.shard.position) >= self.layout.profile().shards() {
-            return Err(ChunkError::invalid("the profile has no such position"));
+            return Err(ChunkError::invalid("the erasure code has no such position"));
         }
         if self.key.len() > KEY_BYTES_MAX || self.note.len() > NOTE_BYTES_MAX {
-            return Err(ChunkError::invalid("key or note are too long for a shard header"));
+            return Err(ChunkError::invalid("the key or the note is too long for a shard header"));
         }
         let align = if self.layout.stripes() > 1 { ALIGN_LONG } else { ALIGN };
         self.encode_to((self.bytes() + HASH_BYTES).next_multiple_of(align))
@@ -147,38 +147,39 @@ impl ShardHeader {
     pub(crate) fn decode(bytes: &[u8]) -> Result<(Self, usize), &'static str> {
         let mut fields = Fields(bytes);
         if fields.take()? != MAGIC {
-            return Err("the file does not begin like a shard");
+            return Err("the file is not a shard");
         }
         if u16::from_be_bytes(fields.take()?) != VERSION {
             return Err("the format version is unknown");
         }
         let len = u32::from_be_bytes(fields.take()?) as usize;
-        let body_len = len.checked_sub(HASH_BYTES).ok_or("the header has an impossible length")?;
-        let hash = bytes.get(body_len..len).ok_or("the header has an impossible length")?;
+        let body_len = len.checked_sub(HASH_BYTES).ok_or("the header has an invalid length")?;
+        let hash = bytes.get(body_len..len).ok_or("the header has an invalid length")?;
         if blake3::hash(&bytes[..body_len]).as_bytes() != hash {
             return Err("the header does not match its checksum");
         }
         // The checksum matches, so some program wrote exactly these bytes. It
         // may still have written values that this one never would, so each is
         // checked.
-        let mut fields = Fields(bytes.get(14..body_len).ok_or("the header has an impossible length")?);
+        let mut fields = Fields(bytes.get(14..body_len).ok_or("the header has an invalid length")?);
         let shard = ShardName::from_bytes(fields.take()?);
         let [data, parity, _reserved] = fields.take()?;
         let cell_bytes = u32::from_be_bytes(fields.take()?) as usize;
         let chunk_len = u64::from_be_bytes(fields.take()?);
         let layout = ChunkLayout::with_cell(chunk_len, Profile::new(data, parity), cell_bytes)
-            .map_err(|_| "the header has an impossible layout")?;
+            .map_err(|_| "the header has an invalid layout")?;
         if usize::from(shard.position) >= layout.profile().shards() {
-            return Err("the header has an impossible position");
+            return Err("the header has an invalid position");
         }
         let bucket = BucketId(u64::from_be_bytes(fields.take()?));
         let owner = UserId(u64::from_be_bytes(fields.take()?));
         let key_len = usize::from(u16::from_be_bytes(fields.take()?));
-        let key = fields.0.get(..key_len).ok_or("the key in the header has an impossible length")?;
-        let key = std::str::from_utf8(key).map_err(|_| "the key in the header is not text")?.to_owned();
+        let key = fields.0.get(..key_len).ok_or("the key in the header has an invalid length")?;
+        let key =
+            std::str::from_utf8(key).map_err(|_| "the key in the header is not valid UTF-8")?.to_owned();
         fields.0 = &fields.0[key_len..];
         let note_len = usize::from(u16::from_be_bytes(fields.take()?));
-        let note = fields.0.get(..note_len).ok_or("the note in the header has an impossible length")?;
+        let note = fields.0.get(..note_len).ok_or("the note in the header has an invalid length")?;
         let note = Bytes::copy_from_slice(note);
         Ok((Self { shard, layout, bucket, owner, key, note }, len))
     }
@@ -189,7 +190,7 @@ struct Fields<'a>(&'a [u8]);
 
 impl Fields<'_> {
     fn take<const N: usize>(&mut self) -> Result<[u8; N], &'static str> {
-        let (field, rest) = self.0.split_first_chunk::<N>().ok_or("the header is cut short")?;
+        let (field, rest) = self.0.split_first_chunk::<N>().ok_or("the header is truncated")?;
         self.0 = rest;
         Ok(*field)
     }

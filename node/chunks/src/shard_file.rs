@@ -56,7 +56,7 @@ impl ShardFile {
             return Ok(());
         }
         if chunk_len > self.header.layout.len() {
-            return Err(WriteFault::Caller(ChunkError::invalid("the chunk is longer than it was announced")));
+            return Err(WriteFault::Caller(ChunkError::invalid("the chunk is longer than announced")));
         }
         let layout = ChunkLayout::new(chunk_len, self.header.layout.profile()).map_err(WriteFault::Caller)?;
         self.header.layout = layout;

@@ -37,7 +37,7 @@ impl From<io::Error> for ReadFault {
     fn from(error: io::Error) -> Self {
         match error.kind() {
             io::ErrorKind::NotFound => Self::Missing,
-            io::ErrorKind::UnexpectedEof => Self::Corrupt("the file is cut short"),
+            io::ErrorKind::UnexpectedEof => Self::Corrupt("the file is truncated"),
             _ => Self::Disk(error),
         }
     }
@@ -52,7 +52,7 @@ impl ShardReader {
         read_exact_at(&*file, &mut head, 0)?;
         let (header, header_len) = ShardHeader::decode(&head).map_err(ReadFault::Corrupt)?;
         if header.shard != shard {
-            return Err(ReadFault::Corrupt("the file holds another shard"));
+            return Err(ReadFault::Corrupt("the file contains another shard"));
         }
         let layout = FileLayout { header_len, shard_len: header.layout.shard_len() };
         if layout.file_len() != file_len {

@@ -37,7 +37,7 @@ impl ShardWrite {
     pub async fn write(&mut self, bytes: Bytes) -> Result<(), ChunkError> {
         self.written_bytes += bytes.len();
         let writer =
-            self.writer.take().ok_or(ChunkError::invalid("this write has failed or finished already"))?;
+            self.writer.take().ok_or(ChunkError::invalid("this write has already failed or finished"))?;
         self.writer =
             Some(self.workers.timed("write", 1, move || writer.change(|file| file.write(&bytes))).await?);
         Ok(())
@@ -52,7 +52,7 @@ impl ShardWrite {
     /// write is over.
     pub async fn shorten(&mut self, chunk_len: u64) -> Result<(), ChunkError> {
         let writer =
-            self.writer.take().ok_or(ChunkError::invalid("this write has failed or finished already"))?;
+            self.writer.take().ok_or(ChunkError::invalid("this write has already failed or finished"))?;
         self.writer =
             Some(self.workers.untimed(move || writer.change(|file| file.shorten(chunk_len))).await?);
         Ok(())
@@ -66,7 +66,7 @@ impl ShardWrite {
     /// an error there is no shard.
     pub async fn finish(mut self) -> Result<(), ChunkError> {
         let writer =
-            self.writer.take().ok_or(ChunkError::invalid("this write has failed or finished already"))?;
+            self.writer.take().ok_or(ChunkError::invalid("this write has already failed or finished"))?;
         let mib = u32::try_from(self.written_bytes >> 20).unwrap_or(u32::MAX);
         self.workers.timed("sync", mib, move || writer.finish()).await
     }

@@ -218,7 +218,7 @@ impl Volume {
         if let DriveState::Failed { reason } = &*state {
             return reason.clone();
         }
-        tracing::error!(drive = %self.identity.drive, dir = %self.dir.display(), reason, "drive out of service until it can be used again or is replaced");
+        tracing::error!(drive = %self.identity.drive, dir = %self.dir.display(), reason, "drive out of service until it works again or is replaced");
         *state = DriveState::Failed { reason: reason.clone() };
         reason
     }
@@ -282,10 +282,10 @@ impl Volume {
             Ok(found) if found.store == self.identity.store => Ok(()),
             Ok(_) => {
                 Err(self
-                    .disk_error("look at drive", io::Error::other("the directory holds another drive now")))
+                    .disk_error("access drive", io::Error::other("the directory now contains another drive")))
             }
-            Err(ChunkError::Io { source, .. }) => Err(self.disk_error("look at drive", source)),
-            Err(error) => Err(self.disk_error("look at drive", io::Error::other(error.to_string()))),
+            Err(ChunkError::Io { source, .. }) => Err(self.disk_error("access drive", source)),
+            Err(error) => Err(self.disk_error("access drive", io::Error::other(error.to_string()))),
         }
     }
 
@@ -335,7 +335,7 @@ impl Volume {
     pub(crate) fn discard(&self, shard: ShardName) {
         match self.unlink(shard) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                tracing::warn!(drive = %self.identity.drive, %shard, %error, "incomplete shard file could not be removed; it does no harm");
+                tracing::warn!(drive = %self.identity.drive, %shard, %error, "incomplete shard file could not be removed; this is harmless");
             }
             _ => {}
         }
@@ -366,7 +366,7 @@ impl Volume {
             inventory.remove(shard);
         }
         self.open_shards().remove(shard);
-        tracing::warn!(drive = %self.identity.drive, %shard, what, "damaged shard moved to quarantine; it will be repaired");
+        tracing::warn!(drive = %self.identity.drive, %shard, what, "corrupt shard moved to quarantine; it will be repaired");
         self.reports().push(Report { shard, kind: ReportKind::Corrupt });
         let mut count = self.quarantined.lock().unwrap_or_else(PoisonError::into_inner);
         let moved = match *count < QUARANTINE_MAX {

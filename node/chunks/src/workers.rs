@@ -118,8 +118,8 @@ where
     W: FnOnce() -> Result<T, ChunkError> + Send + 'static,
 {
     blocking.run(work).await.unwrap_or_else(|error| {
-        tracing::error!(%error, "work on a drive panicked or was cancelled");
-        Err(ChunkError::Busy { what: "work on the drive did not finish" })
+        tracing::error!(%error, "a drive operation panicked or was cancelled");
+        Err(ChunkError::Busy { what: "the drive operation did not finish" })
     })
 }
 

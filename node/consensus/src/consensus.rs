@@ -286,7 +286,7 @@ impl Consensus {
                 Ok(Err(ReadError::Overtaken)) => Err(ConsensusError::Overtaken),
                 Ok(result) => result.map_err(|e| ConsensusError::NotReady(e.to_string())),
                 Err(error) => {
-                    tracing::error!(%error, "a read of metadata rows panicked or was cancelled");
+                    tracing::error!(%error, "a read of metadata records panicked or was cancelled");
                     Err(ConsensusError::NotReady(error.to_string()))
                 }
             }
@@ -388,7 +388,7 @@ impl Consensus {
             if *self.leader().borrow() == Some(self.shared.parts.config.node)
                 && let Err(error) = self.transfer_leader(None, limit.min(TRANSFER)).await
             {
-                tracing::info!(%error, "could not hand over leadership before the shutdown");
+                tracing::info!(%error, "could not transfer the leadership before the shutdown");
             }
             timeout_at(deadline, self.supervisor.stop()).await.unwrap_or(Err(ConsensusError::Stopped))
         })

@@ -19,9 +19,9 @@ use crate::supervisor::make_dir;
 #[derive(Debug, thiserror::Error)]
 pub enum CopyError {
     /// The rows of this node were replaced, or the disk of the copy is slower than the writes.
-    #[error("the metadata was replaced, or written faster than the disk of the copy")]
+    #[error("the metadata was replaced, or changed faster than the copy could be written")]
     Overtaken,
-    #[error("the copy of the metadata cannot be written: {0}")]
+    #[error("the metadata copy cannot be written: {0}")]
     Disk(String),
 }
 
@@ -77,7 +77,7 @@ impl Consensus {
         let blocking = runtime.blocking.clone();
         let (disk, dir, file) = (runtime.disk.clone(), dir.to_owned(), path.clone());
         let begin = move || {
-            make_dir(&*disk, &dir).map_err(|e| CopyError::Disk(format!("make {}: {e}", dir.display())))?;
+            make_dir(&*disk, &dir).map_err(|e| CopyError::Disk(format!("create {}: {e}", dir.display())))?;
             Ok::<_, CopyError>(SnapshotWriter::create(disk, &file, group, Bytes::new())?)
         };
         let file = blocking.run(begin).await.map_err(|e| CopyError::Disk(e.to_string()))??;

@@ -22,7 +22,7 @@ const CHANGES_MAX: usize = 200_000;
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum DumpError {
     /// The rows were replaced by a snapshot from the leader, or the dump fell too far behind the writes.
-    #[error("the rows were replaced, or written faster than they could be copied")]
+    #[error("the metadata was replaced, or changed faster than it could be copied")]
     Superseded,
     /// The rows could not be read.
     #[error(transparent)]

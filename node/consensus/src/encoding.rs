@@ -20,7 +20,7 @@ const LOG_ID_BYTES: usize = 24;
 
 /// A log entry, a row or a message could not be decoded.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{what} does not parse: {detail}")]
+#[error("{what} cannot be parsed: {detail}")]
 pub(crate) struct Malformed {
     pub(crate) what: &'static str,
     pub(crate) detail: String,

@@ -7,11 +7,11 @@ use mucura_types::NodeId;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ConsensusError {
     /// No leader was found in time. Nothing was proposed.
-    #[error("no leader of the metadata log can be reached")]
+    #[error("the leader of the metadata log is unreachable")]
     NoLeader,
     /// There was no answer in time. Whether a proposal took effect is unknown;
     /// proposing the same envelopes again is safe.
-    #[error("the metadata log did not answer in time; the outcome is unknown")]
+    #[error("the metadata log timed out; the outcome is unknown")]
     Timeout,
     /// The commands do not fit one proposal. Nothing was proposed.
     #[error("{commands} commands of {bytes} bytes do not fit one proposal")]
@@ -40,13 +40,13 @@ pub enum ConsensusError {
     #[error("members cannot be changed: {0}")]
     MembersRefused(String),
     /// There is no voter that could take over leadership.
-    #[error("node {to} cannot take over")]
+    #[error("node {to} cannot become the leader")]
     CannotTransfer { to: NodeId },
     /// The voter that is to take over is down, cut off, or still starting.
-    #[error("node {to} cannot lead, as it does not answer")]
+    #[error("node {to} cannot become the leader, because it is unreachable")]
     Silent { to: NodeId },
     /// The clock of the voter that is to take over is wrong.
-    #[error("node {to} cannot lead, as its clock is wrong")]
+    #[error("node {to} cannot become the leader, because its clock is wrong")]
     WrongClock { to: NodeId },
     /// The log has stopped on this node, in order or after a failure that
     /// [`crate::Consensus::fatal`] returns.
@@ -64,7 +64,7 @@ impl From<UnexpectedReply> for ConsensusError {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FatalError {
     /// The configuration contradicts itself.
-    #[error("the configuration of the metadata log is wrong: {0}")]
+    #[error("the configuration of the metadata log is invalid: {0}")]
     Config(String),
     /// Another process uses the directory.
     #[error("the metadata directory {0} is in use by another process")]
@@ -74,7 +74,7 @@ pub enum FatalError {
     Log(String),
     /// The state store and all snapshots are damaged, and the log does not
     /// reach back to the beginning.
-    #[error("the state cannot be rebuilt from what is on this node: {0}")]
+    #[error("the state store cannot be rebuilt from this node's snapshots and log: {0}")]
     NoSource(String),
     /// This version of the program cannot apply a committed entry.
     #[error("this version of the program cannot apply a committed entry: {0}")]

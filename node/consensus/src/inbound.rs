@@ -109,7 +109,9 @@ impl Shared {
             Method::Propose => {
                 let request = decode_call::<Propose>(group, &payload)?;
                 if !request.commands.iter().all(|envelope| envelope.command.may_come_from(from)) {
-                    return Err(HandleError::Malformed(format!("node {from} speaks for another one")));
+                    return Err(HandleError::Malformed(format!(
+                        "node {from} sent a message in the name of another node"
+                    )));
                 }
                 Ok(answer(&propose_here(&running, request).await?))
             }

@@ -100,7 +100,7 @@ fn take(
     let whole = match receiving.file.finish() {
         Ok(_) => StoredSnapshot::open(&snapshots.runtime, snapshots.incoming(meta), snapshots.group),
         Err(error @ SnapshotError::Damaged { .. }) => {
-            tracing::warn!(%error, "a snapshot from the leader arrived damaged; it is requested again");
+            tracing::warn!(%error, "a snapshot from the leader arrived corrupt; it is requested again");
             return (None, Ok(Received::Reply(SnapshotReply::Damaged)));
         }
         Err(error) => return (None, Err(io::Error::other(error))),

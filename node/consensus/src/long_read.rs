@@ -25,10 +25,10 @@ pub(crate) enum ReadError {
     #[error(transparent)]
     Store(#[from] StoreError),
     /// So much was written during the read that the old values were forgotten.
-    #[error("the rows changed too much during a long read")]
+    #[error("the metadata changed too much during a long read")]
     Overtaken,
     /// Nobody waits for the result any more.
-    #[error("the read was given up")]
+    #[error("the read was cancelled")]
     GivenUp,
 }
 

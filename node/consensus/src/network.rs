@@ -143,7 +143,7 @@ impl Peer {
                     if let Ok(Err(error)) = verified {
                         tracing::error!(%error, "could not verify the newest snapshot");
                     }
-                    return Err(Unreachable::from_string("the snapshot arrived damaged").into());
+                    return Err(Unreachable::from_string("the snapshot arrived corrupt").into());
                 }
             }
         }
@@ -175,9 +175,10 @@ impl RaftNetworkV2<Types> for Peer {
         let vote = request.vote;
         // openraft itself holds back the heartbeats of such a leader.
         if !self.check_quorum.may_send(&vote) && !request.entries.is_empty() {
-            return Err(
-                Unreachable::from_string("this leader has no contact to a majority and is silent").into()
-            );
+            return Err(Unreachable::from_string(
+                "this leader has no contact with a quorum, and sends no messages",
+            )
+            .into());
         }
         let request = Append::from(&request);
         let reply: AppendReply =

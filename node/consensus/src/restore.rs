@@ -49,7 +49,7 @@ impl FoundCopy {
         let text = |error: SnapshotError| error.to_string();
         let reader = SnapshotReader::open_grown(disk, &path).map_err(text)?;
         let (meta, digest): (WireSnapshotMeta, RowDigest) =
-            encoding::decode("the meta of a copy", reader.meta()).map_err(|e| e.to_string())?;
+            encoding::decode("the header of a metadata copy", reader.meta()).map_err(|e| e.to_string())?;
         let last = meta.last.map(LogId::from).ok_or("the copy is empty")?;
         let (mut rows, mut items) = (BTreeMap::new(), 0);
         for item in reader.items() {

@@ -147,7 +147,7 @@ impl Running {
                     return fatal.to_string();
                 }
                 if metrics.changed().await.is_err() {
-                    return "its core is gone".to_owned();
+                    return "the Raft task has ended".to_owned();
                 }
             }
         };
@@ -188,7 +188,7 @@ impl Running {
     pub(crate) async fn stop(&self, tasks: &mut JoinSet<()>) {
         match tokio::time::timeout(STOP_TIMEOUT, self.raft.shutdown()).await {
             Ok(Ok(())) => {}
-            Ok(Err(error)) => tracing::error!(%error, "openraft did not shut down in order"),
+            Ok(Err(error)) => tracing::error!(%error, "openraft did not shut down cleanly"),
             Err(_) => tracing::error!("openraft does not shut down"),
         }
         tasks.shutdown().await;
@@ -206,7 +206,7 @@ impl Running {
 async fn open_state(parts: &Parts, discard: bool) -> Result<Arc<State>, FatalError> {
     let state = match restored(parts, discard).await {
         Err(SnapshotsError::Store(error)) if !is_shortage(&error.to_string()) => {
-            tracing::error!(%error, "state store is damaged; rebuilding it");
+            tracing::error!(%error, "state store is corrupt; rebuilding it");
             restored(parts, true).await
         }
         other => other,
@@ -218,8 +218,8 @@ async fn open_state(parts: &Parts, discard: bool) -> Result<Arc<State>, FatalErr
     if applied < purged {
         let at = |index: Option<u64>| index.map_or("nothing".into(), |index| format!("entry {index}"));
         return Err(FatalError::NoSource(format!(
-            "the newest good snapshot holds {}, and the log no longer has {}; \
-             give the node an empty directory and a new number, and make it a member again",
+            "the newest intact snapshot contains {}, and the log no longer has {}. Join this machine as a \
+             new node with an empty node directory: see docs/runbooks/dead-machine.md",
             at(applied),
             at(purged),
         )));

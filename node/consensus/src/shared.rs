@@ -39,7 +39,7 @@ impl Shared {
         match &*self.phase.borrow() {
             Phase::Running(running) => Ok(running.clone()),
             Phase::Rebuilding(why) => {
-                Err(ConsensusError::NotReady(format!("its state is being rebuilt: {why}")))
+                Err(ConsensusError::NotReady(format!("its state store is being rebuilt: {why}")))
             }
             Phase::Stopped | Phase::Fatal(_) => Err(ConsensusError::Stopped),
         }

@@ -21,7 +21,7 @@ mod tests {
     #[test]
     fn a_shortage_is_known_by_the_number_of_its_error() {
         let text =
-            |code| format!("state store is bad: IO error: {}", std::io::Error::from_raw_os_error(code));
+            |code| format!("state store is unusable: IO error: {}", std::io::Error::from_raw_os_error(code));
         assert!(is_shortage(&text(24)) && is_shortage(&text(28)));
         let of_threads = |code| sled::Error::Io(std::io::Error::from_raw_os_error(code)).clone().to_string();
         assert!(is_shortage(&of_threads(28)) && !is_shortage(&of_threads(5)), "{}", of_threads(28));

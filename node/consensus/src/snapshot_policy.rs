@@ -44,7 +44,7 @@ impl SnapshotPolicy {
         let behind = snapshots.newest().and_then(|s| s.index()) < running.state.applied().index();
         if behind && self.is_due(parts, running).await? {
             let made = snapshots.create(&running.state).await?;
-            tracing::info!(index = made.index(), rows = made.rows(), "made a snapshot");
+            tracing::info!(index = made.index(), rows = made.rows(), "created a snapshot");
         }
         let (announced, purged) = {
             let metrics = running.raft.metrics();

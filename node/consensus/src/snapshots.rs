@@ -67,7 +67,7 @@ impl StoredSnapshot {
         let reader = SnapshotReader::open(&*runtime.disk, &path)?;
         let bad = |detail: String| SnapshotsError::Meta { path: path.clone(), detail };
         if reader.group() != group {
-            return Err(bad(format!("it is of group {}", reader.group())));
+            return Err(bad(format!("it belongs to group {}", reader.group())));
         }
         let (meta, digest): (WireSnapshotMeta, RowDigest) =
             encoding::decode("snapshot meta", reader.meta()).map_err(|e| bad(e.to_string()))?;
@@ -287,7 +287,7 @@ impl Snapshots {
     /// Renames a damaged snapshot, so that it is not used again and people can
     /// examine it.
     fn set_aside(&self, path: &Path, why: &SnapshotsError) -> Result<(), SnapshotsError> {
-        tracing::error!(path = %path.display(), error = %why, "snapshot is damaged; it was renamed and will not be used");
+        tracing::error!(path = %path.display(), error = %why, "snapshot is corrupt; it was renamed and will not be used");
         let mut name = path.as_os_str().to_owned();
         name.push(".damaged");
         self.runtime.disk.rename(path, Path::new(&name))?;

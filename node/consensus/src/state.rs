@@ -101,7 +101,7 @@ impl State {
     pub(crate) fn open(store: Box<dyn StateStore>) -> Result<Self, StoreError> {
         let unreadable = |e: encoding::Malformed| StoreError::Bad(e.to_string());
         let applied = match store.get(APPLIED_ROW)? {
-            Some(row) => encoding::decode("applied row", &row).map_err(unreadable)?,
+            Some(row) => encoding::decode("record of the applied entry", &row).map_err(unreadable)?,
             None => AppliedRow::default(),
         };
         let membership = match store.get(MEMBERSHIP_ROW)? {
@@ -109,7 +109,9 @@ impl State {
             None => StoredMembership::default(),
         };
         if membership.log_id().as_ref().map(WireLogId::from) != applied.membership_at {
-            return Err(StoreError::Bad("the membership row does not belong to the applied row".into()));
+            return Err(StoreError::Bad(
+                "the membership record does not match the record of the applied entry".into(),
+            ));
         }
         check_rows(&*store, applied.digest)?;
         let applied = Applied { last: applied.last.map(LogId::from), membership, digest: applied.digest };
@@ -189,7 +191,7 @@ impl State {
             }
         };
         if let Some(key) = writes.keys().find(|key| &key[..] < FIRST_ROW) {
-            return Err(cannot(format!("it writes the reserved row {key:?}")));
+            return Err(cannot(format!("it writes the reserved record {key:?}")));
         }
         let mut overwritten = Vec::with_capacity(writes.len());
         for (key, value) in &writes {
@@ -345,7 +347,7 @@ fn check_rows(store: &dyn StateStore, expected: RowDigest) -> Result<(), StoreEr
     if digest == expected {
         Ok(())
     } else {
-        Err(StoreError::Bad("the rows do not match their digest".into()))
+        Err(StoreError::Bad("the records do not match their digest".into()))
     }
 }
 
@@ -355,6 +357,6 @@ fn encode_membership(membership: &StoredMembership) -> Bytes {
 }
 
 fn decode_membership(row: &[u8]) -> Result<StoredMembership, encoding::Malformed> {
-    let (at, membership): (Option<WireLogId>, WireMembership) = encoding::decode("membership row", row)?;
+    let (at, membership): (Option<WireLogId>, WireMembership) = encoding::decode("membership record", row)?;
     Ok(StoredMembership::new(at.map(LogId::from), membership.try_into()?))
 }

@@ -55,7 +55,7 @@ impl StateDir {
                 Err(error) => tracing::error!(%error, "state store does not open; rebuilding it"),
             }
         } else if !old.is_empty() {
-            tracing::warn!(discard, "state store was not closed in order; rebuilding it");
+            tracing::warn!(discard, "state store was not closed cleanly; rebuilding it");
         }
         // A new store gets a new name, because a read that hangs may still have
         // the old one open.

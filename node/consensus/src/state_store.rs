@@ -15,11 +15,11 @@ pub(crate) const VALUE_BYTES_MAX: usize = 32 * 1024;
 pub(crate) enum StoreError {
     /// The store returned an error or panicked. Its contents can no longer be
     /// trusted.
-    #[error("state store is bad: {0}")]
+    #[error("state store is unusable: {0}")]
     Bad(String),
     /// A value is larger than [`VALUE_BYTES_MAX`]. The commands are wrong, not
     /// the store.
-    #[error("a value of {bytes} bytes is above {VALUE_BYTES_MAX}")]
+    #[error("a value of {bytes} bytes exceeds the limit of {VALUE_BYTES_MAX}")]
     ValueTooLarge { bytes: usize },
 }
 

@@ -219,7 +219,7 @@ async fn supervise(
         };
         drop((running, started));
         let restarted = if is_shortage(&why) {
-            tracing::warn!(%why, "the machine is short of files, memory or space; the state store is opened again");
+            tracing::warn!(%why, "the machine is out of file descriptors, memory or disk space; reopening the state store");
             pause(&mut stop).await;
             reopen(&shared.parts, false, &mut stop).await
         } else {
@@ -303,7 +303,7 @@ async fn close(shared: &Shared, running: &Arc<Running>) {
     }
     match timeout(WAL_TIMEOUT, shared.parts.wal.shutdown()).await {
         Ok(Ok(())) => {}
-        Ok(Err(error)) => tracing::error!(%error, "write-ahead log did not close in order"),
+        Ok(Err(error)) => tracing::error!(%error, "write-ahead log did not close cleanly"),
         Err(_) => tracing::error!("write-ahead log does not close"),
     }
 }

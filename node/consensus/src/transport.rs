@@ -27,11 +27,11 @@ pub trait Transport: Send + Sync + 'static {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TransportError {
     /// There was no connection to the node, so it did not get the call.
-    #[error("node {node} cannot be reached: {reason}")]
+    #[error("node {node} is unreachable: {reason}")]
     Unreachable { node: NodeId, reason: String },
     /// There was no answer in time. Whether the call was carried out is
     /// unknown.
-    #[error("node {node} did not answer in time")]
+    #[error("node {node} did not respond in time")]
     Timeout { node: NodeId },
     /// The node answered that it cannot handle the call, or not now.
     #[error("node {node} refused: {reason}")]

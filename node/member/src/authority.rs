@@ -81,7 +81,7 @@ impl Authority {
                     return serde_json::from_slice(&answer)
                         .map_err(|e| MemberError::JoinMessage(e.to_string()));
                 }
-                Err(error) => tracing::warn!(%holder, %error, "a node did not certify a key"),
+                Err(error) => tracing::warn!(%holder, %error, "a node did not issue a certificate"),
             }
         }
         Err(MemberError::NoAuthority)
@@ -130,7 +130,7 @@ impl Authority {
         let id = *id;
         let known = self.consensus.read(move |view, _| node(view, id)).await??;
         if known.and_then(|known| known.key) != Some(key) {
-            return Err(MemberError::JoinRefused(format!("node {id} is not known by this key")));
+            return Err(MemberError::JoinRefused(format!("node {id} is registered with another key")));
         }
         let now_ms = self.consensus.clock().now_ms();
         let cert_pem = identity::sign_request(ca, csr_pem, self.site, id, now_ms, self.life)?;

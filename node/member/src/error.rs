@@ -19,14 +19,14 @@ pub enum MemberError {
     /// A certificate, its key or a join token is malformed, or not valid for this site.
     #[error(transparent)]
     Identity(#[from] IdentityError),
-    #[error("start the mesh: {0}")]
+    #[error("start the network between the nodes: {0}")]
     Mesh(StartError),
     /// The socket failed while the node ran.
-    #[error("the mesh stopped: its socket failed")]
+    #[error("the network between the nodes has stopped, because its socket failed")]
     MeshStopped,
     #[error("open the metadata log: {0}")]
     OpenLog(FatalError),
-    #[error("the metadata log cannot go on: {0}")]
+    #[error("the metadata log has failed: {0}")]
     LogStopped(FatalError),
     /// A call to the store or to the metadata log failed.
     #[error(transparent)]
@@ -36,8 +36,8 @@ pub enum MemberError {
     NoSite,
     /// Nobody can certify keys now.
     #[error(
-        "no node that can be reached has the key of the site's authority: start the one with the file recovery.pem, or \
-         make a new authority by `mucuractl rotate authority`"
+        "no reachable node has the private key of the site's CA: start the node that has the file \
+         recovery.pem, or create a new CA with `mucuractl rotate ca`"
     )]
     NoAuthority,
     /// The site does not let a machine in.
@@ -56,7 +56,7 @@ pub enum MemberError {
 
 impl MemberError {
     pub(crate) fn entropy(error: std::io::Error) -> Self {
-        Self::Machine { what: "draw random bytes", reason: error.to_string() }
+        Self::Machine { what: "generate random bytes", reason: error.to_string() }
     }
 
     /// A task of the node broke, or the node is being closed.
@@ -67,7 +67,7 @@ impl MemberError {
 
 impl From<BlockingError> for MemberError {
     fn from(error: BlockingError) -> Self {
-        Self::Machine { what: "run blocking work", reason: error.to_string() }
+        Self::Machine { what: "run a blocking task", reason: error.to_string() }
     }
 }
 

@@ -38,7 +38,7 @@ pub enum FormatError {
     )]
     NewerRecords { path: PathBuf, record_format: u8 },
     #[error(
-        "the format stamp {} is damaged, so the format version of this node's directory is unknown. Nothing \
+        "the format stamp {} is corrupt, so the format version of this node's directory is unknown. Nothing \
          was changed. Copy the file from another node of the site, or write it again as \
          docs/formats/node-directory.md describes",
         path.display()

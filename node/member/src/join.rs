@@ -64,7 +64,7 @@ fn decode<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, MemberError> {
         Some((&VERSION, body)) => {
             serde_json::from_slice(body).map_err(|e| MemberError::JoinMessage(e.to_string()))
         }
-        _ => Err(MemberError::JoinMessage("the other side speaks another version".to_owned())),
+        _ => Err(MemberError::JoinMessage("the other side uses another protocol version".to_owned())),
     }
 }
 

@@ -278,7 +278,7 @@ impl Member {
         self.tasks.end(share()).await;
         self.store.shutdown(share()).await;
         if let Err(error) = self.consensus.shutdown(share() - Instant::now()).await {
-            tracing::warn!(%error, "the metadata log was not closed in order");
+            tracing::warn!(%error, "the metadata log was not closed cleanly");
         }
         if let Some(sites) = &self.sites {
             sites.mesh().shutdown(share()).await;

@@ -90,7 +90,7 @@ impl NodeDir {
     /// `Format`, `Taken`, `Io`.
     pub fn create(&self, disk: &dyn Disk) -> Done<()> {
         self.check_format(disk)?;
-        let there = disk.exists(&self.membership_file()).map_err(self.io("look at", &self.dir))?;
+        let there = disk.exists(&self.membership_file()).map_err(self.io("access", &self.dir))?;
         if there {
             return Err(NodeDirError::Taken { path: self.dir.clone() });
         }
@@ -105,7 +105,7 @@ impl NodeDir {
     /// `Malformed`, `Io`.
     pub(crate) fn joining(&self, disk: &dyn Disk) -> Done<Option<String>> {
         let path = self.joining_file();
-        let there = disk.exists(&path).map_err(self.io("look at", &path))?;
+        let there = disk.exists(&path).map_err(self.io("access", &path))?;
         there.then(|| self.read(disk, &path)).transpose()
     }
 
@@ -191,14 +191,14 @@ impl NodeDir {
     /// `Malformed`, `Io`.
     pub(crate) fn authority_of(&self, disk: &dyn Disk, ca_cert_pem: &str) -> Done<Option<SiteCa>> {
         let (path, next) = (self.authority(), self.next_authority(ca_cert_pem)?);
-        if disk.exists(&next).map_err(self.io("look at", &next))? {
+        if disk.exists(&next).map_err(self.io("access", &next))? {
             match disk.rename(&next, &path).and_then(|()| disk.sync_dir(&self.dir)) {
                 // Another task did the same at this moment.
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                 done => done.map_err(self.io("rename", &next))?,
             }
         }
-        if !disk.exists(&path).map_err(self.io("look at", &path))? {
+        if !disk.exists(&path).map_err(self.io("access", &path))? {
             return Ok(None);
         }
         let read = SiteCa::parse(&self.read(disk, &path)?);
@@ -252,7 +252,7 @@ impl NodeDir {
     /// `Malformed`, `Io`.
     pub fn founding(&self, disk: &dyn Disk) -> Done<Option<Vec<u8>>> {
         let path = self.founding_file();
-        if !disk.exists(&path).map_err(self.io("look at", &path))? {
+        if !disk.exists(&path).map_err(self.io("access", &path))? {
             return Ok(None);
         }
         let text = self.read(disk, &path)?;
@@ -285,7 +285,7 @@ impl NodeDir {
         let bytes = read_file(disk, path, FILE_BYTES_MAX).map_err(self.io("read", path))?;
         String::from_utf8(bytes).map_err(|_| NodeDirError::Malformed {
             path: path.to_owned(),
-            reason: "it is not text".to_owned(),
+            reason: "it is not valid UTF-8".to_owned(),
         })
     }
 

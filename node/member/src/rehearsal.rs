@@ -47,7 +47,7 @@ impl SiteCopy {
         kept: &KeptFiles,
     ) -> Result<Difference, MemberError> {
         let own = live.nodes().values().next().filter(|_| live.site() == self.site());
-        let own = own.ok_or_else(|| MemberError::Rebuild("the copy is of another site".to_owned()))?;
+        let own = own.ok_or_else(|| MemberError::Rebuild("the copy belongs to another site".to_owned()))?;
         let (_, old) = self.restore(runtime, own.clone(), &NodeDir::at(scratch.join("old")), kept).await?;
         let compared = async {
             let (_, new) =

@@ -35,7 +35,7 @@ pub(crate) async fn set_up_site(
     match clear_founding(&runtime, dir).await {
         Ok(()) => tracing::info!(site = seed.name, "site is set up"),
         // The next start sets the site up again, which changes nothing.
-        Err(error) => tracing::warn!(%error, "the site is set up, but not noted as such"),
+        Err(error) => tracing::warn!(%error, "the site is set up, but this could not be recorded"),
     }
 }
 

@@ -22,7 +22,7 @@ impl Tasks {
         let guarded = tokio::spawn(self.cancel.clone().run_until_cancelled_owned(task));
         self.tracker.spawn(async move {
             if let Err(error) = guarded.await {
-                tracing::error!(%error, "a task of the node ended by a fault of the program");
+                tracing::error!(%error, "a task of the node panicked; this is a bug");
             }
         });
     }
@@ -32,7 +32,7 @@ impl Tasks {
         self.cancel.cancel();
         self.tracker.close();
         if timeout_at(deadline, self.tracker.wait()).await.is_err() {
-            tracing::warn!("tasks of the node did not end in time");
+            tracing::warn!("tasks of the node did not stop in time");
         }
     }
 }

@@ -56,7 +56,10 @@ pub(crate) async fn run(shared: Arc<Shared>) {
         }
     }
     if !shared.cancel.is_cancelled() {
-        error!("the UDP socket of the mesh failed: this node cannot reach the others; restart it");
+        error!(
+            "the UDP socket for traffic between nodes has failed, so this node cannot reach the others; \
+                restart the node"
+        );
     }
 }
 
@@ -75,7 +78,7 @@ async fn accept(
         Ok(Err(ConnectionError::ConnectionClosed(why)))
             if why.error_code == TransportErrorCode::APPLICATION_ERROR =>
         {
-            return debug!(%from, "the dialler closed the connection during the TLS handshake");
+            return debug!(%from, "the peer closed the connection during the TLS handshake");
         }
         Ok(Err(error)) if shared.notices.is_due(Notice::Accepted(from.ip())) => {
             return warn!(%from, %error, "TLS handshake failed");
@@ -100,7 +103,7 @@ async fn accept(
                 _ => codes::MALFORMED,
             };
             if matches!(error, CallError::PeerClosed) {
-                debug!(%from, "the peer went away before it was admitted");
+                debug!(%from, "the peer disconnected before it was admitted");
             } else if shared.notices.is_due(Notice::Accepted(from.ip())) {
                 warn!(%from, %error, "connection refused: the peer is not a valid node of this site");
             }
@@ -195,8 +198,8 @@ pub(crate) fn peer_certificate(shared: &Shared, connection: &Connection) -> Resu
     let chain = connection
         .peer_identity()
         .and_then(|any| any.downcast::<Vec<CertificateDer<'static>>>().ok())
-        .ok_or_else(|| refused("the peer sent none"))?;
-    let cert = chain.first().ok_or_else(|| refused("the peer sent none"))?;
+        .ok_or_else(|| refused("the peer sent no certificate"))?;
+    let cert = chain.first().ok_or_else(|| refused("the peer sent no certificate"))?;
     let certificate = NodeCertificate::read(cert).map_err(|e| refused(&e.to_string()))?;
     if let Some(authorities) = shared.authorities() {
         let site = certificate.name.site;
@@ -204,7 +207,7 @@ pub(crate) fn peer_certificate(shared: &Shared, connection: &Connection) -> Resu
             return Err(Refused::WrongSite);
         }
         if !authorities.signed(site, cert).map_err(|e| refused(&e.to_string()))? {
-            return Err(refused("it was not signed by an authority of its site"));
+            return Err(refused("it was not signed by a CA of its site"));
         }
     }
     Ok(certificate)

@@ -40,7 +40,7 @@ impl Authorities {
     pub(crate) fn signed(&self, site: SiteId, cert: &CertificateDer<'_>) -> Result<bool, IdentityError> {
         let mut roots = RootCertStore::empty();
         for authority in self.0.get(&site).into_iter().flatten() {
-            roots.add(authority.clone()).map_err(|e| crypto("read an authority", e))?;
+            roots.add(authority.clone()).map_err(|e| crypto("read a CA certificate", e))?;
         }
         if roots.is_empty() {
             return Ok(false);

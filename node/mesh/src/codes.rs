@@ -65,7 +65,9 @@ pub(crate) fn connect_error(error: &ConnectionError) -> CallError {
             REMOVED => Refused::Removed.into(),
             NO_VERSION => Refused::Version.into(),
             MALFORMED => Refused::Malformed.into(),
-            NO_CERTIFICATE => Refused::Certificate { reason: "the peer asks for one".to_owned() }.into(),
+            NO_CERTIFICATE => {
+                Refused::Certificate { reason: "the peer requests a certificate".to_owned() }.into()
+            }
             TOO_MANY => CallError::Busy,
             _ => CallError::Unreachable { reason: error.to_string() },
         },

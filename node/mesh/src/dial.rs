@@ -51,14 +51,14 @@ pub(crate) async fn connection(
 async fn run(shared: Arc<Shared>, peer: Arc<Peer>, kind: Kind, lane: u8, outcome: watch::Sender<Attempt>) {
     let link = peer.link(kind, lane);
     let attempt = timeout(shared.limits.connect_timeout, dial(&shared, &peer, link)).await;
-    let timed_out = || CallError::Unreachable { reason: "connecting took too long".to_owned() };
+    let timed_out = || CallError::Unreachable { reason: "connecting timed out".to_owned() };
     match attempt.unwrap_or_else(|_| Err(timed_out())) {
         Err(error) => {
             match &error {
                 CallError::Refused(_) if shared.notices.is_due(Notice::Dialled(peer.node)) => {
                     warn!(node = %peer.node, addr = ?peer.info.addr, %error, "peer refused the connection or is not the expected node")
                 }
-                _ => debug!(node = %peer.node, addr = ?peer.info.addr, %error, "peer is not reachable"),
+                _ => debug!(node = %peer.node, addr = ?peer.info.addr, %error, "peer is unreachable"),
             }
             link.failed(error.clone(), |failures| backoff(&shared, failures));
             outcome.send_replace(Some(Err(error)));
@@ -141,7 +141,7 @@ async fn exchange_hello(
             // The stream may break just before the connection is closed with a
             // code that explains it, so wait for that code.
             if timeout(Duration::from_millis(50), connection.closed()).await.is_err() {
-                debug!(node = %peer.node, "the peer sent no welcome and no reason");
+                debug!(node = %peer.node, "the peer neither accepted nor rejected the connection");
             }
             return Err(error);
         }

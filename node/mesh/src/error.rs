@@ -13,14 +13,14 @@ use crate::service::Refusal;
 pub enum CallError {
     /// There was no connection to the node, and none could be made in time. The
     /// request was not sent, so it was not carried out.
-    #[error("the node cannot be reached: {reason}")]
+    #[error("the node is unreachable: {reason}")]
     Unreachable {
         /// Why there was no connection.
         reason: String,
     },
     /// The deadline passed, or the stream made no progress for too long.
     /// Whether the request was carried out is unknown.
-    #[error("the deadline passed; the outcome is unknown")]
+    #[error("the request timed out; the outcome is unknown")]
     Timeout,
     /// The peer refused the request, and would refuse it again.
     #[error("refused: {0}")]
@@ -35,7 +35,7 @@ pub enum CallError {
     Busy,
     /// The connection or the stream broke. Whether the request was carried out
     /// is unknown.
-    #[error("the connection broke; the outcome is unknown")]
+    #[error("the connection was lost; the outcome is unknown")]
     PeerClosed,
 }
 
@@ -51,10 +51,10 @@ pub enum Refused {
     #[error("the node is not the one that its certificate names")]
     WrongNode,
     /// The node has another metadata store than before: it was wiped.
-    #[error("the node has another metadata store than the one it is known by")]
+    #[error("the node is registered with another metadata store")]
     WrongStore,
     /// Another machine poses as the node, or its key was replaced by hand.
-    #[error("the node has another key than the one it is known by")]
+    #[error("the node is registered with another key")]
     WrongKey,
     #[error("the node was removed from the site")]
     Removed,
@@ -97,13 +97,13 @@ pub enum IdentityError {
         reason: String,
     },
     /// The certificate is valid but names another node.
-    #[error("the certificate is of node {node} of site {site}")]
+    #[error("the certificate belongs to node {node} of site {site}")]
     OtherNode { site: SiteId, node: NodeId },
     /// The certificate or token has expired.
     #[error("it has expired")]
     Expired,
     /// The token was not made with the secret of this site, or it was altered.
-    #[error("it was not made by this site, or was altered")]
+    #[error("it was not created by this site, or was altered")]
     Forged,
     /// A key or a signature could not be made.
     #[error("{what}: {reason}")]
@@ -123,6 +123,6 @@ pub enum StartError {
     #[error("mesh limits: {0}")]
     Limits(&'static str),
     /// The operating system gave no random bytes.
-    #[error("randomness: {0}")]
+    #[error("generate random bytes: {0}")]
     Entropy(io::Error),
 }

@@ -281,7 +281,7 @@ fn certify(
 }
 
 fn new_key() -> Result<KeyPair, IdentityError> {
-    KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).map_err(|e| crypto("make a key", e))
+    KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).map_err(|e| crypto("generate a key", e))
 }
 
 fn common_name(name: String) -> rcgen::DistinguishedName {

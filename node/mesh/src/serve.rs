@@ -80,7 +80,7 @@ pub(crate) fn log_panic(ended: Result<(), JoinError>) {
     if let Err(error) = ended
         && error.is_panic()
     {
-        error!(%error, "a handler of the mesh panicked; this is a bug");
+        error!(%error, "a handler of requests between nodes panicked; this is a bug");
     }
 }
 
@@ -136,7 +136,7 @@ pub(crate) async fn answer<'a>(
     };
     tokio::select! {
         outcome = work => reply(limits, send, outcome).await,
-        _ = caller_gone => debug!(method = head.method, "the caller is gone; its call was stopped"),
+        _ = caller_gone => debug!(method = head.method, "the caller has disconnected; its call was cancelled"),
     }
 }
 

@@ -70,11 +70,11 @@ pub enum DecodeError {
     /// The record has a version that is newer than all that this program knows.
     #[error(
         "the {record} record has version {found}, but the newest version that this program reads is \
-         {newest}: a later release wrote the record, or it is damaged"
+         {newest}: a later release wrote the record, or it is corrupt"
     )]
     UnknownVersion { record: &'static str, found: u8, newest: usize },
     /// The bytes do not parse.
-    #[error("the {record} record is damaged: {detail}")]
+    #[error("the {record} record is corrupt: {detail}")]
     Malformed { record: &'static str, detail: String },
 }
 

@@ -40,7 +40,7 @@ pub enum ExecuteError {
     #[error(transparent)]
     Decode(#[from] DecodeError),
     /// The key of a row is damaged.
-    #[error("a row of {what} has a key that does not parse")]
+    #[error("a record of {what} has an invalid key")]
     Key {
         /// The table of the row.
         what: &'static str,

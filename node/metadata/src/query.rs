@@ -208,7 +208,7 @@ pub fn settings(view: &dyn View) -> Found<BTreeMap<String, u64>> {
 pub fn paused_works(view: &dyn View) -> Found<BTreeSet<String>> {
     let mut names = BTreeSet::new();
     each(view, keys::all(&keys::paused_work("")), |key, _| {
-        let name = std::str::from_utf8(&key[1..]).map_err(|_| ExecuteError::Key { what: "paused work" })?;
+        let name = std::str::from_utf8(&key[1..]).map_err(|_| ExecuteError::Key { what: "paused job" })?;
         names.insert(name.to_owned());
         Ok(ControlFlow::Continue(()))
     })?;

@@ -53,16 +53,16 @@ pub enum Reply {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum Rejection {
     /// The site was set up before.
-    #[error("the site was set up before")]
+    #[error("the site is already set up")]
     AlreadyInitialised,
     /// The site has not been set up.
     #[error("the site has not been set up")]
     NotInitialised,
     /// The session was ended: its gateway must open another.
-    #[error("the session was ended")]
+    #[error("the session has ended")]
     SessionEnded,
     /// The command is so old that its answer is no longer stored.
-    #[error("the command's number lies behind the window of its session")]
+    #[error("the command's sequence number is too old for its session")]
     SequenceForgotten,
     /// Drives or tables changed since the write began.
     #[error("the topology is at epoch {current}")]
@@ -70,7 +70,7 @@ pub enum Rejection {
         /// The present epoch.
         current: u64,
     },
-    #[error("the program of the node is too old: the site is at level {level}")]
+    #[error("the node's program is too old: the site is at format version {level}")]
     TooOld {
         /// The level of the site.
         level: u32,
@@ -80,7 +80,7 @@ pub enum Rejection {
     #[error("the site has no other node")]
     LastNode,
     /// The node came with another metadata store than it had: it has lost its metadata.
-    #[error("the node is known with another metadata store")]
+    #[error("the node is registered with another metadata store")]
     WrongStore,
     /// The node came with another key than it had: it is another machine that knows the node's store id.
     #[error("the node is known with another key")]
@@ -89,30 +89,30 @@ pub enum Rejection {
     NoSuchDrive,
     #[error("no drive would be left for new data")]
     LastDrive,
-    #[error("new data is still laid out on drive {drive}: have it emptied first")]
+    #[error("drive {drive} still receives new data: drain it first")]
     DriveInUse { drive: DriveId },
     #[error("no such chunk")]
     NoSuchChunk,
     #[error("no such user")]
     NoSuchUser,
     /// The name is taken.
-    #[error("there is a user of that name")]
+    #[error("a user of that name already exists")]
     UserExists,
     /// The sender must draw another id.
-    #[error("the user's id is taken or belongs to another site")]
+    #[error("the user's ID is taken or belongs to another site")]
     UserIdUnusable,
     /// The user owns buckets.
-    #[error("the user owns buckets")]
+    #[error("the user owns buckets: delete them first")]
     UserOwnsBuckets,
     #[error("no such access key")]
     NoSuchAccessKey,
     /// The access key is taken.
-    #[error("there is an access key of that name")]
+    #[error("this access key already exists")]
     AccessKeyExists,
     #[error("no such bucket")]
     NoSuchBucket,
     /// The name is taken.
-    #[error("there is a bucket of that name")]
+    #[error("a bucket of that name already exists")]
     BucketExists {
         /// Whether the sender owns the bucket that has the name.
         by_you: bool,
@@ -137,24 +137,24 @@ pub enum Rejection {
     #[error("the version is locked")]
     Locked,
     /// The bucket's versions cannot be locked.
-    #[error("the bucket has no object lock")]
+    #[error("Object Lock is not enabled for the bucket")]
     NoObjectLock,
     /// The new setting contradicts another setting of the bucket.
-    #[error("the bucket is not in a state for this")]
+    #[error("the state of the bucket does not allow this request")]
     BucketState,
     /// The bucket's access control list grants something to others.
-    #[error("the access control list of the bucket grants something to others")]
+    #[error("the ACL of the bucket grants permissions to other users")]
     AclNotPrivate,
     /// The bucket does not take access control lists.
-    #[error("the bucket does not take access control lists")]
+    #[error("ACLs are disabled for the bucket")]
     AclsDisabled,
     /// A condition of the request does not hold.
-    #[error("a condition does not hold")]
+    #[error("a precondition failed")]
     PreconditionFailed,
     #[error("no such upload")]
     NoSuchUpload,
     /// A listed part does not exist, or has another tag.
-    #[error("part {number} is not there or is another")]
+    #[error("part {number} is missing or does not match")]
     InvalidPart { number: u16 },
     /// The list of parts is not in ascending order.
     #[error("the parts are not in ascending order")]
@@ -166,7 +166,7 @@ pub enum Rejection {
     #[error("the object is too large")]
     ObjectTooLarge,
     /// The session in which the body was written has ended, so its shards may be gone.
-    #[error("the session of the write was ended")]
+    #[error("the session of the write has ended")]
     WriteSessionEnded,
     /// The command contradicts itself, which is a bug of its sender.
     #[error("malformed command: {0}")]
@@ -174,65 +174,67 @@ pub enum Rejection {
     #[error("no such webhook")]
     NoSuchWebhook,
     /// The name is taken.
-    #[error("there is a webhook of that name")]
+    #[error("a webhook of that name already exists")]
     WebhookExists,
     /// The command is due to time alone, and the site's clock is not that far.
     #[error("the command is not due yet")]
     NotDue,
     /// The site's clock does not stand at the time that the operator has accepted.
-    #[error("the site has another time by now")]
+    #[error("the site's time has changed since it was shown: run the command again")]
     OtherTime,
     /// The site has as many webhooks as it may have, or the user as many queues.
     #[error("too many webhooks or queues")]
     TooManyTargets,
     /// Nobody can say which time is right, so an operator cannot accept one.
-    #[error("the clocks of the nodes differ: set those that are wrong, then accept the time")]
+    #[error("the clocks of the nodes differ: correct the wrong clocks, then accept the time")]
     ClocksDiffer,
     #[error("no such queue or webhook")]
     NoSuchTarget,
     /// The queue or webhook belongs to another user, who does not share it with the owner of the bucket.
-    #[error("the queue or webhook is not for buckets of this user")]
+    #[error("the buckets of this user may not use the queue or webhook")]
     TargetNotAllowed,
     /// Clients write to the bucket at another site alone.
-    #[error("objects of this bucket are written at the site {home} alone")]
+    #[error("only the site {home} accepts writes to this bucket")]
     WrittenElsewhere {
         /// The name of the site.
         home: String,
     },
     /// Clients write to the bucket at several sites, of which one decides about conditions.
-    #[error("writes on a condition are decided at the site {home} alone")]
+    #[error("only the site {home} accepts conditional writes to this bucket")]
     DecidedElsewhere {
         /// The name of the site.
         home: String,
     },
     /// The bytes of the version have not come from the other site yet.
-    #[error("the bytes of this version have not come from the other site yet")]
+    #[error("the data of this version has not arrived from the other site yet")]
     BytesElsewhere,
-    #[error("the bucket is written at several sites, and may have objects that are not here yet")]
+    #[error(
+        "several sites accept writes to the bucket, so it may have objects that have not arrived here yet"
+    )]
     WrittenAtSites,
     /// The user or bucket is changed at another site alone.
-    #[error("this is changed at the site {home} alone")]
+    #[error("only the home site {home} accepts this change")]
     ManagedElsewhere {
         /// The name of the site.
         home: String,
     },
-    #[error("the bucket is not shared with this site")]
+    #[error("the bucket is not replicated to this site")]
     NotShared,
-    #[error("the invitation is over, or was used already")]
+    #[error("the invitation has expired or was already used")]
     NotInvited,
-    #[error("no such peer")]
+    #[error("no such linked site")]
     NoSuchPeer,
     /// Other sites may hold objects of which this one does not know yet. Until it does, it decides no conditions, and no site may
     /// leave the bucket.
-    #[error("this site was set back, and still gets back what the bucket lacks")]
+    #[error("this site was rolled back, and is still recovering the bucket from other sites")]
     BucketRecovers,
-    #[error("the bucket is getting another home, which takes seconds")]
+    #[error("the home site of the bucket is changing; try again in a few seconds")]
     BucketMoves,
-    #[error("both sites have buckets in common ({count}): end their replication first")]
+    #[error("buckets are replicated between the two sites ({count}): end their replication first")]
     SharesBuckets { count: usize },
     /// What another site sends does not follow what was taken of it last, or the bucket is being compared with a third
     /// site first.
-    #[error("this does not follow what was taken last")]
+    #[error("these changes do not follow the last applied changes")]
     OutOfTurn,
     #[error("the versions of the bucket are still being removed")]
     BucketLeaves,
@@ -240,10 +242,10 @@ pub enum Rejection {
     #[error("other sites have deleted or overwritten {emptied} keys within ten minutes")]
     TooManyDeletions { emptied: u64 },
     /// The changes may be allowed by settings that this site does not have yet.
-    #[error("the users and settings of the other site were not taken so far")]
+    #[error("the users and settings of the other site have not been applied up to this point")]
     DirectoryMissing,
     /// What another site sends shows it. Before this is noted, what is missing here would count as removed.
-    #[error("this site was set back to an old state: it does not know its own change {seen}")]
+    #[error("this site was rolled back to an earlier state: it does not know its own change {seen}")]
     SetBack { seen: u64 },
     #[error("the bucket is a detached, read-only copy of a bucket of another site")]
     Detached,
@@ -259,11 +261,11 @@ pub enum Rejection {
 pub enum MalformedCommand {
     #[error("chunks do not add up to the size")]
     ChunkSizes,
-    #[error("a chunk names a shard position that its profile does not have")]
+    #[error("a chunk names a shard position that its erasure code does not have")]
     ShardPosition,
-    #[error("a table names drives that are not there")]
+    #[error("a placement table names drives that do not exist")]
     TableDrives,
-    #[error("more chunks than one command moves")]
+    #[error("too many chunks for one command")]
     TooManyChunks,
     #[error(
         "a name, path or URL is empty or longer than 1024 bytes, or a setting is longer than 245760 bytes"
@@ -275,12 +277,12 @@ pub enum MalformedCommand {
     SiteNumber,
     #[error("too many users are listed")]
     TooManyUsers,
-    #[error("a part number is out of bounds")]
+    #[error("a part number is out of range")]
     PartNumber,
-    #[error("more versions than one command compares")]
+    #[error("too many versions for one command")]
     TooManyVersions,
-    #[error("a version of another site names bytes of this one")]
+    #[error("a version of another site refers to data of this site")]
     ForeignBody,
-    #[error("the sites of a bucket are not in order, too many, or lack its home")]
+    #[error("the list of a bucket's sites is unsorted, too long, or lacks the home site")]
     Sites,
 }

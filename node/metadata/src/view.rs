@@ -7,7 +7,7 @@ use bytes::Bytes;
 
 /// Rows could not be read; the store below says why.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("metadata rows cannot be read: {detail}")]
+#[error("metadata records cannot be read: {detail}")]
 pub struct ViewError {
     pub detail: String,
 }

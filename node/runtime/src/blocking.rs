@@ -37,9 +37,9 @@ pub struct Pace {
 #[derive(Debug, thiserror::Error)]
 pub enum BlockingError {
     /// The work panicked, which is a bug in it.
-    #[error("blocking work panicked: {0}")]
+    #[error("a blocking task panicked: {0}")]
     Panicked(String),
-    #[error("blocking work was cancelled: the process is ending")]
+    #[error("a blocking task was cancelled, because the process is shutting down")]
     Ending,
 }
 

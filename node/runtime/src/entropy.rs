@@ -26,6 +26,8 @@ pub struct OsEntropy;
 
 impl Entropy for OsEntropy {
     fn fill(&self, bytes: &mut [u8]) -> std::io::Result<()> {
-        SystemRandom::new().fill(bytes).map_err(|_| std::io::Error::other("the system gave no randomness"))
+        SystemRandom::new()
+            .fill(bytes)
+            .map_err(|_| std::io::Error::other("the operating system's random number generator failed"))
     }
 }

@@ -93,7 +93,7 @@ impl Failure {
     pub(crate) fn into_s3(self) -> S3Error {
         match self {
             Self::S3(error) if error.code == ErrorCode::InternalError => {
-                tracing::error!(%error, "a request failed by our own fault");
+                tracing::error!(%error, "a request failed with an internal error");
                 error
             }
             Self::S3(error) | Self::DeleteMarker { error, .. } | Self::MissingHere { error, .. } => error,
@@ -101,11 +101,13 @@ impl Failure {
                 let answer = s3_error(&error);
                 match answer.status().as_u16() {
                     _ if matches!(error, StoreError::NoKey { .. }) => {
-                        tracing::error!(%error, "an object cannot be opened")
+                        tracing::error!(%error, "an object cannot be decrypted")
                     }
                     // This is as it should be: the client can go to another site.
-                    _ if is_elsewhere(&error) => tracing::debug!(%error, "a request is for another site"),
-                    500 => tracing::error!(%error, "a request failed by our own fault"),
+                    _ if is_elsewhere(&error) => {
+                        tracing::debug!(%error, "a request must be sent to another site")
+                    }
+                    500 => tracing::error!(%error, "a request failed with an internal error"),
                     501..=599 => tracing::warn!(%error, "a request could not be served"),
                     _ => tracing::debug!(%error, "a request was rejected"),
                 }
@@ -142,7 +144,8 @@ pub(crate) fn s3_error(error: &StoreError) -> S3Error {
         StoreError::NoKey { .. } => ErrorCode::ServiceUnavailable.into(),
         StoreError::Elsewhere => S3Error::with_message(
             ErrorCode::ServiceUnavailable,
-            "The object, or its bytes, may not have come from the other site yet. Try again later, or there.",
+            "The object or its data may not have arrived from the other site yet. Try again later, or use \
+             the other site.",
         ),
         StoreError::NotHandedOver { .. } => {
             S3Error::with_message(ErrorCode::ServiceUnavailable, format!("Service Unavailable: {error}."))
@@ -239,7 +242,8 @@ fn rejected(rejection: &Rejection) -> S3Error {
         Rejection::BucketState => ErrorCode::InvalidBucketState.into(),
         Rejection::WrittenAtSites => S3Error::with_message(
             ErrorCode::InvalidBucketState,
-            "The bucket is written at several sites, and may have objects that are not here yet. Delete its replication configuration first.",
+            "Several sites accept writes to the bucket, so it may have objects that have not arrived here \
+             yet. Delete its replication configuration first.",
         ),
         Rejection::AclNotPrivate => ErrorCode::InvalidBucketAclWithObjectOwnership.into(),
         Rejection::AclsDisabled => ErrorCode::AccessControlListNotSupported.into(),

@@ -103,7 +103,7 @@ async fn take(State(s3): State<S3>, request: Request) -> Response {
         Ok(Some(response)) => response,
         Ok(None) => shared.empty_response(ErrorCode::ServiceUnavailable, &id),
         Err(error) => {
-            tracing::error!(%error, request_id = %id, "a request ended by a fault of the program");
+            tracing::error!(%error, request_id = %id, "a request panicked; this is a bug");
             shared.empty_response(ErrorCode::InternalError, &id)
         }
     }

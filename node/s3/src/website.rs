@@ -103,7 +103,7 @@ async fn rules_of(call: &Call<'_>, bucket: &Bucket) -> Result<WebsiteConfigurati
         || S3Error::new(ErrorCode::NoSuchWebsiteConfiguration).field("BucketName", bucket.name.as_str());
     let text = text.ok_or_else(missing)?;
     WebsiteConfiguration::parse(&text).map_err(|error| {
-        tracing::error!(%error, "the stored web site of a bucket cannot be read");
+        tracing::error!(%error, "the stored website configuration of a bucket cannot be read");
         ErrorCode::InternalError.into()
     })
 }

@@ -38,8 +38,10 @@ async fn pass(State(gate): State<Gate>, request: Request<Body>) -> Response {
 }
 
 fn starting(resource: &str) -> Response {
-    let error =
-        S3Error::with_message(ErrorCode::ServiceUnavailable, "The node is starting. Please try another.");
+    let error = S3Error::with_message(
+        ErrorCode::ServiceUnavailable,
+        "The node is starting. Please try another node.",
+    );
     let xml = error.to_xml(resource, "starting", "starting");
     let headers = [(header::CONTENT_TYPE, "application/xml"), (header::RETRY_AFTER, "1")];
     let id = [("x-amz-request-id", "starting")];

@@ -27,11 +27,11 @@ pub struct Tls(Arc<RwLock<Arc<ServerConfig>>>);
 pub(crate) enum HandshakeError {
     #[error("TLS handshake: {0}")]
     Failed(#[source] io::Error),
-    #[error("the client speaks plain HTTP")]
+    #[error("the client sent plain HTTP")]
     Plain,
     #[error("the client sent nothing")]
     Silent,
-    #[error("the handshake did not end in time")]
+    #[error("the handshake timed out")]
     Late,
 }
 
@@ -72,7 +72,7 @@ impl Tls {
 }
 
 async fn refuse(wire: &mut Wire) -> io::Result<()> {
-    let error = S3Error::with_message(ErrorCode::InvalidRequest, "This endpoint speaks HTTPS only.");
+    let error = S3Error::with_message(ErrorCode::InvalidRequest, "This endpoint accepts only HTTPS.");
     let xml = error.to_xml("", "", "");
     let head = format!(
         "HTTP/1.1 400 Bad Request\r\ncontent-type: application/xml\r\ncontent-length: {}\r\nconnection: close\r\n\r\n",

@@ -98,7 +98,7 @@ async fn accept(listener: TcpListener, serving: Serving, places: Arc<Connections
             }
             Err(error) => {
                 if warned.is_none_or(|at| at.elapsed() >= WARN_EVERY) {
-                    tracing::warn!(%error, "connections are not accepted");
+                    tracing::warn!(%error, "connections cannot be accepted");
                     warned = Some(Instant::now());
                 }
                 places.close_one();
@@ -117,7 +117,9 @@ impl Serving {
         };
         match place {
             Some(place) => self.serve(stream, peer, place).await,
-            None => tracing::debug!(%peer, "a connection is refused, as all places are taken"),
+            None => {
+                tracing::debug!(%peer, "a connection was refused, because the connection limit is reached")
+            }
         }
     }
 
@@ -125,7 +127,7 @@ impl Serving {
     async fn serve(self, stream: TcpStream, peer: SocketAddr, place: Place) {
         let place = Arc::new(place);
         tokio::select! {
-            () = place.closed() => tracing::debug!(%peer, "a connection is closed for another"),
+            () = place.closed() => tracing::debug!(%peer, "a connection was closed to make space for a new one"),
             () = self.begin(stream, peer, &place) => {}
         }
     }
@@ -137,7 +139,7 @@ impl Serving {
         };
         let over = match begun {
             Ok(over) => over,
-            Err(error) => return tracing::debug!(%peer, %error, "a proxy did not say who its client is"),
+            Err(error) => return tracing::debug!(%peer, %error, "a proxy did not send a valid PROXY header"),
         };
         let wire = Wire::new(stream, place.is_sending.clone());
         let Some(tls) = self.tls.clone() else {
@@ -149,7 +151,7 @@ impl Serving {
         };
         match shaken {
             Ok(stream) => self.speak(stream, Connection { secure: true, ..over }, place).await,
-            Err(error) => tracing::debug!(%peer, %error, "no TLS was spoken"),
+            Err(error) => tracing::debug!(%peer, %error, "the client did not complete a TLS handshake"),
         }
     }
 

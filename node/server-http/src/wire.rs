@@ -31,7 +31,7 @@ impl Wire {
         // Without TCP_NODELAY a small response waits until the client has acknowledged the one before.
         let set = stream.set_nodelay(true);
         if let Err(error) = set.and_then(|()| SockRef::from(&stream).set_tcp_notsent_lowat(UNSENT_BYTES)) {
-            tracing::debug!(%error, "an option of a connection was not set");
+            tracing::debug!(%error, "a socket option could not be set");
         }
         let mut stream = TimeoutStream::new(stream);
         stream.set_write_timeout(Some(STALLED_TIMEOUT));

@@ -32,7 +32,9 @@ mod webhooks;
 mod work;
 
 use axum::Router;
-use axum::routing::any;
+use axum::routing::{any, get};
+use http::StatusCode;
+use mucura_admin_api::{OPENAPI_PATH, openapi_document};
 
 pub(crate) use crate::admin::handler::json;
 pub(crate) use crate::admin::nonces::Nonces;
@@ -64,5 +66,8 @@ const GROUPS: [&[handler::Route]; 21] = [
 ];
 
 pub(crate) fn router(node: RunningNode) -> Router {
-    Router::new().route("/admin/v1/{*name}", any(handler::answer)).with_state(node)
+    Router::new()
+        .route(OPENAPI_PATH, get(async || json(StatusCode::OK, openapi_document())))
+        .route("/admin/v1/{*name}", any(handler::answer))
+        .with_state(node)
 }

@@ -41,7 +41,7 @@ pub(crate) async fn check_config(
     let Some(site) = site else {
         let dir = settings.node.dir.display();
         return Ok(format!(
-            "{valid}\nIts keys and drives were not checked, because {dir} is not a node's directory yet."
+            "{valid}\nIts keys and drives were not checked, because {dir} is not a node directory yet."
         ));
     };
     check_key_files(settings, runtime).await?;
@@ -70,7 +70,7 @@ async fn read_node_dir(runtime: &Runtime, dir: &Path) -> anyhow::Result<Option<S
         dir.site_keys(&*disk)?;
         anyhow::Ok(Some(dir.membership(&*disk)?.site))
     };
-    runtime.blocking.run(read).await?.context("a file in the node's directory cannot be used")
+    runtime.blocking.run(read).await?.context("a file in the node directory cannot be used")
 }
 
 async fn drive_faults(runtime: &Runtime, settings: &Settings, site: SiteId) -> Vec<Fault> {

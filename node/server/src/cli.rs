@@ -5,11 +5,12 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand};
+use mucura_manual::ManualCommand;
 
 use crate::demo::NodeAction;
 
 #[derive(Debug, Parser)]
-#[command(name = "mucura", about = "A distributed object store that speaks S3.")]
+#[command(name = "mucura", about = "A distributed S3 object store.")]
 pub struct Arguments {
     #[command(subcommand)]
     pub command: Command,
@@ -18,28 +19,31 @@ pub struct Arguments {
 #[derive(Debug, Subcommand)]
 pub enum Command {
     /// Runs a node.
+    #[command(
+        after_help = "Examples:\n  mucura serve --config /srv/mucura/mucura.toml\n  mucura serve --config /srv/mucura/mucura.toml --check-config"
+    )]
     Serve(Serve),
     /// Creates a new site with this machine as its first node.
     Init(Init),
-    /// Prints a token with which one more machine can ask to join this node's site.
+    /// Prints a token with which one machine can ask to join this node's site.
     #[command(after_help = "Example:\n  mucura join-token --config /srv/mucura/mucura.toml")]
     JoinToken(JoinToken),
-    /// Prints the fingerprint of this machine, for a token that admits it.
+    /// Prints the fingerprint of this machine, for a token that admits it automatically.
     #[command(after_help = "Example:\n  mucura fingerprint --dir /srv/mucura")]
     Fingerprint(Fingerprint),
-    /// Makes this machine a node of an existing site.
+    /// Joins this machine to an existing site as a new node.
     Join(Join),
-    /// Shows the copies of the metadata that are on drives of this machine.
+    /// Lists the metadata copies on drives of this machine.
     #[command(after_help = "Example:\n  mucura metadata-copies /mnt/disk1 /mnt/disk2")]
     MetadataCopies(MetadataCopies),
-    /// Makes a site anew from a copy of its metadata, after all of its nodes have lost theirs.
+    /// Rebuilds a site from a metadata copy, after all its nodes have lost their metadata.
     RebuildMetadata(RebuildMetadata),
-    /// Renews the certificate of a node that is stopped. Nodes that run renew their own.
+    /// Renews the certificate of a stopped node. Running nodes renew their certificates automatically.
     #[command(
         after_help = "Example:\n  mucura renew-certificate --config /srv/mucura/mucura.toml --recovery recovery.pem"
     )]
     RenewCertificate(RenewCertificate),
-    /// Runs a whole site on this machine, to try Mucura out.
+    /// Runs a whole site on this machine, to try out Mucura.
     #[command(
         after_help = "Examples:\n  mucura demo\n  mucura demo --nodes 4 --drives 2 --dir /tmp/demo --s3-port 9100\n  mucura demo --sites 2 --nodes 1 --wan 250ms"
     )]
@@ -47,6 +51,8 @@ pub enum Command {
     /// Starts, stops or kills one node of a running demo.
     #[command(after_help = "Example:\n  mucura demo-node 2 start --dir /tmp/demo")]
     DemoNode(DemoNode),
+    #[command(flatten)]
+    Manual(ManualCommand),
 }
 
 #[derive(Debug, Args)]
@@ -54,10 +60,10 @@ pub struct Serve {
     /// The configuration file.
     #[arg(long, value_name = "FILE", required_unless_present = "print_example_config")]
     pub config: Option<PathBuf>,
-    /// Check the configuration, print all its faults, and exit.
+    /// Check the configuration, print all errors in it, and exit.
     #[arg(long)]
     pub check_config: bool,
-    /// Print the configuration in effect, with what the environment overrides, and exit.
+    /// Print the effective configuration, including values from the environment, and exit.
     #[arg(long)]
     pub print_config: bool,
     /// Print an example configuration with the meaning and default of every key, and exit.
@@ -71,10 +77,10 @@ pub struct Serve {
 /// The directory, addresses and drives of a new node.
 #[derive(Debug, Args)]
 pub struct NewNode {
-    /// The node's directory; created if it does not exist.
+    /// The node directory; created if it does not exist.
     #[arg(long)]
     pub dir: PathBuf,
-    /// The node's name, by which operators know it; by default the host name.
+    /// The name of the node; by default the host name.
     #[arg(long)]
     pub name: Option<String>,
     /// UDP address at which the other nodes reach this one. With a host name, the node listens on all its addresses.
@@ -89,7 +95,7 @@ pub struct NewNode {
     /// TCP address of health checks and metrics, for load balancers and Prometheus; by default there is none.
     #[arg(long, value_name = "HOST:PORT")]
     pub health: Option<String>,
-    /// The address that the other nodes are told, if it differs from --mesh.
+    /// The address to advertise to the other nodes, if it differs from --mesh.
     #[arg(long, value_name = "HOST:PORT")]
     pub mesh_advertise: Option<String>,
     /// The URL at which clients reach the S3 endpoint, if it differs from --s3.
@@ -98,7 +104,7 @@ pub struct NewNode {
     /// The URL at which operators reach the admin API, if it differs from --admin.
     #[arg(long, value_name = "URL")]
     pub admin_url: Option<String>,
-    /// Directory for data, one for each disk; may be given several times.
+    /// Directory for object data, one for each disk; may be given several times.
     #[arg(long = "drive", value_name = "PATH", required = true)]
     pub drives: Vec<PathBuf>,
 }
@@ -126,7 +132,7 @@ pub struct JoinToken {
 
 #[derive(Debug, Args)]
 pub struct Fingerprint {
-    /// The directory of the node to be; created if it does not exist.
+    /// The node directory of the new node; created if it does not exist.
     #[arg(long)]
     pub dir: PathBuf,
 }
@@ -146,10 +152,10 @@ pub struct Join {
 
 #[derive(Debug, Args)]
 pub struct MetadataCopies {
-    /// Drives, or other directories with copies.
+    /// Drives, or other directories with metadata copies.
     #[arg(value_name = "PATH", required = true)]
     pub dirs: Vec<PathBuf>,
-    /// Print the copies as JSON, for programs.
+    /// Print the copies as JSON.
     #[arg(long)]
     pub json: bool,
 }
@@ -165,16 +171,17 @@ pub struct MetadataCopies {
     mut_arg("drives", |drives| drives.required(false).required_unless_present_all(["verify", "copy"])),
 )]
 pub struct RebuildMetadata {
-    /// Only rehearse it, while the site runs, and print what would be lost. This needs room in --dir for a while.
+    /// Only test the rebuild, while the site keeps running, and print what would be lost. This temporarily
+    /// needs free space in --dir.
     #[arg(long)]
     pub verify: bool,
-    /// Print the result of the rehearsal as JSON, for programs.
+    /// Print the result of --verify as JSON.
     #[arg(long, requires = "verify")]
     pub json: bool,
-    /// Directory with the files recovery.pem, site.key and root.key that `mucura init` said to keep.
+    /// Directory with the files recovery.pem, site.key and root.key that you saved after `mucura init`.
     #[arg(long, value_name = "DIR")]
     pub kept: PathBuf,
-    /// Directory of the copy to use; by default the newest one on the drives.
+    /// Directory of the copy to use; by default the newest copy on the drives.
     #[arg(long, value_name = "DIR")]
     pub copy: Option<PathBuf>,
     #[command(flatten)]
@@ -204,7 +211,7 @@ pub struct Demo {
     /// Number of drives of each node, 1 to 16; 2 for a new demo.
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=16))]
     pub drives: Option<u16>,
-    /// Serve HTTPS, with certificates of the demo's own authority.
+    /// Serve HTTPS, with certificates from the demo's own CA.
     #[arg(long)]
     pub tls: bool,
     /// Directory for data, keys and logs.
@@ -213,7 +220,7 @@ pub struct Demo {
     /// Name of the site; "demo" by default.
     #[arg(long)]
     pub name: Option<String>,
-    /// First port; each node takes five. By default the first free ones from 9000.
+    /// First port; each node uses five. By default the first free ports from 9000.
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     pub s3_port: Option<u16>,
     /// The root user's access key; random by default.
@@ -225,13 +232,13 @@ pub struct Demo {
     /// Print one line of JSON once the site is ready.
     #[arg(long)]
     pub json: bool,
-    /// Run so many sites that are linked, each in a directory of its own.
+    /// Run this many linked sites, each in its own directory.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=4))]
     pub sites: u16,
-    /// The round trip between sites, in milliseconds, as "250ms".
+    /// The round-trip time between sites, such as 250ms.
     #[arg(long, default_value = "0ms", value_name = "TIME", value_parser = milliseconds)]
     pub wan: Duration,
-    /// Address by which other sites reach the nodes, each at its own port, if a line between sites begins there.
+    /// IP address to advertise to other sites, if a WAN emulator listens there. Each node keeps its own port.
     #[arg(long, value_name = "ADDRESS")]
     pub sites_advertise: Option<IpAddr>,
 }

@@ -4,11 +4,13 @@ use std::io::Write as _;
 use std::path::Path;
 
 use anyhow::{Context as _, ensure};
+use clap::CommandFactory as _;
 use mucura_admin_api::calls::nodes::CreateJoinToken;
 use mucura_member::{NodeDir, SiteCopy, machine_fingerprint};
 use mucura_runtime::{Runtime, read_file};
 use mucura_s3_wire::time::iso8601;
 use mucura_telemetry::{LogFormat, start_logging};
+use mucura_types::text::error_chain;
 
 use crate::admin_client::admin_client;
 use crate::boot_disk::machine;
@@ -32,7 +34,7 @@ macro_rules! say {
 
 /// Threads for blocking work of the commands that do not run a node.
 const THREADS: usize = 8;
-const NO_COPY: &str = "there is no copy of a site's metadata that can be used";
+const NO_COPY: &str = "no usable metadata copy was found";
 
 /// Carries out a command.
 ///
@@ -60,6 +62,7 @@ pub async fn run(arguments: Arguments) -> anyhow::Result<()> {
             say!("{}", demo::node_command(&dir, node, action, !no_wait).await?);
             Ok(())
         }
+        Command::Manual(command) => command.run(Arguments::command()).context("write the output"),
     }
 }
 
@@ -80,7 +83,7 @@ async fn serve_node(arguments: Serve, environment: Environment) -> anyhow::Resul
         let served = serve::serve(settings, runtime, &environment, arguments.until_stdin_ends).await;
         // The error goes to the terminal, but an operator of a service often reads only its log.
         if let Err(error) = &served {
-            tracing::error!(error = format!("{error:#}"), "node ends");
+            tracing::error!(error = error_chain(error.as_ref()), "node stopped with an error");
         }
         return served;
     }
@@ -112,7 +115,7 @@ async fn init(arguments: Init, environment: &Environment) -> anyhow::Result<()> 
         (Some(access), Some(secret)) => {
             RootKey::new(access, secret).map_err(|e| anyhow::anyhow!("root key: {e}"))?
         }
-        _ => RootKey::random(&runtime).context("make the root key")?,
+        _ => RootKey::random(&runtime).context("generate the root key")?,
     };
     let plan = plan(arguments.new_node).await?;
     let founded = found_site(&runtime, &arguments.site, &root, std::slice::from_ref(&plan)).await?;
@@ -124,11 +127,15 @@ async fn init(arguments: Init, environment: &Environment) -> anyhow::Result<()> 
     }
     say!("\nThe root user's keys are in {}.", plan.dir.join("root.key").display());
     say!("\nStart the node:\n  {}", start_command(&plan.dir));
-    say!("\nTo let another machine join, run on this one\n  mucura join-token --config {}", config.display());
     say!(
-        "and on the other\n  mucura join --token TOKEN --dir DIR --mesh HOST:PORT --s3 HOST:PORT --admin HOST:PORT --health HOST:PORT --drive PATH"
+        "\nTo add another machine, run this command here:\n  mucura join-token --config {}",
+        config.display()
     );
-    say!("which waits until you let it in with\n  mucuractl node admit FINGERPRINT");
+    say!(
+        "Then run this command on the other machine:\n  mucura join --token TOKEN --dir DIR --mesh \
+         HOST:PORT --s3 HOST:PORT --admin HOST:PORT --health HOST:PORT --drive PATH"
+    );
+    say!("That command waits until you admit the machine:\n  mucuractl node admit FINGERPRINT");
     Ok(())
 }
 
@@ -187,16 +194,17 @@ async fn rebuild_metadata(arguments: RebuildMetadata, environment: &Environment)
     let plan = plan(new_node).await?;
     let (membership, copy) = rebuild::rebuild(&runtime, &plan, &kept, copy.as_deref(), environment).await?;
     let config = plan.dir.join(mucura_member::CONFIG_FILE);
-    say!("Site {} is as it was at {}.", copy.site_name(), iso8601(copy.last_change().0));
+    say!("Site {} is restored to its state at {}.", copy.site_name(), iso8601(copy.last_change().0));
     say!("This machine is its node {}, in {}.", membership.node, plan.dir.display());
     say!("\nStart the node:\n  {}", start_command(&plan.dir));
-    say!("\nThen have each other machine join again, with the drives that it had:");
+    say!("\nThen join each other machine again, with the drives that it had:");
     say!("  mucura join-token --config {}", config.display());
     say!(
         "  mucura join --token TOKEN --dir DIR --mesh HOST:PORT --s3 HOST:PORT --admin HOST:PORT --health HOST:PORT --drive PATH"
     );
     say!(
-        "\nOnce all drives are back, objects that are newer than the copy are looked for:\n  mucuractl metadata"
+        "\nOnce all drives are back, the site recovers objects that are newer than the copy. To see the \
+         progress:\n  mucuractl metadata"
     );
     Ok(())
 }
@@ -215,7 +223,8 @@ async fn join_site(arguments: Join) -> anyhow::Result<()> {
     let plan = plan(arguments.new_node).await?;
     let waits = |fingerprint: &str| {
         say!(
-            "This machine waits to be let in. Where you operate the site, run\n  mucuractl node admit {fingerprint}"
+            "This machine is waiting to be admitted. On an admin machine, run\n  mucuractl node admit \
+             {fingerprint}"
         );
     };
     let joined = join::join(&runtime, &arguments.token, &plan, waits).await?;

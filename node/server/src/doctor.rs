@@ -72,10 +72,11 @@ fn clock(node: &Node) -> Finding {
     let clock = node.store.own_clock();
     match (clock.obstacle(), clock.ahead_ms) {
         (Some(obstacle), _) => fault("clock", obstacle),
-        (None, Some(ahead_ms)) if ahead_ms.abs() > 500 => {
-            warning("clock", format!("{ahead_ms} ms ahead of the others: let chrony or ntpd set it"))
-        }
-        (None, Some(ahead_ms)) => fine("clock", format!("{ahead_ms} ms ahead of the others")),
+        (None, Some(ahead_ms)) if ahead_ms.abs() > 500 => warning(
+            "clock",
+            format!("{ahead_ms} ms ahead of the other nodes: synchronise it with chrony or ntpd"),
+        ),
+        (None, Some(ahead_ms)) => fine("clock", format!("{ahead_ms} ms ahead of the other nodes")),
         (None, None) => fine("clock", "no other node to compare it with"),
     }
 }
@@ -146,7 +147,8 @@ fn socket_buffers(disk: &dyn Disk) -> Finding {
         Some(limit) if limit < SOCKET_BUFFER => warning(
             "UDP buffers",
             format!(
-                "net.core.rmem_max is {limit}: packets between nodes are lost under load. Set {SOCKET_BUFFER}"
+                "net.core.rmem_max is {limit}, so packets between nodes are lost under load. Set it to \
+                 {SOCKET_BUFFER}"
             ),
         ),
         Some(limit) => fine("UDP buffers", format!("up to {limit} bytes")),

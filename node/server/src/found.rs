@@ -39,15 +39,15 @@ pub async fn found_site(
     root: &RootKey,
     plans: &[NodePlan],
 ) -> anyhow::Result<Founded> {
-    let Some(first) = plans.first() else { bail!("a site has at least one node") };
+    let Some(first) = plans.first() else { bail!("a site needs at least one node") };
     for plan in plans {
         formats::check_node(runtime, &plan.dir, &drives_of(plan)?).await?;
     }
     let nodes = plans.iter().map(node_record).collect();
     // Random numbers keep sites apart that are created independently and linked later.
-    let number = SiteId::draw(runtime.entropy.number().context("draw the site's number")?);
+    let number = SiteId::draw(runtime.entropy.number().context("generate the site's number")?);
     let made =
-        new_site(runtime, number, site_name, CERTIFICATE_LIFE, nodes).context("make the site's keys")?;
+        new_site(runtime, number, site_name, CERTIFICATE_LIFE, nodes).context("generate the site's keys")?;
     for (plan, papers) in plans.iter().zip(made) {
         make_node(runtime, plan, root, papers, &drives_of(plan)?).await?;
     }

@@ -29,7 +29,7 @@ pub(crate) fn connections_max() -> anyhow::Result<usize> {
     let limit = getrlimit(Resource::Nofile);
     let most = limit.maximum.unwrap_or(FILES_UNLIMITED);
     if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: Some(most), maximum: limit.maximum }) {
-        tracing::info!(%error, "the limit of open files was not raised");
+        tracing::info!(%error, "the limit on open files could not be raised");
     }
     share_of_clients(getrlimit(Resource::Nofile).current.unwrap_or(FILES_UNLIMITED), machine_memory())
 }
@@ -37,14 +37,18 @@ pub(crate) fn connections_max() -> anyhow::Result<usize> {
 fn share_of_clients(files: u64, memory: u64) -> anyhow::Result<usize> {
     if files < FILES_MIN {
         bail!(
-            "this process may open only {files} files, and a node needs {FILES_MIN} at least: \
-             raise the limit (LimitNOFILE of the systemd unit, or `ulimit -Hn`)"
+            "this process may open only {files} files, but a node needs at least {FILES_MIN}: raise the \
+             limit (LimitNOFILE of the systemd unit, or `ulimit -Hn`)"
         );
     }
     let by_memory = (memory / MEMORY_PER_CONNECTION).max(CONNECTIONS_MIN);
     let connections = usize::try_from((files / 4).min(by_memory).min(CONNECTIONS_MAX))?;
     if files < FILES_ENOUGH {
-        tracing::warn!(files, connections, "this process may open few files, which limits its S3 clients");
+        tracing::warn!(
+            files,
+            connections,
+            "the limit on open files is low, which limits the number of S3 clients"
+        );
     }
     Ok(connections)
 }

@@ -3,6 +3,7 @@
 use std::process::ExitCode;
 
 use clap::{CommandFactory as _, FromArgMatches as _};
+use mucura_types::text::{error_chain, escape_lines};
 
 use crate::cli::Arguments;
 
@@ -24,7 +25,7 @@ pub fn main(version: &'static str) -> ExitCode {
     match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            eprintln!("mucura: {}", mucura_types::text::escape_lines(&format!("{error:#}")));
+            eprintln!("mucura: {}", escape_lines(&error_chain(&*error)));
             ExitCode::FAILURE
         }
     }

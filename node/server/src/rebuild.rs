@@ -66,10 +66,7 @@ pub(crate) async fn newest_copy(
     let from = copies.map_or_else(|| drives.to_vec(), |dir| vec![dir.to_owned()]);
     let (found, faults) = find_copies(runtime, &from).await?;
     let faults = if faults.is_empty() { String::new() } else { format!(": {}", faults.join("; ")) };
-    found
-        .into_iter()
-        .next()
-        .with_context(|| format!("there is no copy of the metadata that can be used{faults}"))
+    found.into_iter().next().with_context(|| format!("no usable metadata copy was found{faults}"))
 }
 
 pub(crate) async fn kept_files(
@@ -92,8 +89,8 @@ async fn refuse_if_alive(copy: &SiteCopy) -> anyhow::Result<()> {
         };
         if let Ok(Ok(_)) = timeout(CONNECT_TIMEOUT, TcpStream::connect(&address)).await {
             bail!(
-                "node {id} answers at {address}, so the site still has its metadata. Join this machine to it instead, or \
-                 stop what runs there"
+                "node {id} is running at {address}, so the site still has its metadata. Join this machine to \
+                 the site instead, or stop that node"
             );
         }
     }

@@ -46,7 +46,7 @@ pub(crate) async fn rehearse(
 
 async fn download(runtime: &Runtime, client: &Client, scratch: &Path) -> anyhow::Result<SiteCopy> {
     let mut copy =
-        CopyDownload::begin(client).await.context("ask the site for its metadata, with the kept root.key")?;
+        CopyDownload::begin(client).await.context("download the site's metadata with the saved root.key")?;
     let (disk, dir, path) = (runtime.disk.clone(), scratch.to_owned(), scratch.join(&copy.name));
     let create = move || {
         disk.create_dir_all(&dir)?;
@@ -55,7 +55,7 @@ async fn download(runtime: &Runtime, client: &Client, scratch: &Path) -> anyhow:
     let (space, file) =
         runtime.blocking.run(create).await?.with_context(|| format!("write in {}", scratch.display()))?;
     let needed = copy.bytes.saturating_mul(SPACE_FACTOR);
-    ensure!(space.free > needed, "the rehearsal needs {} MiB: name a --dir with more room", needed >> 20);
+    ensure!(space.free > needed, "the test needs {} MiB: choose a --dir with more free space", needed >> 20);
     while let Some((offset, bytes)) = copy.next().await? {
         let file = file.clone();
         runtime.blocking.run(move || file.write_at(&bytes, offset)).await??;
@@ -65,8 +65,9 @@ async fn download(runtime: &Runtime, client: &Client, scratch: &Path) -> anyhow:
 
 fn text(copy: &SiteCopy, difference: &Difference) -> String {
     let (site, path, time) = (copy.site_name(), copy.path().display(), iso8601(copy.last_change().0));
-    let mut lines =
-        vec![format!("Site {site} can be rebuilt with the kept files, as it was at {time}, from\n{path}")];
+    let mut lines = vec![format!(
+        "Site {site} can be rebuilt to its state at {time} with the saved key files, from\n{path}"
+    )];
     let mut last = None;
     for ((fate, kind), (count, names)) in difference {
         if last.replace(fate) != Some(fate) {
@@ -93,11 +94,11 @@ fn json(copy: &SiteCopy, difference: &Difference) -> String {
 /// What a fate is called for programs, and for people.
 fn words(fate: Fate) -> (&'static str, &'static str) {
     match fate {
-        Fate::Same => ("same", "The same as the site has now"),
-        Fate::InShards => ("in_shards", "Newer than the copy; would be looked for on the drives"),
+        Fate::Same => ("same", "Unchanged since the copy"),
+        Fate::InShards => ("in_shards", "Newer than the copy; would be recovered from the drives"),
         Fate::Lost => ("lost", "Newer than the copy; WOULD BE LOST"),
-        Fate::Reverted => ("reverted", "Changed since; would be as before"),
-        Fate::Revived => ("revived", "Deleted or overwritten since; would be listed again"),
+        Fate::Reverted => ("reverted", "Changed since the copy; would be reverted"),
+        Fate::Revived => ("revived", "Deleted or overwritten since the copy; would be listed again"),
     }
 }
 
@@ -107,7 +108,7 @@ fn plural(kind: EntryKind) -> &'static str {
         EntryKind::User => "users",
         EntryKind::AccessKey => "access keys",
         EntryKind::Bucket => "buckets",
-        EntryKind::BucketDocument => "policies and rules of buckets",
+        EntryKind::BucketDocument => "bucket policies and rules",
         EntryKind::Webhook => "webhooks",
         EntryKind::Version => "objects",
     }

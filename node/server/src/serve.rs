@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use anyhow::bail;
 use mucura_runtime::Runtime;
+use mucura_types::text::error_chain;
 use tokio::time::sleep;
 
 pub(crate) use self::key_files::check_key_files;
@@ -39,7 +40,7 @@ pub async fn serve(
 ) -> anyhow::Result<()> {
     if !mucura_chunks::cpu_supported() {
         bail!(
-            "this processor has no AVX2, which the erasure code is built for: run Mucura on a newer machine"
+            "this processor does not support AVX2, which erasure coding needs: run Mucura on a newer machine"
         );
     }
     let mut signals = Signals::listen()?;
@@ -65,14 +66,14 @@ pub async fn serve(
         s3 = settings.s3.listen,
         admin = settings.admin.listen,
         mesh = settings.mesh.listen,
-        "node runs"
+        "node started"
     );
 
     let mut failed = tokio::select! {
         error = node.member.failed() => Some(error),
         () = stop_requested(&mut signals, until_stdin_ends) => None,
     };
-    tracing::info!("node ends");
+    tracing::info!("node stopped");
     node.set_ending();
     // After a failure of the node no request can succeed, so waiting for those under way would be useless.
     if failed.is_none() {
@@ -99,7 +100,7 @@ async fn stop_requested(signals: &mut Signals, until_stdin_ends: bool) {
         () = signals.stop() => {}
         ended = stdin_end() => {
             if let Err(error) = ended {
-                tracing::error!(error = format!("{error:#}"), "standard input cannot be watched");
+                tracing::error!(error = error_chain(&*error), "standard input cannot be watched");
             }
         }
     }

@@ -26,7 +26,7 @@ impl Work for KeepAddresses {
     const KIND: WorkKind = WorkKind {
         name: "site-addresses",
         runs_on: RunsOn::EveryNode,
-        pausing: Pausing::Never { because: "a site that was closed could go on to connect" },
+        pausing: Pausing::Never { because: "a site could still connect after its link has ended" },
         rest_max: LOOK,
     };
 

@@ -183,7 +183,7 @@ impl Sites {
     /// Has the site that has a version tell it once more, as a new change. The other one takes it then.
     async fn mend(&self, bucket: BucketId, node: NodeId, difference: &Difference) -> Result<(), SitesError> {
         let Difference { key, order, is_here, is_there } = difference.clone();
-        tracing::warn!(%bucket, %order, is_here, is_there, "two sites differ in a version, which is told to both again");
+        tracing::warn!(%bucket, %order, is_here, is_there, "two sites differ in a version; replicating it again");
         if is_here {
             self.tell_again(bucket, key.clone(), order).await?;
         }

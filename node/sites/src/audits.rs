@@ -95,7 +95,7 @@ impl Work for AuditBuckets {
             tracing::info!(
                 versions = self.versions,
                 differences = self.differences,
-                "compared all shared buckets"
+                "compared all replicated buckets"
             );
         }
         Ok(Next::now())

@@ -194,7 +194,7 @@ impl Sites {
             let IncomingCopy { name: bucket, name_at_home, state, .. } = copy;
             match state {
                 CopyState::Waiting => {
-                    tracing::info!(%site, bucket, "a bucket of another site waits for approval")
+                    tracing::info!(%site, bucket, "a bucket of another site is waiting for approval")
                 }
                 CopyState::Ended => {
                     is_detached = true;

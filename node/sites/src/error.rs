@@ -8,18 +8,20 @@ use mucura_store::StoreError;
 #[derive(Debug, thiserror::Error)]
 pub enum SitesError {
     /// The node has no address for other sites.
-    #[error("this node takes no connections of other sites: set sites.listen in its configuration")]
+    #[error("this node does not accept connections from other sites: set sites.listen in its configuration")]
     NotListening,
-    #[error("no node of this site can be reached by others: set sites.advertise in their configuration")]
+    #[error(
+        "no node of this site has an address for other sites: set sites.advertise in the nodes' configuration"
+    )]
     NoAddress,
-    #[error("the invitation cannot be read: {0}")]
+    #[error("the invitation is invalid: {0}")]
     Invitation(&'static str),
     /// None of the nodes that the invitation names answered.
-    #[error("the other site does not answer: {0}")]
+    #[error("the other site is unreachable: {0}")]
     Unreachable(CallError),
-    #[error("the site has no peer of this name")]
+    #[error("no linked site has this name; `mucuractl site list` lists the sites")]
     NoSuchSite,
-    #[error("{site} is this site: run the command at {home}, the present home site of the bucket")]
+    #[error("{site} is this site: run the command at {home}, the current home site of the bucket")]
     AskHome { site: String, home: String },
     #[error("{locked} versions of the copy are protected by Object Lock, so it cannot be removed")]
     CopyIsLocked { locked: u64 },
@@ -27,25 +29,24 @@ pub enum SitesError {
     AmbiguousBucket { name: String },
     /// Something that was written there is not everywhere yet, or the site does not answer.
     #[error(
-        "not all sites have what was written at {site}, so nothing was changed: run the same again later"
+        "some sites have not received all writes from {site}, so nothing was changed: run the command again \
+         later"
     )]
     NotHandedOver { site: String },
-    #[error(
-        "{site} is connected with this site. If it must not decide over its buckets all the same, add --force"
-    )]
+    #[error("{site} is still connected to this site. To take over its buckets anyway, add --force")]
     StillThere { site: String },
     /// It was set back to an old state, or has just started and must first hear whether it was.
-    #[error("this site first gets back what it may have lost")]
+    #[error("this site is still recovering after a rollback; see `mucuractl site rejoin`")]
     Recovering,
-    #[error("the sites do not have all changes of each other: compare them later")]
+    #[error("the sites are not in sync: compare them later")]
     NotInStep,
     #[error(transparent)]
     Identity(#[from] IdentityError),
     #[error(transparent)]
     Store(#[from] StoreError),
-    #[error("what another site sent does not fit one command")]
+    #[error("the changes from another site are too large for one command")]
     TooLong,
-    #[error("a message of another site cannot be read")]
+    #[error("a message from another site cannot be decoded")]
     Malformed,
 }
 

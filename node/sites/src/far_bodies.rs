@@ -90,7 +90,7 @@ async fn ask(
     nodes: &mut VecDeque<NodeId>,
     request: &AskBody,
 ) -> Result<(BulkRecv, Vec<SentBody>), SitesError> {
-    let mut last = CallError::Unreachable { reason: "the site names no node".to_owned() };
+    let mut last = CallError::Unreachable { reason: "the site advertises no node".to_owned() };
     for _ in 0..nodes.len() {
         let Some(node) = nodes.front().copied() else { break };
         nodes.rotate_left(1);
@@ -149,7 +149,7 @@ impl Body for FarBody<'_, '_> {
             tracing::warn!(
                 ?bucket,
                 ?key,
-                "another site sent bytes that do not match their MD5; they are asked for again"
+                "another site sent data that does not match its MD5; requesting it again"
             );
             return Err(BodyFailed);
         }

@@ -118,7 +118,7 @@ impl FetchBodies {
                     failed = None;
                 }
                 Ok((_, Err(error))) => failure = Some(error),
-                Err(error) => tracing::error!(%error, "getting the bytes of a version panicked"),
+                Err(error) => tracing::error!(%error, "the transfer of a version's data panicked"),
             }
             self.resting.extend(failed.map(|fetched| (fetched.order, Instant::now() + RETRY)));
             next = match self.tasks.try_join_next_with_id() {

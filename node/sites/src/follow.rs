@@ -92,7 +92,7 @@ impl Work for FollowSites {
             if let Err(error) = &ended
                 && error.is_panic()
             {
-                tracing::error!(%error, "a task that follows another site panicked; it begins anew");
+                tracing::error!(%error, "a replication task panicked; restarting it");
             }
         }
         self.running.retain(|(site, _), task| {
@@ -470,7 +470,7 @@ impl Sites {
     async fn node_in_turn(&self, site: SiteId, turn: usize) -> Result<NodeId, SitesError> {
         let known = self.read(peers).await?;
         let nodes = known.get(&site).map(|record| record.nodes.as_slice()).unwrap_or_default();
-        let none = || CallError::Unreachable { reason: "it names no node".to_owned() };
+        let none = || CallError::Unreachable { reason: "it advertises no node".to_owned() };
         let (node, _) =
             nodes.get(turn % nodes.len().max(1)).ok_or_else(|| SitesError::Unreachable(none()))?;
         Ok(NodeId::at_site(site, *node))

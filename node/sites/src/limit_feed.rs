@@ -19,7 +19,9 @@ impl Work for LimitFeeds {
     const KIND: WorkKind = WorkKind {
         name: "site-changes",
         runs_on: RunsOn::Leader,
-        pausing: Pausing::Never { because: "a site that is away for weeks would fill the metadata" },
+        pausing: Pausing::Never {
+            because: "a site that is unreachable for weeks would fill the metadata disk",
+        },
         rest_max: LOOK,
     };
 

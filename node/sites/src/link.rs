@@ -66,9 +66,9 @@ impl Sites {
             let authority = ca_certificates.first().ok_or(SitesError::Malformed)?;
             let mut secret = [0; 16];
             let entropy = &self.inner().runtime.entropy;
-            entropy
-                .fill(&mut secret)
-                .map_err(|_| SitesError::Invitation("this machine has no randomness"))?;
+            entropy.fill(&mut secret).map_err(|_| {
+                SitesError::Invitation("the operating system's random number generator failed")
+            })?;
             let life_ms = u64::try_from(life.as_millis()).unwrap_or(u64::MAX);
             let until = self.inner().consensus.clock().now_ms().saturating_add(life_ms);
             let command = InviteSite { invitation: Invitation::hash(&secret), until: Timestamp(until) };
@@ -99,7 +99,8 @@ impl Sites {
             }
             let manages = self.read(lost_sites).await?.into_keys().collect();
             let request = encode(&AskLink { secret, from: links.then_some(own), manages });
-            let mut last = CallError::Unreachable { reason: "the invitation names no node".to_owned() };
+            let mut last =
+                CallError::Unreachable { reason: "the invitation contains no node address".to_owned() };
             for contact in contacts {
                 let Some(address) = self.mesh().resolve(&contact).await else {
                     last = CallError::Unreachable { reason: format!("{contact} does not resolve") };
@@ -158,7 +159,7 @@ impl Sites {
                 tracing::info!(%site, name, "another site has accepted an invitation");
             }
             None if !self.read(move |view| mucura_metadata::is_invited(view, invitation)).await? => {
-                return Err(SitesError::Invitation("it is over, or was used already"));
+                return Err(SitesError::Invitation("it has expired or was already used"));
             }
             None => {}
         }

@@ -53,9 +53,9 @@ impl Sites {
             match store.give_up_lost_versions().await {
                 Ok(0) => {}
                 Ok(versions) => {
-                    tracing::warn!(versions, "gave up object versions whose data can no longer arrive")
+                    tracing::warn!(versions, "removed object versions whose data can no longer arrive")
                 }
-                Err(error) => tracing::info!(%error, "could not give up object versions without data yet"),
+                Err(error) => tracing::info!(%error, "could not yet remove object versions without data"),
             }
         })
     }

@@ -41,7 +41,7 @@ impl Sites {
             }));
         }
         let key = String::from_utf8_lossy(&version.key).into_owned();
-        tracing::warn!(%bucket, key, version = %version.order, "no site has the bytes of an object any more");
+        tracing::warn!(%bucket, key, version = %version.order, "no site has the data of an object any more");
         self.propose(GiveUpBody { bucket, version, asked }).await
     }
 
@@ -52,7 +52,7 @@ impl Sites {
         (bucket, VersionPlace { key, order }): (BucketId, &VersionPlace),
     ) -> Result<bool, SitesError> {
         let request = encode(&AskVersion { bucket, key: key.clone(), order: *order });
-        let mut last = CallError::Unreachable { reason: "the site names no node".to_owned() };
+        let mut last = CallError::Unreachable { reason: "the site advertises no node".to_owned() };
         for node in in_turn(peer, *order).map(|node| NodeId::at_site(site, node)) {
             match self.mesh().call(node, LACKS_BODY, request.clone(), Instant::now() + ANSWER).await {
                 Ok(answer) => return decode(&answer),

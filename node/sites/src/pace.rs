@@ -23,7 +23,8 @@ impl FromStr for HourlyLimit {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let error = || format!("{text:?} is no limit such as \"8-18 100\": from hour, to hour (UTC), Mbit/s");
+        let error =
+            || format!("{text:?} is not a limit such as \"8-18 100\": from hour, to hour (UTC), Mbit/s");
         let (hours, mbit) = text.trim().split_once(' ').ok_or_else(error)?;
         let (from, to) = hours.split_once('-').ok_or_else(error)?;
         let number = |text: &str| text.trim().parse::<u64>().map_err(|_| error());

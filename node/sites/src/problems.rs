@@ -87,7 +87,7 @@ impl Sites {
                 true => "yet".to_owned(),
                 false => format!("for {} s", now.since_ms(in_sync) / 1000),
             };
-            let (name, cause) = (peer.name, if is_fault { ", and does not answer" } else { "" });
+            let (name, cause) = (peer.name, if is_fault { ", and is unreachable" } else { "" });
             let text = format!(
                 "Site {name} has not been in sync with this site {time}{cause}: see `mucuractl site list`."
             );
@@ -140,14 +140,16 @@ impl Issue {
         }
         let text = match self {
             Self::Held(site) => format!(
-                "Changes from {site} to {named} are held because they delete or overwrite many objects. If that is \
-                 intended, run `mucuractl bucket release`."
+                "Replication from {site} to {named} is paused: its changes are held because they delete or \
+                 overwrite many objects. If that is intended, run `mucuractl bucket release`."
             ),
             Self::RefusedBy(site) => {
-                format!("Site {site} has refused or detached {named}, and gets no changes. Ask its operator.")
+                format!(
+                    "Site {site} has refused or detached {named}, and receives no changes. Contact its operator."
+                )
             }
             Self::WaitingAt(site) => {
-                format!("Site {site} gets nothing of {named} until its operator approves that.")
+                format!("Site {site} does not receive {named} until its operator approves the replication.")
             }
             Self::WaitingHere(site) => {
                 format!(

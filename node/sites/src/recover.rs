@@ -54,7 +54,7 @@ impl Sites {
                 self.propose(NoteSetBack { seen }).await?;
                 tracing::warn!(
                     seen,
-                    "this site was set back to an old state, and gets back from others what it lacks"
+                    "this site was rolled back to an earlier state, and is recovering from other sites"
                 );
                 Err(SitesError::Recovering)
             }

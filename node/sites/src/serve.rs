@@ -323,7 +323,7 @@ impl Service for ServeSites {
                 _ => return,
             };
             if let Err(error) = sent {
-                tracing::info!(%from, %error, "the bytes of an object were not sent to another site");
+                tracing::info!(%from, %error, "the data of an object could not be sent to another site");
                 send.reset();
             }
         })

@@ -10,16 +10,16 @@ pub enum StoreError {
     #[error(transparent)]
     Rejected(#[from] Rejection),
     /// The site cannot do it now; nothing was changed. The caller may try again.
-    #[error("unavailable: {reason}")]
+    #[error("{reason}")]
     Unavailable {
         /// The cause, in words for operators.
         reason: String,
     },
     /// The deadline passed, so the outcome is unknown: the change may have been made, or may still be made.
-    #[error("the deadline passed; the outcome is unknown")]
+    #[error("the request timed out; the outcome is unknown")]
     TimedOut,
     /// Too few drives could store their shards of a chunk; nothing was changed.
-    #[error("{stored} of {needed} shards could be stored")]
+    #[error("only {stored} of the required {needed} shards could be stored")]
     NotEnoughDrives {
         /// Shards that were stored, or that still had a drive to go to when the write was given up.
         stored: usize,
@@ -27,14 +27,14 @@ pub enum StoreError {
         needed: usize,
     },
     /// Too few shards of a chunk can be read now.
-    #[error("{available} of {needed} shards can be read")]
+    #[error("only {available} of the required {needed} shards are readable")]
     NotEnoughShards {
         available: usize,
         /// Shards that it takes to compute the bytes of the chunk.
         needed: usize,
     },
     /// The object is encrypted with a customer's key (SSE-C), and the request did not bring that key.
-    #[error("the key is not the one that the object was sealed by")]
+    #[error("the key is not the one that the object was encrypted with")]
     WrongKey,
     /// The object's key is wrapped by a site encryption key that this node does not have. Nothing was
     /// changed; another node may have the key.
@@ -43,24 +43,24 @@ pub enum StoreError {
     )]
     NoKey { number: u32 },
     /// The bytes of the object are at another site, and have not come yet.
-    #[error("the bytes of the object have not come from another site yet")]
+    #[error("the data of the object has not arrived from another site yet")]
     Elsewhere,
     /// Replication to a site cannot end while writes that were made there may not have arrived. Nothing was changed.
-    #[error("the site {site} has not handed over its writes to the bucket, so nothing was changed")]
+    #[error("the writes of the site {site} to the bucket have not all arrived, so nothing was changed")]
     NotHandedOver { site: String },
     /// This node has too much under way: memory for bodies, a place for an upload or a number for a command
     /// was not free in time. The caller may try again.
     #[error("no buffers are free")]
     Busy,
     /// The disks that hold the metadata are nearly full, so that only reads and deletions go on.
-    #[error("the disks of the metadata are nearly full: nothing can be stored until there is room")]
+    #[error("the metadata disks are nearly full: writes are rejected until space is freed")]
     MetadataFull,
     /// The body ended early, was too long, or was refused by the [`Body`](crate::Body) that supplies it,
     /// which knows the cause. Nothing was changed.
-    #[error("the body was not taken")]
+    #[error("the request body was rejected")]
     Body,
     /// Stored data or the state of the node contradicts itself: a person must look.
-    #[error("internal: {detail}")]
+    #[error("internal error: {detail}")]
     Internal {
         /// The cause, in words for operators.
         detail: String,

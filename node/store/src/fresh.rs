@@ -54,7 +54,7 @@ impl Store {
             let limit = deadline.saturating_duration_since(Instant::now());
             let no_quorum = |error| match error {
                 ConsensusError::Timeout => {
-                    StoreError::unavailable("no majority of the voters answered in time")
+                    StoreError::unavailable("no quorum: a majority of the voters did not respond in time")
                 }
                 other => StoreError::unavailable(other),
             };

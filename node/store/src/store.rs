@@ -202,12 +202,12 @@ impl Store {
     pub fn shutdown(&self, deadline: Instant) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             if !self.0.works.end(deadline).await {
-                tracing::warn!("background work did not end in time");
+                tracing::warn!("background jobs did not stop in time");
             }
             if let Err(error) =
                 self.0.metadata.gateway.close(deadline.min(Instant::now() + END_SESSION_TIMEOUT)).await
             {
-                tracing::info!(%error, "the session stays open; the next start ends it");
+                tracing::info!(%error, "the session stays open; the next start will end it");
             }
             for drive in self.0.drives.keeper.drives() {
                 if let Err(error) = drive.close().await {

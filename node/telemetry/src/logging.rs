@@ -37,7 +37,7 @@ pub enum LoggingError {
     #[error("log format {0:?} is neither text nor json")]
     Format(String),
     /// [`start_logging`] was called before in this process.
-    #[error("logging was started before")]
+    #[error("logging was already started")]
     Started,
 }
 
@@ -73,9 +73,9 @@ fn parse(filter: &str) -> Result<Targets, LoggingError> {
                     Ok(directive.to_owned())
                 }
                 // The library would take the word for the name of a module, and log nothing else.
-                (None, None) => {
-                    Err(error(format!("{directive:?} is not a level: error, warn, info, debug or trace")))
-                }
+                (None, None) => Err(error(format!(
+                    "{directive:?} is not a log level: use error, warn, info, debug or trace"
+                ))),
             }
         });
     directives.collect::<Result<Vec<_>, _>>()?.join(",").parse().map_err(|e| error(format!("{e}")))
@@ -188,7 +188,7 @@ mod tests {
             assert!(parse(filter).unwrap().would_enable("mucura_store", &tracing::Level::WARN), "{filter}");
         }
         for filter in ["verbose", "inf", "info,warnings"] {
-            assert!(check_filter(filter).unwrap_err().to_string().contains("is not a level"), "{filter}");
+            assert!(check_filter(filter).unwrap_err().to_string().contains("is not a log level"), "{filter}");
         }
     }
 

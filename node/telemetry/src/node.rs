@@ -169,9 +169,12 @@ impl NodeGauges {
         let one = |name, help| define::gauge(registry, name, help);
         let many = |name, help, label| define::gauges(registry, name, help, &[label]);
         Ok(Self {
-            info: many("mucura_node_info", "1; the label is the version of the program.", "version")?,
+            info: many("mucura_node_info", "Always 1; the label is the version of the program.", "version")?,
             ready: one("mucura_node_ready_state", "1 if the node is ready, 0 if not.")?,
-            raft_leads: one("mucura_raft_leader_state", "1 if the node leads the metadata log, 0 if not.")?,
+            raft_leads: one(
+                "mucura_raft_leader_state",
+                "1 if the node is the leader of the metadata log, 0 if not.",
+            )?,
             raft_term: one("mucura_raft_term", "Term of the metadata log.")?,
             raft_index: many(
                 "mucura_raft_index",
@@ -183,29 +186,41 @@ impl NodeGauges {
                 "1 if the drive is in service, 0 if not.",
                 "drive",
             )?,
-            drive_total: many("mucura_drive_size_bytes", "Bytes of the drive's file system.", "drive")?,
-            drive_free: many("mucura_drive_free_bytes", "Bytes that may still be written.", "drive")?,
+            drive_total: many(
+                "mucura_drive_size_bytes",
+                "Size of the drive's file system in bytes.",
+                "drive",
+            )?,
+            drive_free: many("mucura_drive_free_bytes", "Free space of the drive in bytes.", "drive")?,
             drive_hung: many(
                 "mucura_drive_hung_state",
                 "1 if the drive's operations neither finish nor fail.",
                 "drive",
             )?,
             drive_inodes: many("mucura_drive_size_inodes", "Inodes of the drive's file system.", "drive")?,
-            drive_free_inodes: many("mucura_drive_free_inodes", "Inodes that are still free.", "drive")?,
+            drive_free_inodes: many(
+                "mucura_drive_free_inodes",
+                "Free inodes of the drive's file system.",
+                "drive",
+            )?,
             buffers_used: one("mucura_buffers_used_bytes", "Bytes of transfer buffers in use.")?,
-            buffers: one("mucura_buffers_size_bytes", "Bytes of transfer buffers there are.")?,
-            peers: many("mucura_mesh_peers", "Other nodes: known, and connected.", "state")?,
+            buffers: one("mucura_buffers_size_bytes", "Total bytes of transfer buffers.")?,
+            peers: many(
+                "mucura_mesh_peers",
+                "Number of other nodes that are known, and that are connected.",
+                "state",
+            )?,
             clock_disputed: one(
                 "mucura_clock_disputed_seconds",
-                "Seconds by which clocks differ of which nobody can say which is right.",
+                "Difference between clocks in seconds when no majority agrees on the time.",
             )?,
             audit_lines_lost: one(
                 "mucura_audit_lost_lines",
-                "Lines of the audit log that could not be written since the start.",
+                "Audit log entries that could not be written since the node started.",
             )?,
             certificate_valid: one(
                 "mucura_node_certificate_valid_state",
-                "1 if the node's certificate is valid by its dates, 0 if it expired or is not valid yet.",
+                "1 if the node's certificate is within its validity period, 0 if not.",
             )?,
             // These are vectors without labels, because a vector can be reset:
             // while the figure is not known, the metric is left out instead of
@@ -213,19 +228,19 @@ impl NodeGauges {
             clock_ahead: define::gauges(
                 registry,
                 "mucura_clock_ahead_seconds",
-                "Seconds by which the node's clock is ahead of the right time; negative if behind.",
+                "Seconds by which the node's clock is ahead of the site's time; negative if behind.",
                 &[],
             )?,
             metadata_disk: define::gauges(
                 registry,
                 "mucura_metadata_disk_size_bytes",
-                "Bytes of the disk that holds the metadata.",
+                "Size of the metadata disk in bytes.",
                 &[],
             )?,
             metadata_free: define::gauges(
                 registry,
                 "mucura_metadata_disk_free_bytes",
-                "Bytes that may still be written to the disk that holds the metadata.",
+                "Free space of the metadata disk in bytes.",
                 &[],
             )?,
             clock_jumped: define::gauges(
@@ -237,31 +252,31 @@ impl NodeGauges {
             at_risk: define::gauges(
                 registry,
                 "mucura_site_at_risk_stripes",
-                "Stripes of the site that could not bear every further failure.",
+                "Degraded chunks of the site.",
                 &[],
             )?,
             unreadable: define::gauges(
                 registry,
                 "mucura_site_unreadable_stripes",
-                "Stripes of the site of which too few shards can be read.",
+                "Chunks of the site that have too few readable shards.",
                 &[],
             )?,
             by_spare: define::gauges(
                 registry,
                 "mucura_site_stripes",
-                "Stripes of the site, by the number of shards that they can still lose.",
+                "Chunks of the site, by the number of shards that they can still lose.",
                 &["spare"],
             )?,
             events_waiting: define::gauges(
                 registry,
                 "mucura_site_waiting_events",
-                "Events that wait for webhooks and in queues.",
+                "Events that are waiting for webhooks and in queues.",
                 &[],
             )?,
             events_lost: define::gauges(
                 registry,
                 "mucura_site_lost_events",
-                "Events dropped from the queues there are because too many waited.",
+                "Events that were dropped from the existing queues because they were full.",
                 &[],
             )?,
             site_connected: many(
@@ -271,17 +286,17 @@ impl NodeGauges {
             )?,
             site_behind: many(
                 "mucura_site_behind_seconds",
-                "Seconds for which the other site has lacked something of this one.",
+                "Replication lag: the age in seconds of the oldest change that the other site does not have.",
                 "site",
             )?,
             site_behind_bytes: many(
                 "mucura_site_behind_bytes",
-                "Bytes of objects that the other site does not have yet.",
+                "Bytes of object data that the other site does not have yet.",
                 "site",
             )?,
             site_held: many(
                 "mucura_site_held_buckets",
-                "Buckets in which great deletions of the other site wait for an operator.",
+                "Buckets whose replication is paused after a mass deletion at the other site.",
                 "site",
             )?,
             bytes_waiting: define::gauges(
@@ -299,7 +314,7 @@ impl NodeGauges {
             slow_drives: define::gauges(
                 registry,
                 "mucura_site_slow_drives",
-                "Drives that are much slower than the others, or were emptied for that.",
+                "Drives that are much slower than the others, or were drained for that reason.",
                 &[],
             )?,
             works: WorkMetrics::new(registry)?,

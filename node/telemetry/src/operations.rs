@@ -30,9 +30,9 @@ impl OperationMetrics {
             registry.register(Box::new(metric.clone())).map(|()| metric)
         };
         Ok(Self([
-            define("s_total", "how many have ended")?,
-            define("_failures_total", "how many have failed")?,
-            define("_seconds_total", "how long they took together")?,
+            define("s_total", "number completed")?,
+            define("_failures_total", "number failed")?,
+            define("_seconds_total", "total duration")?,
         ]))
     }
 

@@ -98,33 +98,29 @@ impl S3Metrics {
             requests: define::counters(
                 registry,
                 "mucura_s3_requests_total",
-                "S3 requests answered.",
+                "Completed S3 requests.",
                 &["operation", "status"],
             )?,
             durations: define::histograms(
                 registry,
                 "mucura_s3_request_duration_seconds",
-                "From the head of an S3 request to the last byte of its answer.",
+                "Time from the headers of an S3 request to the last byte of its response.",
                 &["operation"],
                 &DURATIONS,
             )?,
             received: define::counters(
                 registry,
                 "mucura_s3_received_bytes_total",
-                "Bytes of the bodies of S3 requests.",
+                "Bytes received in S3 request bodies.",
                 &["operation"],
             )?,
             sent: define::counters(
                 registry,
                 "mucura_s3_sent_bytes_total",
-                "Bytes of the bodies of S3 answers.",
+                "Bytes sent in S3 response bodies.",
                 &["operation"],
             )?,
-            under_way: define::gauge(
-                registry,
-                "mucura_s3_open_requests",
-                "S3 requests begun and not answered yet.",
-            )?,
+            under_way: define::gauge(registry, "mucura_s3_open_requests", "S3 requests in progress.")?,
             sums: Sums::default(),
         })
     }

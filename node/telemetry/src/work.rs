@@ -39,37 +39,37 @@ impl WorkMetrics {
             state: define::gauges(
                 registry,
                 "mucura_work_state",
-                "1 for the state that a background work of the node is in.",
+                "1 for the current state of a background job of the node.",
                 &["work", "state"],
             )?,
             failures: define::counters(
                 registry,
                 "mucura_work_failures_total",
-                "Steps of a background work that failed; each is tried again.",
+                "Failed steps of a background job; each is retried.",
                 &["work"],
             )?,
             actions: define::counters(
                 registry,
                 "mucura_work_actions_total",
-                "What a background work did: objects expired, garbage removed and so on.",
+                "Actions of a background job, such as expiring objects or removing garbage.",
                 &["work", "action"],
             )?,
             progress: define::gauges(
                 registry,
                 "mucura_work_progress_units",
-                "How far a background work is: units done, and the total where it is known.",
+                "Progress of a background job: units done, and the total if it is known.",
                 &["work", "kind"],
             )?,
             left: define::gauges(
                 registry,
                 "mucura_work_left_seconds",
-                "Until a background work is done, at its present speed.",
+                "Estimated time until a background job is complete.",
                 &["work"],
             )?,
             completed_age: define::gauges(
                 registry,
                 "mucura_work_completed_age_seconds",
-                "Since a background work last got through all there was to do.",
+                "Time since a background job last completed a full run.",
                 &["work"],
             )?,
         })

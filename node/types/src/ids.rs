@@ -34,6 +34,20 @@ macro_rules! number_id {
                 text.parse().map(Self).map_err(|_| ParseIdError { what: $what, text: text.to_owned() })
             }
         }
+
+        impl schemars::JsonSchema for $name {
+            fn inline_schema() -> bool {
+                true
+            }
+
+            fn schema_name() -> std::borrow::Cow<'static, str> {
+                stringify!($name).into()
+            }
+
+            fn json_schema(generator: &mut schemars::SchemaGenerator) -> schemars::Schema {
+                <$int>::json_schema(generator)
+            }
+        }
     };
 }
 

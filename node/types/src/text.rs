@@ -49,6 +49,18 @@ fn is_active(letter: char) -> bool {
         || matches!(letter, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
+/// Writes an error and its causes on one line. A cause that the message before it already quotes is left out.
+pub fn error_chain(error: &dyn std::error::Error) -> String {
+    let mut text = error.to_string();
+    for cause in std::iter::successors(error.source(), |cause| cause.source()) {
+        let cause = cause.to_string();
+        if !text.contains(&cause) {
+            text = format!("{text}: {cause}");
+        }
+    }
+    text
+}
+
 /// Escapes everything that could move the cursor, begin a line or reorder text, as in `\n` and `\u{1b}`.
 pub fn escape(text: &str) -> Cow<'_, str> {
     replace(text, is_active, |letter| letter.escape_default().to_string())
@@ -87,6 +99,18 @@ fn replace(text: &str, is_replaced: fn(char) -> bool, escaped: fn(char) -> Strin
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn each_cause_of_an_error_is_written_once() {
+        #[derive(Debug, thiserror::Error)]
+        #[error("{0}")]
+        struct Layer(&'static str, #[source] Option<Box<Layer>>);
+
+        let cause = Layer("permission denied", None);
+        let quoting = Layer("read /a: permission denied", Some(Box::new(cause)));
+        let outer = Layer("start the node", Some(Box::new(quoting)));
+        assert_eq!(error_chain(&outer), "start the node: read /a: permission denied");
+    }
 
     #[test]
     fn a_file_reads_the_same_however_it_was_saved() {

@@ -156,7 +156,7 @@ fn block_comment_length(text: &str) -> usize {
 }
 
 /// The length of the string literal at the start of `text`, if there is one.
-fn string_length(text: &str) -> Option<usize> {
+pub(crate) fn string_length(text: &str) -> Option<usize> {
     let body = text.trim_start_matches(['b', 'c']);
     let prefix = text.len() - body.len();
     if prefix > 1 {
@@ -182,7 +182,7 @@ fn string_length(text: &str) -> Option<usize> {
 }
 
 /// The length of the character literal at the start of `text`; a lifetime is none.
-fn char_literal_length(text: &str) -> Option<usize> {
+pub(crate) fn char_literal_length(text: &str) -> Option<usize> {
     let inner = text.strip_prefix('\'')?;
     if let Some(escape) = inner.strip_prefix('\\') {
         let first = escape.chars().next()?.len_utf8();

@@ -4,7 +4,7 @@ use crate::tree::Tree;
 
 /// Our crates by layer, lowest first.
 const LAYERS: [&[&str]; 9] = [
-    &["mucura-types", "mucura-line", "mucura-recorded", "mucura-version"],
+    &["mucura-types", "mucura-line", "mucura-manual", "mucura-recorded", "mucura-version"],
     &["mucura-s3-wire", "mucura-metadata", "mucura-runtime", "mucura-telemetry"],
     &["mucura-access", "mucura-admin-api", "mucura-chunks", "mucura-mesh"],
     &["mucura-consensus"],
@@ -17,8 +17,11 @@ const LAYERS: [&[&str]; 9] = [
 
 /// Crates beside the house, and all that they may import of ours.
 const BESIDE: [(&str, &[&str]); 5] = [
-    ("mucura-chaos", &["mucura-line", "mucura-version"]),
-    ("mucura-cluster-tools", &["mucura-types", "mucura-s3-wire", "mucura-admin-api", "mucura-version"]),
+    ("mucura-chaos", &["mucura-line", "mucura-manual", "mucura-version"]),
+    (
+        "mucura-cluster-tools",
+        &["mucura-types", "mucura-s3-wire", "mucura-admin-api", "mucura-manual", "mucura-version"],
+    ),
     ("mucura-tests", &[]),
     ("mucura-fuzz", &["mucura-types", "mucura-s3-wire", "mucura-access"]),
     (

@@ -19,6 +19,7 @@ mod planted;
 mod planted_bugs;
 mod store_parts;
 mod tree;
+mod vocabulary;
 mod words;
 
 use std::sync::OnceLock;
@@ -94,6 +95,11 @@ fn sources_are_written_in_plain_words() {
     holds(words::first_lines);
     holds(words::empty_docs);
     holds(words::vague_names);
+}
+
+#[test]
+fn docs_and_messages_use_the_standard_terms() {
+    holds(vocabulary::standard_terms);
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Each rule, broken once on purpose in a made-up tree, reports it.
 
 use crate::tree::{Dependency, Package, Tree};
-use crate::{files, layers, licences, links, names, words};
+use crate::{files, layers, licences, links, names, vocabulary, words};
 
 /// A tree that keeps every rule.
 fn clean() -> Tree {
@@ -235,4 +235,24 @@ fn a_vague_name_is_seen() {
     let mut tree = clean();
     source("// fn told\nfn f(shown: u8) { \"fn said\"; shown }")(&mut tree);
     assert_eq!(words::vague_names(&tree), Vec::<String>::new());
+}
+
+#[test]
+fn a_private_word_in_a_page_or_a_message_is_seen() {
+    let rule = vocabulary::standard_terms;
+    let file = |path: &'static str, text: &'static str| move |tree: &mut Tree| tree.put(path, text);
+    breaks(rule, file("docs/a.md", "Two stripes\nat risk."), "degraded chunk");
+    breaks(rule, file("deploy/prometheus/alerts.yml", "summary: a drive is silent"), "unreachable");
+    breaks(rule, file("deploy/grafana/mucura.json", "\"title\": \"Background work\""), "background job");
+    breaks(rule, source("fn f() { warn!(\"the site is at \\\n level {}\") }"), "format version");
+    breaks(rule, source("#[derive(Subcommand)]\nenum C {\n    /// Empties it.\n    Drain,\n}"), "drain");
+    breaks(rule, source("object! {\n    /// The answer.\n    pub struct A {}\n}"), "response");
+    let mut tree = clean();
+    file("docs/a.md", "The log level, `level`, stripes_at_risk, a certificate authority. It works.")(
+        &mut tree,
+    );
+    source("/// The rows.\nfn rows() { \"level\"; \"run mucuractl rotate authority\" } // \"the rows\"")(
+        &mut tree,
+    );
+    assert_eq!(rule(&tree), Vec::<String>::new());
 }

@@ -7,15 +7,15 @@ use crate::units::parse_seconds;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Workload {
-    /// Store new objects.
+    /// Upload new objects.
     Put,
-    /// Fetch objects that were stored before the measurement.
+    /// Download objects that were uploaded before the measurement.
     Get,
     /// Request only the headers of such objects.
     Head,
     /// List pages of up to 1,000 such objects.
     List,
-    /// Of ten requests, six fetch an object, three store one, and one lists.
+    /// Of ten requests, six are downloads, three are uploads, and one is a listing.
     Mixed,
 }
 
@@ -23,24 +23,24 @@ pub(crate) enum Workload {
 #[command(after_help = "Examples:\n  mucuractl bench put --size 64MiB --concurrency 8 --duration 30\n  \
     mucuractl bench mixed --size 4KiB --count 10000 --verify --json")]
 pub(crate) struct BenchArguments {
-    /// The requests to send.
+    /// The type of requests to send.
     pub(crate) workload: Workload,
     /// Size of each object, such as 4KiB or 64MiB.
     #[arg(long, default_value = "1MiB", value_parser = parse_size)]
     pub(crate) size: u64,
-    /// Number of clients that send requests at once.
+    /// Number of concurrent clients.
     #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u32).range(1..=4096))]
     pub(crate) concurrency: u32,
     /// Duration of the measurement, such as 30s or 1m; 10s unless --count is given.
     #[arg(long, conflicts_with = "count", value_parser = parse_seconds)]
     pub(crate) duration: Option<u32>,
-    /// Number of requests of all clients together.
+    /// Total number of requests of all clients.
     #[arg(long)]
     pub(crate) count: Option<u64>,
-    /// Number of objects that are stored before the measurement, to be fetched or listed.
+    /// Number of objects that are uploaded before the measurement, to be downloaded or listed.
     #[arg(long, default_value_t = 64, value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) objects: u32,
-    /// Compare every byte that is fetched with the byte that was stored.
+    /// Compare all downloaded data with the uploaded data.
     #[arg(long)]
     pub(crate) verify: bool,
     /// S3 endpoints, separated by commas; by default those of all nodes.
@@ -52,13 +52,13 @@ pub(crate) struct BenchArguments {
     /// Bucket for the objects; created if it does not exist.
     #[arg(long, default_value = "mucura-bench")]
     pub(crate) bucket: String,
-    /// Have the site encrypt the objects with its own key (SSE-S3).
+    /// Request server-side encryption (SSE-S3).
     #[arg(long)]
     pub(crate) sse: bool,
     /// Keep the objects after the measurement.
     #[arg(long)]
     pub(crate) keep: bool,
-    /// Ids of processes on this machine whose CPU time is reported, separated by commas.
+    /// IDs of processes on this machine whose CPU time is reported, separated by commas.
     #[arg(long, value_delimiter = ',')]
     pub(crate) pids: Vec<u32>,
 }

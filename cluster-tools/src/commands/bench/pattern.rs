@@ -22,7 +22,9 @@ pub(super) struct Pattern {
 impl Pattern {
     pub(super) fn random() -> anyhow::Result<Self> {
         let mut block = vec![0; BLOCK_BYTES];
-        SystemRandom::new().fill(&mut block).map_err(|_| anyhow::anyhow!("the system gave no randomness"))?;
+        SystemRandom::new()
+            .fill(&mut block)
+            .map_err(|_| anyhow::anyhow!("the operating system's random number generator failed"))?;
         Ok(Self { block: block.into() })
     }
 

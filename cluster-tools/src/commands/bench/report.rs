@@ -91,7 +91,7 @@ impl Report {
             let moved: u64 = self.figures.by_operation.values().map(|figure| figure.bytes).sum();
             text.push_str(&format!("CPU time of the processes: {:.1} s", cpu.as_secs_f64()));
             if requests > 0 {
-                text.push_str(&format!(", {:.0} us a request", cpu.as_secs_f64() * 1e6 / to_f64(requests)));
+                text.push_str(&format!(", {:.0} us per request", cpu.as_secs_f64() * 1e6 / to_f64(requests)));
             }
             if moved > 0 {
                 text.push_str(&format!(", {:.2} s a GB", cpu.as_secs_f64() * 1e9 / to_f64(moved)));

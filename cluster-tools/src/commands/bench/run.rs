@@ -41,7 +41,7 @@ pub(crate) async fn run(client: &Client, arguments: BenchArguments, out: &Output
     };
     let clients: Vec<S3Client> = endpoints.iter().map(s3).collect();
     let first = clients.first().context("the site has no S3 endpoint")?.clone();
-    first.make_bucket().await.context("make the bucket")?;
+    first.make_bucket().await.context("create the bucket")?;
     let prefix = format!("bench-{:x}/", crate::clock::now_ms());
     let pattern = Pattern::random()?;
     let before = prepare(&arguments, &prefix, &clients, &pattern).await?;
@@ -92,7 +92,7 @@ async fn prepare(
         });
     }
     while let Some(done) = tasks.join_next().await {
-        done?.context("store the objects to be fetched")?;
+        done?.context("upload the objects for the measurement")?;
     }
     Ok(objects)
 }
@@ -113,7 +113,7 @@ async fn measure(shared: &Arc<Shared>, before: u64) -> anyhow::Result<Report> {
         tasks.spawn(async move { shared.work(lane, before, end).await });
     }
     while let Some(done) = tasks.join_next().await {
-        done.context("a client of the benchmark broke")?;
+        done.context("a benchmark client failed")?;
     }
     drop(progress);
     let used = cpu::used(&arguments.pids).saturating_sub(cpu);

@@ -80,17 +80,17 @@ impl S3Client {
             let mut body = self.send(Method::GET, key, whole("")).await?.into_body();
             let mut offset = 0;
             while let Some(frame) = body.frame().await {
-                let Ok(data) = frame.context("body broke off")?.into_data() else { continue };
+                let Ok(data) = frame.context("incomplete response body")?.into_data() else { continue };
                 if let Some((pattern, number)) = expected
                     && !pattern.matches(number, offset, &data)
                 {
-                    bail!("wrong bytes");
+                    bail!("wrong data");
                 }
                 offset += data.len() as u64;
             }
             Ok(offset)
         };
-        timeout(REQUEST_TIMEOUT, read).await.context("no end in time")?
+        timeout(REQUEST_TIMEOUT, read).await.context("timed out")?
     }
 
     /// Requests the headers of an object, and returns the size that they report.
@@ -106,7 +106,7 @@ impl S3Client {
         let answer =
             self.send(Method::GET, &format!("?list-type=2&max-keys=1000&prefix={prefix}"), whole("")).await?;
         let body = timeout(REQUEST_TIMEOUT, Limited::new(answer.into_body(), PAGE_BYTES_MAX).collect()).await;
-        let body = body.context("no end in time")?.map_err(|e| anyhow::anyhow!("page: {e}"))?.to_bytes();
+        let body = body.context("timed out")?.map_err(|e| anyhow::anyhow!("page: {e}"))?.to_bytes();
         Ok(String::from_utf8_lossy(&body).matches("<Key>").count() as u64)
     }
 
@@ -118,7 +118,7 @@ impl S3Client {
     async fn finish(&self, answer: Response<Incoming>) -> anyhow::Result<()> {
         let body =
             timeout(REQUEST_TIMEOUT, Limited::new(answer.into_body(), ERROR_BYTES_MAX).collect()).await;
-        body.context("no end in time")?.map_err(|e| anyhow::anyhow!("answer: {e}"))?;
+        body.context("timed out")?.map_err(|e| anyhow::anyhow!("response: {e}"))?;
         Ok(())
     }
 
@@ -137,8 +137,9 @@ impl S3Client {
         sign(&self.credentials, target, &method, &uri, &mut headers, PayloadMode::Unsigned, now_ms())?;
         let mut request = Request::builder().method(method).uri(uri).body(body)?;
         *request.headers_mut() = headers;
-        let answer =
-            timeout(REQUEST_TIMEOUT, self.http.request(request)).await.context("no answer in time")?;
+        let answer = timeout(REQUEST_TIMEOUT, self.http.request(request))
+            .await
+            .context("timed out waiting for the response")?;
         let answer = answer.map_err(|e| anyhow::anyhow!("connection: {}", root_cause(&e)))?;
         if answer.status().is_success() {
             return Ok(answer);

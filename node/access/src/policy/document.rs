@@ -82,7 +82,8 @@ impl Policy {
         match self.statements.iter().find_map(Statement::unavailable_key) {
             None => Ok(()),
             Some(key) => Err(malformed(format!(
-                "A Deny on the condition key {key}, which no request has here, would not deny anything"
+                "A Deny on the condition key {key} would have no effect, because Mucura does not support \
+                 this key"
             ))
             .field("Detail", key.as_str())),
         }

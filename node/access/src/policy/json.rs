@@ -170,7 +170,7 @@ impl<'de> Visitor<'de> for JsonVisitor {
         let mut names = std::collections::BTreeSet::new();
         while let Some((name, value)) = object.next_entry::<String, Json>()? {
             if !names.insert(name.clone()) {
-                return Err(A::Error::custom("a member stands twice"));
+                return Err(A::Error::custom("a member is given twice"));
             }
             members.push((name, value));
         }

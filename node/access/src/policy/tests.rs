@@ -61,7 +61,10 @@ fn one_that_forbids_outweighs_all_that_allow() {
     assert_eq!(verdict(&policy, Requester::Anonymous, Action::PutObject, Some("a")), closed());
     assert_eq!(verdict(&policy, ANN, Action::PutObject, Some("a")), Verdict::Silent);
     assert_eq!(read_text(&read()), r#"statement "Read" of the bucket policy, which speaks of everyone"#);
-    assert_eq!(read_text(&closed()), "statement 2 of the bucket policy, which excepts others");
+    assert_eq!(
+        read_text(&closed()),
+        "statement 2 of the bucket policy, whose NotPrincipal does not exempt the caller"
+    );
 }
 
 fn read_text(verdict: &Verdict) -> String {
@@ -227,7 +230,7 @@ fn a_denial_on_what_is_never_known_is_no_new_policy() {
         let refused = policy("Deny", "photos/*", condition).check_has_effect();
         let detail = refused.map_err(|error| error.message.into_owned());
         let expected = key.map(|key| {
-            format!("A Deny on the condition key {key}, which no request has here, would not deny anything")
+            format!("A Deny on the condition key {key} would have no effect, because Mucura does not support this key")
         });
         assert_eq!(detail.err(), expected, "{condition}");
         assert!(policy("Allow", "photos/*", condition).check_has_effect().is_ok(), "{condition}");

@@ -53,9 +53,11 @@ impl fmt::Display for MatchedStatement {
             None => write!(f, "statement {}", self.number)?,
         }
         f.write_str(match self.principal {
-            PrincipalMatch::Everyone => " of the bucket policy, which speaks of everyone",
+            PrincipalMatch::Everyone => " of the bucket policy, which applies to everyone",
             PrincipalMatch::Named => " of the bucket policy, which names the caller",
-            PrincipalMatch::NotExcepted => " of the bucket policy, which excepts others",
+            PrincipalMatch::NotExcepted => {
+                " of the bucket policy, whose NotPrincipal does not exempt the caller"
+            }
         })
     }
 }

@@ -20,43 +20,43 @@ pub(super) const CALLS: &[Declaration] = &[
 ];
 
 object! {
-    /// Lists the buckets that this site shares with others.
+    /// Lists the replicated buckets of this site.
     #[serde(deny_unknown_fields)]
     pub struct ListSharedBuckets {}
 }
 
 object! {
-    /// The buckets that this site shares with others.
+    /// The replicated buckets of this site.
     pub struct SharedBuckets {
-        /// One object for each bucket and other site that has it.
+        /// One entry for each pair of a bucket and another site that has it.
         pub buckets: Vec<SharedBucket>,
     }
 }
 
 object! {
-    /// A bucket, and how far another site is with it.
+    /// The replication state of one bucket at one other site.
     pub struct SharedBucket {
         /// The name of the bucket.
         pub bucket: String,
-        /// The name of the site where its settings are changed.
+        /// The name of the bucket's home site.
         pub home: String,
         /// Where clients may write.
         pub writes: WritingSites,
         /// The name of the other site.
         pub site: String,
-        /// What the other site lacks of what was changed here.
+        /// The changes of this site that the other site does not have yet.
         pub behind: Lag,
-        /// How many versions are known here whose bytes have not come yet.
+        /// The number of versions whose metadata has arrived at this site, but whose data has not.
         pub missing: u64,
-        /// The bytes of these.
+        /// The size of these versions in bytes.
         pub missing_bytes: u64,
-        /// Since when changes of the other site wait here, because it deletes so much that it may be a mistake; `null`:
-        /// they do not. `ReleaseBucket` lets them pass.
+        /// Since when replication from the other site has been paused after a mass deletion, in milliseconds
+        /// since 1970; `null` if it is not paused. `ReleaseBucket` resumes it.
         pub held: Option<String>,
-        /// Whether the other site accepts the bucket. Only the home site knows if it does not.
+        /// Whether the other site accepts the bucket. Only the home site knows of a refusal.
         #[serde(default = "CopyState::usual")]
         pub state: CopyState,
-        /// The name of the bucket at the other site, if its own was taken there; else `null`.
+        /// The name of the bucket at the other site, if its own name was taken there; otherwise `null`.
         pub name_there: Option<String>,
     }
 }
@@ -83,8 +83,8 @@ impl Call for ListSharedBuckets {
 }
 
 object! {
-    /// Takes over what other sites deleted in a bucket, though it is so much that it may be a mistake. For an hour nothing more
-    /// is held there.
+    /// Resumes the replication of a bucket that was paused after a mass deletion at another site. This
+    /// applies the deletions, and disables the pause for one hour.
     #[serde(deny_unknown_fields)]
     pub struct ReleaseBucket {
         /// The name of the bucket.
@@ -93,7 +93,7 @@ object! {
 }
 
 object! {
-    /// A bucket whose changes are no longer held.
+    /// A bucket whose replication was resumed.
     pub struct ReleasedBucket {
         /// The name of the bucket.
         pub released: String,
@@ -111,36 +111,36 @@ impl Call for ReleaseBucket {
 }
 
 object! {
-    /// Brings back objects that were deleted from a bucket that several sites have. A key that holds an object is
-    /// left alone, unless `replaced` is set. One call brings back some hundred objects; repeat it with `place`
-    /// until that is `null`.
+    /// Restores deleted objects of a replicated bucket. A key that has a current version is skipped, unless
+    /// `replaced` is set. One call restores a few hundred objects; repeat it with `place` until that is
+    /// `null`.
     #[serde(deny_unknown_fields)]
     pub struct Undelete {
         /// The name of the bucket.
         pub bucket: String,
-        /// Only objects whose keys begin with this.
+        /// Restore only objects whose keys begin with this prefix.
         pub prefix: Option<String>,
-        /// Only what was deleted within so many minutes.
+        /// Restore only objects that were deleted within this many minutes.
         pub minutes: u32,
-        /// Whether overwrites and deletions by version id are undone too. Each key then gets the version that it
-        /// had that many minutes ago, or else its first one since. Without versioning, the present version goes to
-        /// the trash.
+        /// Whether overwrites and deletions by version ID are also undone. Each key then gets the version
+        /// that it had at the start of the period, or else its first later version. Without versioning, the
+        /// current version goes to the trash.
         #[serde(skip_serializing_if = "Option::is_none")]
         pub replaced: Option<bool>,
         /// Whether the objects are only counted.
         #[serde(skip_serializing_if = "Option::is_none")]
         pub dry_run: Option<bool>,
-        /// What the answer before gave; without it from the beginning.
+        /// The continuation token from the previous response; omit it in the first call.
         pub place: Option<String>,
     }
 }
 
 object! {
-    /// Objects that came back.
+    /// The result of restoring objects.
     pub struct Undeleted {
-        /// How many they are.
+        /// The number of restored objects.
         pub restored: u64,
-        /// For the next call; `null`: this was the last.
+        /// The continuation token for the next call; `null` if there is nothing more.
         pub place: Option<String>,
     }
 }
@@ -163,23 +163,23 @@ impl Call for Undelete {
 }
 
 object! {
-    /// Makes another site the home of a bucket, once it has everything. Until then clients of this site cannot write to the
-    /// bucket.
+    /// Makes another site the home site of a bucket, once that site has caught up. Until then, clients of
+    /// this site cannot write to the bucket.
     #[serde(deny_unknown_fields)]
     pub struct MoveBucket {
         /// The name of the bucket.
         pub bucket: String,
-        /// The name or number of the site that is to be its home.
+        /// The name or number of the new home site.
         pub to: String,
     }
 }
 
 object! {
-    /// The home of a bucket.
+    /// The home site of a bucket.
     pub struct MovedBucket {
         /// The name of the bucket.
         pub bucket: String,
-        /// The name of the site that is its home now.
+        /// The name of the new home site.
         pub home: String,
     }
 }
@@ -195,43 +195,43 @@ impl Call for MoveBucket {
 }
 
 object! {
-    /// Shares a bucket with other sites, or ends that. What was written at a site where clients may write no more is brought
-    /// here first.
+    /// Starts, changes or ends the replication of a bucket. Before a site stops accepting writes, its writes
+    /// are replicated to this site.
     #[serde(deny_unknown_fields)]
     pub struct ReplicateBucket {
         /// The name of the bucket.
         pub bucket: String,
-        /// The names or numbers of all other sites that are to have it. A site that is left out keeps a detached,
-        /// read-only copy. If the list is empty and `writes` or `deletions_max` is given, the sites stay as they
-        /// are.
+        /// The names or numbers of all sites to replicate the bucket to. A site that is left out keeps a
+        /// detached, read-only copy. If the list is empty and `writes` or `deletions_max` is given, the list
+        /// of sites does not change.
         pub to: Vec<String>,
-        /// Where clients may write. By default as before; at any site, if the bucket was not shared.
+        /// Where clients may write. Default: unchanged, or `any` for a new replication.
         pub writes: Option<WritingSites>,
-        /// Whether to go on though something that was written at another site has not come, and is lost.
+        /// Whether to continue even if writes from another site have not arrived. These writes are lost.
         pub force: Option<bool>,
-        /// How many keys another site may delete or overwrite within ten minutes before its changes are held and an
-        /// operator is asked. A twentieth of the objects may always go. By default as before, and 10,000 for a new
-        /// one.
+        /// How many keys another site may delete or overwrite within ten minutes before replication pauses
+        /// until `ReleaseBucket`. Up to 5 % of the objects are always allowed. Default: unchanged, or 10,000
+        /// for a new replication.
         pub deletions_max: Option<u64>,
     }
 }
 
 choice! {
-    /// Where clients may write to a bucket that several sites have.
+    /// Where clients may write to a replicated bucket.
     pub enum WritingSites {
-        /// At each site. What two sites write to one key before they hear of each other is kept, both.
+        /// At any site. After concurrent writes to one key at two sites, both versions are kept.
         Any = "any",
-        /// At the site that made the bucket. The others serve reads.
+        /// Only at the home site. The other sites serve reads.
         Home = "home",
     }
 }
 
 object! {
-    /// The other sites that have a bucket.
+    /// The replication settings of a bucket.
     pub struct ReplicatedBucket {
         /// The name of the bucket.
         pub bucket: String,
-        /// The names of the other sites that have it, or get it now.
+        /// The names of the sites that the bucket is replicated to.
         pub to: Vec<String>,
         /// Where clients may write.
         pub writes: WritingSites,
@@ -259,41 +259,42 @@ impl Call for ReplicateBucket {
 }
 
 object! {
-    /// Lists the versions of a bucket that somebody at another site replaced without having seen them. They are kept, and can
-    /// be read and copied by their ids. Repeat the call with `place` until that is `null`.
+    /// Lists the versions of a bucket that lost a conflict with a concurrent write at another site. They are
+    /// kept, and can be read and copied by their version IDs. Repeat the call with `place` until that is
+    /// `null`.
     #[serde(deny_unknown_fields)]
     pub struct ListConflicts {
         /// The name of the bucket.
         pub bucket: String,
-        /// Where to go on, from the answer before.
+        /// The continuation token from the previous response; omit it in the first call.
         pub place: Option<String>,
     }
 }
 
 object! {
-    /// Versions that were replaced unseen.
+    /// The conflicts of a bucket.
     pub struct Conflicts {
-        /// One object for each, in order of their keys.
+        /// The versions that lost a conflict, in the order of their keys.
         pub conflicts: Vec<Conflict>,
-        /// Where to go on; `null` if that was all.
+        /// The continuation token for the next call; `null` if there is nothing more.
         pub place: Option<String>,
     }
 }
 
 object! {
-    /// A version that was replaced unseen.
+    /// A version that lost a conflict.
     pub struct Conflict {
         /// The key of the object.
         pub key: String,
-        /// The id of the version.
+        /// The ID of the version.
         pub version: String,
-        /// The id of the next newer version.
+        /// The ID of the next newer version.
         pub newer: String,
-        /// The length of its body in bytes.
+        /// The size of the version in bytes.
         pub size: u64,
-        /// When it was written.
+        /// When the version was written, in milliseconds since 1970.
         pub modified: String,
-        /// The name of the site at which it was written.
+        /// The name of the site at which the version was written.
         pub site: String,
     }
 }
@@ -319,37 +320,38 @@ impl Call for ListConflicts {
 }
 
 object! {
-    /// Compares a part of a bucket with what another site has. What differs though both have all changes of each other is told
-    /// to both once more; no version is removed by it. Repeat the call with `place` until that is `null`.
+    /// Compares a part of a bucket with its copy at another site. Versions that differ although the sites are
+    /// in sync are replicated again; no version is removed. Repeat the call with `place` until that is
+    /// `null`.
     #[serde(deny_unknown_fields)]
     pub struct AuditBucket {
         /// The name of the bucket.
         pub bucket: String,
         /// The name or number of the other site.
         pub site: String,
-        /// What the answer before gave; without it from the beginning.
+        /// The continuation token from the previous response; omit it in the first call.
         pub place: Option<String>,
     }
 }
 
 object! {
-    /// What came of comparing a part of a bucket.
+    /// The result of comparing a part of a bucket.
     pub struct AuditedBucket {
-        /// How many versions were compared.
+        /// The number of versions that were compared.
         pub versions: u64,
-        /// Versions that the two sites did not have alike.
+        /// The versions that differed between the two sites.
         pub differences: Vec<Difference>,
-        /// For the next call; `null`: this was the last.
+        /// The continuation token for the next call; `null` if there is nothing more.
         pub place: Option<String>,
     }
 }
 
 object! {
-    /// A version of which two sites did not have the same.
+    /// A version that differed between two sites.
     pub struct Difference {
         /// The key of the object.
         pub key: String,
-        /// The id of the version.
+        /// The ID of the version.
         pub version: String,
         /// Whether the version was at this site.
         pub here: bool,

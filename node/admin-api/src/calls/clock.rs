@@ -9,7 +9,7 @@ use crate::description::object;
 pub(super) const CALLS: &[Declaration] = &[Declaration::of::<GetClocks>(), Declaration::of::<AcceptClock>()];
 
 object! {
-    /// Compares the clocks of all nodes. The middle one counts as right.
+    /// Compares the clocks of all nodes. The median time is taken as correct.
     #[serde(deny_unknown_fields)]
     pub struct GetClocks {}
 }
@@ -17,12 +17,13 @@ object! {
 object! {
     /// The time of the site and the clocks of its nodes.
     pub struct Clocks {
-        /// The present time of the site, in milliseconds since 1970.
+        /// The current time of the site, in milliseconds since 1970.
         pub now_ms: u64,
-        /// Whether this time differs by more than a month from the last that the site had, and only one or two
-        /// clocks tell it. Lifecycle rules and the end of retentions then wait for `AcceptClock`.
+        /// Whether this time differs by more than a month from the site's last recorded time, and only one or
+        /// two clocks confirm it. Lifecycle rules and the expiry of retention periods are then suspended
+        /// until `AcceptClock`.
         pub has_jumped: bool,
-        /// The clocks of the nodes that answer.
+        /// The clocks of the reachable nodes.
         pub nodes: Vec<NodeClock>,
     }
 }
@@ -34,13 +35,14 @@ object! {
         pub node: NodeId,
         /// The name of the node.
         pub name: String,
-        /// Whether the node may lead and serve clients by its clock, which may be 10 s wrong.
+        /// Whether the clock is accurate enough, within 10 s, for the node to be the leader and to serve
+        /// clients.
         pub is_right: bool,
-        /// By how many milliseconds the clock is ahead of the right time; negative if it is behind; `null` if
+        /// How many milliseconds the clock is ahead of the site's time; negative if it is behind; `null` if
         /// the node has not compared it yet.
         pub ahead_ms: Option<i64>,
-        /// By how many milliseconds clocks differ of which nobody can say which is right, as on a site of two
-        /// nodes.
+        /// The difference between clocks in milliseconds when no majority agrees on the time, as can happen
+        /// with two nodes.
         pub disputed_ms: u64,
     }
 }
@@ -63,18 +65,18 @@ impl Call for GetClocks {
 }
 
 object! {
-    /// Has the site believe its present time after a jump: lifecycle rules and the end of retentions go by it
-    /// from then on.
+    /// Confirms the site's current time after a clock jump. Lifecycle rules and the expiry of retention
+    /// periods then resume.
     #[serde(deny_unknown_fields)]
     pub struct AcceptClock {
-        /// The time that the operator has seen, in milliseconds since 1970. The call is refused if the site
-        /// has another time by now, or if the clocks of its nodes differ.
+        /// The time that the operator has confirmed, in milliseconds since 1970. The call fails if the site's
+        /// time has changed too much since, or if the clocks of its nodes differ.
         pub now_ms: u64,
     }
 }
 
 object! {
-    /// The time that the site believes.
+    /// The time that the site has accepted.
     pub struct ClockAccepted {
         /// The time, in milliseconds since 1970.
         pub now_ms: u64,

@@ -23,28 +23,28 @@ object! {
 }
 
 object! {
-    /// A setting that holds for all nodes of the site.
+    /// A site-wide setting.
     pub struct Setting {
         /// The name, such as `storage.scrub_days`.
         pub name: String,
-        /// The value that holds now.
+        /// The current value.
         pub value: String,
-        /// The value that holds if no other is set.
+        /// The default value.
         pub default: String,
-        /// Which values are allowed.
+        /// The allowed values.
         pub allowed: String,
-        /// What it does, and in which unit.
+        /// The description of the setting, with its unit.
         pub about: String,
     }
 }
 
 object! {
-    /// Gives a setting another value. It holds on all nodes at once, and after restarts.
+    /// Changes a setting. The change applies to all nodes at once, and persists across restarts.
     #[serde(deny_unknown_fields)]
     pub struct ChangeSetting {
         /// The name of the setting.
         pub name: String,
-        /// The new value; `null`: the default again.
+        /// The new value; `null` resets the setting to its default.
         pub value: Option<String>,
     }
 }
@@ -55,7 +55,7 @@ fn example() -> Setting {
         value: "60".to_owned(),
         default: "30".to_owned(),
         allowed: "a whole number from 1 to 3650".to_owned(),
-        about: "Days within which every byte stored is read and verified.".to_owned(),
+        about: "Days within which scrub reads and verifies all stored data.".to_owned(),
     }
 }
 

@@ -15,13 +15,13 @@ pub(super) const CALLS: &[Declaration] = &[
 ];
 
 choice! {
-    /// Whether a site receives the changes of a bucket whose home is another site.
+    /// Whether a site receives the changes of a bucket that has another home site.
     pub enum CopyState {
         /// The site receives the changes.
         Replicating = "replicating",
-        /// The bucket waits until the operator of the receiving site approves it.
+        /// The bucket is waiting for approval by the operator of the receiving site.
         Waiting = "waiting",
-        /// The operator of the receiving site has refused or detached it.
+        /// The operator of the receiving site has refused or detached the bucket.
         Refused = "refused",
         /// The home site has ended the replication, and the copy is detached.
         Ended = "ended",
@@ -42,21 +42,21 @@ object! {
 }
 
 object! {
-    /// The buckets whose home is another site.
+    /// The buckets that have another home site.
     pub struct Copies {
-        /// One object for each, in order of their names.
+        /// The buckets, in the order of their names.
         pub copies: Vec<BucketCopy>,
     }
 }
 
 object! {
-    /// A bucket whose home is another site.
+    /// A bucket that has another home site.
     pub struct BucketCopy {
-        /// Its name at this site, or at its home site if this site has no copy.
+        /// The bucket's name at this site, or at its home site if this site has no copy.
         pub bucket: String,
         /// The name of its home site, or the number if that site is no longer linked.
         pub home: String,
-        /// Its name at the home site.
+        /// The bucket's name at its home site.
         pub name_at_home: String,
         /// Whether this site receives its changes.
         pub state: CopyState,
@@ -80,8 +80,8 @@ impl Call for ListCopies {
 }
 
 object! {
-    /// Accepts a bucket of another site that waits for approval, or was refused or detached here. A detached copy is brought
-    /// up to date, which includes the deletions that were made since.
+    /// Accepts a bucket of another site that is waiting for approval, or was refused or detached here. A
+    /// detached copy is brought up to date, including deletions.
     #[serde(deny_unknown_fields)]
     pub struct ApproveBucket {
         /// The name of the bucket, here or at its home site.
@@ -121,7 +121,8 @@ impl Call for DetachBucket {
 }
 
 object! {
-    /// Removes a detached copy with all its versions. It is refused while any version is protected by Object Lock.
+    /// Deletes a detached copy with all its versions. The call fails while any version is protected by Object
+    /// Lock.
     #[serde(deny_unknown_fields)]
     pub struct RemoveCopy {
         /// The name of the copy at this site.
@@ -132,7 +133,7 @@ object! {
 }
 
 object! {
-    /// What a detached copy holds.
+    /// The contents of a detached copy.
     pub struct CopyContents {
         /// The name of the copy at this site.
         pub bucket: String,
@@ -140,9 +141,9 @@ object! {
         pub versions: u64,
         /// Their total size in bytes.
         pub bytes: u64,
-        /// How many of them are under retention or legal hold.
+        /// The number of versions under retention or legal hold.
         pub locked: u64,
-        /// How many of them are under legal hold.
+        /// The number of versions under legal hold.
         pub legal_holds: u64,
         /// When the last retention period ends; `null` if no version is under retention.
         pub locked_until: Option<String>,

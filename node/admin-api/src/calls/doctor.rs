@@ -9,42 +9,42 @@ use crate::description::{choice, object};
 pub(super) const CALLS: &[Declaration] = &[Declaration::of::<ExamineNode>()];
 
 object! {
-    /// Has the node that answers examine its machine: file systems, clock, certificate, limits, and the way to each other node. It
-    /// writes and syncs a small file on each disk.
+    /// Checks the machine of the called node: its file systems, clock, certificate, limits and connections to
+    /// the other nodes. The node writes and syncs a small file on each disk.
     #[serde(deny_unknown_fields)]
     pub struct ExamineNode {}
 }
 
 object! {
-    /// What a node found.
+    /// The results of a node's checks.
     pub struct Examination {
-        /// The node that answers.
+        /// The called node.
         pub node: NodeId,
         /// The version of its program.
         pub version: String,
-        /// Everything that it looked at.
+        /// The result of each check.
         pub findings: Vec<Finding>,
     }
 }
 
 choice! {
-    /// How bad something is.
+    /// The severity of a result.
     pub enum Severity {
-        /// As it should be.
+        /// The check passed.
         Fine = "fine",
-        /// It works, but worse than it could.
+        /// The node works, but performance or safety is reduced.
         Warning = "warning",
-        /// Data or service is in danger.
+        /// Data or availability is in danger.
         Fault = "FAULT",
     }
 }
 
 object! {
-    /// Something that a node looked at.
+    /// The result of one check.
     pub struct Finding {
-        /// How bad it is.
+        /// The severity of the result.
         pub severity: Severity,
-        /// What was looked at, such as `/mnt/disk1` or `node 2`.
+        /// What was checked, such as `/mnt/disk1` or `node 2`.
         pub subject: String,
         /// What was found, and what to do about it.
         pub text: String,

@@ -36,13 +36,13 @@ object! {
 choice! {
     /// Whether a drive can be used.
     pub enum DriveState {
-        /// The drive is read and written.
+        /// The drive accepts reads and writes.
         Online = "online",
-        /// The drive is only read: it has no space for new data.
+        /// The drive has no free space for new data, and is only read.
         Full = "full",
         /// The drive failed and is not used.
         Failed = "failed",
-        /// The drive hangs, or its node does not answer.
+        /// The drive hangs, or its node is unreachable.
         Unknown = "unknown",
     }
 }
@@ -58,35 +58,40 @@ object! {
         pub path: String,
         /// Whether the drive can be used.
         pub state: DriveState,
-        /// Whether the drive is being emptied. It is empty once it has no shards.
+        /// Whether the drive is being drained. Draining is complete when the drive has no shards.
         pub draining: bool,
-        /// Whether the site empties it by itself, because it has been silent for long. It is used again once it answers.
+        /// Whether the site drains the drive automatically because it has been unreachable for too long. The
+        /// drive is used again once it responds.
         pub given_up: bool,
-        /// Whether it is ten times slower than the other drives, or was emptied by the site for that.
+        /// Whether the drive is ten times slower than the other drives, or was drained automatically for that
+        /// reason.
         pub slow: bool,
-        /// Whether its operations have neither finished nor failed for 4 seconds. Other drives are used in its place.
+        /// Whether the drive's operations have neither finished nor failed for 4 seconds. Other drives are
+        /// used instead.
         #[serde(default)]
         pub hung: bool,
-        /// Whether its inodes run out before its bytes do.
+        /// Whether the drive will run out of inodes before it runs out of space.
         #[serde(default)]
         pub limited_by_inodes: bool,
-        /// What is on the drive; `null` if its node does not answer.
+        /// The usage of the drive; `null` if its node is unreachable.
         pub usage: Option<DriveUsage>,
     }
 }
 
 object! {
-    /// What is on a drive.
+    /// The usage of a drive.
     pub struct DriveUsage {
         /// Size of the file system, in bytes.
         pub bytes_total: u64,
-        /// Free space on the file system, in bytes. If only a tenth of the inodes is free, at most a tenth of the size is.
+        /// Free space on the file system, in bytes. It is limited by the fraction of free inodes: with 10 %
+        /// of the inodes free, at most 10 % of the size counts as free.
         pub bytes_free: u64,
         /// Number of shards on the drive.
         pub shards: u64,
-        /// Number of shards that should be on the drive and are not yet.
+        /// Number of shards that are still to be rebuilt on the drive or moved to it.
         pub missing_shards: u64,
-        /// Milliseconds that its slowest kind of operation has taken lately, on average; `null` if it was idle.
+        /// The recent average latency of the drive's slowest type of operation, in milliseconds; `null` if
+        /// the drive was idle.
         pub latency_ms: Option<u64>,
     }
 }
@@ -124,7 +129,7 @@ impl Call for ListDrives {
 }
 
 object! {
-    /// Formats an empty directory of the node that answers, and adds it to the site as a new drive.
+    /// Formats an empty directory of the called node, and adds it to the site as a new drive.
     #[serde(deny_unknown_fields)]
     pub struct AddDrive {
         /// Absolute path of the directory on that node.
@@ -155,8 +160,8 @@ impl Call for AddDrive {
 }
 
 object! {
-    /// Puts an empty directory in the place of a drive that was lost. The data of the drive is rebuilt
-    /// there. Any node can be called.
+    /// Replaces a failed drive with an empty directory, in which the drive's data is rebuilt. Any node can be
+    /// called.
     #[serde(deny_unknown_fields)]
     pub struct ReplaceDrive {
         /// The number of the drive.
@@ -189,15 +194,15 @@ impl Call for ReplaceDrive {
 }
 
 object! {
-    /// Has drives emptied: their data moves to other drives and can be read meanwhile, and they get no new data. What would
-    /// make data less safe, or lacks space, is refused with `Unsafe`.
+    /// Drains drives: their data moves to other drives and stays readable, and they get no new data. The call
+    /// fails with `Unsafe` if this would reduce redundancy or the other drives lack space.
     #[serde(deny_unknown_fields)]
     pub struct DrainDrives {
         /// The numbers of the drives. By default none.
         pub drives: Option<Vec<DriveId>>,
-        /// The numbers of nodes all of whose drives are emptied. By default none.
+        /// The numbers of nodes whose drives are all drained. By default none.
         pub nodes: Option<Vec<NodeId>>,
-        /// Whether it is done even if it is unsafe. By default it is not.
+        /// Whether to drain the drives even if that is unsafe. The default is `false`.
         pub accept_risk: Option<bool>,
     }
 }
@@ -214,18 +219,18 @@ impl Call for DrainDrives {
 }
 
 object! {
-    /// Has drives take new data again that were being emptied.
+    /// Cancels the draining of drives, so that they accept new data again.
     #[serde(deny_unknown_fields)]
     pub struct UndrainDrives {
         /// The numbers of the drives. By default none.
         pub drives: Option<Vec<DriveId>>,
-        /// The numbers of nodes all of whose drives are kept. By default none.
+        /// The numbers of nodes for all of whose drives draining is cancelled. By default none.
         pub nodes: Option<Vec<NodeId>>,
     }
 }
 
 object! {
-    /// Drives that are kept.
+    /// The drives whose draining was cancelled.
     pub struct DrivesKept {
         /// The numbers of the drives.
         pub drives: Vec<DriveId>,
@@ -242,7 +247,7 @@ impl Call for UndrainDrives {
 }
 
 object! {
-    /// Takes a drive out of the site that was emptied. Its number is never given again.
+    /// Removes a drained drive from the site. Its number is never reused.
     #[serde(deny_unknown_fields)]
     pub struct RemoveDrive {
         /// The number of the drive.

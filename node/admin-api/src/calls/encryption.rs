@@ -8,7 +8,7 @@ use crate::description::object;
 pub(super) const CALLS: &[Declaration] = &[Declaration::of::<StartRewrap>(), Declaration::of::<GetRewrap>()];
 
 object! {
-    /// The encryption keys that one node has. All nodes should have the same.
+    /// The encryption keys of one node. All nodes should have the same keys.
     pub struct NodeKeys {
         /// The number of the key that new data keys are wrapped with.
         pub active: u32,
@@ -22,36 +22,36 @@ object! {
     pub struct KeyFingerprint {
         /// The number of the key.
         pub number: u32,
-        /// Identifies the secret without giving it away.
+        /// Identifies the key without revealing it.
         pub fingerprint: String,
     }
 }
 
 object! {
-    /// Has the leader wrap data keys with the active encryption key that are wrapped with another one.
-    /// After that the other key can be taken out of the key file. If such a run is under way, its
-    /// state is the answer, and nothing new begins.
+    /// Starts a rewrap: the leader re-encrypts data keys from an old encryption key to the active key. The
+    /// old key can then be removed from the key file. If a rewrap is already running, the call only returns
+    /// its state.
     #[serde(deny_unknown_fields)]
     pub struct StartRewrap {
-        /// The number of the key whose data keys are wrapped anew. By default all but the active one.
+        /// The number of the old key. By default all keys except the active key.
         pub from: Option<u32>,
     }
 }
 
 object! {
-    /// How far wrapping data keys anew has come.
+    /// The progress of a rewrap.
     pub struct Rewrap {
-        /// The number of the key whose data keys are wrapped anew; `null` for all but the active one.
+        /// The number of the old key; `null` for all keys except the active key.
         pub from: Option<u32>,
-        /// The key that they are wrapped with.
+        /// The number of the key that the data keys are rewrapped with.
         pub to: KeyFingerprint,
-        /// Number of versions and uploads looked at that the site encrypts.
+        /// Number of encrypted versions and uploads that were checked.
         pub seen: u64,
-        /// Number of those whose data key was wrapped anew.
+        /// Number of those whose data key was rewrapped.
         pub rewrapped: u64,
-        /// Number of those whose data key could not be unwrapped: the key is missing or wrong.
+        /// Number of those whose data key could not be unwrapped, because the old key is missing or wrong.
         pub left: u64,
-        /// Whether all versions and uploads were looked at.
+        /// Whether all versions and uploads were checked.
         pub finished: bool,
     }
 }
@@ -71,7 +71,7 @@ impl Call for StartRewrap {
 }
 
 object! {
-    /// Says how far the last `StartRewrap` has come.
+    /// Returns the progress of the last `StartRewrap`.
     #[serde(deny_unknown_fields)]
     pub struct GetRewrap {}
 }
@@ -79,7 +79,7 @@ object! {
 object! {
     /// The last `StartRewrap`.
     pub struct LastRewrap {
-        /// How far it has come; `null` if there never was one.
+        /// The progress; `null` if no rewrap was ever started.
         pub rewrap: Option<Rewrap>,
     }
 }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Value, json};
 
 use crate::call::{Call, Declaration};
-use crate::description::{Described, Shape, choice, object};
+use crate::description::{choice, object};
 
 pub(super) const CALLS: &[Declaration] = &[
     Declaration::of::<ListQueues>(),
@@ -16,7 +16,7 @@ pub(super) const CALLS: &[Declaration] = &[
 ];
 
 object! {
-    /// Lists all queues, those of webhooks among them.
+    /// Lists all event queues, including those of webhooks.
     #[serde(deny_unknown_fields)]
     pub struct ListQueues {}
 }
@@ -30,7 +30,7 @@ object! {
 }
 
 choice! {
-    /// How the events of a queue leave it.
+    /// How the events of a queue are delivered.
     pub enum QueueKind {
         /// A program reads them with `ReadEvents` and `DropEvents`.
         Queue = "queue",
@@ -42,19 +42,19 @@ choice! {
 object! {
     /// The state of one queue.
     pub struct Queue {
-        /// How the events of the queue leave it.
+        /// How the events of the queue are delivered.
         pub kind: QueueKind,
         /// The name of the queue or of the webhook.
         pub name: String,
-        /// Number of events that wait.
+        /// Number of waiting events.
         pub waiting: u64,
-        /// When the oldest of them happened; `null` if none waits.
+        /// When the oldest waiting event happened, in milliseconds since 1970; `null` if the queue is empty.
         pub oldest: Option<String>,
-        /// Number of events that were dropped because too many waited.
+        /// Number of events that were dropped because the queue was full.
         pub lost: u64,
-        /// The name of the user who owns the queue, or the id if the user was deleted.
+        /// The name of the user who owns the queue, or the ID if the user was deleted.
         pub owner: String,
-        /// The other users whose buckets may send events to it; `*` stands for all users.
+        /// The other users whose buckets may send events to the queue; `*` means all users.
         pub users: Vec<String>,
     }
 }
@@ -101,7 +101,7 @@ object! {
     pub struct Event {
         /// The number of the event in its queue.
         pub number: EventNumber,
-        /// The event as S3 writes it, or the message of a test.
+        /// The event in the format of S3, or a test message.
         pub record: Value,
     }
 }
@@ -122,20 +122,20 @@ impl Call for ReadEvents {
 }
 
 object! {
-    /// Removes events from a queue that were read.
+    /// Removes events that were read from a queue.
     #[serde(deny_unknown_fields)]
     pub struct DropEvents {
         /// The name of the queue.
         pub queue: String,
-        /// The number of the last event that is removed; all before it are removed, too.
+        /// The number of the last event to remove. All earlier events are also removed.
         pub through: EventNumber,
     }
 }
 
 object! {
-    /// The end of what was removed from a queue.
+    /// The result of removing events from a queue.
     pub struct EventsDropped {
-        /// The number up to which no event is in the queue any more.
+        /// The number up to which all events are removed.
         pub through: EventNumber,
     }
 }
@@ -151,20 +151,21 @@ impl Call for DropEvents {
 }
 
 object! {
-    /// Sets whose buckets may send events to a queue or a webhook, besides those of its owner.
+    /// Sets the users whose buckets may send events to a queue or a webhook, in addition to its owner.
     #[serde(deny_unknown_fields)]
     pub struct ShareTarget {
         /// Whether the name is that of a queue or of a webhook.
         pub kind: QueueKind,
         /// The name of the queue or of the webhook.
         pub name: String,
-        /// The names or ids of up to 100 users, or `*` for all users. Users who are not listed lose the right.
+        /// The names or IDs of up to 100 users, or `*` for all users. Users who are not listed lose the
+        /// permission.
         pub users: Vec<String>,
     }
 }
 
 object! {
-    /// Who may use a queue or a webhook now.
+    /// The users who may now use a queue or a webhook.
     pub struct TargetShared {
         /// The users as they were given.
         pub users: Vec<String>,
@@ -182,10 +183,10 @@ impl Call for ShareTarget {
     }
 }
 
-/// The number of an event in its queue. It is written as a text, because many readers of JSON cannot
-/// hold a number of 64 bits.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct EventNumber(pub u64);
+/// The number of an event in its queue. It is a string, because many JSON parsers cannot represent a 64-bit
+/// integer.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, schemars::JsonSchema)]
+pub struct EventNumber(#[schemars(with = "String")] pub u64);
 
 impl Serialize for EventNumber {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
@@ -198,11 +199,5 @@ impl<'de> Deserialize<'de> for EventNumber {
         let text = String::deserialize(deserializer)?;
         let not_a_number = || D::Error::custom(format!("{text:?} is not the number of an event"));
         text.parse().map(Self).map_err(|_| not_a_number())
-    }
-}
-
-impl Described for EventNumber {
-    fn shape() -> Shape {
-        Shape::Text
     }
 }

@@ -19,7 +19,7 @@ object! {
     /// Lists the access keys of a user, without their secrets.
     #[serde(deny_unknown_fields)]
     pub struct ListKeys {
-        /// The name or the id of the user.
+        /// The name or the ID of the user.
         pub user: String,
     }
 }
@@ -56,10 +56,10 @@ impl Call for ListKeys {
 }
 
 object! {
-    /// Gives a user another access key.
+    /// Creates another access key for a user.
     #[serde(deny_unknown_fields)]
     pub struct CreateKey {
-        /// The name or the id of the user.
+        /// The name or the ID of the user.
         pub user: String,
     }
 }
@@ -67,11 +67,11 @@ object! {
 object! {
     /// An access key that was created.
     pub struct KeyCreated {
-        /// The id of the user, 16 hexadecimal digits.
+        /// The ID of the user, 16 hexadecimal digits.
         pub id: String,
         /// The access key.
         pub access_key: String,
-        /// The secret key that belongs to it. No later answer contains it.
+        /// The secret key. No later response contains it.
         pub secret_key: String,
     }
 }

@@ -11,13 +11,13 @@ object! {
     /// Lists what was lost with other sites or by takeovers. Repeat the call with `place` until that is `null`.
     #[serde(deny_unknown_fields)]
     pub struct ListLosses {
-        /// What the previous answer gave; without it from the beginning.
+        /// The continuation token from the previous response; omit it in the first call.
         pub place: Option<String>,
     }
 }
 
 object! {
-    /// What was lost.
+    /// The recorded losses.
     pub struct Losses {
         /// The sites that were declared lost, oldest first. Only the first page has them.
         pub sites: Vec<LostSite>,
@@ -25,7 +25,7 @@ object! {
         pub settings: Vec<LostSetting>,
         /// The object versions that were removed because their data never arrived.
         pub objects: Vec<LostObject>,
-        /// For the next call; `null` if this was the last page.
+        /// The continuation token for the next call; `null` if there is nothing more.
         pub place: Option<String>,
     }
 }
@@ -48,13 +48,14 @@ object! {
     pub struct LostSetting {
         /// The name of the bucket.
         pub bucket: String,
-        /// Which setting it is, such as `policy`.
+        /// The name of the setting, such as `policy`.
         pub setting: String,
         /// The name of the site that took the bucket over.
         pub site: String,
         /// When the setting was replaced.
         pub at: String,
-        /// The previous document, as it was stored; `null` if there was none, it exceeds 24 KiB, or the setting is no document.
+        /// The previous document, as it was stored; `null` if there was none, it exceeds 24 KiB, or the
+        /// setting is not a document.
         pub previous: Option<String>,
     }
 }
@@ -66,11 +67,11 @@ object! {
         pub bucket: String,
         /// The key of the object.
         pub key: String,
-        /// The id of the version.
+        /// The ID of the version.
         pub version: String,
         /// Its size in bytes.
         pub size: u64,
-        /// When it was written.
+        /// When the version was written, in milliseconds since 1970.
         pub modified: String,
         /// Whether another version of the key became current. If not, the key no longer exists.
         pub replaced: bool,

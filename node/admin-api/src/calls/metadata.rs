@@ -10,7 +10,7 @@ pub(super) const CALLS: &[Declaration] =
     &[Declaration::of::<GetMetadata>(), Declaration::of::<ReadMetadataCopy>()];
 
 object! {
-    /// Tells how old the copies of the metadata are, and how the site was rebuilt from one.
+    /// Returns the age of the metadata copies, and the result of the last rebuild from a copy.
     #[serde(deny_unknown_fields)]
     pub struct GetMetadata {}
 }
@@ -20,7 +20,7 @@ object! {
     pub struct MetadataState {
         /// The copies that each node keeps on its drives.
         pub copies: Vec<NodeCopies>,
-        /// How the site was rebuilt last; `null` if it never was.
+        /// The result of the last rebuild; `null` if the site was never rebuilt.
         pub rebuilt: Option<Rebuilt>,
     }
 }
@@ -30,46 +30,47 @@ object! {
     pub struct NodeCopies {
         /// The number of the node.
         pub node: NodeId,
-        /// How many copies have all that was written until now.
+        /// The number of copies that are up to date.
         pub current: u64,
-        /// How many the node should have.
+        /// The number of copies that the node should have.
         pub wanted: u64,
-        /// When all of them were last up to date, in milliseconds since 1970; `null` if they have not been since the node
-        /// started.
+        /// When all copies were last up to date, in milliseconds since 1970; `null` if they have not been
+        /// since the node started.
         pub current_ms: Option<u64>,
-        /// Why a copy could not be written last; `null` if that is over.
+        /// The error that prevents a copy from being written; `null` if there is none.
         pub failure: Option<String>,
     }
 }
 
 object! {
-    /// What became of a site that was rebuilt from a copy.
+    /// The result of rebuilding a site from a metadata copy.
     pub struct Rebuilt {
-        /// When it was rebuilt, in milliseconds since 1970.
+        /// When the site was rebuilt, in milliseconds since 1970.
         pub begun_ms: u64,
-        /// When something was written last that the copy had. What was changed later is lost, but for larger objects.
+        /// The time of the last change that the copy contained. Later changes are lost, except for objects
+        /// over 8 KiB.
         pub copied_ms: u64,
-        /// When all drives had been compared with the copy; `null` if they have not been yet.
+        /// When the comparison of all drives with the copy finished; `null` if it is still running.
         pub compared_ms: Option<u64>,
-        /// When also all newer objects were back that could be; `null` if they are not yet.
+        /// When the recovery of newer objects finished; `null` if it is still running.
         pub searched_ms: Option<u64>,
-        /// Number of chunks that had shards on other drives than the copy said.
+        /// Number of chunks that had shards on other drives than the copy recorded.
         pub moved_chunks: u64,
-        /// Number of chunks of which too few shards are left to read them.
+        /// Number of chunks that have too few shards left to be read.
         pub lost_chunks: u64,
-        /// Number of objects that are newer than the copy and came back.
+        /// Number of objects that are newer than the copy and were recovered.
         pub objects_back: u64,
-        /// Number of objects that are newer than the copy and could not be brought back.
+        /// Number of objects that are newer than the copy and could not be recovered.
         pub objects_unknown: u64,
-        /// The first thousand objects that were not as the copy said.
+        /// The first 1,000 objects that differed from the copy.
         pub objects: Vec<FoundObject>,
     }
 }
 
 object! {
-    /// An object that was not as the copy of the metadata said.
+    /// An object that differed from the metadata copy.
     pub struct FoundObject {
-        /// What became of it.
+        /// What happened to the object.
         pub what: FoundWhat,
         /// The name of its bucket.
         pub bucket: String,
@@ -79,25 +80,25 @@ object! {
 }
 
 choice! {
-    /// What became of an object when its site was rebuilt.
+    /// What happened to an object when its site was rebuilt.
     pub enum FoundWhat {
-        /// It is newer than the copy, and is there again.
+        /// The object is newer than the copy, and was recovered.
         Back = "back",
-        /// Too few of its shards are left to read it.
+        /// Too few of the object's shards are left to read it.
         Lost = "lost",
-        /// It is newer than the copy, and the drives do not say enough to bring it back.
+        /// The object is newer than the copy, and the drives have too little information to recover it.
         Unknown = "unknown",
     }
 }
 
 object! {
-    /// Reads a part of a copy of the metadata from the node that is asked. All parts together are a file from which the
+    /// Reads a part of a metadata copy from the called node. All parts together form a file from which the
     /// site can be rebuilt.
     #[serde(deny_unknown_fields)]
     pub struct ReadMetadataCopy {
-        /// The name of the copy, as the answer to the first call gave it; `null` in the first call.
+        /// The name of the copy, from the response to the first call; `null` in the first call.
         pub copy: Option<String>,
-        /// Number of bytes that were read before.
+        /// Number of bytes that were already read.
         pub offset: u64,
     }
 }
@@ -105,9 +106,10 @@ object! {
 object! {
     /// A part of a copy of the metadata.
     pub struct CopyPart {
-        /// The name of the copy, which is also to be that of the file.
+        /// The name of the copy, which must also be the name of the file.
         pub copy: String,
-        /// Number of bytes that the copy had when it was last whole. It may grow: read as many as the first answer says.
+        /// The size of the copy in bytes when it was last complete. The copy may grow: read as many bytes as
+        /// the first response gives.
         pub copy_bytes: u64,
         /// The bytes from `offset` on, in base64.
         pub part: String,
@@ -139,8 +141,11 @@ impl Call for GetMetadata {
             objects_unknown: 0,
             objects: vec![object(FoundWhat::Lost, "2026/raw-17"), object(FoundWhat::Back, "2026/raw-18")],
         };
-        let copies =
-            vec![copies(1, None), copies(2, None), copies(3, Some("/mnt/disk1 takes longer than 30 s"))];
+        let copies = vec![
+            copies(1, None),
+            copies(2, None),
+            copies(3, Some("writing to /mnt/disk1 timed out after 30 s")),
+        ];
         (Self {}, MetadataState { copies, rebuilt: Some(rebuilt) })
     }
 }

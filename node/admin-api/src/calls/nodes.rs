@@ -19,13 +19,14 @@ pub(super) const CALLS: &[Declaration] = &[
 ];
 
 object! {
-    /// Creates a token with which one machine can ask to join the site. It asks the node that answers this call, and
-    /// waits there until it is admitted.
+    /// Creates a token with which one machine can ask to join the site. The machine contacts the called node,
+    /// and waits there until it is admitted.
     #[serde(deny_unknown_fields)]
     pub struct CreateJoinToken {
-        /// How long the token can be used, in minutes: 1 to 10080 (a week), 60 by default.
+        /// How long the token is valid, in minutes: 1 to 10080 (a week), 60 by default.
         pub minutes: Option<u32>,
-        /// The fingerprint of the machine, as `mucura fingerprint` prints it. It is then admitted without waiting.
+        /// The fingerprint of the machine, as `mucura fingerprint` prints it. That machine is then admitted
+        /// automatically.
         pub machine: Option<String>,
     }
 }
@@ -33,9 +34,9 @@ object! {
 object! {
     /// A token for `mucura join`.
     pub struct JoinToken {
-        /// What `mucura join` needs. Whoever has it can ask the site to let a machine in.
+        /// The token. Anyone who has it can ask the site to admit a machine.
         pub token: String,
-        /// When the token can no longer be used.
+        /// When the token expires, in milliseconds since 1970.
         pub expires: String,
     }
 }
@@ -54,7 +55,7 @@ impl Call for CreateJoinToken {
 }
 
 object! {
-    /// Lets in a machine that waits. Only the node that made its token knows of it.
+    /// Admits a waiting machine. Call the node that created the machine's token.
     #[serde(deny_unknown_fields)]
     pub struct AdmitNode {
         /// The machine's name or its fingerprint, as `mucura join` prints them.
@@ -63,7 +64,7 @@ object! {
 }
 
 object! {
-    /// A machine that is let in.
+    /// A machine that was admitted.
     pub struct NodeAdmitted {
         /// The name that the node will have.
         pub name: String,
@@ -86,17 +87,17 @@ impl Call for AdmitNode {
 }
 
 object! {
-    /// Hands the lead of the metadata log to another node. Only the leader can do this; any other node
-    /// answers `NotLeader`.
+    /// Transfers the leadership of the metadata log to another node. Call the leader; any other node returns
+    /// `NotLeader`.
     #[serde(deny_unknown_fields)]
     pub struct TransferLeader {
-        /// The node that is to lead. By default the site chooses one.
+        /// The new leader. By default the site chooses one.
         pub to: Option<NodeId>,
     }
 }
 
 object! {
-    /// The node that leads after a transfer.
+    /// The leader after a transfer.
     pub struct Leader {
         /// The number of the node; `null` while none is known.
         pub leader: Option<NodeId>,
@@ -113,16 +114,16 @@ impl Call for TransferLeader {
 }
 
 object! {
-    /// Removes a node that will never come back. Its number is refused from then on, and what it held is
-    /// rebuilt on the other nodes.
+    /// Permanently removes a node. Its number is rejected from then on, and its data is rebuilt on the other
+    /// nodes.
     #[serde(deny_unknown_fields)]
     pub struct RemoveNode {
         /// The number of the node.
         pub node: NodeId,
-        /// Whether the node is removed even if data is lost by that. By default it is not.
+        /// Whether to remove the node even if this loses data. The default is `false`.
         pub accept_loss: Option<bool>,
-        /// Whether the node is removed even if it answers others, because its machine was stolen or is not trusted any
-        /// more. By default it must be down.
+        /// Whether to remove the node even if it is still running, because its machine was stolen or is no
+        /// longer trusted. By default the node must be down.
         pub alive: Option<bool>,
     }
 }
@@ -132,7 +133,7 @@ object! {
     pub struct NodeRemoved {
         /// The number that the node had.
         pub node: NodeId,
-        /// How many chunks were lost, because only this node had enough of their shards.
+        /// The number of chunks that were lost, because the other nodes had too few of their shards.
         pub lost_chunks: u64,
     }
 }
@@ -152,22 +153,22 @@ impl Call for RemoveNode {
 }
 
 object! {
-    /// Has nobody mind for some time that a node is down: its data is not moved to others meanwhile.
+    /// Puts a node into maintenance: for the given time, its data is not rebuilt elsewhere while it is down.
     #[serde(deny_unknown_fields)]
     pub struct SetMaintenance {
         /// The number of the node.
         pub node: NodeId,
-        /// For how long, in minutes, at most 43200 (30 days); 0 ends it.
+        /// The duration in minutes, at most 43200 (30 days); 0 ends the maintenance.
         pub minutes: u32,
     }
 }
 
 object! {
-    /// A node that is in maintenance, or is no more.
+    /// The maintenance state of a node.
     pub struct Maintenance {
         /// The number of the node.
         pub node: NodeId,
-        /// Until when, in milliseconds since 1970.
+        /// When the maintenance ends, in milliseconds since 1970.
         pub until_ms: u64,
     }
 }
@@ -183,18 +184,20 @@ impl Call for SetMaintenance {
 }
 
 object! {
-    /// Says in which rack nodes stand. The site then spreads voters over racks, and also shards if there are enough racks.
+    /// Assigns nodes to a rack. The site then spreads voters over racks, and also shards if there are enough
+    /// racks.
     #[serde(deny_unknown_fields)]
     pub struct SetRack {
         /// The numbers of the nodes.
         pub nodes: Vec<NodeId>,
-        /// The name of the rack: up to 32 letters, digits, `.`, `_` and `-`. By default the nodes are in none.
+        /// The name of the rack: up to 32 letters, digits, `.`, `_` and `-`. By default the nodes are in no
+        /// rack.
         pub rack: Option<String>,
     }
 }
 
 object! {
-    /// Nodes whose rack or vote was set.
+    /// The nodes whose rack or voter preference was set.
     pub struct NodesLabelled {
         /// The numbers of the nodes.
         pub nodes: Vec<NodeId>,
@@ -212,24 +215,24 @@ impl Call for SetRack {
 }
 
 choice! {
-    /// Whether operators want a node to vote.
+    /// The operator's preference for making a node a voter.
     pub enum Vote {
         /// The node is chosen before the others.
         Prefer = "prefer",
         /// The site decides.
         Auto = "auto",
-        /// The node votes only if the site would else have fewer than three voters.
+        /// The node is a voter only if the site would otherwise have fewer than three voters.
         Avoid = "avoid",
     }
 }
 
 object! {
-    /// Overrides the site's choice of voters. It then moves the votes one at a time.
+    /// Overrides the site's choice of voters. The site then changes its voters one at a time.
     #[serde(deny_unknown_fields)]
     pub struct SetVote {
         /// The numbers of the nodes.
         pub nodes: Vec<NodeId>,
-        /// Whether they should vote.
+        /// The preference for these nodes.
         pub vote: Vote,
     }
 }

@@ -8,25 +8,27 @@ use crate::description::object;
 pub(super) const CALLS: &[Declaration] = &[Declaration::of::<GetNonce>()];
 
 object! {
-    /// Gives a nonce for the next `POST`. This call itself needs none. A client that does not check the certificate
-    /// of the node by the site's authority has the node prove instead that it knows the secret key.
+    /// Returns a nonce for the next `POST`. This call itself needs no nonce. A client that does not verify
+    /// the node's certificate against the site's CA can instead ask the node to prove that it knows the
+    /// secret key.
     #[serde(deny_unknown_fields)]
     pub struct GetNonce {
-        /// SHA-256 of the certificate that the client was shown, in hexadecimal digits. The request is refused if this
-        /// is not the certificate of the node.
+        /// SHA-256 of the certificate that the client received, in hexadecimal digits. The call fails if this
+        /// is not the node's certificate.
         pub certificate: Option<String>,
-        /// A random text, which goes into the proof.
+        /// A random string, which is included in the proof.
         pub challenge: Option<String>,
     }
 }
 
 object! {
-    /// A nonce, which counts for one request, to the node that gave it, within a minute.
+    /// A nonce. It is valid for one request to the node that issued it, within one minute.
     pub struct Nonce {
         /// The nonce: 32 hexadecimal digits.
         pub nonce: String,
-        /// HMAC-SHA256 of the certificate, the challenge and the nonce, with line feeds between them, in hexadecimal
-        /// digits. The key is `MUCURA-NODE` and the secret key. `null` if the request names no certificate.
+        /// HMAC-SHA256 of the certificate, the challenge and the nonce, separated by line feeds, in
+        /// hexadecimal digits. The HMAC key is `MUCURA-NODE` followed by the secret key. `null` if the
+        /// request names no certificate.
         pub proof: Option<String>,
     }
 }

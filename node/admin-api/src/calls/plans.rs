@@ -11,31 +11,31 @@ use crate::description::object;
 pub(super) const CALLS: &[Declaration] = &[Declaration::of::<PlanChange>()];
 
 object! {
-    /// Plans one change, and changes nothing. Give one field, or both of those that drain.
+    /// Calculates the effect of one change without making it. Give one field, or both fields that drain.
     #[serde(deny_unknown_fields)]
     pub struct PlanChange {
-        /// Drives that are emptied.
+        /// The drives to drain.
         pub drain_drives: Option<Vec<DriveId>>,
-        /// Nodes all of whose drives are emptied.
+        /// The nodes whose drives are all to be drained.
         pub drain_nodes: Option<Vec<NodeId>>,
-        /// A node that is removed with all that it holds.
+        /// A node to remove without draining it.
         pub remove: Option<NodeId>,
-        /// Drives that are added.
+        /// The drives to add.
         pub add: Option<NewDrives>,
-        /// Another value of the setting `storage.profile`.
+        /// A new erasure code, as a value of the setting `storage.profile`.
         pub profile: Option<String>,
     }
 }
 
 object! {
-    /// Empty drives of one size.
+    /// New drives of one size.
     #[serde(deny_unknown_fields)]
     pub struct NewDrives {
-        /// How many there are, 1 to 255.
+        /// The number of drives, 1 to 255.
         pub drives: u32,
-        /// The size of each, in bytes.
+        /// The size of each drive, in bytes.
         pub drive_bytes: u64,
-        /// The node that gets them; `null` for a new one.
+        /// The node that gets the drives; `null` for a new node.
         pub node: Option<NodeId>,
         /// The rack of the new node.
         pub rack: Option<String>,
@@ -43,23 +43,23 @@ object! {
 }
 
 object! {
-    /// What a change means for the site. Moves that are due already are part of it.
+    /// The effect of a change on the site. It includes data movements that are already pending.
     pub struct Plan {
-        /// How many shards move.
+        /// The number of shards that move.
         pub shards: u64,
-        /// How many bytes they have.
+        /// The size of these shards in bytes.
         pub bytes: u64,
-        /// The most bytes that one drive reads or writes for this. It decides how long it takes.
+        /// The most bytes that any one drive reads or writes. This determines the duration.
         pub busiest_bytes: u64,
-        /// The fewest shards that any chunk could still lose on the way; `null` if there is no data.
+        /// The fewest shards that any chunk can still lose during the move; `null` if there is no data.
         pub least_spare_shards: Option<u64>,
-        /// The drives that get fuller.
+        /// The drives whose usage increases.
         pub space: Vec<SpaceNeeded>,
-        /// The erasure code of new data now, as k+m; `null` if there is none.
+        /// The current erasure code of new data, as k+m; `null` if there is none.
         pub profile: Option<String>,
         /// The erasure code of new data afterwards.
         pub profile_after: Option<String>,
-        /// What speaks against it; empty if it is safe.
+        /// The reasons why the change is unsafe; empty if it is safe.
         pub objections: Vec<String>,
     }
 }
@@ -71,9 +71,9 @@ object! {
         pub drive: Option<DriveId>,
         /// The node of the drive; `null` for a drive that the change adds.
         pub node: Option<NodeId>,
-        /// The bytes that it gets beyond what it gives away.
+        /// The net increase of the drive's usage, in bytes.
         pub bytes: u64,
-        /// The bytes that it can still take; `null` if it does not answer.
+        /// The drive's free space in bytes; `null` if it is unreachable.
         pub room_bytes: Option<u64>,
     }
 }

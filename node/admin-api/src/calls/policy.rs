@@ -11,20 +11,20 @@ use crate::description::{choice, object};
 pub(super) const CALLS: &[Declaration] = &[Declaration::of::<ExplainAccess>()];
 
 object! {
-    /// Says whether a request to S3 would be allowed now, and why. Nothing is done to the object.
+    /// Returns whether an S3 request would be allowed now, and why. The request is not executed.
     #[serde(deny_unknown_fields)]
     pub struct ExplainAccess {
-        /// The name or the id of a user, `root`, or `anonymous` for a request without a signature.
+        /// The name or the ID of a user, `root`, or `anonymous` for a request without a signature.
         pub user: String,
         /// The action, named as in policies, such as `s3:GetObject`.
         pub action: String,
-        /// `BUCKET`, `BUCKET/KEY`, or the ARN of either. Of a key the current version is meant.
+        /// `BUCKET`, `BUCKET/KEY`, or the ARN of either. A key refers to its current version.
         pub resource: String,
-        /// The address that the request comes from. By default conditions on it find none.
+        /// The IP address of the client. By default the request has no address for conditions to test.
         pub source_ip: Option<IpAddr>,
-        /// Whether the request comes over TLS; `false` by default.
+        /// Whether the request uses TLS; `false` by default.
         pub secure: Option<bool>,
-        /// Headers of the request that conditions may look at.
+        /// Headers of the request, which conditions may test.
         pub headers: Option<BTreeMap<String, String>>,
         /// The prefix of a listing.
         pub prefix: Option<String>,
@@ -32,14 +32,14 @@ object! {
 }
 
 choice! {
-    /// What is known of the object that was asked about.
+    /// Whether the requested object exists.
     pub enum ObjectState {
-        /// There is an object. Its owner and its ACL count.
+        /// The object exists. Its owner and its ACL are evaluated.
         Found = "found",
-        /// There is no object. A user who may not list the bucket gets `AccessDenied` instead of being
-        /// told so.
+        /// The object does not exist. A user who may not list the bucket gets `AccessDenied` instead of
+        /// `NoSuchKey`.
         Missing = "missing",
-        /// The action does not concern one object.
+        /// The action does not apply to an object.
         NotAsked = "not asked",
     }
 }
@@ -47,7 +47,7 @@ choice! {
 object! {
     /// A user, as ACLs name one.
     pub struct Owner {
-        /// The id of the user.
+        /// The ID of the user.
         pub id: String,
         /// The name of the user.
         pub name: String,
@@ -55,11 +55,11 @@ object! {
 }
 
 object! {
-    /// The verdict on a request, and everything that counted for it.
+    /// The decision on a request, and the permissions that were evaluated.
     pub struct AccessExplained {
         /// Whether the request would be allowed.
         pub allowed: bool,
-        /// The reason, in one line.
+        /// The reason, in one sentence.
         pub reason: String,
         /// The user who makes the request.
         pub user: Owner,
@@ -69,18 +69,18 @@ object! {
         pub resource: String,
         /// The owner of the bucket.
         pub bucket_owner: Owner,
-        /// Whether there is such an object.
+        /// Whether the object exists.
         pub object: ObjectState,
-        /// The owner of the object; `null` unless there is one.
+        /// The owner of the object; `null` if there is no object.
         pub object_owner: Option<Owner>,
         /// The setting `ObjectOwnership` of the bucket.
         pub object_ownership: String,
-        /// The settings of the public access block that are on.
+        /// The settings of the public access block that are enabled.
         pub public_access_block: Vec<String>,
-        /// The ACL grants that apply to the user, whether they count or not.
+        /// The ACL grants that apply to the user, including those that are ignored.
         pub acl_grants: Vec<String>,
-        /// What the bucket policy says: `none` if there is no policy, `says nothing of this`, or the
-        /// statement that allows or denies.
+        /// The result of the bucket policy: `none` if there is no policy, `says nothing of this` if no
+        /// statement applies, or the statement that allows or denies the request.
         pub policy: String,
     }
 }

@@ -15,7 +15,7 @@ pub(super) const CALLS: &[Declaration] = &[
 ];
 
 object! {
-    /// Replaces the root user's access key. The old one counts no more, neither for S3 nor for this API.
+    /// Replaces the root key. The old key becomes invalid, both for S3 and for this API.
     #[serde(deny_unknown_fields)]
     pub struct RotateRootKey {}
 }
@@ -41,20 +41,21 @@ impl Call for RotateRootKey {
 }
 
 object! {
-    /// Replaces the key by which nodes encrypt small objects, users' secrets and, unless the operator has configured keys for
-    /// that, the data keys of objects. What was encrypted before stays as it is and can be read.
+    /// Replaces the site key, with which nodes encrypt small objects, the secret keys of users and, unless
+    /// other encryption keys are configured, the data keys of objects. Existing data is not re-encrypted and
+    /// stays readable.
     #[serde(deny_unknown_fields)]
     pub struct RotateSiteKey {}
 }
 
 object! {
-    /// How far the replacement of the site key has come. It goes on by itself.
+    /// The progress of replacing the site key. The replacement continues automatically.
     pub struct SiteKeyRotated {
-        /// The number of the new key, by which `GetStatus` lists it.
+        /// The number of the new key, as `GetStatus` lists it.
         pub number: u32,
-        /// Whether nodes use it.
+        /// Whether the nodes use the new key.
         pub is_used: bool,
-        /// Nodes that do not have it yet. It is not used before they have.
+        /// The nodes that do not have the new key yet. It is not used until all nodes have it.
         pub waits_for: Vec<NodeId>,
     }
 }
@@ -69,18 +70,18 @@ impl Call for RotateSiteKey {
 }
 
 object! {
-    /// Replaces the certificate authority of the site. Within seconds each node gets a certificate of the new one. Join
-    /// tokens that were made before are refused.
+    /// Replaces the CA of the site. Within seconds, each node gets a certificate from the new CA. Earlier
+    /// join tokens become invalid.
     #[serde(deny_unknown_fields)]
     pub struct RotateAuthority {}
 }
 
 object! {
-    /// Where the key of the new authority is.
+    /// The location of the new CA's private key.
     pub struct AuthorityRotated {
-        /// The node that answers. Only it has the key.
+        /// The called node, which is the only node that has the key.
         pub node: NodeId,
-        /// The file with the key, on that node. It belongs to those of which the operator keeps a copy elsewhere.
+        /// The file with the key, on that node. Keep a copy of this file in a safe place.
         pub file: PathBuf,
     }
 }

@@ -19,42 +19,48 @@ pub(super) const CALLS: &[Declaration] = &[
 ];
 
 object! {
-    /// Gives the state of the site: its nodes and drives, where new data goes, and what is at risk.
+    /// Returns the state of the site: its health, capacity, fault tolerance, nodes and drives.
     #[serde(deny_unknown_fields)]
     pub struct GetStatus {}
 }
 
 object! {
-    /// The state of the site, as the node that answers knows it.
+    /// The state of the site, as the called node knows it.
     pub struct SiteStatus {
         /// The name of the site.
         pub site: String,
-        /// What the programs of all nodes understand. New features are switched on by it, once the last node runs the new version.
+        /// The health and the usable capacity of the site; `null` if the node runs a release before 0.4.0.
+        #[serde(default)]
+        pub summary: Option<Summary>,
+        /// The format version of the site. It increases, and enables new features, once all nodes run a newer
+        /// release.
         pub level: u32,
-        /// The node that leads the metadata log; `null` if none is known.
+        /// The leader of the metadata log; `null` if no leader is known.
         pub leader: Option<NodeId>,
-        /// Whether the site's time has jumped by more than a month, so that lifecycle rules and the end of
-        /// retentions wait for `AcceptClock`.
+        /// Whether the site's time has jumped by more than a month, so that lifecycle rules and the expiry of
+        /// retention periods are suspended until `AcceptClock`.
         pub clock_jumped: bool,
-        /// The nodes that can be reached and have the key of the site's certificate authority. The others need them to
-        /// renew their certificates and to let machines join. `null` if this is not known now.
+        /// The reachable nodes that have the private key of the site's CA. They are needed to renew
+        /// certificates and to admit new nodes. `null` if this is unknown.
         pub authority: Option<Vec<NodeId>>,
-        /// Chunks that could not lose as many shards as their profile allows.
+        /// The number of degraded chunks: chunks that tolerate fewer lost shards than their erasure code
+        /// allows.
         pub stripes_at_risk: u64,
-        /// Chunks of which too few shards can be read now.
+        /// The number of chunks that have too few readable shards.
         pub unreadable_stripes: u64,
-        /// The bytes of all shards that are still to be rebuilt or moved.
+        /// The size in bytes of all shards that are still to be rebuilt or moved.
         pub bytes_waiting: u64,
-        /// Whether the stripes of a large site are still being counted after a start or a change of drives. The figures are
-        /// then the old ones, but `stripes_at_risk` is at least 1.
+        /// Whether the chunks of a large site are still being counted after a start or a change of drives.
+        /// The figures are then the previous ones, but `stripes_at_risk` is at least 1.
         pub counting: bool,
-        /// How much more may fail, whatever it is.
+        /// How many further failures the site tolerates.
         pub may_fail: MayFail,
-        /// Where new data goes.
+        /// The placement of new data.
         pub placement: Placement,
-        /// Events of buckets that are not delivered yet.
+        /// The undelivered events of bucket notifications.
         pub events: EventTotals,
-        /// One sentence for each problem with the replication between sites, such as held changes or a site out of sync.
+        /// One sentence for each problem with the replication between sites, such as paused replication or a
+        /// site that is out of sync.
         #[serde(default)]
         pub replication: Vec<String>,
         /// All nodes of the site.
@@ -64,16 +70,46 @@ object! {
     }
 }
 
+choice! {
+    /// The health of a site in one word.
+    pub enum Health {
+        /// All nodes and drives work, no chunk is degraded, and replication has no problem.
+        Healthy = "healthy",
+        /// The site serves all data, but something needs attention or is being repaired.
+        Degraded = "degraded",
+        /// The site cannot serve requests, cannot accept writes, or has unreadable data.
+        Unavailable = "unavailable",
+    }
+}
+
 object! {
-    /// How much more may fail. What is down now is counted as lost already.
+    /// The health and the usable capacity of a site. They are derived from the other fields of its status.
+    pub struct Summary {
+        /// The health of the site.
+        pub health: Health,
+        /// The reasons why the site is not healthy, the most severe first.
+        pub reasons: Vec<String>,
+        /// The number of degraded chunks, which is the same as `stripes_at_risk`.
+        pub degraded_chunks: u64,
+        /// The size of the working drives that are not being drained, minus the parity of the erasure code, in
+        /// bytes.
+        pub usable_bytes: u64,
+        /// The free part of `usable_bytes`.
+        pub usable_free_bytes: u64,
+    }
+}
+
+object! {
+    /// How many further failures the site tolerates. Nodes and drives that are down already count as lost.
     pub struct MayFail {
-        /// Nodes that can be lost while all data stays readable; `null` if there is no data.
+        /// The number of nodes that can be lost while all data stays readable; `null` if there is no data.
         pub nodes: Option<u64>,
-        /// Drives that can be lost while all data stays readable; `null` if there is no data.
+        /// The number of drives that can be lost while all data stays readable; `null` if there is no data.
         pub drives: Option<u64>,
-        /// Racks that can be lost while all data stays readable; `null` if no node is in a rack.
+        /// The number of racks that can be lost while all data stays readable; `null` if no node is in a
+        /// rack.
         pub racks: Option<u64>,
-        /// Nodes with a vote that can fail while the others still have a leader.
+        /// The number of voters that can fail while the site keeps its quorum.
         pub voters: u64,
     }
 }
@@ -81,13 +117,13 @@ object! {
 object! {
     /// How new data is spread over drives.
     pub struct Placement {
-        /// How many data and parity shards a chunk has, as `k+m`; `null` before the site has drives.
+        /// The erasure code of new data, as `k+m`; `null` before the site has drives.
         pub profile: Option<String>,
-        /// Counts the changes of drives and of placement.
+        /// A counter that increases with every change of drives or placement.
         pub epoch: u64,
         /// Number of placement groups.
         pub groups: u64,
-        /// Number of drives that new data goes to.
+        /// Number of drives that receive new data.
         pub drives: u64,
     }
 }
@@ -95,19 +131,19 @@ object! {
 object! {
     /// Events of all queues and webhooks together.
     pub struct EventTotals {
-        /// Events that wait to be read or delivered.
+        /// Events that are waiting to be read or delivered.
         pub waiting: u64,
-        /// Events that were dropped because too many waited.
+        /// Events that were dropped because a queue was full.
         pub lost: u64,
     }
 }
 
 choice! {
-    /// Whether a node answers the others.
+    /// Whether a node is reachable from the other nodes.
     pub enum NodeState {
-        /// The node answers.
+        /// The node is reachable.
         Up = "up",
-        /// The node does not answer.
+        /// The node is unreachable.
         Down = "down",
     }
 }
@@ -119,15 +155,15 @@ object! {
         pub id: NodeId,
         /// The name that the node was given when it joined.
         pub name: String,
-        /// The rack that it stands in; `null` if operators have named none.
+        /// The node's rack; `null` if none is set.
         pub rack: Option<String>,
-        /// Whether operators want it to vote.
+        /// The operator's preference for making the node a voter.
         pub vote: Vote,
-        /// The version of its program, as it was when it last started.
+        /// The version of the node's program at its last start.
         pub version: String,
-        /// What its program understands.
+        /// The highest format version that the node's program supports.
         pub level: u32,
-        /// Whether the node answers.
+        /// Whether the node is reachable.
         pub state: NodeState,
         /// Address at which other nodes reach this one.
         pub mesh: String,
@@ -135,22 +171,21 @@ object! {
         pub s3: String,
         /// URL of its admin API.
         pub admin: String,
-        /// Why the node cannot serve clients now, as its `/health/ready` says; empty if it can, or if it does
-        /// not answer.
+        /// Why the node is not ready to serve clients, as its `/health/ready` reports; empty if the node is
+        /// ready or unreachable.
         pub obstacles: Vec<String>,
-        /// Until when an operator said that it may be down, in milliseconds since 1970; `null` if it is not in maintenance.
+        /// When the node's maintenance ends, in milliseconds since 1970; `null` if it is not in maintenance.
         pub maintenance_until_ms: Option<u64>,
-        /// By how many milliseconds its clock is ahead of the right time; negative if it is behind; `null` if
-        /// this is not known.
+        /// How many milliseconds the node's clock is ahead of the site's time; negative if it is behind;
+        /// `null` if this is unknown.
         pub clock_ahead_ms: Option<i64>,
-        /// By how many milliseconds clocks differ of which nobody can say which is right.
+        /// The difference between clocks in milliseconds when no majority agrees on the time.
         pub clock_disputed_ms: u64,
-        /// Whether the certificate by which it connects to other nodes is valid by its dates; `null` if the node
-        /// does not answer.
+        /// Whether the node's certificate is within its validity period; `null` if the node is unreachable.
         pub certificate_valid: Option<bool>,
-        /// Its copy of the metadata log; `null` if the node does not answer.
+        /// The node's copy of the metadata log; `null` if the node is unreachable.
         pub log: Option<NodeLog>,
-        /// Its encryption keys; `null` if the node does not answer.
+        /// The node's encryption keys; `null` if the node is unreachable.
         pub encryption: Option<NodeKeys>,
     }
 }
@@ -158,17 +193,17 @@ object! {
 object! {
     /// The copy of the metadata log that a node holds. Entries are numbered from 1.
     pub struct NodeLog {
-        /// `leader`, `follower`, `candidate`, `learner` (has no vote), or `stopped`.
+        /// `leader`, `follower`, `candidate`, `learner` (not a voter), or `stopped`.
         pub role: String,
-        /// Whether the node has a vote.
+        /// Whether the node is a voter.
         pub voter: bool,
         /// The newest term that the node knows of.
         pub term: u64,
         /// The last entry in the log.
         pub last_log: Option<u64>,
-        /// The last entry that a majority is known to hold.
+        /// The last entry that is known to be committed.
         pub committed: Option<u64>,
-        /// The last entry that the node has carried out.
+        /// The last entry that the node has applied.
         pub applied: Option<u64>,
         /// The last entry that the newest snapshot covers.
         pub snapshot: Option<u64>,
@@ -176,7 +211,7 @@ object! {
         pub log_bytes: u64,
         /// Size of the disk that holds the metadata, in bytes; `null` if it cannot be read.
         pub disk_bytes: Option<u64>,
-        /// What is free on that disk, in bytes.
+        /// Free space on that disk, in bytes.
         pub disk_free_bytes: Option<u64>,
     }
 }
@@ -220,6 +255,7 @@ impl Call for GetStatus {
         };
         let status = SiteStatus {
             site: "physics".to_owned(),
+            summary: None,
             level: 1,
             leader: Some(NodeId(1)),
             clock_jumped: false,
@@ -228,35 +264,35 @@ impl Call for GetStatus {
             unreadable_stripes: 0,
             bytes_waiting: 0,
             counting: false,
-            may_fail: MayFail { nodes: Some(2), drives: Some(2), racks: None, voters: 1 },
+            may_fail: MayFail { nodes: Some(0), drives: Some(2), racks: None, voters: 0 },
             placement: Placement { profile: Some("4+2".to_owned()), epoch: 7, groups: 256, drives: 6 },
             events: EventTotals { waiting: 12, lost: 0 },
             replication: Vec::new(),
             nodes: vec![node],
-            drives: vec![drives::example_drive(DriveId(1))],
+            drives: (1..=6).map(|id| drives::example_drive(DriveId(id))).collect(),
         };
-        (Self {}, status)
+        (Self {}, status.with_summary())
     }
 }
 
 object! {
-    /// Gives what the node that answers has served over S3 since it started.
+    /// Returns the S3 traffic of the called node since it started.
     #[serde(deny_unknown_fields)]
     pub struct GetTraffic {}
 }
 
 object! {
-    /// What a node has served over S3 since it started.
+    /// The S3 traffic of a node since it started.
     pub struct Traffic {
-        /// Requests that were answered.
+        /// The number of completed requests.
         pub requests: u64,
-        /// Of these, those that were answered with an error of the server (5xx).
+        /// The number of requests that failed with a server error (5xx).
         pub failures: u64,
-        /// Bytes of the bodies that clients sent.
+        /// Bytes received in request bodies.
         pub received_bytes: u64,
-        /// Bytes of the bodies that clients got.
+        /// Bytes sent in response bodies.
         pub sent_bytes: u64,
-        /// Requests that are under way.
+        /// The number of requests in progress.
         pub open: u64,
     }
 }
@@ -272,16 +308,16 @@ impl Call for GetTraffic {
 }
 
 object! {
-    /// Lists the objects that cannot be read now, because too few of their shards are left or can be reached. On a large site this
-    /// takes minutes.
+    /// Lists the objects that are unreadable because too many of their shards are lost or unreachable. On a
+    /// large site this takes minutes.
     #[serde(deny_unknown_fields)]
     pub struct ListUnreadable {}
 }
 
 object! {
-    /// The objects that cannot be read now.
+    /// The unreadable objects.
     pub struct Unreadable {
-        /// How many versions of objects there are.
+        /// The number of unreadable object versions.
         pub count: u64,
         /// The first 1,000 of them, by bucket and key.
         pub objects: Vec<UnreadableObject>,
@@ -289,13 +325,13 @@ object! {
 }
 
 object! {
-    /// A version of an object that cannot be read now.
+    /// An unreadable object version.
     pub struct UnreadableObject {
         /// The name of the bucket.
         pub bucket: String,
         /// The key of the object, which may have several versions.
         pub key: String,
-        /// Whether no newer version has this key.
+        /// Whether this is the newest version of the key.
         pub newest: bool,
         /// Its size in bytes.
         pub bytes: u64,
@@ -318,15 +354,15 @@ impl Call for ListUnreadable {
 }
 
 object! {
-    /// Has every node read and verify all shards that it holds, now instead of by and by.
+    /// Starts a scrub at full speed: every node reads and verifies all its shards now.
     #[serde(deny_unknown_fields)]
     pub struct StartScrub {}
 }
 
 object! {
-    /// The nodes that are verifying their shards.
+    /// The nodes that have started a scrub.
     pub struct ScrubStarted {
-        /// Numbers of the nodes that began. A node that does not answer is missing here.
+        /// The numbers of the nodes. Unreachable nodes are not listed.
         pub nodes: Vec<NodeId>,
     }
 }

@@ -20,51 +20,52 @@ pub(super) const CALLS: &[Declaration] = &[
 ];
 
 object! {
-    /// Lists the other sites that this one is linked with.
+    /// Lists the linked sites.
     #[serde(deny_unknown_fields)]
     pub struct ListSites {}
 }
 
 object! {
-    /// The other sites that this one is linked with.
+    /// The linked sites.
     pub struct Sites {
-        /// One object for each.
+        /// One entry for each site.
         pub sites: Vec<Site>,
     }
 }
 
 object! {
-    /// Another site, as the node that answers sees it.
+    /// A linked site, as the called node sees it.
     pub struct Site {
-        /// What it drew when it was founded; no two linked sites have the same.
+        /// The site's number, chosen at random when it was created. Linked sites have different numbers.
         pub number: u16,
-        /// What its operator called it; commands take this name.
+        /// The site's name, which commands accept.
         pub name: String,
-        /// How many of its nodes can be reached by other sites.
+        /// The number of its nodes that have an address for other sites.
         pub nodes: u64,
-        /// Those that are connected with the node that answers.
+        /// The number of its nodes that are connected to the called node.
         pub connected: Vec<NodeId>,
-        /// The round trip to the nearest of them, in milliseconds; `null` if none is connected.
+        /// The round-trip time to the nearest of these nodes, in milliseconds; `null` if none is connected.
         pub round_trip_ms: Option<u64>,
-        /// How many buckets both sites have.
+        /// The number of buckets that are replicated between the two sites.
         pub buckets: u64,
-        /// What the other site lacks of what was changed here in these buckets.
+        /// The changes of this site that the other site does not have yet.
         pub behind: Lag,
-        /// When both sites last had all changes of each other; `null`: never so far.
+        /// When both sites were last in sync, in milliseconds since 1970; `null` if they never were.
         pub in_step: Option<String>,
-        /// Whether this site has all users, access keys and settings that the other one shares.
+        /// Whether this site has all users, access keys and settings that the other site replicates.
         pub has_directory: bool,
     }
 }
 
 object! {
-    /// What another site lacks of this one's changes.
+    /// The changes of this site that another site does not have yet.
     pub struct Lag {
-        /// For how long it has lacked the oldest of them, in seconds; `null` while it compares a bucket, and nobody can say.
+        /// The age of the oldest of these changes in seconds; `null` if it is unknown because a whole bucket
+        /// is being synchronised.
         pub seconds: Option<u64>,
-        /// How many they are: a hundred thousand for each bucket at most.
+        /// The number of changes, counted up to 100,000 for each bucket.
         pub changes: u64,
-        /// The bytes of objects that it does not have yet.
+        /// The bytes of object data that the other site does not have yet.
         pub bytes: u64,
     }
 }
@@ -90,22 +91,22 @@ impl Call for ListSites {
 }
 
 object! {
-    /// Makes an invitation, by which one other site can link itself to this one.
+    /// Creates an invitation with which one other site can link to this site.
     #[serde(deny_unknown_fields)]
     pub struct InviteSite {
-        /// How long it can be used, in minutes: 1 to 10080 (a week), 60 by default.
+        /// How long the invitation is valid, in minutes: 1 to 10080 (a week), 60 by default.
         pub minutes: Option<u32>,
     }
 }
 
 object! {
-    /// An invitation of another site.
+    /// An invitation for another site.
     pub struct Invitation {
-        /// What the operator of the other site gives to `mucuractl site accept`. Whoever has it can link a site.
+        /// The argument for `mucuractl site accept` at the other site. Anyone who has it can link a site.
         pub invitation: String,
-        /// When it can no longer be used.
+        /// When the invitation expires, in milliseconds since 1970.
         pub expires: String,
-        /// The SHA-256 of the certificate of this site's authority, which `mucuractl site accept` shows at the other site.
+        /// The SHA-256 of this site's CA certificate, which `mucuractl site accept` shows at the other site.
         pub fingerprint: Option<String>,
     }
 }
@@ -128,24 +129,24 @@ impl Call for InviteSite {
 }
 
 object! {
-    /// Asks which site has made an invitation, and links the two sites if this is wanted.
+    /// Shows which site has created an invitation, and optionally links the two sites.
     #[serde(deny_unknown_fields)]
     pub struct AcceptSite {
-        /// What `mucuractl site invite` printed at the other site.
+        /// The invitation that `mucuractl site invite` printed at the other site.
         pub invitation: String,
-        /// Whether the sites are linked. By default the other site is only shown.
+        /// Whether to link the sites. By default the other site is only shown.
         pub link: Option<bool>,
     }
 }
 
 object! {
-    /// The site that has made an invitation.
+    /// The site that has created an invitation.
     pub struct InvitingSite {
-        /// What it drew when it was founded; no two linked sites have the same.
+        /// The site's number, chosen at random when it was created. Linked sites have different numbers.
         pub number: u16,
-        /// What its operator called it.
+        /// The name of the site.
         pub name: String,
-        /// The SHA-256 of the certificate of its authority, which `mucuractl site invite` prints at the other site, too.
+        /// The SHA-256 of its CA certificate, which `mucuractl site invite` also prints at that site.
         pub fingerprint: String,
         /// Whether the sites are linked now.
         pub linked: bool,
@@ -170,23 +171,23 @@ impl Call for AcceptSite {
 }
 
 object! {
-    /// Ends the link with another site. Its users and access keys no longer count here.
+    /// Ends the link with another site. Its users and access keys become invalid here.
     #[serde(deny_unknown_fields)]
     pub struct CloseSite {
         /// The name or number of the other site.
         pub site: String,
-        /// Whether the link ends though both sites have buckets in common: the copies of the other site's buckets stay
-        /// here, detached and read-only.
+        /// Whether to end the link even if buckets are replicated between the sites. The copies of the other
+        /// site's buckets stay here, detached and read-only.
         pub force: Option<bool>,
     }
 }
 
 object! {
-    /// A site that is linked no more.
+    /// A site that is no longer linked.
     pub struct ClosedSite {
-        /// What it drew when it was founded; no two linked sites have the same.
+        /// The site's number, chosen at random when it was created. Linked sites have different numbers.
         pub number: u16,
-        /// What its operator called it.
+        /// The name of the site.
         pub name: String,
     }
 }
@@ -202,26 +203,27 @@ impl Call for CloseSite {
 }
 
 object! {
-    /// Makes this site the home of all buckets that it has of another one, which cannot be reached.
+    /// Makes this site the home site of the replicated buckets of an unreachable site.
     #[serde(deny_unknown_fields)]
     pub struct TakeOverSite {
         /// The name or number of the other site.
         pub site: String,
-        /// Whether the other site will never come back: the link ends, and its users are managed here from now on.
+        /// Whether the other site is permanently lost. The link then ends, and this site manages its users
+        /// from now on.
         pub lost: Option<bool>,
-        /// Whether to do it though the other site is connected.
+        /// Whether to continue even if the other site is connected.
         pub force: Option<bool>,
     }
 }
 
 object! {
-    /// A site whose buckets have their home here by now.
+    /// A site whose buckets were taken over.
     pub struct TakenOver {
-        /// What it drew when it was founded; no two linked sites have the same.
+        /// The site's number, chosen at random when it was created. Linked sites have different numbers.
         pub number: u16,
-        /// What its operator called it.
+        /// The name of the site.
         pub name: String,
-        /// How many buckets got their home here.
+        /// The number of buckets that were taken over.
         pub buckets: u64,
         /// When both sites were last in sync; `null` if they never were. Later changes of the other site may be missing.
         pub in_step: Option<String>,
@@ -250,50 +252,52 @@ impl Call for TakeOverSite {
 }
 
 object! {
-    /// Lists what was exchanged with other sites after each time in which they could not be reached for over a minute.
+    /// Lists the resynchronisations with other sites after partitions of over a minute.
     #[serde(deny_unknown_fields)]
     pub struct ListReturns {}
 }
 
 object! {
-    /// The returns of other sites.
+    /// The history of resynchronisations.
     pub struct Returns {
-        /// One object for each, the latest first.
+        /// The resynchronisations, newest first.
         pub returns: Vec<Return>,
-        /// One sentence for each site that is out of sync now. Its return is listed once it is in sync again.
+        /// One sentence for each site that is out of sync now. Its resynchronisation is listed once it is
+        /// complete.
         #[serde(default)]
         pub pending: Vec<String>,
     }
 }
 
 object! {
-    /// The return of another site.
+    /// One resynchronisation with another site.
     pub struct Return {
         /// The name of the other site.
         pub site: String,
-        /// When both sites last had all changes of each other before.
+        /// When both sites were last in sync before the partition, in milliseconds since 1970.
         pub from: String,
-        /// When they had them again.
+        /// When both sites were in sync again, in milliseconds since 1970.
         pub until: String,
-        /// What this site took from the other one.
+        /// The changes that this site received.
         pub taken: Exchanged,
-        /// What the other one took from this site.
+        /// The changes that the other site received.
         pub given: Exchanged,
     }
 }
 
 object! {
-    /// What a site took from another one.
+    /// The changes that a site received from another site.
     pub struct Exchanged {
-        /// How many versions came, delete markers among them.
+        /// The number of versions received, including delete markers.
         pub versions: u64,
-        /// The bytes of these.
+        /// The size of these versions in bytes.
         pub bytes: u64,
-        /// How many versions were removed, because the other site had removed them.
+        /// The number of versions that were removed because the other site had removed them.
         pub removed: u64,
-        /// How many versions were replaced by somebody who had not seen them. `ListConflicts` shows them.
+        /// The number of versions that lost a conflict. `ListConflicts` lists them.
         pub conflicts: u64,
-        /// How many versions stay though one site had removed them, because the other had changed them meanwhile.
+        /// The number of versions that one site had removed but that are kept, because the other site had
+        /// changed them concurrently.
         pub kept: u64,
     }
 }
@@ -316,7 +320,7 @@ impl Call for ListReturns {
 }
 
 object! {
-    /// Asks every node of another site some questions, to see how the line is.
+    /// Tests the WAN link by sending requests to every node of another site.
     #[serde(deny_unknown_fields)]
     pub struct CheckSite {
         /// The name or number of the other site.
@@ -325,31 +329,32 @@ object! {
 }
 
 object! {
-    /// The lines from the node that answers to those of another site.
+    /// The connections from the called node to the nodes of another site.
     pub struct Lines {
-        /// One object for each node of the other site.
+        /// One entry for each node of the other site.
         pub lines: Vec<Line>,
     }
 }
 
 object! {
-    /// The line to a node of another site.
+    /// The connection to a node of another site.
     pub struct Line {
         /// The number of the node at its site.
         pub node: NodeId,
-        /// Where it is reached, as its site says.
+        /// The address that the node advertises.
         pub address: String,
-        /// The shortest time of an answer, in milliseconds; `null` if there was none.
+        /// The shortest round-trip time in milliseconds; `null` if the node did not respond.
         pub least_ms: Option<u64>,
-        /// The longest time of an answer, in milliseconds; `null` if there was none.
+        /// The longest round-trip time in milliseconds; `null` if the node did not respond.
         pub most_ms: Option<u64>,
-        /// The longest datagrams that pass, in bytes; `null` if the node is not connected.
+        /// The path MTU: the size of the largest datagram that passes, in bytes; `null` if the node is not
+        /// connected.
         pub mtu: Option<u16>,
-        /// How many datagrams were sent on the present connections.
+        /// The number of datagrams sent on the current connections.
         pub sent: u64,
-        /// How many of these were lost.
+        /// The number of these datagrams that were lost.
         pub lost: u64,
-        /// Why the node did not answer; `null` if it did.
+        /// Why the node did not respond; `null` if it did.
         pub failure: Option<String>,
     }
 }
@@ -376,20 +381,22 @@ impl Call for CheckSite {
 }
 
 object! {
-    /// Tells what this site still gets back from others, after its disks were set back to an old state. It begins by itself.
+    /// Returns what this site is still recovering from other sites after it was rolled back to an earlier
+    /// state. The recovery starts automatically.
     #[serde(deny_unknown_fields)]
     pub struct RejoinSites {
-        /// Whether to go on with what is here, though not all came back: the other sites are gone, or were set back too.
+        /// Whether to end the recovery although it is incomplete, because the other sites are lost or were
+        /// rolled back too.
         pub alone: Option<bool>,
     }
 }
 
 object! {
-    /// What has not come back yet. Nothing is listed if the site is whole.
+    /// The parts that are not recovered yet. The lists are empty if there is nothing to recover.
     pub struct Rejoining {
-        /// The names of the sites from which users, access keys and settings are still taken back.
+        /// The names of the sites from which users, access keys and settings are still being recovered.
         pub sites: Vec<String>,
-        /// The names of the buckets that are still compared with other sites.
+        /// The names of the buckets that are still being synchronised with other sites.
         pub buckets: Vec<String>,
     }
 }

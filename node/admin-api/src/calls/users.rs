@@ -22,7 +22,7 @@ object! {
 object! {
     /// All users of the site.
     pub struct Users {
-        /// The users, by id.
+        /// The users, by ID.
         pub users: Vec<User>,
     }
 }
@@ -30,7 +30,7 @@ object! {
 object! {
     /// One user of the site.
     pub struct User {
-        /// The id of the user, 16 hexadecimal digits.
+        /// The ID of the user, 16 hexadecimal digits.
         pub id: String,
         /// The name of the user.
         pub name: String,
@@ -60,7 +60,7 @@ object! {
     /// Creates a user with a first access key.
     #[serde(deny_unknown_fields)]
     pub struct CreateUser {
-        /// 1 to 64 lower-case letters, digits and `- _ . @`. No other user may have this name.
+        /// 1 to 64 lower-case letters, digits and `- _ . @`. The name must be unique.
         pub name: String,
         /// The email address of the user. Clients can name the user by it in ACLs.
         pub email: Option<String>,
@@ -70,7 +70,7 @@ object! {
 object! {
     /// A user that was created, with the first access key.
     pub struct UserCreated {
-        /// The id of the user, 16 hexadecimal digits.
+        /// The ID of the user, 16 hexadecimal digits.
         pub id: String,
         /// The name of the user.
         pub name: String,
@@ -78,7 +78,7 @@ object! {
         pub email: String,
         /// The access key.
         pub access_key: String,
-        /// The secret key that belongs to it. No later answer contains it.
+        /// The secret key. No later response contains it.
         pub secret_key: String,
     }
 }
@@ -101,10 +101,10 @@ impl Call for CreateUser {
 }
 
 object! {
-    /// Gives a user another name. Access keys, policies and ACLs go on to mean the same user.
+    /// Renames a user. Access keys, policies and ACLs continue to refer to the same user.
     #[serde(deny_unknown_fields)]
     pub struct RenameUser {
-        /// The name or the id of the user.
+        /// The name or the ID of the user.
         pub user: String,
         /// The new name, as for `CreateUser`.
         pub name: String,
@@ -114,7 +114,7 @@ object! {
 object! {
     /// A user with a new name.
     pub struct UserRenamed {
-        /// The id of the user, 16 hexadecimal digits.
+        /// The ID of the user, 16 hexadecimal digits.
         pub id: String,
         /// The new name of the user.
         pub name: String,
@@ -136,7 +136,7 @@ object! {
     /// Deletes a user and the user's access keys. A user who owns buckets is not deleted.
     #[serde(deny_unknown_fields)]
     pub struct DeleteUser {
-        /// The name or the id of the user.
+        /// The name or the ID of the user.
         pub user: String,
     }
 }

@@ -30,7 +30,7 @@ object! {
         pub name: String,
         /// The URL that events are sent to.
         pub url: String,
-        /// Whether the site signs what it sends with a secret.
+        /// Whether the site signs its requests to the webhook with a secret.
         pub signed: bool,
         /// When the webhook was added.
         pub created: String,
@@ -53,18 +53,17 @@ impl Call for ListWebhooks {
 }
 
 object! {
-    /// Adds a webhook. Buckets of the users that are listed can then have their events sent to its URL.
+    /// Adds a webhook. The buckets of the listed users can then send notifications to its URL.
     #[serde(deny_unknown_fields)]
     pub struct AddWebhook {
-        /// 1 to 80 letters, digits and `- _ .`. No other webhook may have this name.
+        /// 1 to 80 letters, digits and `- _ .`. The name must be unique.
         pub name: String,
         /// An `http` or `https` URL.
         pub url: String,
-        /// A secret of 1 to 256 bytes that the site signs its requests with. By default they are not
-        /// signed.
+        /// A secret of 1 to 256 bytes with which the site signs its requests. By default they are not signed.
         pub secret: Option<String>,
-        /// The names or ids of up to 100 users whose buckets may send events to the webhook, or `*` for all
-        /// users. By default only buckets of the operator may.
+        /// The names or IDs of up to 100 users whose buckets may send events to the webhook, or `*` for all
+        /// users. By default only the root user's buckets may.
         pub users: Option<Vec<String>>,
     }
 }
@@ -74,7 +73,7 @@ object! {
     pub struct WebhookAdded {
         /// The name of the webhook.
         pub name: String,
-        /// The ARN by which the notification settings of buckets name the webhook.
+        /// The ARN by which the notification configurations of buckets refer to the webhook.
         pub arn: String,
     }
 }
@@ -96,7 +95,7 @@ impl Call for AddWebhook {
 }
 
 object! {
-    /// Removes a webhook and the events that wait for it.
+    /// Removes a webhook and its undelivered events.
     #[serde(deny_unknown_fields)]
     pub struct RemoveWebhook {
         /// The name of the webhook.

@@ -14,94 +14,94 @@ pub(super) const CALLS: &[Declaration] = &[
 ];
 
 object! {
-    /// Lists the background works of all nodes: repair, scrub, lifecycle and so on.
+    /// Lists the background jobs of all nodes, such as repair, scrub and lifecycle.
     #[serde(deny_unknown_fields)]
     pub struct ListWorks {}
 }
 
 object! {
-    /// The background works of all nodes.
+    /// The background jobs of all nodes.
     pub struct Works {
-        /// The works, by node and name.
+        /// The jobs, by node and name.
         pub works: Vec<Work>,
-        /// Nodes that do not answer. Their works are not listed.
+        /// The unreachable nodes, whose jobs are not listed.
         pub silent_nodes: Vec<NodeId>,
     }
 }
 
 choice! {
-    /// What a background work does at the moment.
+    /// The current state of a background job.
     pub enum WorkState {
-        /// The work is being done, perhaps at a bounded pace.
+        /// The job is running, possibly with a rate limit.
         Running = "running",
-        /// Something failed. The work is tried again after a rest.
+        /// The job has failed, and will retry after a delay.
         Resting = "resting",
-        /// There is nothing to do now.
+        /// The job has nothing to do now.
         Waiting = "waiting",
-        /// An operator paused the work.
+        /// An operator has paused the job.
         Paused = "paused",
-        /// The work is done by the node that leads, which is another one.
+        /// The job runs only on the leader, which is another node.
         Elsewhere = "elsewhere",
-        /// The work was done once and for all.
+        /// The job runs only once, and has finished.
         Finished = "finished",
     }
 }
 
 object! {
-    /// One background work of one node.
+    /// One background job of one node.
     pub struct Work {
-        /// The name of the work, the same on all nodes.
+        /// The name of the job, which is the same on all nodes.
         pub name: String,
-        /// The node that this entry is about.
+        /// The node that runs the job.
         pub node: NodeId,
-        /// What the work does at the moment.
+        /// The current state of the job.
         pub state: WorkState,
-        /// How far the work is, or how far it came the last time; `null` if it counts nothing.
+        /// The progress of the current or last run; `null` if the job does not count its progress.
         pub progress: Option<WorkProgress>,
-        /// When the work last got through all there was to do, in milliseconds since 1970; `null` if it
-        /// never ends, or if the node does not know.
+        /// When the job last completed a full run, in milliseconds since 1970; `null` if the job never ends,
+        /// or if the node does not know.
         pub completed_ms: Option<u64>,
-        /// Number of failures since the node started. Each was or will be tried again.
+        /// Number of failures since the node started. Each is followed by a retry.
         pub failures: u64,
         /// The last failure since the node started.
         pub last_failure: Option<WorkFailure>,
-        /// What the work did since the node started.
+        /// The job's actions since the node started.
         pub actions: Vec<WorkAction>,
     }
 }
 
 object! {
-    /// How far a background work is.
+    /// The progress of a background job.
     pub struct WorkProgress {
         /// Number of units that are done.
         pub done: u64,
-        /// Number of units that there are, perhaps estimated; `null` if it cannot be known.
+        /// Total number of units, possibly estimated; `null` if it is unknown.
         pub total: Option<u64>,
         /// What is counted, such as `shards`.
         pub unit: String,
-        /// Units done in an hour, at the speed so far.
+        /// Units done per hour, at the speed so far.
         pub per_hour: Option<u64>,
-        /// Seconds until all is done, at the speed so far.
+        /// Estimated seconds until the job is complete.
         pub left_s: Option<u64>,
     }
 }
 
 object! {
-    /// A failure of a background work.
+    /// A failure of a background job.
     pub struct WorkFailure {
-        /// What went wrong.
+        /// The error message.
         pub reason: String,
-        /// When, in milliseconds since 1970.
+        /// The time of the failure, in milliseconds since 1970.
         pub at_ms: u64,
     }
 }
 
 object! {
-    /// How often a background work did something.
+    /// A counter of one type of action of a background job.
     pub struct WorkAction {
-        /// What was done, such as `expire_object`.
+        /// The action, such as `expire_object`.
         pub action: String,
-        /// How often that was done.
+        /// How often the job has performed the action.
         pub count: u64,
     }
 }
@@ -133,20 +133,19 @@ impl Call for ListWorks {
 }
 
 object! {
-    /// Pauses a background work on the whole site until it is resumed, also across restarts. What is
-    /// under way has a few seconds to end. Works without which the site would not stay usable cannot be
-    /// paused.
+    /// Pauses a background job on all nodes until it is resumed, also across restarts. A running step has a
+    /// few seconds to finish. Jobs that the site needs to stay available cannot be paused.
     #[serde(deny_unknown_fields)]
     pub struct PauseWork {
-        /// The name of the work.
+        /// The name of the job.
         pub name: String,
     }
 }
 
 object! {
-    /// The work that a call was about.
+    /// The job that was paused or resumed.
     pub struct WorkNamed {
-        /// The name of the work.
+        /// The name of the job.
         pub name: String,
     }
 }
@@ -161,10 +160,10 @@ impl Call for PauseWork {
 }
 
 object! {
-    /// Lets a paused background work go on.
+    /// Resumes a paused background job.
     #[serde(deny_unknown_fields)]
     pub struct ResumeWork {
-        /// The name of the work.
+        /// The name of the job.
         pub name: String,
     }
 }
@@ -179,20 +178,20 @@ impl Call for ResumeWork {
 }
 
 object! {
-    /// Begins a background work now, and at full speed if it has a pace of its own.
+    /// Starts a background job now. A job that has its own rate limit runs at full speed.
     #[serde(deny_unknown_fields)]
     pub struct RunWork {
-        /// The name of the work.
+        /// The name of the job.
         pub name: String,
     }
 }
 
 object! {
-    /// A background work that begins now.
+    /// A background job that was started.
     pub struct WorkBegun {
-        /// The name of the work.
+        /// The name of the job.
         pub name: String,
-        /// The nodes that begin it. Nodes that do not answer are missing.
+        /// The nodes that have started the job. Unreachable nodes are not listed.
         pub nodes: Vec<NodeId>,
     }
 }

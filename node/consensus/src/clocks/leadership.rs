@@ -48,8 +48,12 @@ pub(crate) async fn guard_leadership(shared: Arc<Shared>, running: Arc<Running>)
             && handed_over.is_none_or(|at| at.elapsed() > HAND_OVER)
             && let Some(to) = successor(&running, clocks)
         {
-            let why = if is_stuck { "its log waits for open files or memory" } else { "its clock is wrong" };
-            tracing::info!(%to, why, "this node gives the lead away");
+            let why = if is_stuck {
+                "its log is waiting for file descriptors or memory"
+            } else {
+                "its clock is wrong"
+            };
+            tracing::info!(%to, why, "this node is transferring its leadership");
             // An error means that the log has stopped, which the supervisor notices.
             running.raft.trigger().transfer_leader(to.0).await.ok();
             handed_over = Some(Instant::now());
@@ -125,7 +129,8 @@ fn log(grade: Grade, ahead_ms: i64, disputed_ms: u64) {
         Grade::Wrong => {
             tracing::error!(
                 ahead_ms,
-                "the clock of this node is wrong: the node does not lead and is not ready until the clock is set"
+                "the clock of this node is wrong: the node cannot be the leader and is not ready until its \
+                 clock is corrected"
             );
         }
     }

@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum SnapshotError {
     /// The file is damaged. The caller should use another snapshot.
-    #[error("{path} is damaged at byte {offset}: {what}")]
+    #[error("{path} is corrupt at byte {offset}: {what}")]
     Damaged { path: PathBuf, offset: u64, what: &'static str },
     /// The file was written by a newer version of this program.
-    #[error("{path} has format {version}, which this version does not know")]
+    #[error("{path} has format {version}, which this program does not support")]
     UnknownFormat { path: PathBuf, version: u32 },
     /// The caller wrote rows or bytes in the wrong order, which is a bug.
     #[error("{path}: {what}")]
@@ -20,7 +20,7 @@ pub(crate) enum SnapshotError {
         what: &'static str,
     },
     /// A row or a metadata field is too large.
-    #[error("a row or field of {bytes} bytes is larger than {limit}")]
+    #[error("a record or field of {bytes} bytes is larger than {limit}")]
     TooLarge { bytes: usize, limit: usize },
     /// The operating system refused an operation on the file.
     #[error("{op} {path}: {source}")]

@@ -83,7 +83,7 @@ impl SnapshotReader {
                 end = Some(at);
             }
         }
-        let end = end.ok_or_else(|| SnapshotError::damaged(path, at, "it was never complete"))?;
+        let end = end.ok_or_else(|| SnapshotError::damaged(path, at, "it was never completed"))?;
         Self::open_until(path, file, end)
     }
 
@@ -92,12 +92,12 @@ impl SnapshotReader {
         let (header, header_check) = read_header(path, &*file, len)?;
         let frames_at = header.bytes();
         if frames_at + (FRAME_HEAD + FOOTER) as u64 > len {
-            return Err(SnapshotError::damaged(path, len, "the file ends too early"));
+            return Err(SnapshotError::damaged(path, len, "the file is truncated"));
         }
         let footer_at = len - FOOTER as u64;
         let mut footer = [0; FOOTER];
         read_exact_at(&*file, &mut footer, footer_at).map_err(io("read"))?;
-        let bad = || SnapshotError::damaged(path, footer_at, "the footer is damaged");
+        let bad = || SnapshotError::damaged(path, footer_at, "the footer is corrupt");
         let trailer_at = trailer_at(&footer).filter(|at| *at >= frames_at).ok_or_else(bad)?;
         let frame = read_frame(path, &*file, trailer_at, footer_at)?;
         let whole = trailer_at + (FRAME_HEAD + frame.payload.len()) as u64 == footer_at;
@@ -105,7 +105,7 @@ impl SnapshotReader {
             return Err(bad());
         }
         let trailer = Trailer::decode(frame.payload)
-            .ok_or_else(|| SnapshotError::damaged(path, trailer_at, "the trailer holds something else"))?;
+            .ok_or_else(|| SnapshotError::damaged(path, trailer_at, "the trailer is invalid"))?;
         Ok(Self {
             path: path.to_owned(),
             file,
@@ -213,12 +213,12 @@ impl SnapshotItems<'_> {
             }
             self.next_frame()?;
         }
-        let bad = self.reader.damaged(self.payload_at, "a frame holds no rows");
+        let bad = self.reader.damaged(self.payload_at, "a frame contains no records");
         match self.kind {
             Kind::Rows => {
                 let (key, value) = take_pair(&mut self.payload).ok_or(bad)?;
                 if self.last_key.as_ref().is_some_and(|last| *last >= key) {
-                    return Err(self.reader.damaged(self.payload_at, "rows out of order"));
+                    return Err(self.reader.damaged(self.payload_at, "records out of order"));
                 }
                 self.last_key = Some(key.clone());
                 self.rows += 1;
@@ -251,7 +251,7 @@ impl SnapshotItems<'_> {
         if self.kind == Kind::Trailer {
             let counted = Trailer::decode(frame.payload).map(|trailer| (trailer.rows, trailer.redo));
             if counted != Some((self.rows, self.redo)) {
-                return Err(reader.damaged(self.at, "the trailer counts other rows"));
+                return Err(reader.damaged(self.at, "the record count in the trailer is wrong"));
             }
             if self.at != reader.trailer_at {
                 // The file was complete here once, and grew.
@@ -269,7 +269,7 @@ impl SnapshotItems<'_> {
 /// Reads and verifies the header, and returns it with its check.
 fn read_header(path: &Path, file: &dyn File, len: u64) -> Result<(Header, Check), SnapshotError> {
     let io = |op| SnapshotError::io(op, path);
-    let short = || SnapshotError::damaged(path, len, "the file ends too early");
+    let short = || SnapshotError::damaged(path, len, "the file is truncated");
     let mut fixed = [0; HEADER_FIXED];
     if len < (HEADER_FIXED + CHECK) as u64 {
         return Err(short());
@@ -292,11 +292,11 @@ fn read_header(path: &Path, file: &dyn File, len: u64) -> Result<(Header, Check)
 fn read_frame(path: &Path, file: &dyn File, at: u64, end: u64) -> Result<Frame, SnapshotError> {
     let bad = |what| SnapshotError::damaged(path, at, what);
     let room = end.checked_sub(at).filter(|room| *room >= FRAME_HEAD as u64);
-    let room = room.ok_or_else(|| bad("the file ends too early"))?;
+    let room = room.ok_or_else(|| bad("the file is truncated"))?;
     let mut head = [0; FRAME_HEAD];
     read_exact_at(file, &mut head, at).map_err(SnapshotError::io("read", path))?;
     let decoded = FrameHead::decode(&head).filter(|head| (FRAME_HEAD + head.payload) as u64 <= room);
-    let decoded = decoded.ok_or_else(|| bad("a frame is missing or damaged"))?;
+    let decoded = decoded.ok_or_else(|| bad("a frame is missing or corrupt"))?;
     let mut payload = vec![0; decoded.payload];
     read_exact_at(file, &mut payload, at + FRAME_HEAD as u64).map_err(SnapshotError::io("read", path))?;
     let check = decoded.verify(&head, &payload).ok_or_else(|| bad("a frame does not match its checksum"))?;

@@ -45,7 +45,7 @@ impl SnapshotReceiver {
         if offset != self.received {
             return Err(SnapshotError::OutOfOrder {
                 path: self.part.clone(),
-                what: "pieces must come in order",
+                what: "the parts must arrive in order",
             });
         }
         self.file.write_at(bytes, offset).map_err(SnapshotError::io("write", &self.part))?;

@@ -99,7 +99,7 @@ impl SnapshotWriter {
             self.kind = Kind::Rows;
         }
         if self.last_key.as_deref().is_some_and(|last| last >= key) {
-            return Err(self.out_of_order("rows must come in the order of their keys"));
+            return Err(self.out_of_order("records must be written in the order of their keys"));
         }
         let last = self.last_key.get_or_insert_default();
         last.clear();

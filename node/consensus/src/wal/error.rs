@@ -16,12 +16,13 @@ pub(crate) enum WalError {
     Closed,
     /// A file does not contain what was written to it.
     #[error(
-        "{path} is damaged at byte {offset}: {what}; what the log says about votes and entries cannot be trusted: \
-         restore this node's metadata from its peers (wipe its metadata directory and let it join under a new id)"
+        "{path} is corrupt at byte {offset} ({what}), so this node's votes and log entries cannot be \
+         trusted. Join this machine as a new node with an empty node directory: see \
+         docs/runbooks/dead-machine.md"
     )]
     Corrupt { path: PathBuf, offset: u64, what: &'static str },
     /// A file was written by a newer version of this program.
-    #[error("{path} has format {version}, which this version does not know")]
+    #[error("{path} has format {version}, which this program does not support")]
     UnknownFormat { path: PathBuf, version: u32 },
     /// The entries do not follow the last one in the log, which is a bug in the
     /// caller.

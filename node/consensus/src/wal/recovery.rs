@@ -51,7 +51,7 @@ pub(super) fn open(
     let mut state = State::default();
     let mut recovered = Recovered::default();
     if numbers.is_empty() {
-        writer.runtime.entropy.fill(&mut writer.log).map_err(WalError::io("draw an id for", dir))?;
+        writer.runtime.entropy.fill(&mut writer.log).map_err(WalError::io("generate an ID for", dir))?;
         writer.roll()?;
     } else {
         Replay { writer: &mut writer, state: &mut state, recovered: &mut recovered, options }
@@ -155,7 +155,7 @@ impl Replay<'_> {
         if last.0 == 0 {
             // A segment gets its name only after its first frame is synced, so
             // this is damage and not an incomplete write.
-            return Err(WalError::corrupt(&segment.path, BLOCK as u64, "the first frame is damaged"));
+            return Err(WalError::corrupt(&segment.path, BLOCK as u64, "the first frame is corrupt"));
         }
         self.writer.segments.push_back(segment);
         Ok(last)
@@ -174,7 +174,7 @@ impl Replay<'_> {
         let mut block = vec![0; BLOCK];
         read_exact_at(file, &mut block, 0).map_err(WalError::io("read", path))?;
         let header = SegmentHeader::decode(&block).map_err(|bad| match bad {
-            BadHeader::Damaged => WalError::corrupt(path, 0, "the segment header is damaged"),
+            BadHeader::Damaged => WalError::corrupt(path, 0, "the segment header is corrupt"),
             BadHeader::UnknownFormat(version) => WalError::UnknownFormat { path: path.to_owned(), version },
         })?;
         if header.number != number {
@@ -192,7 +192,7 @@ impl Replay<'_> {
             return Err(WalError::corrupt(
                 &before.path,
                 before.end,
-                "a frame is damaged, and others follow it",
+                "a frame is corrupt, and others follow it",
             ));
         }
         Ok(header)
@@ -273,7 +273,7 @@ impl Replay<'_> {
                 && head.sequence >= sequence
                 && read_frame(segment, at, head.sequence, None)?.is_some()
             {
-                return Err(WalError::corrupt(path, end, "a frame is damaged, and others follow it"));
+                return Err(WalError::corrupt(path, end, "a frame is corrupt, and others follow it"));
             }
             at += BLOCK as u64;
         }

@@ -157,7 +157,7 @@ impl Writer {
     pub(super) fn roll(&mut self) -> Result<(u64, PathBuf, Arc<dyn File>), WalError> {
         let number = self.segments.back().map_or(1, |segment| segment.number + 1);
         let path = LogFile::Segment(number).path(&self.dir);
-        let epoch = self.runtime.entropy.number().map_err(WalError::io("draw an epoch for", &path))?;
+        let epoch = self.runtime.entropy.number().map_err(WalError::io("generate an epoch for", &path))?;
         let header = SegmentHeader {
             number,
             epoch,
@@ -175,7 +175,7 @@ impl Writer {
         start.extend_from_slice(&frame);
 
         let disk = self.runtime.disk.clone();
-        tracing::debug!(number, recycled = !self.spares.is_empty(), "began a new log segment");
+        tracing::debug!(number, recycled = !self.spares.is_empty(), "started a new log segment");
         let (from, mode) = match self.spares.pop() {
             Some(spare) => (spare, OpenMode::ReadWrite),
             None => (LogFile::Unfinished(number).path(&self.dir), OpenMode::Truncate),

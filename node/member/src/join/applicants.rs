@@ -45,9 +45,9 @@ pub(crate) enum Verdict {
 /// Why no machine was admitted.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AdmitError {
-    #[error("no machine with the name or fingerprint {0:?} waits to be let in by this node")]
+    #[error("no machine with the name or fingerprint {0:?} is waiting to be admitted by this node")]
     NotWaiting(String),
-    #[error("several machines called {name:?} wait: name the fingerprint instead, one of {}", fingerprints.join(", "))]
+    #[error("several machines called {name:?} are waiting: give the fingerprint instead, one of {}", fingerprints.join(", "))]
     Ambiguous { name: String, fingerprints: Vec<String> },
 }
 

@@ -56,9 +56,7 @@ impl Doorkeeper {
         let (disk, dir) = (self.runtime.disk.clone(), self.dir.clone());
         let own = self.runtime.blocking.run(move || dir.identity(&*disk)).await??;
         if own.ca_cert_pem != record.ca_certificate {
-            return Err(refused(
-                "this node is about to get a certificate of the site's new authority: try again",
-            ));
+            return Err(refused("this node is about to get a certificate from the site's new CA: try again"));
         }
         let mut id = [0; 16];
         self.runtime.entropy.fill(&mut id).map_err(MemberError::entropy)?;
@@ -95,10 +93,10 @@ impl Doorkeeper {
         let token = JoinToken::parse(&request.token)?;
         token.verify(&secrets.join_secret, self.membership.site, now_ms)?;
         if token.expires_ms() > now_ms.saturating_add(TOKEN_LIFE_MAX_MS) {
-            return Err(refused("the token was made by a clock that was ahead: make another"));
+            return Err(refused("the token was created while a clock was ahead: create a new token"));
         }
         if Some(token.contact()?) != self.mesh.resolve(&self.contact).await {
-            return Err(refused("the token was made by another node: ask that one"));
+            return Err(refused("the token was created by another node: contact that node"));
         }
         let store = check(&request.node)?;
         // The key counts that the machine has proved to hold, not one that it names.
@@ -114,7 +112,7 @@ impl Doorkeeper {
                         name,
                         mesh,
                         fingerprint,
-                        "a machine waits: `mucuractl node admit` lets it in"
+                        "a machine is waiting to join: admit it with `mucuractl node admit`"
                     );
                 }
                 return encode(&JoinAnswer::Wait);
@@ -174,11 +172,11 @@ impl JoinHandler for Doorkeeper {
                 Ok(answer) => Ok(answer.into()),
                 // The metadata cannot be read or changed now, as while no node leads.
                 Err(MemberError::Store(error)) if !matches!(error, StoreError::Rejected(_)) => {
-                    tracing::warn!(%from, %error, "a machine has to ask again");
+                    tracing::warn!(%from, %error, "a join request failed; the machine will retry");
                     Err(Refusal::Busy)
                 }
                 Err(error) => {
-                    tracing::warn!(%from, %error, "a machine was not let in");
+                    tracing::warn!(%from, %error, "a machine was not admitted");
                     Err(Refusal::Failed(error.to_string()))
                 }
             }
@@ -196,7 +194,7 @@ fn check(node: &KnownNode) -> Result<StoreId, MemberError> {
     if !is_host_and_port(&node.mesh) {
         return Err(refused(&format!("{:?} is not HOST:PORT", node.mesh)));
     }
-    node.store.ok_or_else(|| refused("the request names no store"))
+    node.store.ok_or_else(|| refused("the request has no store ID"))
 }
 
 fn refused(reason: &str) -> MemberError {

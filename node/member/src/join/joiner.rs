@@ -82,7 +82,7 @@ pub async fn join(
                 }
                 Err(error) => {
                     return Err(MemberError::JoinRefused(format!(
-                        "the site did not let this machine in: {error}"
+                        "the site did not admit this machine: {error}"
                     )));
                 }
             };
@@ -97,9 +97,7 @@ pub async fn join(
 
     let identity = NodeIdentity::parse(&answer.ca_cert_pem, &answer.cert_pem, &key.key_pem)?;
     if identity::fingerprint(&answer.ca_cert_pem)? != parsed.ca_fingerprint() {
-        return Err(MemberError::JoinMessage(
-            "the site sent the certificate of another authority".to_owned(),
-        ));
+        return Err(MemberError::JoinMessage("the site sent the certificate of another CA".to_owned()));
     }
     let mut nodes: BTreeMap<_, KnownNode> = answer.nodes.into_iter().collect();
     nodes.insert(answer.node, KnownNode { key: Some(identity.certificate()?.key), ..own });

@@ -21,7 +21,7 @@ struct Used {
 
 /// The token was used by another machine.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the token was used before")]
+#[error("the token was already used")]
 pub(crate) struct TokenRefused;
 
 impl UsedTokens {
@@ -31,7 +31,7 @@ impl UsedTokens {
         match dir.read(disk, &path) {
             Ok(text) => Self::parse(&text).ok_or_else(|| NodeDirError::Malformed {
                 path,
-                reason: "it is damaged; remove it".to_owned(),
+                reason: "it is corrupt; remove it".to_owned(),
             }),
             Err(NodeDirError::Io { source, .. }) if source.kind() == std::io::ErrorKind::NotFound => {
                 Ok(Self::default())

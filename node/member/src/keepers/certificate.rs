@@ -37,7 +37,7 @@ impl Work for CertificateKeeper {
         name: "certificate",
         runs_on: RunsOn::EveryNode,
         pausing: Pausing::Never {
-            because: "nodes that do not know this one yet would refuse it once its certificate expires",
+            because: "nodes that do not know this node yet would reject it once its certificate expires",
         },
         rest_max: RETRY,
     };
@@ -54,7 +54,7 @@ impl Work for CertificateKeeper {
         self.consensus.linearize(FRESH).await.map_err(StepFailed::new)?;
         self.current = self.renew().await.map_err(|error| {
             // The runner says of no failure that a person must look, but nobody else renews the certificate.
-            tracing::warn!(%error, "the node's certificate could not be renewed; it is tried again soon");
+            tracing::warn!(%error, "the node's certificate could not be renewed; retrying soon");
             StepFailed::new(error)
         })?;
         tracing::info!("certificate renewed");

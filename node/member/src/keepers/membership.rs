@@ -52,7 +52,9 @@ impl Work for MembershipKeeper {
     const KIND: WorkKind = WorkKind {
         name: "membership",
         runs_on: RunsOn::EveryNode,
-        pausing: Pausing::Never { because: "nodes would lose each other when an address changes" },
+        pausing: Pausing::Never {
+            because: "nodes would lose contact with each other when an address changes",
+        },
         rest_max: LOOK,
     };
 
@@ -122,7 +124,7 @@ impl MembershipKeeper {
         let greetings = others.map(|node| async move {
             let answer = mesh.call(node, GREET, address.clone(), Instant::now() + GREETING).await;
             if let Err(error) = &answer {
-                tracing::debug!(%node, %error, "node was not greeted");
+                tracing::debug!(%node, %error, "could not contact a node");
             }
             serde_json::from_slice::<Vec<(NodeId, KnownNode)>>(&answer.ok()?).ok()
         });
@@ -136,7 +138,7 @@ impl MembershipKeeper {
         let proposed = self.consensus.propose(vec![Envelope::repeatable(command)], PROPOSE).await;
         let outcomes = proposed.map_err(StepFailed::new)?.outcomes;
         for rejection in outcomes.into_iter().filter_map(Result::err) {
-            tracing::error!(%rejection, "the site does not take this node as it is");
+            tracing::error!(%rejection, "the site rejects the registration of this node");
         }
         Ok(())
     }
@@ -153,7 +155,7 @@ impl MembershipKeeper {
         self.membership = changed;
         self.save().await.map_err(StepFailed::new)?;
         self.is_saved = true;
-        tracing::info!(nodes = self.membership.nodes.len(), "nodes and drives of the site noted");
+        tracing::info!(nodes = self.membership.nodes.len(), "registered the nodes and drives of the site");
         Ok(())
     }
 

@@ -17,7 +17,9 @@ impl Work for SiteKeysKeeper {
     const KIND: WorkKind = WorkKind {
         name: "site-keys",
         runs_on: RunsOn::EveryNode,
-        pausing: Pausing::Never { because: "a node could not read what others seal with a new site key" },
+        pausing: Pausing::Never {
+            because: "a node could not read data that other nodes encrypt with a new site key",
+        },
         rest_max: LOOK,
     };
 

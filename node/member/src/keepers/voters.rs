@@ -60,7 +60,7 @@ impl VotersKeeper {
         for (node, record) in nodes {
             match self.consensus.add_voter(*node, record.mesh.clone(), CATCH_UP).await {
                 Ok(()) => {
-                    tracing::info!(%node, "node votes from now on");
+                    tracing::info!(%node, "node is now a voter");
                     return Ok(Next::now());
                 }
                 Err(ConsensusError::Timeout) => tracing::debug!(%node, "node has not caught up yet"),
@@ -119,8 +119,10 @@ impl Work for VotersKeeper {
         for node in status.members.iter().map(|member| member.node).filter(|node| removed.contains_key(node))
         {
             let gone = self.consensus.remove_member(node, CHANGE).await;
-            gone.map_err(|error| StepFailed::new(format_args!("take the vote of node {node}: {error}")))?;
-            tracing::info!(%node, "a removed node no longer votes");
+            gone.map_err(|error| {
+                StepFailed::new(format_args!("remove node {node} from the voters: {error}"))
+            })?;
+            tracing::info!(%node, "a removed node is no longer a voter");
         }
         self.alone = if known.len() == 1 { self.alone.saturating_add(1) } else { 0 };
         if self.alone == ALONE_LOOKS {
@@ -131,8 +133,9 @@ impl Work for VotersKeeper {
         for (node, record) in waiting {
             if status.members.iter().all(|member| member.node != *node) {
                 let followed = self.consensus.add_learner(*node, record.mesh.clone(), CHANGE).await;
-                followed
-                    .map_err(|error| StepFailed::new(format_args!("have node {node} follow: {error}")))?;
+                followed.map_err(|error| {
+                    StepFailed::new(format_args!("add node {node} as a learner: {error}"))
+                })?;
             }
         }
         self.committed.push_front(status.committed);
@@ -164,9 +167,9 @@ impl Work for VotersKeeper {
             Some(VoteChange::Take(node)) => {
                 let taken = self.consensus.take_vote(node, CHANGE).await;
                 taken.map_err(|error| {
-                    StepFailed::new(format_args!("take the vote of node {node}: {error}"))
+                    StepFailed::new(format_args!("remove node {node} from the voters: {error}"))
                 })?;
-                tracing::info!(%node, "node no longer votes");
+                tracing::info!(%node, "node is no longer a voter");
                 Ok(Next::now())
             }
             None => Ok(Next::after(LOOK)),

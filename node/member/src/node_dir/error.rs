@@ -14,13 +14,13 @@ pub enum NodeDirError {
     #[error(transparent)]
     Format(#[from] FormatError),
     /// A new node was to be made in the directory of another.
-    #[error("{} is the directory of a node already", path.display())]
+    #[error("{} is already a node directory", path.display())]
     Taken { path: PathBuf },
     /// The node had metadata, which is not there any more.
     #[error(
-        "the metadata of this node is lost: {}: {reason}. With an empty log it must not vote under its old \
-         number. Bring the directory back; if it is lost for good, make the machine a new node in another \
-         directory (`mucura join`)",
+        "the metadata directory {} cannot be used, because {reason}. A node with an empty log must not vote \
+         under its old number. Mount or restore the directory; if it is permanently lost, join the machine \
+         as a new node with another directory (`mucura join`)",
         path.display()
     )]
     MetadataLost { path: PathBuf, reason: String },

@@ -111,7 +111,7 @@ impl Membership {
         };
         // Plain values like these can always be written as TOML.
         let body = toml::to_string(&file).unwrap_or_default();
-        format!("# Who this node is. Written by mucura; do not edit.\n{body}")
+        format!("# The identity of this node. Written by mucura; do not edit.\n{body}")
     }
 }
 

@@ -20,7 +20,7 @@ impl NodeDir {
     /// `MetadataLost`, `Io`, `Malformed`.
     pub(crate) fn check_metadata(&self, disk: &dyn Disk, store: StoreId) -> Done<()> {
         let lost = |reason: &str| NodeDirError::MetadataLost { path: self.meta(), reason: reason.to_owned() };
-        let exists = |path: &std::path::Path| disk.exists(path).map_err(self.io("look at", path));
+        let exists = |path: &std::path::Path| disk.exists(path).map_err(self.io("access", path));
         if !exists(&self.path().join(BEGUN_FILE))? {
             return Ok(());
         }
@@ -29,12 +29,12 @@ impl NodeDir {
             return Err(lost("it is empty, or not mounted"));
         }
         if self.read(disk, &mark)?.trim() != store.to_string() {
-            return Err(lost("it is another node's"));
+            return Err(lost("it belongs to another node"));
         }
         let is_segment = |name: &str| name.ends_with(".wal");
         let has_log = exists(&wal)?
             && disk.list(&wal).map_err(self.io("list", &wal))?.iter().any(|entry| is_segment(&entry.name));
-        if has_log { Ok(()) } else { Err(lost("its log is gone")) }
+        if has_log { Ok(()) } else { Err(lost("its log is missing")) }
     }
 
     /// Notes that the node has metadata from now on.
@@ -43,7 +43,7 @@ impl NodeDir {
     /// `Io`.
     pub(crate) fn mark_metadata(&self, disk: &dyn Disk, store: StoreId) -> Done<()> {
         let begun = self.path().join(BEGUN_FILE);
-        if disk.exists(&begun).map_err(self.io("look at", &begun))? {
+        if disk.exists(&begun).map_err(self.io("access", &begun))? {
             return Ok(());
         }
         let line = format!("{store}\n");
@@ -72,9 +72,9 @@ mod tests {
         assert!(node.check_metadata(disk, own).is_ok());
 
         let reason = |store| node.check_metadata(disk, store).unwrap_err().to_string();
-        assert!(reason(other).contains("another node's"));
+        assert!(reason(other).contains("another node"));
         std::fs::remove_file(&segment).unwrap();
-        assert!(reason(own).contains("its log is gone"));
+        assert!(reason(own).contains("its log is missing"));
         std::fs::remove_dir_all(node.meta()).unwrap();
         assert!(reason(own).contains("empty, or not mounted") && reason(own).contains("must not vote"));
         std::fs::create_dir_all(node.meta()).unwrap();

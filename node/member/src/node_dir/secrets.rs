@@ -97,7 +97,9 @@ impl SiteSecrets {
     /// `Internal`: the machine has no randomness to give.
     pub(crate) fn draw(ring: &SiteKeyRing, entropy: &dyn Entropy) -> Result<Vec<u8>, StoreError> {
         let mut join_secret = [0; 32];
-        let failed = |reason: String| StoreError::Internal { detail: format!("make site secrets: {reason}") };
+        let failed = |reason: String| StoreError::Internal {
+            detail: format!("generate the site's secrets: {reason}"),
+        };
         entropy.fill(&mut join_secret).map_err(|e| failed(e.to_string()))?;
         let bytes = serde_json::to_vec(&Self { join_secret }).map_err(|e| failed(e.to_string()))?;
         ring.seal(SITE_SECRETS_PURPOSE, &bytes, entropy)

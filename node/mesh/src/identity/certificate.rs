@@ -87,7 +87,7 @@ fn node_name(cert: &X509Certificate<'_>) -> Result<NodeName, IdentityError> {
         (Some(uri), None) => {
             parse_uri(uri).ok_or_else(|| malformed("certificate", format!("its name is {uri:?}")))
         }
-        _ => Err(malformed("certificate", "it does not name one node")),
+        _ => Err(malformed("certificate", "it does not name exactly one node")),
     }
 }
 

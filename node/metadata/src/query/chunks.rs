@@ -105,7 +105,7 @@ pub fn chunks_at_risk(view: &dyn View, after: Option<ChunkId>, max: usize) -> Fo
         return Ok(found);
     }
     each(view, (from, end), |key, _| {
-        found.push(keys::parse_chunk(key).ok_or(ExecuteError::Key { what: "chunk at risk" })?);
+        found.push(keys::parse_chunk(key).ok_or(ExecuteError::Key { what: "degraded chunk" })?);
         Ok(if found.len() < max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
     })?;
     Ok(found)

@@ -102,7 +102,7 @@ impl Decoder {
                     self.take_data(&piece, left, signature)?;
                     return Ok(Some(piece));
                 }
-                State::Done => return Err(malformed("there is data behind its end")),
+                State::Done => return Err(malformed("there is data after its end")),
                 _ => {
                     if let Some(line) = self.take_line(input)? {
                         self.take_whole_line(&line)?;
@@ -176,7 +176,7 @@ impl Decoder {
                 self.state = State::ChunkHead;
                 Ok(())
             }
-            State::DataEnd => Err(malformed("a chunk is longer than it says")),
+            State::DataEnd => Err(malformed("a chunk is longer than its declared size")),
             State::Trailers { blank } if line.is_empty() => self.take_blank(blank),
             State::Trailers { .. } => self.take_trailer(line),
             State::End if line.is_empty() => {
@@ -184,7 +184,7 @@ impl Decoder {
                 Ok(())
             }
             State::End if self.has_trailers => Err(ErrorCode::MalformedTrailer.into()),
-            State::End | State::Data { .. } | State::Done => Err(malformed("there is data behind its end")),
+            State::End | State::Data { .. } | State::Done => Err(malformed("there is data after its end")),
         }
     }
 

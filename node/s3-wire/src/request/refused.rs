@@ -85,7 +85,7 @@ pub(super) fn refuse_range(name: OperationName, head: &RequestHead<'_>) -> Resul
         if let Some(value) = head.filled_header(range)? {
             return Err(S3Error::invalid_argument(
                 format!(
-                    "{name} works on whole bodies and does not support this header",
+                    "{name} operates on whole objects and does not support this header",
                     name = name.as_str()
                 ),
                 range,

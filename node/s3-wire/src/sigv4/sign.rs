@@ -33,7 +33,7 @@ pub enum SignError {
     NoHost,
     #[error("value does not fit into a header")]
     Header(#[from] InvalidHeaderValue),
-    #[error("path or query has a broken escape")]
+    #[error("the path or query has an invalid percent-encoding")]
     Escape,
 }
 

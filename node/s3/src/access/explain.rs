@@ -175,14 +175,18 @@ fn check(question: &AccessQuestion) -> Result<(), ExplainError> {
     let action = question.action;
     let malformed = |text: String| Err(ExplainError::Malformed(text));
     match (action.level(), &question.key) {
-        (Level::Service, _) => return malformed(format!("{action} is done with no bucket: every user may")),
+        (Level::Service, _) => {
+            return malformed(format!("{action} does not apply to a bucket, and is allowed for every user"));
+        }
         _ if action == Action::CreateBucket => {
-            return malformed(format!("{action} is done with no bucket that exists: every user may"));
+            return malformed(format!(
+                "{action} does not apply to an existing bucket, and is allowed for every user"
+            ));
         }
         (Level::Bucket, Some(_)) => {
-            return malformed(format!("{action} is done with a bucket: name no key"));
+            return malformed(format!("{action} applies to a bucket: leave out the key"));
         }
-        (Level::Object, None) => return malformed(format!("{action} is done with an object: name a key")),
+        (Level::Object, None) => return malformed(format!("{action} applies to an object: add a key")),
         (Level::Bucket, None) => {}
         (Level::Object, Some(key)) => check_key(key)?,
     }

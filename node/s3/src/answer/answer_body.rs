@@ -20,7 +20,7 @@ pub(crate) enum Content {
 
 /// Why the connection of an answer is ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the answer cannot be completed")]
+#[error("the response cannot be completed")]
 pub(crate) struct Incomplete;
 
 /// The body of an answer on its way: exactly the bytes that were announced,
@@ -79,17 +79,17 @@ impl Body for AnswerBody {
             Source::Stream(stream) => match ready!(stream.as_mut().poll_next(cx)) {
                 Some(Ok(piece)) => piece,
                 Some(Err(error)) => {
-                    tracing::warn!(%error, "an answer is cut off: its bytes cannot be read");
+                    tracing::warn!(%error, "a response was aborted, because its data cannot be read");
                     return this.fail();
                 }
                 None => {
-                    tracing::error!(left = this.left, "an object is shorter than its record says");
+                    tracing::error!(left = this.left, "an object is shorter than its metadata says");
                     return this.fail();
                 }
             },
         };
         let Some(left) = this.left.checked_sub(piece.len() as u64) else {
-            tracing::error!("an object is longer than its record says");
+            tracing::error!("an object is longer than its metadata says");
             return this.fail();
         };
         this.left = left;

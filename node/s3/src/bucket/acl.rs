@@ -74,7 +74,7 @@ pub(crate) fn gives_to_bucket_owner(request: &AclRequest) -> bool {
 pub(crate) async fn of_grants(call: &Call<'_>, grants: &[GrantRequest]) -> Result<Acl, Failure> {
     if grants.iter().any(|(grantee, _)| matches!(grantee, GranteeRef::Email(_))) && !call.may_know_users() {
         // Otherwise any user could find out who has an account. AWS answers the same since it stopped taking them.
-        let message = "Grants by e-mail address are not allowed here: grant to the canonical id of the user";
+        let message = "Grants by e-mail address are not allowed here: use the canonical ID of the user";
         return Err(S3Error::with_message(ErrorCode::MethodNotAllowed, message).into());
     }
     let names_users = |(grantee, _): &GrantRequest| {

@@ -64,7 +64,7 @@ fn kms_key(known: &[String], requested: Option<String>) -> Result<String, S3Erro
     let Some(first) = known.first() else {
         return Err(S3Error::with_message(
             ErrorCode::NotImplemented,
-            "This site has no keys for aws:kms: use AES256, or a key of your own.",
+            "This site has no keys for aws:kms: use AES256 or a customer-provided key.",
         ));
     };
     match requested {

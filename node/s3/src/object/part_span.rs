@@ -47,7 +47,7 @@ pub(crate) async fn part_span(
     let (mut start, mut end, mut checksum) = (0_u64, summary.size, summary.checksum.clone());
     if let Some(mut parts) = first_parts(call, object, reader, number).await? {
         // The object was overwritten after its record was read.
-        let gone = || StoreError::Unavailable { reason: "the parts of an object are gone".to_owned() };
+        let gone = || StoreError::Unavailable { reason: "the parts of an object no longer exist".to_owned() };
         let last = parts.pop().filter(|_| parts.len() + 1 == usize::from(number)).ok_or_else(gone)?;
         start = parts.iter().map(|part| part.size).sum();
         (end, checksum) = (start + last.size, last.checksum);

@@ -53,7 +53,7 @@ impl Tasks {
     pub(crate) async fn end(&self, deadline: Instant) {
         self.tracker.close();
         if tokio::time::timeout_at(deadline, self.tracker.wait()).await.is_err() {
-            tracing::warn!(requests = self.tracker.len(), "requests did not end in time");
+            tracing::warn!(requests = self.tracker.len(), "requests did not finish in time");
             self.cancel.cancel();
         }
     }

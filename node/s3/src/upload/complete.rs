@@ -154,7 +154,7 @@ fn verify(
     {
         return Err(S3Error::with_message(
             ErrorCode::InvalidRequest,
-            "The checksum type of the upload is another than that of x-amz-checksum-type.",
+            "The checksum type of the upload differs from x-amz-checksum-type.",
         ));
     }
     let checksum = checksums::of_parts(upload.checksum, &parts);

@@ -45,7 +45,7 @@ pub struct HttpCourier {
 pub fn trusted_authorities() -> RootCertStore {
     let found = rustls_native_certs::load_native_certs();
     for error in &found.errors {
-        tracing::warn!(%error, "some certificate authorities cannot be read");
+        tracing::warn!(%error, "some CA certificates cannot be read");
     }
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(found.certs);
@@ -85,19 +85,19 @@ impl HttpCourier {
         let request = request.body(Full::new(body)).map_err(|error| failed(&error))?;
         let answer = timeout(ANSWER_TIMEOUT, self.http.request(request))
             .await
-            .map_err(|_| NotDelivered("the webhook did not answer in time".to_owned()))?
+            .map_err(|_| NotDelivered("the webhook timed out".to_owned()))?
             .map_err(|error| match error.is_connect() {
                 // The root cause is what an operator can act on: an unknown host, a refused connection, or a
                 // certificate that is not trusted.
                 true => NotDelivered(format!(
-                    "the webhook cannot be reached: {}",
+                    "the webhook is unreachable: {}",
                     anyhow::Error::from(error).root_cause()
                 )),
                 false => failed(&error),
             })?;
         let status = answer.status();
         if !status.is_success() {
-            return Err(NotDelivered(format!("the webhook answered {status}")));
+            return Err(NotDelivered(format!("the webhook responded with {status}")));
         }
         // The status has acknowledged the events, so an error in the rest of the response does not matter.
         timeout(ANSWER_BODY_TIMEOUT, Limited::new(answer.into_body(), ANSWER_BYTES_MAX).collect()).await.ok();
@@ -129,7 +129,7 @@ pub fn check_url(url: &str) -> Result<(), &'static str> {
         _ => return Err("the URL must begin with https:// or http://"),
     }
     if authority.as_str().contains('@') {
-        return Err("the URL must not hold a password: give a secret instead");
+        return Err("the URL must not contain a password: use a secret instead");
     }
     Ok(())
 }

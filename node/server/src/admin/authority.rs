@@ -21,7 +21,7 @@ pub(super) fn authorise(root: &KeyPair, parts: &Parts, body: &[u8], now_ms: u64)
     let verified = claim.verify(&root.secret_key, now_ms).map_err(|error| refuse(&error.message))?;
     match verified.payload {
         PayloadMode::Signed(expected) if digest(&SHA256, body).as_ref() == expected => Ok(()),
-        PayloadMode::Signed(_) => Err(refuse("the body is not the one that was signed")),
+        PayloadMode::Signed(_) => Err(refuse("the body does not match the signature")),
         _ => Err(refuse("the body must be signed")),
     }
 }

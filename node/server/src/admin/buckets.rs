@@ -31,7 +31,7 @@ pub(super) const ROUTES: &[Route] = &[
 ];
 
 const NO_TRASH: &str =
-    "this bucket is not replicated to another site, so it keeps no versions that were removed";
+    "this bucket is not replicated to another site, so it has no trash from which objects could be restored";
 /// About how many conflicts one answer lists.
 const CONFLICTS: usize = 1000;
 
@@ -41,7 +41,7 @@ fn place(text: Option<&str>) -> Result<Option<VersionPlace>, AdminError> {
         let (order, key) = text.split_once(':')?;
         Some(VersionPlace { key: Bytes::copy_from_slice(key.as_bytes()), order: order.parse().ok()? })
     };
-    let invalid = || AdminError::invalid("place must be what the answer before gave");
+    let invalid = || AdminError::invalid("`place` must be the continuation token from the previous response");
     text.map(|text| read(text).ok_or_else(invalid)).transpose()
 }
 
@@ -90,7 +90,11 @@ impl Handler for Undelete {
             None => UndeletePlace::Markers { after: None },
             Some(Some(("hidden", after))) => UndeletePlace::Markers { after: after_key(after) },
             Some(Some(("removed", after))) => UndeletePlace::Removed { after: after_key(after) },
-            Some(_) => return Err(AdminError::invalid("place must be what the answer before gave")),
+            Some(_) => {
+                return Err(AdminError::invalid(
+                    "`place` must be the continuation token from the previous response",
+                ));
+            }
         };
         let wanted = mucura_store::Undelete {
             bucket: self.bucket,

@@ -110,7 +110,7 @@ pub(super) async fn named(
     let mut named = node.store.drives_of(&nodes.unwrap_or_default()).await?;
     named.extend(drives.unwrap_or_default());
     match named.is_empty() {
-        true => Err(AdminError::invalid("name at least one drive, or a node that has one")),
+        true => Err(AdminError::invalid("give at least one drive, or a node that has a drive")),
         false => Ok(named),
     }
 }

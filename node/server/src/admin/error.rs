@@ -34,7 +34,7 @@ impl AdminError {
 
     /// The client learns no details; the caller writes them to the log.
     pub(super) fn internal() -> Self {
-        Self::new(ErrorCode::InternalError, "internal error; the node's log says more")
+        Self::new(ErrorCode::InternalError, "internal error; the node's log has the details")
     }
 
     pub(super) fn refusal(&self) -> &Refusal {

@@ -103,8 +103,12 @@ impl Handler for ReadEvents {
         let target = EventTarget::Queue(self.queue.clone());
         let after = self.after.unwrap_or_default().0;
         let events = node.store.fresh(deadline).await?.events(target, after, EVENTS_MAX).await?;
-        let events =
-            events.ok_or_else(|| AdminError::not_found(format!("there is no queue {}", self.queue)))?;
+        let events = events.ok_or_else(|| {
+            AdminError::not_found(format!(
+                "there is no queue {}; `mucuractl events` lists the queues",
+                self.queue
+            ))
+        })?;
         let event = |(number, event): &(u64, mucura_metadata::Event)| Event {
             number: EventNumber(*number),
             record: to_json(event, &node.region),

@@ -76,10 +76,10 @@ async fn authorise_and_run(node: &Node, request: Request<Body>) -> Result<Respon
     let (parts, body) = request.into_parts();
     let address = parts.extensions.get::<Connection>().map(|connection| connection.peer.ip());
     let body = timeout(BODY_TIMEOUT, Limited::new(body, BODY_BYTES_MAX).collect()).await;
-    let body = body.map_err(|_| AdminError::invalid("the body did not arrive in time"))?;
+    let body = body.map_err(|_| AdminError::invalid("timed out while reading the request body"))?;
     let body = body.map_err(|error| match error.is::<LengthLimitError>() {
         true => AdminError::invalid(format!("the body is longer than the limit of {BODY_BYTES_MAX} bytes")),
-        false => AdminError::invalid("the connection ended before the body did"),
+        false => AdminError::invalid("the connection was closed before the end of the body"),
     });
     let body = body?.to_bytes();
     let at_ms = node.runtime.clock.now_ms();
@@ -119,7 +119,7 @@ fn find(method: &Method, path: &str) -> Result<&'static Route, AdminError> {
     let route = routes.iter().copied().flatten().find(|route| route.name == name);
     let route = route.ok_or_else(|| AdminError::not_found(format!("there is no call {name:?}")))?;
     if route.method != *method {
-        return Err(AdminError::invalid(format!("{name} is a {}, not a {method}", route.method)));
+        return Err(AdminError::invalid(format!("{name} needs the method {}, not {method}", route.method)));
     }
     Ok(route)
 }
@@ -135,7 +135,7 @@ pub(crate) fn json(status: StatusCode, body: &impl Serialize) -> Response {
     match serde_json::to_string(body) {
         Ok(text) => (status, [(http::header::CONTENT_TYPE, "application/json")], text + "\n").into_response(),
         Err(error) => {
-            tracing::error!(%error, "an answer of the admin API could not be written as JSON");
+            tracing::error!(%error, "a response of the admin API could not be written as JSON");
             StatusCode::INTERNAL_SERVER_ERROR.into_response()
         }
     }

@@ -20,7 +20,8 @@ const PAGE: usize = 1000;
 impl Handler for ListLosses {
     async fn handle(self, node: &Node, _deadline: Instant) -> Result<Losses, AdminError> {
         let sites = sites(node)?;
-        let invalid = || AdminError::invalid("place must be what the answer before gave");
+        let invalid =
+            || AdminError::invalid("`place` must be the continuation token from the previous response");
         let after = self.place.map(|text| parse_place(&text).ok_or_else(invalid)).transpose()?;
         let mut answer = Losses { sites: Vec::new(), settings: Vec::new(), objects: Vec::new(), place: None };
         if after.is_none() {

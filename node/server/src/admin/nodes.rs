@@ -11,6 +11,7 @@ use mucura_member::AdmitError;
 use mucura_metadata::{NodeLabel, VotePreference};
 use mucura_s3_wire::time::iso8601;
 use mucura_store::Removal;
+use mucura_types::text::error_chain;
 use tokio::time::Instant;
 
 use crate::admin::error::AdminError;
@@ -42,12 +43,12 @@ impl Handler for CreateJoinToken {
             |text: &String| text.len() == 32 && text.bytes().all(|b| matches!(b, b'0'..=b'9' | b'a'..=b'f'));
         if self.machine.as_ref().is_some_and(|machine| !is_fingerprint(machine)) {
             return Err(AdminError::invalid(
-                "machine must be what `mucura fingerprint` prints: 32 hexadecimal digits",
+                "`machine` must be 32 hexadecimal digits, as `mucura fingerprint` prints them",
             ));
         }
         let life = Duration::from_secs(u64::from(minutes) * 60);
         let minted = node.member.join_token(life).await;
-        let (token, expires_ms) = minted.map_err(|error| AdminError::unavailable(format!("{error:#}")))?;
+        let (token, expires_ms) = minted.map_err(|error| AdminError::unavailable(error_chain(&error)))?;
         if let Some(machine) = &self.machine {
             node.member.expect_machine(machine, life);
         }
@@ -64,7 +65,7 @@ impl Handler for AdmitNode {
             };
             AdminError::new(code, error.to_string())
         })?;
-        tracing::info!(name = admitted.name, fingerprint = admitted.fingerprint, "a machine is admitted");
+        tracing::info!(name = admitted.name, fingerprint = admitted.fingerprint, "a machine was admitted");
         Ok(NodeAdmitted { name: admitted.name, mesh: admitted.mesh, fingerprint: admitted.fingerprint })
     }
 }
@@ -74,8 +75,8 @@ impl Handler for TransferLeader {
         let leader = *node.consensus.leader().borrow();
         if leader != Some(node.membership.node) {
             let hint = match leader {
-                Some(leader) => format!("node {leader} leads: send the request to it"),
-                None => "no node leads now".to_owned(),
+                Some(leader) => format!("node {leader} is the leader: send the request to that node"),
+                None => "the site has no leader at the moment; try again".to_owned(),
             };
             return Err(AdminError::new(ErrorCode::NotLeader, hint));
         }
@@ -95,7 +96,7 @@ impl Handler for RemoveNode {
 impl Handler for SetMaintenance {
     async fn handle(self, node: &Node, _deadline: Instant) -> Result<Maintenance, AdminError> {
         if self.minutes > MAINTENANCE_MINUTES_MAX {
-            return Err(AdminError::invalid("maintenance takes 43200 minutes at most"));
+            return Err(AdminError::invalid("maintenance is limited to 43200 minutes (30 days)"));
         }
         let time = Duration::from_secs(u64::from(self.minutes) * 60);
         let until = node.store.set_maintenance(self.node, time).await?;
@@ -111,7 +112,7 @@ impl Handler for SetRack {
         };
         if !self.rack.as_ref().is_none_or(is_name) {
             return Err(AdminError::invalid(
-                "the name of a rack has 1 to 32 letters, digits, '.', '_' and '-'",
+                "the name of a rack must have 1 to 32 letters, digits, '.', '_' and '-'",
             ));
         }
         node.store.label_nodes(self.nodes.clone(), NodeLabel::Rack(self.rack), deadline).await?;

@@ -43,12 +43,12 @@ impl Nonces {
         let refuse = |reason: &str| AdminError::new(ErrorCode::AccessDenied, reason);
         let query = Query::parse(uri.query().unwrap_or_default()).map_err(|error| refuse(&error.message))?;
         let nonce =
-            query.get("nonce").ok_or_else(|| refuse("the request has no nonce: GetNonce gives one"))?;
+            query.get("nonce").ok_or_else(|| refuse("the request has no nonce: call GetNonce first"))?;
         let mut given = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let found = given.iter().position(|(at, known)| known == nonce && at.elapsed() < LIFE);
         let found = found.and_then(|index| given.remove(index));
         found.map(drop).ok_or_else(|| {
-            refuse("the nonce was used before, is older than a minute, or was given by another node")
+            refuse("the nonce was already used, is older than a minute, or was issued by another node")
         })
     }
 }
@@ -57,12 +57,12 @@ impl Handler for GetNonce {
     async fn handle(self, node: &Node, _deadline: Instant) -> Result<Nonce, AdminError> {
         if self.certificate.as_ref().is_some_and(|shown| *shown != node.certificate) {
             let reason =
-                "the client was shown another certificate than that of this node: somebody stands between";
+                "the client received a certificate that is not this node's: the connection is intercepted";
             return Err(AdminError::new(ErrorCode::AccessDenied, reason));
         }
         let mut bytes = [0; 16];
         if let Err(error) = node.runtime.entropy.fill(&mut bytes) {
-            tracing::error!(%error, "no nonce could be made");
+            tracing::error!(%error, "could not generate a nonce");
             return Err(AdminError::internal());
         }
         let nonce = hex::encode(bytes);

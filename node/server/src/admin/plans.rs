@@ -25,7 +25,7 @@ impl Handler for PlanChange {
                 Change::Add { node, rack, drives, drive_bytes }
             }
             (false, None, None, Some(profile)) => Change::Profile(parse_profile(&profile)?),
-            _ => return Err(AdminError::invalid("name exactly one change")),
+            _ => return Err(AdminError::invalid("give exactly one change")),
         };
         Ok(plan_answer(node.store.plan(&change).await?))
     }

@@ -36,7 +36,7 @@ impl Handler for ExplainAccess {
 
 fn question(request: ExplainAccess, user: UserId) -> Result<AccessQuestion, AdminError> {
     let action = Action::from_name(&request.action).ok_or_else(|| {
-        AdminError::invalid(format!("{:?} is no action such as s3:GetObject", request.action))
+        AdminError::invalid(format!("{:?} is not an action such as s3:GetObject", request.action))
     })?;
     let path = request.resource.strip_prefix(ARN).unwrap_or(&request.resource);
     let (bucket, key) = path.split_once('/').unwrap_or((path, ""));
@@ -44,7 +44,9 @@ fn question(request: ExplainAccess, user: UserId) -> Result<AccessQuestion, Admi
     for (name, value) in request.headers.iter().flatten() {
         let pair = (HeaderName::from_bytes(name.as_bytes()), HeaderValue::from_str(value));
         let (Ok(name), Ok(value)) = pair else {
-            return Err(AdminError::invalid(format!("{name:?} is no header, or its value cannot be one")));
+            return Err(AdminError::invalid(format!(
+                "the name or the value of the header {name:?} is invalid"
+            )));
         };
         headers.insert(name, value);
     }

@@ -29,6 +29,7 @@ impl Handler for GetStatus {
         let status = status?;
         Ok(SiteStatus {
             site: status.site,
+            summary: None,
             level: status.level,
             leader: status.leader,
             clock_jumped: status.clock_jumped,
@@ -57,7 +58,8 @@ impl Handler for GetStatus {
                 .collect(),
             nodes: status.nodes.into_iter().map(node_answer).collect(),
             drives: status.drives.into_iter().map(drives::drive_answer).collect(),
-        })
+        }
+        .with_summary())
     }
 }
 

@@ -39,8 +39,9 @@ impl Handler for CreateUser {
         check_name(&self.name)?;
         let email = self.email.unwrap_or_default();
         if email.len() > EMAIL_BYTES_MAX || email.chars().any(char::is_control) {
-            let rule =
-                format!("an email address has at most {EMAIL_BYTES_MAX} bytes, and no control characters");
+            let rule = format!(
+                "an email address must have at most {EMAIL_BYTES_MAX} bytes, and no control characters"
+            );
             return Err(AdminError::invalid(rule));
         }
         let created = node.store.create_user(&self.name, &email, deadline).await?;
@@ -75,7 +76,9 @@ impl Handler for DeleteUser {
 pub(super) async fn find_user(node: &Node, user: &str, deadline: Instant) -> Result<UserId, AdminError> {
     let users = node.store.fresh(deadline).await?.users().await?;
     let found = users.iter().find(|(id, record)| record.name == user || id.to_string() == user);
-    found.map(|(id, _)| *id).ok_or_else(|| AdminError::not_found(format!("there is no user {user}")))
+    found.map(|(id, _)| *id).ok_or_else(|| {
+        AdminError::not_found(format!("there is no user {user}; `mucuractl user list` lists the users"))
+    })
 }
 
 /// Refuses capitals, so that no two names differ only in them, and names that look like a user id, as such a
@@ -85,7 +88,7 @@ fn check_name(name: &str) -> Result<(), AdminError> {
         |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit() || matches!(b, b'-' | b'_' | b'.' | b'@');
     let fits = (1..=64).contains(&name.len()) && name.bytes().all(plain);
     if !fits || name.parse::<UserId>().is_ok() {
-        let rule = "a name has 1 to 64 lower-case letters, digits and - _ . @, and is not an id";
+        let rule = "a user name must have 1 to 64 lower-case letters, digits and - _ . @, and must not look like a user ID";
         return Err(AdminError::invalid(rule));
     }
     Ok(())

@@ -35,12 +35,12 @@ impl Handler for ListWebhooks {
 impl Handler for AddWebhook {
     async fn handle(self, node: &Node, deadline: Instant) -> Result<WebhookAdded, AdminError> {
         if !EventTarget::is_name(&self.name) {
-            return Err(AdminError::invalid("a name has 1 to 80 letters, digits and - _ ."));
+            return Err(AdminError::invalid("a webhook name must have 1 to 80 letters, digits and - _ ."));
         }
         check_url(&self.url).map_err(AdminError::invalid)?;
         let secret = self.secret.as_deref();
         if secret.is_some_and(|secret| !(1..=SECRET_BYTES_MAX).contains(&secret.len())) {
-            return Err(AdminError::invalid(format!("a secret has 1 to {SECRET_BYTES_MAX} bytes")));
+            return Err(AdminError::invalid(format!("a secret must have 1 to {SECRET_BYTES_MAX} bytes")));
         }
         let others = other_users(node, self.users.as_deref().unwrap_or_default(), deadline).await?;
         let secret = secret.map(str::as_bytes);

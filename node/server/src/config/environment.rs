@@ -135,9 +135,9 @@ fn put(table: &mut Table, section: &str, name: &str, value: Value) {
 fn unknown_key(is_named: impl Fn(&str) -> bool) -> String {
     match MOVED_KEYS.iter().find(|name| is_named(name)) {
         Some(&"lifecycle.enabled") => {
-            "this key was removed; pause the rules with `mucuractl work pause lifecycle`".to_owned()
+            "this key was removed; pause the rules with `mucuractl jobs pause lifecycle`".to_owned()
         }
-        Some(name) => format!("this is now a setting of the whole site: `mucuractl config set {name} VALUE`"),
+        Some(name) => format!("this is now a site-wide setting: use `mucuractl config set {name} VALUE`"),
         None => "there is no such key".to_owned(),
     }
 }

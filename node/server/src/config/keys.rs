@@ -30,180 +30,194 @@ pub const KEYS: [Key; 40] = [
         "node",
         "dir",
         r#""""#,
-        "The node's directory: identity, certificates, metadata log. Empty: where this file is.",
+        "The node directory, with the node's identity, certificates and metadata. Empty: the directory of \
+         this file.",
     ),
-    key("node", "threads", "32", "Threads for blocking work (disks, hashing), at least 1."),
+    key("node", "threads", "32", "Threads for blocking tasks (disk I/O, hashing), at least 1."),
     key(
         "node",
         "notice_s",
         "5",
-        "Seconds that the node still serves, but says that it is not ready, after it is told to stop. Load balancers need \
-         them to notice.",
+        "Seconds for which a stopping node still serves requests but reports that it is not ready, so that \
+         load balancers can notice.",
     ),
+    key("node", "drain_s", "20", "Seconds that running requests get to finish when the node stops."),
     key(
-        "node",
-        "drain_s",
-        "20",
-        "Seconds that requests under way get to finish when the node is told to stop.",
+        "mesh",
+        "listen",
+        r#""127.0.0.1:7400""#,
+        "UDP address on which the node listens for the other nodes of its site.",
     ),
-    key("mesh", "listen", r#""127.0.0.1:7400""#, "UDP address that the other nodes reach this one at."),
     key(
         "mesh",
         "advertise",
         r#""""#,
-        "host:port that the other nodes are told. Empty: as `listen`, which then must name an address.",
+        "host:port to advertise to the other nodes. Empty: the same as `listen`, which must then be a \
+         specific address.",
     ),
     key(
         "mesh",
         "moved",
         "[]",
-        "Only after all nodes got other addresses at once: where the others are now, as \
-         \"NAME HOST:PORT\". Every node needs it, until all are up again.",
+        "The new addresses of the other nodes, as \"NAME HOST:PORT\". Only needed after all nodes have \
+         changed their addresses at once; set it on every node until all are up again.",
     ),
     key(
         "sites",
         "listen",
         r#""""#,
-        "UDP address for nodes of other sites. Empty: the node takes no part in the exchange with them. Set it on every \
-         node or on none.",
+        "UDP address on which the node listens for nodes of other sites. Empty: the node takes no part in \
+         replication. Set it on every node or on none.",
     ),
     key(
         "sites",
         "advertise",
         r#""""#,
-        "host:port that other sites are told. Empty: as `listen`, which then must name an address.",
+        "host:port to advertise to other sites. Empty: the same as `listen`, which must then be a specific \
+         address.",
     ),
     key(
         "sites",
         "limits",
         "[]",
-        "How fast this node gets the bytes of objects from other sites, as \"8-18 100\": from hour, to hour (UTC), Mbit/s. \
-         At other times the line is the limit.",
+        "Bandwidth limits for the object data that this node receives from other sites, as \"8-18 100\": \
+         from hour, to hour (UTC), Mbit/s. At other times there is no limit.",
     ),
     key("s3", "listen", r#""127.0.0.1:9000""#, "TCP address of the S3 endpoint."),
     key(
         "s3",
         "url",
         r#""""#,
-        "URL of the S3 endpoint as clients know it. Empty: http:// (https:// with a certificate) and `listen`, which \
-         then must name an address.",
+        "URL of the S3 endpoint for clients. Empty: http:// (https:// with a certificate) followed by \
+         `listen`, which must then be a specific address.",
     ),
     key(
         "s3",
         "tls_certificate",
         r#""""#,
-        "PEM file with the certificate of the S3 endpoint, and after it those that it is signed with. Relative to the \
-         node's directory. With it and its key the endpoint speaks HTTPS only; empty: plain HTTP. Read anew when it \
-         changes.",
+        "PEM file with the certificate of the S3 endpoint, followed by its intermediate certificates. \
+         Relative to the node directory. With a certificate and its key, the endpoint accepts only HTTPS; \
+         empty: plain HTTP. Reloaded when it changes.",
     ),
     key(
         "s3",
         "tls_key",
         r#""""#,
-        "PEM file with the private key of the certificate, without a password. Relative to the node's directory.",
+        "PEM file with the private key of the certificate, without a password. Relative to the node directory.",
     ),
-    key("s3", "region", r#""us-east-1""#, "Region that clients sign for; the same on all nodes of a site."),
+    key(
+        "s3",
+        "region",
+        r#""us-east-1""#,
+        "Region that clients use in signatures; the same on all nodes of a site.",
+    ),
     key(
         "s3",
         "signature_v2",
         "1",
-        "Whether version 2 of AWS's signatures is taken. 1: in links and forms, as boto3 signs them. 2: in headers too, which \
-         some old clients need. These do not cover the body, so use them with HTTPS alone. 0: nowhere.",
+        "Where AWS Signature Version 2 is accepted. 0: nowhere. 1: in presigned URLs and POST forms, as \
+         boto3 signs them. 2: also in headers, which some old clients need. These signatures do not cover \
+         the body, so use them only with HTTPS.",
     ),
     key(
         "s3",
         "user_directory",
         "0",
-        "1: users see the names of others, as owners and in access control lists, and may grant access by e-mail \
-         address. 0: others are shown by id alone, and such grants are refused.",
+        "1: users see the names of other users, as owners and in ACLs, and may grant access by e-mail \
+         address. 0: other users are shown only by ID, and such grants are rejected.",
     ),
     key(
         "s3",
         "trusted_proxies",
         "[]",
-        "Addresses of proxies in front of the endpoint, such as 10.0.0.5. What their headers X-Forwarded-For and \
-         X-Forwarded-Proto say counts as the address of the client and as its HTTPS, for policies and limits. A network \
-         (10.0.1.0/28) may be named if it has only proxies.",
+        "Addresses of proxies in front of the endpoint, such as 10.0.0.5. For policies and limits, their \
+         X-Forwarded-For and X-Forwarded-Proto headers give the client's address and protocol. You can list \
+         a network (10.0.1.0/28) if it contains only proxies.",
     ),
     key(
         "s3",
         "proxy_protocol",
         "0",
-        "1: each connection of a trusted proxy begins with a header of the PROXY protocol, version 1 or 2. 0: none does.",
+        "1: each connection from a trusted proxy begins with a header of the PROXY protocol, version 1 or \
+         2. 0: the protocol is not used.",
     ),
     key(
         "s3",
         "sandbox",
         "0",
-        "1: objects are served with `Content-Security-Policy: sandbox`, so that browsers run no scripts in uploaded \
-         HTML or SVG. Web sites under `website_domains` are exempt. 0: objects are served without it, as by AWS.",
+        "1: objects are served with `Content-Security-Policy: sandbox`, so that browsers run no scripts in \
+         uploaded HTML or SVG. Websites under `website_domains` are exempt. 0: objects are served without \
+         this header, as AWS does.",
     ),
     key(
         "s3",
         "domains",
         "[]",
-        "Domains under which BUCKET.DOMAIN is a bucket (virtual-hosted style). Path style works always.",
+        "Domains under which BUCKET.DOMAIN is a bucket (virtual-hosted style). Path style always works.",
     ),
     key(
         "s3",
         "storage_classes",
         "[]",
-        "Storage classes that there are besides those of AWS, such as STANDARD_IA; the same on all nodes of a site. \
-         For now a class is a label: it is kept and shown with a version, set by uploads and changed by lifecycle \
-         rules, and all of them are stored alike.",
+        "Storage classes in addition to those of AWS, such as STANDARD_IA; the same on all nodes of a site. \
+         A class is only a label on a version, which uploads set and lifecycle rules change. All classes \
+         are stored in the same way.",
     ),
     key(
         "s3",
         "website_domains",
         "[]",
-        "Domains under which BUCKET.DOMAIN is the web site of a bucket: for browsers, read only, unsigned. None may \
-         be one of `domains`; if one lies within another, the longer one counts.",
+        "Domains under which BUCKET.DOMAIN is the website of a bucket, for anonymous, read-only access by \
+         browsers. None of them may be in `domains`. If one domain lies within another, the longer one \
+         applies.",
     ),
     key(
         "admin",
         "listen",
         r#""127.0.0.1:9400""#,
-        "TCP address of the admin API, which speaks HTTPS with the certificate of the node.",
+        "TCP address of the admin API, which uses HTTPS with the node's certificate.",
     ),
     key(
         "admin",
         "url",
         r#""""#,
-        "URL of the admin API as operators know it. Empty: https:// and `listen`, which then must name an address.",
+        "URL of the admin API for operators. Empty: https:// followed by `listen`, which must then be a \
+         specific address.",
     ),
     key(
         "health",
         "listen",
         r#""""#,
-        "TCP address of /health/live, /health/ready and /metrics, for load balancers and Prometheus: plain HTTP, \
-         without a key. Empty: they are not served.",
+        "TCP address of /health/live, /health/ready and /metrics, for load balancers and Prometheus: plain \
+         HTTP, without authentication. Empty: they are not served.",
     ),
     key(
         "storage",
         "drives",
         "[]",
-        "Directories, one a disk. Relative ones are under the node's directory. Each must have been formatted by \
-         `init`, `join`, or `mucuractl drive add`.",
+        "Drive directories, one for each disk. Relative paths are under the node directory. Each must have \
+         been formatted by `init`, `join` or `mucuractl drive add`.",
     ),
     key(
         "storage",
         "buffers_mib",
         "0",
-        "MiB of memory for bodies on their way, 32 to 65536. 0: an eighth of the machine's or the container's memory, \
-         from 128 to 4096. When it is used up, new uploads and reads wait.",
+        "MiB of memory for transfer buffers, 32 to 65536. 0: an eighth of the machine's or the container's \
+         memory, from 128 to 4096. When this memory is used up, new uploads and downloads wait.",
     ),
     key(
         "lifecycle",
         "day_s",
         "86400",
-        "Only for tests: seconds that stand for a day of lifecycle rules, at least 1. The same on all nodes of a site.",
+        "Only for tests: the length of a day in lifecycle rules, in seconds, at least 1. The same on all \
+         nodes of a site.",
     ),
     key("metadata", "cache_mib", "64", "MiB of memory for the cache of the metadata store, 8 to 65536."),
     key(
         "metadata",
         "snapshot_log_mib",
         "256",
-        "MiB of log after which a snapshot of the metadata is taken, at least 1.",
+        "MiB of log entries after which the node creates a snapshot of the metadata, at least 1.",
     ),
     key(
         "metadata",
@@ -217,61 +231,60 @@ pub const KEYS: [Key; 40] = [
         "encryption",
         "key_file",
         r#""""#,
-        "File with the encryption keys of the site, one a line (docs/formats/encryption.md), beside the one that every \
-         site has. Relative to the node's directory. Nobody but its owner may open it (chmod 600); the same on all \
-         nodes. Read anew when it changes.",
+        "File with additional encryption keys for the site, one per line (docs/formats/encryption.md). \
+         Relative to the node directory. Only its owner may have access (chmod 600); the same on all nodes. \
+         Reloaded when it changes.",
     ),
     key(
         "encryption",
         "key_command",
         r#""""#,
-        "Command of the shell that writes what would stand in such a file to its standard output within 30 s, and ends \
-         with status 0. Run at the start and on SIGHUP. Either this or `key_file`, or none.",
+        "Shell command that prints the contents of such a key file within 30 s and exits with status 0. It \
+         runs at the start and on SIGHUP. Set at most one of `key_command` and `key_file`.",
     ),
     key(
         "encryption",
         "kms_keys",
         "[]",
-        "Names by which clients may ask for encryption by aws:kms: it is done with the site's keys, and the name is \
-         kept. The first is the default. Empty: aws:kms is refused. The same on all nodes.",
+        "Key names that clients may give for aws:kms encryption. The site encrypts with its own keys, and \
+         stores the name. The first name is the default. Empty: aws:kms is rejected. The same on all nodes.",
     ),
     key(
         "root",
         "key_file",
         r#""root.key""#,
-        "File with the root user's access key and secret key, one a line. Relative to the node's directory. The \
-         variables MUCURA_ROOT_ACCESS_KEY and MUCURA_ROOT_SECRET_KEY come before it.",
+        "File with the root user's access key and secret key, one per line. Relative to the node directory. \
+         The variables MUCURA_ROOT_ACCESS_KEY and MUCURA_ROOT_SECRET_KEY take precedence.",
     ),
     key(
         "audit",
         "max_mib",
         "1024",
-        "MiB that the audit log may take in the folder `audit` of the node's directory; its oldest lines go first. 0: \
-         there is none.",
+        "Maximum size of the audit log in MiB, in the directory `audit` of the node directory. The oldest \
+         entries are deleted first. 0: no audit log.",
     ),
     key(
         "audit",
         "requests",
         "0",
-        "1: the audit log has every S3 request. 0: only those that were denied, or that change permissions \
-         or protection.",
+        "1: the audit log records every S3 request. 0: only requests that were denied, or that change \
+         permissions or protection.",
     ),
-    key("log", "format", r#""text""#, "How log lines look: text, or json."),
+    key("log", "format", r#""text""#, "The log format: text or json."),
     key(
         "log",
         "filter",
         r#""info,openraft=off""#,
-        "What is logged: error, warn, info or debug, of everything or of one part.",
+        "The log level: error, warn, info or debug, for the whole program or for one module.",
     ),
 ];
 
 /// Writes the example file: every key with its meaning, its environment variable and its default.
 pub fn example() -> String {
     let mut text = String::from(
-        "# Configuration of one Mucura node. Every key stands here with its default.\n\
-         # What holds for the whole site is changed by `mucuractl config`.\n\
-         # A key can also come from the environment, in the variable named with it;\n\
-         # lists are written there with commas.\n",
+        "# Configuration of one Mucura node. Every key is listed with its default.\n# Site-wide settings \
+         are changed with `mucuractl config`.\n# Each key can also be set through the environment variable \
+         shown with it;\n# lists are then separated by commas.\n",
     );
     let mut section = "";
     for key in &KEYS {

@@ -45,10 +45,10 @@ impl RootKey {
     pub fn new(access_key: &str, secret_key: &str) -> Result<Self, &'static str> {
         let plain = |text: &str| text.bytes().all(|b| b.is_ascii_graphic());
         if !(3..=128).contains(&access_key.len()) || !plain(access_key) || access_key.contains(['/', ',']) {
-            return Err("an access key has 3 to 128 printable characters without / and ,");
+            return Err("an access key must have 3 to 128 printable characters, without slashes or commas");
         }
         if !(8..=128).contains(&secret_key.len()) || !plain(secret_key) {
-            return Err("a secret key has 8 to 128 printable characters");
+            return Err("a secret key must have 8 to 128 printable characters");
         }
         Ok(Self { access_key: access_key.to_owned(), secret_key: secret_key.to_owned() })
     }
@@ -93,7 +93,7 @@ impl RootKey {
         let mut lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
         match (lines.next(), lines.next(), lines.next()) {
             (Some(access), Some(secret), None) => Self::new(access, secret),
-            _ => Err("it must hold two lines: the access key and the secret key"),
+            _ => Err("it must contain two lines: the access key and the secret key"),
         }
     }
 

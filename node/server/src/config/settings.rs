@@ -145,7 +145,7 @@ impl EncryptionSettings {
     fn faults(&self) -> Vec<(&'static str, String)> {
         let mut faults = Vec::new();
         if !self.key_file.as_os_str().is_empty() && !self.key_command.is_empty() {
-            let reason = "the keys come from a file or from a command: one of them must be empty";
+            let reason = "set only one of key_file and key_command";
             faults.push(("encryption.key_command", reason.to_owned()));
         }
         let mut seen = BTreeSet::new();
@@ -158,7 +158,7 @@ impl EncryptionSettings {
                     format!("{name:?} is not 1 to {KMS_NAME_BYTES_MAX} printable characters without spaces");
                 faults.push(("encryption.kms_keys", reason));
             } else if !seen.insert(name) {
-                faults.push(("encryption.kms_keys", format!("{name:?} is named twice")));
+                faults.push(("encryption.kms_keys", format!("{name:?} is listed twice")));
             }
         }
         faults
@@ -252,7 +252,10 @@ impl Settings {
             Ok(addr) if advertise.is_empty() && (addr.ip().is_unspecified() || addr.port() == 0) => faults
                 .push((
                     advertise_key,
-                    format!("no other machine can reach {listen}: set here where this node is reached"),
+                    format!(
+                        "other machines cannot connect to {listen}: set this key to the address at \
+                             which they reach this node"
+                    ),
                 )),
             Ok(_) => {}
         };
@@ -290,20 +293,22 @@ impl Settings {
             }
         }
         if self.admin.url.starts_with("http:") {
-            faults.push(("admin.url", "the admin API speaks HTTPS only: write https://".to_owned()));
+            faults.push(("admin.url", "the admin API accepts only HTTPS: use https://".to_owned()));
         }
         for (key, given, other) in [
             ("s3.tls_key", &self.s3.tls_key, &self.s3.tls_certificate),
             ("s3.tls_certificate", &self.s3.tls_certificate, &self.s3.tls_key),
         ] {
             if given.as_os_str().is_empty() && !other.as_os_str().is_empty() {
-                faults
-                    .push((key, "HTTPS takes a certificate and its key: one of them is missing".to_owned()));
+                faults.push((
+                    key,
+                    "HTTPS needs a certificate and its key, but one of them is missing".to_owned(),
+                ));
             }
         }
         let plain = |b: u8| b.is_ascii_alphanumeric() || b == b'-';
         if self.s3.region.is_empty() || self.s3.region.len() > 64 || !self.s3.region.bytes().all(plain) {
-            faults.push(("s3.region", "a region has 1 to 64 letters, digits and hyphens".to_owned()));
+            faults.push(("s3.region", "a region must have 1 to 64 letters, digits and hyphens".to_owned()));
         }
         for (key, domains) in
             [("s3.domains", &self.s3.domains), ("s3.website_domains", &self.s3.website_domains)]
@@ -319,7 +324,7 @@ impl Settings {
         }
         for site in &self.s3.website_domains {
             if self.s3.domains.iter().any(|domain| domain.eq_ignore_ascii_case(site)) {
-                faults.push(("s3.website_domains", format!("{site:?} is one of s3.domains too")));
+                faults.push(("s3.website_domains", format!("{site:?} is also in s3.domains")));
             }
         }
         for moved in &self.mesh.moved {
@@ -329,14 +334,14 @@ impl Settings {
         }
         for network in &self.s3.trusted_proxies {
             if Network::parse(network).is_none() {
-                let reason = format!("{network:?} is no address and no network such as 10.0.0.0/8");
+                let reason = format!("{network:?} is neither an address nor a network such as 10.0.0.0/8");
                 faults.push(("s3.trusted_proxies", reason));
             }
         }
         if self.s3.proxy_protocol == 1 && self.s3.trusted_proxies.is_empty() {
             faults.push((
                 "s3.proxy_protocol",
-                "s3.trusted_proxies must say whose connections begin so".to_owned(),
+                "s3.trusted_proxies must list the proxies that use the PROXY protocol".to_owned(),
             ));
         }
         for class in &self.s3.storage_classes {
@@ -345,7 +350,8 @@ impl Settings {
                 faults.push((
                     "s3.storage_classes",
                     format!(
-                        "{class:?} is not 1 to 64 capital letters, digits and underscores besides STANDARD"
+                        "{class:?} must have 1 to 64 capital letters, digits and underscores, and must not \
+                         be STANDARD"
                     ),
                 ));
             }
@@ -354,10 +360,10 @@ impl Settings {
         let mut drives: Vec<&PathBuf> = self.storage.drives.iter().collect();
         drives.sort();
         if drives.windows(2).any(|pair| pair[0] == pair[1]) {
-            faults.push(("storage.drives", "a directory is named twice".to_owned()));
+            faults.push(("storage.drives", "a directory is listed twice".to_owned()));
         }
         if drives.iter().any(|drive| drive.as_os_str().is_empty()) {
-            faults.push(("storage.drives", "a directory is empty".to_owned()));
+            faults.push(("storage.drives", "a directory name is empty".to_owned()));
         }
         let buffers_mib = match self.storage.buffers_mib {
             // The node decides by the memory of the machine.

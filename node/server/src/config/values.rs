@@ -68,7 +68,7 @@ pub(super) fn from_text(key: &Key, text: &str) -> Result<Value, &'static str> {
 fn expected(key: &Key) -> &'static str {
     match kind(key) {
         Kind::Text => "a text",
-        Kind::List => "a list of texts",
+        Kind::List => "a list of strings",
         Kind::Switch => "true or false",
         Kind::Mebibytes => "a whole number of MiB, or a size such as \"2GiB\"",
         Kind::Time(_) => "a whole number, or a duration such as \"90s\"",

@@ -24,7 +24,7 @@ impl Authority {
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
         let issuer = CertifiedIssuer::self_signed(params, new_key()?);
-        Ok(Self(issuer.context("sign the demo's authority")?))
+        Ok(Self(issuer.context("sign the demo's CA certificate")?))
     }
 
     /// The certificate of the authority, PEM.
@@ -56,5 +56,5 @@ fn params(name: &str, alternative: Vec<String>, now_ms: u64) -> anyhow::Result<C
 }
 
 fn new_key() -> anyhow::Result<KeyPair> {
-    KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).context("make a key of the demo")
+    KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).context("generate a key for the demo")
 }

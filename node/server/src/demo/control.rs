@@ -25,11 +25,11 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 pub enum NodeAction {
     /// Start the node's process.
     Start,
-    /// Stop the node in order, and wait until it has stopped.
+    /// Shut the node down cleanly, and wait until it has stopped.
     Stop,
     /// Kill the node's process, as a crash would.
     Kill,
-    /// Say whether the node runs.
+    /// Show whether the node is running.
     Status,
 }
 
@@ -118,7 +118,7 @@ async fn take_requests(listener: UnixListener, requests: mpsc::Sender<(Request, 
                 }
             }
             Err(error) => {
-                tracing::warn!(%error, "a call to the demo was not taken");
+                tracing::warn!(%error, "a control request to the demo failed");
                 tokio::time::sleep(Duration::from_millis(100)).await;
             }
         }
@@ -127,12 +127,13 @@ async fn take_requests(listener: UnixListener, requests: mpsc::Sender<(Request, 
 
 /// Sends a request to the demo that runs in `dir`, and returns its answer.
 pub(super) async fn ask(dir: &Path, request: &Request) -> anyhow::Result<Answer> {
-    let nobody = || format!("no demo runs in {0}: start it with `mucura demo --dir {0}`", dir.display());
+    let nobody =
+        || format!("no demo is running in {0}: start it with `mucura demo --dir {0}`", dir.display());
     let name = ShortPath::of(dir).with_context(nobody)?;
     let mut stream = UnixStream::connect(name.socket()).await.map_err(|_| anyhow::anyhow!(nobody()))?;
     lines::send(&mut stream, request).await?;
     let answer = timeout(ANSWER_TIMEOUT, lines::receive(&mut stream)).await;
-    answer.context("the demo did not answer")?.context("the demo went away")
+    answer.context("the demo did not respond")?.context("the demo has stopped")
 }
 
 #[cfg(test)]
@@ -146,7 +147,7 @@ mod tests {
         std::fs::create_dir(&dir).unwrap();
         let request = || Request { node: 2, action: NodeAction::Kill, environment: BTreeMap::new() };
         let refused = ask(&dir, &request()).await.unwrap_err().to_string();
-        assert!(refused.contains("no demo runs"), "{refused}");
+        assert!(refused.contains("no demo is running"), "{refused}");
         let mut control = Control::listen(&dir).unwrap();
         let answer = || Answer { done: true, message: "killed".to_owned(), pid: None, health: None };
         let demo = async {

@@ -66,7 +66,7 @@ impl Ports {
             if taken.is_empty() || Instant::now() >= end {
                 return taken;
             }
-            tracing::info!(?taken, "ports are in use; waiting for them");
+            tracing::info!(?taken, "ports are in use; waiting until they are free");
             sleep(POLL_PERIOD).await;
         }
     }

@@ -61,7 +61,7 @@ impl NodeProcess {
             .kill_on_drop(true)
             .spawn()
             .with_context(|| format!("start {}", program.display()))?;
-        let pid = child.id().context("the node ended at once")?;
+        let pid = child.id().context("the node exited immediately")?;
         self.child = Some(child);
         Ok(pid)
     }

@@ -59,7 +59,7 @@ impl DemoState {
         }
         let bytes = read_file(disk, &path, STATE_BYTES_MAX)?;
         let state = serde_json::from_slice(&bytes);
-        state.map(Some).map_err(|e| anyhow::anyhow!("{} is damaged: {e}", path.display()))
+        state.map(Some).map_err(|e| anyhow::anyhow!("{} is corrupt: {e}", path.display()))
     }
 
     pub(super) fn save(&self, disk: &dyn Disk, dir: &Path) -> anyhow::Result<()> {

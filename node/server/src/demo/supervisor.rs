@@ -11,6 +11,7 @@ use anyhow::{Context as _, bail};
 use mucura_admin_api::Client;
 use mucura_admin_api::calls::site::{GetStatus, NodeState, SiteStatus};
 use mucura_runtime::{Disk, Runtime};
+use mucura_types::text::error_chain;
 use serde::Serialize;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
@@ -124,7 +125,7 @@ async fn load_or_make(runtime: &Runtime, dir: &Path, options: &DemoOptions) -> a
         let differences = state.differences(&wanted);
         if !differences.is_empty() {
             bail!(
-                "{} holds a demo with other settings: {}; choose another --dir",
+                "{} contains a demo with other settings: {}; choose another --dir",
                 dir.display(),
                 differences.join(", ")
             );
@@ -136,7 +137,7 @@ async fn load_or_make(runtime: &Runtime, dir: &Path, options: &DemoOptions) -> a
         return Ok(state);
     }
     let nodes = options.nodes.unwrap_or(DEFAULT_NODES);
-    let random = RootKey::random(runtime).context("make keys")?;
+    let random = RootKey::random(runtime).context("generate keys")?;
     let state = DemoState {
         name: options.name.clone().unwrap_or_else(|| "demo".to_owned()),
         nodes,
@@ -152,7 +153,11 @@ async fn load_or_make(runtime: &Runtime, dir: &Path, options: &DemoOptions) -> a
     for number in 1..=usize::from(state.nodes) {
         let leftover = DemoState::node_dir(dir, number);
         if disk.exists(&leftover)? {
-            bail!("{} exists, but {} holds no complete demo: remove it", leftover.display(), dir.display());
+            bail!(
+                "{} exists, but {} contains no complete demo: remove it",
+                leftover.display(),
+                dir.display()
+            );
         }
     }
     site::make(runtime, dir, &state).await?;
@@ -177,11 +182,11 @@ impl Demo {
     /// Opens the demo of a directory, or makes one. No node runs yet.
     pub(super) async fn open(runtime: &Runtime, options: &DemoOptions) -> anyhow::Result<Self> {
         let disk = runtime.disk.clone();
-        disk.create_dir_all(&options.dir).with_context(|| format!("make {}", options.dir.display()))?;
+        disk.create_dir_all(&options.dir).with_context(|| format!("create {}", options.dir.display()))?;
         let dir = absolute(&options.dir)?;
         let lock = disk
             .lock(&dir.join("demo.lock"))
-            .with_context(|| format!("a demo runs in {} already", dir.display()))?;
+            .with_context(|| format!("a demo is already running in {}", dir.display()))?;
         let state = load_or_make(runtime, &dir, options).await?;
         let control = Control::listen(&dir)?;
         let program = std::env::current_exe().context("find this program")?;
@@ -222,7 +227,7 @@ impl Demo {
         let node = self.node(number)?;
         node.ended();
         if let Some(pid) = node.pid() {
-            bail!("node {number} runs already, as process {pid}");
+            bail!("node {number} is already running, as process {pid}");
         }
         let pid = node.start(&program, &environment)?;
         tracing::info!(node = number, pid, "node started");
@@ -286,7 +291,7 @@ impl Demo {
         }
         for node in own {
             match node.state {
-                NodeState::Down => return Some(format!("{} does not answer", node.name)),
+                NodeState::Down => return Some(format!("{} does not respond", node.name)),
                 NodeState::Up if !node.obstacles.is_empty() => {
                     return Some(format!("{} is not ready: {}", node.name, node.obstacles.join(", ")));
                 }
@@ -312,7 +317,7 @@ impl Demo {
     fn check_all_run(&mut self) -> anyhow::Result<()> {
         for (number, node) in (1..).zip(&mut self.nodes) {
             if let Some(status) = node.ended() {
-                bail!("node {number} ended with {status} instead of starting; see {}", node.log().display());
+                bail!("node {number} exited with {status} instead of starting; see {}", node.log().display());
             }
         }
         Ok(())
@@ -365,14 +370,14 @@ impl Demo {
                 _ = look.tick() => {
                     for (number, node) in (1..).zip(&mut self.nodes) {
                         if let Some(status) = node.ended() {
-                            tracing::warn!(node = number, %status, "node ended; `mucura demo-node` starts it again");
+                            tracing::warn!(node = number, %status, "node exited; start it again with `mucura demo-node`");
                         }
                     }
                 }
                 (request, mut stream) = self.control.next() => {
                     let answer = self.answer(&request).await;
                     if let Err(error) = lines::send(&mut stream, &answer).await {
-                        tracing::debug!(%error, "who asked did not wait for the answer");
+                        tracing::debug!(%error, "the caller did not wait for the response");
                     }
                 }
             }
@@ -386,7 +391,7 @@ impl Demo {
         let pid = self.node(number).ok().and_then(|node| node.pid());
         match done {
             Ok(message) => Answer { done: true, message, pid, health },
-            Err(error) => Answer { done: false, message: format!("{error:#}"), pid, health },
+            Err(error) => Answer { done: false, message: error_chain(&*error), pid, health },
         }
     }
 
@@ -396,13 +401,13 @@ impl Demo {
             NodeAction::Start => {
                 self.wait_for_exit(number).await?;
                 let pid = self.start(number, &request.environment)?;
-                Ok(format!("node {number} runs as process {pid}"))
+                Ok(format!("node {number} is running as process {pid}"))
             }
             NodeAction::Stop => {
                 let status = self.node(number)?.stop().await?;
                 Ok(match status {
                     Some(status) => format!("node {number} stopped with {status}"),
-                    None => format!("node {number} did not run"),
+                    None => format!("node {number} was not running"),
                 })
             }
             NodeAction::Kill => {
@@ -413,8 +418,8 @@ impl Demo {
                 let node = self.node(number)?;
                 node.ended();
                 Ok(match node.pid() {
-                    Some(pid) => format!("node {number} runs as process {pid}"),
-                    None => format!("node {number} does not run"),
+                    Some(pid) => format!("node {number} is running as process {pid}"),
+                    None => format!("node {number} is not running"),
                 })
             }
         }

@@ -59,12 +59,13 @@ pub(super) async fn examine(runtime: &Runtime, dir: &Path, drives: &[PathBuf]) -
     for (path, looked) in join_all(looks).await {
         let subject = path.display().to_string();
         let Ok(Ok((finding, device))) = looked else {
-            findings.push(fault(&subject, "it does not answer"));
+            findings.push(fault(&subject, "it does not respond"));
             continue;
         };
         findings.push(finding);
         if let Some(other) = device.and_then(|device| devices.insert(device, path)) {
-            let text = format!("on the same disk as {}: both are lost together", other.display());
+            let text =
+                format!("on the same disk as {}: one disk failure would destroy both", other.display());
             findings.push(warning(&subject, text));
         }
     }
@@ -87,13 +88,13 @@ fn examine_dir(disk: &dyn Disk, dir: &Path) -> (Finding, Option<String>) {
 fn examine_mount(disk: &dyn Disk, subject: &str, path: &Path, mount: &Mount) -> Finding {
     let kind = &mount.kind;
     if IN_MEMORY.contains(&kind.as_str()) {
-        return fault(subject, format!("{kind} keeps nothing when the machine stops: use a disk"));
+        return fault(subject, format!("{kind} loses its contents when the machine stops: use a disk"));
     }
     if REMOTE.contains(&kind.trim_start_matches("fuse.")) {
-        return fault(subject, format!("{kind} is not on this machine: use disks of its own"));
+        return fault(subject, format!("{kind} is a network file system: use local disks"));
     }
     if let Some(option) = mount.options.split(',').find(|option| WITHOUT_SYNC.contains(option)) {
-        return fault(subject, format!("mounted with {option}: a power cut loses what was acknowledged"));
+        return fault(subject, format!("mounted with {option}: a power cut would lose acknowledged writes"));
     }
     let inodes = disk.space(path).ok().and_then(|space| space.inodes).filter(|inodes| inodes.are_the_limit);
     if let Some(Inodes { total, free, .. }) = inodes
@@ -112,7 +113,7 @@ fn examine_mount(disk: &dyn Disk, subject: &str, path: &Path, mount: &Mount) -> 
                     format!("{text}; it is unknown whether it survives a power cut: use XFS or ext4"),
                 )
             } else if took > SLOW {
-                warning(subject, format!("{text}: writes of clients wait for it"))
+                warning(subject, format!("{text}: this slows down writes"))
             } else {
                 fine(subject, text)
             }
@@ -206,7 +207,7 @@ mod tests {
         let [fine, barrier, memory] = texts.collect::<Vec<_>>().try_into().unwrap();
         assert!(fine.starts_with("ext4, a sync takes"), "{fine}");
         assert!(barrier.contains("mounted with nobarrier"), "{barrier}");
-        assert!(memory.contains("keeps nothing"), "{memory}");
+        assert!(memory.contains("loses its contents"), "{memory}");
         assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0, "nothing is left behind");
     }
 }

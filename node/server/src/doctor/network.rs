@@ -28,7 +28,7 @@ pub(super) async fn examine(node: &Node) -> Vec<Finding> {
     );
     let others = match node.store.endpoints().await {
         Ok(others) => others,
-        Err(error) => return vec![fault("metadata", format!("the other nodes are not known: {error}"))],
+        Err(error) => return vec![fault("metadata", format!("the other nodes are unknown: {error}"))],
     };
     let ports = others.into_iter().filter(|(other, _)| *other != node.membership.node);
     let ports = ports.flat_map(|(other, urls)| urls.into_iter().map(move |url| (other, url)));
@@ -41,17 +41,19 @@ fn examine_line(peer: &PeerState) -> Finding {
     let subject = format!("node {}", peer.node);
     let at = peer.addr.map_or_else(|| "no known address".to_owned(), |addr| format!("{addr} (UDP)"));
     if !peer.connected {
-        return fault(&subject, format!("it does not answer at {at}: look at the node and at firewalls"));
+        return fault(&subject, format!("unreachable at {at}: check the node and the firewalls"));
     }
     let rtt = peer.rtt.unwrap_or_default();
-    let text = format!("{at} answers in {:.1} ms", rtt.as_secs_f64() * 1000.0);
+    let text = format!("{at} responds in {:.1} ms", rtt.as_secs_f64() * 1000.0);
     match peer.mtu {
         _ if peer.lost * 1000 > peer.sent * LOST_PER_MILLE => {
             warning(&subject, format!("{text}, and {} of {} datagrams were lost", peer.lost, peer.sent))
         }
-        _ if rtt > FAR => warning(&subject, format!("{text}: too far away for nodes of one site")),
+        _ if rtt > FAR => {
+            warning(&subject, format!("{text}: this latency is too high for nodes of one site"))
+        }
         Some(mtu) if mtu < DATAGRAM => {
-            warning(&subject, format!("{text}, with datagrams of {mtu} bytes at most: look at the MTU"))
+            warning(&subject, format!("{text}, with datagrams of at most {mtu} bytes: check the MTU"))
         }
         _ => fine(&subject, text),
     }
@@ -72,9 +74,9 @@ async fn examine_port(node: NodeId, url: String) -> Finding {
         );
     };
     match timeout(CONNECT, TcpStream::connect((host, port))).await {
-        Ok(Ok(_)) => fine(&subject, format!("{url} can be reached")),
-        Ok(Err(error)) => warning(&subject, format!("{url} cannot be reached: {error}")),
-        Err(_) => warning(&subject, format!("{url} cannot be reached: no answer")),
+        Ok(Ok(_)) => fine(&subject, format!("{url} is reachable")),
+        Ok(Err(error)) => warning(&subject, format!("{url} is unreachable: {error}")),
+        Err(_) => warning(&subject, format!("{url} is unreachable: no response")),
     }
 }
 
@@ -98,12 +100,12 @@ mod tests {
             sent: 1000,
             lost: 1,
         };
-        assert_eq!(examine_line(&good).text, "10.0.0.2:7400 (UDP) answers in 0.2 ms");
+        assert_eq!(examine_line(&good).text, "10.0.0.2:7400 (UDP) responds in 0.2 ms");
         let far = PeerState { rtt: Some(Duration::from_millis(20)), ..good.clone() };
         for (line, part) in [
             (PeerState { lost: 50, ..good.clone() }, "50 of 1000 datagrams were lost"),
-            (PeerState { mtu: Some(1200), ..good.clone() }, "look at the MTU"),
-            (far, "too far away"),
+            (PeerState { mtu: Some(1200), ..good.clone() }, "check the MTU"),
+            (far, "latency is too high"),
         ] {
             let found = examine_line(&line);
             assert!(found.severity == Severity::Warning && found.text.contains(part), "{found:?}");

@@ -89,7 +89,7 @@ async fn a_token_lets_one_machine_in_which_then_votes() {
             });
         };
         let refused = join(&runtime, &first_token, &third, waits).await.err().unwrap();
-        assert!(format!("{refused:#}").contains("used before"), "{refused:#}");
+        assert!(format!("{refused:#}").contains("already used"), "{refused:#}");
         let forged = first_token.replace(&first_token[40..44], "AAAA");
         assert!(join(&runtime, &forged, &third, |_| {}).await.is_err());
         assert!(!third.dir.join("node.toml").exists());

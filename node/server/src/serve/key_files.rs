@@ -11,7 +11,7 @@ const OTHERS: u32 = 0o077;
 
 /// A file with a key that others than its owner may open.
 #[derive(Debug, thiserror::Error)]
-#[error("{path} holds a key and is open to others than its owner (mode {mode:03o}): chmod 600 {path}")]
+#[error("{path} contains a key, but other users have access to it (mode {mode:03o}): run chmod 600 {path}")]
 pub(super) struct Exposed {
     path: PathBuf,
     mode: u32,

@@ -73,7 +73,7 @@ impl Listeners {
     /// Accepts no more S3 requests, and waits at most so many seconds for those under way.
     pub(super) async fn drain_s3(&self, seconds: u32) {
         if !self.s3.stop(Instant::now() + Duration::from_secs(u64::from(seconds))).await {
-            tracing::warn!("requests were still under way when their time was over");
+            tracing::warn!("requests were still running at the end of the shutdown timeout");
         }
     }
 

@@ -72,15 +72,15 @@ async fn open_dir(runtime: &Runtime, dir: NodeDir) -> anyhow::Result<LockedDir> 
     LockedDir::open(runtime, dir).await.map_err(|error| {
         let context = match &error {
             MemberError::Directory(NodeDirError::MetadataLost { .. } | NodeDirError::Format(_)) => {
-                "the node does not start"
+                "the node cannot start"
             }
-            MemberError::Directory(NodeDirError::InUse { .. }) => "the node runs already",
+            MemberError::Directory(NodeDirError::InUse { .. }) => "the node is already running",
             MemberError::Directory(NodeDirError::Io { path, source, .. })
                 if source.kind() == ErrorKind::NotFound && *path == membership_file =>
             {
-                "this is not the directory of a node; `mucura init` or `mucura join` makes one"
+                "this is not a node directory; create one with `mucura init` or `mucura join`"
             }
-            _ => "a file in the node's directory cannot be used",
+            _ => "a file in the node directory cannot be used",
         };
         anyhow::Error::new(error).context(context)
     })

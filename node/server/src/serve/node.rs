@@ -121,7 +121,7 @@ impl Node {
     pub(super) fn follow_files(&self, files: LoadedFiles) -> anyhow::Result<()> {
         let LoadedFiles { site_keys, certificate, mut hangup } = files;
         if let Some((keys, source)) = site_keys {
-            self.store.use_keys(keys).context("take the encryption keys into use")?;
+            self.store.use_keys(keys).context("activate the encryption keys")?;
             let store = self.store.clone();
             self.store.run(move || ReloadKeys { keys: source.clone(), store: store.clone() });
         }

@@ -25,7 +25,7 @@ impl Work for KeepRootKeyFile {
     const KIND: WorkKind = WorkKind {
         name: "root-key-file",
         runs_on: RunsOn::EveryNode,
-        pausing: Pausing::Never { because: "commands on the machine would go on with the old key" },
+        pausing: Pausing::Never { because: "commands on this machine would keep using the old root key" },
         rest_max: REST_MAX,
     };
 
@@ -37,7 +37,7 @@ impl Work for KeepRootKeyFile {
             let write = move || replace_file(&*disk, &path, text.as_bytes());
             self.runtime.blocking.run(write).await.map_err(StepFailed::new)?.map_err(StepFailed::new)?;
             self.written = now;
-            tracing::info!(path = %self.path.display(), "the new root key is in its file");
+            tracing::info!(path = %self.path.display(), "wrote the new root key to its file");
         }
         Ok(Next::after(LOOK))
     }

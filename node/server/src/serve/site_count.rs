@@ -31,7 +31,7 @@ impl Work for CountSite {
     const KIND: WorkKind = WorkKind {
         name: "site-count",
         runs_on: RunsOn::EveryNode,
-        pausing: Pausing::Never { because: "the metrics would go on showing old figures" },
+        pausing: Pausing::Never { because: "the metrics would show outdated figures" },
         rest_max: LONG_PAUSE,
     };
 

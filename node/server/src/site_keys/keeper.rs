@@ -26,7 +26,7 @@ impl Work for ReloadKeys {
     const KIND: WorkKind = WorkKind {
         name: "reload-keys",
         runs_on: RunsOn::EveryNode,
-        pausing: Pausing::Never { because: "new encryption keys would not be taken into use" },
+        pausing: Pausing::Never { because: "new encryption keys would not be loaded" },
         rest_max: CHECK_PERIOD,
     };
 
@@ -38,7 +38,7 @@ impl Work for ReloadKeys {
         };
         if let Err(failure) = &used {
             let error = failure.reason();
-            tracing::warn!(error, "the encryption keys cannot be used; those of before stay");
+            tracing::warn!(error, "the new encryption keys cannot be used; keeping the previous keys");
         }
         used.map(|()| Next::after(CHECK_PERIOD))
     }
@@ -83,7 +83,7 @@ fn use_new_keys(store: &Store, keys: KeyRing) -> Result<(), StepFailed> {
     let active = keys.active();
     let ids: Vec<String> = keys.ids().map(|id| id.to_string()).collect();
     store.use_keys(keys).map_err(StepFailed::new)?;
-    tracing::info!(%active, keys = ids.join(" "), "the encryption keys that were read anew are in use");
+    tracing::info!(%active, keys = ids.join(" "), "reloaded the encryption keys");
     Ok(())
 }
 

@@ -34,11 +34,12 @@ pub(crate) enum KeySourceError {
     #[error("the encryption keys in {path} cannot be read: {error}")]
     Io { path: PathBuf, error: io::Error },
     /// The path is that of a directory, a pipe or a device.
-    #[error("{0} is not a file: it should hold the encryption keys")]
+    #[error("{0} is not a file: it should contain the encryption keys")]
     NotAFile(PathBuf),
     /// Others than the owner may open the key file.
     #[error(
-        "{path} holds the encryption keys and is open to others than its owner (mode {mode:03o}): chmod 600 {path}"
+        "{path} contains the encryption keys, but other users have access to it (mode {mode:03o}): run \
+         chmod 600 {path}"
     )]
     Exposed { path: PathBuf, mode: u32 },
     #[error("encryption.key_command cannot be run: {0}")]
@@ -47,7 +48,7 @@ pub(crate) enum KeySourceError {
     #[error("encryption.key_command failed ({0}): run it by hand to see why")]
     Command(ExitStatus),
     /// The command took too long and was killed.
-    #[error("encryption.key_command did not end within {} s", COMMAND_TIMEOUT.as_secs())]
+    #[error("encryption.key_command did not finish within {} s", COMMAND_TIMEOUT.as_secs())]
     TimedOut,
     /// The text that was read does not hold valid keys.
     #[error("the encryption keys {from}: {}", faults_in_one_line(.error))]

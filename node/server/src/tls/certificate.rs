@@ -67,21 +67,21 @@ enum Reason {
     Io(io::Error),
     #[error("is not PEM: {0}")]
     NotPem(pem::Error),
-    #[error("holds no certificate")]
+    #[error("contains no certificate")]
     NoCertificate,
-    #[error("begins with a certificate that is damaged, or older than X.509 version 3")]
+    #[error("begins with a certificate that is corrupt, or older than X.509 version 3")]
     BadCertificate,
-    #[error("holds no private key that can be read without a password")]
+    #[error("contains no private key that can be read without a password")]
     NoKey,
-    #[error("holds a private key of a kind that is not supported, or a damaged one")]
+    #[error("contains a private key that is corrupt or of an unsupported type")]
     BadKey,
     #[error("is not the key of the certificate in {}", .0.display())]
     Mismatch(PathBuf),
-    #[error("holds a certificate that expired at {}", iso8601(*.0))]
+    #[error("contains a certificate that expired at {}", iso8601(*.0))]
     Expired(u64),
-    #[error("holds a certificate that is not valid before {}", iso8601(*.0))]
+    #[error("contains a certificate that is not valid before {}", iso8601(*.0))]
     NotYetValid(u64),
-    #[error("cannot be served: {0}")]
+    #[error("cannot be used: {0}")]
     Refused(rustls::Error),
 }
 
@@ -286,13 +286,13 @@ mod tests {
             ("", &one.key, "s3.pem holds no certificate"),
             (&one.key, &one.key, "s3.pem holds no certificate"),
             (cut, &one.key, "s3.pem is not PEM"),
-            (&damaged, &one.key, "s3.pem begins with a certificate that is damaged"),
-            (&one.certificate, "", "s3.key holds no private key"),
-            (&one.certificate, &one.certificate, "s3.key holds no private key"),
+            (&damaged, &one.key, "s3.pem begins with a certificate that is corrupt"),
+            (&one.certificate, "", "s3.key contains no private key"),
+            (&one.certificate, &one.certificate, "s3.key contains no private key"),
             (
                 &one.certificate,
                 "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n",
-                "s3.key holds a private key of a kind",
+                "s3.key contains a private key that is corrupt",
             ),
         ] {
             let text = error_text(certificate, key);

@@ -5,6 +5,7 @@ use mucura_mesh::identity::Validity;
 use mucura_runtime::Runtime;
 use mucura_server_http::Tls;
 use mucura_store::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
+use mucura_types::text::error_chain;
 use tokio::sync::watch;
 
 use crate::reload::{CHECK_PERIOD, Changes, Fingerprint, Occasion};
@@ -79,7 +80,7 @@ impl Work for CertificateKeeper {
     const KIND: WorkKind = WorkKind {
         name: "reload-certificate",
         runs_on: RunsOn::EveryNode,
-        pausing: Pausing::Never { because: "clients would refuse the node once its certificate expires" },
+        pausing: Pausing::Never { because: "clients would reject the node once its certificate expires" },
         rest_max: CHECK_PERIOD,
     };
 
@@ -87,13 +88,13 @@ impl Work for CertificateKeeper {
         match self.check(Occasion::of(run)).await {
             Ok(CheckOutcome::Unchanged) => {}
             Ok(CheckOutcome::Replaced) => {
-                tracing::info!("new connections get the certificate that was read anew");
+                tracing::info!("reloaded the certificate; new connections use it");
             }
             Ok(CheckOutcome::Refused(error)) => {
-                tracing::warn!(%error, "the certificate in the files cannot be used; the one of before stays");
+                tracing::warn!(%error, "the new certificate cannot be used; keeping the previous certificate");
                 return Err(StepFailed::new(error));
             }
-            Err(error) => return Err(StepFailed::new(format_args!("{error:#}"))),
+            Err(error) => return Err(StepFailed::new(error_chain(&*error))),
         }
         Ok(Next::after(CHECK_PERIOD))
     }

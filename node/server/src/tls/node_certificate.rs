@@ -24,8 +24,7 @@ impl NodeCertificate {
     pub(crate) fn of(identity: &NodeIdentity) -> anyhow::Result<Self> {
         let read = |pem: &str| CertificateDer::from_pem_slice(pem.as_bytes());
         let own = read(&identity.cert_pem).context("read the node's certificate")?;
-        let authority =
-            read(&identity.ca_cert_pem).context("read the certificate of the site's authority")?;
+        let authority = read(&identity.ca_cert_pem).context("read the site's CA certificate")?;
         let key =
             PrivateKeyDer::from_pem_slice(identity.key_pem.as_bytes()).context("read the node's key")?;
         let fingerprint = hex::encode(digest(&SHA256, &own));

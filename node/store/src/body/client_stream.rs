@@ -181,7 +181,7 @@ impl Client {
         }
         let end = if self.quick >= QUICK_PIECES { self.range.end } else { piece_end };
         let ahead = self.ahead.insert((self.open)(at..end).await?);
-        let missing = || StoreError::internal("an object is shorter than its record says");
+        let missing = || StoreError::internal("an object is shorter than its metadata says");
         ahead.next().await.ok_or_else(missing)?
     }
 }

@@ -24,7 +24,7 @@ impl Sums {
     /// `Internal` if the plan of the body did not ask for them.
     pub(crate) fn of(digests: &Digests, asked: Option<ChecksumRecord>) -> Result<Self, StoreError> {
         let (Some(md5), Some(sums)) = (digests.md5, digests.sums) else {
-            return Err(StoreError::internal("a body was stored without its sums"));
+            return Err(StoreError::internal("an object was stored without its checksums"));
         };
         Ok(Self { md5, sums, checksum: asked.unwrap_or_else(|| checksum_record(&sums.into())) })
     }

@@ -128,7 +128,7 @@ impl Objects {
                     ..usize::try_from(range.end).unwrap_or(0);
                 match plain.get(bounds) {
                     Some(piece) => Ok(vec![plain.slice_ref(piece)]),
-                    None => Err(StoreError::internal("an inline body is shorter than its record says")),
+                    None => Err(StoreError::internal("an inline object is shorter than its metadata says")),
                 }
             }
             Step::Stripe { place, range } => self.chunks.read_range(&place, range).await,

@@ -219,7 +219,7 @@ fn sealed_span(
     range: Range<u64>,
     data_key: &DataKey,
 ) -> Result<(SealedSpan, BodyKey), StoreError> {
-    let contradiction = || StoreError::internal("the record of a sealed body contradicts itself");
+    let contradiction = || StoreError::internal("the metadata of an encrypted object is inconsistent");
     let seal = seal.ok_or_else(contradiction)?;
     let layout = SealedLayout::of_plain(size).filter(|layout| layout.sealed_len() == seal.stored);
     let span = layout.and_then(|layout| layout.span(range)).ok_or_else(contradiction)?;

@@ -111,7 +111,7 @@ impl<'a> OpenChunk<'a> {
         }
         let record = record(start, len, table, mapped, &durable);
         if !record.exceptions.is_empty() {
-            tracing::debug!(%chunk, exceptions = ?record.exceptions, "shards are not where they belong");
+            tracing::debug!(%chunk, exceptions = ?record.exceptions, "some shards are not on their assigned drives");
         }
         Ok(record)
     }
@@ -143,7 +143,7 @@ async fn finish_lanes(
             // `Exists`: the shard was sent before, and is on the drive already.
             Some((position, target, Ok(()) | Err(ShardFault::Exists))) => durable[position] = Some(target),
             Some((_, target, Err(fault))) => {
-                tracing::warn!(drive = %target.drive, node = %target.node, %fault, "a drive did not take a shard");
+                tracing::warn!(drive = %target.drive, node = %target.node, %fault, "a drive did not accept a shard");
                 io.health.blame(target, fault);
             }
         }
@@ -177,7 +177,7 @@ async fn complete_chunk(
             let header = header(place.chunk, number, place.layout, label);
             match io.rebuild(&place, header, target).await {
                 Ok(()) => {
-                    tracing::debug!(chunk = %place.chunk, position, drive = %target.drive, "shard written anew elsewhere");
+                    tracing::debug!(chunk = %place.chunk, position, drive = %target.drive, "shard written to another drive");
                     durable[position] = Some(target);
                     place.targets[position] = Some(target);
                 }

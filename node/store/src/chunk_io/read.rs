@@ -32,7 +32,7 @@ impl ChunkIo {
                 Err(StoreError::NotEnoughShards { available, needed }) => {
                     match self.metadata.chunk_record(place.chunk).await? {
                         Some((topology, record)) => {
-                            tracing::debug!(chunk = %place.chunk, "look up a chunk once more");
+                            tracing::debug!(chunk = %place.chunk, "look up a chunk again");
                             let place = ChunkPlace::new(place.chunk, &record, &topology)?;
                             self.read_stripe(&place, range).await
                         }
@@ -81,7 +81,7 @@ impl ChunkIo {
             Ok(Err(fault)) => {
                 self.health.blame(target, fault);
                 let (chunk, drive) = (place.chunk, target.drive);
-                tracing::debug!(%chunk, position, %drive, %fault, "read a shard; parity stands in");
+                tracing::debug!(%chunk, position, %drive, %fault, "read a shard; using parity instead");
                 self.recover_piece(place, position, range).await
             }
             Err(_) => match self.recover_piece(place, position, range).await {

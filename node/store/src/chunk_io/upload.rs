@@ -212,7 +212,7 @@ impl<'a> Upload<'a> {
             self.received.move_into(memory);
         }
         let Received::Stripe { mut memory, .. } = std::mem::take(&mut self.received) else {
-            return Err(StoreError::internal("a stripe without memory"));
+            return Err(StoreError::internal("a stripe has no buffer"));
         };
         memory.truncate(cell * profile.shards());
         memory[len..cell * profile.data()].fill(0);

@@ -76,7 +76,7 @@ impl Drop for WrittenShards {
             // under way.
             if matches!(cleanup.given_up.try_send(shards), Err(TrySendError::Full(_))) {
                 tracing::warn!(
-                    "too many given-up writes to clean up at once; the rest goes with the session"
+                    "too many aborted writes to clean up at once; the others are removed when the session ends"
                 );
             }
             cleanup.bell.ring();

@@ -125,7 +125,7 @@ impl Objects {
         let stored = self.write_body(&mut sealing, sealed, label).await;
         let mut stored = stored.map_err(|error| sealing.take_error().unwrap_or(error))?;
         let digests = sealing.digests().cloned();
-        let digests = digests.ok_or_else(|| StoreError::internal("a sealed body has no digests"))?;
+        let digests = digests.ok_or_else(|| StoreError::internal("an encrypted object has no digests"))?;
         let seal = Seal { salt: salt.0, stored: stored.size };
         stored.size = sealing.plain_len();
         Ok((stored, seal, digests))

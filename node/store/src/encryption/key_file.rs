@@ -21,31 +21,31 @@ pub enum KeyFileReason {
     #[error("longer than {KEY_FILE_BYTES_MAX} bytes")]
     TooLong,
     /// The file is not UTF-8.
-    #[error("it is not text")]
+    #[error("it is not valid UTF-8")]
     NotText,
     /// The line is not `id:key` or `id:key active`.
     #[error("it is not of the form `id:key` or `id:key active`")]
     Form,
     /// The id is not a number, or it is 0, the number of the key that every site has.
-    #[error("the id must be a number from 1 to 4000000000")]
+    #[error("the ID must be a number from 1 to 4000000000")]
     Id,
     /// The key is not the base64 of 32 bytes.
     #[error("the key must be the base64 of 32 bytes")]
     Key,
     /// An earlier line has the same id.
-    #[error("the id stands already in line {first}")]
+    #[error("the ID is already used in line {first}")]
     SameId { first: usize },
     /// An earlier line has the same key with another id.
-    #[error("the key stands already in line {first}")]
+    #[error("the key is already used in line {first}")]
     SameKey { first: usize },
     /// An earlier key is marked active too.
-    #[error("the key in line {first} is marked active too")]
+    #[error("the key in line {first} is also marked active")]
     SecondActive { first: usize },
     /// No key in the file is marked active.
     #[error("no key is marked active")]
     NoActive,
     /// The cipher does not take a key.
-    #[error("the cipher does not take a key")]
+    #[error("the cipher rejects a key")]
     Cipher,
 }
 

@@ -24,14 +24,14 @@ struct Keys {
 #[derive(Debug, thiserror::Error)]
 pub enum KeysRefused {
     /// A key has a number that site keys have.
-    #[error("the number 0, and those from {SITE_KEYS_FROM} on, are those of site keys")]
+    #[error("the number 0 and the numbers from {SITE_KEYS_FROM} are reserved for site keys")]
     OfSiteKey,
     /// The number has stood for another key since the node started. Objects whose data keys were wrapped by
     /// that other key could not be read any more.
-    #[error("the key with the number {0} is not the one that it was: a new key needs a new number")]
+    #[error("the key with the number {0} has changed: a new key needs a new number")]
     OtherKey(KeyId),
     /// The cipher does not take a key.
-    #[error("the cipher does not take a key")]
+    #[error("the cipher rejects a key")]
     Cipher,
 }
 

@@ -31,13 +31,13 @@ pub enum KeyError {
     UnknownKey(KeyId),
     /// The data key was wrapped by another key or for another object, or it is damaged. If a customer's key
     /// was to unwrap it, the object was most likely stored with another one.
-    #[error("a data key does not open: another key, another object, or damaged")]
+    #[error("a data key cannot be decrypted: it is corrupt, or belongs to another key or object")]
     Refused,
     /// The machine has no randomness to give.
-    #[error("no randomness: {0}")]
+    #[error("generate random bytes: {0}")]
     Entropy(#[from] std::io::Error),
     /// The cipher does not take the key.
-    #[error("the cipher does not take the key")]
+    #[error("the cipher rejects the key")]
     Cipher,
 }
 

@@ -77,7 +77,7 @@ impl Batches {
         while !rest.is_empty() {
             if self.piece.is_empty() {
                 let piece = self.sealed.next().await.transpose()?;
-                self.piece = piece.ok_or_else(|| StoreError::internal("a sealed body ends early"))?;
+                self.piece = piece.ok_or_else(|| StoreError::internal("encrypted data is truncated"))?;
             }
             let len = self.piece.len().min(rest.len());
             self.piece.copy_to_slice(&mut rest[..len]);

@@ -47,7 +47,7 @@ impl SiteKey {
         let mut sealed = plain.to_vec();
         self.seals
             .seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), Aad::from(purpose), &mut sealed)
-            .map_err(|_| StoreError::internal("sealing failed"))?;
+            .map_err(|_| StoreError::internal("encryption failed"))?;
         let mut out = Vec::with_capacity(NONCE_LEN + sealed.len());
         out.extend_from_slice(&nonce);
         out.append(&mut sealed);
@@ -64,7 +64,11 @@ impl SiteKey {
     /// # Errors
     /// `Internal`: damaged, sealed by another key, or for another purpose.
     pub fn open(&self, purpose: &[u8], sealed: &[u8]) -> Result<Vec<u8>, StoreError> {
-        let failed = || StoreError::internal("sealed bytes do not open: damaged, or another site key");
+        let failed = || {
+            StoreError::internal(
+                "data cannot be decrypted: it is corrupt, or was encrypted with another site key",
+            )
+        };
         let (nonce, cipher) = sealed.split_at_checked(NONCE_LEN).ok_or_else(failed)?;
         let nonce = Nonce::try_assume_unique_for_key(nonce).map_err(|_| failed())?;
         let mut bytes = cipher.to_vec();

@@ -179,7 +179,9 @@ impl<'a> SealingBody<'a> {
                 let sealed = job.await.map_err(internal)?.map_err(internal)?;
                 sealed.map(|(hashing, sealed)| (hashing, Some(sealed))).map_err(internal)
             }
-            Stage::Ended(_) | Stage::Failed => Err(internal("sealing goes on after its end")),
+            Stage::Ended(_) | Stage::Failed => {
+                Err(internal("encryption continues after the end of the data"))
+            }
         }
     }
 }
@@ -211,7 +213,7 @@ impl Body for SealingBody<'_> {
         match &self.stage {
             Stage::Ended(digests) => self.source.body.check(digests),
             _ => {
-                self.error = Some(StoreError::internal("a body is checked before it was sealed"));
+                self.error = Some(StoreError::internal("data is checked before it was encrypted"));
                 Err(BodyFailed)
             }
         }

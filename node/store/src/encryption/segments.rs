@@ -77,7 +77,9 @@ impl BodyKey {
 
 /// A segment is damaged, was encrypted with another key, or is not at its place.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("segment {number} of a body does not open: damaged, or another key")]
+#[error(
+    "segment {number} of an object cannot be decrypted: it is corrupt, or was encrypted with another key"
+)]
 pub(super) struct SegmentFault {
     number: u64,
 }

@@ -68,7 +68,7 @@ impl Objects {
                 if !stands {
                     break Err(StoreError::unavailable("drives changed while the object was written"));
                 }
-                tracing::debug!("drives changed under a write; it stands");
+                tracing::debug!("drives changed during a write; the write is still valid");
             };
             match &result {
                 // The command can get these answers although an earlier attempt was carried out. So the

@@ -495,5 +495,5 @@ fn by_site(version: &mut VersionRecord) -> Option<&mut Encryption> {
 }
 
 fn text(key: &[u8]) -> Result<&str, StoreError> {
-    std::str::from_utf8(key).map_err(|_| StoreError::internal("a key is not text"))
+    std::str::from_utf8(key).map_err(|_| StoreError::internal("a key is not valid UTF-8"))
 }

@@ -48,7 +48,7 @@ impl NodeKeys {
     /// Decrypts the secret key of an access key.
     pub(crate) fn open_secret(&self, access_key: &str, sealed: &[u8]) -> Result<String, StoreError> {
         let secret = self.site_keys().open(access_key.as_bytes(), sealed)?;
-        String::from_utf8(secret).map_err(|_| StoreError::internal("a secret is not text"))
+        String::from_utf8(secret).map_err(|_| StoreError::internal("a secret is not valid UTF-8"))
     }
 }
 
@@ -102,7 +102,7 @@ impl Store {
                     Err(error) => return Err(error),
                 }
             }
-            Err(StoreError::internal("all ids that were drawn for a user are taken"))
+            Err(StoreError::internal("all user IDs that were generated are already taken"))
         })
     }
 

@@ -202,7 +202,7 @@ impl Keeper {
     pub(crate) async fn serve_write(&self, head: WriteHeader, mut send: BulkSend, mut recv: BulkRecv) {
         let result = self.take_in(&head, &mut recv).await;
         if let Err(fault) = &result {
-            tracing::debug!(shard = ?head.shard, %fault, "take in a shard");
+            tracing::debug!(shard = ?head.shard, %fault, "receive a shard");
         }
         // A peer that has gone away needs no answer.
         if send.send_message(&encode(&result)).await.is_ok() {

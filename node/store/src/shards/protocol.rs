@@ -74,22 +74,22 @@ impl Method {
 pub(crate) enum ShardFault {
     #[error("the drive does not hold the shard")]
     NotFound,
-    #[error("the shard is damaged")]
+    #[error("the shard is corrupt")]
     Corrupt,
     #[error("the drive is full")]
     NoSpace,
     #[error("the drive is out of service")]
     Failed,
-    #[error("the node has too much to do")]
+    #[error("the node is overloaded")]
     Busy,
     #[error("the node does not have this drive")]
     WrongDrive,
-    #[error("the shard is there already")]
+    #[error("the shard already exists")]
     Exists,
-    #[error("the request does not make sense")]
+    #[error("the request is invalid")]
     Malformed,
     /// The node did not answer. No node sends this: the one that made the request notes it.
-    #[error("the node cannot be reached")]
+    #[error("the node is unreachable")]
     Unreachable,
 }
 

@@ -46,10 +46,10 @@ impl NodeClock {
     pub fn obstacle(self) -> Option<String> {
         match self.ahead_ms {
             _ if self.is_right => None,
-            None => Some("clock: it was not compared with those of a majority yet".to_owned()),
+            None => Some("its clock has not been compared with a majority of the nodes yet".to_owned()),
             Some(ahead_ms) => {
                 let side = if ahead_ms < 0 { "behind" } else { "ahead" };
-                Some(format!("clock: it is {} s {side}", ahead_ms.unsigned_abs() / 1000))
+                Some(format!("its clock is {} s {side}", ahead_ms.unsigned_abs() / 1000))
             }
         }
     }

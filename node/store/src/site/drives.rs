@@ -193,7 +193,7 @@ impl Work for ServeDrives {
     const KIND: WorkKind = WorkKind {
         name: "open-drives",
         runs_on: RunsOn::EveryNode,
-        pausing: Pausing::Never { because: "the node would not serve what it stores" },
+        pausing: Pausing::Never { because: "the node would not serve the data on its drives" },
         rest_max: RETRY,
     };
 
@@ -313,7 +313,7 @@ impl LocalDrives {
         // The rows of this node may be older than the drive.
         self.metadata.consensus.linearize(READ_TIMEOUT).await.map_err(|_| StoreError::TimedOut)?;
         for id in is_removed(&self.metadata.topology().await?.drives) {
-            tracing::info!(drive = %id, "the drive is no longer one of this node, and is out of service");
+            tracing::info!(drive = %id, "the drive no longer belongs to this node, and is out of service");
             if let Some(drive) = self.keeper.forget(id)
                 && let Ok(Err(error)) = tokio::time::timeout(CLOSE_TIMEOUT, drive.close()).await
             {
@@ -338,11 +338,11 @@ impl LocalDrives {
         let failed = self.keeper.failed_drives().into_iter().find(|failed| failed.identity.store == store);
         Err(StoreError::unavailable(match failed {
             Some(FailedDrive { reason, .. }) => format!(
-                "the directory is drive {drive}, which is out of service ({reason}). It comes back by itself once \
-                 it can be used again. To replace it, empty the directory or name another"
+                "the directory is drive {drive}, which is out of service ({reason}). The node uses it again \
+                 automatically once it works. To replace it, use an empty directory"
             ),
             None if self.keeper.drives().iter().any(|drive| drive.identity().store == store) => {
-                format!("the directory is drive {drive} already, which is in service")
+                format!("the directory is already drive {drive}, which is in service")
             }
             None if found.site != self.metadata.site => "the directory is a drive of another site".to_owned(),
             None => return Ok(()),
@@ -365,7 +365,7 @@ impl LocalDrives {
                 if !self.is_served_by(record.node, *drive).await? {
                     return Ok(Seat::Free);
                 }
-                format!("it is drive {drive} of node {}, which serves it", record.node)
+                format!("it is drive {drive} of node {}, and is in service there", record.node)
             }
             Some(_) => return Ok(Seat::Here),
             // The site was rebuilt from a copy of its metadata, which may be older than the drive.
@@ -373,8 +373,9 @@ impl LocalDrives {
                 return Ok(Seat::Free);
             }
             None => format!(
-                "it was drive {drive}, which was removed from the site. What it held is on other drives now. To use the \
-                 disk again, empty it first. Else take it out of the configuration"
+                "it was drive {drive}, which was removed from the site, and its data is now on other \
+                 drives. To reuse the disk, delete its contents first. Otherwise remove it from the \
+                 configuration"
             ),
         }))
     }
@@ -443,7 +444,7 @@ impl LocalDrives {
                 }
                 Ok(found) if found.drive != DriveId(0) => {
                     return Err(StoreError::unavailable(format!(
-                        "the directory is drive {} already",
+                        "the directory is already drive {}",
                         found.drive
                     )));
                 }

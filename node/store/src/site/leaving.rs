@@ -24,7 +24,8 @@ pub enum LeavingError {
     #[error("{}", .0.join("; "))]
     Unsafe(Vec<String>),
     #[error(
-        "drive {drive} still holds {shards} shards. Have it emptied first, and wait until `mucuractl drive list` shows none"
+        "drive {drive} still holds {shards} shards. Drain it first, and wait until `mucuractl drive list` \
+         shows no shards"
     )]
     NotEmpty { drive: DriveId, shards: u64 },
     #[error(transparent)]
@@ -63,7 +64,7 @@ impl Store {
             return Err(LeavingError::Unsafe(objections));
         }
         self.metadata().set_leaving(drives, true).await?;
-        tracing::info!(?drives, bytes = plan.bytes, "an operator has drives emptied");
+        tracing::info!(?drives, bytes = plan.bytes, "an operator started draining drives");
         Ok(plan)
     }
 

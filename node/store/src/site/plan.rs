@@ -83,7 +83,7 @@ impl Plan {
         }
         if self.unreadable > 0 {
             found.push(format!(
-                "{} chunks have too few shards that can be read, and cannot be moved",
+                "{} chunks have too few readable shards, and cannot be moved",
                 self.unreadable
             ));
         }
@@ -98,7 +98,7 @@ impl Plan {
             let lacks = growth.bytes.checked_sub(growth.room_bytes?).filter(|bytes| *bytes > 0)?;
             let drive =
                 growth.drive.map_or_else(|| "a new drive".to_owned(), |(id, _)| format!("drive {id}"));
-            Some(format!("{drive} lacks {} MiB for what it would get", lacks.div_ceil(1 << 20)))
+            Some(format!("{drive} needs {} MiB more free space", lacks.div_ceil(1 << 20)))
         };
         self.growth.iter().filter_map(text).collect()
     }

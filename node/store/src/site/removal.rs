@@ -24,17 +24,17 @@ const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Why a node is not removed.
 #[derive(Debug, thiserror::Error)]
 pub enum RemovalError {
-    #[error("node {0} is alive: stop it first. What it holds is then rebuilt from the other nodes")]
+    #[error("node {0} is running: stop it first. Its data is then rebuilt from the other nodes")]
     Alive(NodeId),
     #[error(
-        "{chunks} chunks cannot be read from the other nodes as they are now, and would be lost. \
-         Bring back the nodes and drives that are down, wait until drives that were replaced or restarted are \
-         filled and compared, or accept the loss"
+        "{chunks} chunks cannot currently be read from the other nodes, and would be lost. Bring back the \
+         nodes and drives that are down, wait until replaced or restarted drives are repaired, or accept \
+         the loss with --force"
     )]
     LosesData { chunks: u64 },
     #[error(
-        "without node {0}, most voters would not answer, and the site could not go on. Let another machine join or start \
-         the nodes that are down, or stop node {0} and remove it then"
+        "without node {0}, the site would lose its quorum. Add another node or start the nodes that are \
+         down, or stop node {0} before you remove it"
     )]
     NoMajority(NodeId),
     #[error(transparent)]
@@ -75,7 +75,7 @@ impl Store {
                     tracing::warn!(
                         %node,
                         lost_chunks = chunks,
-                        "an operator removed a node, and accepted a loss"
+                        "an operator removed a node, and accepted a loss of data"
                     )
                 }
             }

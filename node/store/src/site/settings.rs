@@ -40,58 +40,60 @@ pub(crate) const GC_GRACE_S: Setting = Setting {
     name: "storage.gc_grace_s",
     values: Values::Number { min: 0, max: 3650 * DAY_S },
     default: DAY_S,
-    about: "Seconds that the bytes of deleted objects are kept. As long, what another site deleted can be brought back.",
+    about: "Seconds for which the data of deleted objects is kept. Deleted objects of a replicated bucket \
+            can be restored for this long.",
 };
 pub(crate) const SCRUB_DAYS: Setting = Setting {
     name: "storage.scrub_days",
     values: Values::Number { min: 1, max: 3650 },
     default: 30,
-    about: "Days within which every byte stored is read and verified.",
+    about: "Days within which scrub reads and verifies all stored data.",
 };
 pub(crate) const LOST_AFTER_S: Setting = Setting {
     name: "storage.lost_after_s",
     values: Values::Number { min: 10, max: 365 * DAY_S },
     default: 7200,
-    about: "Seconds that a drive may be silent before its data is rebuilt on others.",
+    about: "Seconds that a drive may be unreachable before its data is rebuilt on other drives.",
 };
 pub(crate) const SLOW_AFTER_S: Setting = Setting {
     name: "storage.slow_after_s",
     values: Values::Number { min: 10, max: 365 * DAY_S },
     default: 1800,
-    about: "Seconds that a drive may be ten times slower than the others before it is emptied.",
+    about: "Seconds that a drive may be ten times slower than the others before it is drained.",
 };
 const PROFILE: Setting = Setting {
     name: "storage.profile",
     values: Values::Profile,
     default: 0,
-    about: "The erasure code of new data: k data shards and m parity shards. With auto, or when too few drives are left for \
-            it, the site chooses. Old data keeps its code.",
+    about: "The erasure code of new data: k data shards and m parity shards. With auto, or when too few \
+            drives are left, the site chooses. Existing data keeps its erasure code.",
 };
 pub(crate) const ENCRYPT_ALL: Setting = Setting {
     name: "storage.encrypt",
     values: Values::Switch,
     default: 0,
-    about: "Whether new objects are encrypted (AES256) for which neither the request nor the bucket says how. Those that come \
-            from another site stay as that site stores them.",
+    about: "Whether new objects are encrypted (AES256) if neither the request nor the bucket specifies \
+            encryption. Objects from another site keep the encryption that they have there.",
 };
 pub(crate) const REPAIR_PERCENT: Setting = Setting {
     name: "repair.percent",
     values: Values::Number { min: 1, max: 100 },
     default: 50,
-    about: "How fast shards are rebuilt, moved, scrubbed and removed while clients read or write, in percent of full speed. Chunks that could \
-            lose no further shard are always rebuilt at full speed.",
+    about: "How fast shards are rebuilt, moved, scrubbed and removed while clients read or write, in \
+            percent of full speed. Chunks that cannot tolerate another lost shard are always rebuilt at \
+            full speed.",
 };
 pub(crate) const LOOKS_PER_S: Setting = Setting {
     name: "lifecycle.looks_per_s",
     values: Values::Number { min: 1, max: 10_000_000 },
     default: 5_000,
-    about: "Versions and uploads that lifecycle looks at in a second, at most.",
+    about: "The maximum number of versions and uploads that the lifecycle job scans per second.",
 };
 pub(crate) const CHANGES_PER_S: Setting = Setting {
     name: "lifecycle.changes_per_s",
     values: Values::Number { min: 1, max: 100_000 },
     default: 200,
-    about: "Versions and uploads that lifecycle deletes or changes in a second, at most.",
+    about: "The maximum number of versions and uploads that the lifecycle job deletes or changes per second.",
 };
 
 const APPROVE_INCOMING: Setting = Setting {
@@ -118,12 +120,12 @@ pub const SETTINGS: [Setting; 10] = [
 /// Why a setting is not changed.
 #[derive(Debug, thiserror::Error)]
 pub enum SettingError {
-    #[error("there is no setting named {0:?}")]
+    #[error("there is no setting {0:?}; `mucuractl config` lists all settings")]
     NotFound(String),
-    #[error("{name} is {allowed}, not {value:?}")]
+    #[error("{name} must be {allowed}, not {value:?}")]
     Value { name: &'static str, allowed: String, value: String },
     #[error(
-        "the site has too few nodes or drives for {0}: the loss of one node would stop writes or cost data"
+        "the site has too few nodes or drives for {0}: the loss of one node would stop writes or lose data"
     )]
     Unsuitable(Profile),
     #[error(transparent)]

@@ -351,7 +351,7 @@ impl Nodes {
             if let Err(error) =
                 self.metadata.consensus.linearize(deadline.saturating_duration_since(Instant::now())).await
             {
-                reasons.push(format!("metadata: {error}"));
+                reasons.push(format!("{error}"));
             }
             if self.metadata.consensus.is_rolled_back() {
                 reasons.push("it was rolled back to an earlier state, and is catching up".to_owned());
@@ -361,17 +361,17 @@ impl Nodes {
                 reasons.push("none of the node's drives is in service".to_owned());
             }
             if self.metadata.topology().await.is_ok_and(|topology| topology.table().is_none()) {
-                reasons.push("the site has no drives yet that take new data".to_owned());
+                reasons.push("the site has no drives that accept new data yet".to_owned());
             }
             if self.metadata.read(site).await.ok().flatten().is_some_and(|site| site.level > LEVEL) {
                 reasons.push(
-                    "its program is older than what the site uses already: install the newer one".to_owned(),
+                    "its program is too old for the site's format version: install the newer release"
+                        .to_owned(),
                 );
             }
             if self.metadata.room.is_short() {
-                reasons.push(
-                    "the disk of the metadata is nearly full: only reads and deletions go on".to_owned(),
-                );
+                reasons
+                    .push("the metadata disk is nearly full: only reads and deletions are served".to_owned());
             }
             reasons.extend(NodeClock::from(self.metadata.consensus.clock_status()).obstacle());
             reasons

@@ -36,7 +36,7 @@ impl Work for RemoveGivenUp {
     const KIND: WorkKind = WorkKind {
         name: "cleanup",
         runs_on: RunsOn::EveryNode,
-        pausing: Pausing::Never { because: "uploads that were given up would fill the drives" },
+        pausing: Pausing::Never { because: "aborted uploads would fill the drives" },
         rest_max: AGAIN,
     };
 
@@ -68,9 +68,9 @@ async fn remove(client: &ShardClient, shards: Shards) {
     for (target, shards) in by_target {
         let count = shards.len();
         let removed = client.remove(target, shards, Instant::now() + REMOVE_TIMEOUT).await;
-        tracing::debug!(drive = %target.drive, count, ok = removed.is_ok(), "clean up after a given-up write");
+        tracing::debug!(drive = %target.drive, count, ok = removed.is_ok(), "clean up after an aborted write");
         if let Err(fault) = removed {
-            tracing::info!(drive = %target.drive, count, %fault, "clean up after a given-up write; it goes with the session");
+            tracing::info!(drive = %target.drive, count, %fault, "clean up after an aborted write; it will be removed when the session ends");
             // If the network is down, every removal fails at once: the pause keeps this from becoming a busy
             // loop.
             sleep(Duration::from_millis(10)).await;

@@ -70,7 +70,7 @@ impl Work for CollectGarbage {
                 run.completed(self.metadata.clock.now_ms());
                 Ok(Next::after(PERIOD))
             }
-            _ => Err(StepFailed::new("garbage has shards on drives that do not answer")),
+            _ => Err(StepFailed::new("some shards of deleted data are on unreachable drives")),
         }
     }
 }
@@ -158,7 +158,7 @@ impl CollectGarbage {
         {
             self.garbage.ring();
         }
-        tracing::debug!(?item, "garbage is gone");
+        tracing::debug!(?item, "garbage removed");
         Ok(true)
     }
 
@@ -190,7 +190,7 @@ impl CollectGarbage {
                 continue;
             }
             if let Err(fault) = self.shards.remove(target, shards, Instant::now() + REMOVE_TIMEOUT).await {
-                tracing::info!(drive = %target.drive, %fault, "remove garbage; tried again soon");
+                tracing::info!(drive = %target.drive, %fault, "remove garbage; retrying soon");
                 all = false;
             }
         }

@@ -105,8 +105,8 @@ impl Store {
             }
             let is_meant = |copy: &&WholeCopy| name.is_none_or(|name| copy.path.ends_with(name));
             let found = self.copies().lock().iter().find(is_meant).cloned();
-            let gone = "this node has no such copy of the metadata, as one is replaced when it has \
-                        grown: begin anew";
+            let gone = "this node no longer has that metadata copy, because it was replaced by a newer one: \
+                        start the backup again";
             let WholeCopy { path, bytes: copy_bytes } = found.ok_or_else(|| StoreError::unavailable(gone))?;
             let (disk, file) = (self.runtime().disk.clone(), path.clone());
             let read = move || {
@@ -266,7 +266,7 @@ impl Copies {
                 self.avoided_until = Some(Instant::now() + AVOIDED);
                 (self.current, self.next) = (None, None);
                 let (dir, seconds) = (self.drive.dir().display(), STEP_TIMEOUT.as_secs());
-                Err(StepFailed::new(format!("{dir} takes longer than {seconds} s")))
+                Err(StepFailed::new(format!("writing to {dir} timed out after {seconds} s")))
             }
         }
     }

@@ -193,7 +193,7 @@ impl Deliverer {
         let to = Webhook { secret: self.keys.webhook_secret(&name, &record)?, url: record.url, name };
         match timeout(DELIVER_TIMEOUT, courier.deliver(&to, &message)).await {
             Ok(taken) => taken?,
-            Err(_) => return Err(NotDelivered("it did not answer in time".to_owned()).into()),
+            Err(_) => return Err(NotDelivered("it timed out".to_owned()).into()),
         }
         self.metadata.drop_events(target, last, Instant::now() + METADATA_TIMEOUT).await?;
         Ok(Delivery::Done)
@@ -226,7 +226,11 @@ impl Losses {
         let (before, warned) = self.0.entry(target.clone()).or_insert((lost, None));
         let quiet = warned.is_some_and(|warned| warned.elapsed() < WARN_PERIOD);
         if lost > *before && !quiet {
-            tracing::warn!(?target, lost = lost - *before, "too many events wait; the oldest were dropped");
+            tracing::warn!(
+                ?target,
+                lost = lost - *before,
+                "an event queue is full; the oldest events were dropped"
+            );
             (*before, *warned) = (lost, Some(Instant::now()));
         }
         *before = (*before).min(lost);

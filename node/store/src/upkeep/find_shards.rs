@@ -110,7 +110,7 @@ impl Work for FindShards {
         name: "find-shards",
         runs_on: RunsOn::Leader,
         pausing: Pausing::Never {
-            because: "until it is done, the site does not know where all of its data is",
+            because: "the site does not know where all its data is until this job is complete",
         },
         rest_max: Duration::from_secs(10),
     };
@@ -120,7 +120,9 @@ impl Work for FindShards {
             self.finder.metadata.read(|view| Ok((rebuild(view)?, recovery(view)?.pending))).await?;
         let Some(state) = state.filter(|state| state.ended.is_none()) else { return Ok(Next::Finished) };
         if !others.is_empty() {
-            return Err(StepFailed::new("other sites have not told yet what this one lacks"));
+            return Err(StepFailed::new(
+                "waiting for other sites to report which changes this site has lost",
+            ));
         }
         let topology = self.finder.metadata.topology().await?;
         // Drives that are being emptied may be lost: nobody waits for them.
@@ -131,7 +133,7 @@ impl Work for FindShards {
         if !absent.is_empty() {
             let absent: Vec<String> = absent.iter().map(DriveId::to_string).collect();
             return Err(StepFailed::new(format!(
-                "drives {} are not back. Join their machines again, or have those drained that are lost",
+                "drives {} are still missing. Join their machines again, or drain the drives that are lost",
                 absent.join(", ")
             )));
         }
@@ -254,7 +256,7 @@ impl ShardFinder {
                 Stray::Unknown(object) => {
                     if !search.unknown.contains(&object) {
                         total.unknown += 1;
-                        tracing::warn!(bucket = %object.bucket, key = %String::from_utf8_lossy(&object.key), "an object is newer than the copy and cannot be put together");
+                        tracing::warn!(bucket = %object.bucket, key = %String::from_utf8_lossy(&object.key), "an object is newer than the copy and cannot be reassembled");
                         unknown.push(object.clone());
                     }
                     if search.unknown.len() < BODIES_MAX {
@@ -280,7 +282,7 @@ impl ShardFinder {
             tracing::info!(
                 moved = total.moved,
                 lost = total.lost,
-                "all drives were compared with the copy of the metadata"
+                "all drives were compared with the metadata copy"
             );
         }
         Ok(())
@@ -292,7 +294,8 @@ impl ShardFinder {
             if !search.later.is_empty() {
                 search.bodies = search.later.drain(..).rev().collect();
                 return Err(StepFailed::new(
-                    "some objects cannot be brought back yet: drives are full, or other sites have to tell what this one lacks",
+                    "some objects cannot be recovered yet: drives are full, or other sites have not \
+                     reported which changes this site has lost",
                 ));
             }
             if let Some(write) = search.more_from.take() {
@@ -302,7 +305,11 @@ impl ShardFinder {
             }
             self.note_found(Vec::new(), &[], search.total, SearchStage::Whole).await?;
             let FoundShards { objects, unknown, .. } = search.total;
-            tracing::info!(objects, unknown, "all newer objects are back that can be");
+            tracing::info!(
+                objects,
+                unknown,
+                "the recovery of objects that are newer than the copy is complete"
+            );
             search.stage = Stage::Done;
             return Ok(());
         };

@@ -203,13 +203,13 @@ impl ShardFinder {
         match self.store_again(body).await {
             Ok(()) => {
                 self.remove_found(body).await;
-                tracing::info!(%bucket, key, "an object that is newer than the copy is back");
+                tracing::info!(%bucket, key, "recovered an object that is newer than the copy");
                 Ok(Brought::Back)
             }
             // A client has written the key meanwhile.
             Err(StoreError::Rejected(Rejection::PreconditionFailed)) => Ok(Brought::Replaced),
             Err(error) if is_final(&error) => {
-                tracing::warn!(%bucket, key, %error, "an object that is newer than the copy stays lost");
+                tracing::warn!(%bucket, key, %error, "an object that is newer than the copy cannot be recovered");
                 Ok(Brought::Never)
             }
             // The others must not wait for it.
@@ -231,7 +231,7 @@ impl ShardFinder {
                     .remove(*target, vec![shard], Instant::now() + REMOVE_TIMEOUT)
                     .await;
                 if let Err(fault) = removed {
-                    tracing::debug!(?shard, %fault, "remove a shard of an object that was brought back");
+                    tracing::debug!(?shard, %fault, "remove a shard of a recovered object");
                 }
             }
         }
@@ -240,7 +240,7 @@ impl ShardFinder {
     async fn store_again(&self, body: &FoundBody) -> Result<(), StoreError> {
         let FoundBody { header, note, chunks, .. } = body;
         let (BodyOf::Object(attributes), Some(size)) = (&note.of, note.size) else {
-            return Err(StoreError::internal("the note of a shard contradicts itself"));
+            return Err(StoreError::internal("the note of a shard is inconsistent"));
         };
         let stored = self.objects.open_chunks(chunks.clone()).await?;
         let (stream, seal) = self.open_found(stored, header, note.salt, size, attributes).await?;
@@ -280,7 +280,7 @@ impl ShardFinder {
         let data_key = self.objects.keys.data_key(encryption, header.bucket, &header.key, None)?;
         let key = BodyKey::derive(&data_key, BodySalt(salt)).map_err(StoreError::internal)?;
         let span = SealedLayout::of_plain(size).and_then(|layout| layout.span(0..size));
-        let span = span.ok_or_else(|| StoreError::internal("the size of a sealed body is impossible"))?;
+        let span = span.ok_or_else(|| StoreError::internal("the size of an encrypted object is invalid"))?;
         let plain = open_sealed(stored, Arc::new(key), span, self.objects.chunks.blocking.clone()).await?;
         Ok((plain, Some(seal)))
     }

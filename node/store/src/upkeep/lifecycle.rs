@@ -101,8 +101,8 @@ impl Lifecycle {
     fn waits_for_operator(&mut self, time: SiteTime) -> bool {
         if time.has_jumped && !self.has_jumped {
             tracing::warn!(
-                "the site's time has jumped by more than a month: lifecycle rules and the end of retentions wait \
-                 for `mucuractl clock accept`"
+                "the site's time has jumped by more than a month: lifecycle rules and the expiry of \
+                 retention periods are suspended until `mucuractl clock accept`"
             );
         }
         self.has_jumped = time.has_jumped;
@@ -159,7 +159,7 @@ impl Work for Lifecycle {
                 let Some(pass) = self.due_pass(run).await? else {
                     return Ok(Next::after(LOOK_MAX.min(period(self.rules.day) / 2)));
                 };
-                run.begin("rows", pass.looked, pass.expected);
+                run.begin("records", pass.looked, pass.expected);
                 self.pass.insert(pass)
             }
         };
@@ -244,7 +244,7 @@ impl RuleRunner {
         let origin = Origin { kind: OriginKind::Lifecycle, ..Origin::default() };
         match self.metadata.gateway.when_due(due, origin, command, Instant::now() + PROPOSE_TIMEOUT).await {
             Ok(_) => {
-                tracing::debug!(bucket = %bucket.name, ?due_action, "a lifecycle rule was carried out");
+                tracing::debug!(bucket = %bucket.name, ?due_action, "a lifecycle rule was applied");
                 run.count(due_action.action.name());
                 if due_action.is_abortion() {
                     self.garbage.ring();
@@ -253,7 +253,7 @@ impl RuleRunner {
             }
             // The version has changed since it was read, or is locked. A later pass decides anew.
             Err(StoreError::Rejected(rejection)) => {
-                tracing::debug!(bucket = %bucket.name, ?due_action, %rejection, "a lifecycle rule is not carried out");
+                tracing::debug!(bucket = %bucket.name, ?due_action, %rejection, "a lifecycle rule could not be applied");
                 Ok(())
             }
             Err(error) => Err(error),

@@ -129,7 +129,7 @@ impl Work for GiveUpLostDrives {
         let is_back = |(id, record): &(&DriveId, &DriveRecord)| record.given_up && self.answers.is_back(**id);
         let back: Vec<DriveId> = drives.iter().filter(is_back).map(|(id, _)| *id).collect();
         if !back.is_empty() {
-            tracing::info!(drives = ?back, "drives that were given up are back, and are used again");
+            tracing::info!(drives = ?back, "drives that were presumed lost are back, and are used again");
             self.give_up_drives(back, false).await?;
             return Ok(Next::after(PERIOD));
         }
@@ -146,7 +146,7 @@ impl Work for GiveUpLostDrives {
         if !shortages.is_empty() {
             let drives: Vec<String> = overdue.iter().map(DriveId::to_string).collect();
             let reason = format!(
-                "drives {} have been silent for long, and their data cannot be rebuilt: {}",
+                "drives {} have been unreachable for too long, but their data cannot be rebuilt: {}",
                 drives.join(", "),
                 shortages.join("; ")
             );
@@ -159,7 +159,7 @@ impl Work for GiveUpLostDrives {
         if overdue.is_empty() {
             return Ok(Next::now());
         }
-        tracing::warn!(drives = ?overdue, bytes = plan.bytes, "drives have been silent for long: their data is rebuilt on others");
+        tracing::warn!(drives = ?overdue, bytes = plan.bytes, "drives have been unreachable for too long; rebuilding their data on other drives");
         self.give_up_drives(overdue.into_iter().collect(), true).await?;
         Ok(Next::after(PERIOD))
     }

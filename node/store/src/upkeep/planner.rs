@@ -53,7 +53,7 @@ impl PlanPlacement {
             match profile.parity {
                 _ if !for_new_chunks => {}
                 0 => tracing::warn!(%profile, "new data has no redundancy: there is one drive"),
-                _ => tracing::info!(%profile, drives, table = id.0, "new data is laid out"),
+                _ => tracing::info!(%profile, drives, table = id.0, "created a placement table for new data"),
             }
         }
         Ok(())

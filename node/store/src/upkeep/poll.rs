@@ -39,7 +39,7 @@ impl Work for PollDrives {
     const KIND: WorkKind = WorkKind {
         name: "drive-health",
         runs_on: RunsOn::EveryNode,
-        pausing: Pausing::Never { because: "writes would not know which drives can take them" },
+        pausing: Pausing::Never { because: "writes would not know which drives are available" },
         rest_max: PERIOD,
     };
 
@@ -103,12 +103,12 @@ impl PollDrives {
                     self.health.heard_details(&details);
                     self.metadata.room.heard(node, metadata_is_short);
                 }
-                Err(fault) => tracing::warn!(%node, %fault, "ask a node how its drives are"),
+                Err(fault) => tracing::warn!(%node, %fault, "request the state of a node's drives"),
             },
             // The node may only be busy. Its last report stays valid until it is stale.
             Err(CallError::Timeout | CallError::Busy) => {}
             Err(error) => {
-                tracing::debug!(%node, %error, "ask a node how its drives are");
+                tracing::debug!(%node, %error, "request the state of a node's drives");
                 self.health.lost(node);
             }
         }

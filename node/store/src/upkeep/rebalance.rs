@@ -291,7 +291,7 @@ impl Work for Rebalance {
         let step = self.go_on(&mut walk).await;
         if was_counting && walk.moves.is_some() {
             let chunks: u64 = walk.found.values().sum();
-            tracing::info!(chunks, "chunks get other drives, as other drives take data than before");
+            tracing::info!(chunks, "rebalancing chunks, because the set of drives has changed");
             walk.show(run);
         }
         if matches!(step, Ok(Step::Over)) {

@@ -163,7 +163,7 @@ impl Repairer {
             self.bring_home(drive, run).await,
         ] {
             let Repaired { done, failed } = result.unwrap_or_else(|error| {
-                tracing::info!(drive = %id, %error, "repair; tried again soon");
+                tracing::info!(drive = %id, %error, "repair failed; retrying soon");
                 Repaired { done: 0, failed: 1 }
             });
             all.done += done;
@@ -219,7 +219,7 @@ impl Repairer {
                 Err(error) => {
                     all.failed += 1;
                     if all.failed <= LOGGED_MAX {
-                        tracing::info!(drive = %id, shard = ?shard, %error, "rebuild a shard; tried again soon");
+                        tracing::info!(drive = %id, shard = ?shard, %error, "rebuild a shard; retrying soon");
                     }
                 }
             }
@@ -299,7 +299,7 @@ impl Repairer {
                         Err(error) => {
                             all.failed += 1;
                             if all.failed <= LOGGED_MAX {
-                                tracing::info!(drive = %target.drive, %error, "bring a shard home; tried again soon");
+                                tracing::info!(drive = %target.drive, %error, "move a shard to its assigned drive; retrying soon");
                             }
                         }
                     }
@@ -388,7 +388,7 @@ impl Repairer {
             }
             other => other?,
         };
-        tracing::debug!(%drive, shard = ?shard, "shard brought home");
+        tracing::debug!(%drive, shard = ?shard, "shard moved to its assigned drive");
         // The old copy may go only now that the record names the new one.
         if let Some(at) = at
             && let Err(fault) = self.chunks.shards.release(at, vec![shard], deadline).await

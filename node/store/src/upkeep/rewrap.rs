@@ -153,7 +153,7 @@ impl Work for RewrapKeys {
         let RewrapStatus { seen, rewrapped, left, finished, .. } = progress.status;
         run.begin("objects", seen, finished.then_some(seen));
         if finished {
-            tracing::info!(seen, rewrapped, left, "data keys are wrapped by the active key");
+            tracing::info!(seen, rewrapped, left, "all data keys are wrapped with the active key");
             run.completed(self.metadata.clock.now_ms());
         }
         Ok(Next::now())
@@ -251,7 +251,7 @@ impl RewrapKeys {
                 Done::Left(error) => {
                     status.left += 1;
                     if !std::mem::replace(&mut is_logged, true) {
-                        tracing::error!(%error, "a data key cannot be wrapped anew");
+                        tracing::error!(%error, "a data key cannot be rewrapped");
                     }
                 }
             }

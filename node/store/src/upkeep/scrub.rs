@@ -120,7 +120,7 @@ impl Scrub {
     /// Notes how far the round is. If a note is lost, some shards are verified twice after a restart.
     async fn note(&self, note: Note) {
         if let Err(error) = self.metadata.note(&self.note_name(), &note).await {
-            tracing::debug!(%error, "note how far scrub is");
+            tracing::debug!(%error, "save the progress of scrub");
         }
     }
 
@@ -232,7 +232,7 @@ impl Scrub {
             // The shard was collected as garbage, or has moved, since the drive listed it.
             ChunkError::NotFound { .. } if matches!(is_wanted, Ok(false)) => {}
             ChunkError::Corrupt { .. } | ChunkError::NotFound { .. } => {
-                tracing::warn!(drive = %id, %error, "scrub found damage; it will be rebuilt");
+                tracing::warn!(drive = %id, %error, "scrub found a corrupt shard; it will be rebuilt");
                 self.keeper.with_audit(id, |audit| audit.missing.insert(ShardRef::from(shard)));
                 self.keeper.found_damage.ring();
             }

@@ -40,7 +40,7 @@ impl Work for KeepSession {
     const KIND: WorkKind = WorkKind {
         name: "session",
         runs_on: RunsOn::EveryNode,
-        pausing: Pausing::Never { because: "without a session a node takes no writes" },
+        pausing: Pausing::Never { because: "a node needs a session to accept writes" },
         rest_max: Duration::from_secs(1),
     };
 

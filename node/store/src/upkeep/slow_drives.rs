@@ -90,7 +90,7 @@ impl Work for EmptySlowDrives {
         // A plan reads all chunks, so after a refusal the drive's time begins anew.
         self.slow_since.remove(&drive);
         let objections = if emptied.len() >= topology.drives.len().div_ceil(ONE_OF) {
-            vec!["other slow drives wait to be removed".to_owned()]
+            vec!["other slow drives are waiting to be removed".to_owned()]
         } else if self.metadata.looks_for_shards().await? {
             vec!["the site is being rebuilt".to_owned()]
         } else {
@@ -107,7 +107,7 @@ impl Work for EmptySlowDrives {
         emptied.insert(drive);
         self.metadata.note(Self::KIND.name, &Drained(emptied)).await?;
         self.metadata.set_leaving(&[drive].into(), true).await?;
-        tracing::warn!(%drive, "a drive has been slow for long: its data moves to others");
+        tracing::warn!(%drive, "a drive has been slow for too long; draining it");
         run.count("emptied");
         Ok(Next::after(PERIOD))
     }

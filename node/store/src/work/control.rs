@@ -30,7 +30,7 @@ pub struct NodeWorks {
 /// Why a work is not paused, resumed or run.
 #[derive(Debug, thiserror::Error)]
 pub enum WorkError {
-    #[error("there is no background work named {0:?}")]
+    #[error("there is no background job {0:?}; `mucuractl jobs --all` lists all jobs")]
     NotFound(String),
     #[error("{name} cannot be paused: {because}")]
     NeverPaused { name: String, because: &'static str },

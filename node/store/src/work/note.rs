@@ -28,7 +28,8 @@ impl SiteMetadata {
         let bytes = self.noted_bytes(work).await?;
         let read = |bytes: Bytes| {
             let note = read_note(work, &bytes);
-            note.inspect_err(|error| tracing::warn!(work, %error, "background work begins anew")).ok()
+            note.inspect_err(|error| tracing::warn!(work, %error, "background job starts from the beginning"))
+                .ok()
         };
         Ok(bytes.and_then(read))
     }
@@ -47,6 +48,6 @@ impl SiteMetadata {
 
 fn read_note<T: Record>(work: &str, bytes: &[u8]) -> Result<T, StoreError> {
     decode(bytes).map_err(|error| {
-        StoreError::internal(format_args!("what was noted of {work} cannot be read: {error}"))
+        StoreError::internal(format_args!("the saved progress of {work} cannot be read: {error}"))
     })
 }

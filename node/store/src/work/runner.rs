@@ -219,7 +219,7 @@ impl Shared {
 
     async fn catch_up_after_start(&self) {
         while let Err(error) = self.catch_up().await {
-            tracing::debug!(%error, "background work waits until the metadata has caught up");
+            tracing::debug!(%error, "background job is waiting until the metadata has caught up");
             sleep(CATCH_UP_RETRY).await;
         }
     }
@@ -238,8 +238,8 @@ impl Shared {
                 Ok(End::Finished) => return entry.journal.set_state(WorkState::Finished),
                 Ok(End::Forbidden) => {}
                 Err(_) => {
-                    tracing::error!(work = kind.name, "background work panicked; it begins anew");
-                    entry.journal.failed("it panicked: a fault of the program");
+                    tracing::error!(work = kind.name, "background job panicked; restarting it");
+                    entry.journal.failed("the job panicked; this is a bug");
                     entry.journal.set_state(WorkState::Resting);
                     sleep(PANIC_REST).await;
                 }
@@ -260,7 +260,7 @@ impl Shared {
                 Ok(()) if permit.obstacle().is_none() => return,
                 Ok(()) => {}
                 Err(error) => {
-                    tracing::debug!(work = permit.kind.name, %error, "a new leader catches up");
+                    tracing::debug!(work = permit.kind.name, %error, "the new leader is catching up");
                     sleep(CATCH_UP_RETRY).await;
                 }
             }
@@ -301,7 +301,7 @@ impl Shared {
                     Wait::Rest
                 }
                 Err(failure) => {
-                    tracing::debug!(work = kind.name, reason = failure.reason(), "it cannot run yet");
+                    tracing::debug!(work = kind.name, reason = failure.reason(), "the job cannot run yet");
                     Wait::CatchUp
                 }
             };
@@ -378,7 +378,7 @@ impl FailureLog {
             |(last, at): &(StepFailed, Instant)| last == failure && at.elapsed() < SAME_REASON_PERIOD;
         if !self.last.as_ref().is_some_and(is_known) {
             let reason = failure.reason();
-            tracing::info!(work = self.work, reason, "background work failed; it is tried again soon");
+            tracing::info!(work = self.work, reason, "background job failed; retrying soon");
             self.last = Some((failure.clone(), Instant::now()));
         }
     }

@@ -144,7 +144,7 @@ impl WorkRun {
     /// Notes a failure that the work handles itself, by trying again, while the step goes on.
     pub fn note_failure(&self, reason: impl std::fmt::Display) {
         let reason = reason.to_string();
-        tracing::info!(reason, "a part of background work failed; it is tried again soon");
+        tracing::info!(reason, "a step of a background job failed; retrying soon");
         self.journal.failed(&reason);
     }
 

@@ -104,7 +104,7 @@ impl fmt::Display for Grantee {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::AllUsers => f.write_str("all users"),
-            Self::AuthenticatedUsers => f.write_str("all users who sign"),
+            Self::AuthenticatedUsers => f.write_str("authenticated users"),
             Self::LogDelivery => f.write_str("log delivery"),
             Self::User(id) => write!(f, "user {id}"),
         }

@@ -2,7 +2,7 @@
 
 /// The text is not one of the type's words.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("not a word that S3 has here")]
+#[error("not a valid S3 value for this field")]
 pub struct UnknownWord;
 
 /// Declares an enum with a word for each variant. It has `ALL`, `as_str`, and `FromStr`, for which upper and

@@ -33,7 +33,7 @@ async fn a_damaged_frame_with_good_ones_behind_it_is_refused_and_says_what_to_do
         let error = try_open(&machine).await.err().unwrap();
         let WalError::Corrupt { path, offset: at, .. } = &error else { panic!("{error}") };
         assert_eq!((path, *at), (&segment(1), offset));
-        assert!(error.to_string().contains("join under a new id"), "{error}");
+        assert!(error.to_string().contains("as a new node"), "{error}");
     }
 }
 

@@ -37,10 +37,10 @@ fn encryption_keys_come_from_one_place_and_have_names_that_fit_a_header() {
     assert_eq!(settings.encryption.key_file, Path::new("/srv/node/site.keys"));
     assert_eq!(read("", &[]).unwrap().encryption, EncryptionSettings::default());
     for (text, expected) in [
-        ("key_file = \"k\"\nkey_command = \"c\"", "line 3: encryption.key_command: the keys come from"),
+        ("key_file = \"k\"\nkey_command = \"c\"", "line 3: encryption.key_command: set only one of"),
         ("kms_keys = [\"\"]", "encryption.kms_keys: \"\" is not"),
         ("kms_keys = [\"a b\"]", "\"a b\" is not"),
-        ("kms_keys = [\"a\", \"a\"]", "\"a\" is named twice"),
+        ("kms_keys = [\"a\", \"a\"]", "\"a\" is listed twice"),
     ] {
         let message = read(&format!("[encryption]\n{text}\n"), &[]).unwrap_err().to_string();
         assert!(message.contains(expected), "{message}");
@@ -104,7 +104,7 @@ fn a_domain_is_one_of_buckets_or_of_web_sites() {
     let domains =
         |sites| read(&format!("[s3]\ndomains = [\"s3.example\"]\nwebsite_domains = [\"{sites}\"]\n"), &[]);
     assert_eq!(domains("web.s3.example").unwrap().s3.website_domains, ["web.s3.example"]);
-    for (sites, message) in [("S3.example", "is one of s3.domains"), (".example", "is not a domain")] {
+    for (sites, message) in [("S3.example", "is also in s3.domains"), (".example", "is not a domain")] {
         let error = domains(sites).unwrap_err().to_string();
         assert!(error.contains(&format!("line 3: s3.website_domains: \"{sites}\" {message}")), "{error}");
     }
@@ -115,8 +115,8 @@ fn trusted_proxies_are_networks_and_the_proxy_protocol_needs_some() {
     let proxies = |text: &str| read(&format!("[s3]\n{text}\n"), &[]);
     assert!(proxies("trusted_proxies = [\"10.0.0.0/8\", \"::1\"]\nproxy_protocol = 1").is_ok());
     for (text, expected) in [
-        ("trusted_proxies = [\"proxy\"]", "line 2: s3.trusted_proxies: \"proxy\" is no address"),
-        ("proxy_protocol = 1", "line 2: s3.proxy_protocol: s3.trusted_proxies must say"),
+        ("trusted_proxies = [\"proxy\"]", "line 2: s3.trusted_proxies: \"proxy\" is neither an address"),
+        ("proxy_protocol = 1", "line 2: s3.proxy_protocol: s3.trusted_proxies must list"),
     ] {
         let message = proxies(text).unwrap_err().to_string();
         assert!(message.contains(expected), "{message}");

@@ -1,0 +1,43 @@
+"""`mucuractl status` and `mucuractl jobs` show first what an operator needs."""
+
+import re
+
+from harness.clients import boto3_client
+from harness.provoked import NODE_DOWN
+from harness.waiting import wait_for
+
+
+def test_the_first_word_follows_the_health_of_the_site(new_demo):
+    demo = new_demo(drives=1)
+    demo.log.announce(NODE_DOWN)
+    ctl = demo.ctl(0)
+    s3 = boto3_client(demo.site())
+    s3.create_bucket(Bucket="data")
+    s3.put_object(Bucket="data", Key="key", Body=bytes(100_000))
+
+    def wait_until(health, exit_code):
+        def lines():
+            text = ctl.run("status")
+            return text.split()[0] == health and text.splitlines()
+
+        found = wait_for(lines, 60, f"the site is {health}")
+        checked = ctl.attempt("status", "--check", "--json")
+        assert (checked.returncode, f'"health":"{health}"' in checked.stdout) == (exit_code, True), checked
+        return found
+
+    _, capacity, tolerance, *_ = wait_until("healthy", 0)
+    assert re.match(r"Usable capacity: [\d.]+ \w+ free of [\d.]+ \w+, with the erasure code \d\+\d", capacity)
+    assert tolerance.endswith("The quorum tolerates the loss of 1 voter.")
+    demo.kill(2)
+    assert "1 node is down" in wait_until("degraded", 3)[0]
+    demo.kill(1)
+    assert "2 nodes are down" in wait_until("unavailable", 3)[0]
+
+
+def test_idle_jobs_are_listed_only_on_request(new_demo):
+    ctl = new_demo(nodes=1).ctl()
+    ctl.run("jobs", "pause", "scrub")
+    wait_for(lambda: re.search(r"^scrub +1 +paused", ctl.run("jobs"), re.M), 30, "the job is paused")
+    wait_for(lambda: "lifecycle" not in ctl.run("work"), 30, "the idle job is not listed")
+    listed = {line.split()[0] for line in ctl.run("jobs", "--all").splitlines()[1:]}
+    assert listed == {job["name"] for job in ctl.json("work")["works"]} >= {"lifecycle", "scrub"}

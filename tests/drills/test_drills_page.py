@@ -1,0 +1,31 @@
+"""Runs the commands that the page about drills shows, apart from those for real sites."""
+
+import shutil
+
+import pytest
+
+from harness.demo import REPOSITORY
+from harness.manual import Terminal
+
+PAGE = "docs/operators/drills.md"
+
+
+@pytest.mark.full
+def test_the_commands_that_need_no_testbed(new_demo, folder):
+    demo = new_demo()
+    values = {f"http://10.0.0.{node}:9000": url for node, url in enumerate(demo.endpoints, 1)}
+    terminal = Terminal(PAGE, folder, values).connect(demo)
+    shutil.copy(REPOSITORY / "deploy" / "examples" / "drills" / "inventory.toml", folder)
+    assert "site-cut" in terminal.run("mucura-chaos list")
+    assert "kill-leader" in terminal.run("mucura-chaos list --faults")
+    assert "OnCalendar" in terminal.run("mucura-chaos schedule lose-leader --inventory")
+    assert "writes acknowledged" in terminal.run("mucura-chaos load http://10.0.0.1:9000", typed="count\n")
+
+
+@pytest.mark.drill
+def test_a_drill_is_run_and_compared_with_an_earlier_run(folder):
+    terminal = Terminal(PAGE, folder)
+    assert "PASSED" in terminal.run("mucura-chaos run site-cut", timeout_s=600)
+    (run,) = (folder / "drills").iterdir()
+    shutil.copytree(run, run.with_name("20000101T000000Z-site-cut"))
+    assert "Verdict" in terminal.run("mucura-chaos compare drills")
