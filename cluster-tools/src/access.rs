@@ -53,7 +53,7 @@ impl Access {
         };
         if admin.is_empty() {
             bail!(
-                "no admin URL is configured: use --admin URL, set MUCURA_ADMIN, or create a profile (see --help)"
+                "no admin URL is configured: use --admin URL, set MUCURA_ADMIN, or create a profile file (see --help)"
             );
         }
         for url in &admin {
@@ -69,13 +69,13 @@ impl Access {
 
 impl Profile {
     fn read(path: &Path) -> anyhow::Result<Self> {
-        let text =
-            crate::text_file::read(path).with_context(|| format!("read profile {}", path.display()))?;
+        let text = crate::text_file::read(path)
+            .with_context(|| format!("read the profile file {}", path.display()))?;
         // The parser's own message quotes the line or the value, which may be the secret key.
         toml::from_str(&text).map_err(|error: toml::de::Error| {
             let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
             let (path, line) = (path.display(), before.matches('\n').count() + 1);
-            anyhow!("profile {path}, line {line}: expected admin = [\"URL\"], access_key = \"KEY\" or secret_key = \"KEY\"")
+            anyhow!("profile file {path}, line {line}: expected admin = [\"URL\"], access_key = \"KEY\" or secret_key = \"KEY\"")
         })
     }
 }

@@ -109,7 +109,7 @@ def test_a_machine_with_a_token_gets_neither_keys_nor_a_number_before_it_is_admi
     with subprocess.Popen(command, env=demo.environment, stdout=subprocess.PIPE, text=True) as join:
         assert join.stdout is not None
         try:
-            assert "waits" in join.stdout.readline()
+            assert "is waiting" in join.stdout.readline()
             assert len(demo.status()["nodes"]) == 2
             assert not any(list(newcomer.folder.glob(name)) for name in ("*.key", "node.toml", "tls/*"))
             with pytest.raises(CtlFailed, match="is waiting to be admitted"):

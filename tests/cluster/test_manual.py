@@ -185,4 +185,6 @@ def test_the_runbooks_for_a_dead_and_a_stolen_machine(new_demo, folder):
     stolen.run("mucuractl key create alice")
     stolen.run("mucuractl key delete OLD-KEY")
     healthy = "healthy   site demo: 3 nodes"
-    wait_for(lambda: stolen.run("mucuractl status").startswith(healthy), 90, "only our own nodes are listed")
+    wait_for(
+        lambda: stolen.run("mucuractl status --all").startswith(healthy), 90, "only our own nodes are listed"
+    )

@@ -45,7 +45,7 @@ def test_a_site_is_back_after_its_machines_lost_their_metadata(folder: Path) -> 
         wait_for(lambda: all(copies["current_ms"] > written_ms for copies in copies_of(site)), 30, "the copies have all")
         site.client("put", "fourth")
         lose_metadata(site, 1, 2, 3)
-        assert "lyon" in machines.run(1, PAGE.shown("mucura metadata-copies"))
+        assert "lyon" in machines.run(1, PAGE.shown("mucura metadata-copies /mnt/disk1/mucura"))
         machines.run(1, REBUILD)
         site.start(1)
         wait_for(lambda: site.ready() >= 1, 60, "the first machine serves")

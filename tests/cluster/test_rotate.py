@@ -77,7 +77,7 @@ def test_what_a_stolen_machine_knew_opens_nothing_after_a_rotation(new_demo: Cal
     newcomer = Newcomer(demo)
     with subprocess.Popen(newcomer.join_command(token), env=demo.environment, stdout=subprocess.PIPE, text=True) as join:
         try:
-            assert join.stdout is not None and "waits" in join.stdout.readline()
+            assert join.stdout is not None and "is waiting" in join.stdout.readline()
             operator.run("node", "admit", "newcomer")
             assert join.wait(30) == 0
         finally:

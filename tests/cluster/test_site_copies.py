@@ -146,10 +146,10 @@ def test_a_broken_job_is_held_and_its_overwrites_are_undone(bucket):
         bucket.put(key, b"")
     ctl = bucket.beijing.ctl()
     wait_for(
-        lambda: f"{bucket.name} are held" in ctl.run("status"), ARRIVES_S, "status shows the held changes"
+        lambda: f"{bucket.name} is paused" in ctl.run("status"), ARRIVES_S, "status shows the held changes"
     )
     doctor = ctl.attempt("doctor")
-    assert doctor.returncode == 1 and f"{bucket.name} are held" in doctor.stdout
+    assert doctor.returncode == 1 and f"{bucket.name} is paused" in doctor.stdout
     assert [bucket.read(bucket.copy, key) for key in keys].count(b"good") >= 15
 
     ctl.run("bucket", "release", bucket.name)

@@ -85,7 +85,7 @@ def test_during_a_cut_the_reports_say_so_and_a_failed_end_changes_nothing(stage)
         )
         assert "beijing has not been in sync" in ctl.run("site", "returns")
         doctor = ctl.attempt("doctor")
-        assert doctor.returncode == 1 and "does not answer" in doctor.stdout
+        assert doctor.returncode == 1 and "is unreachable" in doctor.stdout
     bucket.put("healed", b"")
     bucket.wait_until_completed("healed")
     bucket.copy.put_object(Bucket=bucket.name, Key="written", Body=b"")

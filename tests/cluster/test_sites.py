@@ -298,7 +298,7 @@ def test_buckets_get_another_home(new_demo: Callable[..., Demo]) -> None:
     with pytest.raises(ClientError, match="beijing"):
         here.put_object(Bucket="moved", Key="new", Body=SMALL)
 
-    with pytest.raises(AssertionError, match="is connected"):
+    with pytest.raises(AssertionError, match="is still connected"):
         beijing.ctl().run("site", "takeover", "--yes", "lyon")
     arrives("the bytes are there", lambda: status(here, "old") == "COMPLETED")
     lyon.kill(0)

@@ -38,6 +38,8 @@ def test_idle_jobs_are_listed_only_on_request(new_demo):
     ctl = new_demo(nodes=1).ctl()
     ctl.run("jobs", "pause", "scrub")
     wait_for(lambda: re.search(r"^scrub +1 +paused", ctl.run("jobs"), re.M), 30, "the job is paused")
-    wait_for(lambda: "lifecycle" not in ctl.run("work"), 30, "the idle job is not listed")
+    *shown, hint = ctl.run("work").splitlines()[1:]
+    hidden = int(re.fullmatch(r"Use --all to also list (\d+) idle jobs.", hint)[1])
     listed = {line.split()[0] for line in ctl.run("jobs", "--all").splitlines()[1:]}
     assert listed == {job["name"] for job in ctl.json("work")["works"]} >= {"lifecycle", "scrub"}
+    assert len(shown) + hidden == len(listed)

@@ -28,7 +28,7 @@ def strings_of_page_tests():
 
 def test_every_command_in_a_code_block_is_run_by_a_test():
     strings, whole_pages = strings_of_page_tests()
-    beginnings = tuple(f"{string} " for string in strings if string.count(" ") > 1 or " -" in string)
+    beginnings = tuple(f"{string} " for string in strings if re.search(r" .* | .*-", string))
     left = [
         f"{page}: {command}"
         for page in manual.pages()
@@ -61,7 +61,9 @@ def test_every_command_and_flag_in_running_text_exists():
     }
     wrong = []
     for page in manual.pages():
-        for quoted in re.findall(r"`(mucura(?:ctl|-chaos)? [^`&|]+)", (REPOSITORY / page).read_text()):
+        # `mucura data key` begins the labels of encrypted keys.
+        text = (REPOSITORY / page).read_text().replace("`mucura data key", "")
+        for quoted in re.findall(r"`(mucura(?:ctl|-chaos)? [^`&|]+)", text):
             command, *words = quoted.split()
             while command in groups and words and re.fullmatch(r"[a-z][a-z-]*", words[0]):
                 command += f" {words.pop(0)}"

@@ -90,10 +90,10 @@ class InstalledSite:
 
     def ctl(self, command: str) -> Any:
         """Runs a command of `mucuractl` on the first machine, and gives its answer."""
-        (address,) = re.findall(r"MUCURA_ADMIN=(\S+)", " ".join(self.page.commands))
         access, secret = self.root_key()
-        environment = {"MUCURA_ADMIN": address, "MUCURA_ACCESS_KEY": access, "MUCURA_SECRET_KEY": secret}
-        return json.loads(self.machines.run(1, f"{command} --json", **environment))
+        export = self.page.shown("export MUCURA_ADMIN=https://10.0.0.1:9400 MUCURA_ACCESS_KEY=… MUCURA_SECRET_KEY=…")
+        export = export.replace("…", f"'{access}'", 1).replace("…", f"'{secret}'", 1)
+        return json.loads(self.machines.run(1, f"{export}; {command} --json"))
 
     def status(self) -> Any:
         return self.ctl(self.page.shown("mucuractl status"))

@@ -46,7 +46,7 @@ def commands(page: str) -> list[str]:
 
 def is_not_run(command: str) -> bool:
     """Whether `NOT_RUN` lists the command. The variables of the test runner count as part of its commands."""
-    bare = re.sub(r"^(time |(RUST_LOG|MUCURA_SIM_\w+)=\S+ )", "", command)
+    bare = re.sub(r"^(time |[A-Z_]+=\S+ (?=tests/run))", "", command)
     return bare.startswith(tuple(NOT_RUN)) or command == "export MUCURA_FULL_SIZE=1"
 
 

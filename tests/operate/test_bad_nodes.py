@@ -65,7 +65,7 @@ def test_a_node_whose_clock_is_200_days_ahead_is_shown_and_does_no_harm(folder: 
         fleet.log.announce(CLOCK_WRONG)
         wrong.environment |= ahead(200)
         wrong.launch()
-        wait_for(lambda: "Node 3 is not ready: clock" in fleet.ctl().run("status"), 60, "the wrong clock is shown")
+        wait_for(lambda: "Node 3 is not ready: its clock" in fleet.ctl().run("status"), 60, "the wrong clock is shown")
         # The leader may not have connected to the new process yet.
         with pytest.raises(CtlFailed, match="its clock is wrong|it is unreachable"):
             fleet.ctl().run("node", "transfer-leader", "--to=3")

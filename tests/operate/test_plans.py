@@ -33,7 +33,7 @@ def test_plans_come_true_and_cancel_undoes_a_drain(folder: Path) -> None:
             return wait_for(files, 120, "all shards have moved", 0.5)
 
         first = settled(8)
-        assert "a new drive lacks" in ctl.attempt("plan", "add", "--drives=2", "--size=4KiB").stdout
+        assert "a new drive needs" in ctl.attempt("plan", "add", "--drives=2", "--size=4KiB").stdout
         plan = ctl.json("plan", "add", "--drives=2", f"--size={shutil.disk_usage(folder).total}")
         fleet.join(fleet.machines[4])
         grown = settled(10)

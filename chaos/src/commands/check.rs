@@ -86,7 +86,7 @@ fn table(operations: &[Operation]) -> String {
         let micros = at.saturating_sub(start) / 1000;
         format!("{:>8}.{:03} ms", micros / 1000, micros % 1000)
     };
-    let mut text = format!("  {:>15}  {:>15}  {:<7} {:<34} CLIENT\n", "BEGAN", "ENDED", "DID", "VALUE");
+    let mut text = format!("  {:>15}  {:>15}  {:<7} {:<34} CLIENT\n", "START", "END", "ACTION", "VALUE");
     for operation in operations {
         let action = match operation.action {
             Action::Put => "put",

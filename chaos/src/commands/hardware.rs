@@ -45,7 +45,7 @@ pub(crate) enum VolumeCommand {
 pub(crate) struct Place {
     /// Image file of the file system
     image: PathBuf,
-    /// Mount point
+    /// Directory on which it is mounted
     folder: PathBuf,
 }
 

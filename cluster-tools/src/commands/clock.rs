@@ -65,7 +65,7 @@ fn state(clock: &NodeClock) -> &'static str {
         None => "not compared",
         Some(_) if !clock.is_right => "WRONG",
         Some(_) if clock.disputed_ms >= DIFFERENCE_MS => "disputed",
-        Some(_) => "right",
+        Some(_) => "correct",
     }
 }
 

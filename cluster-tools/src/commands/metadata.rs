@@ -82,7 +82,7 @@ impl MetadataArguments {
             MetadataCommand::Backup { dir } => {
                 let written = backup(client, &dir).await?;
                 out.print(&written, |written| {
-                    format!("{} has {}.\n", written.file.display(), bytes(written.bytes))
+                    format!("Wrote the backup {} ({}).\n", written.file.display(), bytes(written.bytes))
                 })
             }
         }

@@ -125,7 +125,7 @@ pub(super) fn text(plan: &Plan) -> String {
 fn space(drives: &[SpaceNeeded]) -> String {
     let mut nodes = BTreeMap::<_, Vec<&SpaceNeeded>>::new();
     drives.iter().for_each(|drive| nodes.entry(drive.node).or_default().push(drive));
-    let mut table = Table::new(&["NODE", "DRIVES", "NEEDED", "ROOM"]);
+    let mut table = Table::new(&["NODE", "DRIVES", "NEEDED", "FREE"]);
     for (node, drives) in nodes {
         let room = drives.iter().try_fold(0, |sum: u64, drive| Some(sum.saturating_add(drive.room_bytes?)));
         table.row([

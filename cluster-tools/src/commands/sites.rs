@@ -247,13 +247,13 @@ fn table(sites: &[Site]) -> String {
 
 /// What another site lacks: since when, how many changes, and how many bytes.
 pub(super) fn lag(lag: &Lag) -> [String; 3] {
-    let behind = lag.seconds.map_or_else(|| "compares".to_owned(), time_span);
+    let behind = lag.seconds.map_or_else(|| "syncing".to_owned(), time_span);
     [behind, lag.changes.to_string(), bytes(lag.bytes)]
 }
 
 /// The table of the lines to a site, and what to do about those that do not work well.
 fn lines_and_advice(answer: &Lines, site: &str) -> String {
-    let mut table = Table::new(&["NODE", "ADDRESS", "ROUND TRIP", "DATAGRAMS", "LOST", "LONGEST"]);
+    let mut table = Table::new(&["NODE", "ADDRESS", "ROUND TRIP", "DATAGRAMS", "LOST", "MTU"]);
     let mut advice = Vec::new();
     for line in &answer.lines {
         let times = line.least_ms.zip(line.most_ms).map(|(least, most)| format!("{least} to {most} ms"));
@@ -347,7 +347,7 @@ async fn audit(bucket: Option<&str>, client: &Client, out: &Output) -> anyhow::R
     );
     out.print(&all, |all| {
         if all.is_empty() {
-            return "No such bucket is replicated to another site.\n".to_owned();
+            return "There is no replicated bucket to compare.\n".to_owned();
         }
         let mut text = String::new();
         for Audited { bucket, site, versions, differences, failure, at } in all {

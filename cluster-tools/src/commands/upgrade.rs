@@ -56,7 +56,7 @@ fn upgrade(status: &SiteStatus) -> Upgrade {
         obstacles.push(format!("these nodes are not ready yet: {out}"));
     }
     if status.stripes_at_risk > 0 {
-        obstacles.push(format!("{} chunks are degraded, and repair is running", status.stripes_at_risk));
+        obstacles.push(format!("{} chunks are degraded", status.stripes_at_risk));
     }
     // One or two nodes cannot do without any.
     let is_small = status.nodes.len() < 3;
@@ -112,11 +112,6 @@ mod tests {
         status.stripes_at_risk = 3;
         let text = text(&upgrade(&status));
         assert!(text.contains("0.2.0: node 2\nThe features"), "{text}");
-        assert!(
-            text.ends_with(
-                "Do not restart the next node yet: 3 chunks are degraded, and repair is running.\n"
-            ),
-            "{text}"
-        );
+        assert!(text.ends_with("Do not restart the next node yet: 3 chunks are degraded.\n"), "{text}");
     }
 }

@@ -19,8 +19,8 @@ pub(super) const EXAMPLES: &str = "Examples:
   mucuractl jobs resume scrub
   mucuractl jobs run lifecycle";
 
-/// A job that has failed within this time is listed even if it is idle now.
-const RECENT_MS: u64 = 3_600_000;
+/// A job is idle between the attempts at a failing part, so it is also listed for this long after a failure.
+const RECENT_MS: u64 = 60_000;
 /// Characters of a progress bar.
 const BAR: u64 = 10;
 
@@ -193,7 +193,7 @@ mod tests {
         answer.works[0].last_failure = Some(WorkFailure { reason, at_ms: 1_790_000_000_000 });
         answer.silent_nodes.push(NodeId(3));
         let text = list(&answer, false, 0);
-        assert!(text.contains("[###.......]  39 % of 210344 shards  292/h  18 d 0 h"), "{text}");
+        assert!(text.contains("[###.......]  39 % of 210344 shards  292/h   18 d 0 h"), "{text}");
         assert!(text.contains(" 2  2026-09-21T14:13:20.000Z no drive answers\n"), "{text}");
         assert!(text.ends_with("Node 3 is unreachable.\n"), "{text}");
         answer.works[0].state = WorkState::Elsewhere;
@@ -207,7 +207,7 @@ mod tests {
             [(WorkState::Running, "running"), (WorkState::Resting, "failing"), (WorkState::Paused, "paused")]
         {
             jobs.works[0].state = state;
-            assert!(list(&jobs, false, 0).contains(&format!("1     {shown} ")), "{}", list(&jobs, false, 0));
+            assert!(list(&jobs, false, 0).contains(&format!("1  {shown} ")), "{}", list(&jobs, false, 0));
         }
         jobs.works[0].state = WorkState::Waiting;
         jobs.works[0].last_failure = Some(WorkFailure { reason: "timed out".to_owned(), at_ms: 0 });

@@ -52,6 +52,7 @@ impl SiteStatus {
         let drives =
             |state: DriveState| self.drives.iter().filter(|drive| drive.state == state).count() as u64;
         let slow = self.drives.iter().filter(|drive| drive.slow).count();
+        let keys: Vec<_> = self.nodes.iter().filter_map(|node| node.encryption.as_ref()).collect();
         let has_invalid_certificate = self.nodes.iter().any(|node| node.certificate_valid == Some(false));
         [
             counted(down as u64, "node", "down"),
@@ -64,6 +65,7 @@ impl SiteStatus {
             counted(if self.counting { 0 } else { self.stripes_at_risk }, "chunk", "degraded"),
             when(!self.replication.is_empty(), "replication needs attention"),
             when(self.clock_jumped, "the time has jumped"),
+            when(keys.iter().any(|other| *other != keys[0]), "the nodes have different encryption keys"),
             when(has_invalid_certificate, "a node certificate is invalid"),
             when(self.authority.as_ref().is_some_and(Vec::is_empty), "the key of the CA is unreachable"),
         ]
@@ -124,7 +126,7 @@ mod tests {
     #[test]
     fn the_health_is_that_of_the_worst_problem() {
         type Case = (fn(&mut SiteStatus), Health, &'static str);
-        let cases: [Case; 15] = [
+        let cases: [Case; 16] = [
             (|_| (), Health::Healthy, ""),
             (|site| site.drives[0].draining = true, Health::Healthy, ""),
             (|site| site.nodes[1].state = NodeState::Down, Health::Degraded, "1 node is down"),
@@ -140,6 +142,11 @@ mod tests {
             (|site| site.counting = true, Health::Degraded, "degraded chunks are being counted"),
             (|site| site.replication = vec![String::new()], Health::Degraded, "replication needs attention"),
             (|site| site.clock_jumped = true, Health::Degraded, "the time has jumped"),
+            (
+                |site| site.nodes[1].encryption.as_mut().unwrap().active = 7,
+                Health::Degraded,
+                "the nodes have different encryption keys",
+            ),
             (|site| site.leader = None, Health::Unavailable, "no leader"),
             (|site| site.unreadable_stripes = 1, Health::Unavailable, "1 chunk is unreadable"),
             (

@@ -70,7 +70,7 @@ impl SiteCopy {
             Ok::<_, mucura_metadata::ExecuteError>((site(rows)?, nodes(rows)?, removed, site_clock(rows)?))
         };
         let (record, nodes, removed, clock) = read().map_err(|error| error.to_string())?;
-        let record = record.ok_or("it holds no site")?;
+        let record = record.ok_or("it contains no site")?;
         Ok(Self { record, nodes, removed, last_change: clock.last.timestamp(), found })
     }
 
@@ -128,11 +128,11 @@ impl SiteCopy {
     ) -> Result<(Papers, Consensus), MemberError> {
         let ca = SiteCa::parse(&kept.authority)?;
         if identity::fingerprint(&ca.cert_pem)? != identity::fingerprint(&self.record.ca_certificate)? {
-            return Err(wrong_file("recovery.pem is that of another authority than the site's last one"));
+            return Err(wrong_file("recovery.pem does not belong to the site's current CA"));
         }
         let site_keys = SiteKeys::parse(&kept.site_keys).map_err(|reason| wrong_file(&reason))?;
         if SiteSecrets::open(&site_keys.ring()?, &self.record.sealed_secrets).is_err() {
-            return Err(wrong_file("site.key lacks the key that the site sealed its secrets with last"));
+            return Err(wrong_file("site.key lacks the key with which the site last encrypted its secrets"));
         }
         let known = self.nodes.keys().chain(&self.removed);
         let node = NodeId(known.map(|node| node.0).max().unwrap_or(0) + 1);

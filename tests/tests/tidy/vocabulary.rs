@@ -47,7 +47,17 @@ const PRIVATE_WORDS: [(&str, &str); 22] = [
 ];
 
 /// Phrases in which one of those words has its ordinary sense.
-const ORDINARY: &str = r"certificate authorit(y|ies)|(log|top|high|low|optimisation|optimization|opt|compression)[ -]levels?|levels? of (sub)?director(y|ies)|profile files?|(create a|a|the|release|build|default|checked|named) profile( \W|\.| file| for| of the build)|(read )?profile \{|erasure code profile|in a row|(each|this|the first|the last|one|per|table|these|its) rows?";
+const ORDINARY: [&str; 7] = [
+    r"certificate authorit(y|ies)",
+    r"(log|top|high|low|directory|optimisation|opt|compression)[ -]levels?|levels? of (sub)?director(y|ies)",
+    r"profile files?|(release|build|checked|named) profiles?",
+    // Ceph's term, in the comparison with other systems.
+    r"erasure code profile",
+    r"in a row",
+    // The rows of a table on a page, and of the matrix of an erasure code.
+    r"(each|this|the first|the last|one|per|table|these|its) rows?|rows? (above|below)",
+    r"(first k|parity) rows|rows? (p|from k)",
+];
 
 /// Text that is not prose: code, link targets, options, commands, and names with `_`, `.`, `/` or `-`.
 const NOT_PROSE: &str = r"(?s)```.*?```|`[^`]*`|\]\([^)]*\)|\{[^{}]+\}|--[\w-]+|mucura(ctl|-chaos)? [a-z-]+( [a-z-]+)?|\w+([_./]\w+)+";
@@ -60,7 +70,7 @@ pub(crate) fn standard_terms(tree: &Tree) -> Vec<String> {
     let regex = |pattern: &str| Regex::new(&format!(r"(?i)\b({pattern})\b")).unwrap();
     let words = PRIVATE_WORDS.map(|(pattern, term)| (regex(pattern), term));
     let (not_prose, ordinary) =
-        (Regex::new(NOT_PROSE).unwrap(), Regex::new(&format!("(?i){ORDINARY}")).unwrap());
+        (Regex::new(NOT_PROSE).unwrap(), Regex::new(&format!("(?i){}", ORDINARY.join("|"))).unwrap());
     let mut violations = Vec::new();
     for (path, text) in pages(tree).into_iter().chain(messages(tree)) {
         let prose = not_prose.replace_all(&text, "#").split_whitespace().collect::<Vec<_>>().join(" ");
@@ -100,7 +110,7 @@ fn messages(tree: &Tree) -> Vec<(String, String)> {
         .into_iter()
         .flat_map(|folder| code::production_files(tree, folder));
     let mut messages = Vec::new();
-    for (path, _) in sources.filter(|(path, _)| path.contains("/src/")) {
+    for (path, _) in sources.filter(|(path, _)| path.contains("/src/") && !path.ends_with("tests.rs")) {
         let source = tree.files[&path].split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
         // A single word is a name, such as a JSON field or a metric label.
         let mut texts: Vec<String> = strings(source).filter(|text| text.contains(' ')).collect();

@@ -60,7 +60,7 @@ fn one_that_forbids_outweighs_all_that_allow() {
     assert_eq!(verdict(&policy, BOB, Action::ListBucket, None), read());
     assert_eq!(verdict(&policy, Requester::Anonymous, Action::PutObject, Some("a")), closed());
     assert_eq!(verdict(&policy, ANN, Action::PutObject, Some("a")), Verdict::Silent);
-    assert_eq!(read_text(&read()), r#"statement "Read" of the bucket policy, which speaks of everyone"#);
+    assert_eq!(read_text(&read()), r#"statement "Read" of the bucket policy, which applies to everyone"#);
     assert_eq!(
         read_text(&closed()),
         "statement 2 of the bucket policy, whose NotPrincipal does not exempt the caller"

@@ -53,7 +53,7 @@ object! {
         /// Since when replication from the other site has been paused after a mass deletion, in milliseconds
         /// since 1970; `null` if it is not paused. `ReleaseBucket` resumes it.
         pub held: Option<String>,
-        /// Whether the other site accepts the bucket. Only the home site knows of a refusal.
+        /// Whether the other site accepts the bucket. Only the home site knows if it does not.
         #[serde(default = "CopyState::usual")]
         pub state: CopyState,
         /// The name of the bucket at the other site, if its own name was taken there; otherwise `null`.

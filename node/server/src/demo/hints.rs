@@ -83,13 +83,13 @@ pub(super) fn welcome_to_sites(sites: &[(&DemoState, &Path)]) -> String {
          \x20 access key  {access}\n\
          \x20 secret key  {secret}\n\
          \n\
-         Share a bucket, and write to it:\n\
+         Replicate a bucket, and write to it:\n\
          \x20 export AWS_ACCESS_KEY_ID={access} AWS_SECRET_ACCESS_KEY={secret} AWS_DEFAULT_REGION=us-east-1\n\
          \x20 export MUCURA_ADMIN={admin} MUCURA_ACCESS_KEY={access} MUCURA_SECRET_KEY={secret}\n\
          \x20 aws --endpoint-url {here} s3 mb s3://shared\n\
          \x20 mucuractl bucket replicate shared --to {others}\n\
          \x20 aws --endpoint-url {here} s3 cp /etc/hostname s3://shared/\n\
-         When the bucket has come to the other site, some seconds later:\n\
+         When the bucket has reached the other site, some seconds later:\n\
          \x20 aws --endpoint-url {second} s3 ls s3://shared\n\
          \n\
          Ctrl-C ends the demo; the data stays.\n",

@@ -283,8 +283,8 @@ mod tests {
         let damaged = one.certificate.replacen("MII", "AAA", 1);
         for (certificate, key, expected) in [
             (one.certificate.as_str(), other.key.as_str(), "s3.key is not the key of the certificate in"),
-            ("", &one.key, "s3.pem holds no certificate"),
-            (&one.key, &one.key, "s3.pem holds no certificate"),
+            ("", &one.key, "s3.pem contains no certificate"),
+            (&one.key, &one.key, "s3.pem contains no certificate"),
             (cut, &one.key, "s3.pem is not PEM"),
             (&damaged, &one.key, "s3.pem begins with a certificate that is corrupt"),
             (&one.certificate, "", "s3.key contains no private key"),

@@ -42,12 +42,12 @@ impl MetadataRoom {
         let is_short = space.free < self.reserve(space);
         if is_short != self.is_short() {
             let (free_mib, reserve_mib) = (space.free >> 20, self.reserve(space) >> 20);
-            tracing::warn!(
-                is_short,
-                free_mib,
-                reserve_mib,
-                "the disk of the metadata is nearly full, or has room again"
-            );
+            match is_short {
+                true => tracing::warn!(is_short, free_mib, reserve_mib, "the metadata disk is nearly full"),
+                false => {
+                    tracing::info!(is_short, free_mib, reserve_mib, "the metadata disk has free space again")
+                }
+            }
         }
         self.heard(self.node, is_short);
     }

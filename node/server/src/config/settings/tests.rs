@@ -26,7 +26,7 @@ fn with_a_certificate_the_endpoint_speaks_https() {
         [("tls_key = \"k\"", "s3.tls_certificate"), ("tls_certificate = \"c\"", "s3.tls_key")]
     {
         let message = read(&format!("[s3]\n{text}\n"), &[]).unwrap_err().to_string();
-        assert!(message.contains(&format!("{missing}: HTTPS takes")), "{message}");
+        assert!(message.contains(&format!("{missing}: HTTPS needs")), "{message}");
     }
 }
 
@@ -127,7 +127,7 @@ fn trusted_proxies_are_networks_and_the_proxy_protocol_needs_some() {
 fn the_admin_api_has_https_and_health_an_address() {
     assert_eq!(read("", &[]).unwrap().admin.url, "https://127.0.0.1:9400");
     for (text, expected) in [
-        ("[admin]\nurl = \"http://n1:9400\"\n", "line 2: admin.url: the admin API speaks HTTPS only"),
+        ("[admin]\nurl = \"http://n1:9400\"\n", "line 2: admin.url: the admin API accepts only HTTPS"),
         ("[health]\nlisten = \"9401\"\n", "line 2: health.listen: \"9401\" is not ADDRESS:PORT"),
     ] {
         let message = read(text, &[]).unwrap_err().to_string();
