@@ -240,7 +240,7 @@ def test_only_operators_allow_webhooks(s3: Any, site: Site, demo: Demo, new_webh
         demo.ctl().run("webhook", "add", "strange", "ftp://example.org/")
     with pytest.raises(CtlFailed, match="a webhook of that name already exists"):
         demo.ctl().run("webhook", "add", arn.rsplit(":", 1)[1], receiver.url)
-    with pytest.raises(CtlFailed, match="no such webhook"):
+    with pytest.raises(CtlFailed, match="there is no webhook"):
         demo.ctl().run("webhook", "remove", "never-was")
 
 

@@ -59,7 +59,8 @@ def run_in_layer(terminal, *lines):
 
 def assert_complete(paths):
     """Checks the paths of a package against the commands that exist and the files of the checkout."""
-    names = {name.removeprefix("command ") for name in surface.of_programs() if name.startswith("command ")}
+    listed = (name.split(maxsplit=1) for name in surface.of_programs())
+    names = {name for kind, name in listed if kind in ("command", "alias")}
     expected = {f"/usr/share/man/man1/{name.replace(' ', '-')}.1.gz" for name in names}
     expected |= {f"/usr/share/bash-completion/completions/{program}" for program in surface.PROGRAMS}
     expected |= {"/usr/lib/sysctl.d/90-mucura.conf", "/usr/share/doc/mucura/openapi.json"}

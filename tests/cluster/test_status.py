@@ -1,4 +1,4 @@
-"""`mucuractl status` and `mucuractl jobs` show first what an operator needs."""
+"""The status, the list of jobs and the errors of `mucuractl` show first what an operator needs."""
 
 import re
 
@@ -43,3 +43,20 @@ def test_idle_jobs_are_listed_only_on_request(new_demo):
     listed = {line.split()[0] for line in ctl.run("jobs", "--all").splitlines()[1:]}
     assert listed == {job["name"] for job in ctl.json("work")["works"]} >= {"lifecycle", "scrub"}
     assert len(shown) + hidden == len(listed)
+
+
+def test_an_error_names_the_item_and_the_cause_once(new_demo):
+    demo = new_demo(nodes=1)
+    ctl = demo.ctl()
+    closed = f"https://127.0.0.1:{demo.spare_port(0)}"
+    for command, expected in (
+        ("drive replace 33", "there is no drive 33; see `mucuractl drive list`"),
+        ("drive replace 1", "cannot replace drive 1 on node 1: the directory is already drive 1"),
+        ("conflicts rusn", 'there is no bucket "rusn"'),
+        ("site check bejing", 'there is no linked site "bejing"'),
+        ("key delete NOSUCHKEY", 'there is no access key "NOSUCHKEY"'),
+        ("webhook remove none", 'there is no webhook "none"'),
+        (f"status --admin {closed}", f"cannot connect to {closed} (Connection refused"),
+    ):
+        done = ctl.attempt(*command.split())
+        assert done.returncode == 1 and done.stderr.startswith(f"mucuractl: {expected}"), done.stderr

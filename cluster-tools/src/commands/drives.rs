@@ -57,6 +57,8 @@ pub(crate) enum DriveCommand {
         drive: u32,
     },
     /// Replaces a failed drive with an empty directory, in which its data is rebuilt.
+    ///
+    /// The directory must belong to the user that runs the node. The shards on the old disk are never used again.
     Replace {
         /// Number of the drive.
         drive: u32,

@@ -141,9 +141,10 @@ impl SitesCommand {
             Self::Invite { minutes } => {
                 let invitation = client.call(&InviteSite { minutes: Some(minutes) }).await?;
                 if let Some(fingerprint) = invitation.fingerprint.as_ref().filter(|_| !out.json) {
+                    const USE: &str = "At the other site, run `mucuractl site accept` with this invitation:";
                     // Scripts read the invitation from the standard output.
                     let note = "The other operator must see this fingerprint when accepting the invitation:";
-                    writeln!(std::io::stderr(), "{note}\n{}", escape(fingerprint)).ok();
+                    writeln!(std::io::stderr(), "{note}\n{}\n\n{USE}", escape(fingerprint)).ok();
                 }
                 out.print(&invitation, |invitation| format!("{}\n", invitation.invitation))
             }
@@ -267,8 +268,8 @@ fn lines_and_advice(answer: &Lines, site: &str) -> String {
         ]);
         if let Some(failure) = &line.failure {
             advice.push(format!(
-                "Node {} is unreachable: {failure}\n  If the node is running, ask the firewall \
-                 administrators of both sites to allow UDP to {}, and its replies.\n",
+                "Node {}: {failure}\n  If the sites were linked in the last minute, try again. Otherwise check that the \
+                 node is running, and that the firewalls of both sites allow UDP to {}, and its replies.\n",
                 line.node, line.address
             ));
         } else if line.lost.saturating_mul(LOSS_SHARE) > line.sent {

@@ -18,8 +18,8 @@ const FRAME_LINES: usize = 5;
 /// So many nodes and drives are listed however many warnings there are.
 const ROWS_MIN: usize = 4;
 const NO_AUTHORITY: &str = "No reachable node has recovery.pem, the private key of the site's CA, so certificates \
-                            are not renewed and no machine can join. Start the node that has the file, or run \
-                            `mucuractl rotate ca`.";
+                            are not renewed and no machine can join. Start the node that has the file. If \
+                            that node is permanently lost, run `mucuractl rotate ca`.";
 const UNREADABLE: &str = "`mucuractl unreadable` lists the objects that are unreadable.";
 
 pub(super) const EXAMPLES: &str = "Examples:
@@ -28,9 +28,9 @@ pub(super) const EXAMPLES: &str = "Examples:
   mucuractl status --check --json
 
 The first word is the health of the site:
-  healthy       all nodes and drives work, no chunk is degraded, and replication has no problem
-  degraded      the site serves all data, but something needs attention or is being repaired
-  unavailable   the site cannot serve requests, cannot accept writes, or has unreadable data";
+  healthy       all nodes and drives work, and no data is degraded
+  degraded      all data is served, but something needs attention
+  unavailable   requests or writes fail, or some data is unreadable";
 
 /// Unless `all` are wanted, good drives are left out if the page would be too long, and then good nodes.
 pub(super) fn page(status: &SiteStatus, works: &[Work], all: bool) -> String {

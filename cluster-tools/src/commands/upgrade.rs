@@ -53,7 +53,7 @@ fn upgrade(status: &SiteStatus) -> Upgrade {
     let out: Vec<NodeId> = status.nodes.iter().filter(is_out).map(|node| node.id).collect();
     let mut obstacles = Vec::new();
     if let Some(out) = numbers(&out) {
-        obstacles.push(format!("these nodes are not ready yet: {out}"));
+        obstacles.push(format!("not all nodes are ready (node {out})"));
     }
     if status.stripes_at_risk > 0 {
         obstacles.push(format!("{} chunks are degraded", status.stripes_at_risk));

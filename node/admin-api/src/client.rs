@@ -35,18 +35,20 @@ pub enum ClientError {
     #[error(transparent)]
     Refused(#[from] Refusal),
     /// There was no connection, so the node has not seen the request.
-    #[error("{url} is unreachable")]
-    Unreachable { url: String },
+    #[error("cannot connect to {url} ({reason}); check the URL, and that the node is running")]
+    Unreachable { url: String, reason: String },
     /// Nothing was sent but a signed request for a nonce.
     #[error(
         "{url} did not prove that it knows the secret key: it is not a node of this site, or the connection \
          is intercepted"
     )]
     Impostor { url: String },
-    #[error("the TLS handshake with {url} failed ({reason}); check that this is an admin URL")]
+    #[error(
+        "the TLS handshake with {url} failed ({reason}); check that this is the admin port, usually 9400"
+    )]
     NoTls { url: String, reason: String },
     /// No node carried out the request: each could not be reached, or said that it is unavailable.
-    #[error("no node could serve the request: {}", reasons.join("; "))]
+    #[error("{}", all_reasons(reasons))]
     NoNode { reasons: Vec<String> },
     /// The request may have been carried out.
     #[error("{url} did not respond within {} s; the outcome is unknown", patience.as_secs())]
@@ -66,6 +68,13 @@ pub enum ClientError {
     Sign(#[from] SignError),
     #[error("the request cannot be written as JSON")]
     Encode(#[source] serde_json::Error),
+}
+
+fn all_reasons(reasons: &[String]) -> String {
+    match reasons {
+        [reason] => reason.clone(),
+        _ => format!("no node could serve the request:\n  {}", reasons.join("\n  ")),
+    }
 }
 
 impl Client {
@@ -114,7 +123,10 @@ impl Client {
                     Err(ClientError::Refused(refusal))
                         if matches!(refusal.code, ErrorCode::ServiceUnavailable | ErrorCode::NotLeader) =>
                     {
-                        reasons.push(format!("{url}: {refusal}"));
+                        reasons.push(match self.urls.len() {
+                            1 => refusal.to_string(),
+                            _ => format!("{url}: {refusal}"),
+                        });
                     }
                     done => return done,
                 }

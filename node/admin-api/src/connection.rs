@@ -45,22 +45,27 @@ impl Connection {
         let host = uri.host().ok_or_else(bad_url)?.trim_matches(['[', ']']);
         let is_https = uri.scheme_str() == Some("https");
         let port = uri.port_u16().unwrap_or(if is_https { 443 } else { 80 });
-        let unreachable = || ClientError::Unreachable { url: url.to_owned() };
+        let unreachable = |reason: &dyn std::fmt::Display| ClientError::Unreachable {
+            url: url.to_owned(),
+            reason: reason.to_string(),
+        };
         let stream = timeout(CONNECT_TIMEOUT, TcpStream::connect((host, port))).await;
-        let stream = stream.map_err(|_| unreachable())?.map_err(|_| unreachable())?;
+        let stream = stream.map_err(|_| unreachable(&"timed out"))?.map_err(|error| unreachable(&error))?;
         let (stream, certificate): (Box<dyn Wire>, _) = if is_https {
             let name = ServerName::try_from(host.to_owned()).map_err(|_| bad_url())?;
             let no_tls = |reason: String| ClientError::NoTls { url: url.to_owned(), reason };
             let connector = TlsConnector::from(client_config().map_err(|error| no_tls(error.to_string()))?);
             let shaken = timeout(CONNECT_TIMEOUT, connector.connect(name, stream)).await;
-            let stream = shaken.map_err(|_| unreachable())?.map_err(|error| no_tls(error.to_string()))?;
+            let stream =
+                shaken.map_err(|_| unreachable(&"timed out"))?.map_err(|error| no_tls(error.to_string()))?;
             let shown = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
             let certificate = shown.map(|certificate| hex::encode(Sha256::digest(certificate)));
             (Box::new(stream), certificate)
         } else {
             (Box::new(stream), None)
         };
-        let (requests, connection) = handshake(TokioIo::new(stream)).await.map_err(|_| unreachable())?;
+        let (requests, connection) =
+            handshake(TokioIo::new(stream)).await.map_err(|error| unreachable(&error))?;
         let mut task = JoinSet::new();
         // What goes wrong with the connection is told to the request that it happens to.
         task.spawn(async move { drop(connection.await) });

@@ -57,16 +57,17 @@ pub enum ChunkError {
     #[error("drive at {} is in use by another process", path.display())]
     InUse { path: PathBuf },
     /// The operating system refused an operation on the drive's directory.
-    #[error("{op} {}: {source}{}", path.display(), permission_hint(source))]
+    #[error("{op} {}: {source}{}", path.display(), permission_hint(source, path))]
     Io { op: &'static str, path: PathBuf, source: std::io::Error },
 }
 
-fn permission_hint(error: &std::io::Error) -> &'static str {
+fn permission_hint(error: &std::io::Error, path: &std::path::Path) -> String {
     match error.kind() {
-        std::io::ErrorKind::PermissionDenied => {
-            ". The directory must belong to the user that runs the node: install -d -o mucura -g mucura DIRECTORY"
-        }
-        _ => "",
+        std::io::ErrorKind::PermissionDenied => format!(
+            ". The directory must belong to the user that runs the node: install -d -o mucura -g mucura {}",
+            path.display()
+        ),
+        _ => String::new(),
     }
 }
 

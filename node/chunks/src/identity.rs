@@ -106,7 +106,7 @@ impl DriveIdentity {
             }
             above.push(parent(path));
         }
-        disk.create_dir_all(dir).map_err(io("make"))?;
+        disk.create_dir_all(dir).map_err(io("create"))?;
         let leaves = leaf_dirs(dir, levels);
         for leaf in &leaves {
             disk.create_dir_all(leaf).map_err(io("create directories in"))?;

@@ -285,6 +285,10 @@ impl Volume {
                     .disk_error("access drive", io::Error::other("the directory now contains another drive")))
             }
             Err(ChunkError::Io { source, .. }) => Err(self.disk_error("access drive", source)),
+            Err(ChunkError::NotFormatted { .. }) => {
+                let missing = io::Error::other("its ID file is missing; check that its disk is mounted");
+                Err(self.disk_error("access drive", missing))
+            }
             Err(error) => Err(self.disk_error("access drive", io::Error::other(error.to_string()))),
         }
     }

@@ -39,7 +39,9 @@ impl ManualCommand {
                     written => written,
                 }
             }
-            Self::ManPages { dir } => clap_mangen::generate_to(indent_examples(program), dir),
+            Self::ManPages { dir } => {
+                clap_mangen::generate_to(add_second_names(indent_examples(program)), dir)
+            }
         }
     }
 }
@@ -52,4 +54,16 @@ fn indent_examples(command: Command) -> Command {
         None => command,
     };
     command.mut_subcommands(indent_examples)
+}
+
+/// Turns each visible alias into a command of its own, so that it gets a page too.
+fn add_second_names(command: Command) -> Command {
+    let command = command.mut_subcommands(add_second_names);
+    let copies: Vec<Command> = command
+        .get_subcommands()
+        .flat_map(|original| {
+            original.get_visible_aliases().map(|alias| original.clone().name(alias.to_owned()))
+        })
+        .collect();
+    command.subcommands(copies).mut_subcommands(|subcommand| subcommand.visible_alias(None))
 }

@@ -94,7 +94,7 @@ impl NodeDir {
         if there {
             return Err(NodeDirError::Taken { path: self.dir.clone() });
         }
-        disk.create_dir_all(&self.dir.join("tls")).map_err(self.io("make", &self.dir))?;
+        disk.create_dir_all(&self.dir.join("tls")).map_err(self.io("create", &self.dir))?;
         // The node raises the stamp when it has learned the format version of its site.
         self.raise_stamp(disk, OLDEST_FORMAT)
     }

@@ -65,7 +65,8 @@ impl JoinToken {
         if encoded.len() > 512 {
             return Err(malformed("it is too long"));
         }
-        let bytes = URL_SAFE_NO_PAD.decode(encoded).map_err(|e| malformed(&e.to_string()))?;
+        let bytes =
+            URL_SAFE_NO_PAD.decode(encoded).map_err(|_| malformed("it is incomplete or was altered"))?;
         let (body, mac) = bytes.split_last_chunk::<32>().ok_or_else(|| malformed("it is too short"))?;
         let (body, rest) = postcard::take_from_bytes::<Body>(body)
             .map_err(|_| malformed("it is incomplete or was altered"))?;

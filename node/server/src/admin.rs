@@ -20,6 +20,7 @@ mod handler;
 mod keys;
 mod losses;
 mod metadata;
+mod missing;
 mod nodes;
 mod nonces;
 mod plans;

@@ -128,7 +128,7 @@ async fn init(arguments: Init, environment: &Environment) -> anyhow::Result<()> 
     say!("\nThe root user's keys are in {}.", plan.dir.join("root.key").display());
     say!("\nStart the node:\n  {}", start_command(&plan.dir));
     say!(
-        "\nTo add another machine, run this command here:\n  mucura join-token --config {}",
+        "\nTo add another machine, create a token with `mucuractl node token`, or here with:\n  mucura join-token --config {}",
         config.display()
     );
     say!(

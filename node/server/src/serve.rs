@@ -73,7 +73,7 @@ pub async fn serve(
         error = node.member.failed() => Some(error),
         () = stop_requested(&mut signals, until_stdin_ends) => None,
     };
-    tracing::info!("node stopped");
+    tracing::info!("node is shutting down");
     node.set_ending();
     // After a failure of the node no request can succeed, so waiting for those under way would be useless.
     if failed.is_none() {

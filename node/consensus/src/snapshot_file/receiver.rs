@@ -27,7 +27,7 @@ impl SnapshotReceiver {
     /// [`SnapshotError::Io`].
     pub(crate) fn create(disk: Arc<dyn Disk>, path: &Path) -> Result<Self, SnapshotError> {
         let part = part_path(path);
-        let file = disk.open(&part, OpenMode::Truncate).map_err(SnapshotError::io("make", &part))?;
+        let file = disk.open(&part, OpenMode::Truncate).map_err(SnapshotError::io("create", &part))?;
         Ok(Self { disk, path: path.to_owned(), part, file, received: 0 })
     }
 

@@ -67,7 +67,7 @@ impl SnapshotWriter {
     ) -> Result<Self, SnapshotError> {
         check_size(meta.len())?;
         let part = part_path(path);
-        let file = disk.open(&part, OpenMode::Truncate).map_err(SnapshotError::io("make", &part))?;
+        let file = disk.open(&part, OpenMode::Truncate).map_err(SnapshotError::io("create", &part))?;
         let (header, check) = Header { group, meta }.encode();
         file.write_at(&header, 0).map_err(SnapshotError::io("write", &part))?;
         Ok(Self {

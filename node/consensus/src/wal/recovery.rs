@@ -27,7 +27,7 @@ pub(super) fn open(
     options: &WalOptions,
 ) -> Result<(Writer, State, Recovered), WalError> {
     let disk = runtime.disk.clone();
-    disk.create_dir_all(dir).map_err(WalError::io("make", dir))?;
+    disk.create_dir_all(dir).map_err(WalError::io("create", dir))?;
     if let Some(above) = dir.parent() {
         disk.sync_dir(above).map_err(WalError::io("sync", above))?;
     }

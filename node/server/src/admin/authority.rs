@@ -16,9 +16,16 @@ pub(super) fn authorise(root: &KeyPair, parts: &Parts, body: &[u8], now_ms: u64)
     let claim = Claim::parse(&head, SIGNED_FOR).map_err(|error| refuse(&error.message))?;
     let claim = claim.ok_or_else(|| refuse("the request is not signed"))?;
     if claim.access_key != root.access_key {
-        return Err(refuse("the access key is not the root key of this site"));
+        return Err(refuse(
+            "the access key is not the root key of this site; check the admin URL and the access key",
+        ));
     }
-    let verified = claim.verify(&root.secret_key, now_ms).map_err(|error| refuse(&error.message))?;
+    let verified = claim.verify(&root.secret_key, now_ms).map_err(|error| match error.code {
+        mucura_s3_wire::ErrorCode::SignatureDoesNotMatch => {
+            refuse("the signature does not match; compare the secret key with the file root.key of a node")
+        }
+        _ => refuse(&error.message),
+    })?;
     match verified.payload {
         PayloadMode::Signed(expected) if digest(&SHA256, body).as_ref() == expected => Ok(()),
         PayloadMode::Signed(_) => Err(refuse("the body does not match the signature")),

@@ -9,14 +9,16 @@ use mucura_sites::SitesError;
 use mucura_store::{LeavingError, RemovalError, SettingError, StoreError, WorkError};
 
 use crate::admin::handler::json;
+use crate::admin::missing::{self, Item};
 
-/// Wraps the refusal that a client gets, so that errors of other crates can be converted to it.
+/// Wraps the refusal that a client gets, so that errors of other crates can be converted to it. The second field is
+/// the kind of item that was not found.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct AdminError(Refusal);
+pub(super) struct AdminError(Refusal, Option<&'static Item>);
 
 impl AdminError {
     pub(super) fn new(code: ErrorCode, message: impl Into<String>) -> Self {
-        Self(Refusal { code, message: message.into() })
+        Self(Refusal { code, message: message.into() }, None)
     }
 
     pub(super) fn invalid(message: impl Into<String>) -> Self {
@@ -35,6 +37,15 @@ impl AdminError {
     /// The client learns no details; the caller writes them to the log.
     pub(super) fn internal() -> Self {
         Self::new(ErrorCode::InternalError, "internal error; the node's log has the details")
+    }
+
+    /// If an item was not found, puts its name from the request into the message.
+    pub(super) fn naming_item(self, request: &[u8]) -> Self {
+        self.1.and_then(|item| item.message(request)).map_or(self, Self::not_found)
+    }
+
+    fn missing(item: &'static Item, error: &dyn std::error::Error) -> Self {
+        Self(Refusal { code: ErrorCode::NotFound, message: error.to_string() }, Some(item))
     }
 
     pub(super) fn refusal(&self) -> &Refusal {
@@ -100,7 +111,7 @@ impl From<SitesError> for AdminError {
         let code = match error {
             SitesError::Store(error) => return error.into(),
             SitesError::Invitation(_) | SitesError::AmbiguousBucket { .. } => ErrorCode::InvalidRequest,
-            SitesError::NoSuchSite => ErrorCode::NotFound,
+            SitesError::NoSuchSite => return Self::missing(&missing::SITE, &error),
             SitesError::NotListening
             | SitesError::NoAddress
             | SitesError::AskHome { .. }
@@ -166,14 +177,13 @@ impl From<WorkError> for AdminError {
 impl From<Rejection> for AdminError {
     fn from(rejection: Rejection) -> Self {
         let code = match rejection {
-            Rejection::NoSuchNode
-            | Rejection::NoSuchBucket
-            | Rejection::NoSuchDrive
-            | Rejection::NoSuchUser
-            | Rejection::NoSuchWebhook
-            | Rejection::NoSuchTarget
-            | Rejection::NotIncoming
-            | Rejection::NoSuchAccessKey => ErrorCode::NotFound,
+            Rejection::NoSuchNode => return Self::missing(&missing::NODE, &rejection),
+            Rejection::NoSuchBucket => return Self::missing(&missing::BUCKET, &rejection),
+            Rejection::NoSuchDrive => return Self::missing(&missing::DRIVE, &rejection),
+            Rejection::NoSuchWebhook => return Self::missing(&missing::WEBHOOK, &rejection),
+            Rejection::NoSuchTarget => return Self::missing(&missing::TARGET, &rejection),
+            Rejection::NoSuchAccessKey => return Self::missing(&missing::KEY, &rejection),
+            Rejection::NoSuchUser | Rejection::NotIncoming => ErrorCode::NotFound,
             Rejection::UserExists => ErrorCode::UserExists,
             Rejection::WebhookExists => ErrorCode::WebhookExists,
             Rejection::UserOwnsBuckets => ErrorCode::UserOwnsBuckets,

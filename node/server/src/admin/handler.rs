@@ -56,7 +56,7 @@ impl Route {
 fn run<C: Handler>(node: &Node, body: Bytes, deadline: Instant) -> ResponseFuture<'_> {
     Box::pin(async move {
         let request: C = parse(&body)?;
-        let answer = request.handle(node, deadline).await?;
+        let answer = request.handle(node, deadline).await.map_err(|error| error.naming_item(&body))?;
         Ok(json(StatusCode::OK, &answer))
     })
 }

@@ -62,8 +62,11 @@ impl SiteMetadata {
     /// `Unavailable`: the clock of this node is wrong or was not compared yet, or its metadata cannot be read.
     pub(crate) async fn site_time(&self) -> Result<SiteTime, StoreError> {
         let reading = self.consensus.clock_reading();
-        let reading: ClockReading = reading
-            .ok_or_else(|| StoreError::unavailable("the clock of this node is wrong, or not compared yet"))?;
+        let reading: ClockReading = reading.ok_or_else(|| {
+            StoreError::unavailable(
+                "the clock of this node has not been compared with the other nodes yet, or is wrong",
+            )
+        })?;
         let clock = self.read(site_clock).await?;
         Ok(SiteTime {
             now: reading.wall,

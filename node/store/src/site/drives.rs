@@ -120,15 +120,24 @@ impl Store {
             let topology = self.metadata().topology().await?;
             let target = topology.target(drive).ok_or(Rejection::NoSuchDrive)?;
             let request = ReplaceRequest { drive, path: dir };
+            let failed = |reason: String| {
+                StoreError::unavailable(format!(
+                    "cannot replace drive {drive} on node {}: {reason}",
+                    target.node
+                ))
+            };
             if target.node == self.config().node {
-                return self.local_drives().replace_own_drive(request).await;
+                return self.local_drives().replace_own_drive(request).await.map_err(|error| match error {
+                    StoreError::Unavailable { reason } => failed(reason),
+                    error => error,
+                });
             }
             let deadline = Instant::now() + REPLACE_TIMEOUT;
             let method = Method::ReplaceDrive as u16;
             let answer = self.nodes().mesh.call(target.node, method, encode(&request).into(), deadline).await;
-            let answer = answer.map_err(StoreError::unavailable)?;
+            let answer = answer.map_err(|error| failed(error.to_string()))?;
             let answer: Result<(), String> = decode(&answer).map_err(StoreError::internal)?;
-            answer.map_err(StoreError::unavailable)
+            answer.map_err(failed)
         })
     }
 }
