@@ -66,7 +66,7 @@ def test_operators_see_every_work_and_can_begin_one(new_demo: Callable[..., Demo
     assert begun["nodes"] == [1, 2, 3]
     wait_for(completed, 60, "every node has verified its shards")
 
-    table = demo.ctl().run("work")
+    table = demo.ctl().run("work", "--all")
     for name in ["scrub", "repair", "session", "placement", "garbage", "lifecycle", "webhooks"]:
         assert f"\n{name} " in table, table
     with pytest.raises(CtlFailed, match="cannot be paused"):

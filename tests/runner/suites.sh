@@ -94,7 +94,7 @@ suite_fuzz() {
     done
 }
 
-# MUCURA_ARM_RUST may name the bin directory of another toolchain that has this target. It may be slightly older.
+# MUCURA_ARM_RUST may name the bin directory of another toolchain that has this target.
 suite_arm() {
     local target=aarch64-unknown-linux-gnu linker=aarch64-linux-gnu-gcc
     local -x PATH=${MUCURA_ARM_RUST:+$MUCURA_ARM_RUST:}$PATH CARGO_PROFILE_DEV_DEBUG=false CARGO_INCREMENTAL=0
