@@ -1,5 +1,6 @@
 """Runs the commands that the page about drills shows, apart from those for real sites."""
 
+import json
 import shutil
 
 import pytest
@@ -27,5 +28,6 @@ def test_a_drill_is_run_and_compared_with_an_earlier_run(folder):
     terminal = Terminal(PAGE, folder)
     assert "PASSED" in terminal.run("mucura-chaos run site-cut", timeout_s=600)
     (run,) = (folder / "drills").iterdir()
-    shutil.copytree(run, run.with_name("20000101T000000Z-site-cut"))
+    earlier = shutil.copytree(run, run.with_name("earlier")) / "report.json"
+    earlier.write_text(json.dumps(json.loads(earlier.read_text()) | {"began": "2000-01-01T00:00:00Z"}))
     assert "Verdict" in terminal.run("mucura-chaos compare drills")
