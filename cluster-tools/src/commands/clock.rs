@@ -109,7 +109,7 @@ mod tests {
     fn a_wrong_clock_meets_the_eye() {
         let mut clocks = GetClocks::example().1;
         let text = list(&clocks);
-        for part in ["Time of the site: 2026-", "-3 ms", "WRONG  200 d 0 h"] {
+        for part in ["Time of the site: 2026-", "-3 ms", "WRONG    200 d 0 h"] {
             assert!(text.contains(part), "{part:?} is not in\n{text}");
         }
         assert!(!text.contains("accept"), "{text}");

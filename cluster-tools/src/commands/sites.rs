@@ -141,10 +141,10 @@ impl SitesCommand {
             Self::Invite { minutes } => {
                 let invitation = client.call(&InviteSite { minutes: Some(minutes) }).await?;
                 if let Some(fingerprint) = invitation.fingerprint.as_ref().filter(|_| !out.json) {
-                    const USE: &str = "At the other site, run `mucuractl site accept` with this invitation:";
                     // Scripts read the invitation from the standard output.
-                    let note = "The other operator must see this fingerprint when accepting the invitation:";
-                    writeln!(std::io::stderr(), "{note}\n{}\n\n{USE}", escape(fingerprint)).ok();
+                    let note = "At the other site, run `mucuractl site accept` with the invitation on the last line.\n\
+                                That command must show this fingerprint:";
+                    writeln!(std::io::stderr(), "{note}\n{}", escape(fingerprint)).ok();
                 }
                 out.print(&invitation, |invitation| format!("{}\n", invitation.invitation))
             }
