@@ -103,9 +103,12 @@ fn record<T: Serialize + DeserializeOwned + Debug>(
     encode: &dyn Fn(&T) -> Vec<u8>,
 ) {
     let mut file = std::fs::OpenOptions::new().create(true).append(true).open(path).unwrap();
-    let mut seen: BTreeSet<String> =
-        examples(path, name).iter().flat_map(|(_, meaning)| names(meaning)).collect();
+    let recorded = examples(path, name);
+    let mut seen: BTreeSet<String> = recorded.iter().flat_map(|(_, meaning)| names(meaning)).collect();
     let (mut random, mut finds) = (SmallRng::seed_from_u64(1), vec![Vec::new()]);
+    // A new variant deep inside a known type is reached only from an earlier example.
+    let earlier = recorded.iter().filter_map(|(bytes, _)| decode(bytes));
+    finds.extend(earlier.map(|value| Encoding::Postcard.encode(&value)));
     for _ in 0..TRIES {
         let mut input: Vec<u8> = finds[random.random_range(0..finds.len())].clone();
         input.truncate(random.random_range(0..=input.len()));
