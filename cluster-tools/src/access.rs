@@ -81,9 +81,14 @@ impl Profile {
 }
 
 fn default_profile() -> Option<PathBuf> {
+    Some(config_dir()?.join("profile.toml"))
+}
+
+/// The directory of this program's files; `None` if the user has no home directory.
+pub(crate) fn config_dir() -> Option<PathBuf> {
     let config = std::env::var_os("XDG_CONFIG_HOME").filter(|dir| !dir.is_empty()).map(PathBuf::from);
     let config = config.or_else(|| Some(PathBuf::from(std::env::var_os("HOME")?).join(".config")))?;
-    Some(config.join("mucura").join("profile.toml"))
+    Some(config.join("mucura"))
 }
 
 #[cfg(test)]

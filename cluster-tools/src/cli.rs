@@ -11,8 +11,14 @@ use crate::access::Access;
 use crate::clock::now_ms;
 use crate::commands::Command;
 use crate::output::{Outcome, Output};
+use crate::self_service::UserAction;
 
-const EXAMPLES: &str = "Examples:
+const EXAMPLES: &str = "Examples for users:
+  mucuractl login https://console.example.org
+  mucuractl client-config aws
+  mucuractl account show
+
+Examples for operators:
   mucuractl status
   mucuractl user create alice --email alice@example.org
   mucuractl drive replace 3 /mnt/new-disk
@@ -22,14 +28,14 @@ The help of each command has more examples, such as `mucuractl user --help`.
 
 Exit codes: 0 success, 1 failure, 2 wrong arguments, 3 a check has a negative result.
 
-The admin URLs and the root key come from --admin, from MUCURA_ADMIN, MUCURA_ACCESS_KEY and
+The admin URLs and the root key or admin key come from --admin, from MUCURA_ADMIN, MUCURA_ACCESS_KEY and
 MUCURA_SECRET_KEY, or from ~/.config/mucura/profile.toml:
   admin = [\"https://10.0.0.1:9400\", \"https://10.0.0.2:9400\"]
   access_key = \"...\"
   secret_key = \"...\"";
 
 #[derive(Debug, Parser)]
-#[command(name = "mucuractl", about = "Operates a Mucura site.", after_help = EXAMPLES)]
+#[command(name = "mucuractl", about = "Operates a Mucura site, and connects its users.", after_help = EXAMPLES)]
 pub(crate) struct Arguments {
     #[command(flatten)]
     pub(crate) access: AccessArguments,
@@ -45,6 +51,8 @@ pub(crate) struct Arguments {
 enum Action {
     #[command(flatten)]
     Site(Box<Command>),
+    #[command(flatten)]
+    User(UserAction),
     /// Prints the OpenAPI document of the admin API.
     Openapi,
     #[command(flatten)]
@@ -66,6 +74,7 @@ pub(crate) async fn run(arguments: Arguments) -> anyhow::Result<Outcome> {
     let output = Output::new(arguments.json);
     let command = match arguments.command {
         Action::Site(command) => *command,
+        Action::User(action) => return action.run(&output).await.map(|()| Outcome::Done),
         Action::Openapi => {
             let printed = output.print(openapi_document(), |document| format!("{document:#}\n"));
             return printed.map(|()| Outcome::Done);

@@ -3,6 +3,7 @@
 //!
 //! To add a command to a group: add it to the `Subcommand` enum in the group's file.
 
+pub(crate) mod accounts;
 mod bench;
 mod buckets;
 mod clock;
@@ -12,13 +13,17 @@ mod doctor;
 mod drain;
 mod drives;
 mod encryption;
+pub(crate) mod enrolments;
 mod events;
-mod keys;
+pub(crate) mod groups;
+mod issuers;
+pub(crate) mod keys;
 mod losses;
 mod metadata;
-mod nodes;
+pub(crate) mod nodes;
 mod plans;
 mod policy;
+mod roles;
 mod rotate;
 mod site;
 mod sites;
@@ -71,12 +76,24 @@ pub(crate) enum Command {
     /// Restores deleted objects of a replicated bucket.
     #[command(after_help = buckets::UNDELETE_EXAMPLES)]
     Undelete(buckets::UndeleteCommand),
-    /// Lists, creates and deletes users.
+    /// Lists, creates, invites, suspends and deletes users.
     #[command(subcommand, after_help = users::EXAMPLES)]
     User(users::UserCommand),
     /// Lists, creates, disables and deletes access keys of users.
     #[command(subcommand, after_help = keys::EXAMPLES)]
     Key(keys::KeyCommand),
+    /// Manages groups, their members and their buckets.
+    #[command(subcommand, after_help = groups::EXAMPLES)]
+    Group(groups::GroupCommand),
+    /// Makes users auditors or operators of this site.
+    #[command(subcommand, after_help = roles::EXAMPLES)]
+    Role(roles::RoleCommand),
+    /// Manages the OpenID Connect providers through which people sign in.
+    #[command(subcommand, after_help = issuers::EXAMPLES)]
+    Issuer(issuers::IssuerCommand),
+    /// Lists, approves and rejects requests for an account.
+    #[command(subcommand, after_help = enrolments::EXAMPLES)]
+    Enrolment(enrolments::EnrolmentCommand),
     /// Explains why a request would be allowed or denied.
     #[command(subcommand)]
     Policy(policy::PolicyCommand),
@@ -122,6 +139,10 @@ impl Command {
             Self::Undelete(command) => command.run(client, out).await,
             Self::User(command) => command.run(client, out).await,
             Self::Key(command) => command.run(client, out).await,
+            Self::Group(command) => command.run(client, out).await,
+            Self::Role(command) => command.run(client, out).await,
+            Self::Issuer(command) => command.run(client, out).await,
+            Self::Enrolment(command) => command.run(client, out).await,
             Self::Policy(command) => return command.run(client, out).await,
             Self::Events(arguments) => arguments.run(client, out).await,
             Self::Webhook(command) => command.run(client, out).await,

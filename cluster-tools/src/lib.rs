@@ -1,17 +1,19 @@
-//! `mucuractl`, the command by which operators run a site over its admin API.
+//! `mucuractl`, the command by which operators run a site over its admin API, and users reach their
+//! own accounts.
 //!
 //! Answers are printed as tables, or with `--json` as the admin API gives them. The site is found by
 //! `--admin`, the environment, or a profile file; several admin URLs are tried in turn. Exit codes: 0
 //! done, 1 failed, 2 wrong arguments, 3 the answer of a check is no.
 //!
-//! Invariant: `mucuractl` reads no files of a node, and learns all that it prints from the admin API. Only
-//! the benchmark also speaks S3.
+//! Invariant: `mucuractl` reads no files of a node, and learns all that it prints from the admin API or
+//! the self-service API. Only the benchmark also speaks S3.
 
 mod access;
 mod cli;
 mod clock;
 mod commands;
 mod output;
+mod self_service;
 mod table;
 mod text_file;
 mod units;

@@ -34,6 +34,11 @@ pub(crate) fn parse_minutes_or_number(text: &str) -> Result<u32, UnitError> {
     parse_duration_in(text, Duration::from_secs(60))
 }
 
+/// Parses a lifetime, such as `30d`, as seconds. The unit is required.
+pub(crate) fn parse_lifetime(text: &str) -> Result<u64, UnitError> {
+    Ok(parse_duration(text)?.as_secs())
+}
+
 pub(crate) fn parse_seconds(text: &str) -> Result<u32, UnitError> {
     parse_duration_in(text, Duration::from_secs(1))
 }

@@ -18,7 +18,7 @@ RECORDS = REPOSITORY / "tests" / "recorded" / "surface"
 def test_every_released_name_still_exists(new_demo: Callable[..., Demo]) -> None:
     site = new_demo(nodes=3, drives=1, options=["--name", "lyon"])
     other = new_demo(nodes=1, drives=1, options=["--name", "beijing"])
-    present = surface.of_programs() | surface.of_admin_api()
+    present = surface.of_programs() | surface.of_admin_api() | surface.of_self_service_api(site)
     present -= {name for name in present if name.startswith("route ") and not surface.serves(site, name)}
     present |= surface.populate(site, other)
     released = {name for record in RECORDS.glob("*.txt") for name in record.read_text().splitlines()}
@@ -47,4 +47,4 @@ def test_version_shows_the_commit_and_the_format_version(program: str) -> None:
     release = re.findall(r'^version = "(.+)"', (REPOSITORY / "Cargo.toml").read_text(), re.M)[0]
     commit = "[0-9a-f]{12}" if (REPOSITORY / ".git").exists() else r"\w+"
     printed = subprocess.check_output([binary(program), "--version"], text=True, timeout=30)
-    assert re.fullmatch(rf"{program} {release} \(commit {commit}, format version 2\)\n", printed)
+    assert re.fullmatch(rf"{program} {release} \(commit {commit}, format version 3\)\n", printed)

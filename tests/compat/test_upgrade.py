@@ -7,6 +7,7 @@ from http.client import HTTPException
 from pathlib import Path
 
 import pytest
+from botocore.exceptions import ClientError
 
 from harness.demo import binary
 from harness.fleet import Fleet, Machine
@@ -15,6 +16,7 @@ from harness.ports import PortBlock
 from harness.provoked import LINK_BEGUN, LINK_ENDED
 from harness.raw import RawS3
 from harness.releases import BUILD_TIMEOUT_S, old_programs
+from harness.researcher import client, session_of, works
 from harness.shard_files import not_whole
 from harness.site import Keys
 from harness.waiting import wait_for
@@ -35,13 +37,16 @@ def test_a_site_is_upgraded_and_taken_back_under_load(folder: Path, seed: int, o
             machine.program = old
         fleet.found(3)
         bodies = fleet.fill(20)
+        user = fleet.ctl().create_user("ada")
+        second, disabled = (fleet.ctl().json("key", "create", "ada") for _ in range(2))
+        fleet.ctl().run("key", "disable", disabled["access_key"])
         page.run(fleet, "metadata backup /backup/mucura", **{"/backup/mucura": str(folder / "backup")})
         written = pool.submit(write_with_one_retry, fleet, ends)
         try:
             with Workload(fleet.site(), seed) as load:
                 # The way back stays open until the last node runs the new program.
                 new = binary("mucura")
-                for program, machines, level in ((new, 2, 1), (old, 2, 1), (new, 3, 2)):
+                for program, machines, level in ((new, 2, 1), (old, 2, 1), (new, 3, 3)):
                     replace_programs(fleet, fleet.machines[:machines], program, page, load)
                     wait_for(
                         lambda n=level: page.run(fleet, "upgrade check")["level"] == n,
@@ -53,6 +58,9 @@ def test_a_site_is_upgraded_and_taken_back_under_load(folder: Path, seed: int, o
         bodies |= written.result()
         fleet.assert_holds(bodies)
         wait_for(lambda: not not_whole(fleet.drives(), bodies), 60, "the drives hold every object in full", 1)
+        site = fleet.site()
+        session = wait_for(lambda: session_of(site, second), 30, "an old key gets a session token")
+        assert [works(site, keys) for keys in (user, second, session, disabled)] == [True, True, True, False]
     # cluster/test_rolling_restart.py runs these.
     page.check("status", "node maintenance node3 --for 4h")
 
@@ -113,8 +121,30 @@ def test_an_old_and_a_new_site_replicate_both_ways(folder: Path, old: Path, home
         here, there = (RawS3(site.endpoints[0], keys, site.region) for site in (home.site(), other.site()))
         assert here.request("PUT", "/runs").status == 200
         home.ctl().run("bucket", "replicate", "runs", "--to", "beijing", "--writes", "any")
+        if home_is == "new":
+            assert_the_old_site_allows_no_more(home, other, user)
         assert_replicates(here, there, "from-home")
         assert_replicates(there, here, "to-home")
+
+
+def assert_the_old_site_allows_no_more(new: Fleet, old: Fleet, user: dict[str, str]) -> None:
+    ctl = new.ctl()
+    narrow = [
+        ctl.json("key", "create", "ada", *limit) for limit in (["--read", "runs"], ["--lifetime", "1d"])
+    ]
+    narrow.append(wait_for(lambda: session_of(new.site(), user), 30, "the site issues tokens"))
+    ctl.run("group", "create", "juno", "--manager", "ada")
+    plain = ctl.json("key", "create", "ada", "--name", "plain")
+    wait_for(lambda: works(old.site(), plain), 60, "a later key without a scope arrives")
+    assert all(works(new.site(), keys) for keys in narrow)
+    for keys in narrow:
+        with pytest.raises(ClientError):
+            client("s3", old.site(), keys).put_object(Bucket="runs", Key="forbidden")
+    assert "has not exchanged accounts" in ctl.attempt("doctor").stdout
+    ctl.run("user", "suspend", "ada")
+    wait_for(lambda: not works(old.site(), user), 60, "the suspension disables the keys at the old site")
+    ctl.run("user", "resume", "ada")
+    wait_for(lambda: works(old.site(), user), 60, "the keys work again")
 
 
 def assert_replicates(source: RawS3, target: RawS3, prefix: str) -> None:

@@ -79,10 +79,25 @@ def of_admin_api() -> set[str]:
     for path, methods in openapi_document()["paths"].items():
         ((method, call),) = methods.items()
         names.add(f"route {method.upper()} {path}")
-        for part, body in (("request", call.get("requestBody")), ("response", call["responses"]["200"])):
-            if body and (example := body["content"]["application/json"]["example"]):
-                names.update(_fields(f"admin {call['operationId']} {part} $", example))
+        names.update(_example_fields(f"admin {call['operationId']}", call))
     return names
+
+
+def of_self_service_api(site: Demo) -> set[str]:
+    """Like `of_admin_api`, from the document that the console serves."""
+    document = json.loads(get(f"{site.described['console'][0]}/api/v1/openapi.json", timeout_s=10).body)
+    names = set()
+    for path, methods in document["paths"].items():
+        ((method, call),) = methods.items()
+        name = f"self-service {method.upper()} {path}"
+        names |= {name, *_example_fields(name, call)}
+    return names
+
+
+def _example_fields(name: str, call: dict[str, Any]) -> Iterator[str]:
+    for part, body in (("request", call.get("requestBody")), ("response", call["responses"]["200"])):
+        if body and (example := body["content"]["application/json"]["example"]):
+            yield from _fields(f"{name} {part} $", example)
 
 
 def populate(site: Demo, other: Demo) -> set[str]:

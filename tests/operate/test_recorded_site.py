@@ -20,6 +20,7 @@ from harness.clients import boto3_client
 from harness.demo import REPOSITORY
 from harness.fleet import Fleet
 from harness.provoked import CERTIFICATES_EXPIRED, OFF_FOR_LONG, POWER_CUT
+from harness.researcher import client
 from harness.site import Keys
 from harness.waiting import wait_for
 
@@ -30,7 +31,7 @@ BODY = bytes(range(256)) * 40
 
 
 @pytest.mark.parametrize("source", ["rows", "log", "copy"])
-@pytest.mark.parametrize("version", ["v1", "v2"])
+@pytest.mark.parametrize("version", ["v1", "v2", "v3"])
 def test_a_recorded_site_is_served_and_repaired(folder: Path, version: str, source: str) -> None:
     with tarfile.open(RECORDED / version / "site.tar.xz") as archive:
         # Python 3.11.2 has no filters yet.
@@ -52,9 +53,11 @@ def test_a_recorded_site_is_served_and_repaired(folder: Path, version: str, sour
         machine.start()
         wait_for(lambda: all(shard.read_bytes() == was for shard, was in lost.items()), 60, "repair writes the same shards")
         assert answers(boto3_client(fleet.site(), keys=Keys(*recorded["keys"]))) == recorded["answers"]
+        if "accounts" in recorded:
+            assert accounts(fleet, recorded["scoped_key"]) == recorded["accounts"]
         fleet.assert_holds(fleet.fill(2))
         stamp = machine.folder / "format"
-        wait_for(lambda: stamp.read_text() == "mucura node directory, format version 2\n", 30, "the directory is stamped")
+        wait_for(lambda: stamp.read_text() == "mucura node directory, format version 3\n", 30, "the directory is stamped")
 
 
 def answers(s3: Any) -> dict[str, Any]:
@@ -85,6 +88,20 @@ def lifecycle(s3: Any) -> dict[str, Any]:
     return {"lifecycle": [len(found["Rules"]), found["Rules"][-1], found["TransitionDefaultMinimumObjectSize"]]}
 
 
+def accounts(fleet: Fleet, scoped_key: dict[str, str]) -> dict[str, Any]:
+    """From format version 3 on, the site has a group, a role, a suspended user and a key with a scope."""
+    ctl, s3 = fleet.ctl(), client("s3", fleet.site(), scoped_key)
+    assert s3.list_objects_v2(Bucket="recorded", Prefix="in-log/")["KeyCount"] > 0
+    with pytest.raises(ClientError, match="AccessDenied"):
+        s3.list_objects_v2(Bucket="recorded")
+    (group,) = ctl.json("group", "list")["groups"]
+    return {
+        "group": [group["name"], group["members"], group["buckets"]],
+        "roles": [[holder["user"], holder["role"]] for holder in ctl.json("role", "list")["holders"]],
+        "suspended": [ctl.json("user", "show", "bob")[field] for field in ("state", "reason")],
+    }
+
+
 def write_examples(s3: Any, prefix: str) -> None:
     def named(key: str) -> dict[str, str]:
         return {"Bucket": "recorded", "Key": f"{prefix}/{key}"}
@@ -109,6 +126,8 @@ def record(folder: Path, to: Path) -> None:
         s3 = boto3_client(fleet.site(), keys=Keys(*keys))
         s3.create_bucket(Bucket="recorded", ObjectLockEnabledForBucket=True)
         write_examples(s3, "in-snapshot")
+        fleet.ctl().run("group", "create", "juno", "--manager", "ada")
+        fleet.ctl().run("role", "grant", "ada", "auditor")
         cors = {"CORSRules": [{"AllowedMethods": ["GET"], "AllowedOrigins": ["https://example.org"] * 500}]}
         while not layout.snapshots(fleet.machines[0].folder):
             s3.put_bucket_cors(Bucket="recorded", CORSConfiguration=cors)
@@ -116,7 +135,11 @@ def record(folder: Path, to: Path) -> None:
         rules = [{"ID": str(n), "Status": "Enabled", "Filter": {"Prefix": "x" * 300}, "Expiration": {"Days": 1}} for n in range(1000)]
         size = {"TransitionDefaultMinimumObjectSize": "varies_by_storage_class"}
         s3.put_bucket_lifecycle_configuration(Bucket="recorded", LifecycleConfiguration={"Rules": rules}, **size)
-        (folder / "answers.json").write_text(json.dumps({"keys": keys, "answers": answers(s3)}))
+        scoped_key = fleet.ctl().json("key", "create", "ada", "--read", "recorded/in-log/")
+        fleet.ctl().create_user("bob")
+        fleet.ctl().run("user", "suspend", "bob", "--reason", "left")
+        recorded = {"keys": keys, "answers": answers(s3), "scoped_key": scoped_key, "accounts": accounts(fleet, scoped_key)}
+        (folder / "answers.json").write_text(json.dumps(recorded))
         # A back-up waits until the copies on the drives have everything.
         fleet.ctl().run("metadata", "backup", str(folder / "backup"))
     with tarfile.open(to, "x:xz") as archive:

@@ -25,7 +25,7 @@ suite_unit() {
 }
 
 suite_sites() {
-    install_python && build && pytest_side_by_side -m "not full" "$@"
+    install_python && install_provider && build && pytest_side_by_side -m "not full" "$@"
 }
 
 suite_sim() {
@@ -137,6 +137,7 @@ suite_drills() {
 
 # Folders of Python tests.
 
+suite_accounts() { pytest_folder accounts "$@"; }
 suite_clients() { pytest_folder clients "$@"; }
 suite_cluster() { pytest_folder cluster "$@"; }
 suite_compat() { pytest_folder compat "$@"; }
@@ -169,7 +170,8 @@ start_clippy() {
 }
 
 prepare_full_tier() {
-    install_python && install_python tests/requirements-full.txt && install_js && build
+    install_python && install_python tests/requirements-full.txt && install_js && install_provider &&
+        build
 }
 
 simulate() {

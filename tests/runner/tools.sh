@@ -7,10 +7,10 @@ VENV=${MUCURA_VENV:-.venv}
 PYTHON=$(realpath -m "$VENV")/bin/python
 
 # Programs, each with the Debian package that has it.
-DEFAULT_TIER_PROGRAMS=(git:git rclone:rclone)
+DEFAULT_TIER_PROGRAMS=(git:git rclone:rclone node:nodejs npm:npm)
 FULL_TIER_PROGRAMS=(
     # Clients.
-    fusermount3:fuse3 s3fs:s3fs restic:restic davix-get:davix curl:curl jq:jq node:nodejs npm:npm
+    fusermount3:fuse3 s3fs:s3fs restic:restic davix-get:davix curl:curl jq:jq
     # What operators run beside a site, or run it with.
     prometheus:prometheus nginx:nginx haproxy:haproxy systemd-analyze:systemd dh:debhelper iptables:iptables
     podman:podman runc:runc /usr/lib/podman/netavark:netavark /usr/lib/podman/aardvark-dns:aardvark-dns
@@ -75,12 +75,23 @@ install_python() {
 
 # Installs the AWS SDK for JavaScript into the user's cache. Without npm, its tests are skipped.
 install_js() {
-    local folder=${MUCURA_JS:-${XDG_CACHE_HOME:-$HOME/.cache}/mucura/js-sdk} wanted
+    install_npm tests/clients/js "${MUCURA_JS:-${XDG_CACHE_HOME:-$HOME/.cache}/mucura/js-sdk}" MUCURA_JS_MODULES
+}
+
+# Installs the OpenID Connect provider in the same way. It needs Node.js 20.
+install_provider() {
+    node --eval 'process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)' 2>/dev/null || return 0
+    install_npm tests/accounts/provider "${XDG_CACHE_HOME:-$HOME/.cache}/mucura/provider" MUCURA_PROVIDER_MODULES
+}
+
+# Installs what the package.json in the directory $1 names into $2, and exports the variable $3 with the modules.
+install_npm() {
+    local folder=$2 wanted
     command -v npm >/dev/null || return 0
-    wanted=$(sha256sum tests/clients/js/package.json | cut -c1-64)
-    export MUCURA_JS_MODULES=$folder/node_modules
+    wanted=$(sha256sum "$1/package.json" | cut -c1-64)
+    export "$3=$folder/node_modules"
     [[ $(cat "$folder/installed" 2>/dev/null) == "$wanted" ]] && return
-    mkdir -p "$folder" && cp tests/clients/js/package.json "$folder" &&
+    mkdir -p "$folder" && cp "$1/package.json" "$folder" &&
         npm install --prefix "$folder" --silent --no-audit --no-fund --no-package-lock --ignore-scripts &&
         echo "$wanted" >"$folder/installed"
 }

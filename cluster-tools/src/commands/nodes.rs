@@ -254,7 +254,7 @@ fn parse_vote(text: &str) -> Result<Vote, serde_json::Error> {
 }
 
 /// Says what is about to happen, and fails unless the operator types `words`.
-pub(super) fn confirm(warning: &str, words: &str) -> anyhow::Result<()> {
+pub(crate) fn confirm(warning: &str, words: &str) -> anyhow::Result<()> {
     write!(std::io::stderr(), "{}\nTo accept this, type: {}\n> ", escape_lines(warning), escape(words))
         .context("ask for a confirmation")?;
     let mut answer = String::new();

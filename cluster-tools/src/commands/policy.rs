@@ -1,13 +1,18 @@
 //! `mucuractl policy`: explains whether a user may do something.
 
 use std::net::IpAddr;
+use std::path::PathBuf;
 
+use anyhow::Context as _;
 use clap::{Args, Subcommand};
 use mucura_admin_api::Client;
 use mucura_admin_api::calls::policy::{AccessExplained, ExplainAccess, ObjectState, Owner};
 
+use crate::commands::accounts::groups_text;
+use crate::commands::keys::scope_text;
 use crate::output::{Outcome, Output};
 use crate::table::{Table, or_dash};
+use crate::text_file;
 
 const EXPLAIN_EXAMPLES: &str = "Examples:
   mucuractl policy explain --user alice --action s3:GetObject --resource arn:aws:s3:::photos/a.jpg
@@ -48,6 +53,12 @@ pub(crate) struct ExplainArguments {
     /// The prefix of a listing.
     #[arg(long)]
     prefix: Option<String>,
+    /// An access key of the user, whose scope and state then count.
+    #[arg(long, value_name = "KEY")]
+    access_key: Option<String>,
+    /// File with a session policy that limits the request.
+    #[arg(long, value_name = "FILE")]
+    session_policy: Option<PathBuf>,
 }
 
 fn parse_header(text: &str) -> Result<(String, String), String> {
@@ -60,7 +71,9 @@ fn parse_header(text: &str) -> Result<(String, String), String> {
 impl PolicyCommand {
     pub(super) async fn run(self, client: &Client, out: &Output) -> anyhow::Result<Outcome> {
         let Self::Explain(arguments) = self;
-        let explained = client.call(&arguments.into_request()).await?;
+        let read = |path: &PathBuf| text_file::read(path).with_context(|| format!("read {}", path.display()));
+        let session_policy = arguments.session_policy.as_ref().map(read).transpose()?;
+        let explained = client.call(&ExplainAccess { session_policy, ..arguments.into_request() }).await?;
         out.print(&explained, explained_text)?;
         Ok(if explained.allowed { Outcome::Done } else { Outcome::Negative })
     }
@@ -76,6 +89,8 @@ impl ExplainArguments {
             secure: Some(self.secure),
             headers: Some(self.headers.into_iter().collect()),
             prefix: self.prefix,
+            access_key: self.access_key,
+            session_policy: None,
         }
     }
 }
@@ -89,6 +104,12 @@ fn explained_text(answer: &AccessExplained) -> String {
     let mut table = Table::new(&["SETTING", "VALUE"]);
     let mut row = |setting: &str, value: String| table.row([setting.to_owned(), value]);
     row("user", owner(&answer.user));
+    if !answer.groups.is_empty() {
+        row("groups", groups_text(&answer.groups));
+    }
+    if !answer.scope.is_empty() {
+        row("scope of the key", scope_text(&answer.scope));
+    }
     row("action", answer.action.clone());
     row("resource", answer.resource.clone());
     row("bucket owner", owner(&answer.bucket_owner));
@@ -138,6 +159,8 @@ mod tests {
             secure: true,
             headers: headers.clone(),
             prefix: Some("p/".into()),
+            access_key: Some("KEY".into()),
+            session_policy: None,
         };
         let expected = ExplainAccess {
             user: "ann".into(),
@@ -147,6 +170,8 @@ mod tests {
             secure: Some(true),
             headers: Some(headers.into_iter().collect()),
             prefix: Some("p/".into()),
+            access_key: Some("KEY".into()),
+            session_policy: None,
         };
         assert_eq!(arguments.into_request(), expected);
     }

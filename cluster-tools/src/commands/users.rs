@@ -4,13 +4,18 @@ use clap::Subcommand;
 use mucura_admin_api::Client;
 use mucura_admin_api::calls::users::{CreateUser, DeleteUser, ListUsers, RenameUser, User};
 
+use crate::commands::accounts::AccountCommand;
 use crate::commands::keys::secret_text;
 use crate::output::Output;
-use crate::table::Table;
+use crate::table::{Table, or_dash};
 
 pub(super) const EXAMPLES: &str = "Examples:
   mucuractl user create alice --email alice@example.org
+  mucuractl user invite bob --email bob@example.org --lifetime 365d
   mucuractl user list
+  mucuractl user show bob
+  mucuractl user suspend bob --reason \"laptop stolen\"
+  mucuractl user hand-over bob --to juno
   mucuractl user rename alice--24415 alice.lyon
   mucuractl user delete alice";
 
@@ -41,11 +46,14 @@ pub(crate) enum UserCommand {
         /// Name or ID of the user.
         user: String,
     },
+    #[command(flatten)]
+    Account(AccountCommand),
 }
 
 impl UserCommand {
     pub(super) async fn run(self, client: &Client, out: &Output) -> anyhow::Result<()> {
         match self {
+            Self::Account(command) => command.run(client, out).await,
             Self::Create { name, email } => {
                 let created = client.call(&CreateUser { name, email }).await?;
                 out.print(&created, |created| {
@@ -70,9 +78,15 @@ impl UserCommand {
 }
 
 fn table(users: &[User]) -> Table {
-    let mut table = Table::new(&["ID", "NAME", "EMAIL", "CREATED"]);
+    let mut table = Table::new(&["ID", "NAME", "EMAIL", "CREATED", "STATE"]);
     for user in users {
-        table.row([user.id.clone(), user.name.clone(), user.email.clone(), user.created.clone()]);
+        table.row([
+            user.id.clone(),
+            user.name.clone(),
+            user.email.clone(),
+            user.created.clone(),
+            or_dash(user.state),
+        ]);
     }
     table
 }

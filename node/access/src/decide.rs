@@ -1,10 +1,11 @@
-//! Decides whether a request is allowed: first by the policy, then by ownership, then by the grants of access
-//! control lists.
+//! Decides whether a request is allowed: first by the limits of its credential, then by the policy, by
+//! ownership and membership, and by the grants of access control lists.
 
-use mucura_types::Ownership;
+use mucura_types::{GroupRole, Ownership};
 
 use crate::decision::{Decision, Reason};
 use crate::grant::grant_for;
+use crate::member::role_for;
 use crate::policy::{Action, Requester, Resource, Verdict};
 use crate::question::Question;
 use crate::rights::{AclOf, DecidingOwner, acl_right, deciding_owner};
@@ -12,6 +13,9 @@ use crate::rights::{AclOf, DecidingOwner, acl_right, deciding_owner};
 /// Decides whether an action is allowed. A `Deny` statement that applies refuses it, whatever else allows it.
 /// Otherwise one `Allow` statement, ownership or one grant is enough to allow it.
 pub fn decide(question: &Question<'_>) -> Decision {
+    if let Some(reason) = question.limits.objection(&question.for_policy(), Some(question.bucket.id)) {
+        return Decision::refuse(reason);
+    }
     if question.requester == Requester::Operator {
         return Decision::allow(Reason::Operator);
     }
@@ -30,6 +34,13 @@ pub fn decide(question: &Question<'_>) -> Decision {
     if let Some(reason) = ownership(question) {
         return Decision::allow(reason);
     }
+    let owner = match deciding_owner(question.action) {
+        DecidingOwner::Bucket => question.bucket.owner,
+        DecidingOwner::Object | DecidingOwner::Either => question.object_owner(),
+    };
+    if let Some(role) = question.requester.role_in(owner).filter(|role| *role >= role_for(question.action)) {
+        return Decision::allow(Reason::MemberOfOwner(role));
+    }
     match grant(question) {
         Granted::Yes(reason) => Decision::allow(reason),
         Granted::WithoutEffect(reason) => Decision::refuse(reason),
@@ -44,7 +55,7 @@ pub fn decide(question: &Question<'_>) -> Decision {
 /// whether it would have been allowed does not matter.
 pub fn decide_missing(question: &Question<'_>) -> Decision {
     let decision = decide(question);
-    if matches!(decision.reason, Reason::PolicyDenies(_)) {
+    if decision.reason.is_final() {
         return decision;
     }
     let Some(key) = question.resource.key else { return decision };
@@ -61,7 +72,8 @@ pub fn decide_missing(question: &Question<'_>) -> Decision {
 }
 
 fn owns_bucket(question: &Question<'_>) -> bool {
-    question.requester.is_user(question.bucket.owner)
+    let owner = question.bucket.owner;
+    question.requester.is_user(owner) || question.requester.role_in(owner) == Some(GroupRole::Manager)
 }
 
 /// Whether the bucket's owner manages its policy, which no policy can forbid.
@@ -97,7 +109,8 @@ fn ownership(question: &Question<'_>) -> Option<Reason> {
         });
     }
     if decider != DecidingOwner::Object && owns_bucket(question) {
-        return Some(Reason::OwnsBucket);
+        let is_owner = question.requester.is_user(question.bucket.owner);
+        return Some(if is_owner { Reason::OwnsBucket } else { Reason::MemberOfOwner(GroupRole::Manager) });
     }
     let of_upload =
         matches!(question.action, Action::AbortMultipartUpload | Action::ListMultipartUploadParts);

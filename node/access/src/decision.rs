@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use mucura_types::{Grantee, Permission};
+use mucura_types::{Grantee, GroupRole, Permission};
 
 use crate::policy::MatchedStatement;
 use crate::rights::AclOf;
@@ -55,6 +55,27 @@ pub enum Reason {
     AclsDisabled,
     /// Refused: nothing allows it.
     NothingAllows,
+    /// Allowed: a group owns the bucket, and the caller has this role in it.
+    MemberOfOwner(GroupRole),
+    /// Refused: the access key has a scope that does not cover the request.
+    OutsideScope,
+    /// Refused: no statement of a session policy allows it.
+    OutsideSessionPolicy,
+    /// Refused by this statement of a session policy, counted from 1.
+    SessionPolicyDenies { statement: usize },
+}
+
+impl Reason {
+    /// Whether this refuses the request whatever other permissions the caller has.
+    pub fn is_final(&self) -> bool {
+        matches!(
+            self,
+            Self::PolicyDenies(_)
+                | Self::OutsideScope
+                | Self::OutsideSessionPolicy
+                | Self::SessionPolicyDenies { .. }
+        )
+    }
 }
 
 impl fmt::Display for Reason {
@@ -78,6 +99,14 @@ impl fmt::Display for Reason {
             ),
             Self::PublicAclsIgnored => f.write_str("ACL grants to everyone are ignored (IgnorePublicAcls)"),
             Self::AclsDisabled => f.write_str("ACLs are disabled for the bucket (BucketOwnerEnforced)"),
+            Self::MemberOfOwner(role) => {
+                write!(f, "the caller is a {role} of the group that owns the bucket")
+            }
+            Self::OutsideScope => f.write_str("the scope of the access key does not cover it"),
+            Self::OutsideSessionPolicy => f.write_str("the session policy does not allow it"),
+            Self::SessionPolicyDenies { statement } => {
+                write!(f, "denied by statement {statement} of the session policy")
+            }
             Self::NothingAllows => f.write_str("no policy, ACL or ownership allows it"),
         }
     }

@@ -13,7 +13,7 @@ pub fn reaches(grantee: Grantee, requester: Requester<'_>) -> bool {
         (Grantee::AllUsers, _) => true,
         (Grantee::AuthenticatedUsers, Requester::User { .. }) => true,
         (Grantee::LogDelivery, Requester::Service(name)) => name == LOG_DELIVERY_SERVICE,
-        (Grantee::User(granted), Requester::User { id, .. }) => granted == id,
+        (Grantee::User(granted), _) => requester.is_named_by(granted),
         _ => false,
     }
 }
@@ -38,8 +38,8 @@ mod tests {
 
     use super::*;
 
-    const ANN: Requester<'_> = Requester::User { id: UserId(1), name: "ann" };
-    const BOB: Requester<'_> = Requester::User { id: UserId(2), name: "bob" };
+    const ANN: Requester<'_> = Requester::User { id: UserId(1), name: "ann", groups: &[] };
+    const BOB: Requester<'_> = Requester::User { id: UserId(2), name: "bob", groups: &[] };
 
     fn acl(grants: &[(Grantee, Permission)]) -> Acl {
         let grants = grants.iter().map(|&(grantee, permission)| Grant { grantee, permission });

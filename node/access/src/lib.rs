@@ -15,6 +15,8 @@ mod decide;
 mod decision;
 mod grant;
 mod guard;
+mod limits;
+mod member;
 pub mod policy;
 mod question;
 mod request_context;
@@ -28,6 +30,7 @@ pub use grant::reaches;
 pub use guard::{
     bucket_is_public, check_acl_supported, check_bucket_acl_fits, check_public_acl, check_public_policy,
 };
+pub use limits::Limits;
 pub use question::{BucketFacts, ObjectFacts, Question};
 pub use request_context::{RequestFacts, context_of, set_request_retention, set_request_tags};
 pub use resolve::resolve;
@@ -35,6 +38,8 @@ pub use rights::AclOf;
 
 pub use crate::policy::{Action, Context, Requester, Resource};
 
+#[cfg(test)]
+mod limits_tests;
 #[cfg(test)]
 mod model_tests;
 #[cfg(test)]

@@ -99,9 +99,10 @@ impl World {
         let allowed = |name: &&str| {
             let requester = match *name {
                 "" => Requester::Anonymous,
-                name => Requester::User { id: id(name), name },
+                name => Requester::User { id: id(name), name, groups: &[] },
             };
             decide(&Question {
+                limits: crate::Limits::NONE,
                 requester,
                 action,
                 resource: Resource {
@@ -109,6 +110,7 @@ impl World {
                     key: (action.level() == Level::Object).then_some(KEY),
                 },
                 bucket: BucketFacts {
+                    id: mucura_types::BucketId(1),
                     owner: id(OWNER),
                     acl: &self.bucket_acl,
                     ownership: self.ownership,

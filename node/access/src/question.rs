@@ -1,7 +1,8 @@
 //! The input of a decision: the requester, the action, and the facts about bucket and object that count.
 
-use mucura_types::{Acl, Ownership, PublicAccessBlock, UserId};
+use mucura_types::{Acl, BucketId, Ownership, PublicAccessBlock, UserId};
 
+use crate::limits::Limits;
 use crate::policy::{Action, Context, Policy, PolicyQuestion, Requester, Resource, Verdict};
 
 /// Asks whether a requester may do something with an existing bucket, or with an object in it. Listing and
@@ -9,6 +10,8 @@ use crate::policy::{Action, Context, Policy, PolicyQuestion, Requester, Resource
 #[derive(Clone, Copy, Debug)]
 pub struct Question<'a> {
     pub requester: Requester<'a>,
+    /// The limits of the credential that signed the request.
+    pub limits: &'a Limits,
     pub action: Action,
     /// Has a key if and only if the action is one on objects.
     pub resource: Resource<'a>,
@@ -24,6 +27,7 @@ pub struct Question<'a> {
 /// The facts about the bucket that count for a decision.
 #[derive(Clone, Copy, Debug)]
 pub struct BucketFacts<'a> {
+    pub id: BucketId,
     pub owner: UserId,
     pub acl: &'a Acl,
     pub ownership: Ownership,
@@ -51,13 +55,11 @@ impl Question<'_> {
 
     /// What the policy of the bucket says; `Silent` if it has none.
     pub(super) fn verdict(&self) -> Verdict {
-        self.bucket.policy.map_or(Verdict::Silent, |policy| {
-            policy.evaluate(&PolicyQuestion {
-                requester: self.requester,
-                action: self.action,
-                resource: self.resource,
-                context: self.context,
-            })
-        })
+        self.bucket.policy.map_or(Verdict::Silent, |policy| policy.evaluate(&self.for_policy()))
+    }
+
+    pub(super) fn for_policy(&self) -> PolicyQuestion<'_> {
+        let Self { requester, action, resource, context, .. } = *self;
+        PolicyQuestion { requester, action, resource, context }
     }
 }

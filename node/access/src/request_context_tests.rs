@@ -99,7 +99,7 @@ fn full(uri: &str, headers: &[&'static str], signed: SignatureForm) -> Context {
         signed: Some(signed),
         now_ms: 1_700_000_000_000,
     };
-    let ann = Requester::User { id: UserId(0xaa), name: "ann" };
+    let ann = Requester::User { id: UserId(0xaa), name: "ann", groups: &[] };
     context_of(&RequestHead::from(&request), ann, &facts).unwrap()
 }
 

@@ -7,8 +7,8 @@ use mucura_types::{Acl, CannedAcl, Grant, Grantee, Ownership, Permission, Public
 use super::*;
 use crate::policy::Policy;
 
-const OWNER: Requester<'_> = Requester::User { id: OWNER_ID, name: "ann" };
-const OTHER: Requester<'_> = Requester::User { id: OTHER_ID, name: "bob" };
+const OWNER: Requester<'_> = Requester::User { id: OWNER_ID, name: "ann", groups: &[] };
+const OTHER: Requester<'_> = Requester::User { id: OTHER_ID, name: "bob", groups: &[] };
 const OWNER_ID: UserId = UserId(0xaa);
 const OTHER_ID: UserId = UserId(0xbb);
 
@@ -50,9 +50,11 @@ impl World {
         let key = (action.level() == crate::policy::Level::Object).then_some("a/b");
         Question {
             requester,
+            limits: crate::Limits::NONE,
             action,
             resource: Resource { bucket: "photos", key },
             bucket: BucketFacts {
+                id: mucura_types::BucketId(1),
                 owner: OWNER_ID,
                 acl: &self.bucket_acl,
                 ownership: self.ownership,

@@ -8,12 +8,57 @@ use schemars::{Schema, SchemaGenerator};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::description::DescribedObject;
+use crate::description::{DescribedObject, choice};
 
 /// Every call has this path, with its name after it.
 pub const PATH_PREFIX: &str = "/admin/v1/";
 /// The region and the service that requests of the admin API are signed for.
 pub const SIGNED_FOR: Expected<'static> = Expected { region: "mucura", service: "mucura-admin" };
+
+choice! {
+    /// Who may make a call. In the admin API, root includes the operator, and the operator includes the auditor.
+    pub enum Role {
+        /// Any user who has signed in. Only the self-service API has such calls.
+        User = "user",
+        /// A manager of the group concerned. Only the self-service API has such calls.
+        GroupManager = "group manager",
+        /// Reads the status and settings of the site.
+        Auditor = "auditor",
+        /// Also looks after nodes, drives, background jobs, approvals and suspensions.
+        Operator = "operator",
+        /// The holder of the root key, who alone can reach other people's data.
+        Root = "root",
+    }
+}
+
+impl Role {
+    /// Whether the holder of this role may make an admin call that needs the role `needed`.
+    pub fn includes(self, needed: Self) -> bool {
+        matches!(
+            (self, needed),
+            (Self::Root, _)
+                | (Self::Operator, Self::Operator | Self::Auditor)
+                | (Self::Auditor, Self::Auditor)
+        )
+    }
+}
+
+/// Implements [`Call`]: the request, its response, the method, the role and an example of both.
+macro_rules! call {
+    ($request:ty => $answer:ty, $method:ident, $role:ident, $example:expr) => {
+        impl $crate::call::Call for $request {
+            type Answer = $answer;
+            const METHOD: http::Method = http::Method::$method;
+            const ROLE: $crate::call::Role = $crate::call::Role::$role;
+
+            fn example() -> (Self, $answer) {
+                $example
+            }
+        }
+    };
+}
+
+pub(crate) use call;
 
 /// One call of the admin API, implemented by the type of its request. The name of that type is also
 /// the name of the call in the path.
@@ -23,6 +68,9 @@ pub trait Call: DescribedObject + Serialize + DeserializeOwned + Send + Sync + '
     /// `GET` for a call that changes nothing and has no fields; every other call is a `POST` whose
     /// body is the request in JSON.
     const METHOD: Method;
+
+    /// The role that the call needs. There is no default, so that no call is open by mistake.
+    const ROLE: Role;
 
     /// How long a node may take over the call.
     const PATIENCE: Duration = Duration::from_secs(30);
@@ -35,6 +83,7 @@ pub trait Call: DescribedObject + Serialize + DeserializeOwned + Send + Sync + '
 pub struct Declaration {
     pub name: &'static str,
     pub method: Method,
+    pub role: Role,
     /// Returns a reference to the schema of the request, which the generator then defines.
     pub request: fn(&mut SchemaGenerator) -> Schema,
     pub answer: fn(&mut SchemaGenerator) -> Schema,
@@ -56,6 +105,7 @@ impl Declaration {
         Self {
             name: C::NAME,
             method: C::METHOD,
+            role: C::ROLE,
             request: SchemaGenerator::subschema_for::<C>,
             answer: SchemaGenerator::subschema_for::<C::Answer>,
             example: || {

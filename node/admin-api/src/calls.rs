@@ -3,6 +3,7 @@
 //!
 //! To add a call to a group: declare it in the group's file and name it in the `CALLS` there.
 
+pub mod accounts;
 pub mod buckets;
 pub mod clock;
 pub mod config;
@@ -11,6 +12,8 @@ pub mod doctor;
 pub mod drives;
 pub mod encryption;
 pub mod events;
+pub mod groups;
+pub mod issuers;
 pub mod keys;
 pub mod losses;
 pub mod metadata;
@@ -18,6 +21,7 @@ pub mod nodes;
 pub mod nonces;
 pub mod plans;
 pub mod policy;
+pub mod roles;
 pub mod rotate;
 pub mod site;
 pub mod sites;
@@ -28,7 +32,7 @@ pub mod work;
 use crate::call::Declaration;
 use crate::description::object;
 
-const GROUPS: [(&str, &[Declaration]); 21] = [
+const GROUPS: [(&str, &[Declaration]); 25] = [
     ("Nonces", nonces::CALLS),
     ("Site", site::CALLS),
     ("Settings", config::CALLS),
@@ -43,7 +47,11 @@ const GROUPS: [(&str, &[Declaration]); 21] = [
     ("Copies of the buckets of other sites", copies::CALLS),
     ("Losses", losses::CALLS),
     ("Users", users::CALLS),
+    ("Accounts", accounts::CALLS),
     ("Access keys", keys::CALLS),
+    ("Groups", groups::CALLS),
+    ("Roles", roles::CALLS),
+    ("Issuers and enrolment", issuers::CALLS),
     ("Policies", policy::CALLS),
     ("Events", events::CALLS),
     ("Webhooks", webhooks::CALLS),

@@ -62,6 +62,18 @@ pub enum ClientError {
     NotUnderstood { url: String, status: StatusCode, source: serde_json::Error },
     #[error("{url:?} is not the URL of an admin API, such as https://10.0.0.1:9400")]
     BadUrl { url: String },
+    #[error("{url:?} is not the https:// URL of a console, such as https://console.example.org")]
+    BadConsoleUrl { url: String },
+    #[error(
+        "{url} did not respond as a Mucura console (status {status}); check that it is the URL at which you sign in"
+    )]
+    NoConsole { url: String, status: StatusCode },
+    #[error(
+        "the TLS handshake with {url} failed ({reason}); if the site has a CA of its own, log in with --ca-file"
+    )]
+    ConsoleTls { url: String, reason: String },
+    #[error("the CA file contains no certificate in the PEM format")]
+    NoCertificate,
     #[error("the operating system's random number generator failed")]
     Entropy(#[source] std::io::Error),
     #[error("the request cannot be signed")]
@@ -196,14 +208,14 @@ impl EncodedCall {
 }
 
 /// What the node at `url` responded.
-struct Response {
-    url: String,
-    status: StatusCode,
-    body: Bytes,
+pub(crate) struct Response {
+    pub(crate) url: String,
+    pub(crate) status: StatusCode,
+    pub(crate) body: Bytes,
 }
 
 impl Response {
-    fn parse<T: DeserializeOwned>(self) -> Result<T, ClientError> {
+    pub(crate) fn parse<T: DeserializeOwned>(self) -> Result<T, ClientError> {
         let Self { url, status, body } = self;
         serde_json::from_slice(&body).map_err(|source| ClientError::NotUnderstood { url, status, source })
     }

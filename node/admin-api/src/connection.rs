@@ -1,5 +1,6 @@
 //! An HTTP connection to one node. A call of the admin API uses the connection on which the node proved who it is.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -8,6 +9,7 @@ use http::{HeaderMap, HeaderValue, Method, Request, StatusCode, Uri, header};
 use http_body_util::{BodyExt as _, Full, Limited};
 use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper_util::rt::TokioIo;
+use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
 use sha2::{Digest as _, Sha256};
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -40,6 +42,11 @@ pub(crate) struct Connection {
 impl Connection {
     /// Connects to the node at a URL. Over HTTPS it may have any certificate.
     pub(crate) async fn open(url: &str) -> Result<Self, ClientError> {
+        Self::open_with(url, None).await
+    }
+
+    /// Like [`Connection::open`], but `tls` can say which certificates are accepted.
+    pub(crate) async fn open_with(url: &str, tls: Option<Arc<ClientConfig>>) -> Result<Self, ClientError> {
         let bad_url = || ClientError::BadUrl { url: url.to_owned() };
         let uri: Uri = url.parse().map_err(|_| bad_url())?;
         let host = uri.host().ok_or_else(bad_url)?.trim_matches(['[', ']']);
@@ -54,7 +61,9 @@ impl Connection {
         let (stream, certificate): (Box<dyn Wire>, _) = if is_https {
             let name = ServerName::try_from(host.to_owned()).map_err(|_| bad_url())?;
             let no_tls = |reason: String| ClientError::NoTls { url: url.to_owned(), reason };
-            let connector = TlsConnector::from(client_config().map_err(|error| no_tls(error.to_string()))?);
+            let connector = TlsConnector::from(
+                tls.map_or_else(client_config, Ok).map_err(|error| no_tls(error.to_string()))?,
+            );
             let shaken = timeout(CONNECT_TIMEOUT, connector.connect(name, stream)).await;
             let stream =
                 shaken.map_err(|_| unreachable(&"timed out"))?.map_err(|error| no_tls(error.to_string()))?;

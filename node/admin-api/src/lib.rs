@@ -20,13 +20,14 @@ mod health;
 mod openapi;
 mod proof;
 mod refusal;
+pub mod self_service;
 mod site_summary;
 
-pub use call::{Call, Declaration, PATH_PREFIX, SIGNED_FOR};
+pub use call::{Call, Declaration, PATH_PREFIX, Role, SIGNED_FOR};
 pub use client::{Client, ClientError, is_ready};
 pub use description::DescribedObject;
 pub use download::{CopyDownload, DownloadError};
 pub use health::{Liveness, Readiness};
-pub use openapi::{OPENAPI_PATH, openapi_document};
+pub use openapi::{OPENAPI_PATH, openapi_document, openapi_text, self_service_openapi_text};
 pub use proof::NodeProof;
 pub use refusal::{ErrorCode, Refusal};

@@ -11,34 +11,71 @@ use crate::call::{Declaration, PATH_PREFIX};
 use crate::calls::{self, nonces::GetNonce};
 use crate::description::DescribedObject as _;
 use crate::refusal::{ErrorCode, Refusal};
+use crate::self_service;
 
 /// Every node serves the document at this path of its admin address, without authentication.
 pub const OPENAPI_PATH: &str = "/admin/v1/openapi.json";
 
 const DESCRIPTION: &str = "The API with which operators manage a Mucura site. Every node serves it over HTTPS. \
     A request must not have unknown fields. A later release may add fields to a response.";
-const SIGNATURE: &str = "AWS Signature Version 4 with the root key of the site, the region `mucura` and the \
+const SELF_SERVICE: &str = "The API with which users manage their own accounts and groups. Nodes serve it on the \
+    port of the console. A request must not have unknown fields. A later release may add fields to a response.";
+const LOGIN_KEY: &str = "The token of the device flow (RFC 8628) at `/auth/device` and `/auth/token`.";
+const SIGNATURE: &str = "AWS Signature Version 4 with the root key or an admin key of the site, the region `mucura` and the \
     service `mucura-admin`. The header `x-amz-content-sha256` must contain the SHA-256 of the body.";
 const NONCE: &str = "A nonce that `GetNonce` has returned at the same node within the last minute. Each nonce is \
     valid for one request.";
 
 /// Returns the OpenAPI 3.1 document of all calls.
 pub fn openapi_document() -> &'static Value {
-    static DOCUMENT: LazyLock<Value> = LazyLock::new(generate);
+    static DOCUMENT: LazyLock<Value> = LazyLock::new(|| {
+        let mut document = generate("Mucura admin API", DESCRIPTION, PATH_PREFIX, calls::groups());
+        document["security"] = json!([{ "sigv4": [] }]);
+        document["components"]["securitySchemes"] = json!({ "sigv4": { "type": "apiKey", "in": "header", "name": "Authorization", "description": SIGNATURE } });
+        document["components"]["parameters"] = json!({
+            "nonce": {
+                "name": "nonce", "in": "query", "required": true, "description": NONCE,
+                "schema": { "type": "string" },
+            },
+        });
+        document
+    });
     &DOCUMENT
 }
 
-fn generate() -> Value {
+/// The same document as text. Anybody can ask a node for it, so it is written only once.
+pub fn openapi_text() -> &'static str {
+    static TEXT: LazyLock<String> = LazyLock::new(|| format!("{}\n", openapi_document()));
+    &TEXT
+}
+
+/// The OpenAPI 3.1 document of the self-service API, as text.
+pub fn self_service_openapi_text() -> &'static str {
+    static TEXT: LazyLock<String> = LazyLock::new(|| {
+        let (prefix, groups) = (self_service::PATH_PREFIX, self_service::GROUPS);
+        let mut document = generate("Mucura self-service API", SELF_SERVICE, prefix, groups);
+        document["security"] = json!([{ "login": [] }]);
+        document["components"]["securitySchemes"] =
+            json!({ "login": { "type": "http", "scheme": "bearer", "description": LOGIN_KEY } });
+        format!("{document}\n")
+    });
+    &TEXT
+}
+
+fn generate(title: &str, description: &str, prefix: &str, groups: &[(&str, &[Declaration])]) -> Value {
     let settings = SchemaSettings::draft2020_12().with(|settings| {
         settings.definitions_path = "/components/schemas".into();
     });
     let mut generator = settings.into_generator();
     let mut paths = Map::new();
-    for (group, declarations) in calls::groups() {
+    for (group, declarations) in groups {
         for call in *declarations {
             let method = call.method.as_str().to_lowercase();
-            let operation = operation(call, group, &mut generator);
-            paths.insert(format!("{PATH_PREFIX}{}", call.name), json!({ method: operation }));
+            let mut operation = operation(call, group, &mut generator);
+            if prefix == PATH_PREFIX && call.method == Method::POST && call.name != GetNonce::NAME {
+                operation["parameters"] = json!([{ "$ref": "#/components/parameters/nonce" }]);
+            }
+            paths.insert(format!("{prefix}{}", call.name), json!({ method: operation }));
         }
     }
     let statuses = ErrorCode::ALL.iter().map(|code| format!("`{code}` {}", code.status().as_u16()));
@@ -50,26 +87,16 @@ fn generate() -> Value {
     json!({
         "openapi": "3.1.0",
         "info": {
-            "title": "Mucura admin API",
+            "title": title,
             "version": env!("CARGO_PKG_VERSION"),
-            "description": DESCRIPTION,
+            "description": description,
             "license": { "name": "Apache 2.0", "identifier": env!("CARGO_PKG_LICENSE") },
         },
-        "security": [{ "sigv4": [] }],
-        "tags": calls::groups().iter().map(|(group, _)| json!({ "name": group })).collect::<Vec<_>>(),
+        "tags": groups.iter().map(|(group, _)| json!({ "name": group })).collect::<Vec<_>>(),
         "paths": paths,
         "components": {
             "schemas": generator.take_definitions(true),
             "responses": { "Error": error },
-            "parameters": {
-                "nonce": {
-                    "name": "nonce", "in": "query", "required": true, "description": NONCE,
-                    "schema": { "type": "string" },
-                },
-            },
-            "securitySchemes": {
-                "sigv4": { "type": "apiKey", "in": "header", "name": "Authorization", "description": SIGNATURE },
-            },
         },
     })
 }
@@ -84,7 +111,8 @@ fn operation(call: &Declaration, group: &str, generator: &mut SchemaGenerator) -
         "operationId": call.name,
         "tags": [group],
         "summary": description.split_inclusive(". ").next().unwrap_or_default().trim_end(),
-        "description": description,
+        "description": format!("{description} Role: {}.", call.role),
+        "x-mucura-role": call.role,
         "responses": {
             "200": {
                 "description": self::description(&response, generator),
@@ -96,9 +124,6 @@ fn operation(call: &Declaration, group: &str, generator: &mut SchemaGenerator) -
     if call.method == Method::POST {
         operation["requestBody"] =
             json!({ "required": true, "content": content(&request, &request_example) });
-        if call.name != GetNonce::NAME {
-            operation["parameters"] = json!([{ "$ref": "#/components/parameters/nonce" }]);
-        }
     }
     operation
 }

@@ -9,9 +9,10 @@ choice! {
     pub enum ErrorCode {
         /// The request is invalid; the message gives the cause.
         InvalidRequest = "InvalidRequest",
-        /// The request is not signed with the root key, its signature does not match, or it has no valid
-        /// nonce.
+        /// The credential is not accepted, lacks the role for the call, or the request has no valid nonce.
         AccessDenied = "AccessDenied",
+        /// Only in the self-service API: the login key or the browser session is missing or has ended.
+        NotSignedIn = "NotSignedIn",
         /// The call or the named item does not exist.
         NotFound = "NotFound",
         /// Another user has this name.
@@ -51,6 +52,7 @@ impl ErrorCode {
         match self {
             Self::InvalidRequest => StatusCode::BAD_REQUEST,
             Self::AccessDenied => StatusCode::FORBIDDEN,
+            Self::NotSignedIn => StatusCode::UNAUTHORIZED,
             Self::NotFound => StatusCode::NOT_FOUND,
             Self::UserExists
             | Self::UserOwnsBuckets

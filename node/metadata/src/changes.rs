@@ -199,6 +199,14 @@ impl Overlay<'_> {
         self.note(DirectoryItem::Bucket(record.id));
     }
 
+    /// Moves a bucket to the list of another owner. The caller also writes the bucket's record.
+    pub(crate) fn change_bucket_owner(&self, name: &str, before: UserId, after: UserId) {
+        if before != after && self.format_version() >= crate::accounts::FORMAT_VERSION {
+            self.delete(keys::bucket_of_user(before, name).0);
+            self.put_empty(keys::bucket_of_user(after, name).0);
+        }
+    }
+
     /// Writes the record of a bucket after a change of its settings.
     pub(crate) fn put_bucket(&self, name: &str, record: &BucketRecord) {
         self.put(keys::bucket(name).0, record);

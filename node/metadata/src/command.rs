@@ -3,6 +3,7 @@
 //! Each command is a struct, declared in the file of its domain with its wire number, reply type and lowest
 //! format version. `docs/formats/metadata.md` explains how to add one.
 
+mod accounts;
 mod buckets;
 mod copies;
 mod declaration;
@@ -26,6 +27,7 @@ use mucura_types::NodeId;
 use serde::de::{Error as _, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 
+pub use accounts::*;
 pub use buckets::*;
 pub use copies::*;
 pub(crate) use declaration::Execution;
@@ -62,6 +64,7 @@ domains! {
         Replication(ReplicationCommand),
         Rebuild(RebuildCommand),
         Copy(CopyCommand),
+        Account(AccountCommand),
     }
 }
 

@@ -57,6 +57,10 @@ const USER: u8 = 0x20;
 pub(crate) const USER_NAME: u8 = 0x21;
 pub(crate) const ACCESS_KEY: u8 = 0x22;
 const KEY_OF_USER: u8 = 0x23;
+pub(crate) const ACCOUNT_ENTRY: u8 = 0x24;
+pub(crate) const ACCOUNT_INDEX: u8 = 0x25;
+pub(crate) const ACCOUNT_POSITION: u8 = 0x26;
+pub(crate) const ACCOUNT_CURSOR: u8 = 0x27;
 pub(crate) const BUCKET: u8 = 0x30;
 const BUCKET_OF_USER: u8 = 0x31;
 const BUCKET_ID: u8 = 0x32;
@@ -92,7 +96,7 @@ pub fn is_about_site(row: &[u8]) -> bool {
     row.first().is_some_and(|table| [SITE_TABLE, NODE, DRIVE, REMOVED_NODE].contains(table))
 }
 
-fn key(table: u8, parts: &[&[u8]]) -> Vec<u8> {
+pub(crate) fn key(table: u8, parts: &[&[u8]]) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(1 + parts.iter().map(|p| p.len()).sum::<usize>());
     bytes.push(table);
     parts.iter().for_each(|part| bytes.extend_from_slice(part));

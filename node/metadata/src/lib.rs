@@ -13,6 +13,7 @@
 //! - A command that is sent again gets the same answer again.
 //! - Only a [`Record`] is stored, and in the version that the site's format version allows.
 
+pub mod accounts;
 mod batch;
 mod changes;
 mod codec;

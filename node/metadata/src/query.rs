@@ -80,7 +80,7 @@ pub use versions::{
 };
 pub(crate) use versions::{has_versions, version_of};
 
-type Found<T> = Result<T, ExecuteError>;
+pub(crate) type Found<T> = Result<T, ExecuteError>;
 
 pub(crate) fn get<R: Record>(view: &dyn View, key: &[u8]) -> Found<Option<R>> {
     match view.get(key)? {
@@ -90,7 +90,7 @@ pub(crate) fn get<R: Record>(view: &dyn View, key: &[u8]) -> Found<Option<R>> {
 }
 
 /// Visits the rows of a range in order, until `visit` fails or breaks off.
-fn each(
+pub(crate) fn each(
     view: &dyn View,
     (from, to): (Vec<u8>, Vec<u8>),
     mut visit: impl FnMut(&[u8], &[u8]) -> Found<ControlFlow<()>>,

@@ -38,6 +38,7 @@ pub mod request;
 pub mod sigv2;
 pub mod sigv4;
 pub mod sse;
+pub mod sts;
 pub mod time;
 mod uri;
 pub mod xml;

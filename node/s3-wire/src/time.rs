@@ -46,6 +46,11 @@ pub fn iso8601(unix_ms: u64) -> String {
     )
 }
 
+/// `2026-11-22T15:00:00Z`, as in the expiry of temporary credentials; the milliseconds are cut off.
+pub fn iso8601_seconds(unix_ms: u64) -> String {
+    iso8601(unix_ms - unix_ms % 1_000).replace(".000Z", "Z")
+}
+
 /// `Sun, 22 Nov 2026 15:00:00 GMT`, as in HTTP headers; the milliseconds are cut off.
 pub fn http_date(unix_ms: u64) -> String {
     let at = calendar(unix_ms);

@@ -79,6 +79,7 @@ impl Bucket {
     /// What the decision about access looks at.
     pub(crate) fn facts(&self) -> BucketFacts<'_> {
         BucketFacts {
+            id: self.record.id,
             owner: self.record.owner,
             acl: &self.acl,
             ownership: self.ownership(),

@@ -33,6 +33,7 @@ mod object;
 mod operations;
 mod request;
 mod service;
+mod sts;
 mod upload;
 mod website;
 

@@ -1,7 +1,7 @@
 //! Which handler serves each operation.
 
-use mucura_s3_wire::ErrorCode;
 use mucura_s3_wire::request::{Operation, OperationName, Request};
+use mucura_s3_wire::{ErrorCode, sts};
 
 use crate::access::grant::Target;
 use crate::answer::Answer;
@@ -17,7 +17,7 @@ use crate::website::VISIT;
 /// [`mucura_telemetry::Metrics::new`].
 pub fn operation_names() -> Vec<&'static str> {
     let served = OperationName::ALL.iter().filter(|name| name.is_served()).map(|name| name.as_str());
-    served.chain([VISIT]).collect()
+    served.chain([VISIT]).chain(sts::Action::ALL.map(sts::Action::as_str)).collect()
 }
 
 /// Finds what the request names, checks the right to it, and performs the operation.

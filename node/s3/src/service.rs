@@ -7,6 +7,7 @@ use axum::extract::{Request, State};
 use axum::response::Response;
 use futures_util::future::BoxFuture;
 use http::{HeaderMap, HeaderValue, Method, header};
+use mucura_people::AccountService;
 use mucura_runtime::Runtime;
 use mucura_s3_wire::auth::{Claim, Plus, with_plus_as_space};
 use mucura_s3_wire::request::{OperationName, Route, WebsiteHost, route, with_hoisted};
@@ -33,7 +34,7 @@ use crate::request::incoming::Incoming;
 use crate::request::sender::Sender;
 use crate::request::shared::Shared;
 use crate::request::signer::authenticate;
-use crate::website;
+use crate::{sts, website};
 
 /// The S3 front end of a node. Clones share everything.
 #[derive(Clone)]
@@ -47,10 +48,11 @@ impl S3 {
     pub fn new(
         config: S3Config,
         store: Store,
+        accounts: AccountService,
         runtime: Runtime,
         metrics: Arc<Metrics>,
     ) -> std::io::Result<Self> {
-        Ok(Self(Arc::new(Shared::new(config, store, runtime, metrics)?)))
+        Ok(Self(Arc::new(Shared::new(config, store, accounts, runtime, metrics)?)))
     }
 
     /// A router that answers every request with S3. Paths must reach it as they
@@ -163,11 +165,14 @@ async fn answer(
     let (shared, head) = (incoming.shared, incoming.head);
     incoming.check_size()?;
     let routed = route(&head, &shared.config.domains);
+    if sts::is_sts(&head, routed.as_ref().ok()) {
+        return Ok(Box::pin(sts::serve(incoming, payload, account)).await);
+    }
     if let Ok(route) = &routed {
         account.asks_for(route);
     }
     if let Ok(Route { name: OperationName::PostObject, bucket: Some(bucket), .. }) = &routed {
-        note(account, OperationName::PostObject, Some(bucket));
+        note_operation(account, OperationName::PostObject.as_str(), Some(bucket));
         return post_object::post(incoming, bucket, payload).await;
     }
     // Browsers do not sign the preflight of a signed request.
@@ -177,9 +182,6 @@ async fn answer(
     };
     if let Some(claim) = &claim {
         shared.check_version(claim.form())?;
-        if claim.session_token().is_some() {
-            return Err(ErrorCode::InvalidToken.into());
-        }
     }
     let mut fresh = incoming.fresh().await?;
     let signed = authenticate(incoming, &mut fresh, claim, routed.as_ref().ok()).await?;
@@ -196,7 +198,7 @@ async fn answer(
         }
     };
     let incoming = &Incoming { head, ..*incoming };
-    note(account, route.name, route.bucket.as_deref());
+    note_operation(account, route.name.as_str(), route.bucket.as_deref());
     let (bucket, key) = (route.bucket.clone(), route.key.clone());
     if route.name == OperationName::CorsPreflight {
         return cors::preflight(&fresh, &head, bucket.as_deref(), key.is_some()).await;
@@ -221,9 +223,9 @@ async fn answer(
 }
 
 /// Notes in metrics and log which operation is served.
-fn note(account: &mut Account, name: OperationName, bucket: Option<&str>) {
-    account.operation(name.as_str());
+pub(crate) fn note_operation(account: &mut Account, name: &'static str, bucket: Option<&str>) {
+    account.operation(name);
     let span = tracing::Span::current();
-    span.record("operation", name.as_str());
+    span.record("operation", name);
     span.record("bucket", bucket);
 }

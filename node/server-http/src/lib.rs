@@ -1,4 +1,5 @@
-//! The HTTP connections of a node: the server behind its endpoints, and the client that calls webhooks.
+//! The HTTP connections of a node: the server behind its endpoints, and the clients that call webhooks,
+//! identity providers and the mail server.
 //!
 //! This is the part of the program `mucura` that runs for every request or event. It is a crate of its own
 //! because `mucura-server` is compiled without optimisation. Its name begins with that crate's name, so a log
@@ -6,16 +7,20 @@
 //!
 //! Invariant: the crate reads no settings. The caller passes in listeners, routers, certificates and limits.
 
+mod client;
 mod connections;
 mod gate;
 mod handshake;
+mod mail;
 pub mod notify;
 mod proxies;
 mod response_body;
 mod server;
 mod wire;
 
+pub use client::WebClient;
 pub use gate::Gate;
 pub use handshake::Tls;
+pub use mail::{SmtpMailer, SmtpSecurity, SmtpSettings};
 pub use proxies::TrustedProxies;
 pub use server::HttpServer;

@@ -6,6 +6,7 @@
 //!
 //! Invariant: a handler only checks its request and calls one operation of the store or of this node.
 
+mod accounts;
 mod authority;
 mod buckets;
 mod clock;
@@ -16,7 +17,9 @@ mod drives;
 mod encryption;
 mod error;
 mod events;
+mod groups;
 mod handler;
+mod issuers;
 mod keys;
 mod losses;
 mod metadata;
@@ -25,6 +28,7 @@ mod nodes;
 mod nonces;
 mod plans;
 mod policy;
+mod roles;
 mod rotate;
 mod site;
 mod sites;
@@ -34,15 +38,15 @@ mod work;
 
 use axum::Router;
 use axum::routing::{any, get};
-use http::StatusCode;
-use mucura_admin_api::{OPENAPI_PATH, openapi_document};
+use http::header::CONTENT_TYPE;
+use mucura_admin_api::{OPENAPI_PATH, openapi_text};
 
 pub(crate) use crate::admin::handler::json;
 pub(crate) use crate::admin::nonces::Nonces;
 use crate::serve::RunningNode;
 
 /// The handlers of all calls, by group.
-const GROUPS: [&[handler::Route]; 21] = [
+const GROUPS: [&[handler::Route]; 25] = [
     nonces::ROUTES,
     site::ROUTES,
     config::ROUTES,
@@ -57,7 +61,11 @@ const GROUPS: [&[handler::Route]; 21] = [
     copies::ROUTES,
     losses::ROUTES,
     users::ROUTES,
+    accounts::ROUTES,
     keys::ROUTES,
+    groups::ROUTES,
+    roles::ROUTES,
+    issuers::ROUTES,
     policy::ROUTES,
     events::ROUTES,
     webhooks::ROUTES,
@@ -68,7 +76,7 @@ const GROUPS: [&[handler::Route]; 21] = [
 
 pub(crate) fn router(node: RunningNode) -> Router {
     Router::new()
-        .route(OPENAPI_PATH, get(async || json(StatusCode::OK, openapi_document())))
+        .route(OPENAPI_PATH, get(async || ([(CONTENT_TYPE, "application/json")], openapi_text())))
         .route("/admin/v1/{*name}", any(handler::answer))
         .with_state(node)
 }

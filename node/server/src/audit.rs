@@ -6,6 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::Context as _;
+use mucura_admin_api::Role;
 use mucura_s3::RequestAudit;
 use mucura_s3_wire::time::iso8601;
 use mucura_telemetry::AuditLog;
@@ -30,16 +31,26 @@ pub(crate) struct Act<'a> {
     pub(crate) at_ms: u64,
     pub(crate) address: Option<IpAddr>,
     pub(crate) call: &'a str,
-    /// The body of the request; `None` if its signature is not the root key's.
-    pub(crate) request: Option<&'a [u8]>,
+    /// `None` if the signature was not accepted.
+    pub(crate) signed: Option<Signed<'a>>,
     /// Why it was refused or failed.
     pub(crate) error: Option<&'a str>,
+}
+
+/// Who has signed a call, and its body.
+#[derive(Clone, Copy)]
+pub(crate) struct Signed<'a> {
+    pub(crate) user: &'a str,
+    pub(crate) role: Role,
+    pub(crate) request: &'a [u8],
 }
 
 #[derive(Serialize)]
 struct Line {
     time: String,
     address: Option<IpAddr>,
+    user: Option<String>,
+    role: Option<Role>,
     call: String,
     request: Option<Value>,
     error: Option<String>,
@@ -65,11 +76,16 @@ impl Audit {
         let line = Line {
             time: iso8601(act.at_ms),
             address: act.address,
+            user: act.signed.map(|signed| signed.user.to_owned()),
+            role: act.signed.map(|signed| signed.role),
             call: act.call.chars().take(CALL_CHARS_MAX).collect(),
-            request: act.request.and_then(|body| serde_json::from_slice(body).ok()).map(without_secrets),
+            request: act
+                .signed
+                .and_then(|signed| serde_json::from_slice(signed.request).ok())
+                .map(without_secrets),
             error: act.error.map(str::to_owned),
         };
-        match act.request {
+        match act.signed {
             Some(_) => self.operators.note(&line),
             None => self.operators.note_stranger(act.at_ms, &line),
         }
@@ -107,14 +123,19 @@ mod tests {
             at_ms: 0,
             address: Some([192, 0, 2, 7].into()),
             call: "PutWebhook",
-            request: Some(br#"{"name":"hook","secret":"hunter2"}"#),
+            signed: Some(Signed {
+                user: "ada",
+                role: Role::Operator,
+                request: br#"{"name":"hook","secret":"hunter2"}"#,
+            }),
             error: None,
         };
         audit.note(&act);
-        audit.note(&Act { call: &"x".repeat(1000), request: None, error: Some("not signed"), ..act });
+        audit.note(&Act { call: &"x".repeat(1000), signed: None, error: Some("not signed"), ..act });
         drop(audit);
         let text = fs::read_to_string(dir.path().join("audit/operators.jsonl")).unwrap();
         let lines: Vec<Value> = text.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+        assert_eq!((&lines[0]["user"], &lines[0]["role"]), (&"ada".into(), &"operator".into()));
         assert_eq!(lines[0]["request"], serde_json::json!({ "name": "hook", "secret": "(secret)" }));
         assert_eq!(
             (&lines[0]["time"], &lines[0]["address"]),

@@ -1,5 +1,6 @@
 //! Examines the machine of a node for what makes a site slow or unsafe, before it does.
 
+mod accounts;
 mod file_systems;
 mod network;
 
@@ -34,6 +35,7 @@ pub(crate) async fn examine(node: &Node) -> Vec<Finding> {
     findings.extend(file_systems::examine(&node.runtime, &node.dir, &node.store.own_drive_dirs()).await);
     let (network, replication) = tokio::join!(network::examine(node), replication_problems(node, true));
     findings.extend(network);
+    findings.extend(accounts::examine(node).await);
     for Problem { is_fault, text } in replication {
         findings.push(finding(
             if is_fault { Severity::Fault } else { Severity::Warning },

@@ -1,5 +1,6 @@
 //! `mucura serve`: runs a node until it is told to stop, then closes its layers from the top down.
 
+mod accounts;
 mod buffer_memory;
 mod key_files;
 mod listeners;
@@ -59,12 +60,13 @@ pub async fn serve(
     node.store.run(move || key_file.clone());
     let counted = node.clone();
     node.store.run(move || CountSite::new(counted.clone()));
-    listeners.open(&node);
+    listeners.open(&node, &settings);
     tracing::info!(
         node = %node.membership.node,
         site = node.membership.site_name,
         s3 = settings.s3.listen,
         admin = settings.admin.listen,
+        console = Some(settings.console.listen.as_str()).filter(|listen| !listen.is_empty()),
         mesh = settings.mesh.listen,
         "node started"
     );

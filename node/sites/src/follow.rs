@@ -64,6 +64,7 @@ enum Lane {
     Directory,
     Buckets,
     Nodes,
+    Accounts,
 }
 
 /// Has a task for each other site and each lane, as long as this node leads.
@@ -109,7 +110,7 @@ impl Work for FollowSites {
             if *looks < LOOKS_FIRST {
                 continue;
             }
-            for lane in [Lane::Directory, Lane::Buckets, Lane::Nodes] {
+            for lane in [Lane::Directory, Lane::Buckets, Lane::Nodes, Lane::Accounts] {
                 let (sites, run) = (self.sites.clone(), run.clone());
                 self.running.entry((site, lane)).or_insert_with(|| {
                     self.tasks.spawn(async move {
@@ -168,6 +169,7 @@ impl Follower {
                 Lane::Directory => self.take_directory().await,
                 Lane::Buckets => self.take_buckets().await,
                 Lane::Nodes => self.announce_nodes().await,
+                Lane::Accounts => self.sites.take_accounts(self.site, self.turn).await,
             };
             match done {
                 Ok(()) => {
@@ -476,7 +478,13 @@ impl Sites {
         Ok(NodeId::at_site(site, *node))
     }
 
-    async fn ask(&self, site: SiteId, turn: usize, method: u16, request: Bytes) -> Result<Bytes, SitesError> {
+    pub(crate) async fn ask(
+        &self,
+        site: SiteId,
+        turn: usize,
+        method: u16,
+        request: Bytes,
+    ) -> Result<Bytes, SitesError> {
         let deadline = Instant::now() + WAIT + CALL;
         let called = self.mesh().call(self.node_in_turn(site, turn).await?, method, request, deadline);
         called.await.map_err(SitesError::Unreachable)

@@ -10,6 +10,7 @@
 //!   there, and a repetition has no effect.
 //! - No site waits for another: while the line is cut, each serves its clients with what it has.
 
+mod accounts;
 mod address_book;
 mod announce;
 mod audit;

@@ -27,6 +27,8 @@ pub(crate) const LACKS_BODY: u16 = 5;
 pub(crate) const NODES: u16 = 6;
 /// As [`DIRECTORY`], from a site at format version 2. The answer is a [`DirectoryNews2`].
 pub(crate) const DIRECTORY_2: u16 = 7;
+/// Asks for the account entries that have changed. Both sites must be at format version 3.
+pub(crate) const ACCOUNTS: u16 = 8;
 /// Asks for what has changed in the buckets that both sites have.
 pub(crate) const BUCKETS: u16 = 256;
 
@@ -118,6 +120,17 @@ pub(crate) struct DirectoryNews2 {
     pub(crate) news: DirectoryNews,
     /// What this site reports about its copies of the caller's buckets.
     pub(crate) copies: BTreeMap<BucketId, CopyNote>,
+}
+
+/// The response is a page of entries.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct AskAccounts {
+    /// `None` if the caller has no page yet. It then gets one at once.
+    pub(crate) after: Option<u64>,
+    /// The caller's format version, so that a later release can leave out what the caller cannot read.
+    pub(crate) format_version: u32,
+    pub(crate) wait_ms: u32,
+    pub(crate) bytes_max: u32,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -222,6 +235,7 @@ mod tests {
         mucura_recorded::replay!("sites", Postcard:
             AskOwnDirectory, OwnDirectory, AskVersion, AskRead, AskBody, AskHandedOver, AskDirectory, DirectoryNews,
             AskBuckets, BucketNews, Linked, AskLink, AskDigest, RangeDigest, mucura_store::SentBody, DirectoryNews2,
+            AskAccounts, mucura_metadata::accounts::EntryPage,
         );
     }
 }

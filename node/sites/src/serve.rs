@@ -19,9 +19,9 @@ use tokio::time::{Instant, sleep};
 use crate::audit::AskDigest;
 use crate::error::SitesError;
 use crate::protocol::{
-    AskBody, AskBuckets, AskDirectory, AskHandedOver, AskRead, AskVersion, BODY, BUCKETS, BucketNews, DIGEST,
-    DIRECTORY, DIRECTORY_2, DirectoryNews, DirectoryNews2, HANDED_OVER, LACKS_BODY, NODES, OWN_DIRECTORY,
-    Position, READ, ROOM_MAX, TELL_AGAIN, decode, encode,
+    ACCOUNTS, AskBody, AskBuckets, AskDirectory, AskHandedOver, AskRead, AskVersion, BODY, BUCKETS,
+    BucketNews, DIGEST, DIRECTORY, DIRECTORY_2, DirectoryNews, DirectoryNews2, HANDED_OVER, LACKS_BODY,
+    NODES, OWN_DIRECTORY, Position, READ, ROOM_MAX, TELL_AGAIN, decode, encode,
 };
 use crate::share::ANSWER;
 use crate::sites::Sites;
@@ -215,7 +215,7 @@ impl ServeSites {
     }
 
     /// Reads again and again until there is news, or the time is over.
-    async fn wait_for<T: Send + 'static>(
+    pub(crate) async fn wait_for<T: Send + 'static>(
         &self,
         read: impl Fn(&dyn View) -> Result<T, ExecuteError> + Clone + Send + 'static,
         has_news: impl Fn(&T) -> bool,
@@ -290,6 +290,9 @@ impl Service for ServeSites {
             let answer = match method {
                 DIRECTORY => self.directory(peer.into(), &payload).await.map(|news| encode(&news)),
                 DIRECTORY_2 => self.directory_2(peer, &payload).await,
+                ACCOUNTS if self.0.has_accounts().await.unwrap_or(false) => {
+                    self.accounts(peer, &payload).await
+                }
                 BUCKETS => self.buckets(peer, &payload).await,
                 HANDED_OVER => self.handed_over(&payload).await,
                 OWN_DIRECTORY => self.own_directory(peer, &payload).await,

@@ -3,14 +3,15 @@
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use mucura_consensus::ConsensusError;
+use mucura_identity::authenticate::{Candidate, signer};
+use mucura_identity::{AccountError, Denial};
 use mucura_metadata as metadata;
-use mucura_metadata::{AccessKeyRecord, BucketDocument, BucketRecord, ExecuteError, VersionId, View};
-use mucura_types::{BucketId, UserId};
+use mucura_metadata::{BucketDocument, BucketRecord, ExecuteError, VersionId, View};
+use mucura_types::BucketId;
 use tokio::time::Instant;
 
 use crate::error::StoreError;
 use crate::objects::object::ObjectInfo;
-use crate::objects::users::{ROOT_NAME, ROOT_USER};
 use crate::site::metadata::Read;
 use crate::site::settings::{ENCRYPT_ALL, SiteSettings};
 use crate::store::Store;
@@ -23,20 +24,12 @@ pub struct Fresh {
     found: FoundRows,
 }
 
-/// The user whose access key signed a request.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Principal {
-    pub user: UserId,
-    pub name: String,
-    /// The secret key, with which the client made its signature.
-    pub secret: String,
-}
-
 /// The names in a request for which [`Fresh::look_up`] reads the rows.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Names<'a> {
     /// The access key that signed the request; `None` if the request is anonymous.
     pub access_key: Option<&'a str>,
+    pub session_token: Option<&'a str>,
     pub bucket: Option<&'a str>,
     /// The key of an object in `bucket`, if the request will need its newest version.
     pub key: Option<&'a str>,
@@ -72,39 +65,33 @@ impl Fresh {
 
     /// Reads all rows that a request names at once, and remembers them: [`Fresh::bucket`], [`Fresh::policy`]
     /// and [`Fresh::object`] then answer from memory for these names, and read the metadata for others.
-    /// Returns the user of the access key; `None` if there is no such key or it is disabled.
+    /// Returns the candidate for the access key, or why it is not accepted; `None` for an anonymous request.
     ///
     /// # Errors
     /// `Unavailable`, `Internal`.
     pub fn look_up<'a>(
         &'a mut self,
         names: Names<'a>,
-    ) -> BoxFuture<'a, Result<Option<Principal>, StoreError>> {
+    ) -> BoxFuture<'a, Result<Option<Result<Candidate, Denial>>, StoreError>> {
         Box::pin(async move {
-            let access_key = names.access_key.map(str::to_owned);
-            let (bucket, key) = (names.bucket.map(str::to_owned), names.key.map(str::to_owned));
+            let [access_key, token, bucket, key] =
+                [names.access_key, names.session_token, names.bucket, names.key]
+                    .map(|name| name.map(str::to_owned));
+            let store = self.store.clone();
             let (signer, found) = self
                 .read(move |view| {
-                    let signer = access_key.map(|key| signer(view, &key)).transpose()?.flatten();
+                    let signer = access_key.map(|key| signer(&store.accounts(view), &key, token.as_deref()));
                     Ok((signer, FoundRows::read(view, bucket, key)?))
                 })
                 .await?;
             self.found = found;
-            let (Some(signer), Some(access_key)) = (signer, names.access_key) else { return Ok(None) };
-            Ok(match signer {
-                Signer::Known { user, name, sealed_secret } => Some(Principal {
-                    user,
-                    name,
-                    secret: self.store.node_keys().open_secret(access_key, &sealed_secret)?,
-                }),
-                Signer::AsConfigured => {
-                    (access_key == self.store.config().root_access_key).then(|| Principal {
-                        user: ROOT_USER,
-                        name: ROOT_NAME.to_owned(),
-                        secret: self.store.config().root_secret_key.clone(),
-                    })
-                }
-            })
+            match signer {
+                None => Ok(None),
+                Some(Ok(candidate)) => Ok(Some(Ok(candidate))),
+                Some(Err(AccountError::Denied(denial))) => Ok(Some(Err(denial))),
+                Some(Err(AccountError::Metadata(error))) => Err(error.into()),
+                Some(Err(error)) => Err(StoreError::internal(error)),
+            }
         })
     }
 
@@ -205,35 +192,6 @@ impl FoundRows {
         }
         Ok(Self { bucket: Some((name, record)), policy, object })
     }
-}
-
-/// Who signs with an access key.
-enum Signer {
-    Known {
-        user: UserId,
-        name: String,
-        sealed_secret: Bytes,
-    },
-    /// The root user, if the key is the one in the configuration: no other has taken its place.
-    AsConfigured,
-}
-
-/// Finds who has an access key; `None` if nobody has it, or if it is disabled.
-fn signer(view: &dyn View, access_key: &str) -> Result<Option<Signer>, ExecuteError> {
-    if let Some(AccessKeyRecord { user, enabled, sealed_secret, .. }) =
-        metadata::user_by_key(view, access_key)?
-    {
-        let name = metadata::user(view, user)?.map(|user| user.name).unwrap_or_default();
-        return Ok(enabled.then_some(Signer::Known { user, name, sealed_secret }));
-    }
-    Ok(match metadata::shared_keys(view)?.root {
-        None => Some(Signer::AsConfigured),
-        Some(root) => (root.access_key == access_key).then(|| Signer::Known {
-            user: ROOT_USER,
-            name: ROOT_NAME.to_owned(),
-            sealed_secret: root.sealed_secret,
-        }),
-    })
 }
 
 fn object_of(

@@ -14,6 +14,7 @@
 //! - The store knows nothing of HTTP or of S3's XML, but for lifecycle rules, which it has `s3-wire` parse
 //!   and evaluate. Its errors are kinds that a front end turns into codes.
 
+mod accounts;
 mod body;
 mod chunk_io;
 pub mod encryption;
@@ -33,7 +34,7 @@ pub use body::request_body::{Body, BodyFailed, BodySize};
 pub use encryption::encrypted::SealWith;
 pub use encryption::key_keeper::{KeyStatus, KeysRefused, KeysStatus};
 pub use error::StoreError;
-pub use fresh::{Fresh, Names, Principal};
+pub use fresh::{Fresh, Names};
 pub use gateway::PendingReply;
 pub use mucura_metadata::Deleted;
 pub use objects::events::QueueStatus;
@@ -42,12 +43,13 @@ pub use upkeep::deliver::{Courier, NotDelivered, Webhook};
 // `Body` has the types of `s3-wire` that are exported here in its signatures.
 pub use body::reader::ObjectReader;
 pub use encryption::sealed::{SITE_KEYS_FROM, SiteKey, SiteKeyRing};
+pub use mucura_identity::{ANONYMOUS_USER, ROOT_NAME, ROOT_USER};
 pub use mucura_s3_wire::checksum::{BodyBytes, BodyPlan, Digests};
 pub use objects::object::{CopySource, ObjectInfo, ObjectStream, PutObjectRequest, Stored};
 pub use objects::replicas::{OtherSites, ReplicationStatus, SentBody, TakenVersion};
 pub use objects::undelete::{Undelete, UndeletePlace};
 pub use objects::uploads::{CompleteRequest, NewUpload, PART_BYTES_MIN, PartInfo, PutPartRequest};
-pub use objects::users::{ANONYMOUS_USER, KeyPair, NewUser, ROOT_NAME, ROOT_USER};
+pub use objects::users::{KeyPair, NewUser};
 pub use shards::{DriveDetails, DriveHealth, DriveServiceState};
 pub use site::clock::{NodeClock, SiteTime};
 pub use site::leaving::LeavingError;

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use mucura_chunks::BufferPool;
 use mucura_consensus::Consensus;
+use mucura_identity::PolicyCache;
 use mucura_mesh::{BoxFuture, Mesh};
 use mucura_runtime::Runtime;
 use mucura_types::{NodeId, SiteId};
@@ -100,6 +101,7 @@ struct Parts {
     nodes: Nodes,
     fetches: Arc<Fetches>,
     copies: Arc<WholeCopies>,
+    session_policies: PolicyCache,
 }
 
 impl Store {
@@ -187,6 +189,7 @@ impl Store {
             nodes,
             fetches,
             copies,
+            session_policies: PolicyCache::default(),
         };
         parts.start_jobs(given_up);
         Ok(Self(Arc::new(parts)))
@@ -259,6 +262,10 @@ impl Store {
 
     pub(crate) fn fetches(&self) -> &Fetches {
         &self.0.fetches
+    }
+
+    pub(crate) fn session_policies(&self) -> &PolicyCache {
+        &self.0.session_policies
     }
 
     pub(crate) fn copies(&self) -> &WholeCopies {

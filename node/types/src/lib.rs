@@ -5,6 +5,7 @@
 //! `docs/formats/` describes how the types are stored as bytes.
 
 mod ids;
+mod permissions;
 mod placement;
 mod planted;
 mod profile;
@@ -17,6 +18,7 @@ pub use ids::{
     BucketId, ChunkId, DriveId, GroupId, NodeId, ParseIdError, PublicKeyHash, SessionId, SiteId, StoreId,
     TableId, UserId, WriteId,
 };
+pub use permissions::{GroupRole, Membership, ScopePart};
 pub use placement::{DriveSeat, PLACEMENT_GROUPS, PlacementGroup, PlacementTable, plan_table};
 #[cfg(feature = "planted-bugs")]
 pub use planted::plant;

@@ -55,10 +55,14 @@ pub enum PlantedBug {
     HoldOverlooked,
     /// A site stores and serves the bytes that another site sends, without comparing them with their MD5.
     PeerBytesUnchecked,
+    /// A session token does not inherit the scope of the access key that it was issued for.
+    TokenWithoutScope,
+    /// A site applies the revocations that it made itself, and ignores those of other sites.
+    PeerRevocationIgnored,
 }
 
 impl PlantedBug {
-    pub const ALL: [Self; 24] = [
+    pub const ALL: [Self; 26] = [
         Self::LogAckBeforeSync,
         Self::ShardAckBeforeSync,
         Self::VoteNotSynced,
@@ -83,7 +87,12 @@ impl PlantedBug {
         Self::WholeWithoutBytes,
         Self::HoldOverlooked,
         Self::PeerBytesUnchecked,
+        Self::TokenWithoutScope,
+        Self::PeerRevocationIgnored,
     ];
+
+    /// Those that the model test of `mucura-identity` catches, as the clients of the simulation have no credentials.
+    pub const FOR_CREDENTIALS: [Self; 2] = [Self::TokenWithoutScope, Self::PeerRevocationIgnored];
 
     /// Those that only a drill of `mucura-chaos` catches, as the simulation lacks the fault that shows them.
     pub const FOR_DRILLS: [Self; 1] = [Self::PeerBytesUnchecked];

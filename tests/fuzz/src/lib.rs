@@ -4,6 +4,7 @@
 //! again and again, and keeps what reaches new code.
 
 mod chunks;
+mod credentials;
 mod documents;
 mod signatures;
 
@@ -15,6 +16,9 @@ pub const TARGETS: &[(&str, fn(&[u8]))] = &[
     ("documents", documents::read),
     ("policies", read_policy),
     ("chunks", chunks::read),
+    ("tokens", credentials::read_token),
+    ("jwts", credentials::read_jwt),
+    ("sts", credentials::read_sts),
 ];
 
 /// The target of this name.
@@ -25,6 +29,7 @@ pub fn target(name: &str) -> Option<fn(&[u8])> {
 fn read_policy(text: &[u8]) {
     if let Ok(text) = std::str::from_utf8(text) {
         Policy::parse(text, "bucket").ok();
+        Policy::compact_session(text).ok();
     }
 }
 

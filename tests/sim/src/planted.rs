@@ -11,7 +11,7 @@ const KNOWN: &str = include_str!("../../regressions/planted.txt");
 pub(crate) fn names() -> Vec<String> {
     PlantedBug::ALL
         .iter()
-        .filter(|bug| !PlantedBug::FOR_DRILLS.contains(bug))
+        .filter(|bug| !PlantedBug::FOR_DRILLS.contains(bug) && !PlantedBug::FOR_CREDENTIALS.contains(bug))
         .map(|bug| format!("{bug:?}"))
         .collect()
 }

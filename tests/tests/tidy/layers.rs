@@ -7,11 +7,11 @@ const LAYERS: [&[&str]; 9] = [
     &["mucura-types", "mucura-line", "mucura-manual", "mucura-recorded", "mucura-version"],
     &["mucura-s3-wire", "mucura-metadata", "mucura-runtime", "mucura-telemetry"],
     &["mucura-access", "mucura-admin-api", "mucura-chunks", "mucura-mesh"],
-    &["mucura-consensus"],
+    &["mucura-consensus", "mucura-identity"],
     &["mucura-store"],
-    &["mucura-sites"],
+    &["mucura-sites", "mucura-people"],
     &["mucura-s3", "mucura-member"],
-    &["mucura-server-http"],
+    &["mucura-server-http", "mucura-console"],
     &["mucura-server"],
 ];
 
@@ -23,7 +23,10 @@ const BESIDE: [(&str, &[&str]); 5] = [
         &["mucura-types", "mucura-s3-wire", "mucura-admin-api", "mucura-manual", "mucura-version"],
     ),
     ("mucura-tests", &[]),
-    ("mucura-fuzz", &["mucura-types", "mucura-s3-wire", "mucura-access"]),
+    (
+        "mucura-fuzz",
+        &["mucura-types", "mucura-s3-wire", "mucura-access", "mucura-metadata", "mucura-identity"],
+    ),
     (
         "mucura-sim",
         &[

@@ -47,10 +47,12 @@ const PRIVATE_WORDS: [(&str, &str); 22] = [
 ];
 
 /// Phrases in which one of those words has its ordinary sense.
-const ORDINARY: [&str; 7] = [
+const ORDINARY: [&str; 8] = [
     r"certificate authorit(y|ies)",
     r"(log|top|high|low|directory|optimisation|opt|compression)[ -]levels?|levels? of (sub)?director(y|ies)",
     r"profile files?|(release|build|checked|named) profiles?",
+    // A scope of OpenID Connect, and a section of the configuration of AWS clients.
+    r#"email (and|#) profile|"profile #|profile = default"#,
     // Ceph's term, in the comparison with other systems.
     r"erasure code profile",
     r"in a row",

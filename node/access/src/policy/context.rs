@@ -26,7 +26,7 @@ impl Context {
                 set("aws:PrincipalType", "Anonymous");
                 set("aws:userid", ANONYMOUS_ID);
             }
-            Requester::User { id, name } => {
+            Requester::User { id, name, .. } => {
                 set("aws:PrincipalType", "User");
                 let id = id.to_string();
                 set("aws:PrincipalAccount", &id);

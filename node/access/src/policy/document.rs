@@ -35,6 +35,22 @@ impl Policy {
     /// Fails with `MalformedPolicy` if the text is not a policy, names other buckets, or has unknown actions,
     /// operators or condition keys. The messages are those of AWS where they are known.
     pub fn parse(text: &str, bucket: &str) -> Result<Self, S3Error> {
+        Self::parse_for(text, Some(bucket))
+    }
+
+    /// Reads a session policy. It has no principals, and may name any bucket. Actions and resources of other
+    /// AWS services are accepted and match nothing.
+    pub fn parse_session(text: &str) -> Result<Self, S3Error> {
+        Self::parse_for(text, None)
+    }
+
+    /// Checks a session policy, and returns it without white space.
+    pub fn compact_session(text: &str) -> Result<String, S3Error> {
+        Self::parse_session(text)?;
+        Ok(Json::parse(text)?.to_string())
+    }
+
+    fn parse_for(text: &str, bucket: Option<&str>) -> Result<Self, S3Error> {
         if !text.trim_start().starts_with('{') {
             return Err(not_json());
         }

@@ -9,7 +9,7 @@ use crate::policy::Requester;
 const LIKE: Syntax = Syntax { wildcards: Wildcards::On, variables: Variables::On };
 
 fn matches(pattern: &str, value: &str) -> bool {
-    let context = Context::of(Requester::User { id: UserId(1), name: "a*n" });
+    let context = Context::of(Requester::User { id: UserId(1), name: "a*n", groups: &[] });
     Pattern::parse(pattern, LIKE).unwrap().matches(value, &context)
 }
 
@@ -70,7 +70,7 @@ fn texts_without_wildcards_are_compared_as_they_are() {
     assert!(sigmas.matches_ignoring_case("ὀδυσσεύς", &Context::default()));
     assert!(!sigmas.matches_ignoring_case("ὀδυσσεύ", &Context::default()));
     let named = Pattern::parse("HOME/${aws:username}", LIKE).unwrap();
-    let ann = Context::of(Requester::User { id: UserId(1), name: "ann" });
+    let ann = Context::of(Requester::User { id: UserId(1), name: "ann", groups: &[] });
     assert!(named.matches_ignoring_case("home/ANN", &ann));
     assert!(!named.matches_ignoring_case("home/", &Context::default()));
     assert!(!Pattern::parse("${aws:userid}", LIKE).unwrap().is_fixed());

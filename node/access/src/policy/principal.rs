@@ -77,7 +77,7 @@ impl Principal {
     pub(super) fn covers(&self, requester: Requester<'_>) -> bool {
         match (self, requester) {
             (Self::Everyone, _) => true,
-            (Self::User(user), Requester::User { id, .. }) => *user == id,
+            (Self::User(user), _) => requester.is_named_by(*user),
             (Self::Service(ours), Requester::Service(theirs)) => ours == theirs,
             _ => false,
         }
@@ -88,9 +88,9 @@ impl Principal {
 mod tests {
     use super::*;
 
-    const ANN: Requester<'_> = Requester::User { id: UserId(0xaa), name: "ann" };
+    const ANN: Requester<'_> = Requester::User { id: UserId(0xaa), name: "ann", groups: &[] };
     /// A user whose name is the id of ann.
-    const EVE: Requester<'_> = Requester::User { id: UserId(0xee), name: "00000000000000aa" };
+    const EVE: Requester<'_> = Requester::User { id: UserId(0xee), name: "00000000000000aa", groups: &[] };
 
     fn parse(json: &str) -> Result<Vec<Principal>, S3Error> {
         Principal::parse_all(&Json::parse(json).unwrap())
@@ -134,7 +134,10 @@ mod tests {
         let json = r#"{"Service": "logging.s3.amazonaws.com"}"#;
         assert!(covers(json, Requester::Service("logging.s3.amazonaws.com")));
         assert!(!covers(json, Requester::Service("events.amazonaws.com")));
-        assert!(!covers(json, Requester::User { id: UserId(1), name: "logging.s3.amazonaws.com" }));
+        assert!(!covers(
+            json,
+            Requester::User { id: UserId(1), name: "logging.s3.amazonaws.com", groups: &[] }
+        ));
     }
 
     #[test]

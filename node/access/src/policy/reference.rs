@@ -37,7 +37,7 @@ impl<'a> Reference<'a> {
         }
         if resource != "root" {
             // A path may precede the name, as in `user/staff/ann`. It has no meaning for access.
-            let path = resource.strip_prefix("user/")?;
+            let path = resource.strip_prefix("user/").or_else(|| resource.strip_prefix("group/"))?;
             let name = path.rsplit_once('/').map_or(path, |(_, name)| name);
             found.push(Self::new(name, principal.len(), false)?);
         }

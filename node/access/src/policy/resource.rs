@@ -58,6 +58,19 @@ impl ResourcePattern {
         Ok(Self { pattern, names_objects, names_bucket: !path.contains('/') })
     }
 
+    /// Reads a resource of a session policy: `*`, or an ARN. `None` if the ARN is of another service than S3.
+    pub(super) fn parse_for_session(text: &str, variables: Variables) -> Result<Option<Self>, S3Error> {
+        let path = match text.splitn(6, ':').collect::<Vec<_>>()[..] {
+            ["*"] => "*",
+            ["arn", _, "s3" | "*", "" | "*", "" | "*", path] => path,
+            ["arn", _, service, _, _, _] if service != "s3" => return Ok(None),
+            _ => return Err(invalid_resource()),
+        };
+        let syntax = Syntax { wildcards: Wildcards::On, variables };
+        let pattern = Pattern::parse(path, syntax).map_err(|_| invalid_resource())?;
+        Ok(Some(Self { pattern, names_objects: true, names_bucket: true }))
+    }
+
     /// Whether the ARN can match something that actions of this level are on.
     pub(super) fn suits(&self, level: Level) -> bool {
         match level {

@@ -63,11 +63,12 @@ struct Members<'a> {
 }
 
 impl Statement {
-    /// Reads a statement. `number` is its position in the policy, from 1.
+    /// Reads a statement. `number` is its position in the policy, from 1. `bucket` is `None` in a session
+    /// policy.
     pub(super) fn parse(
         json: &Json,
         number: usize,
-        bucket: &str,
+        bucket: Option<&str>,
         variables: Variables,
     ) -> Result<Self, S3Error> {
         let members = Members::read(json)?;
@@ -76,11 +77,21 @@ impl Statement {
             "Deny" => Effect::Deny,
             other => return Err(malformed(format!("Invalid effect: {other}"))),
         };
-        let principals = members.principal.ok_or_else(|| missing("Principal"))?;
+        let principals = match (members.principal, bucket) {
+            (principals, Some(_)) => principals.ok_or_else(|| missing("Principal"))?,
+            (None, None) => Listed::These(vec![Principal::Everyone]),
+            (Some(_), None) => return Err(malformed("A session policy must not have a principal")),
+        };
         if effect == Effect::Allow && matches!(principals, Listed::AllBut(_)) {
             return Err(malformed("Allow with NotPrincipal is not allowed"));
         }
-        let action_names = members.action.ok_or_else(|| missing("Action"))?;
+        let mut action_names = members.action.ok_or_else(|| missing("Action"))?;
+        if bucket.is_none() {
+            let (Listed::These(names) | Listed::AllBut(names)) = &mut action_names;
+            names.retain(|name| {
+                name.split_once(':').is_none_or(|(service, _)| service.eq_ignore_ascii_case("s3"))
+            });
+        }
         let resources = match members.resource.ok_or_else(|| missing("Resource"))? {
             Listed::These(texts) => Listed::These(read_resources(&texts, bucket, variables)?),
             Listed::AllBut(texts) => Listed::AllBut(read_resources(&texts, bucket, variables)?),
@@ -174,10 +185,14 @@ fn put<T>(slot: &mut Option<T>, value: T, refusal: impl Fn() -> S3Error) -> Resu
 
 fn read_resources(
     texts: &[&str],
-    bucket: &str,
+    bucket: Option<&str>,
     variables: Variables,
 ) -> Result<Vec<ResourcePattern>, S3Error> {
-    texts.iter().map(|text| ResourcePattern::parse(text, bucket, variables)).collect()
+    let parse = |text: &&str| match bucket {
+        Some(bucket) => Some(ResourcePattern::parse(text, bucket, variables)),
+        None => ResourcePattern::parse_for_session(text, variables).transpose(),
+    };
+    texts.iter().filter_map(parse).collect()
 }
 
 /// The actions that the names of `Action` or `NotAction` stand for.

@@ -13,6 +13,10 @@ use crate::policy::reference::{Reference, in_place_of_name};
 use crate::policy::refusal::invalid_principal;
 use crate::policy::resource::with_bucket;
 
+/// The ARN of a group is stored as that of a user with a path, which linked sites of every release can read.
+const GROUP: &str = ":group/";
+const STORED_GROUP: &str = ":user/$group/";
+
 /// The names of users among the principals of a policy that a client sent.
 pub fn names_of_users(text: &str) -> Result<BTreeSet<String>, S3Error> {
     let mut names = BTreeSet::new();
@@ -45,7 +49,7 @@ pub fn with_ids(text: &str, ids: &BTreeMap<String, UserId>) -> Result<String, S3
                 None => return Err(invalid_principal(principal)),
             }
         }
-        Ok(Some(changed))
+        Ok(Some(changed.replacen(GROUP, STORED_GROUP, 1)))
     })
 }
 
@@ -71,7 +75,7 @@ pub fn with_names(stored: &str, names: &BTreeMap<UserId, String>) -> Result<Stri
                 None => return Ok(Some(id.to_string())),
             }
         }
-        Ok(Some(changed))
+        Ok(Some(changed.replacen(STORED_GROUP, GROUP, 1)))
     })
 }
 
@@ -145,7 +149,7 @@ mod tests {
     }
 
     fn allows(stored: &str, id: UserId, name: &str) -> bool {
-        let requester = Requester::User { id, name };
+        let requester = Requester::User { id, name, groups: &[] };
         let resource = Resource { bucket: "photos", key: Some("k") };
         let context = &Context::of(requester);
         let question = PolicyQuestion { requester, action: Action::GetObject, resource, context };

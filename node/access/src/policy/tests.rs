@@ -7,8 +7,8 @@ use mucura_s3_wire::request::POLICY_LEN_MAX;
 
 use super::*;
 
-const ANN: Requester<'_> = Requester::User { id: UserId(0xaa), name: "ann" };
-const BOB: Requester<'_> = Requester::User { id: UserId(0xbb), name: "bob" };
+const ANN: Requester<'_> = Requester::User { id: UserId(0xaa), name: "ann", groups: &[] };
+const BOB: Requester<'_> = Requester::User { id: UserId(0xbb), name: "bob", groups: &[] };
 
 fn parse(text: &str) -> Policy {
     Policy::parse(text, "photos").unwrap()

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use http::Method;
 
-use crate::call::{Call, Declaration};
+use crate::call::{Call, Declaration, Role};
 use crate::calls::copies::CopyState;
 use crate::calls::sites::Lag;
 use crate::description::{choice, object};
@@ -64,6 +64,7 @@ object! {
 impl Call for ListSharedBuckets {
     type Answer = SharedBuckets;
     const METHOD: Method = Method::GET;
+    const ROLE: Role = Role::Auditor;
 
     fn example() -> (Self, SharedBuckets) {
         let bucket = SharedBucket {
@@ -103,6 +104,7 @@ object! {
 impl Call for ReleaseBucket {
     type Answer = ReleasedBucket;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Root;
 
     fn example() -> (Self, ReleasedBucket) {
         let bucket = "runs".to_owned();
@@ -148,6 +150,7 @@ object! {
 impl Call for Undelete {
     type Answer = Undeleted;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Root;
 
     fn example() -> (Self, Undeleted) {
         let request = Self {
@@ -187,6 +190,7 @@ object! {
 impl Call for MoveBucket {
     type Answer = MovedBucket;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Root;
 
     fn example() -> (Self, MovedBucket) {
         let (bucket, home) = ("runs".to_owned(), "beijing".to_owned());
@@ -244,6 +248,7 @@ object! {
 impl Call for ReplicateBucket {
     type Answer = ReplicatedBucket;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Root;
 
     fn example() -> (Self, ReplicatedBucket) {
         let (bucket, to) = ("runs".to_owned(), vec!["beijing".to_owned()]);
@@ -302,6 +307,7 @@ object! {
 impl Call for ListConflicts {
     type Answer = Conflicts;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Operator;
 
     fn example() -> (Self, Conflicts) {
         let conflict = Conflict {
@@ -363,6 +369,7 @@ object! {
 impl Call for AuditBucket {
     type Answer = AuditedBucket;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Operator;
     /// What differs is looked at for some seconds, as it may be a change on its way.
     const PATIENCE: Duration = Duration::from_secs(600);
 

@@ -3,7 +3,7 @@
 use http::Method;
 use mucura_types::NodeId;
 
-use crate::call::{Call, Declaration};
+use crate::call::{Call, Declaration, Role};
 use crate::description::object;
 
 pub(super) const CALLS: &[Declaration] = &[Declaration::of::<GetClocks>(), Declaration::of::<AcceptClock>()];
@@ -50,6 +50,7 @@ object! {
 impl Call for GetClocks {
     type Answer = Clocks;
     const METHOD: Method = Method::GET;
+    const ROLE: Role = Role::Auditor;
 
     fn example() -> (Self, Clocks) {
         let clock = |node, ahead_ms: i64| NodeClock {
@@ -86,6 +87,7 @@ object! {
 impl Call for AcceptClock {
     type Answer = ClockAccepted;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Operator;
 
     fn example() -> (Self, ClockAccepted) {
         (Self { now_ms: 1_790_000_000_000 }, ClockAccepted { now_ms: 1_790_000_000_000 })

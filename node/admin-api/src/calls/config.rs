@@ -2,7 +2,7 @@
 
 use http::Method;
 
-use crate::call::{Call, Declaration};
+use crate::call::{Call, Declaration, Role};
 use crate::description::object;
 
 pub(super) const CALLS: &[Declaration] =
@@ -62,6 +62,7 @@ fn example() -> Setting {
 impl Call for ListSettings {
     type Answer = Settings;
     const METHOD: Method = Method::GET;
+    const ROLE: Role = Role::Auditor;
 
     fn example() -> (Self, Settings) {
         (Self {}, Settings { settings: vec![example()] })
@@ -71,6 +72,7 @@ impl Call for ListSettings {
 impl Call for ChangeSetting {
     type Answer = Setting;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Operator;
 
     fn example() -> (Self, Setting) {
         (Self { name: "storage.scrub_days".to_owned(), value: Some("60".to_owned()) }, example())

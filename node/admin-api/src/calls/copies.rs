@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use http::Method;
 
-use crate::call::{Call, Declaration};
+use crate::call::{Call, Declaration, Role};
 use crate::description::{choice, object};
 
 pub(super) const CALLS: &[Declaration] = &[
@@ -73,6 +73,7 @@ fn example(state: CopyState) -> BucketCopy {
 impl Call for ListCopies {
     type Answer = Copies;
     const METHOD: Method = Method::GET;
+    const ROLE: Role = Role::Auditor;
 
     fn example() -> (Self, Copies) {
         (Self {}, Copies { copies: vec![example(CopyState::Ended)] })
@@ -94,6 +95,7 @@ object! {
 impl Call for ApproveBucket {
     type Answer = BucketCopy;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Operator;
 
     fn example() -> (Self, BucketCopy) {
         (Self { bucket: "runs".to_owned(), from: None }, example(CopyState::Replicating))
@@ -114,6 +116,7 @@ object! {
 impl Call for DetachBucket {
     type Answer = BucketCopy;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Root;
 
     fn example() -> (Self, BucketCopy) {
         (Self { bucket: "runs".to_owned(), from: None }, example(CopyState::Refused))
@@ -155,6 +158,7 @@ object! {
 impl Call for RemoveCopy {
     type Answer = CopyContents;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Root;
     /// Every version is read.
     const PATIENCE: Duration = Duration::from_secs(600);
 

@@ -3,7 +3,7 @@
 use http::Method;
 use mucura_types::NodeId;
 
-use crate::call::{Call, Declaration};
+use crate::call::{Call, Declaration, Role};
 use crate::description::{choice, object};
 
 pub(super) const CALLS: &[Declaration] = &[Declaration::of::<ExamineNode>()];
@@ -54,6 +54,7 @@ object! {
 impl Call for ExamineNode {
     type Answer = Examination;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Auditor;
 
     fn example() -> (Self, Examination) {
         let finding = Finding {

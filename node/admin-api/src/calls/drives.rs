@@ -6,7 +6,7 @@ use std::time::Duration;
 use http::Method;
 use mucura_types::{DriveId, NodeId};
 
-use crate::call::{Call, Declaration};
+use crate::call::{Call, Declaration, Role};
 use crate::calls::plans::{Plan, PlanChange};
 use crate::description::{choice, object};
 
@@ -122,6 +122,7 @@ pub(super) fn example_drive(id: DriveId) -> Drive {
 impl Call for ListDrives {
     type Answer = Drives;
     const METHOD: Method = Method::GET;
+    const ROLE: Role = Role::Auditor;
 
     fn example() -> (Self, Drives) {
         (Self {}, Drives { drives: vec![example_drive(DriveId(1))] })
@@ -152,6 +153,7 @@ object! {
 impl Call for AddDrive {
     type Answer = DriveAdded;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Operator;
 
     fn example() -> (Self, DriveAdded) {
         let path = PathBuf::from("/mnt/disk7");
@@ -184,6 +186,7 @@ object! {
 impl Call for ReplaceDrive {
     type Answer = DriveReplaced;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Operator;
     /// The drive's node makes all directories of the new drive.
     const PATIENCE: Duration = Duration::from_secs(90);
 
@@ -210,6 +213,7 @@ object! {
 impl Call for DrainDrives {
     type Answer = Plan;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Operator;
     /// The node looks at every chunk of the site first.
     const PATIENCE: Duration = Duration::from_secs(3600);
 
@@ -240,6 +244,7 @@ object! {
 impl Call for UndrainDrives {
     type Answer = DrivesKept;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Operator;
 
     fn example() -> (Self, DrivesKept) {
         (Self { drives: Some(vec![DriveId(7)]), nodes: None }, DrivesKept { drives: vec![DriveId(7)] })
@@ -266,6 +271,7 @@ object! {
 impl Call for RemoveDrive {
     type Answer = DriveRemoved;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Operator;
     /// The node looks at every chunk of the site first.
     const PATIENCE: Duration = Duration::from_secs(3600);
 

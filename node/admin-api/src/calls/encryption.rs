@@ -2,7 +2,7 @@
 
 use http::Method;
 
-use crate::call::{Call, Declaration};
+use crate::call::{Call, Declaration, Role};
 use crate::description::object;
 
 pub(super) const CALLS: &[Declaration] = &[Declaration::of::<StartRewrap>(), Declaration::of::<GetRewrap>()];
@@ -64,6 +64,7 @@ fn example_rewrap() -> Rewrap {
 impl Call for StartRewrap {
     type Answer = Rewrap;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Operator;
 
     fn example() -> (Self, Rewrap) {
         (Self { from: Some(1) }, example_rewrap())
@@ -87,6 +88,7 @@ object! {
 impl Call for GetRewrap {
     type Answer = LastRewrap;
     const METHOD: Method = Method::GET;
+    const ROLE: Role = Role::Auditor;
 
     fn example() -> (Self, LastRewrap) {
         (Self {}, LastRewrap { rewrap: Some(example_rewrap()) })

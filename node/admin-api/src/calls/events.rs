@@ -5,7 +5,7 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Value, json};
 
-use crate::call::{Call, Declaration};
+use crate::call::{Call, Declaration, Role};
 use crate::description::{choice, object};
 
 pub(super) const CALLS: &[Declaration] = &[
@@ -62,6 +62,7 @@ object! {
 impl Call for ListQueues {
     type Answer = Queues;
     const METHOD: Method = Method::GET;
+    const ROLE: Role = Role::Auditor;
 
     fn example() -> (Self, Queues) {
         let queue = Queue {
@@ -109,6 +110,7 @@ object! {
 impl Call for ReadEvents {
     type Answer = Events;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Root;
 
     fn example() -> (Self, Events) {
         let record = json!({
@@ -143,6 +145,7 @@ object! {
 impl Call for DropEvents {
     type Answer = EventsDropped;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Root;
 
     fn example() -> (Self, EventsDropped) {
         let through = EventNumber(42);
@@ -175,6 +178,7 @@ object! {
 impl Call for ShareTarget {
     type Answer = TargetShared;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Root;
 
     fn example() -> (Self, TargetShared) {
         let users = vec!["bob".to_owned()];

@@ -2,7 +2,7 @@
 
 use http::Method;
 
-use crate::call::{Call, Declaration};
+use crate::call::{Call, Declaration, Role};
 use crate::description::object;
 
 pub(super) const CALLS: &[Declaration] = &[Declaration::of::<ListLosses>()];
@@ -81,6 +81,7 @@ object! {
 impl Call for ListLosses {
     type Answer = Losses;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Operator;
 
     fn example() -> (Self, Losses) {
         let at = || "2026-12-23T20:00:00.000Z".to_owned();

@@ -3,7 +3,7 @@
 use http::Method;
 use mucura_types::NodeId;
 
-use crate::call::{Call, Declaration};
+use crate::call::{Call, Declaration, Role};
 use crate::description::{choice, object};
 
 pub(super) const CALLS: &[Declaration] =
@@ -119,6 +119,7 @@ object! {
 impl Call for GetMetadata {
     type Answer = MetadataState;
     const METHOD: Method = Method::GET;
+    const ROLE: Role = Role::Auditor;
 
     fn example() -> (Self, MetadataState) {
         let now = 1_798_120_800_000;
@@ -153,6 +154,7 @@ impl Call for GetMetadata {
 impl Call for ReadMetadataCopy {
     type Answer = CopyPart;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Root;
 
     fn example() -> (Self, CopyPart) {
         let copy = "g0-00000000000000048213.snap".to_owned();

@@ -5,7 +5,7 @@ use std::time::Duration;
 use http::Method;
 use mucura_types::NodeId;
 
-use crate::call::{Call, Declaration};
+use crate::call::{Call, Declaration, Role};
 use crate::description::{choice, object};
 
 pub(super) const CALLS: &[Declaration] = &[
@@ -44,6 +44,7 @@ object! {
 impl Call for CreateJoinToken {
     type Answer = JoinToken;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Root;
 
     fn example() -> (Self, JoinToken) {
         let token = "mucura-join-1.AR1b6fx41c3vnbpsO0".to_owned();
@@ -78,6 +79,7 @@ object! {
 impl Call for AdmitNode {
     type Answer = NodeAdmitted;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Root;
 
     fn example() -> (Self, NodeAdmitted) {
         let fingerprint = "9b0c6a1f4de27358b1f0a7c2d95e6843".to_owned();
@@ -107,6 +109,7 @@ object! {
 impl Call for TransferLeader {
     type Answer = Leader;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Operator;
 
     fn example() -> (Self, Leader) {
         (Self { to: Some(NodeId(2)) }, Leader { leader: Some(NodeId(2)) })
@@ -141,6 +144,7 @@ object! {
 impl Call for RemoveNode {
     type Answer = NodeRemoved;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Operator;
     /// The node looks at every chunk of the site first.
     const PATIENCE: Duration = Duration::from_secs(3600);
 
@@ -176,6 +180,7 @@ object! {
 impl Call for SetMaintenance {
     type Answer = Maintenance;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Operator;
 
     fn example() -> (Self, Maintenance) {
         let node = NodeId(3);
@@ -207,6 +212,7 @@ object! {
 impl Call for SetRack {
     type Answer = NodesLabelled;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Operator;
 
     fn example() -> (Self, NodesLabelled) {
         let nodes = vec![NodeId(1), NodeId(2)];
@@ -240,6 +246,7 @@ object! {
 impl Call for SetVote {
     type Answer = NodesLabelled;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Operator;
 
     fn example() -> (Self, NodesLabelled) {
         (Self { nodes: vec![NodeId(7)], vote: Vote::Avoid }, NodesLabelled { nodes: vec![NodeId(7)] })

@@ -2,7 +2,7 @@
 
 use http::Method;
 
-use crate::call::{Call, Declaration};
+use crate::call::{Call, Declaration, Role};
 use crate::description::object;
 
 pub(super) const CALLS: &[Declaration] = &[Declaration::of::<GetNonce>()];
@@ -36,6 +36,7 @@ object! {
 impl Call for GetNonce {
     type Answer = Nonce;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Auditor;
 
     fn example() -> (Self, Nonce) {
         let nonce = "5d1f0c6be8a24e0f9c37d2a1b4860e73".to_owned();

@@ -5,7 +5,7 @@ use std::time::Duration;
 use http::Method;
 use mucura_types::{DriveId, NodeId};
 
-use crate::call::{Call, Declaration};
+use crate::call::{Call, Declaration, Role};
 use crate::description::object;
 
 pub(super) const CALLS: &[Declaration] = &[Declaration::of::<PlanChange>()];
@@ -87,6 +87,7 @@ impl PlanChange {
 impl Call for PlanChange {
     type Answer = Plan;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Auditor;
     /// The node looks at every chunk of the site.
     const PATIENCE: Duration = Duration::from_secs(3600);
 

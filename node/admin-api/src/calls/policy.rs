@@ -5,7 +5,9 @@ use std::net::IpAddr;
 
 use http::Method;
 
-use crate::call::{Call, Declaration};
+use crate::call::{Call, Declaration, Role};
+use crate::calls::accounts::UserGroup;
+use crate::calls::keys::ScopePart;
 use crate::description::{choice, object};
 
 pub(super) const CALLS: &[Declaration] = &[Declaration::of::<ExplainAccess>()];
@@ -28,6 +30,12 @@ object! {
         pub headers: Option<BTreeMap<String, String>>,
         /// The prefix of a listing.
         pub prefix: Option<String>,
+        /// An access key of the user, whose scope and state then count.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub access_key: Option<String>,
+        /// The JSON text of a session policy that limits the request.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub session_policy: Option<String>,
     }
 }
 
@@ -82,12 +90,19 @@ object! {
         /// The result of the bucket policy: `none` if there is no policy, `says nothing of this` if no
         /// statement applies, or the statement that allows or denies the request.
         pub policy: String,
+        /// The groups of the user.
+        #[serde(default)]
+        pub groups: Vec<UserGroup>,
+        /// The scope of the access key; empty if it has none.
+        #[serde(default)]
+        pub scope: Vec<ScopePart>,
     }
 }
 
 impl Call for ExplainAccess {
     type Answer = AccessExplained;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Operator;
 
     fn example() -> (Self, AccessExplained) {
         let request = Self {
@@ -98,6 +113,8 @@ impl Call for ExplainAccess {
             secure: Some(true),
             headers: Some(BTreeMap::from([("referer".to_owned(), "https://example.org/".to_owned())])),
             prefix: None,
+            access_key: Some("MUCABCDEFGHIJKLMNOPQ".to_owned()),
+            session_policy: None,
         };
         let owner = |id: &str, name: &str| Owner { id: id.to_owned(), name: name.to_owned() };
         let answer = AccessExplained {
@@ -113,6 +130,8 @@ impl Call for ExplainAccess {
             public_access_block: vec!["BlockPublicPolicy".to_owned()],
             acl_grants: vec!["the object's ACL grants READ to alice".to_owned()],
             policy: "none".to_owned(),
+            groups: Vec::new(),
+            scope: Vec::new(),
         };
         (request, answer)
     }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use http::Method;
 use mucura_types::NodeId;
 
-use crate::call::{Call, Declaration};
+use crate::call::{Call, Declaration, Role};
 use crate::description::object;
 
 pub(super) const CALLS: &[Declaration] = &[
@@ -33,6 +33,7 @@ object! {
 impl Call for RotateRootKey {
     type Answer = RootKeyRotated;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Root;
 
     fn example() -> (Self, RootKeyRotated) {
         let (access_key, secret_key) = ("MUC7Q2M4XKZB3VNT6RWA".to_owned(), "kR3v+example/secret".to_owned());
@@ -63,6 +64,7 @@ object! {
 impl Call for RotateSiteKey {
     type Answer = SiteKeyRotated;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Root;
 
     fn example() -> (Self, SiteKeyRotated) {
         (Self {}, SiteKeyRotated { number: 4_000_000_001, is_used: false, waits_for: vec![NodeId(3)] })
@@ -89,6 +91,7 @@ object! {
 impl Call for RotateAuthority {
     type Answer = AuthorityRotated;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Root;
 
     fn example() -> (Self, AuthorityRotated) {
         (Self {}, AuthorityRotated { node: NodeId(1), file: "/srv/mucura/recovery.pem".into() })

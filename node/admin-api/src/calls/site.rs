@@ -5,7 +5,7 @@ use std::time::Duration;
 use http::Method;
 use mucura_types::{DriveId, NodeId};
 
-use crate::call::{Call, Declaration};
+use crate::call::{Call, Declaration, Role};
 use crate::calls::drives::{self, Drive};
 use crate::calls::encryption::{KeyFingerprint, NodeKeys};
 use crate::calls::nodes::Vote;
@@ -219,6 +219,7 @@ object! {
 impl Call for GetStatus {
     type Answer = SiteStatus;
     const METHOD: Method = Method::GET;
+    const ROLE: Role = Role::Auditor;
 
     fn example() -> (Self, SiteStatus) {
         let log = NodeLog {
@@ -300,6 +301,7 @@ object! {
 impl Call for GetTraffic {
     type Answer = Traffic;
     const METHOD: Method = Method::GET;
+    const ROLE: Role = Role::Auditor;
 
     fn example() -> (Self, Traffic) {
         let (received_bytes, sent_bytes) = (48_318_382_080, 912_680_550_400);
@@ -343,6 +345,7 @@ object! {
 impl Call for ListUnreadable {
     type Answer = Unreadable;
     const METHOD: Method = Method::GET;
+    const ROLE: Role = Role::Operator;
     const PATIENCE: Duration = Duration::from_secs(3600);
 
     fn example() -> (Self, Unreadable) {
@@ -370,6 +373,7 @@ object! {
 impl Call for StartScrub {
     type Answer = ScrubStarted;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Operator;
 
     fn example() -> (Self, ScrubStarted) {
         (Self {}, ScrubStarted { nodes: vec![NodeId(1), NodeId(2), NodeId(3)] })

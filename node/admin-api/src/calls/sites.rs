@@ -5,7 +5,7 @@ use std::time::Duration;
 use http::Method;
 use mucura_types::NodeId;
 
-use crate::call::{Call, Declaration};
+use crate::call::{Call, Declaration, Role};
 use crate::description::object;
 
 pub(super) const CALLS: &[Declaration] = &[
@@ -73,6 +73,7 @@ object! {
 impl Call for ListSites {
     type Answer = Sites;
     const METHOD: Method = Method::GET;
+    const ROLE: Role = Role::Auditor;
 
     fn example() -> (Self, Sites) {
         let site = Site {
@@ -114,6 +115,7 @@ object! {
 impl Call for InviteSite {
     type Answer = Invitation;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Root;
 
     fn example() -> (Self, Invitation) {
         let invitation = "mucura-site-1.AR1b6fx41c3vnbpsO0".to_owned();
@@ -156,6 +158,7 @@ object! {
 impl Call for AcceptSite {
     type Answer = InvitingSite;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Root;
     /// The nodes that the invitation names are asked one after another.
     const PATIENCE: Duration = Duration::from_secs(60);
 
@@ -195,6 +198,7 @@ object! {
 impl Call for CloseSite {
     type Answer = ClosedSite;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Root;
 
     fn example() -> (Self, ClosedSite) {
         let name = "beijing".to_owned();
@@ -233,6 +237,7 @@ object! {
 impl Call for TakeOverSite {
     type Answer = TakenOver;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Root;
     /// The other site is asked whether it answers, and versions whose data is lost are removed.
     const PATIENCE: Duration = Duration::from_secs(60);
 
@@ -305,6 +310,7 @@ object! {
 impl Call for ListReturns {
     type Answer = Returns;
     const METHOD: Method = Method::GET;
+    const ROLE: Role = Role::Auditor;
 
     fn example() -> (Self, Returns) {
         let taken = Exchanged { versions: 120, bytes: 31_457_280, removed: 7, conflicts: 2, kept: 0 };
@@ -362,6 +368,7 @@ object! {
 impl Call for CheckSite {
     type Answer = Lines;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Operator;
     /// Each node is asked twenty times.
     const PATIENCE: Duration = Duration::from_secs(120);
 
@@ -404,6 +411,7 @@ object! {
 impl Call for RejoinSites {
     type Answer = Rejoining;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Root;
 
     fn example() -> (Self, Rejoining) {
         (Self { alone: Some(false) }, Rejoining { sites: Vec::new(), buckets: vec!["runs".to_owned()] })

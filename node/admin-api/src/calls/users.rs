@@ -2,8 +2,9 @@
 
 use http::Method;
 
-use crate::call::{Call, Declaration};
+use crate::call::{Call, Declaration, Role};
 use crate::calls::Deleted;
+use crate::calls::accounts::AccountState;
 use crate::description::object;
 
 pub(super) const CALLS: &[Declaration] = &[
@@ -14,7 +15,7 @@ pub(super) const CALLS: &[Declaration] = &[
 ];
 
 object! {
-    /// Lists all users. The root user is not among them.
+    /// Lists all users. The root user and groups are not among them.
     #[serde(deny_unknown_fields)]
     pub struct ListUsers {}
 }
@@ -38,12 +39,15 @@ object! {
         pub email: String,
         /// When the user was created.
         pub created: String,
+        /// Whether the account is active, suspended, expired or banned; `null` from a release before 0.5.0.
+        pub state: Option<AccountState>,
     }
 }
 
 impl Call for ListUsers {
     type Answer = Users;
     const METHOD: Method = Method::GET;
+    const ROLE: Role = Role::Auditor;
 
     fn example() -> (Self, Users) {
         let user = User {
@@ -51,6 +55,7 @@ impl Call for ListUsers {
             name: "alice".to_owned(),
             email: "alice@example.org".to_owned(),
             created: "2026-03-01T12:00:00.000Z".to_owned(),
+            state: Some(AccountState::Active),
         };
         (Self {}, Users { users: vec![user] })
     }
@@ -86,6 +91,7 @@ object! {
 impl Call for CreateUser {
     type Answer = UserCreated;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Root;
 
     fn example() -> (Self, UserCreated) {
         let (name, email) = ("alice".to_owned(), "alice@example.org".to_owned());
@@ -124,6 +130,7 @@ object! {
 impl Call for RenameUser {
     type Answer = UserRenamed;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Root;
 
     fn example() -> (Self, UserRenamed) {
         let name = "alice.lyon".to_owned();
@@ -144,6 +151,7 @@ object! {
 impl Call for DeleteUser {
     type Answer = Deleted;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Root;
 
     fn example() -> (Self, Deleted) {
         (Self { user: "alice".to_owned() }, Deleted { deleted: "5f0c2a9be1774d36".to_owned() })

@@ -2,7 +2,7 @@
 
 use http::Method;
 
-use crate::call::{Call, Declaration};
+use crate::call::{Call, Declaration, Role};
 use crate::calls::Deleted;
 use crate::description::object;
 
@@ -40,6 +40,7 @@ object! {
 impl Call for ListWebhooks {
     type Answer = Webhooks;
     const METHOD: Method = Method::GET;
+    const ROLE: Role = Role::Root;
 
     fn example() -> (Self, Webhooks) {
         let webhook = Webhook {
@@ -81,6 +82,7 @@ object! {
 impl Call for AddWebhook {
     type Answer = WebhookAdded;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Root;
 
     fn example() -> (Self, WebhookAdded) {
         let name = "audit".to_owned();
@@ -106,6 +108,7 @@ object! {
 impl Call for RemoveWebhook {
     type Answer = Deleted;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Root;
 
     fn example() -> (Self, Deleted) {
         (Self { name: "audit".to_owned() }, Deleted { deleted: "audit".to_owned() })

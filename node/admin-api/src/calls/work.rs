@@ -3,7 +3,7 @@
 use http::Method;
 use mucura_types::NodeId;
 
-use crate::call::{Call, Declaration};
+use crate::call::{Call, Declaration, Role};
 use crate::description::{choice, object};
 
 pub(super) const CALLS: &[Declaration] = &[
@@ -109,6 +109,7 @@ object! {
 impl Call for ListWorks {
     type Answer = Works;
     const METHOD: Method = Method::GET;
+    const ROLE: Role = Role::Auditor;
 
     fn example() -> (Self, Works) {
         let progress = WorkProgress {
@@ -153,6 +154,7 @@ object! {
 impl Call for PauseWork {
     type Answer = WorkNamed;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Operator;
 
     fn example() -> (Self, WorkNamed) {
         (Self { name: "scrub".to_owned() }, WorkNamed { name: "scrub".to_owned() })
@@ -171,6 +173,7 @@ object! {
 impl Call for ResumeWork {
     type Answer = WorkNamed;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Operator;
 
     fn example() -> (Self, WorkNamed) {
         (Self { name: "scrub".to_owned() }, WorkNamed { name: "scrub".to_owned() })
@@ -199,6 +202,7 @@ object! {
 impl Call for RunWork {
     type Answer = WorkBegun;
     const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Operator;
 
     fn example() -> (Self, WorkBegun) {
         let nodes = vec![NodeId(1), NodeId(2), NodeId(3)];

@@ -218,6 +218,21 @@ pub(crate) fn change(
     Ok(())
 }
 
+/// Gives a bucket to another owner. Its ACLs are disabled, because the objects name the former owner.
+pub(crate) fn give(id: BucketId, owner: UserId, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
+    let name = query::bucket_name(rows, id)?.ok_or(Rejection::NoSuchBucket)?;
+    let bucket = query::bucket(rows, &name)?.ok_or(Rejection::NoSuchBucket)?;
+    check_home(&bucket, stamps, rows)?;
+    if bucket.replication.as_ref().is_some_and(|sites| matches!(sites.writes, WritingSites::Moving { .. })) {
+        return Err(Rejection::BucketMoves.into());
+    }
+    query::user(rows, owner)?.ok_or(Rejection::NoSuchUser)?;
+    rows.change_bucket_owner(&name, bucket.owner, owner);
+    let ownership = Some(Ownership::BucketOwnerEnforced);
+    rows.put_bucket(&name, &BucketRecord { owner, ownership, acl: None, ..bucket });
+    Ok(())
+}
+
 fn check_replication(new: &Replication, site: SiteId) -> Result<(), Rejection> {
     let Replication { sites, home, .. } = new;
     let is_sound = sites.len() <= SITES_MAX

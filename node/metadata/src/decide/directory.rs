@@ -298,6 +298,7 @@ fn replace_bucket(
             if !is_attached || is_later {
                 copies::note_accepted(named, &name, from, stamps, rows);
             }
+            rows.change_bucket_owner(&name, before.owner, named.record.owner);
             rows.put_bucket(&name, &BucketRecord { documents: before.documents, ..named.record.clone() });
         }
         (Some(_), None) if query::scope(rows, Scope::Bucket(id))?.is_leftover => {

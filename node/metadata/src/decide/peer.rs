@@ -2,6 +2,7 @@
 
 use mucura_types::{SiteId, Timestamp};
 
+use crate::accounts;
 use crate::command::LinkEnd;
 use crate::decide::garbage::discard;
 use crate::decide::topology::SECRETS_MAX;
@@ -63,6 +64,7 @@ pub(crate) fn link(
     }
     // The other site may have lost all that it had.
     forget_acknowledged(site, rows)?;
+    accounts::forget_cursor(site, rows);
     if managed_this {
         let mut recovery = query::recovery(rows)?;
         recovery.pending.insert(site);
@@ -128,6 +130,7 @@ pub(crate) fn close(site: SiteId, end: LinkEnd, stamps: &mut Stamps, rows: &Over
     }
     rows.put(keys::LOST_SITES, &LostSites(lost));
     forget_acknowledged(site, rows)?;
+    accounts::forget_cursor(site, rows);
     let own = stamps.site();
     for (name, bucket) in shared.iter().filter(|(_, bucket)| home(bucket) == Some(own)) {
         let Some(before) = &bucket.replication else { continue };

@@ -295,6 +295,7 @@ fn replace_bucket(
             rows.put(keys::scope(scope), &record);
         }
     }
+    rows.change_bucket_owner(&name, before.owner, named.record.owner);
     rows.put_bucket(&name, &BucketRecord { documents: before.documents, ..named.record.clone() });
     Ok(())
 }

@@ -2,6 +2,7 @@
 
 use mucura_types::{SiteId, Timestamp, UserId};
 
+use crate::accounts::site_subject;
 use crate::command::{CreateUser, NewKey};
 use crate::decide::{Decided, Refused, TEXT_MAX, check_text};
 use crate::execute::ExecuteError;
@@ -38,6 +39,29 @@ pub(crate) fn create(create: &CreateUser, stamps: &Stamps, rows: &Overlay<'_>) -
     rows.put_user(create.id, &UserRecord { name: create.name.clone(), email: create.email.clone(), created });
     put_key(create.id, &create.key, created, rows);
     Ok(create.id)
+}
+
+/// Creates a user who signs in with an identity, or a group.
+pub(crate) fn create_without_key(
+    id: UserId,
+    name: &str,
+    email: &str,
+    stamps: &Stamps,
+    rows: &Overlay<'_>,
+) -> Decided {
+    check_text(name)?;
+    if email.len() > TEXT_MAX {
+        return Err(Rejection::Malformed(MalformedCommand::TextLength).into());
+    }
+    if query::user_by_name(rows, name)?.is_some() {
+        return Err(Rejection::UserExists.into());
+    }
+    if id.site() != stamps.site() || id == site_subject(id.site()) || query::user(rows, id)?.is_some() {
+        return Err(Rejection::UserIdUnusable.into());
+    }
+    let record = UserRecord { name: name.to_owned(), email: email.to_owned(), created: stamps.timestamp() };
+    rows.put_user(id, &record);
+    Ok(())
 }
 
 pub(crate) fn rename(id: UserId, name: &str, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {

@@ -3,6 +3,7 @@
 use mucura_types::PlacementTable;
 
 use super::*;
+use crate::accounts::{EntryCursor, StoredEntry};
 use crate::codec::{Record, Version};
 use crate::site_clock::SiteClock;
 
@@ -24,6 +25,8 @@ macro_rules! records {
 // The type, its name, and its versions with the format version from which sites write each.
 records! {
     AccessKeyRecord, "access key": [Version::current(1)];
+    StoredEntry, "account entry": [Version::current(1)];
+    EntryCursor, "account cursor": [Version::current(1)];
     Acknowledged, "acknowledgement": [Version::current(1)];
     BucketRecord, "bucket": [Version::current(1)];
     ChangeRecord, "change": [Version::current(1)];

@@ -58,15 +58,32 @@ impl Claim {
     /// Fails with the error that AWS gives if the claim is malformed, made for another region or service, or
     /// does not sign `host` and all `x-amz-*` headers.
     pub fn parse(head: &RequestHead<'_>, expected: Expected<'_>) -> Result<Option<Self>, S3Error> {
+        Self::parse_with_body(head, expected, None)
+    }
+
+    /// Like [`Claim::parse`]. Services other than S3 sign the SHA-256 of the body without sending it in a
+    /// header; for them, `body_hash` gives it in hexadecimal digits.
+    pub(crate) fn parse_with_body(
+        head: &RequestHead<'_>,
+        expected: Expected<'_>,
+        body_hash: Option<&str>,
+    ) -> Result<Option<Self>, S3Error> {
         let query = Query::parse(head.query())?;
         match authorization(head, &query)? {
-            Some(value) => Self::from_header(head, value.to_str().unwrap_or(""), expected).map(Some),
-            None if is_presigned(&query) => Self::from_query(head, &query, expected).map(Some),
+            Some(value) => {
+                Self::from_header(head, value.to_str().unwrap_or(""), expected, body_hash).map(Some)
+            }
+            None if is_presigned(&query) => Self::from_query(head, &query, expected, body_hash).map(Some),
             None => Ok(None),
         }
     }
 
-    fn from_header(head: &RequestHead<'_>, value: &str, expected: Expected<'_>) -> Result<Self, S3Error> {
+    fn from_header(
+        head: &RequestHead<'_>,
+        value: &str,
+        expected: Expected<'_>,
+        body_hash: Option<&str>,
+    ) -> Result<Self, S3Error> {
         let value = value.trim();
         let (algorithm, fields) = value.split_once(char::is_whitespace).unwrap_or((value, ""));
         if algorithm == "AWS" {
@@ -108,7 +125,7 @@ impl Claim {
                 scope.date
             )));
         }
-        let payload = head.header("x-amz-content-sha256")?.ok_or_else(|| {
+        let payload = body_hash.or(head.header("x-amz-content-sha256")?).ok_or_else(|| {
             S3Error::with_message(
                 ErrorCode::InvalidRequest,
                 "Missing required header for this request: x-amz-content-sha256",
@@ -137,7 +154,12 @@ impl Claim {
         })
     }
 
-    fn from_query(head: &RequestHead<'_>, query: &Query, expected: Expected<'_>) -> Result<Self, S3Error> {
+    fn from_query(
+        head: &RequestHead<'_>,
+        query: &Query,
+        expected: Expected<'_>,
+        body_hash: Option<&str>,
+    ) -> Result<Self, S3Error> {
         let place = Place::Query;
         let fault = |message: &'static str| {
             S3Error::with_message(ErrorCode::AuthorizationQueryParametersError, message)
@@ -181,7 +203,7 @@ impl Claim {
             })?,
         };
         let signed_headers = parse_signed_headers(head, signed_headers, place)?;
-        let payload = match head.header("x-amz-content-sha256")? {
+        let payload = match body_hash.or(head.header("x-amz-content-sha256")?) {
             Some(value) => value,
             None => hoisted(query, "x-amz-content-sha256").unwrap_or("UNSIGNED-PAYLOAD"),
         };

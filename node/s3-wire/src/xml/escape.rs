@@ -17,6 +17,11 @@ impl XmlWriter {
         Self { out: PROLOG.to_owned() }
     }
 
+    /// Opens a root element in another namespace than that of S3.
+    pub(crate) fn open_root_in(&mut self, name: &str, namespace: &'static str) {
+        self.out.push_str(&format!("<{name} xmlns=\"{namespace}\">"));
+    }
+
     /// Opens the root element, in the namespace of S3.
     pub(crate) fn open_root(&mut self, name: &str) {
         self.out.push('<');

@@ -5,12 +5,13 @@ use std::borrow::Cow;
 
 use mucura_access::policy::{Action, PolicyQuestion, Verdict};
 use mucura_access::{
-    AclOf, Context, Decision, ObjectFacts, Question, Reason, Requester, Resource, decide, decide_missing,
-    reaches,
+    AclOf, Context, Decision, Limits, ObjectFacts, Question, Reason, Requester, Resource, decide,
+    decide_missing, reaches,
 };
+use mucura_identity::Principal;
 use mucura_metadata::{UploadRecord, VersionId};
 use mucura_s3_wire::S3Error;
-use mucura_store::{ObjectInfo, ROOT_USER};
+use mucura_store::ObjectInfo;
 use mucura_types::{Acl, Grant, UserId};
 
 use crate::bucket::Bucket;
@@ -36,12 +37,27 @@ impl ObjectAccess {
 }
 
 impl Call<'_> {
-    fn requester(&self) -> Requester<'_> {
-        match &self.signer {
-            None => Requester::Anonymous,
-            Some(signer) if signer.user == ROOT_USER => Requester::Operator,
-            Some(signer) => Requester::User { id: signer.user, name: &signer.name },
+    pub(crate) fn requester(&self) -> Requester<'_> {
+        self.principal().map_or(Requester::Anonymous, Principal::requester)
+    }
+
+    pub(crate) fn limits(&self) -> &Limits {
+        self.principal().map_or(Limits::NONE, |principal| &principal.limits)
+    }
+
+    /// Why the caller's credential may not list buckets, or create this one. Every user may do both.
+    pub(crate) fn objection_on_account(
+        &self,
+        action: Action,
+        bucket: &str,
+    ) -> Result<Option<Reason>, S3Error> {
+        if self.limits().is_empty() {
+            return Ok(None);
         }
+        let (requester, resource) = (self.requester(), Resource { bucket, key: None });
+        let question =
+            PolicyQuestion { requester, action, resource, context: self.facts.context(requester)? };
+        Ok(self.limits().objection(&question, None))
     }
 
     pub(crate) fn decide_on_bucket(&self, bucket: &Bucket, action: Action) -> Result<Decision, S3Error> {
@@ -86,7 +102,7 @@ impl Call<'_> {
         let new = ObjectAccess::of_new(owner);
         let context = self.context_of(bucket, None, None)?;
         let decision = decide(&self.question(bucket, action, Some(key), Some(&new), &context));
-        if !decision.allowed && !matches!(decision.reason, Reason::PolicyDenies(_)) {
+        if !decision.allowed && !decision.reason.is_final() {
             let write = decide(&self.question(bucket, Action::PutObject, Some(key), None, &context));
             if matches!(write.reason, Reason::AclGrants { .. }) {
                 return Ok(write);
@@ -164,6 +180,7 @@ impl Call<'_> {
     ) -> Question<'q> {
         Question {
             requester: self.requester(),
+            limits: self.limits(),
             action,
             resource: Resource { bucket: &bucket.name, key },
             bucket: bucket.facts(),
@@ -174,14 +191,15 @@ impl Call<'_> {
     }
 
     /// What conditions of the bucket's policy may ask about, with the tags of
-    /// the object and the version that is named. Empty if there is no policy.
+    /// the object and the version that is named. Empty if there is no policy, and
+    /// the credential has no limits.
     fn context_of(
         &self,
         bucket: &Bucket,
         object: Option<&ObjectInfo>,
         version: Option<VersionId>,
     ) -> Result<Cow<'_, Context>, S3Error> {
-        if bucket.policy.is_none() {
+        if bucket.policy.is_none() && self.limits().is_empty() {
             return Ok(Cow::Borrowed(&self.facts.empty));
         }
         let context = self.facts.context(self.requester())?;

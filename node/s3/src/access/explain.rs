@@ -6,12 +6,13 @@ use std::net::IpAddr;
 use http::{HeaderMap, Method, Uri};
 use mucura_access::policy::{Action, Level, Verdict};
 use mucura_access::{AclOf, Decision};
+use mucura_identity::Principal;
 use mucura_s3_wire::auth::SignatureForm;
 use mucura_s3_wire::request::{check_bucket_name, check_key};
 use mucura_s3_wire::xml::Owner;
 use mucura_s3_wire::{ErrorCode, RequestHead, S3Error, encode_listed};
-use mucura_store::{ANONYMOUS_USER, Fresh, ObjectInfo, ROOT_NAME, ROOT_USER, StoreError};
-use mucura_types::{Grant, Ownership, PublicAccessBlock, UserId};
+use mucura_store::{ObjectInfo, StoreError};
+use mucura_types::{Grant, Ownership, PublicAccessBlock};
 use tokio::time::Instant;
 
 use crate::access::rights::ignores_object;
@@ -31,8 +32,8 @@ const SIGNED: SignatureForm =
 /// Whether a user may do an action on a bucket or an object.
 #[derive(Clone, Debug)]
 pub struct AccessQuestion {
-    /// [`ANONYMOUS_USER`] for a request that is not signed.
-    pub user: UserId,
+    /// `None` for a request that is not signed.
+    pub principal: Option<Principal>,
     pub action: Action,
     pub bucket: String,
     /// The object; none if the action is one on buckets.
@@ -76,8 +77,6 @@ pub enum ObjectPart {
 pub enum ExplainError {
     #[error("there is no bucket {0}")]
     NoSuchBucket(String),
-    #[error("there is no user {0}")]
-    NoSuchUser(UserId),
     #[error("{0}")]
     Malformed(String),
     #[error(transparent)]
@@ -122,7 +121,10 @@ impl S3 {
         let shared = self.shared();
         let fresh = shared.store.fresh(deadline).await?;
         let now_ms = shared.runtime.clock.now_ms();
-        let signer = signer(&fresh, question.user, now_ms).await?;
+        let signer = question.principal.clone().map(|principal| Signer {
+            principal: principal.into(),
+            form: SignatureForm { signed_ms: Some(now_ms), ..SIGNED },
+        });
         let (method, uri) = (method_of(question.action), uri_of(&question)?);
         let head = RequestHead { method: &method, uri: &uri, headers: &question.headers };
         let (source_ip, secure) = (question.source_ip, question.secure);
@@ -193,16 +195,6 @@ fn check(question: &AccessQuestion) -> Result<(), ExplainError> {
     Ok(check_bucket_name(&question.bucket)?)
 }
 
-async fn signer(fresh: &Fresh, user: UserId, now_ms: u64) -> Result<Option<Signer>, ExplainError> {
-    let name = match user {
-        ANONYMOUS_USER => return Ok(None),
-        ROOT_USER => ROOT_NAME.to_owned(),
-        user => fresh.user(user).await?.ok_or(ExplainError::NoSuchUser(user))?.name,
-    };
-    let form = SignatureForm { signed_ms: Some(now_ms), ..SIGNED };
-    Ok(Some(Signer { user, name, form }))
-}
-
 /// The method of requests that need the action, as far as conditions see it.
 fn method_of(action: Action) -> Method {
     let reads = ["s3:Get", "s3:List"].iter().any(|verb| action.as_str().starts_with(verb));
@@ -221,7 +213,7 @@ mod tests {
 
     fn question(action: Action, bucket: &str, key: Option<&str>) -> AccessQuestion {
         AccessQuestion {
-            user: ANONYMOUS_USER,
+            principal: None,
             action,
             bucket: bucket.to_owned(),
             key: key.map(str::to_owned),

@@ -110,10 +110,17 @@ impl Call<'_> {
         let Target { bucket, key, version, upload_id } = target;
         let find = || Bucket::find(self, &bucket, self.expected_owner.as_deref());
         Ok(match right {
-            Right::AnyUser => match &self.signer {
-                Some(signer) => Subject::Caller(Granted(Caller { user: signer.user })),
-                None => return Err(ErrorCode::AccessDenied.into()),
-            },
+            Right::AnyUser => {
+                let user = self.principal().ok_or(ErrorCode::AccessDenied)?.user;
+                let action = match operation {
+                    OperationName::CreateBucket => Action::CreateBucket,
+                    _ => Action::ListAllMyBuckets,
+                };
+                if let Some(reason) = self.objection_on_account(action, &bucket)? {
+                    require(Decision { allowed: false, reason })?;
+                }
+                Subject::Caller(Granted(Caller { user }))
+            }
             Right::Bucket(action) => {
                 let bucket = find().await?;
                 require(self.decide_on_bucket(&bucket, action)?)?;

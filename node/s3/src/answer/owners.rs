@@ -33,14 +33,17 @@ pub(crate) async fn owner_by_name(fresh: &Fresh, user: UserId) -> Result<Owner, 
 impl Call<'_> {
     /// Whether the caller may learn who the users of the site are.
     pub(crate) fn may_know_users(&self) -> bool {
-        let signer = self.signer.as_ref();
-        signer.is_some_and(|signer| signer.user == ROOT_USER || self.shared.config.user_directory)
+        self.signer.is_some() && (self.user == ROOT_USER || self.shared.config.user_directory)
     }
 
     /// A user as the caller may see them: if the caller may not know the name, it is empty.
     pub(crate) async fn owner(&self, user: UserId) -> Result<Owner, Failure> {
         let is_no_person = matches!(user, ROOT_USER | ANONYMOUS_USER);
-        if user == self.user || is_no_person || self.may_know_users() {
+        if user == self.user
+            || self.requester().role_in(user).is_some()
+            || is_no_person
+            || self.may_know_users()
+        {
             return Ok(owner_by_name(&self.fresh, user).await?);
         }
         Ok(Owner { id: user.to_string(), display_name: String::new() })

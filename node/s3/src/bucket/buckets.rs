@@ -34,10 +34,13 @@ pub(crate) async fn list(
     let after = request.continuation_token.as_deref().map(parse_token).transpose()?.unwrap_or_default();
     let here = request.bucket_region.as_ref().is_none_or(|requested| requested == region);
     let prefix = request.prefix.as_deref().unwrap_or("");
-    let mut buckets: Vec<ListedBucket> = call
-        .fresh
-        .buckets(caller.user)
-        .await?
+    let mut all = call.fresh.buckets(caller.user).await?;
+    for membership in call.principal().iter().flat_map(|principal| &principal.groups) {
+        all.extend(call.fresh.buckets(membership.group).await?);
+    }
+    all.retain(|(_, record)| call.limits().reaches_bucket(record.id));
+    all.sort_by(|a, b| a.0.cmp(&b.0));
+    let mut buckets: Vec<ListedBucket> = all
         .into_iter()
         .filter(|(name, _)| here && name.starts_with(prefix) && name.as_bytes() > &after[..])
         .map(|(name, record)| ListedBucket { name, created_ms: record.created.0 })

@@ -7,7 +7,7 @@ use mucura_s3_wire::acl::AclRequest;
 use mucura_s3_wire::config::lock::LockHeaders;
 use mucura_s3_wire::request::{ObjectAttributes, UploadSettings};
 use mucura_store::SealWith;
-use mucura_types::UserId;
+use mucura_types::{CannedAcl, UserId};
 
 use crate::access::grant::{Granted, Key};
 use crate::bucket::Bucket;
@@ -39,17 +39,18 @@ impl NewObject {
         let bucket = &key.bucket;
         call.fresh.check_write(&bucket.record, false).await?;
         check_lock(call, key, &request.lock)?;
-        let owner = owner_of_new(call, bucket, &request.acl);
+        let requested_acl = effective_acl(call, bucket, &request.acl);
+        let owner = owner_of_new(call, bucket, requested_acl);
         let mut new = attributes.cloned().map(attributes::to_record).unwrap_or_default();
         if let Some(redirect) = &request.website_redirect {
             new.headers.push((REDIRECT.to_owned(), redirect.clone()));
         }
         // To give the object to the owner of the bucket takes no right but to write.
-        if request.acl != AclRequest::None && !acl::gives_to_bucket_owner(&request.acl) {
+        if *requested_acl != AclRequest::None && !acl::gives_to_bucket_owner(requested_acl) {
             call.require_on_new_object(key, Action::PutObjectAcl, owner)?;
         }
-        if let Some(list) = acl::requested(call, &request.acl, owner, bucket.record.owner).await? {
-            bucket.check_new_acl(&request.acl, &list)?;
+        if let Some(list) = acl::requested(call, requested_acl, owner, bucket.record.owner).await? {
+            bucket.check_new_acl(requested_acl, &list)?;
             new.acl = acl::to_record(&list, owner).filter(|_| !bucket.enforces_ownership());
         }
         new.tags = request.tags.as_ref().map(settings::tag_records).unwrap_or_default();
@@ -84,4 +85,16 @@ fn owner_of_new(call: &Call<'_>, bucket: &Bucket, acl: &AclRequest) -> UserId {
         Some(Ownership::ObjectWriter) | None => false,
     };
     if is_given_to_bucket_owner || call.signer.is_none() { bucket.record.owner } else { call.user }
+}
+
+/// Clients such as rclone send the ACL `private` with every upload. It grants nothing, so the members of a
+/// group and keys with a scope need no permission for it.
+fn effective_acl<'a>(call: &Call<'_>, bucket: &Bucket, requested: &'a AclRequest) -> &'a AclRequest {
+    let is_exempt =
+        call.requester().role_in(bucket.record.owner).is_some() || !call.limits().scope.is_empty();
+    if is_exempt && *requested == AclRequest::Canned(CannedAcl::Private) {
+        &AclRequest::None
+    } else {
+        requested
+    }
 }

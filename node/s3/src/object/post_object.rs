@@ -10,7 +10,7 @@ use mucura_s3_wire::form::{
 };
 use mucura_s3_wire::request::{BodyLen, OperationName, RequestBody, refuse_what_has_no_effect};
 use mucura_s3_wire::sigv4::PayloadMode;
-use mucura_s3_wire::{ErrorCode, RequestHead, S3Error};
+use mucura_s3_wire::{RequestHead, S3Error};
 use mucura_store::{Fresh, Names, PutObjectRequest, Stored};
 
 use crate::access::grant::Target;
@@ -28,7 +28,7 @@ use crate::object::new_object::NewObject;
 use crate::object::put_object::show_checksum;
 use crate::request::call::Call;
 use crate::request::incoming::Incoming;
-use crate::request::signer::{Signer, unknown_access_key};
+use crate::request::signer::{Signer, verify};
 
 /// Serves a form that was sent to `bucket`.
 pub(crate) async fn post(
@@ -47,7 +47,7 @@ pub(crate) async fn post(
         Ok(claim)
     });
     incoming.sender.names_key(claim.as_ref().ok().and_then(Option::as_ref).map(Claim::access_key));
-    let signer = authenticate(&mut fresh, bucket, claim).await;
+    let signer = authenticate(incoming, &mut fresh, bucket, claim).await;
     let cors = cors::headers_for(&fresh, &head, Some(bucket)).await?;
     let result = match signer {
         Ok(signer) => store(incoming, fresh, signer, bucket, form, payload).await,
@@ -129,21 +129,19 @@ fn answer(call: &Call<'_>, bucket: &Bucket, post: &PostObject, stored: &Stored) 
 /// Finds the user who signed the form, and looks up the bucket with the same
 /// read.
 async fn authenticate(
+    incoming: &Incoming<'_>,
     fresh: &mut Fresh,
     bucket: &str,
     claim: Result<Option<Claim>, S3Error>,
 ) -> Result<Option<(Signer, Verified)>, Failure> {
-    let access_key = claim.as_ref().ok().and_then(Option::as_ref).map(Claim::access_key);
-    let names = Names { access_key, bucket: Some(bucket), key: None };
-    let principal = fresh.look_up(names).await?;
+    let parsed = claim.as_ref().ok().and_then(Option::as_ref);
+    let (access_key, session_token) = (parsed.map(Claim::access_key), parsed.and_then(Claim::session_token));
+    let candidate =
+        fresh.look_up(Names { access_key, session_token, bucket: Some(bucket), key: None }).await?;
     let Some(claim) = claim? else { return Ok(None) };
-    if claim.session_token().is_some() {
-        return Err(ErrorCode::InvalidToken.into());
-    }
-    let principal = principal.ok_or_else(|| unknown_access_key(claim.access_key()))?;
-    let form = claim.form();
-    let verified = claim.verify(&principal.secret)?;
-    Ok(Some((Signer::new(principal, form), verified)))
+    let (access_key, form) = (claim.access_key().to_owned(), claim.form());
+    let (principal, verified) = verify(incoming, &access_key, candidate, |secret| claim.verify(secret))?;
+    Ok(Some((Signer { principal: principal.into(), form }, verified)))
 }
 
 /// The fields of a form as headers, with those headers of its request that

@@ -1,6 +1,7 @@
 //! A request whose sender is known, while it is served.
 
 use mucura_access::RequestFacts;
+use mucura_identity::Principal;
 use mucura_s3_wire::auth::Verified;
 use mucura_s3_wire::request::RequestBody;
 use mucura_s3_wire::{ErrorCode, RequestHead, S3Error};
@@ -44,7 +45,7 @@ impl<'a> Call<'a> {
         head: RequestHead<'a>,
     ) -> Self {
         if let Some(signer) = &signer {
-            incoming.sender.is(signer.user, &signer.name);
+            incoming.sender.is(signer.principal.user, &signer.principal.name);
         }
         let request = RequestFacts {
             source_ip: incoming.source_ip,
@@ -55,7 +56,7 @@ impl<'a> Call<'a> {
         Self {
             shared: incoming.shared,
             fresh,
-            user: signer.as_ref().map_or(ANONYMOUS_USER, |signer| signer.user),
+            user: signer.as_ref().map_or(ANONYMOUS_USER, |signer| signer.principal.user),
             signer,
             verified: None,
             expected_owner: None,
@@ -72,6 +73,11 @@ impl<'a> Call<'a> {
         call.expected_owner.clone_from(&self.expected_owner);
         call.facts.body = body;
         Ok(call)
+    }
+
+    /// The authenticated caller; `None` for an anonymous request.
+    pub(crate) fn principal(&self) -> Option<&Principal> {
+        self.signer.as_ref().map(|signer| &*signer.principal)
     }
 
     pub(crate) fn store(&self) -> &Store {

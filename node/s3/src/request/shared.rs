@@ -5,6 +5,7 @@ use std::sync::Arc;
 use axum::response::Response;
 use http::{HeaderMap, HeaderName, HeaderValue, header};
 use mucura_access::policy::Policy;
+use mucura_people::AccountService;
 use mucura_runtime::Runtime;
 use mucura_s3_wire::auth::SignatureForm;
 use mucura_s3_wire::config::lifecycle::LifecycleConfiguration;
@@ -28,6 +29,7 @@ const HOST_ID: HeaderName = HeaderName::from_static("x-amz-id-2");
 pub(crate) struct Shared {
     pub(crate) config: S3Config,
     pub(crate) store: Store,
+    pub(crate) accounts: AccountService,
     pub(crate) runtime: Runtime,
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) ids: RequestIds,
@@ -43,6 +45,7 @@ impl Shared {
     pub(crate) fn new(
         config: S3Config,
         store: Store,
+        accounts: AccountService,
         runtime: Runtime,
         metrics: Arc<Metrics>,
     ) -> std::io::Result<Self> {
@@ -54,6 +57,7 @@ impl Shared {
             tasks: Tasks::default(),
             config,
             store,
+            accounts,
             runtime,
             metrics,
         })

@@ -1,28 +1,41 @@
 //! Who signed a request.
 
+use std::sync::Arc;
+
 use http::Method;
+use mucura_identity::authenticate::Candidate;
+use mucura_identity::{Denial, Principal};
+use mucura_s3_wire::S3Error;
 use mucura_s3_wire::auth::{Claim, SignatureForm, Verified};
 use mucura_s3_wire::request::Route;
-use mucura_s3_wire::{ErrorCode, S3Error};
-use mucura_store::{Fresh, Names, Principal};
-use mucura_types::UserId;
+use mucura_store::{Fresh, Names};
 
 use crate::errors::Failure;
 use crate::request::incoming::Incoming;
 
 #[derive(Clone)]
 pub(crate) struct Signer {
-    pub(crate) user: UserId,
-    pub(crate) name: String,
+    pub(crate) principal: Arc<Principal>,
     pub(crate) form: SignatureForm,
 }
 
-impl Signer {
-    /// The user whose secret a signature was verified with.
-    pub(crate) fn new(principal: Principal, form: SignatureForm) -> Self {
-        let Principal { user, name, .. } = principal;
-        Self { user, name, form }
-    }
+/// Verifies a signature with the secret of the candidate that was found for the access key. Why a credential
+/// is not accepted is revealed only to a caller who knows its secret.
+pub(crate) fn verify<V>(
+    incoming: &Incoming<'_>,
+    access_key: &str,
+    candidate: Option<Result<Candidate, Denial>>,
+    verify: impl FnOnce(&str) -> Result<V, S3Error>,
+) -> Result<(Principal, V), S3Error> {
+    let candidate =
+        candidate.unwrap_or(Err(Denial::UnknownKey)).map_err(|denial| denial.to_s3(access_key))?;
+    let verified = match verify(&candidate.secret) {
+        Err(_) if candidate.is_denied() => return Err(Denial::UnknownKey.to_s3(access_key)),
+        verified => verified?,
+    };
+    let principal = candidate.verified().map_err(|denial| denial.to_s3(access_key))?;
+    incoming.shared.accounts.note_use(&principal);
+    Ok((principal, verified))
 }
 
 /// Finds the user of the access key and verifies the signature; none if the
@@ -36,25 +49,20 @@ pub(crate) async fn authenticate(
 ) -> Result<Option<(Signer, Verified)>, Failure> {
     let head = &incoming.head;
     let reads = matches!(*head.method, Method::GET | Method::HEAD);
-    let access_key = claim.as_ref().map(|claim| claim.access_key().to_owned());
-    incoming.sender.names_key(access_key.as_deref());
+    let access_key = claim.as_ref().map(Claim::access_key);
+    incoming.sender.names_key(access_key);
     let names_version = head.uri.query().is_some_and(|query| query.contains("versionId"));
     let names = Names {
-        access_key: access_key.as_deref(),
+        access_key,
+        session_token: claim.as_ref().and_then(Claim::session_token),
         bucket: route.and_then(|route| route.bucket.as_deref()),
         // A version named by its id is looked up once the id has been parsed.
         key: route.and_then(|route| route.key.as_deref()).filter(|_| reads && !names_version),
     };
-    let principal = fresh.look_up(names).await?;
-    let (Some(claim), Some(access_key)) = (claim, access_key) else { return Ok(None) };
-    let principal = principal.ok_or_else(|| unknown_access_key(access_key))?;
-    let form = claim.form();
+    let candidate = fresh.look_up(names).await?;
+    let Some(claim) = claim else { return Ok(None) };
     let clock = &incoming.shared.runtime.clock;
-    let verified = clock.check(|now_ms| claim.clone().verify(&principal.secret, now_ms))?;
-    Ok(Some((Signer::new(principal, form), verified)))
-}
-
-/// The error for an access key that does not exist or is disabled.
-pub(crate) fn unknown_access_key(access_key: impl Into<String>) -> S3Error {
-    S3Error::new(ErrorCode::InvalidAccessKeyId).field("AWSAccessKeyId", access_key)
+    let check = |secret: &str| clock.check(|now_ms| claim.clone().verify(secret, now_ms));
+    let (principal, verified) = verify(incoming, claim.access_key(), candidate, check)?;
+    Ok(Some((Signer { principal: Arc::new(principal), form: claim.form() }, verified)))
 }

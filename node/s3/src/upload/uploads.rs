@@ -7,7 +7,7 @@ use mucura_s3_wire::request::{CreateMultipartUpload, ListMultipartUploads, ListP
 use mucura_s3_wire::xml::{self, ListedPart, ListedUpload, UploadPage};
 use mucura_s3_wire::{ErrorCode, S3Error};
 use mucura_store::{BodySize, NewUpload, PutPartRequest, ROOT_USER};
-use mucura_types::{UserId, WriteId};
+use mucura_types::{GroupRole, UserId, WriteId};
 
 use crate::access::grant::{Granted, Key, Upload};
 use crate::answer::headers::CHECKSUM_TYPE;
@@ -210,7 +210,8 @@ pub(crate) fn check_who_continues(
     bucket: &Bucket,
     upload: &UploadRecord,
 ) -> Result<(), Failure> {
-    if may_continue(call.user, upload, bucket.record.owner) {
+    let is_manager = call.requester().role_in(bucket.record.owner) == Some(GroupRole::Manager);
+    if is_manager || may_continue(call.user, upload, bucket.record.owner) {
         return Ok(());
     }
     tracing::debug!("deny: another began the upload");

@@ -2,34 +2,26 @@
 
 use std::future::Future;
 use std::pin::Pin;
-use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use http::{HeaderName, Request, Uri, header, uri::Scheme};
 use http_body_util::{BodyExt as _, Full, Limited};
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::rt::TokioExecutor;
 use mucura_metadata::Event;
 use mucura_store::{Courier, NotDelivered, Webhook};
 use ring::hmac;
-use rustls::crypto::ring::default_provider;
-use rustls::{ClientConfig, RootCertStore};
+use rustls::RootCertStore;
 use tokio::time::timeout;
 
+use crate::client::{HttpClient, http_client};
 use crate::notify::records::to_message;
 
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a webhook may take to answer a message.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long the body of a response may take. A connection can be used again only if it was read to its end.
 const ANSWER_BODY_TIMEOUT: Duration = Duration::from_secs(2);
 /// The most that is read of the body of a response, bytes.
 const ANSWER_BYTES_MAX: usize = 64 << 10;
-/// How long an unused connection stays open.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 /// Its value is `sha256=` and the HMAC-SHA256 of the body under the webhook's secret, in hexadecimal.
 const SIGNATURE: HeaderName = HeaderName::from_static("x-mucura-signature");
 
@@ -37,7 +29,7 @@ const SIGNATURE: HeaderName = HeaderName::from_static("x-mucura-signature");
 /// followed, so that only URLs which an operator gave are ever called.
 pub struct HttpCourier {
     region: String,
-    http: Client<HttpsConnector<HttpConnector>, Full<Bytes>>,
+    http: HttpClient,
 }
 
 /// The certificate authorities that this machine trusts: those of its operating system, or those in the file
@@ -58,21 +50,7 @@ impl HttpCourier {
     /// # Errors
     /// TLS cannot be set up, which is a bug.
     pub fn new(region: String, authorities: RootCertStore) -> Result<Self, rustls::Error> {
-        let mut connector = HttpConnector::new();
-        connector.set_connect_timeout(Some(CONNECT_TIMEOUT));
-        connector.set_nodelay(true);
-        connector.enforce_http(false);
-        let tls = ClientConfig::builder_with_provider(Arc::new(default_provider()))
-            .with_safe_default_protocol_versions()?
-            .with_root_certificates(authorities)
-            .with_no_client_auth();
-        let connector = HttpsConnectorBuilder::new()
-            .with_tls_config(tls)
-            .https_or_http()
-            .enable_http1()
-            .wrap_connector(connector);
-        let http = Client::builder(TokioExecutor::new()).pool_idle_timeout(IDLE_TIMEOUT).build(connector);
-        Ok(Self { region, http })
+        Ok(Self { region, http: http_client(authorities, usize::MAX)? })
     }
 
     async fn post(&self, to: &Webhook, events: &[Event]) -> Result<(), NotDelivered> {

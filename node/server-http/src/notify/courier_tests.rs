@@ -1,5 +1,7 @@
 //! Tests the delivery to webhooks against a server that gives prepared answers.
 
+use std::sync::Arc;
+
 use super::*;
 use mucura_metadata::RequestIds;
 use mucura_types::Timestamp;

@@ -1,28 +1,86 @@
-//! Checks that a request of the admin API is signed by the root key.
+//! Finds out who has signed a request of the admin API: root, an operator or an auditor.
+
+use std::time::Duration;
 
 use http::request::Parts;
-use mucura_admin_api::{ErrorCode, SIGNED_FOR};
+use mucura_admin_api::{ErrorCode, Role, SIGNED_FOR};
+use mucura_identity::{AccountError, CredentialKind, Denial, ROOT_NAME, admin_keys};
+use mucura_metadata::accounts::AdminRole;
+use mucura_people::ServiceError;
 use mucura_s3_wire::RequestHead;
 use mucura_s3_wire::sigv4::{Claim, PayloadMode};
 use mucura_store::KeyPair;
 use ring::digest::{SHA256, digest};
+use tokio::time::Instant;
 
 use crate::admin::error::AdminError;
+use crate::serve::Node;
 
-/// Refuses a request unless the root key signed it, body included, at about this time.
-pub(super) fn authorise(root: &KeyPair, parts: &Parts, body: &[u8], now_ms: u64) -> Result<(), AdminError> {
-    let refuse = |reason: &str| AdminError::new(ErrorCode::AccessDenied, reason);
-    let head = RequestHead::from(parts);
-    let claim = Claim::parse(&head, SIGNED_FOR).map_err(|error| refuse(&error.message))?;
-    let claim = claim.ok_or_else(|| refuse("the request is not signed"))?;
-    if claim.access_key != root.access_key {
-        return Err(refuse(
-            "the access key is not the root key of this site; check the admin URL and the access key",
-        ));
+/// How long a call that only reads waits to learn of revoked admin keys. It must also work without a quorum.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The person who makes a call.
+pub(super) struct Caller {
+    pub(super) name: String,
+    pub(super) role: Role,
+    pub(super) keys: KeyPair,
+}
+
+pub(super) fn role_of_key(role: AdminRole) -> Role {
+    match role {
+        AdminRole::Auditor => Role::Auditor,
+        AdminRole::Operator => Role::Operator,
     }
-    let verified = claim.verify(&root.secret_key, now_ms).map_err(|error| match error.code {
+}
+
+fn refuse(reason: &str) -> AdminError {
+    AdminError::new(ErrorCode::AccessDenied, reason)
+}
+
+fn claim(parts: &Parts) -> Result<Claim, AdminError> {
+    let claim =
+        Claim::parse(&RequestHead::from(parts), SIGNED_FOR).map_err(|error| refuse(&error.message))?;
+    claim.ok_or_else(|| refuse("the request is not signed"))
+}
+
+/// Finds the holder of the access key, and verifies the signature.
+pub(super) async fn authenticate(node: &Node, parts: &Parts, body: &[u8]) -> Result<Caller, AdminError> {
+    let (access_key, root) = (claim(parts)?.access_key, node.store.root_key().await?);
+    let caller = match access_key == root.access_key {
+        true => Caller { name: ROOT_NAME.to_owned(), role: Role::Root, keys: root },
+        false => holder(node, access_key).await?,
+    };
+    node.runtime.clock.check(|now_ms| authorise(&caller.keys, parts, body, now_ms))?;
+    Ok(caller)
+}
+
+async fn holder(node: &Node, access_key: String) -> Result<Caller, AdminError> {
+    node.store.fresh(Instant::now() + CATCH_UP_TIMEOUT).await.ok();
+    let wanted = access_key.clone();
+    let (secret_key, principal) =
+        match node.store.read_accounts(move |accounts| admin_keys::signer(accounts, &wanted)).await? {
+            Err(AccountError::Denied(Denial::UnknownKey)) => return Err(unknown_key()),
+            found => found.map_err(ServiceError::from)?,
+        };
+    let CredentialKind::AdminKey(role) = principal.credential.kind else { return Err(unknown_key()) };
+    Ok(Caller { name: principal.name, role: role_of_key(role), keys: KeyPair { access_key, secret_key } })
+}
+
+fn unknown_key() -> AdminError {
+    refuse(
+        "the access key is not the root key of this site, nor an admin key; check the admin URL and the access key",
+    )
+}
+
+/// Refuses a request unless these keys signed it, body included, at about this time.
+fn authorise(keys: &KeyPair, parts: &Parts, body: &[u8], now_ms: u64) -> Result<(), AdminError> {
+    let claim = claim(parts)?;
+    if claim.access_key != keys.access_key {
+        return Err(unknown_key());
+    }
+    let verified = claim.verify(&keys.secret_key, now_ms).map_err(|error| match error.code {
         mucura_s3_wire::ErrorCode::SignatureDoesNotMatch => {
-            refuse("the signature does not match; compare the secret key with the file root.key of a node")
+            refuse("the signature does not match; check the secret key, which for root is in the file root.key of a node")
         }
         _ => refuse(&error.message),
     })?;

@@ -3,8 +3,10 @@
 use axum::response::{IntoResponse, Response};
 use mucura_admin_api::{ErrorCode, Refusal};
 use mucura_consensus::ConsensusError;
+use mucura_identity::AccountError;
 use mucura_member::MemberError;
 use mucura_metadata::Rejection;
+use mucura_people::ServiceError;
 use mucura_sites::SitesError;
 use mucura_store::{LeavingError, RemovalError, SettingError, StoreError, WorkError};
 
@@ -77,6 +79,26 @@ impl From<StoreError> for AdminError {
                 Self::internal()
             }
         }
+    }
+}
+
+impl From<ServiceError> for AdminError {
+    fn from(error: ServiceError) -> Self {
+        match error {
+            ServiceError::Store(error) => error.into(),
+            // Another node would fail in the same way, and a client must not take it for unavailable.
+            ServiceError::Provider { .. } => Self::invalid(error.to_string()),
+            ServiceError::Account(AccountError::NoSuchUser(_)) => {
+                Self::not_found(format!("{error}; `mucuractl user list` lists the users"))
+            }
+            other => Self(mucura_console::to_api_error(&other), None),
+        }
+    }
+}
+
+impl From<AccountError> for AdminError {
+    fn from(error: AccountError) -> Self {
+        ServiceError::from(error).into()
     }
 }
 

@@ -76,24 +76,20 @@ impl Handler for ShareTarget {
             QueueKind::Queue => EventTarget::Queue(self.name),
             QueueKind::Webhook => EventTarget::Webhook(self.name),
         };
-        let others = other_users(node, &self.users, deadline).await?;
+        let others = other_users(node, &self.users).await?;
         node.store.set_target_users(target, others, deadline).await?;
         Ok(TargetShared { users: self.users })
     }
 }
 
 /// Finds the users of a list by their names or ids.
-pub(super) async fn other_users(
-    node: &Node,
-    users: &[String],
-    deadline: Instant,
-) -> Result<OtherUsers, AdminError> {
+pub(super) async fn other_users(node: &Node, users: &[String]) -> Result<OtherUsers, AdminError> {
     if users.iter().any(|user| user == ALL_USERS) {
         return Ok(OtherUsers::All);
     }
     let mut found = Vec::with_capacity(users.len());
     for user in users {
-        found.push(find_user(node, user, deadline).await?);
+        found.push(find_user(node, user).await?);
     }
     Ok(OtherUsers::Only(found))
 }

@@ -11,15 +11,16 @@ use http::request::Parts;
 use http::{Method, Request, StatusCode};
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use mucura_admin_api::calls::nonces::GetNonce;
-use mucura_admin_api::{Call, DescribedObject as _, PATH_PREFIX};
+use mucura_admin_api::{Call, DescribedObject as _, ErrorCode, PATH_PREFIX, Role};
 use mucura_s3::Connection;
 use serde::Serialize;
 use tokio::time::{Instant, timeout};
 
 use crate::admin::GROUPS;
-use crate::admin::authority::authorise;
+use crate::admin::authority::{Caller, authenticate};
 use crate::admin::error::AdminError;
-use crate::audit::Act;
+use crate::admin::nonces::give_nonce;
+use crate::audit::{Act, Signed};
 use crate::serve::{Node, RunningNode};
 
 const BODY_BYTES_MAX: usize = 64 << 10;
@@ -42,18 +43,29 @@ pub(super) trait Handler: Call {
 pub(super) struct Route {
     name: &'static str,
     method: Method,
-    run: for<'a> fn(&'a Node, Bytes, Instant) -> ResponseFuture<'a>,
+    role: Role,
+    run: for<'a> fn(&'a Node, &'a Caller, Bytes, Instant) -> ResponseFuture<'a>,
 }
 
 type ResponseFuture<'a> = Pin<Box<dyn Future<Output = Result<Response, AdminError>> + Send + 'a>>;
 
 impl Route {
     pub(super) const fn to<C: Handler>() -> Self {
-        Self { name: C::NAME, method: C::METHOD, run: run::<C> }
+        Self { name: C::NAME, method: C::METHOD, role: C::ROLE, run: run::<C> }
     }
+
+    /// The route of `GetNonce`, whose proof is made with the caller's secret.
+    pub(super) const NONCE: Self = Self {
+        name: GetNonce::NAME,
+        method: GetNonce::METHOD,
+        role: GetNonce::ROLE,
+        run: |node, caller, body, _| {
+            Box::pin(async move { Ok(json(StatusCode::OK, &give_nonce(parse(&body)?, node, caller)?)) })
+        },
+    };
 }
 
-fn run<C: Handler>(node: &Node, body: Bytes, deadline: Instant) -> ResponseFuture<'_> {
+fn run<'a, C: Handler>(node: &'a Node, _: &'a Caller, body: Bytes, deadline: Instant) -> ResponseFuture<'a> {
     Box::pin(async move {
         let request: C = parse(&body)?;
         let answer = request.handle(node, deadline).await.map_err(|error| error.naming_item(&body))?;
@@ -89,28 +101,37 @@ async fn authorise_and_run(node: &Node, request: Request<Body>) -> Result<Respon
         // Else a node that was off would take a root key that was replaced meanwhile.
         node.store.fresh(Instant::now() + FRESH_TIMEOUT).await?;
     }
-    let root = node.store.root_key().await?;
-    let authorised = node.runtime.clock.check(|now_ms| authorise(&root, &parts, &body, now_ms));
-    let request = authorised.is_ok().then(|| body.clone());
-    let result = match authorised {
-        Ok(()) => run_call(node, &parts, body).await,
-        Err(error) => Err(error),
+    let (caller, result) = match authenticate(node, &parts, &body).await {
+        Ok(caller) => {
+            let result = run_call(node, &parts, body.clone(), &caller).await;
+            (Some(caller), result)
+        }
+        Err(error) => (None, Err(error)),
     };
+    let error = result.as_ref().err().map(AdminError::refusal);
     // Calls that only read are made every few seconds by whatever watches the site.
-    if request.is_none() || !only_reads {
-        let error = result.as_ref().err().map(|error| error.refusal().message.as_str());
-        node.note(&Act { at_ms, address, call, request: request.as_deref(), error });
+    if !only_reads || error.is_some_and(|error| error.code == ErrorCode::AccessDenied) {
+        let signed =
+            caller.as_ref().map(|caller| Signed { user: &caller.name, role: caller.role, request: &body });
+        node.note(&Act { at_ms, address, call, signed, error: error.map(|error| error.message.as_str()) });
     }
     result
 }
 
-async fn run_call(node: &Node, parts: &Parts, body: Bytes) -> Result<Response, AdminError> {
+async fn run_call(node: &Node, parts: &Parts, body: Bytes, caller: &Caller) -> Result<Response, AdminError> {
     let route = find(&parts.method, parts.uri.path())?;
     if route.method != Method::GET && route.name != GetNonce::NAME {
         node.nonces.take(&parts.uri)?;
     }
+    if !caller.role.includes(route.role) {
+        let message = format!(
+            "{} needs the role {}, but {} has the role {}",
+            route.name, route.role, caller.name, caller.role
+        );
+        return Err(AdminError::new(ErrorCode::AccessDenied, message));
+    }
     let begun = Instant::now();
-    node.admin_calls.ended(route.name, begun, (route.run)(node, body, begun + CALL_TIMEOUT).await)
+    node.admin_calls.ended(route.name, begun, (route.run)(node, caller, body, begun + CALL_TIMEOUT).await)
 }
 
 fn find(method: &Method, path: &str) -> Result<&'static Route, AdminError> {

@@ -12,15 +12,16 @@ use mucura_admin_api::{ErrorCode, NodeProof};
 use mucura_s3_wire::Query;
 use tokio::time::Instant;
 
+use crate::admin::authority::Caller;
 use crate::admin::error::AdminError;
-use crate::admin::handler::{Handler, Route};
+use crate::admin::handler::Route;
 use crate::serve::Node;
 
-pub(super) const ROUTES: &[Route] = &[Route::to::<GetNonce>()];
+pub(super) const ROUTES: &[Route] = &[Route::NONCE];
 
 /// How long a nonce counts. A client uses it at once, but the way to the node may be slow.
 const LIFE: Duration = Duration::from_secs(60);
-/// The most nonces that are remembered. Only holders of the root key get any, so this is never reached in
+/// The most nonces that are remembered. Only holders of the root key or an admin key get any, so this is never reached in
 /// ordinary use; if it is, the oldest no longer counts.
 const GIVEN_MAX: usize = 4096;
 
@@ -53,27 +54,24 @@ impl Nonces {
     }
 }
 
-impl Handler for GetNonce {
-    async fn handle(self, node: &Node, _deadline: Instant) -> Result<Nonce, AdminError> {
-        if self.certificate.as_ref().is_some_and(|shown| *shown != node.certificate) {
-            let reason =
-                "the client received a certificate that is not this node's: the connection is intercepted";
-            return Err(AdminError::new(ErrorCode::AccessDenied, reason));
-        }
-        let mut bytes = [0; 16];
-        if let Err(error) = node.runtime.entropy.fill(&mut bytes) {
-            tracing::error!(%error, "could not generate a nonce");
-            return Err(AdminError::internal());
-        }
-        let nonce = hex::encode(bytes);
-        node.nonces.give(nonce.clone());
-        let root = node.store.root_key().await?;
-        let proof = self.certificate.map(|certificate| {
-            let challenge = self.challenge.as_deref().unwrap_or_default();
-            NodeProof { certificate: &certificate, challenge, nonce: &nonce }.sign(&root.secret_key)
-        });
-        Ok(Nonce { nonce, proof })
+pub(super) fn give_nonce(request: GetNonce, node: &Node, caller: &Caller) -> Result<Nonce, AdminError> {
+    if request.certificate.as_ref().is_some_and(|shown| *shown != node.certificate) {
+        let reason =
+            "the client received a certificate that is not this node's: the connection is intercepted";
+        return Err(AdminError::new(ErrorCode::AccessDenied, reason));
     }
+    let mut bytes = [0; 16];
+    if let Err(error) = node.runtime.entropy.fill(&mut bytes) {
+        tracing::error!(%error, "could not generate a nonce");
+        return Err(AdminError::internal());
+    }
+    let nonce = hex::encode(bytes);
+    node.nonces.give(nonce.clone());
+    let proof = request.certificate.map(|certificate| {
+        let challenge = request.challenge.as_deref().unwrap_or_default();
+        NodeProof { certificate: &certificate, challenge, nonce: &nonce }.sign(&caller.keys.secret_key)
+    });
+    Ok(Nonce { nonce, proof })
 }
 
 #[cfg(test)]

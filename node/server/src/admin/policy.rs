@@ -3,10 +3,13 @@
 use http::{HeaderMap, HeaderName, HeaderValue};
 use mucura_access::policy::{Action, Resource, Verdict};
 use mucura_admin_api::calls::policy::{AccessExplained, ExplainAccess, ObjectState, Owner as OwnerAnswer};
+use mucura_console::describe;
+use mucura_identity::keys::KeyInfo;
+use mucura_identity::{Principal, authenticate};
 use mucura_s3::{AccessAnswer, AccessQuestion, ExplainError, ObjectPart};
 use mucura_s3_wire::xml::Owner;
-use mucura_store::{ANONYMOUS_USER, ROOT_NAME, ROOT_USER};
-use mucura_types::{PublicAccessBlock, UserId};
+use mucura_store::{ROOT_NAME, ROOT_USER};
+use mucura_types::PublicAccessBlock;
 use tokio::time::Instant;
 
 use crate::admin::error::AdminError;
@@ -23,18 +26,44 @@ const ANONYMOUS: &str = "anonymous";
 impl Handler for ExplainAccess {
     async fn handle(self, node: &Node, deadline: Instant) -> Result<AccessExplained, AdminError> {
         let user = match self.user.as_str() {
-            ANONYMOUS => ANONYMOUS_USER,
-            ROOT_NAME => ROOT_USER,
-            name if name == ROOT_USER.to_string() => ROOT_USER,
-            name => find_user(node, name, deadline).await?,
+            ANONYMOUS => None,
+            ROOT_NAME => Some(ROOT_USER),
+            name if name == ROOT_USER.to_string() => Some(ROOT_USER),
+            name => Some(find_user(node, name).await?),
         };
-        let question = question(self, user)?;
+        let (access_key, policy) = (self.access_key.clone(), self.session_policy.clone());
+        if (user.is_none() && policy.is_some())
+            || (user.is_none_or(|user| user == ROOT_USER) && access_key.is_some())
+        {
+            return Err(AdminError::invalid(
+                "only users have access keys with a scope, and anonymous requests have no session",
+            ));
+        }
+        let suppose = node.accounts.read(move |accounts| {
+            let Some(user) = user else { return Ok((None, None, Vec::new(), Vec::new())) };
+            let (principal, denial) =
+                authenticate::supposed(accounts, user, access_key.as_deref(), policy.as_deref())?;
+            let key = access_key
+                .as_ref()
+                .map(|access_key| KeyInfo::find(accounts, access_key))
+                .transpose()?
+                .flatten();
+            let scope = key.map(|(_, key)| describe::scope(accounts, &key)).transpose()?.unwrap_or_default();
+            let groups = describe::groups_of(accounts, &principal)?;
+            Ok((Some(principal), denial, groups, scope))
+        });
+        let (principal, denial, groups, scope) = suppose.await?;
+        let question = question(self, principal)?;
         let answer = node.s3.explain(question.clone(), deadline).await?;
-        Ok(explained(&question, answer))
+        let explained = AccessExplained { groups, scope, ..explained(&question, answer) };
+        Ok(match denial {
+            Some(denial) => AccessExplained { allowed: false, reason: denial.to_string(), ..explained },
+            None => explained,
+        })
     }
 }
 
-fn question(request: ExplainAccess, user: UserId) -> Result<AccessQuestion, AdminError> {
+fn question(request: ExplainAccess, principal: Option<Principal>) -> Result<AccessQuestion, AdminError> {
     let action = Action::from_name(&request.action).ok_or_else(|| {
         AdminError::invalid(format!("{:?} is not an action such as s3:GetObject", request.action))
     })?;
@@ -51,7 +80,7 @@ fn question(request: ExplainAccess, user: UserId) -> Result<AccessQuestion, Admi
         headers.insert(name, value);
     }
     Ok(AccessQuestion {
-        user,
+        principal,
         action,
         bucket: bucket.to_owned(),
         key: (!key.is_empty()).then(|| key.to_owned()),
@@ -66,7 +95,7 @@ impl From<ExplainError> for AdminError {
     fn from(error: ExplainError) -> Self {
         match error {
             ExplainError::Store(error) => error.into(),
-            ExplainError::NoSuchBucket(_) | ExplainError::NoSuchUser(_) => Self::not_found(error.to_string()),
+            ExplainError::NoSuchBucket(_) => Self::not_found(error.to_string()),
             ExplainError::Malformed(text) => Self::invalid(text),
         }
     }
@@ -100,6 +129,8 @@ fn explained(question: &AccessQuestion, answer: AccessAnswer) -> AccessExplained
         public_access_block: settings_that_are_on(answer.block),
         acl_grants: grants.collect(),
         policy,
+        groups: Vec::new(),
+        scope: Vec::new(),
     }
 }
 
@@ -136,8 +167,10 @@ mod tests {
             secure: None,
             headers: Some(headers),
             prefix: None,
+            access_key: None,
+            session_policy: None,
         };
-        question(request, UserId(7))
+        question(request, None)
     }
 
     #[test]

@@ -4,6 +4,8 @@ use mucura_admin_api::calls::Deleted;
 use mucura_admin_api::calls::users::{
     CreateUser, DeleteUser, ListUsers, RenameUser, User, UserCreated, UserRenamed, Users,
 };
+use mucura_console::describe;
+use mucura_identity::users::{self, check_email, check_name};
 use mucura_s3_wire::time::iso8601;
 use mucura_types::UserId;
 use tokio::time::Instant;
@@ -19,16 +21,17 @@ pub(super) const ROUTES: &[Route] = &[
     Route::to::<DeleteUser>(),
 ];
 
-const EMAIL_BYTES_MAX: usize = 128;
-
 impl Handler for ListUsers {
     async fn handle(self, node: &Node, deadline: Instant) -> Result<Users, AdminError> {
-        let users = node.store.fresh(deadline).await?.users().await?;
+        let mut users = node.store.fresh(deadline).await?.users().await?;
+        let overview = node.store.read_accounts(users::overview).await??;
+        users.retain(|(id, _)| !overview.groups.contains(id));
         let user = |(id, user): (UserId, mucura_metadata::UserRecord)| User {
             id: id.to_string(),
             name: user.name,
             email: user.email,
             created: iso8601(user.created.0),
+            state: Some(describe::state(overview.denials.get(&id).copied())),
         };
         Ok(Users { users: users.into_iter().map(user).collect() })
     }
@@ -38,12 +41,7 @@ impl Handler for CreateUser {
     async fn handle(self, node: &Node, deadline: Instant) -> Result<UserCreated, AdminError> {
         check_name(&self.name)?;
         let email = self.email.unwrap_or_default();
-        if email.len() > EMAIL_BYTES_MAX || email.chars().any(char::is_control) {
-            let rule = format!(
-                "an email address must have at most {EMAIL_BYTES_MAX} bytes, and no control characters"
-            );
-            return Err(AdminError::invalid(rule));
-        }
+        check_email(&email)?;
         let created = node.store.create_user(&self.name, &email, deadline).await?;
         Ok(UserCreated {
             id: created.id.to_string(),
@@ -58,7 +56,7 @@ impl Handler for CreateUser {
 impl Handler for RenameUser {
     async fn handle(self, node: &Node, deadline: Instant) -> Result<UserRenamed, AdminError> {
         check_name(&self.name)?;
-        let id = find_user(node, &self.user, deadline).await?;
+        let id = find_user(node, &self.user).await?;
         node.store.rename_user(id, &self.name, deadline).await?;
         Ok(UserRenamed { id: id.to_string(), name: self.name })
     }
@@ -66,32 +64,16 @@ impl Handler for RenameUser {
 
 impl Handler for DeleteUser {
     async fn handle(self, node: &Node, deadline: Instant) -> Result<Deleted, AdminError> {
-        let id = find_user(node, &self.user, deadline).await?;
+        let id = find_user(node, &self.user).await?;
         node.store.delete_user(id, deadline).await?;
         Ok(Deleted { deleted: id.to_string() })
     }
 }
 
 /// Finds a user by name or by id.
-pub(super) async fn find_user(node: &Node, user: &str, deadline: Instant) -> Result<UserId, AdminError> {
-    let users = node.store.fresh(deadline).await?.users().await?;
-    let found = users.iter().find(|(id, record)| record.name == user || id.to_string() == user);
-    found.map(|(id, _)| *id).ok_or_else(|| {
-        AdminError::not_found(format!("there is no user {user}; `mucuractl user list` lists the users"))
-    })
-}
-
-/// Refuses capitals, so that no two names differ only in them, and names that look like a user id, as such a
-/// name could mean two users.
-fn check_name(name: &str) -> Result<(), AdminError> {
-    let plain =
-        |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit() || matches!(b, b'-' | b'_' | b'.' | b'@');
-    let fits = (1..=64).contains(&name.len()) && name.bytes().all(plain);
-    if !fits || name.parse::<UserId>().is_ok() {
-        let rule = "a user name must have 1 to 64 lower-case letters, digits and - _ . @, and must not look like a user ID";
-        return Err(AdminError::invalid(rule));
-    }
-    Ok(())
+pub(super) async fn find_user(node: &Node, user: &str) -> Result<UserId, AdminError> {
+    let user = user.to_owned();
+    Ok(node.accounts.read(move |accounts| users::named(accounts, &user)).await?.id)
 }
 
 #[cfg(test)]
@@ -101,7 +83,7 @@ mod tests {
     #[test]
     fn a_name_has_no_capitals_and_is_no_id() {
         for name in ["alice", "a.b-c_d@e", "0"] {
-            assert_eq!(check_name(name), Ok(()), "{name}");
+            assert!(check_name(name).is_ok(), "{name}");
         }
         for name in ["", "Alice", "a/b", "a b", "0123456789abcdef", &"a".repeat(65)] {
             assert!(check_name(name).is_err(), "{name}");

@@ -42,7 +42,7 @@ impl Handler for AddWebhook {
         if secret.is_some_and(|secret| !(1..=SECRET_BYTES_MAX).contains(&secret.len())) {
             return Err(AdminError::invalid(format!("a secret must have 1 to {SECRET_BYTES_MAX} bytes")));
         }
-        let others = other_users(node, self.users.as_deref().unwrap_or_default(), deadline).await?;
+        let others = other_users(node, self.users.as_deref().unwrap_or_default()).await?;
         let secret = secret.map(str::as_bytes);
         node.store.add_webhook(&self.name, &self.url, secret, others, deadline).await?;
         let arn = format!("arn:mucura:sns:{}::{}", node.region, self.name);

@@ -25,7 +25,7 @@ const fn key(section: &'static str, name: &'static str, default: &'static str, a
 }
 
 /// Every key, in the order of the example file.
-pub const KEYS: [Key; 40] = [
+pub const KEYS: [Key; 47] = [
     key(
         "node",
         "dir",
@@ -183,6 +183,35 @@ pub const KEYS: [Key; 40] = [
         r#""""#,
         "URL of the admin API for operators. Empty: https:// followed by `listen`, which must then be a \
          specific address.",
+    ),
+    key(
+        "console",
+        "listen",
+        r#""""#,
+        "TCP address of the sign-in pages and the self-service API. It uses the certificate and the trusted \
+         proxies of the S3 endpoint. Empty: they are not served.",
+    ),
+    key(
+        "console",
+        "url",
+        r#""""#,
+        "URL at which browsers reach the console, best with a host name of its own; the same on all nodes \
+         behind a load balancer. It must use HTTPS, except on loopback. Empty: derived from `listen`.",
+    ),
+    key(
+        "mail",
+        "server",
+        r#""""#,
+        "host:port of the SMTP server for invitations and approvals. Empty: no mail is sent.",
+    ),
+    key("mail", "security", r#""starttls""#, "How the connection is encrypted: starttls, tls or none."),
+    key("mail", "from", r#""""#, "The sender, such as \"Storage <storage@example.org>\"."),
+    key("mail", "user", r#""""#, "The user name at the SMTP server. Empty: no authentication."),
+    key(
+        "mail",
+        "password_file",
+        r#""""#,
+        "File with the password of that user. Relative to the node directory.",
     ),
     key(
         "health",

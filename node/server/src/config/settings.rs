@@ -1,5 +1,7 @@
 //! The settings of one node: their types and defaults, and the rules that their values must keep.
 
+mod accounts;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -25,6 +27,8 @@ pub struct Settings {
     pub sites: SitesSettings,
     pub s3: S3Settings,
     pub admin: AdminSettings,
+    pub console: ConsoleSettings,
+    pub mail: MailSettings,
     pub health: HealthSettings,
     pub storage: StorageSettings,
     pub lifecycle: LifecycleSettings,
@@ -86,6 +90,14 @@ section!(S3Settings {
     website_domains: Vec<String> = Vec::new(),
 });
 section!(AdminSettings { listen: String = "127.0.0.1:9400".to_owned(), url: String = String::new() });
+section!(ConsoleSettings { listen: String = String::new(), url: String = String::new() });
+section!(MailSettings {
+    server: String = String::new(),
+    security: String = "starttls".to_owned(),
+    from: String = String::new(),
+    user: String = String::new(),
+    password_file: PathBuf = PathBuf::new(),
+});
 section!(HealthSettings { listen: String = String::new() });
 section!(StorageSettings {
     drives: Vec<PathBuf> = Vec::new(),
@@ -209,6 +221,10 @@ impl Settings {
         if self.admin.url.is_empty() {
             self.admin.url = self.admin.usual_url();
         }
+        self.console.complete(self.s3.speaks_https());
+        if !self.mail.password_file.as_os_str().is_empty() {
+            self.mail.password_file = self.node.dir.join(&self.mail.password_file);
+        }
         for drive in &mut self.storage.drives {
             *drive = self.node.dir.join(&*drive);
         }
@@ -263,6 +279,9 @@ impl Settings {
         if !self.sites.listen.is_empty() {
             listen("sites.listen", "sites.advertise", &self.sites.listen, &self.sites.advertise);
         }
+        if !self.console.listen.is_empty() {
+            listen("console.listen", "console.url", &self.console.listen, &self.console.url);
+        }
         listen("s3.listen", "s3.url", &self.s3.listen, &self.s3.url);
         listen("admin.listen", "admin.url", &self.admin.listen, &self.admin.url);
         if !self.health.listen.is_empty() && self.health.listen.parse::<SocketAddr>().is_err() {
@@ -272,6 +291,9 @@ impl Settings {
             ("admin.listen", &self.admin.listen, "s3.listen", &self.s3.listen),
             ("health.listen", &self.health.listen, "s3.listen", &self.s3.listen),
             ("health.listen", &self.health.listen, "admin.listen", &self.admin.listen),
+            ("console.listen", &self.console.listen, "s3.listen", &self.s3.listen),
+            ("console.listen", &self.console.listen, "admin.listen", &self.admin.listen),
+            ("console.listen", &self.console.listen, "health.listen", &self.health.listen),
             ("sites.listen", &self.sites.listen, "mesh.listen", &self.mesh.listen),
         ] {
             if share_a_port(address, other) {
@@ -287,7 +309,9 @@ impl Settings {
                 faults.push((key, format!("{address:?} is not HOST:PORT")));
             }
         }
-        for (key, url) in [("s3.url", &self.s3.url), ("admin.url", &self.admin.url)] {
+        for (key, url) in
+            [("s3.url", &self.s3.url), ("admin.url", &self.admin.url), ("console.url", &self.console.url)]
+        {
             if !url.is_empty() && !is_url(url) {
                 faults.push((key, format!("{url:?} is not http://HOST[:PORT] or https://HOST[:PORT]")));
             }
@@ -357,6 +381,8 @@ impl Settings {
             }
         }
         faults.extend(self.encryption.faults());
+        faults.extend(self.console.faults(self.s3.speaks_https()));
+        faults.extend(self.mail.faults());
         let mut drives: Vec<&PathBuf> = self.storage.drives.iter().collect();
         drives.sort();
         if drives.windows(2).any(|pair| pair[0] == pair[1]) {

@@ -44,6 +44,11 @@ pub(super) fn welcome(state: &DemoState, is_running: &[bool], region: &str, dir:
          mucuractl:\n\
          \x20 MUCURA_ADMIN={admins} MUCURA_ACCESS_KEY={access} MUCURA_SECRET_KEY={secret} mucuractl status\n\
          \n\
+         Be a researcher with a personal bucket (open the link that the first command prints):\n\
+         \x20 MUCURA_ADMIN={admins} MUCURA_ACCESS_KEY={access} MUCURA_SECRET_KEY={secret} mucuractl user invite alice\n\
+         \x20 mucuractl login {console}{ca_file}\n\
+         \x20 mucuractl client-config aws\n\
+         \n\
          Stop a node, start it again:\n\
          \x20 mucura demo-node {last} kill --dir {dir}\n\
          \x20 mucura demo-node {last} start --dir {dir}\n\
@@ -55,6 +60,13 @@ pub(super) fn welcome(state: &DemoState, is_running: &[bool], region: &str, dir:
         // The line for aws-cli exports AWS_CA_BUNDLE, and rclone fails while it is set.
         ca_unset = for_ca(&|_| "env -u AWS_CA_BUNDLE ".to_owned()),
         ca_option = for_ca(&|ca| format!("--ca-cert {ca} ")),
+        console = is_running
+            .iter()
+            .zip(state.console_urls())
+            .find(|(is_running, _)| **is_running)
+            .map(|(_, url)| url)
+            .unwrap_or_default(),
+        ca_file = for_ca(&|ca| format!(" --ca-file {ca}")),
         admins = state.admin_urls().join(","),
         last = is_running.iter().rposition(|is_running| *is_running).map_or(1, |index| index + 1),
     )

@@ -78,6 +78,7 @@ impl Ports {
             .iter()
             .chain(&self.admin)
             .chain(&self.health)
+            .chain(&self.mesh)
             .filter(|p| TcpListener::bind((Ipv4Addr::LOCALHOST, **p)).is_err());
         let udp = self.mesh.iter().chain(&self.sites);
         let udp = udp.filter(|p| UdpSocket::bind((Ipv4Addr::LOCALHOST, **p)).is_err());

@@ -117,6 +117,12 @@ impl DemoState {
         self.ports.s3.iter().map(|port| format!("{scheme}://127.0.0.1:{port}")).collect()
     }
 
+    /// The URL of each node's console. It has the TCP port whose number the node's mesh has for UDP.
+    pub(super) fn console_urls(&self) -> Vec<String> {
+        let scheme = if self.tls { "https" } else { "http" };
+        self.ports.mesh.iter().map(|port| format!("{scheme}://127.0.0.1:{port}")).collect()
+    }
+
     /// The certificate of the authority that clients must trust; none for plain HTTP.
     pub(super) fn ca_certificate(&self, dir: &Path) -> Option<PathBuf> {
         self.tls.then(|| dir.join(CA_FILE))

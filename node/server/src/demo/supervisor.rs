@@ -65,6 +65,7 @@ pub struct DemoOptions {
 pub(super) struct SiteDescription {
     endpoints: Vec<String>,
     admin: Vec<String>,
+    console: Vec<String>,
     health: Vec<String>,
     /// Where each node listens for other sites.
     sites_listen: Vec<SocketAddr>,
@@ -224,6 +225,10 @@ impl Demo {
             let address = SocketAddr::new(address, *port).to_string();
             environment.entry("MUCURA_SITES_ADVERTISE".to_owned()).or_insert(address);
         }
+        // Not in the node's file, so that demos which earlier releases created get a console too.
+        if let Some(port) = number.checked_sub(1).and_then(|index| self.state.ports.mesh.get(index)) {
+            environment.entry("MUCURA_CONSOLE_LISTEN".to_owned()).or_insert(format!("127.0.0.1:{port}"));
+        }
         let node = self.node(number)?;
         node.ended();
         if let Some(pid) = node.pid() {
@@ -339,6 +344,7 @@ impl Demo {
         SiteDescription {
             endpoints: self.state.endpoints(),
             admin: self.state.admin_urls(),
+            console: self.state.console_urls(),
             health: self.state.health_urls(),
             sites_listen: self.state.sites_addresses(),
             pids: self.nodes.iter().map(NodeProcess::pid).collect(),

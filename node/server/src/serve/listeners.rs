@@ -1,5 +1,5 @@
-//! The endpoints of a node for S3, the admin API, and health and metrics. They listen before the node has started, so
-//! that clients learn at once that it is starting.
+//! The endpoints of a node for S3, the admin API, the console, and health and metrics. They listen before the
+//! node has started, so that clients learn at once that it is starting.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -22,12 +22,15 @@ const ADMIN_DRAIN: Duration = Duration::from_secs(1);
 /// Connections of operators, and as many of what watches the node. They are apart from those of S3 clients, so that the
 /// node can be managed however many of these there are.
 const ADMIN_CONNECTIONS_MAX: usize = 64;
+const CONSOLE_CONNECTIONS_MAX: usize = 256;
 
 pub(super) struct Listeners {
     s3: HttpServer,
     admin: HttpServer,
     /// None if the settings name no address for it.
     health: Option<HttpServer>,
+    /// None if the settings name no address for it.
+    console: Option<(HttpServer, Gate)>,
     gate: Gate,
     running_node: RunningNode,
 }
@@ -46,8 +49,25 @@ impl Listeners {
             listen => Some(HttpServer::bind(address(listen)?).await?),
         };
         let tls = certificate.map(CertificateKeeper::tls);
-        let proxies = TrustedProxies::new(&settings.s3.trusted_proxies, settings.s3.proxy_protocol == 1);
-        let s3 = HttpServer::start(s3_listener, gate.router(), tls, proxies, connections_max()?);
+        let proxies = || TrustedProxies::new(&settings.s3.trusted_proxies, settings.s3.proxy_protocol == 1);
+        let connections = connections_max()?;
+        let console = match settings.console.listen.as_str() {
+            "" => None,
+            listen => {
+                let (listener, gate) = (HttpServer::bind(address(listen)?).await?, Gate::default());
+                Some((
+                    HttpServer::start(
+                        listener,
+                        gate.router(),
+                        tls.clone(),
+                        proxies(),
+                        CONSOLE_CONNECTIONS_MAX.min(connections / 4),
+                    ),
+                    gate,
+                ))
+            }
+        };
+        let s3 = HttpServer::start(s3_listener, gate.router(), tls, proxies(), connections);
         let router = admin::router(running_node.clone());
         let none = TrustedProxies::default;
         let admin = HttpServer::start(admin_listener, router, Some(admin_tls), none(), ADMIN_CONNECTIONS_MAX);
@@ -60,11 +80,14 @@ impl Listeners {
                 ADMIN_CONNECTIONS_MAX,
             )
         });
-        Ok(Self { s3, admin, health, gate, running_node })
+        Ok(Self { s3, admin, health, console, gate, running_node })
     }
 
     /// Hands requests to the node from now on.
-    pub(super) fn open(&self, node: &Arc<Node>) {
+    pub(super) fn open(&self, node: &Arc<Node>, settings: &Settings) {
+        if let Some((_, gate)) = &self.console {
+            gate.open(node.console(settings));
+        }
         self.gate.open(node.s3.router());
         // `open` is called once, so no node can be set already.
         self.running_node.set(node.clone()).ok();
@@ -77,10 +100,13 @@ impl Listeners {
         }
     }
 
-    /// Stops the admin API, and health and metrics.
+    /// Stops the admin API, the console, and health and metrics.
     pub(super) async fn stop_admin(&self) {
         let deadline = Instant::now() + ADMIN_DRAIN;
         self.admin.stop(deadline).await;
+        if let Some((console, _)) = &self.console {
+            console.stop(deadline).await;
+        }
         if let Some(health) = &self.health {
             health.stop(deadline).await;
         }

@@ -7,9 +7,11 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use mucura_consensus::Consensus;
+use mucura_console::{Console, ConsoleConfig};
 use mucura_member::{LockedDir, Member, Membership};
 use mucura_mesh::SocketFactory;
 use mucura_mesh::identity::Validity;
+use mucura_people::AccountService;
 use mucura_runtime::{Runtime, Timings};
 use mucura_s3::{OldSignatures, S3, S3Config, operation_names};
 use mucura_server_http::notify::{HttpCourier, trusted_authorities};
@@ -21,6 +23,7 @@ use tokio::time::Instant;
 use crate::admin::Nonces;
 use crate::audit::{Act, Audit};
 use crate::config::{RootKey, Settings};
+use crate::serve::accounts;
 use crate::serve::loaded::LoadedFiles;
 use crate::serve::member_config::member_config;
 use crate::site_keys::ReloadKeys;
@@ -42,6 +45,7 @@ pub(crate) struct Node {
     pub(crate) membership: Membership,
     pub(crate) consensus: Consensus,
     pub(crate) store: Store,
+    pub(crate) accounts: AccountService,
     pub(crate) s3: S3,
     pub(crate) metrics: Arc<Metrics>,
     /// None if the operator wants no audit log.
@@ -70,6 +74,8 @@ impl Node {
         let config = member_config(settings, &dir, root)?;
         let (audit_settings, path) = (settings.audit.clone(), dir.dir().path().to_owned());
         let audit = runtime.blocking.run(move || Audit::open(&audit_settings, &path)).await??;
+        let (for_mail, disk) = (settings.clone(), runtime.disk.clone());
+        let mailer = runtime.blocking.run(move || accounts::mailer(&for_mail, &*disk)).await??;
         let node_dir = dir.dir().path().to_owned();
         let member = Member::start(config, dir, runtime, &SocketFactory::udp()).await?;
         if let Some(sites) = &member.sites {
@@ -78,13 +84,15 @@ impl Node {
         }
         let (membership, store) = (member.membership.clone(), member.store.clone());
         let authorities = runtime.blocking.run(trusted_authorities).await?;
-        store.deliver_events(Arc::new(HttpCourier::new(settings.s3.region.clone(), authorities)?));
+        store.deliver_events(Arc::new(HttpCourier::new(settings.s3.region.clone(), authorities.clone())?));
         let metrics = Arc::new(Metrics::new(&operation_names())?);
         // Requests are judged by the right time, even if the clock of this machine is wrong.
         let runtime = Runtime { clock: member.consensus.clock(), ..runtime.clone() };
         let requests = audit.as_ref().map(|audit| audit.requests.clone());
         let s3_config = S3Config { audit: requests, ..s3_config(settings, &membership) };
-        let s3 = S3::new(s3_config, store.clone(), runtime.clone(), metrics.clone())
+        let accounts =
+            accounts::start(settings, &membership.site_name, (authorities, mailer), &store, &runtime)?;
+        let s3 = S3::new(s3_config, store.clone(), accounts.clone(), runtime.clone(), metrics.clone())
             .context("start the S3 front end")?;
         Ok(Self {
             runtime,
@@ -94,6 +102,7 @@ impl Node {
             member,
             membership,
             store,
+            accounts,
             s3,
             metrics,
             audit,
@@ -111,6 +120,18 @@ impl Node {
         if let Some(audit) = &self.audit {
             audit.note(act);
         }
+    }
+
+    /// The sign-in pages and the self-service API.
+    pub(super) fn console(&self, settings: &Settings) -> axum::Router {
+        let config = ConsoleConfig {
+            url: settings.console.url.clone(),
+            s3_url: settings.s3.url.clone(),
+            region: self.region.clone(),
+            site: self.membership.site,
+            audit: self.audit.as_ref().map(|audit| audit.requests.log.clone()),
+        };
+        Console::router(config, self.accounts.clone())
     }
 
     pub(crate) fn audit_lines_lost(&self) -> u64 {

@@ -1,6 +1,7 @@
 //! Buckets: creates, changes, deletes and lists them, and lists what is in them.
 
 use bytes::Bytes;
+use mucura_identity::users::BUCKETS_MAX;
 use mucura_metadata as metadata;
 use mucura_metadata::{
     BucketChange, BucketDocument, BucketRecord, ChangeBucket, CreateBucket, DeleteBucket, ListPage,
@@ -12,9 +13,6 @@ use tokio::time::Instant;
 use crate::error::StoreError;
 use crate::fresh::Fresh;
 use crate::store::Store;
-
-/// How many buckets one user may have.
-const BUCKETS_MAX: u32 = 1000;
 
 impl Store {
     /// Creates a bucket. It is created once, even if the command must be sent again.

@@ -1,5 +1,6 @@
 //! Event notifications: the webhooks that operators allow, and the queues of events that wait for delivery.
 
+use mucura_identity::ROOT_USER;
 use mucura_metadata as metadata;
 use mucura_metadata::{
     AddWebhook, Completion, DropEvents, Event, EventTarget, NewWebhook, OtherUsers, RemoveWebhook,
@@ -11,7 +12,6 @@ use tokio::time::Instant;
 use crate::encryption::node_keys::NodeKeys;
 use crate::error::StoreError;
 use crate::fresh::Fresh;
-use crate::objects::users::ROOT_USER;
 use crate::site::metadata::SiteMetadata;
 use crate::store::Store;
 

@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, StreamExt as _};
+use mucura_identity::ROOT_USER;
 use mucura_metadata as metadata;
 use mucura_metadata::{
     Command, DeleteCondition, DeleteObject, Rejection, ReplacedVersion, RestoreOver, RestoreVersion,
@@ -12,7 +13,6 @@ use mucura_types::{BucketId, Timestamp};
 use tokio::time::Instant;
 
 use crate::error::StoreError;
-use crate::objects::users::ROOT_USER;
 use crate::store::Store;
 
 /// Versions that one page looks at.

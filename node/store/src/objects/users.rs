@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::BoxFuture;
+use mucura_identity::{ROOT_NAME, ROOT_USER};
 use mucura_metadata as metadata;
 use mucura_metadata::{
     AccessKeyRecord, ChangeRootKey, CreateKey, CreateUser, DeleteKey, DeleteUser, NewKey, Rejection,
@@ -15,13 +16,6 @@ use crate::encryption::node_keys::NodeKeys;
 use crate::error::StoreError;
 use crate::fresh::Fresh;
 use crate::store::Store;
-
-/// The operator, whose access key is in the configuration file.
-pub const ROOT_USER: UserId = UserId(1);
-/// The name under which [`ROOT_USER`] is listed.
-pub const ROOT_NAME: &str = "root";
-/// Stands for clients that do not sign their requests, where something must have an owner.
-pub const ANONYMOUS_USER: UserId = UserId(2);
 
 const ACCESS_KEY_CHARS: &[u8; 32] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
 const SECRET_CHARS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";

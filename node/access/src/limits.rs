@@ -1,0 +1,57 @@
+//! The limits of a credential: the scope of an access key, and the policies of a session.
+
+use std::sync::Arc;
+
+use mucura_types::{BucketId, ScopePart};
+
+use crate::decision::Reason;
+use crate::member::{Use, use_of};
+use crate::policy::{Action, Policy, PolicyQuestion, Verdict};
+
+/// What a credential is limited to. Limits never grant anything: the user must also have the permission.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Limits {
+    /// Empty if the key has no scope.
+    pub scope: Vec<ScopePart>,
+    /// Each of these session policies must allow a request.
+    pub policies: Vec<Arc<Policy>>,
+}
+
+impl Limits {
+    /// The limits of a credential that has all permissions of its user.
+    pub const NONE: &'static Self = &Self { scope: Vec::new(), policies: Vec::new() };
+
+    pub fn is_empty(&self) -> bool {
+        self.scope.is_empty() && self.policies.is_empty()
+    }
+
+    /// Whether the scope covers something in this bucket, so that a list of buckets may show it.
+    pub fn reaches_bucket(&self, bucket: BucketId) -> bool {
+        self.scope.is_empty() || self.scope.iter().any(|part| part.bucket.is_none_or(|id| id == bucket))
+    }
+
+    /// Why the limits forbid a request, if they do. `bucket` is `None` for listing and creating buckets.
+    pub fn objection(&self, question: &PolicyQuestion<'_>, bucket: Option<BucketId>) -> Option<Reason> {
+        if !self.scope.is_empty() && !self.scope.iter().any(|part| covers(part, question, bucket)) {
+            return Some(Reason::OutsideScope);
+        }
+        self.policies.iter().find_map(|policy| match policy.evaluate(question) {
+            Verdict::Allow(_) => None,
+            Verdict::Deny(by) => Some(Reason::SessionPolicyDenies { statement: by.number }),
+            Verdict::Silent => Some(Reason::OutsideSessionPolicy),
+        })
+    }
+}
+
+fn covers(part: &ScopePart, question: &PolicyQuestion<'_>, bucket: Option<BucketId>) -> bool {
+    let Some(bucket) = bucket else { return question.action == Action::ListAllMyBuckets };
+    let listed = || question.context.get("s3:prefix").first().map_or("", String::as_str);
+    let is_inside = question.resource.key.unwrap_or_else(listed).starts_with(&part.prefix);
+    part.bucket.is_none_or(|id| id == bucket)
+        && match use_of(question.action) {
+            Use::Locate => true,
+            Use::Read => part.read && is_inside,
+            Use::Write => part.write && is_inside,
+            Use::Manage => false,
+        }
+}

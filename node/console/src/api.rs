@@ -1,0 +1,128 @@
+//! Authenticates a call of the self-service API, checks its role, and runs its handler.
+
+mod handlers;
+
+use axum::response::{IntoResponse as _, Response};
+use futures_util::future::BoxFuture;
+use http::{HeaderName, Method, StatusCode, header};
+use mucura_admin_api::{Call, Role, self_service_openapi_text};
+use mucura_identity::{AccountError, Principal, authenticate};
+use mucura_people::ServiceError;
+use mucura_types::GroupRole;
+use serde::Serialize;
+
+use crate::console::Console;
+use crate::error::to_api_error;
+use crate::visit::Visit;
+
+/// A page of another origin cannot send this header without a preflight, which is never allowed.
+const FROM_SCRIPT: HeaderName = HeaderName::from_static("x-mucura-request");
+const JSON: [(HeaderName, &str); 1] = [(header::CONTENT_TYPE, "application/json")];
+
+/// Executes a call for the user who made it.
+trait Handler: Call {
+    fn handle(
+        self,
+        console: &Console,
+        caller: Principal,
+    ) -> impl Future<Output = Result<Self::Answer, ServiceError>> + Send;
+}
+
+struct Route {
+    name: &'static str,
+    method: Method,
+    role: Role,
+    run: for<'a> fn(&'a Visit, Principal) -> BoxFuture<'a, Result<Response, ServiceError>>,
+}
+
+impl Route {
+    const fn to<C: Handler>() -> Self {
+        Self { name: C::NAME, method: C::METHOD, role: C::ROLE, run: run::<C> }
+    }
+}
+
+fn run<C: Handler>(visit: &Visit, caller: Principal) -> BoxFuture<'_, Result<Response, ServiceError>> {
+    Box::pin(async move {
+        let body = if visit.body.is_empty() { b"{}" } else { &visit.body[..] };
+        let request: C = serde_json::from_slice(body)
+            .map_err(|error| AccountError::Invalid(format!("{}: {error}", C::NAME)))?;
+        Ok(json(StatusCode::OK, &request.handle(&visit.console, caller).await?))
+    })
+}
+
+pub(crate) fn json(status: StatusCode, body: &impl Serialize) -> Response {
+    match serde_json::to_string(body) {
+        Ok(text) => (status, JSON, text + "\n").into_response(),
+        Err(error) => failure(&AccountError::Internal(error.to_string()).into()),
+    }
+}
+
+pub(crate) fn failure(error: &ServiceError) -> Response {
+    let error = to_api_error(error);
+    (error.code.status(), JSON, format!("{}\n", serde_json::json!(error))).into_response()
+}
+
+pub(crate) async fn serve(visit: &Visit, name: &str) -> Response {
+    if name == "openapi.json" {
+        return (JSON, self_service_openapi_text()).into_response();
+    }
+    let found =
+        handlers::ROUTES.iter().find(|route| route.name == name && route.method == visit.parts.method);
+    let Some(route) = found else {
+        return failure(&AccountError::NotFound("there is no such call with this method".to_owned()).into());
+    };
+    let caller = match caller(visit).await {
+        Ok(caller) => caller,
+        Err(error) => {
+            visit.note(route.name, None, None, Some(&error));
+            return failure(&error);
+        }
+    };
+    visit.service().note_use(&caller);
+    let is_manager = caller.groups.iter().any(|membership| membership.role == GroupRole::Manager);
+    let result = match route.role == Role::User || (route.role == Role::GroupManager && is_manager) {
+        true => (route.run)(visit, caller.clone()).await,
+        false => Err(AccountError::Forbidden("you are not a manager of any group".to_owned()).into()),
+    };
+    if route.method != Method::GET {
+        visit.note(
+            route.name,
+            Some(&caller),
+            serde_json::from_slice(&visit.body).ok(),
+            result.as_ref().err(),
+        );
+    }
+    result.unwrap_or_else(|error| failure(&error))
+}
+
+async fn caller(visit: &Visit) -> Result<Principal, ServiceError> {
+    let forbidden = |message: &str| ServiceError::from(AccountError::Forbidden(message.to_owned()));
+    if let Some(authorization) = visit.header(header::AUTHORIZATION) {
+        let bearer =
+            authorization.split_once(' ').filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"));
+        let (_, bearer) = bearer
+            .ok_or_else(|| forbidden("access keys and session tokens cannot call this API; sign in"))?;
+        let bearer = bearer.to_owned();
+        return visit.service().read(move |accounts| authenticate::login_key(accounts, &bearer)).await;
+    }
+    if visit.parts.method != Method::GET {
+        visit.check_origin()?;
+    }
+    let person = visit.person().await?.ok_or(AccountError::NotSignedIn)?;
+    visit
+        .header(FROM_SCRIPT)
+        .map(|_| person)
+        .ok_or_else(|| forbidden("a call with a cookie needs the header x-mucura-request"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_declared_call_has_a_handler_and_a_role_of_users() {
+        let declared = mucura_admin_api::self_service::GROUPS.iter().flat_map(|(_, calls)| *calls);
+        assert!(declared.map(|call| call.name).eq(handlers::ROUTES.iter().map(|route| route.name)));
+        assert!(handlers::ROUTES.iter().all(|route| [Role::User, Role::GroupManager].contains(&route.role)));
+    }
+}

@@ -1,0 +1,114 @@
+//! Routes the requests to the console's port, and sets the headers that protect every response.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::{Request, State};
+use axum::response::{IntoResponse as _, Response};
+use http::{HeaderName, HeaderValue, StatusCode, header};
+use mucura_admin_api::self_service::{DEVICE_PATH, PATH_PREFIX, TOKEN_PATH};
+use mucura_people::{AccountService, CALLBACK_PATH};
+use mucura_telemetry::AuditLog;
+use mucura_types::SiteId;
+
+use crate::visit::Visit;
+use crate::{api, device, layout, pages, sign_in};
+
+const HEADERS: [(HeaderName, &str); 5] = [
+    (
+        header::CONTENT_SECURITY_POLICY,
+        "default-src 'none'; style-src 'self'; img-src data:; form-action 'self'; frame-ancestors 'none'; base-uri 'none'",
+    ),
+    (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
+    (header::CACHE_CONTROL, "no-store"),
+    // With `no-referrer`, browsers would also hide the origin of the console's own forms.
+    (header::REFERRER_POLICY, "same-origin"),
+    (HeaderName::from_static("cross-origin-resource-policy"), "same-origin"),
+];
+
+/// What the console tells users about the site.
+pub struct ConsoleConfig {
+    /// The origin at which browsers reach the console, without a slash at its end.
+    pub url: String,
+    pub s3_url: String,
+    pub region: String,
+    pub site: SiteId,
+    /// `None` if the node keeps no audit log.
+    pub audit: Option<Arc<AuditLog>>,
+}
+
+/// The console of a node.
+pub struct Console {
+    pub(crate) config: ConsoleConfig,
+    pub(crate) service: AccountService,
+}
+
+impl Console {
+    pub fn router(config: ConsoleConfig, service: AccountService) -> Router {
+        Router::new().fallback(serve).with_state(Arc::new(Self { config, service }))
+    }
+
+    pub(crate) fn site_name(&self) -> &str {
+        &self.service.config().site_name
+    }
+}
+
+async fn serve(State(console): State<Arc<Console>>, request: Request) -> Response {
+    let is_of_program =
+        [PATH_PREFIX, DEVICE_PATH, TOKEN_PATH].iter().any(|path| request.uri().path().starts_with(path));
+    let mut response = match Visit::read(console.clone(), request).await {
+        Ok(visit) => Box::pin(route(&visit)).await,
+        Err(error) if is_of_program => api::failure(&error),
+        Err(error) => pages::failure(&console, &error),
+    };
+    response.headers_mut().extend(HEADERS.map(|(name, value)| (name, HeaderValue::from_static(value))));
+    response
+}
+
+async fn route(visit: &Visit) -> Response {
+    let (method, path) = (visit.parts.method.as_str(), visit.parts.uri.path());
+    if let Some(name) = path.strip_prefix(PATH_PREFIX) {
+        return api::serve(visit, name).await;
+    }
+    let page = match (method, path) {
+        ("POST", DEVICE_PATH) => return device::begin(visit).await,
+        ("POST", TOKEN_PATH) => return device::token(visit).await,
+        ("GET" | "HEAD", layout::STYLE_PATH) => {
+            return ([(header::CONTENT_TYPE, "text/css")], layout::STYLE).into_response();
+        }
+        ("GET" | "HEAD", _) => Box::pin(get(visit, path)).await,
+        ("POST", _) => Box::pin(post(visit, path)).await,
+        _ => return (StatusCode::METHOD_NOT_ALLOWED, [(header::ALLOW, "GET, HEAD, POST")]).into_response(),
+    };
+    page.unwrap_or_else(|error| pages::failure(&visit.console, &error))
+}
+
+async fn get(visit: &Visit, path: &str) -> pages::Page {
+    if let Some(issuer) = path.strip_prefix(sign_in::ISSUER_PATH) {
+        return sign_in::begin(visit, issuer).await;
+    }
+    if let Some(secret) = path.strip_prefix(sign_in::INVITATION_PATH) {
+        return sign_in::invitation(visit, secret, None).await;
+    }
+    match path {
+        "/" => pages::account(visit).await,
+        "/sign-in" => sign_in::form(visit, None).await,
+        CALLBACK_PATH => sign_in::callback(visit).await,
+        "/device" => device::form(visit, None).await,
+        _ => Err(pages::no_such_page()),
+    }
+}
+
+async fn post(visit: &Visit, path: &str) -> pages::Page {
+    visit.check_origin()?;
+    if let Some(secret) = path.strip_prefix(sign_in::INVITATION_PATH) {
+        return sign_in::accept_invitation(visit, secret).await;
+    }
+    match path {
+        "/sign-in" => sign_in::with_password(visit).await,
+        "/sign-out" => sign_in::sign_out(visit).await,
+        "/password" => sign_in::change_password(visit).await,
+        "/device" => device::confirm(visit).await,
+        _ => Err(pages::no_such_page()),
+    }
+}

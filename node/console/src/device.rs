@@ -1,0 +1,108 @@
+//! The endpoints and the page of the device flow (RFC 8628).
+
+use axum::response::Response;
+use http::StatusCode;
+use maud::html;
+use mucura_admin_api::self_service::{DEVICE_GRANT, DeviceCode, DeviceToken};
+use mucura_identity::device::{self, Collected};
+use mucura_identity::keys::LOGIN_KEY_LIFETIME_MS;
+use mucura_identity::{AccountError, Denial, Principal};
+use mucura_people::ServiceError;
+
+use crate::api::{failure, json};
+use crate::error::to_api_error;
+use crate::layout::{page, redirect};
+use crate::pages::Page;
+use crate::sign_in::NEXT_DEVICE;
+use crate::visit::Visit;
+
+const POLL_INTERVAL_S: u64 = 1;
+
+/// Gives a program its codes. The response has no link with the code in it, as that would invite phishing.
+pub(crate) async fn begin(visit: &Visit) -> Response {
+    let name = visit.field("device_name");
+    match visit.service().read(move |accounts| device::begin(accounts, &name)).await {
+        Ok((device_code, user_code)) => {
+            let verification_uri = format!("{}/device", visit.console.config.url);
+            let (expires_in, interval) = (device::LIFETIME_MS / 1000, POLL_INTERVAL_S);
+            json(
+                StatusCode::OK,
+                &DeviceCode { device_code, user_code, verification_uri, expires_in, interval },
+            )
+        }
+        Err(error) => failure(&error),
+    }
+}
+
+pub(crate) async fn token(visit: &Visit) -> Response {
+    let failed = |status, error: &str, description: &str| {
+        json(
+            status,
+            &DeviceToken::Failed { error: error.to_owned(), error_description: description.to_owned() },
+        )
+    };
+    let refuse = |error, description| failed(StatusCode::BAD_REQUEST, error, description);
+    if visit.field("grant_type") != DEVICE_GRANT {
+        return refuse("unsupported_grant_type", "only the device flow is supported");
+    }
+    let code = visit.field("device_code");
+    match visit.service().change(move |plan| device::collect(plan, &code)).await {
+        Ok(Collected::Key(key)) => {
+            let access_token = format!("{}.{}", key.access_key, key.secret_key);
+            let (token_type, expires_in) = ("Bearer".to_owned(), LOGIN_KEY_LIFETIME_MS / 1000);
+            json(StatusCode::OK, &DeviceToken::Issued { access_token, token_type, expires_in })
+        }
+        Ok(Collected::Pending) => refuse("authorization_pending", "the code has not been confirmed yet"),
+        Ok(Collected::Used) => refuse("invalid_grant", "the device code was already used"),
+        Err(ServiceError::Account(AccountError::Denied(denial))) => match denial {
+            Denial::InvalidToken => refuse("invalid_grant", "this site did not issue the device code"),
+            Denial::TokenExpired => refuse("expired_token", "the code was not confirmed within ten minutes"),
+            denial => refuse("access_denied", &denial.to_string()),
+        },
+        Err(error) => {
+            failed(StatusCode::SERVICE_UNAVAILABLE, "temporarily_unavailable", &to_api_error(&error).message)
+        }
+    }
+}
+
+/// The person in this browser, if the sign-in is recent enough to create a key.
+async fn recently_signed_in(visit: &Visit) -> Result<Option<Principal>, ServiceError> {
+    let Some(person) = visit.person().await? else { return Ok(None) };
+    visit
+        .service()
+        .read(move |accounts| Ok(person.check_recent_sign_in(accounts).is_ok().then(|| person.clone())))
+        .await
+}
+
+fn to_sign_in() -> Page {
+    Ok(redirect(&format!("/sign-in?next={NEXT_DEVICE}"), []))
+}
+
+pub(crate) async fn form(visit: &Visit, error: Option<&ServiceError>) -> Page {
+    let Some(person) = recently_signed_in(visit).await? else { return to_sign_in() };
+    let content = html! {
+        p { "Type the code that " code { "mucuractl login" } " shows. That computer can then act as " strong { (person.name) } " for 30 days." }
+        form method="post" action="/device" {
+            label {
+                "Code"
+                input.code name="code" value=(visit.field("code")) placeholder="XXXX-XXXX-XXXX" autocomplete="off" spellcheck="false" autofocus required;
+            }
+            button { "Connect this computer" }
+        }
+        p.hint { "Never type a code that somebody else has sent you: it would give them your files." }
+    };
+    Ok(page(&visit.console, "Connect a computer", error, content))
+}
+
+pub(crate) async fn confirm(visit: &Visit) -> Page {
+    let Some(person) = recently_signed_in(visit).await? else { return to_sign_in() };
+    let (caller, code) = (person.clone(), visit.field("code"));
+    let approved = visit.service().change(move |plan| device::approve(plan, &caller, &code)).await;
+    visit.note("ConfirmDevice", Some(&person), None, approved.as_ref().err());
+    if let Err(error) = approved {
+        return form(visit, Some(&error)).await;
+    }
+    let content =
+        html! { p { "You can go back to your terminal." } a.button.plain href="/" { "Show my account" } };
+    Ok(page(&visit.console, "The computer is connected", None, content))
+}

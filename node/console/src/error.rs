@@ -1,0 +1,38 @@
+//! Turns the errors of the account service into those of the admin API and the self-service API.
+
+use mucura_admin_api::{ErrorCode, Refusal};
+use mucura_identity::{AccountError, Denial};
+use mucura_people::ServiceError;
+use mucura_store::StoreError;
+
+/// Internal errors are logged here, and the caller learns no details of them.
+pub fn to_api_error(error: &ServiceError) -> Refusal {
+    let code = match error {
+        ServiceError::Account(AccountError::Internal(_) | AccountError::Metadata(_))
+        | ServiceError::Store(StoreError::Internal { .. }) => {
+            tracing::error!(%error, "a request about accounts failed");
+            let message = "internal error; the node's log has the details".to_owned();
+            return Refusal { code: ErrorCode::InternalError, message };
+        }
+        ServiceError::Account(
+            AccountError::NotSignedIn
+            | AccountError::Denied(Denial::UnknownKey | Denial::KeyDisabled | Denial::KeyExpired),
+        ) => ErrorCode::NotSignedIn,
+        ServiceError::Account(AccountError::Denied(_) | AccountError::Forbidden(_))
+        | ServiceError::Token(_)
+        | ServiceError::WrongPassword
+        | ServiceError::TooManyAttempts => ErrorCode::AccessDenied,
+        ServiceError::Account(AccountError::Invalid(_)) => ErrorCode::InvalidRequest,
+        ServiceError::Account(AccountError::NotFound(_) | AccountError::NoSuchUser(_)) => ErrorCode::NotFound,
+        ServiceError::Account(AccountError::NameTaken(_)) => ErrorCode::UserExists,
+        ServiceError::Account(
+            AccountError::Conflict(_) | AccountError::Elsewhere { .. } | AccountError::NotEnabled,
+        )
+        | ServiceError::Store(StoreError::Rejected(_)) => ErrorCode::Conflict,
+        ServiceError::Store(StoreError::TimedOut) => ErrorCode::TimedOut,
+        ServiceError::Account(AccountError::NoTokenKey)
+        | ServiceError::Store(_)
+        | ServiceError::Provider { .. } => ErrorCode::ServiceUnavailable,
+    };
+    Refusal { code, message: error.to_string() }
+}

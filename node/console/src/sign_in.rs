@@ -1,0 +1,143 @@
+//! The pages with which people sign in and out, and choose a password.
+
+use axum::response::Response;
+use maud::html;
+use mucura_identity::{AccountError, identities, issuers, sessions};
+use mucura_people::{Callback, ServiceError, SignedIn};
+
+use crate::layout::{new_password_fields, page, redirect};
+use crate::pages::Page;
+use crate::visit::{Cookie, Visit};
+
+pub(crate) const ISSUER_PATH: &str = "/auth/oidc/";
+pub(crate) const INVITATION_PATH: &str = "/invitation/";
+/// The only page other than the first that a sign-in can lead to, so no link can redirect elsewhere.
+pub(crate) const NEXT_DEVICE: &str = "device";
+
+fn next(visit: &Visit) -> &'static str {
+    if visit.query("next").as_deref() == Some(NEXT_DEVICE) { NEXT_DEVICE } else { "" }
+}
+
+pub(crate) async fn form(visit: &Visit, error: Option<&ServiceError>) -> Page {
+    let issuers = visit.service().read(issuers::all).await?;
+    let query = if next(visit).is_empty() { String::new() } else { format!("?next={}", next(visit)) };
+    let content = html! {
+        @if !query.is_empty() { p { "Sign in to connect a computer." } }
+        @for known in &issuers { a.button href={ (ISSUER_PATH) (known.name) (query) } { "Sign in with " (known.name) } }
+        @if !issuers.is_empty() { h2 { "Or with a password" } }
+        form method="post" action={ "/sign-in" (query) } {
+            label { "User name" input name="name" value=(visit.field("name")) autocomplete="username" autocapitalize="none" required; }
+            label { "Password" input type="password" name="password" autocomplete="current-password" required; }
+            button.plain[!issuers.is_empty()] { "Sign in" }
+        }
+        p.hint { "A password needs an invitation from the operators of this site. They can also reset it." }
+    };
+    Ok(page(&visit.console, "Sign in", error, content))
+}
+
+/// Notes a sign-in in the audit log, and gives the browser its session if there is one.
+fn finish(
+    visit: &Visit,
+    operation: &str,
+    result: Result<SignedIn, ServiceError>,
+    next: &str,
+) -> Result<Response, ServiceError> {
+    visit.note(
+        operation,
+        result.as_ref().ok().map(|signed_in| &signed_in.principal),
+        None,
+        result.as_ref().err(),
+    );
+    let cookies = [visit.set_cookie(Cookie::Session, &result?.cookie), visit.set_cookie(Cookie::Flow, "")];
+    Ok(redirect(&format!("/{next}"), cookies))
+}
+
+pub(crate) async fn with_password(visit: &Visit) -> Page {
+    let name = visit.field("name");
+    let result = visit.service().sign_in_with_password(&name, visit.field("password"), visit.address()).await;
+    match finish(visit, "SignIn", result, next(visit)) {
+        Err(error) => form(visit, Some(&error)).await,
+        done => done,
+    }
+}
+
+/// Sends the browser to an issuer.
+pub(crate) async fn begin(visit: &Visit, issuer: &str) -> Page {
+    let linking =
+        match visit.query("link") {
+            None => None,
+            Some(proof) => {
+                let person = visit.person().await?.filter(|_| proof == visit.session_proof());
+                Some(person.ok_or_else(|| {
+                    AccountError::Forbidden("this link belongs to another session".to_owned())
+                })?)
+            }
+        };
+    let (url, flow) = visit.service().begin_sign_in(issuer, next(visit), linking).await?;
+    Ok(redirect(&url, [visit.set_cookie(Cookie::Flow, &flow)]))
+}
+
+/// Receives the browser that an issuer sends back.
+pub(crate) async fn callback(visit: &Visit) -> Page {
+    let callback = Callback {
+        flow: visit.cookie(Cookie::Flow).unwrap_or_default(),
+        state: visit.query("state").unwrap_or_default(),
+        code: visit.query("code").unwrap_or_default(),
+        error: visit.query("error"),
+        issuer: visit.query("iss"),
+    };
+    match visit.service().finish_sign_in(callback, visit.person().await?).await {
+        Ok((flow, Some(signed_in))) => finish(visit, "SignIn", Ok(signed_in), &flow.next),
+        Ok((_, None)) => {
+            let content = html! {
+                p { "You are signed in at your identity provider, and have asked for an account at this site." }
+                p { "A manager or an operator has to approve the request. Afterwards, sign in again." }
+                a.button.plain href="/sign-in" { "Go to the sign-in page" }
+            };
+            Ok(page(&visit.console, "Your request is waiting for approval", None, content))
+        }
+        Err(error) => finish(visit, "SignIn", Err(error), ""),
+    }
+}
+
+/// Only shows the form, so that a mail scanner which opens the link does not use it up.
+pub(crate) async fn invitation(visit: &Visit, secret: &str, error: Option<&ServiceError>) -> Page {
+    let secret = secret.to_owned();
+    let name =
+        visit.service().read(move |accounts| identities::invited(accounts, &secret)).await?.record.name;
+    let content = html! {
+        p { "Your user name is " strong { (name) } "." }
+        form method="post" { (new_password_fields(&name)) button { "Set password and sign in" } }
+    };
+    Ok(page(&visit.console, "Choose a password", error, content))
+}
+
+fn chosen_password(visit: &Visit) -> Result<String, ServiceError> {
+    let password = visit.field("password");
+    if password != visit.field("again") {
+        return Err(AccountError::Invalid("the two passwords differ".to_owned()).into());
+    }
+    Ok(password)
+}
+
+pub(crate) async fn accept_invitation(visit: &Visit, secret: &str) -> Page {
+    let accepted = async { visit.service().accept_invitation(secret, chosen_password(visit)?).await };
+    match finish(visit, "AcceptInvitation", accepted.await, "") {
+        Err(error) => invitation(visit, secret, Some(&error)).await,
+        done => done,
+    }
+}
+
+pub(crate) async fn change_password(visit: &Visit) -> Page {
+    let Some(person) = visit.person().await? else { return Ok(redirect("/sign-in", [])) };
+    let changed = async { visit.service().change_password(person, chosen_password(visit)?).await };
+    finish(visit, "ChangePassword", changed.await, "")
+}
+
+pub(crate) async fn sign_out(visit: &Visit) -> Page {
+    if let Some(person) = visit.person().await? {
+        visit.note("SignOut", Some(&person), None, None);
+        visit.service().change(move |plan| sessions::sign_out(plan, &person)).await?;
+    }
+    Ok(redirect("/sign-in", [visit.set_cookie(Cookie::Session, "")]))
+}

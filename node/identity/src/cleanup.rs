@@ -1,0 +1,77 @@
+//! Drops entries that are no longer needed, and keeps plain keys in line with their accounts.
+
+use std::collections::BTreeSet;
+
+use mucura_metadata::AccountStep;
+use mucura_metadata::accounts::{Entry, EntryId, Kind, Value, entries_from, is_known_site, site_subject};
+use mucura_types::UserId;
+
+use crate::DAY_MS;
+use crate::error::AccountError;
+use crate::keys;
+use crate::plan::Plan;
+use crate::standing::Standing;
+
+const PAGE_ENTRIES: usize = 500;
+const STEPS_MAX: usize = 500;
+/// The entries of a missing user stay at least this long after they were written. They may have arrived from
+/// another site before the user did.
+const ORPHAN_MS: u64 = 30 * DAY_MS;
+
+/// The result of one page.
+#[derive(Clone, Debug, Default)]
+pub struct Page {
+    /// The last entry that was looked at; `None` at the end of all entries.
+    pub last: Option<EntryId>,
+    /// The users that have entries but no record.
+    pub missing: BTreeSet<UserId>,
+}
+
+/// Cleans up the entries after `last`. The entries of a missing user are dropped only if the user is among
+/// those that were `missing_before`, in an earlier pass.
+pub fn page(
+    plan: &mut Plan<'_>,
+    last: Option<&EntryId>,
+    missing_before: &BTreeSet<UserId>,
+) -> Result<Page, AccountError> {
+    let entries = entries_from(plan.view, last, PAGE_ENTRIES)?;
+    let (mut page, mut settled) = (Page::default(), None);
+    let (mut is_last_page, mut dropped) = (entries.len() < PAGE_ENTRIES, Vec::new());
+    for entry in entries {
+        if plan.len() >= STEPS_MAX {
+            is_last_page = false;
+            break;
+        }
+        page.last = Some(entry.id.clone());
+        let subject = entry.id.subject;
+        let is_missing = subject != site_subject(subject.site()) && plan.name_of(subject)?.is_none();
+        page.missing.extend(is_missing.then_some(subject));
+        let is_orphan = is_missing
+            && missing_before.contains(&subject)
+            && plan.now.0.saturating_sub(entry.record.version) > ORPHAN_MS;
+        let has_ended = entry.record.keep_until.is_some_and(|until| until <= plan.now);
+        if has_ended || is_orphan || !is_known_site(plan.view, plan.site, subject.site())? {
+            dropped.push(entry.id);
+        } else if settled != Some(subject)
+            && let Some(standing) = unsettled(plan, &entry)?
+        {
+            keys::settle(plan, &standing)?;
+            settled = Some(subject);
+        }
+    }
+    // Drops come last, because the steps before may delete the same entries and need them to exist.
+    dropped.into_iter().for_each(|id| plan.step(AccountStep::Drop(id)));
+    Ok(Page { last: page.last.filter(|_| !is_last_page), ..page })
+}
+
+/// The account, if the entry suggests that its keys may need a change.
+fn unsettled(plan: &Plan<'_>, entry: &Entry) -> Result<Option<Standing>, AccountError> {
+    let is_account = entry.id.kind == Kind::Account;
+    if !is_account
+        && !matches!(entry.value(), Some(Value::Generation(_) | Value::KeyRevoked | Value::SuspendedKey))
+    {
+        return Ok(None);
+    }
+    let standing = Standing::of(plan, entry.id.subject)?;
+    Ok(standing.filter(|standing| !is_account || standing.denial_everywhere(plan.now).is_some()))
+}

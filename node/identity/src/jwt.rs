@@ -1,0 +1,225 @@
+//! Verifies JSON Web Tokens (RFC 7519) with the public keys of an issuer.
+//!
+//! Only asymmetric algorithms are accepted, and a token never chooses where its key comes from.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use mucura_metadata::accounts::Issuer;
+use mucura_types::Timestamp;
+use ring::signature::{self, RsaParameters, RsaPublicKeyComponents, UnparsedPublicKey};
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+
+const TOKEN_BYTES_MAX: usize = 20_000;
+const KEYS_MAX: usize = 20;
+const KEY_SET_BYTES_MAX: usize = 24 << 10;
+const GROUPS_MAX: usize = 500;
+/// How far the clock of an issuer may be ahead of this site's.
+const SKEW_MS: u64 = 60_000;
+
+pub type Claims = Map<String, Value>;
+
+/// Why a token is not accepted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum JwtError {
+    #[error("the token is not a signed JSON Web Token of at most 20,000 bytes")]
+    Malformed,
+    #[error("the token's algorithm is not RS256, RS384, RS512, PS256, ES256 or ES384")]
+    Algorithm,
+    /// The issuer may have published a new key since its keys were fetched.
+    #[error("the issuer has published no key for the token")]
+    UnknownKey,
+    #[error("the signature of the token is wrong")]
+    Signature,
+    #[error("the issuer of the token is not trusted by this site")]
+    Issuer,
+    #[error("the token was issued for another audience")]
+    Audience,
+    #[error("the token has expired")]
+    Expired,
+    #[error("the token is not valid yet")]
+    NotYetValid,
+    #[error("the token has no valid subject or no expiry")]
+    Incomplete,
+    #[error("the token belongs to another sign-in")]
+    Nonce,
+    /// The token would otherwise get all permissions of its user, which its holder did not intend.
+    #[error("tokens with storage scopes are not supported")]
+    StorageScopes,
+}
+
+/// A token whose signature has not been verified yet.
+pub struct Unverified<'a> {
+    header: Header,
+    claims: Claims,
+    message: &'a str,
+    signature: Vec<u8>,
+}
+
+#[derive(Deserialize)]
+struct Header {
+    alg: String,
+    kid: Option<String>,
+    /// Extensions that a reader must understand. This one understands none.
+    crit: Option<Value>,
+}
+
+/// The members of a JSON Web Key that verification needs.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+struct PublicKey {
+    kty: String,
+    kid: String,
+    alg: String,
+    #[serde(rename = "use")]
+    usage: String,
+    n: String,
+    e: String,
+    x: String,
+    y: String,
+}
+
+#[derive(Serialize, Deserialize)]
+struct KeySet {
+    keys: Vec<PublicKey>,
+}
+
+/// Reduces a published key set to its signing keys, without certificates. `None` if it has none or too many.
+pub fn compact_key_set(published: &[u8]) -> Option<String> {
+    let mut set: KeySet = serde_json::from_slice(published).ok()?;
+    set.keys
+        .retain(|key| ["RSA", "EC"].contains(&key.kty.as_str()) && ["", "sig"].contains(&key.usage.as_str()));
+    let text = serde_json::to_string(&set).ok()?;
+    ((1..=KEYS_MAX).contains(&set.keys.len()) && text.len() <= KEY_SET_BYTES_MAX).then_some(text)
+}
+
+fn decode(text: &str) -> Option<Vec<u8>> {
+    URL_SAFE_NO_PAD.decode(text.trim_end_matches('=')).ok()
+}
+
+impl<'a> Unverified<'a> {
+    pub fn parse(token: &'a str) -> Result<Self, JwtError> {
+        let parse = || {
+            let (message, signature) = token.rsplit_once('.').filter(|_| token.len() <= TOKEN_BYTES_MAX)?;
+            let (header, claims) = message.split_once('.')?;
+            let header: Header = serde_json::from_slice(&decode(header)?).ok()?;
+            let claims = serde_json::from_slice(&decode(claims)?).ok()?;
+            header.crit.is_none().then_some(Self { header, claims, message, signature: decode(signature)? })
+        };
+        parse().ok_or(JwtError::Malformed)
+    }
+
+    /// The issuer that the token names. It proves nothing before [`Unverified::verify`].
+    pub fn issuer(&self) -> &str {
+        self.claims.get("iss").and_then(Value::as_str).unwrap_or_default()
+    }
+
+    /// Verifies the signature, issuer, audience and times. The ID token of a sign-in must have that sign-in's
+    /// `nonce`, and be meant for the client id.
+    pub fn verify(
+        &self,
+        issuer: &Issuer,
+        key_set: &str,
+        nonce: Option<&str>,
+        now: Timestamp,
+    ) -> Result<Claims, JwtError> {
+        self.verify_signature(key_set)?;
+        let text = |name: &str| self.claims.get(name).and_then(Value::as_str);
+        if self.issuer() != issuer.url {
+            return Err(JwtError::Issuer);
+        }
+        let is_ours = |audience: &String| {
+            *audience == issuer.client_id || (nonce.is_none() && issuer.audiences.contains(audience))
+        };
+        if !texts(self.claims.get("aud")).iter().any(is_ours) {
+            return Err(JwtError::Audience);
+        }
+        if nonce.is_some()
+            && (text("nonce") != nonce || text("azp").is_some_and(|party| party != issuer.client_id))
+        {
+            return Err(JwtError::Nonce);
+        }
+        if nonce.is_none()
+            && text("scope")
+                .is_some_and(|scopes| scopes.split(' ').any(|scope| scope.starts_with("storage.")))
+        {
+            return Err(JwtError::StorageScopes);
+        }
+        let seconds = |name: &str| self.claims.get(name).and_then(Value::as_f64);
+        let seconds_at = |ms: u64| std::time::Duration::from_millis(ms).as_secs_f64();
+        if seconds("exp").ok_or(JwtError::Incomplete)? <= seconds_at(now.0) {
+            return Err(JwtError::Expired);
+        }
+        if seconds("nbf").is_some_and(|begins| begins > seconds_at(now.0.saturating_add(SKEW_MS))) {
+            return Err(JwtError::NotYetValid);
+        }
+        Ok(self.claims.clone())
+    }
+
+    fn verify_signature(&self, key_set: &str) -> Result<(), JwtError> {
+        let Header { alg, kid, .. } = &self.header;
+        let (message, signed) = (self.message.as_bytes(), &self.signature[..]);
+        let rsa = |parameters: &RsaParameters, key: &PublicKey| {
+            // Some issuers publish the modulus with a leading zero byte, which ring rejects.
+            let n: Vec<u8> = decode(&key.n)?.into_iter().skip_while(|byte| *byte == 0).collect();
+            RsaPublicKeyComponents { n, e: decode(&key.e)? }.verify(parameters, message, signed).ok()
+        };
+        let ecdsa = |algorithm: &'static signature::EcdsaVerificationAlgorithm, key: &PublicKey| {
+            let point = [vec![4], decode(&key.x)?, decode(&key.y)?].concat();
+            UnparsedPublicKey::new(algorithm, point).verify(message, signed).ok()
+        };
+        let (kty, check): (&str, &dyn Fn(&PublicKey) -> Option<()>) = match alg.as_str() {
+            "RS256" => ("RSA", &|key| rsa(&signature::RSA_PKCS1_2048_8192_SHA256, key)),
+            "RS384" => ("RSA", &|key| rsa(&signature::RSA_PKCS1_2048_8192_SHA384, key)),
+            "RS512" => ("RSA", &|key| rsa(&signature::RSA_PKCS1_2048_8192_SHA512, key)),
+            "PS256" => ("RSA", &|key| rsa(&signature::RSA_PSS_2048_8192_SHA256, key)),
+            "ES256" => ("EC", &|key| ecdsa(&signature::ECDSA_P256_SHA256_FIXED, key)),
+            "ES384" => ("EC", &|key| ecdsa(&signature::ECDSA_P384_SHA384_FIXED, key)),
+            _ => return Err(JwtError::Algorithm),
+        };
+        let mut keys = serde_json::from_str::<KeySet>(key_set).map_or(Vec::new(), |set| set.keys);
+        keys.retain(|key| {
+            key.kty == kty
+                && (key.alg.is_empty() || key.alg == *alg)
+                && kid.as_ref().is_none_or(|kid| *kid == key.kid)
+        });
+        match keys.iter().find_map(check) {
+            Some(()) => Ok(()),
+            None if keys.is_empty() => Err(JwtError::UnknownKey),
+            None => Err(JwtError::Signature),
+        }
+    }
+}
+
+/// The texts of a claim that is one text or a list of them.
+fn texts(claim: Option<&Value>) -> Vec<String> {
+    let values =
+        claim.map_or(&[][..], |claim| claim.as_array().map_or(std::slice::from_ref(claim), Vec::as_slice));
+    values.iter().filter_map(Value::as_str).map(str::to_owned).collect()
+}
+
+/// What an issuer says about a person.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Person {
+    pub subject: String,
+    pub user_name: Option<String>,
+    /// Only an address that the issuer has verified, because ACLs can name users by address.
+    pub email: Option<String>,
+    pub groups: Vec<String>,
+}
+
+impl Person {
+    pub fn of(claims: &Claims, issuer: &Issuer) -> Result<Self, JwtError> {
+        let is_plain = |text: &str| (1..=255).contains(&text.len()) && !text.contains(char::is_control);
+        let text = |name: &str| {
+            claims.get(name).and_then(Value::as_str).filter(|text| is_plain(text)).map(str::to_owned)
+        };
+        let groups = texts(claims.get(&issuer.groups_claim)).into_iter().filter(|group| is_plain(group));
+        Ok(Self {
+            subject: text("sub").ok_or(JwtError::Incomplete)?,
+            user_name: text("preferred_username"),
+            email: text("email").filter(|_| claims.get("email_verified") == Some(&Value::Bool(true))),
+            groups: groups.take(GROUPS_MAX).collect(),
+        })
+    }
+}

@@ -1,0 +1,43 @@
+//! Accounts and credentials: who is calling, and how users, keys and groups change.
+//!
+//! Every kind of credential is turned into one [`Principal`], which `mucura-access` then authorises. A change
+//! is worked out on a [`Plan`], which becomes one command of the metadata.
+//!
+//! Invariants:
+//! - No I/O. The metadata, the time, randomness and the site key come in through [`Accounts`].
+//! - A session token names its parent, a key or an identity, which is looked up at every request. So a token
+//!   never has a wider scope or a longer life than its parent.
+//! - Admin roles and root's tokens rest only on secrets that are never sent to another site.
+//! - No error message contains a secret.
+
+mod accounts;
+pub mod admin_keys;
+pub mod authenticate;
+pub mod cleanup;
+pub mod device;
+pub mod enrolment;
+mod error;
+pub mod groups;
+pub mod identities;
+pub mod issuers;
+pub mod jwt;
+pub mod keys;
+pub mod password;
+mod plan;
+mod policy_cache;
+mod principal;
+pub mod sessions;
+pub mod signed;
+mod standing;
+pub mod users;
+
+pub use accounts::{Accounts, Vault};
+pub use error::{AccountError, Denial};
+pub use plan::Plan;
+pub use policy_cache::PolicyCache;
+pub use principal::{ANONYMOUS_USER, Credential, CredentialKind, Principal, ROOT_NAME, ROOT_USER};
+pub use standing::Standing;
+
+const MINUTE_MS: u64 = 60_000;
+const HOUR_MS: u64 = 60 * MINUTE_MS;
+const DAY_MS: u64 = 24 * HOUR_MS;

@@ -1,0 +1,115 @@
+//! The authenticated caller, whatever credential the request carried.
+
+use mucura_access::{Limits, Requester};
+use mucura_metadata::accounts::{AdminRole, Asserted, Generations};
+use mucura_types::{Membership, SiteId, Timestamp, UserId};
+use serde::{Deserialize, Serialize};
+
+use crate::MINUTE_MS;
+use crate::accounts::Accounts;
+use crate::error::AccountError;
+
+/// The operator, whose access key is in the configuration file.
+pub const ROOT_USER: UserId = UserId(1);
+/// The name under which [`ROOT_USER`] is listed.
+pub const ROOT_NAME: &str = "root";
+/// Stands for clients that do not sign their requests, where something must have an owner.
+pub const ANONYMOUS_USER: UserId = UserId(2);
+/// New keys and identities need a sign-in that is at most this old.
+const RECENT_MS: u64 = 10 * MINUTE_MS;
+
+/// A user who has proved their identity, with all that decides what the request may do.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Principal {
+    pub user: UserId,
+    pub name: String,
+    pub groups: Vec<Membership>,
+    pub limits: Limits,
+    pub credential: Credential,
+}
+
+/// What the caller authenticated with. A session that is derived from it inherits the private fields.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Credential {
+    pub kind: CredentialKind,
+    /// The site that issued the credential.
+    pub site: SiteId,
+    pub issued: Timestamp,
+    pub expires: Option<Timestamp>,
+    /// Empty unless a role was assumed.
+    pub session_name: String,
+    pub(crate) parent: Parent,
+    pub(crate) generations: Generations,
+    pub(crate) policies: Vec<String>,
+    /// The groups of a web identity token. `None`: those of the user's last sign-ins count.
+    pub(crate) asserted: Option<Vec<Asserted>>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CredentialKind {
+    AccessKey,
+    SessionToken,
+    /// A token of an identity provider, which can only be exchanged for a session token.
+    WebIdentity,
+    BrowserSession {
+        id: [u8; 12],
+    },
+    /// The key that `mucuractl login` stores.
+    LoginKey,
+    AdminKey(AdminRole),
+}
+
+/// What a session depends on. The session ends when its parent is no longer valid.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Parent {
+    /// A hash of the root user's access key.
+    Root([u8; 16]),
+    Key(String),
+    /// `linked` tells the identity from one of the same name that is linked later.
+    Identity {
+        name: String,
+        linked: Timestamp,
+    },
+}
+
+impl Principal {
+    /// The caller as access decisions see it.
+    pub fn requester(&self) -> Requester<'_> {
+        match self.user {
+            ROOT_USER => Requester::Operator,
+            id => Requester::User { id, name: &self.name, groups: &self.groups },
+        }
+    }
+
+    /// The access key that the credential is or came from, unless that is the root key.
+    pub fn parent_key(&self) -> Option<&str> {
+        match &self.credential.parent {
+            Parent::Key(access_key) => Some(access_key),
+            Parent::Root(_) | Parent::Identity { .. } => None,
+        }
+    }
+
+    /// Fails unless the person has signed in at this site. Access keys and session tokens manage nothing, as
+    /// jobs carry them and linked sites know their secrets.
+    pub fn check_signed_in_here(&self, accounts: &Accounts<'_>) -> Result<(), AccountError> {
+        let kind = self.credential.kind;
+        let is_person = matches!(kind, CredentialKind::BrowserSession { .. } | CredentialKind::LoginKey);
+        if is_person && self.credential.site == accounts.site {
+            return Ok(());
+        }
+        Err(AccountError::Forbidden("this needs a sign-in at this site".to_owned()))
+    }
+
+    /// Like [`Principal::check_signed_in_here`], and the sign-in must be recent.
+    pub fn check_recent_sign_in(&self, accounts: &Accounts<'_>) -> Result<(), AccountError> {
+        self.check_signed_in_here(accounts)?;
+        if accounts.now.since_ms(self.credential.issued) <= RECENT_MS {
+            return Ok(());
+        }
+        let how = match self.credential.kind {
+            CredentialKind::LoginKey => "run `mucuractl login` again",
+            _ => "sign in again",
+        };
+        Err(AccountError::Forbidden(format!("this needs a sign-in within the last 10 minutes; {how}")))
+    }
+}

@@ -1,0 +1,302 @@
+//! Creates accounts, and suspends, bans, revokes and hands them over.
+
+use std::collections::BTreeMap;
+
+use mucura_metadata::accounts::{Account, Kind, NewAccount, Value, entries_of, followed_entries, indexed};
+use mucura_metadata::{
+    AccountStep, CreateBucket, NewBucket, Replication, WritingSites, buckets_of, peers, user_by_name,
+};
+use mucura_s3_wire::request::check_bucket_name;
+use mucura_types::{Timestamp, UserId};
+
+use crate::DAY_MS;
+use crate::accounts::{Accounts, check_text};
+use crate::error::{AccountError, Denial};
+use crate::keys;
+use crate::plan::Plan;
+use crate::principal::ROOT_NAME;
+use crate::standing::Standing;
+
+/// How many buckets one user or group may have.
+pub const BUCKETS_MAX: u32 = 1000;
+const EMAIL_BYTES_MAX: usize = 128;
+const REASON_BYTES_MAX: usize = 200;
+const LIFETIME_MAX_S: u64 = 100 * 366 * DAY_MS / 1000;
+/// How many keys another site may delete in a new replicated bucket within ten minutes.
+const DELETIONS_MAX: u64 = 10_000;
+
+/// Finds a user or group by name or by id.
+pub fn find(accounts: &Accounts<'_>, name: &str) -> Result<Option<Standing>, AccountError> {
+    let Some(id) = user_by_name(accounts.view, name)?.or_else(|| name.parse().ok()) else { return Ok(None) };
+    mucura_metadata::user(accounts.view, id)?.map(|record| Standing::read(accounts, id, record)).transpose()
+}
+
+/// Finds a user by name or by id.
+pub fn named(accounts: &Accounts<'_>, name: &str) -> Result<Standing, AccountError> {
+    match find(accounts, name)? {
+        Some(group) if group.is_group => Err(AccountError::Invalid(format!("{name} is a group, not a user"))),
+        Some(user) => Ok(user),
+        None => Err(AccountError::NoSuchUser(name.to_owned())),
+    }
+}
+
+pub fn user(accounts: &Accounts<'_>, id: UserId) -> Result<Standing, AccountError> {
+    named(accounts, &id.to_string())
+}
+
+/// Refuses capitals, so that no two names differ only in them, and names that look like a user id, as such a
+/// name could mean two users.
+pub fn check_name(name: &str) -> Result<(), AccountError> {
+    let plain =
+        |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit() || matches!(b, b'-' | b'_' | b'.' | b'@');
+    let fits = (1..=64).contains(&name.len()) && name.bytes().all(plain);
+    if !fits || name.parse::<UserId>().is_ok() {
+        let rule = "a user name must have 1 to 64 lower-case letters, digits and - _ . @, and must not look like a user ID";
+        return Err(AccountError::Invalid(rule.to_owned()));
+    }
+    Ok(())
+}
+
+pub fn check_email(email: &str) -> Result<(), AccountError> {
+    check_text("an email address", email, EMAIL_BYTES_MAX)
+}
+
+/// Whether a new user or group can have this name. `policy explain` gives two names a meaning of their own.
+pub(crate) fn is_free(accounts: &Accounts<'_>, name: &str) -> Result<bool, AccountError> {
+    Ok(![ROOT_NAME, "anonymous"].contains(&name) && user_by_name(accounts.view, name)?.is_none())
+}
+
+pub(crate) fn expiry(accounts: &Accounts<'_>, lifetime_s: u64) -> Result<Timestamp, AccountError> {
+    if !(1..=LIFETIME_MAX_S).contains(&lifetime_s) {
+        return Err(AccountError::Invalid("a lifetime must be from 1 second to 100 years".to_owned()));
+    }
+    Ok(accounts.after(lifetime_s * 1000))
+}
+
+/// A user or group that a plan creates, with its first bucket.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Created {
+    pub id: UserId,
+    pub name: String,
+    pub bucket: String,
+}
+
+/// Creates a user with a personal bucket, and without a key.
+pub(crate) fn create(
+    plan: &mut Plan<'_>,
+    (name, email): (&str, &str),
+    new: &NewAccount,
+    needs_sign_in: bool,
+) -> Result<Created, AccountError> {
+    let id = create_record(plan, name, email)?;
+    let expires = new.lifetime_s.map(|seconds| expiry(plan, seconds)).transpose()?;
+    plan.put(id, "", Value::Account(Account { suspended: None, expires, needs_sign_in }));
+    let bucket = free_bucket_name(plan, "user", name)?;
+    create_bucket(plan, id, &bucket, NewBucket::default(), new.replicate)?;
+    Ok(Created { id, name: name.to_owned(), bucket })
+}
+
+pub(crate) fn create_record(plan: &mut Plan<'_>, name: &str, email: &str) -> Result<UserId, AccountError> {
+    check_name(name)?;
+    check_email(email)?;
+    if !is_free(plan, name)? {
+        return Err(AccountError::NameTaken(name.to_owned()));
+    }
+    let id = UserId::new(plan.site, u64::from_be_bytes(plan.random()?));
+    plan.step(AccountStep::CreateUser { id, name: name.to_owned(), email: email.to_owned() });
+    Ok(id)
+}
+
+/// `PREFIX-NAME` as a valid bucket name, with a number if that is taken.
+pub(crate) fn free_bucket_name(
+    accounts: &Accounts<'_>,
+    prefix: &str,
+    name: &str,
+) -> Result<String, AccountError> {
+    let short: String = name.chars().take(48).collect();
+    let words = short.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+    let base = [prefix].into_iter().chain(words).collect::<Vec<_>>().join("-");
+    first_free(&base, |name| {
+        Ok(check_bucket_name(name).is_ok() && mucura_metadata::bucket(accounts.view, name)?.is_none())
+    })
+}
+
+/// The first of `base`, `base-2`, `base-3` and so on that is free.
+pub(crate) fn first_free(
+    base: &str,
+    is_free: impl Fn(&str) -> Result<bool, AccountError>,
+) -> Result<String, AccountError> {
+    for name in [base.to_owned()].into_iter().chain((2..100_000).map(|number| format!("{base}-{number}"))) {
+        if is_free(&name)? {
+            return Ok(name);
+        }
+    }
+    Err(AccountError::NameTaken(base.to_owned()))
+}
+
+pub(crate) fn create_bucket(
+    plan: &mut Plan<'_>,
+    owner: UserId,
+    name: &str,
+    settings: NewBucket,
+    replicate: bool,
+) -> Result<(), AccountError> {
+    let (home, mut sites) = (plan.site, Vec::from_iter(peers(plan.view)?.into_keys()));
+    let is_replicated = replicate && !sites.is_empty();
+    sites.push(home);
+    sites.sort_unstable();
+    let replication =
+        Replication { sites, home, epoch: 0, writes: WritingSites::Any, deletions_max: DELETIONS_MAX };
+    let bucket = CreateBucket { name: name.to_owned(), owner, limit: BUCKETS_MAX, settings };
+    plan.step(AccountStep::CreateBucket { bucket, replication: is_replicated.then_some(replication) });
+    Ok(())
+}
+
+/// Suspends an account at all sites, or resumes it if there is no reason.
+pub fn set_suspended(
+    plan: &mut Plan<'_>,
+    standing: &Standing,
+    reason: Option<&str>,
+) -> Result<(), AccountError> {
+    check_text("a reason", reason.unwrap_or_default(), REASON_BYTES_MAX)?;
+    let account = Account { suspended: reason.map(str::to_owned), ..standing.account.clone() };
+    set_account(plan, standing.clone(), account)
+}
+
+/// Lets an account expire after so many seconds, or never.
+pub fn set_lifetime(
+    plan: &mut Plan<'_>,
+    standing: &Standing,
+    lifetime_s: Option<u64>,
+) -> Result<(), AccountError> {
+    let expires = lifetime_s.map(|seconds| expiry(plan, seconds)).transpose()?;
+    set_account(plan, standing.clone(), Account { expires, ..standing.account.clone() })
+}
+
+fn set_account(plan: &mut Plan<'_>, mut standing: Standing, account: Account) -> Result<(), AccountError> {
+    plan.check_home(standing.id)?;
+    plan.put(standing.id, "", Value::Account(account.clone()));
+    standing.account = account;
+    keys::settle(plan, &standing)
+}
+
+/// Bans a user of any site at this site, or lifts the ban if there is no reason.
+pub fn set_banned(plan: &mut Plan<'_>, id: UserId, reason: Option<&str>) -> Result<(), AccountError> {
+    let Some(reason) = reason else { return plan.delete_own(id, Kind::Ban, "").map(drop) };
+    check_text("a reason", reason, REASON_BYTES_MAX)?;
+    plan.put(id, "", Value::Ban { reason: reason.to_owned() });
+    Ok(())
+}
+
+/// Makes all keys, tokens and sessions of a user void, including those that another site issues before it
+/// hears of this. The user can still sign in.
+pub fn revoke_credentials(plan: &mut Plan<'_>, standing: &Standing) -> Result<(), AccountError> {
+    let standing = raise_generation(plan, standing.clone())?;
+    keys::settle(plan, &standing)
+}
+
+fn raise_generation(plan: &mut Plan<'_>, mut standing: Standing) -> Result<Standing, AccountError> {
+    // With the time as its floor, a number is not repeated after a rollback of this site.
+    let number = standing.generations.entry(plan.site).or_default();
+    *number = number.saturating_add(1).max(plan.now.0);
+    plan.put(standing.id, "", Value::Generation(*number));
+    for kind in [Kind::Invitation, Kind::AdminKey] {
+        entries_of(plan.view, standing.id, kind)?.into_iter().for_each(|entry| plan.delete(entry.id));
+    }
+    Ok(standing)
+}
+
+/// What the departure of a user changes.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Departure {
+    pub buckets: Vec<String>,
+    pub identities: usize,
+    pub keys: usize,
+}
+
+/// Gives the buckets of a user who leaves to another user or a group. The account loses its identities, keys
+/// and memberships, and stays suspended.
+pub fn hand_over(plan: &mut Plan<'_>, leaver: &Standing, heir: &Standing) -> Result<Departure, AccountError> {
+    plan.check_home(leaver.id)?;
+    if leaver.id == heir.id {
+        return Err(AccountError::Invalid("an account cannot be handed over to itself".to_owned()));
+    }
+    let mut departure = Departure { keys: keys::list(plan, leaver)?.len(), ..Departure::default() };
+    for (name, bucket) in buckets_of(plan.view, leaver.id, usize::MAX)? {
+        if let Some(replication) = &bucket.replication {
+            check_can_change_owner(plan, &name, replication, heir)?;
+        }
+        plan.step(AccountStep::GiveBucket { bucket: bucket.id, owner: heir.id });
+        departure.buckets.push(name);
+    }
+    for identity in entries_of(plan.view, leaver.id, Kind::Identity)? {
+        plan.delete(identity.id);
+        departure.identities += 1;
+    }
+    for membership in indexed(plan.view, Kind::Member, Some(&leaver.id.to_string()))? {
+        if plan.is_home_of(membership.id.subject)? {
+            plan.delete(membership.id);
+        }
+    }
+    let standing = raise_generation(plan, leaver.clone())?;
+    let suspended = Some(format!("handed over to {}", heir.record.name));
+    set_account(plan, standing, Account { suspended, ..leaver.account.clone() })?;
+    Ok(departure)
+}
+
+fn check_can_change_owner(
+    accounts: &Accounts<'_>,
+    bucket: &str,
+    replication: &Replication,
+    heir: &Standing,
+) -> Result<(), AccountError> {
+    let conflict = |why: String| {
+        Err(AccountError::Conflict(format!("the bucket {bucket} cannot be handed over: {why}")))
+    };
+    if replication.home != accounts.site || replication.is_detached() {
+        return conflict(format!("its home site is {}", accounts.site_name(replication.home)?));
+    }
+    for site in replication.sites.iter().filter(|site| **site != accounts.site) {
+        if followed_entries(accounts.view, *site)?.is_none() {
+            let site = accounts.site_name(*site)?;
+            return conflict(format!(
+                "it is replicated to {site}, which needs format version 3 to change the owner"
+            ));
+        }
+        if ![accounts.site, *site].contains(&heir.id.site()) {
+            return conflict(format!("{} belongs to a third site", heir.record.name));
+        }
+    }
+    Ok(())
+}
+
+/// What a list of all users shows besides their records.
+#[derive(Debug, Default)]
+pub struct Overview {
+    pub groups: std::collections::BTreeSet<UserId>,
+    /// The users who are suspended, expired or banned.
+    pub denials: BTreeMap<UserId, Denial>,
+}
+
+/// Reads the state of all accounts. It does not read their keys or sign-ins.
+pub fn overview(accounts: &Accounts<'_>) -> Result<Overview, AccountError> {
+    let mut overview = Overview::default();
+    for kind in [Kind::Group, Kind::Account, Kind::Ban] {
+        for entry in indexed(accounts.view, kind, None)? {
+            let denial = match entry.value() {
+                Some(Value::Group) => {
+                    overview.groups.insert(entry.id.subject);
+                    continue;
+                }
+                Some(Value::Ban { .. }) => Denial::Banned,
+                Some(Value::Account(Account { suspended: Some(_), .. })) => Denial::Suspended,
+                Some(Value::Account(Account { expires: Some(at), .. })) if *at <= accounts.now => {
+                    Denial::AccountExpired
+                }
+                _ => continue,
+            };
+            overview.denials.insert(entry.id.subject, denial);
+        }
+    }
+    Ok(overview)
+}

@@ -1,0 +1,14 @@
+//! Accounts and credentials on the real state machine, at one site and between sites.
+#![allow(unreachable_pub, clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
+
+mod lifecycle;
+mod model;
+mod peers;
+mod site;
+mod tokens;
+
+#[test]
+fn no_token_exceeds_its_parent_and_revocations_hold_through_partitions_and_rollbacks() {
+    let cases = std::env::var("PROPTEST_CASES").map_or(1000, |cases| cases.parse().unwrap());
+    model::search(cases).unwrap();
+}

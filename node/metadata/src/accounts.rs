@@ -1,0 +1,32 @@
+//! Account entries: identities, keys with a scope, groups, roles and revocations.
+//!
+//! An entry is named by a subject (a user, a group or a site), a kind, a name and the site that wrote it. A
+//! site writes only under its own number, or that of a lost site whose users it manages. So two sites never
+//! change the same entry, and the newer version of an entry always wins. Readers combine the entries of all
+//! authors. `docs/formats/accounts.md` describes the records and their exchange.
+//!
+//! The state machine checks who may write an entry, and that a command does not rest on outdated reads. What
+//! the entries mean is decided in `mucura-identity`.
+
+mod decide;
+mod entry;
+mod exchange;
+mod keys;
+mod query;
+mod value;
+
+pub(crate) use decide::change;
+pub(crate) use entry::StoredEntry;
+pub use entry::{Entry, EntryId, EntryRecord, Kind, site_subject};
+pub(crate) use exchange::{EntryCursor, forget_cursor, take};
+pub use exchange::{EntryPage, entries_after, followed_entries};
+pub use query::{
+    entries_from, entries_named, entries_of, entry, indexed, is_known_site, is_managed_here, standing_entries,
+};
+pub use value::{
+    Account, AdminKey, AdminRole, Asserted, Enrolment, Generations, Issuer, IssuerMetadata, Key, KeyForm,
+    NewAccount, Rule, SignIn, Value,
+};
+
+/// The format version from which a site has account entries.
+pub const FORMAT_VERSION: u32 = 3;

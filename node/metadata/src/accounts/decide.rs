@@ -1,0 +1,154 @@
+//! Executes the changes that this site makes to accounts.
+
+use std::ops::ControlFlow;
+
+use mucura_types::{SiteId, UserId};
+
+use super::entry::{EntryId, EntryRecord, Kind, StoredEntry, Writer};
+use super::keys;
+use super::query::{indexed, is_managed_here, stored};
+use super::value::Value;
+use crate::codec::{decode, encoded_len};
+use crate::command::{AccountStep, BucketChange, ChangeAccounts, Execution, PutEntry};
+use crate::decide::{Decided, bucket, users};
+use crate::execute::ExecuteError;
+use crate::keys::all;
+use crate::overlay::Overlay;
+use crate::query::{self, each};
+use crate::reply::{MalformedCommand, Rejection};
+use crate::site_clock::Stamps;
+
+const NAME_BYTES_MAX: usize = 1024;
+/// Keeps every stored value under 32 KiB.
+const ENTRY_BYTES_MAX: usize = 30 << 10;
+
+pub(crate) fn change(command: &ChangeAccounts, cx: &mut Execution<'_>) -> Decided {
+    let rows = cx.rows;
+    for (subject, kind) in &command.unchanged {
+        check_unchanged(*subject, *kind, command.read_at, rows)?;
+    }
+    let position = cx.stamps.end_change();
+    for step in &command.steps {
+        match step {
+            AccountStep::Put(put) => self::put(put, command.read_at, position, cx.stamps, rows)?,
+            AccountStep::Drop(id) => {
+                if let Some(old) = stored(rows, id)?.filter(|old| old.position <= command.read_at) {
+                    remove(id, &old, rows);
+                }
+            }
+            AccountStep::CreateUser { id, name, email } => {
+                users::create_without_key(*id, name, email, cx.stamps, rows)?;
+            }
+            AccountStep::CreateKey(create) => users::create_key(create.user, &create.key, cx.stamps, rows)?,
+            AccountStep::DeleteKey(delete) => users::delete_key(&delete.access_key, cx.stamps, rows)?,
+            AccountStep::SetKeyEnabled(set) => {
+                users::set_key_enabled(&set.access_key, set.enabled, cx.stamps, rows)?;
+            }
+            AccountStep::CreateBucket { bucket: new, replication } => {
+                let id = bucket::create(&new.name, new.owner, new.limit, &new.settings, cx.stamps, rows)?;
+                if let Some(replication) = replication {
+                    let change = BucketChange::Replication(replication.clone());
+                    bucket::change(id, &change, cx.origin, cx.stamps, rows)?;
+                }
+            }
+            AccountStep::GiveBucket { bucket, owner } => bucket::give(*bucket, *owner, cx.stamps, rows)?,
+        }
+    }
+    Ok(())
+}
+
+fn check_unchanged(subject: UserId, kind: Kind, read_at: u64, rows: &Overlay<'_>) -> Decided {
+    let mut newest = 0;
+    each(rows, all(&keys::of_kind(subject, kind)), |_, value| {
+        newest = newest.max(decode::<StoredEntry>(value)?.position);
+        Ok(ControlFlow::Continue(()))
+    })?;
+    if newest > read_at { Err(Rejection::OutOfTurn.into()) } else { Ok(()) }
+}
+
+fn put(put: &PutEntry, read_at: u64, position: u64, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
+    let PutEntry { id, value, sealed_secret, keep_until } = put;
+    check_author(id, stamps.site(), rows)?;
+    let old = stored(rows, id)?;
+    let is_outdated = old.as_ref().map_or(value.is_none(), |old| old.position > read_at);
+    if is_outdated || is_name_taken(put, rows)? {
+        return Err(Rejection::OutOfTurn.into());
+    }
+    if let Some(old) = old.as_ref().filter(|_| value.is_none() && id.kind.writer() == Writer::Local) {
+        remove(id, old, rows);
+        return Ok(());
+    }
+    let before = old.as_ref().map(|old| &old.record);
+    let record = EntryRecord {
+        version: before.map_or(0, |before| before.version.saturating_add(1)).max(stamps.timestamp().0),
+        change: position,
+        value: value.clone(),
+        sealed_secret: sealed_secret.clone(),
+        // A site that has only the earlier version keeps it until its own time, so this must not be earlier.
+        keep_until: match before {
+            Some(before) => before.keep_until.zip(*keep_until).map(|(before, new)| before.max(new)),
+            None => *keep_until,
+        },
+    };
+    if !is_well_formed(id, &record) {
+        return Err(Rejection::Malformed(MalformedCommand::TextLength).into());
+    }
+    write(id, old.as_ref(), &StoredEntry { record, position }, rows);
+    Ok(())
+}
+
+fn check_author(id: &EntryId, own: SiteId, rows: &Overlay<'_>) -> Decided {
+    if *id != EntryId::new(own, id.subject, id.kind, &id.name) {
+        return Err(Rejection::Malformed(MalformedCommand::SiteNumber).into());
+    }
+    if id.kind.writer() == Writer::Home && !is_managed_here(rows, own, id.subject)? {
+        return Err(Rejection::ManagedElsewhere { home: query::site_name(rows, id.author)? }.into());
+    }
+    Ok(())
+}
+
+/// Whether another user of the same site has this identity, or any other user has typed this device code.
+/// Passwords have a secret, and all have the same name.
+fn is_name_taken(put: &PutEntry, rows: &Overlay<'_>) -> Result<bool, ExecuteError> {
+    let id = &put.id;
+    if !matches!(put.value, Some(Value::Identity { .. } | Value::Device { .. }))
+        || !put.sealed_secret.is_empty()
+    {
+        return Ok(false);
+    }
+    for other in indexed(rows, id.kind, Some(&id.name))? {
+        let is_rival = other.id.subject != id.subject && other.id.author == id.author;
+        if is_rival && query::user(rows, other.id.subject)?.is_some() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+pub(super) fn is_well_formed(id: &EntryId, record: &EntryRecord) -> bool {
+    id.name.len() <= NAME_BYTES_MAX
+        && !id.name.contains('\0')
+        && id.subject.site() != SiteId(0)
+        && record.value.as_ref().is_none_or(|value| value.kind() == id.kind)
+        && encoded_len(record) <= ENTRY_BYTES_MAX
+}
+
+/// Stores an entry with its index records, in place of `old`.
+pub(super) fn write(id: &EntryId, old: Option<&StoredEntry>, new: &StoredEntry, rows: &Overlay<'_>) {
+    if let Some(old) = old {
+        remove(id, old, rows);
+    }
+    rows.put(keys::entry(id), new);
+    if id.kind.is_indexed() && new.record.value.is_some() {
+        rows.put_empty(keys::index(id));
+    }
+    if id.kind.writer() != Writer::Local {
+        rows.put_empty(keys::position(new.position, id));
+    }
+}
+
+fn remove(id: &EntryId, old: &StoredEntry, rows: &Overlay<'_>) {
+    rows.delete(keys::entry(id));
+    rows.delete(keys::index(id));
+    rows.delete(keys::position(old.position, id));
+}

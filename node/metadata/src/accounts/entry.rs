@@ -1,0 +1,156 @@
+//! The name and the record of an account entry.
+
+use bytes::Bytes;
+use mucura_types::{SiteId, Timestamp, UserId};
+use serde::{Deserialize, Serialize};
+
+use super::value::Value;
+
+/// The subject of the entries that are about a site as a whole. No user has this id.
+pub fn site_subject(site: SiteId) -> UserId {
+    UserId::new(site, 0)
+}
+
+macro_rules! kinds {
+    ($($(#[$doc:meta])* $name:ident = $number:literal, $writer:ident, $indexed:literal;)+) => {
+        /// What an entry is about. The numbers are part of the stored keys, and variants are only appended.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+        #[repr(u8)]
+        pub enum Kind {
+            $($(#[$doc])* $name = $number,)+
+        }
+
+        impl Kind {
+            pub(super) fn from_byte(byte: u8) -> Option<Self> {
+                match byte {
+                    $($number => Some(Self::$name),)+
+                    _ => None,
+                }
+            }
+
+            pub(super) fn writer(self) -> Writer {
+                match self {
+                    $(Self::$name => Writer::$writer,)+
+                }
+            }
+
+            /// Whether entries of this kind can be found by their name alone.
+            pub(super) fn is_indexed(self) -> bool {
+                match self {
+                    $(Self::$name => $indexed,)+
+                }
+            }
+        }
+    };
+}
+
+// The kind, its number, who writes it, and whether it is indexed. Every request reads the first five kinds
+// of its user in one scan.
+kinds! {
+    Account = 1, Home, true;
+    Ban = 2, Local, true;
+    Generation = 3, AnySite, false;
+    /// Named by the identity that signed in.
+    SignIn = 4, AnySite, false;
+    /// Marks a user record as a group.
+    Group = 5, Home, true;
+    /// Named by the access key.
+    Key = 6, AnySite, true;
+    /// Named by the access key.
+    KeyUse = 7, AnySite, false;
+    Identity = 8, Home, true;
+    /// The subject is the group, and the name is the id of the member.
+    Member = 9, Home, true;
+    /// The subject is the group, and the name is an issuer with one of its groups.
+    Mapping = 10, Home, true;
+    /// The key of session tokens that linked sites accept.
+    TokenKey = 11, Home, false;
+    ConsoleUrl = 12, Home, false;
+    /// Names a plain access key that is disabled only because its account is not active.
+    SuspendedKey = 13, Local, false;
+    /// Named by the access key.
+    AdminKey = 14, Local, true;
+    /// Names a browser session that has ended.
+    SignOut = 15, Local, false;
+    /// Named by the hash of its secret.
+    Invitation = 16, Local, true;
+    /// Named by the code that the user typed.
+    Device = 17, Local, true;
+    /// The key of browser sessions and of root's tokens, which no other site has.
+    LocalKey = 18, Local, false;
+    Issuer = 19, Local, false;
+    /// Named by the issuer.
+    IssuerMetadata = 20, Local, false;
+    /// A request for an account that waits for approval.
+    Enrolment = 21, Local, false;
+}
+
+/// Which sites write the entries of a kind.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Writer {
+    /// The home site of the subject.
+    Home,
+    /// Each site under its own number, also during a partition.
+    AnySite,
+    /// Each site for itself. Such entries are never sent or accepted.
+    Local,
+}
+
+/// The full name of an entry.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct EntryId {
+    pub subject: UserId,
+    pub kind: Kind,
+    pub name: String,
+    pub author: SiteId,
+}
+
+impl EntryId {
+    /// The entry that the site `own` writes for this subject, kind and name.
+    pub fn new(own: SiteId, subject: UserId, kind: Kind, name: impl Into<String>) -> Self {
+        let author = if kind.writer() == Writer::Home { subject.site() } else { own };
+        Self { subject, kind, name: name.into(), author }
+    }
+
+    /// What the entry's secret is bound to when it is encrypted, so that it cannot be moved to another entry.
+    pub fn purpose(&self) -> Vec<u8> {
+        super::keys::entry(self)
+    }
+}
+
+/// The contents of an entry, which are the same at all sites.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EntryRecord {
+    /// Grows with each change. It is at least the time of the change in milliseconds, so a site that was
+    /// rolled back does not repeat a version.
+    pub version: u64,
+    /// The number of the change at the site that wrote this version.
+    pub change: u64,
+    /// `None` marks a deleted entry, so that other sites learn of the deletion.
+    pub value: Option<Value>,
+    /// Encrypted with the site key; empty if the entry has no secret.
+    pub sealed_secret: Bytes,
+    /// After this time every site may drop the entry by itself.
+    pub keep_until: Option<Timestamp>,
+}
+
+/// An entry as this site stores it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct StoredEntry {
+    pub(crate) record: EntryRecord,
+    /// The number of the change by which this site stored this version.
+    pub(crate) position: u64,
+}
+
+/// An entry with its name.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Entry {
+    pub id: EntryId,
+    pub record: EntryRecord,
+}
+
+impl Entry {
+    pub fn value(&self) -> Option<&Value> {
+        self.record.value.as_ref()
+    }
+}

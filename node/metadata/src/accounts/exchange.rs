@@ -1,0 +1,151 @@
+//! Exchanges account entries between sites.
+//!
+//! An entry travels between the home site of its subject and the peers of that site, in both directions. So
+//! a site that was rolled back gets its own entries again. Revocations also go straight to all peers.
+
+use std::ops::ControlFlow;
+
+use mucura_types::SiteId;
+use serde::{Deserialize, Serialize};
+
+use super::decide::{is_well_formed, write};
+use super::entry::{Entry, Kind, StoredEntry, Writer};
+use super::keys;
+use super::query::{BAD_KEY, stored};
+use super::value::Value;
+use crate::codec::encoded_len;
+use crate::command::TakeEntries;
+use crate::decide::Decided;
+use crate::keys::after;
+use crate::overlay::Overlay;
+use crate::query::{self, Found, each, get};
+use crate::record::RecoveryRecord;
+use crate::reply::Rejection;
+use crate::site_clock::Stamps;
+use crate::view::View;
+
+/// The most entries that are read for one page, unless a single command wrote more.
+const PAGE_ENTRIES_MAX: usize = 1000;
+
+/// The entries that a site has stored in a range of its changes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EntryPage {
+    /// The position that the receiver asked from.
+    pub after: u64,
+    /// The position that the receiver asks from next.
+    pub through: u64,
+    pub entries: Vec<Entry>,
+}
+
+/// How far this site has applied the entries of a peer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct EntryCursor {
+    through: u64,
+    /// Identifies the last rollback of this site. After another one, all entries are fetched again.
+    recovery: u64,
+}
+
+/// The position from which to ask a peer for entries. `None` if the peer has never sent a page, as is the
+/// case with a release that has no accounts.
+pub fn followed_entries(view: &dyn View, peer: SiteId) -> Found<Option<u64>> {
+    let recovery = query::recovery(view)?.through;
+    let cursor: Option<EntryCursor> = get(view, &keys::cursor(peer))?;
+    Ok(cursor.map(|cursor| if cursor.recovery == recovery { cursor.through } else { 0 }))
+}
+
+pub(crate) fn forget_cursor(peer: SiteId, rows: &Overlay<'_>) {
+    if rows.format_version() >= super::FORMAT_VERSION {
+        rows.delete(keys::cursor(peer));
+    }
+}
+
+/// The entries for `peer` that have changed after the position `cursor`, about `max_bytes` of them.
+pub fn entries_after(view: &dyn View, peer: SiteId, cursor: u64, max_bytes: usize) -> Found<EntryPage> {
+    let own = query::site(view)?.map_or(SiteId(0), |site| site.site);
+    // A position that this site has never assigned is from before a rollback, and says nothing about what the
+    // peer lacks.
+    let from = if query::gap_around(view, cursor)?.is_some() { 0 } else { cursor };
+    let mut page = EntryPage { after: cursor, through: from, entries: Vec::new() };
+    let (mut read, mut bytes) = (0, 0);
+    let range = (keys::position_prefix(from.saturating_add(1)), after(keys::ALL_POSITIONS));
+    each(view, range, |key, _| {
+        let (position, id) = keys::parse_position(key).ok_or(BAD_KEY)?;
+        if position != page.through && (read >= PAGE_ENTRIES_MAX || bytes >= max_bytes) {
+            return Ok(ControlFlow::Break(()));
+        }
+        (page.through, read) = (position, read + 1);
+        let entry = Entry { record: stored(view, &id)?.ok_or(BAD_KEY)?.record, id };
+        let home = entry.id.subject.site();
+        if home == own || home == peer || (entry.id.author == own && is_revocation(&entry)) {
+            bytes += encoded_len(&entry);
+            page.entries.push(entry);
+        }
+        Ok(ControlFlow::Continue(()))
+    })?;
+    Ok(page)
+}
+
+/// Whether the entry can only take access away, or give back what its own author took away.
+fn is_revocation(entry: &Entry) -> bool {
+    match entry.value() {
+        Some(value) => matches!(value, Value::Generation(_) | Value::KeyRevoked | Value::KeyDisabled),
+        None => entry.id.kind == Kind::Key,
+    }
+}
+
+pub(crate) fn take(take: &TakeEntries, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
+    let TakeEntries { from, page } = take;
+    if !query::peers(rows)?.contains_key(from) {
+        return Err(Rejection::NoSuchPeer.into());
+    }
+    if followed_entries(rows, *from)?.unwrap_or(0) != page.after {
+        return Err(Rejection::OutOfTurn.into());
+    }
+    let (own, recovery) = (stamps.site(), query::recovery(rows)?);
+    // The state to which the site was rolled back may itself have lacked the changes of an earlier rollback.
+    let mut lost = query::number_gaps(rows)?;
+    lost.retain(|(last, _)| *last < recovery.through);
+    lost.push((recovery.last, recovery.through.saturating_add(1)));
+    for entry in page.entries.iter().filter(|entry| is_believed(entry, *from, own, &recovery, &lost)) {
+        let old = stored(rows, &entry.id)?;
+        let is_new = match &old {
+            Some(old) => entry.record.version > old.record.version,
+            None => entry.record.keep_until.is_none_or(|until| until > stamps.timestamp()),
+        };
+        if is_new {
+            // Each entry gets a position of its own, so that a page can end after any of them.
+            let new = StoredEntry { record: entry.record.clone(), position: stamps.end_change() };
+            write(&entry.id, old.as_ref(), &new, rows);
+        }
+    }
+    rows.put(keys::cursor(*from), &EntryCursor { through: page.through, recovery: recovery.through });
+    Ok(())
+}
+
+/// Whether the site `own` accepts this entry from the peer `from`. Changes of its own that it may have lost lie
+/// strictly between the two numbers of a pair in `lost`.
+fn is_believed(
+    entry: &Entry,
+    from: SiteId,
+    own: SiteId,
+    recovery: &RecoveryRecord,
+    lost: &[(u64, u64)],
+) -> bool {
+    let (id, home) = (&entry.id, entry.id.subject.site());
+    let has_valid_author = match id.kind.writer() {
+        Writer::Home => id.author == home,
+        Writer::AnySite => true,
+        Writer::Local => false,
+    };
+    if !has_valid_author || !is_well_formed(id, &entry.record) {
+        return false;
+    }
+    if id.author == own {
+        // No peer may speak for this site, except to return what a rollback has lost, or what it changed
+        // while it managed the users of this site.
+        let was_lost =
+            lost.iter().any(|(last, next)| *last < entry.record.change && entry.record.change < *next);
+        return was_lost || (recovery.managed_by.contains(&from) && !recovery.only_revokes);
+    }
+    home == from || (id.author == from && (home == own || is_revocation(entry)))
+}

@@ -1,0 +1,210 @@
+//! The values of account entries.
+
+use std::collections::BTreeMap;
+
+use mucura_types::{GroupRole, ScopePart, SiteId, Timestamp, UserId};
+use serde::{Deserialize, Serialize};
+
+use super::entry::Kind;
+
+/// For each site, how often it has revoked all credentials of a user. A credential stores the numbers that
+/// were known when it was issued, and is void once one of them has grown.
+pub type Generations = BTreeMap<SiteId, u64>;
+
+/// What an entry says. Variants are only appended, each with a new format version.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Value {
+    Account(Account),
+    Ban {
+        reason: String,
+    },
+    Generation(u64),
+    SignIn(SignIn),
+    Group,
+    Key(Key),
+    /// Another site than the author of the key has deleted it.
+    KeyRevoked,
+    /// Another site than the author of the key has disabled it.
+    KeyDisabled,
+    KeyUse(Timestamp),
+    /// The entry's secret is the hash of the password, if the identity is a password.
+    Identity {
+        linked: Timestamp,
+    },
+    Member(GroupRole),
+    Mapping(GroupRole),
+    /// The key is replaced when the site key or the time of the last metadata rebuild differs from these.
+    TokenKey {
+        site_key: u32,
+        rebuilt: Timestamp,
+    },
+    ConsoleUrl(String),
+    SuspendedKey,
+    AdminKey(AdminKey),
+    SignOut,
+    Invitation {
+        expires: Timestamp,
+    },
+    Device {
+        generations: Generations,
+        expires: Timestamp,
+        is_collected: bool,
+    },
+    LocalKey,
+    Issuer(Issuer),
+    IssuerMetadata(IssuerMetadata),
+    Enrolment(Enrolment),
+}
+
+impl Value {
+    pub fn kind(&self) -> Kind {
+        match self {
+            Self::Account(_) => Kind::Account,
+            Self::Ban { .. } => Kind::Ban,
+            Self::Generation(_) => Kind::Generation,
+            Self::SignIn(_) => Kind::SignIn,
+            Self::Group => Kind::Group,
+            Self::Key(_) | Self::KeyRevoked | Self::KeyDisabled => Kind::Key,
+            Self::KeyUse(_) => Kind::KeyUse,
+            Self::Identity { .. } => Kind::Identity,
+            Self::Member(_) => Kind::Member,
+            Self::Mapping(_) => Kind::Mapping,
+            Self::TokenKey { .. } => Kind::TokenKey,
+            Self::ConsoleUrl(_) => Kind::ConsoleUrl,
+            Self::SuspendedKey => Kind::SuspendedKey,
+            Self::AdminKey(_) => Kind::AdminKey,
+            Self::SignOut => Kind::SignOut,
+            Self::Invitation { .. } => Kind::Invitation,
+            Self::Device { .. } => Kind::Device,
+            Self::LocalKey => Kind::LocalKey,
+            Self::Issuer(_) => Kind::Issuer,
+            Self::IssuerMetadata(_) => Kind::IssuerMetadata,
+            Self::Enrolment(_) => Kind::Enrolment,
+        }
+    }
+}
+
+/// The state of a user's account. A user without this entry is active and never expires.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Account {
+    /// The reason, if an operator has suspended the account.
+    pub suspended: Option<String>,
+    pub expires: Option<Timestamp>,
+    /// Whether the user's keys stop working when the user has not signed in through an issuer for long.
+    pub needs_sign_in: bool,
+}
+
+/// The last sign-in of one identity at one site.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SignIn {
+    pub at: Timestamp,
+    pub groups: Vec<Asserted>,
+}
+
+/// A group that an issuer has asserted, through one mapping of that group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Asserted {
+    pub group: UserId,
+    /// A hash of the name of the mapping. The membership ends when the mapping is removed.
+    pub mapping: u64,
+}
+
+/// An access key with a name, and perhaps a scope and an expiry.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Key {
+    pub label: String,
+    pub form: KeyForm,
+    pub created: Timestamp,
+    pub expires: Option<Timestamp>,
+    /// Empty if the key has all permissions of its user.
+    pub scope: Vec<ScopePart>,
+    pub generations: Generations,
+    pub enabled: bool,
+    /// Whether the user made the key. Only such keys count towards the user's limit.
+    pub is_self_made: bool,
+}
+
+/// Where the secret of a key is, and what the key is for.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum KeyForm {
+    /// The key is in the table of access keys, which sites of every release replicate. The entry only
+    /// describes it.
+    Plain,
+    /// The entry holds the secret, so a site that cannot read the scope never gets the key.
+    Signing,
+    /// The key only fetches session tokens and calls the self-service API. No site stores its secret.
+    Login { secret_hash: [u8; 32] },
+}
+
+/// What the holder of an admin key may do. Each role includes the one before it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum AdminRole {
+    Auditor,
+    Operator,
+}
+
+/// A key for the admin API of this site alone. The entry holds its secret.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AdminKey {
+    pub role: AdminRole,
+    pub created: Timestamp,
+    pub generations: Generations,
+}
+
+/// An OpenID Connect provider that this site trusts. The entry holds the client secret.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Issuer {
+    pub url: String,
+    /// Identities and mappings that were stored under these URLs stay valid.
+    pub former_urls: Vec<String>,
+    pub client_id: String,
+    /// Audiences that are accepted in web identity tokens, besides the client id.
+    pub audiences: Vec<String>,
+    pub scopes: Vec<String>,
+    pub groups_claim: String,
+    /// The first rule that matches decides. If none matches, the person cannot enrol.
+    pub rules: Vec<Rule>,
+}
+
+/// Who may enrol through an issuer.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rule {
+    /// A group that the issuer must assert; `None` matches everybody.
+    pub group: Option<String>,
+    pub needs_approval: bool,
+    /// The managers of this group may approve, besides operators.
+    pub approvers: Option<UserId>,
+    pub account: NewAccount,
+}
+
+/// The settings of an account that is yet to be created.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NewAccount {
+    pub lifetime_s: Option<u64>,
+    /// Whether the personal bucket is replicated to all linked sites.
+    pub replicate: bool,
+}
+
+/// The endpoints and public keys that an issuer has published. They are stored so that tokens can be
+/// verified while the issuer is unreachable.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct IssuerMetadata {
+    pub authorization_endpoint: String,
+    pub token_endpoint: String,
+    pub userinfo_endpoint: Option<String>,
+    /// A JSON Web Key Set.
+    pub keys: String,
+}
+
+/// A person who has signed in and waits for approval.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Enrolment {
+    pub identity: String,
+    pub issuer: String,
+    /// The user name that the issuer suggests.
+    pub name: String,
+    pub email: String,
+    pub requested: Timestamp,
+    pub approvers: Option<UserId>,
+    pub account: NewAccount,
+}

@@ -1,0 +1,25 @@
+//! The account service of a node: sign-in, enrolment, changes of accounts, and their background jobs.
+//!
+//! `mucura-identity` decides; this crate reads the metadata for it, proposes its plans, calls identity
+//! providers and sends mail. The S3 front end, the console and the admin API all use [`AccountService`].
+//!
+//! Invariants:
+//! - Every decision rests on a linearizable read that began after the request arrived.
+//! - A failed sign-in stores nothing.
+//! - A node calls only URLs that an operator configured, or that such an issuer has published.
+
+mod attempts;
+mod error;
+mod jobs;
+mod key_uses;
+mod mail;
+mod passwords;
+mod provider;
+mod service;
+mod sign_in;
+
+pub use error::ServiceError;
+pub use mail::{Mail, Mailer};
+pub use provider::{Web, WebRequest};
+pub use service::{AccountService, ServiceConfig};
+pub use sign_in::{CALLBACK_PATH, Callback, SignInFlow, SignedIn};

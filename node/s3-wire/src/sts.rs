@@ -1,0 +1,16 @@
+//! The protocol of the AWS Security Token Service (STS): requests, responses and errors.
+//!
+//! Parameters come in a form body, in the query, or in both.
+
+mod error;
+mod request;
+mod response;
+
+pub use error::{StsCode, StsError};
+pub use request::{
+    Action, BODY_BYTES_MAX, DEFAULT_DURATION_S, DURATIONS_S, Parameters, SessionRequest, StsRequest, claim,
+    is_sts,
+};
+pub use response::{Caller, Session, caller_identity, session};
+
+const NAMESPACE: &str = "https://sts.amazonaws.com/doc/2011-06-15/";

@@ -1,0 +1,88 @@
+//! The HTTP client of a node. It follows no redirects, so it calls only the URLs that it is given.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use http::{Method, Request, header};
+use http_body_util::{BodyExt as _, Full, Limited};
+use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
+use hyper_util::client::legacy::Client;
+use hyper_util::client::legacy::connect::HttpConnector;
+use hyper_util::rt::TokioExecutor;
+use mucura_people::{Web, WebRequest};
+use rustls::crypto::ring::default_provider;
+use rustls::{ClientConfig, RootCertStore};
+use tokio::time::timeout;
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long an unused connection stays open.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
+/// An admin call that adds an issuer makes two requests within its ten seconds.
+const PROVIDER_TIMEOUT: Duration = Duration::from_secs(5);
+const PROVIDER_BYTES_MAX: usize = 256 << 10;
+
+pub(crate) type HttpClient = Client<HttpsConnector<HttpConnector>, Full<Bytes>>;
+
+/// One of `authorities` must sign the certificate of an https server. At most `idle_max` connections to each
+/// host are kept for later requests.
+pub(crate) fn http_client(authorities: RootCertStore, idle_max: usize) -> Result<HttpClient, rustls::Error> {
+    let mut connector = HttpConnector::new();
+    connector.set_connect_timeout(Some(CONNECT_TIMEOUT));
+    connector.set_nodelay(true);
+    connector.enforce_http(false);
+    let tls = ClientConfig::builder_with_provider(Arc::new(default_provider()))
+        .with_safe_default_protocol_versions()?
+        .with_root_certificates(authorities)
+        .with_no_client_auth();
+    let connector = HttpsConnectorBuilder::new()
+        .with_tls_config(tls)
+        .https_or_http()
+        .enable_http1()
+        .wrap_connector(connector);
+    let mut builder = Client::builder(TokioExecutor::new());
+    Ok(builder.pool_idle_timeout(IDLE_TIMEOUT).pool_max_idle_per_host(idle_max).build(connector))
+}
+
+/// Calls identity providers.
+pub struct WebClient(HttpClient);
+
+impl WebClient {
+    /// Fails only if TLS cannot be set up, which is a bug.
+    pub fn new(authorities: RootCertStore) -> Result<Self, rustls::Error> {
+        // A code can be redeemed only once, so its request must not meet a connection that is being closed.
+        http_client(authorities, 0).map(Self)
+    }
+
+    async fn exchange(&self, request: WebRequest) -> anyhow::Result<(u16, Bytes)> {
+        let WebRequest { url, authorization, form } = request;
+        let mut builder = Request::builder()
+            .uri(url)
+            .header(header::ACCEPT, "application/json")
+            .header(header::USER_AGENT, "Mucura");
+        if let Some(authorization) = authorization {
+            builder = builder.header(header::AUTHORIZATION, authorization);
+        }
+        if form.is_some() {
+            builder = builder
+                .method(Method::POST)
+                .header(header::CONTENT_TYPE, "application/x-www-form-urlencoded");
+        }
+        let response = self.0.request(builder.body(form.unwrap_or_default().into())?).await?;
+        let status = response.status().as_u16();
+        let body = Limited::new(response.into_body(), PROVIDER_BYTES_MAX).collect().await;
+        Ok((status, body.map_err(anyhow::Error::from_boxed)?.to_bytes()))
+    }
+}
+
+impl Web for WebClient {
+    fn send(&self, request: WebRequest) -> BoxFuture<'_, Result<(u16, Bytes), String>> {
+        Box::pin(async move {
+            let exchanged = timeout(PROVIDER_TIMEOUT, self.exchange(request)).await;
+            let exchanged =
+                exchanged.map_err(|_| format!("no response within {} s", PROVIDER_TIMEOUT.as_secs()))?;
+            exchanged.map_err(|error| error.root_cause().to_string())
+        })
+    }
+}

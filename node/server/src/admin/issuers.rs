@@ -1,0 +1,109 @@
+//! Handlers of the calls about identity providers and enrolment.
+
+use mucura_admin_api::calls::Deleted;
+use mucura_admin_api::calls::issuers::{
+    DecideEnrolment, EnrolmentDecided, EnrolmentRule, Enrolments, Issuer, Issuers, ListEnrolments,
+    ListIssuers, RemoveIssuer, SetIssuer,
+};
+use mucura_console::describe;
+use mucura_identity::enrolment::{self, Decision};
+use mucura_identity::issuers::{self, KnownIssuer};
+use mucura_identity::{AccountError, Accounts, groups};
+use mucura_metadata::accounts::{self as stored, NewAccount, Rule};
+use mucura_people::CALLBACK_PATH;
+use tokio::time::Instant;
+
+use crate::admin::error::AdminError;
+use crate::admin::handler::{Handler, Route};
+use crate::serve::Node;
+
+pub(super) const ROUTES: &[Route] = &[
+    Route::to::<ListIssuers>(),
+    Route::to::<SetIssuer>(),
+    Route::to::<RemoveIssuer>(),
+    Route::to::<ListEnrolments>(),
+    Route::to::<DecideEnrolment>(),
+];
+
+const DEFAULT_SCOPES: [&str; 3] = ["openid", "email", "profile"];
+const DEFAULT_GROUPS_CLAIM: &str = "groups";
+
+impl Handler for ListIssuers {
+    async fn handle(self, node: &Node, _deadline: Instant) -> Result<Issuers, AdminError> {
+        let all = |accounts: &Accounts<'_>| {
+            issuers::all(accounts)?.into_iter().map(|known| to_api(accounts, known)).collect()
+        };
+        let redirect_uri =
+            node.accounts.config().console_url.as_ref().map(|url| format!("{url}{CALLBACK_PATH}"));
+        Ok(Issuers { issuers: node.accounts.read(all).await?, redirect_uri })
+    }
+}
+
+impl Handler for SetIssuer {
+    async fn handle(self, node: &Node, deadline: Instant) -> Result<Issuers, AdminError> {
+        let Self { issuer, client_secret } = self;
+        let name = issuer.name.clone();
+        let issuer = node.accounts.read(move |accounts| to_stored(accounts, issuer.clone())).await?;
+        issuers::check(&name, &issuer)?;
+        let known = KnownIssuer { name, metadata: Some(node.accounts.discover(&issuer.url).await?), issuer };
+        node.accounts.change(move |plan| issuers::set(plan, &known, client_secret.as_deref())).await?;
+        ListIssuers {}.handle(node, deadline).await
+    }
+}
+
+impl Handler for RemoveIssuer {
+    async fn handle(self, node: &Node, _deadline: Instant) -> Result<Deleted, AdminError> {
+        let deleted = self.name.clone();
+        node.accounts.change(move |plan| issuers::remove(plan, &self.name)).await?;
+        Ok(Deleted { deleted })
+    }
+}
+
+impl Handler for ListEnrolments {
+    async fn handle(self, node: &Node, _deadline: Instant) -> Result<Enrolments, AdminError> {
+        Ok(describe::enrolments(node.accounts.read(enrolment::waiting).await?))
+    }
+}
+
+impl Handler for DecideEnrolment {
+    async fn handle(self, node: &Node, _deadline: Instant) -> Result<EnrolmentDecided, AdminError> {
+        let decision = Decision { id: self.id, approve: self.approve, name: self.name };
+        Ok(describe::decided(node.accounts.decide_enrolment(decision, None).await?))
+    }
+}
+
+fn to_stored(accounts: &Accounts<'_>, issuer: Issuer) -> Result<stored::Issuer, AccountError> {
+    let Issuer { url, former_urls, client_id, audiences, mut scopes, groups_claim, rules, .. } = issuer;
+    if scopes.is_empty() {
+        scopes = DEFAULT_SCOPES.map(str::to_owned).into();
+    } else if !scopes.iter().any(|scope| scope == "openid") {
+        scopes.insert(0, "openid".to_owned());
+    }
+    let rule = |EnrolmentRule { group, needs_approval, approvers, lifetime_s, replicate }| {
+        let approvers =
+            approvers.map(|name| groups::named(accounts, &name)).transpose()?.map(|group| group.id);
+        Ok(Rule { group, needs_approval, approvers, account: NewAccount { lifetime_s, replicate } })
+    };
+    let rules = rules.into_iter().map(rule).collect::<Result<_, AccountError>>()?;
+    let groups_claim = groups_claim.unwrap_or_else(|| DEFAULT_GROUPS_CLAIM.to_owned());
+    Ok(stored::Issuer { url, former_urls, client_id, audiences, scopes, groups_claim, rules })
+}
+
+fn to_api(accounts: &Accounts<'_>, known: KnownIssuer) -> Result<Issuer, AccountError> {
+    let stored::Issuer { url, former_urls, client_id, audiences, scopes, groups_claim, rules } = known.issuer;
+    let rule = |Rule { group, needs_approval, approvers, account: NewAccount { lifetime_s, replicate } }| {
+        let approvers = approvers.map(|group| accounts.name_of(group)).transpose()?.flatten();
+        Ok(EnrolmentRule { group, needs_approval, approvers, lifetime_s, replicate })
+    };
+    let rules = rules.into_iter().map(rule).collect::<Result<_, AccountError>>()?;
+    Ok(Issuer {
+        name: known.name,
+        url,
+        former_urls,
+        client_id,
+        audiences,
+        scopes,
+        groups_claim: Some(groups_claim),
+        rules,
+    })
+}

@@ -1,0 +1,48 @@
+//! Starts the account service of a node, with its clients for identity providers and mail.
+
+use std::sync::Arc;
+
+use anyhow::Context as _;
+use mucura_people::{AccountService, Mailer, ServiceConfig};
+use mucura_runtime::{Disk, Runtime, read_file};
+use mucura_server_http::{SmtpMailer, SmtpSettings, WebClient};
+use mucura_store::Store;
+use mucura_types::text;
+use rustls::RootCertStore;
+
+use crate::config::Settings;
+
+const PASSWORD_BYTES_MAX: usize = 4096;
+
+/// Reads the password of the mail server. `None` if the site sends no mail.
+pub(super) fn mailer(settings: &Settings, disk: &dyn Disk) -> anyhow::Result<Option<Arc<dyn Mailer>>> {
+    let mail = &settings.mail;
+    let (Some((host, port)), Some(security)) = (mail.server.rsplit_once(':'), mail.security()) else {
+        return Ok(None);
+    };
+    let read_password = || {
+        let read = || anyhow::Ok(text::decode(&read_file(disk, &mail.password_file, PASSWORD_BYTES_MAX)?)?);
+        let password =
+            read().with_context(|| format!("read mail.password_file {}", mail.password_file.display()))?;
+        anyhow::Ok((mail.user.clone(), password.trim_matches('\n').to_owned()))
+    };
+    let login = (!mail.user.is_empty()).then(read_password).transpose()?;
+    let (host, from) = (host.trim_matches(['[', ']']).to_owned(), mail.from.clone());
+    Ok(Some(Arc::new(SmtpMailer::new(SmtpSettings { host, port: port.parse()?, security, from, login })?)))
+}
+
+pub(super) fn start(
+    settings: &Settings,
+    site_name: &str,
+    (authorities, mailer): (RootCertStore, Option<Arc<dyn Mailer>>),
+    store: &Store,
+    runtime: &Runtime,
+) -> anyhow::Result<AccountService> {
+    let config = ServiceConfig {
+        site_name: site_name.to_owned(),
+        console_url: (!settings.console.listen.is_empty()).then(|| settings.console.url.clone()),
+        web: Arc::new(WebClient::new(authorities)?),
+        mailer,
+    };
+    Ok(AccountService::start(config, store.clone(), runtime.clone()))
+}
