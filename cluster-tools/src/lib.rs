@@ -1,5 +1,4 @@
-//! `mucuractl`, the command by which operators run a site over its admin API, and users reach their
-//! own accounts.
+//! `mucuractl`, with which operators run a site over its admin API, and users manage their accounts.
 //!
 //! Answers are printed as tables, or with `--json` as the admin API gives them. The site is found by
 //! `--admin`, the environment, or a profile file; several admin URLs are tried in turn. Exit codes: 0

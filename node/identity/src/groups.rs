@@ -242,8 +242,8 @@ pub fn set_mapping(
     Ok(())
 }
 
-/// Removes the members and mappings of a group that owns no buckets. Returns whether some are left for
-/// another command.
+/// Removes the members and mappings of a group that owns no buckets.
+/// Returns whether some are left for another command.
 pub fn empty(plan: &mut Plan<'_>, group: UserId) -> Result<bool, AccountError> {
     const ENTRIES_MAX: usize = 2000;
     plan.check_home(group)?;

@@ -10,8 +10,8 @@ use mucura_types::{Timestamp, UserId};
 use crate::accounts::Accounts;
 use crate::error::AccountError;
 
-/// A change that is being worked out. Reads through it do not see its own steps, and it may write each entry
-/// only once.
+/// A change that is being worked out.
+/// Reads through it do not see its own steps, and it may write each entry only once.
 pub struct Plan<'a> {
     accounts: Accounts<'a>,
     command: ChangeAccounts,

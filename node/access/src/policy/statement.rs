@@ -63,8 +63,8 @@ struct Members<'a> {
 }
 
 impl Statement {
-    /// Reads a statement. `number` is its position in the policy, from 1. `bucket` is `None` in a session
-    /// policy.
+    /// Reads a statement. `number` is its position in the policy, from 1.
+    /// `bucket` is `None` in a session policy.
     pub(super) fn parse(
         json: &Json,
         number: usize,

@@ -127,8 +127,8 @@ pub struct Key {
 /// Where the secret of a key is, and what the key is for.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum KeyForm {
-    /// The key is in the table of access keys, which sites of every release replicate. The entry only
-    /// describes it.
+    /// The key is in the table of access keys, which sites of every release replicate.
+    /// The entry only describes it.
     Plain,
     /// The entry holds the secret, so a site that cannot read the scope never gets the key.
     Signing,
