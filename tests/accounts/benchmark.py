@@ -8,6 +8,7 @@ import statistics
 import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
+from http.client import HTTPSConnection
 from pathlib import Path
 
 from harness import admin_api
@@ -15,23 +16,28 @@ from harness.demo import Demo
 from harness.raw import RawS3
 from harness.researcher import session_of
 from harness.site import Keys
+from harness.wire import host_and_port
 
 USERS, KEYS_EACH = 10_000, 5
 ROUNDS, REQUESTS = 15, 2_000
 
 
-def call(demo, name, **fields):
+def add_users(demo, numbers):
     admin = demo.admin[0]
-    request = admin_api.post(admin, demo.keys, name, fields, admin_api.get_nonce(admin, demo.keys))
-    status, text = request.send(admin)
-    assert status == 200, text
-    return json.loads(text)
+    connection = HTTPSConnection(*host_and_port(admin), timeout=60, context=admin_api.any_certificate())
 
+    def call(name, fields, nonce=None):
+        request = admin_api.post(admin, demo.keys, name, fields, nonce)
+        connection.request(request.method, request.target, request.body, request.headers)
+        response = connection.getresponse()
+        assert response.status == 200, response.read()
+        return json.load(response)
 
-def add_user(demo, number):
-    call(demo, "CreateUser", name=f"user{number}")
-    for _ in range(KEYS_EACH - 1):
-        call(demo, "CreateKey", user=f"user{number}", name="job", lifetime_s=86_400)
+    for name in (f"user{number}" for number in numbers):
+        call("CreateUser", {"name": name}, call("GetNonce", {})["nonce"])
+        for _ in range(KEYS_EACH - 1):
+            key = {"user": name, "name": "job", "lifetime_s": 86_400}
+            call("CreateKey", key, call("GetNonce", {})["nonce"])
 
 
 def cpu_us(demo):
@@ -73,7 +79,7 @@ def main(folder):
         small.start()
         large.start()
         with ThreadPoolExecutor(8) as pool:
-            list(pool.map(lambda number: add_user(large, number), range(USERS)))
+            list(pool.map(lambda first: add_users(large, range(first, USERS, 8)), range(8)))
         measures = {
             "GET with a key, µs": reader(small, with_token=False),
             "GET with a token, µs": reader(small, with_token=True),
