@@ -167,7 +167,13 @@ def test_policies_and_acls_name_a_group(demo, invite):
     assert json.loads(s3.get_bucket_policy(Bucket=bucket)["Policy"]) == policy
     for key in ("by-acl", "by-policy"):
         assert [may(other.get_object, Bucket=bucket, Key=key) for other in others] == [True, False]
-    client("s3", demo, vars(demo.keys)).delete_bucket(Bucket=group["buckets"][0])
+    demo.ctl().run("group", "create-bucket", group["name"], f"{group['name']}-raw")
+    assert f"{group['name']}-raw" in bucket_names(others[0])
+    demo.ctl().run("group", "remove", group["name"], member.name)
+    assert not may(others[0].get_object, Bucket=bucket, Key="by-acl")
+    demo.ctl().run("group", "add", group["name"], member.name)
+    for name in demo.ctl().json("group", "show", group["name"])["buckets"]:
+        client("s3", demo, vars(demo.keys)).delete_bucket(Bucket=name)
     demo.ctl().run("group", "delete", group["name"], "--yes")
     assert not may(others[0].get_object, Bucket=bucket, Key="by-policy")
 

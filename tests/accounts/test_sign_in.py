@@ -192,6 +192,13 @@ def test_an_unreachable_provider_is_named_and_new_keys_are_fetched_when_it_retur
         with refused("InvalidIdentityToken", 400):
             assume(old_token)
 
+        assert demo.ctl().attempt("issuer", "remove", "iam", typed="no\n").returncode == 1
+        assume(provider.token("pierre"))
+        demo.ctl().run("issuer", "remove", "iam", "--yes")
+        with refused("InvalidIdentityToken", 400):
+            assume(provider.token("pierre"))
+        assert user_names(demo) == {"pierre"}
+
 
 def test_a_user_links_a_second_identity_with_a_fresh_proof_of_both(demo, folder, provider, invite):
     ada, bob = invite("ada"), invite("bob")

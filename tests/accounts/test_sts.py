@@ -127,9 +127,9 @@ def test_session_policies_only_narrow_also_along_a_chain(demo, user):
 
 
 def test_a_token_expires_with_its_key(demo, user):
-    key = demo.ctl().json("key", "create", user["name"], "--lifetime", "4s")
+    key = demo.ctl().json("key", "create", user["name"], "--lifetime", "8s")
     session = assume(demo, key)
-    assert seconds_left(session) <= 4
+    assert seconds_left(session) <= 8
 
     def has_expired():
         with refused("ExpiredToken", 400):
@@ -141,6 +141,19 @@ def test_a_token_expires_with_its_key(demo, user):
         client("sts", demo, session).get_caller_identity()
     with refused("InvalidAccessKeyId", 403):
         client("s3", demo, key).list_buckets()
+
+
+def test_a_revocation_holds_for_the_next_request_at_every_node(demo, user):
+    for node in range(3):
+        key = demo.ctl().json("key", "create", user["name"], "--read", "*")
+        session = assume(demo, key)
+        clients = [client("s3", demo, keys, node=at) for at in range(3) for keys in (session, key)]
+        for s3 in clients:
+            s3.list_buckets()
+        demo.ctl(node).run("key", "delete", key["access_key"])
+        for s3, code in zip(clients, ["InvalidToken", "InvalidAccessKeyId"] * 3, strict=True):
+            with refused(code):
+                s3.list_buckets()
 
 
 def test_a_changed_swapped_or_missing_token_is_refused(demo, user):

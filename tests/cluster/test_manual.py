@@ -9,6 +9,7 @@ import tomllib
 import pytest
 
 from harness import layout
+from harness.browser import Browser
 from harness.clients import boto3_client
 from harness.manual import Terminal, code_blocks
 from harness.provoked import DRIVE_LOST, NODE_DOWN, NODE_REMOVED
@@ -41,6 +42,10 @@ def test_the_readme_and_the_demo_page(folder):
         # The drill is run by drills/test_drills_page.py.
         output = terminal.run_all(but=r"sudo |target/release/mucura demo( |$)")
         assert "healthy   site demo" in output and "docs/README.md" in output
+        marie, invitation = Browser(), re.search(r"(http\S+)/invitation/\S+", output)
+        marie.open(invitation[0])
+        marie.submit(password="twelve letters", again="twelve letters")
+        assert "user-marie" in marie.text and f"mucuractl login {invitation[1]}" in printed
         (folder / "example.py").write_text(*code_blocks("docs/demo.md", "python"))
         settings = f"{terminal.values[AWS_KEYS]} AWS_DEFAULT_REGION=us-east-1 AWS_ENDPOINT_URL={endpoint}"
         assert terminal.shell(f"{settings} python example.py") == "b'hello'\n"
