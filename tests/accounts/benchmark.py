@@ -19,7 +19,8 @@ from harness.site import Keys
 from harness.wire import host_and_port
 
 USERS, KEYS_EACH = 10_000, 5
-ROUNDS, REQUESTS = 15, 2_000
+# Many short rounds, so that changes in the speed of the machine affect all measurements alike.
+ROUNDS, REQUESTS = 60, 200
 
 
 def add_users(demo, numbers):
@@ -80,6 +81,10 @@ def main(folder):
         large.start()
         with ThreadPoolExecutor(8) as pool:
             list(pool.map(lambda first: add_users(large, range(first, USERS, 8)), range(8)))
+        # The parallel calls have left more worker threads in one node. A restart makes the two comparable.
+        for demo in (small, large):
+            demo.terminate(0)
+            demo.start_node(0)
         measures = {
             "GET with a key, µs": reader(small, with_token=False),
             "GET with a token, µs": reader(small, with_token=True),
@@ -90,7 +95,8 @@ def main(folder):
         }
         rounds = [[measure() for measure in measures.values()] for _ in range(ROUNDS)]
         for name, values in zip(measures, zip(*rounds, strict=True), strict=True):
-            print(f"{name}: median {statistics.median(values):.0f}, {min(values):.0f} to {max(values):.0f}")
+            low, median, high = statistics.quantiles(values)
+            print(f"{name}: median {median:.0f}, quartiles {low:.0f} and {high:.0f}")
     finally:
         small.kill_all()
         large.kill_all()
