@@ -37,11 +37,13 @@ LEFT_TO_THE_SIMULATION = {
     "VoteNotSynced": "a voter must lose power within milliseconds of its vote, and be back within the same election",
     "EarlyRemovalForgotten": "a removal must overtake its version, which takes three sites",
 }
+# The model in node/identity/tests catches these. The clients of drills use no tokens and revoke nothing.
+LEFT_TO_THE_MODEL = ["TokenWithoutScope", "PeerRevocationIgnored"]
 
 
 def test_no_bug_is_forgotten() -> None:
     bugs = set(re.findall(r"Self::(\w+),", (REPOSITORY / "node/types/src/planted.rs").read_text()))
-    assert sorted(bugs) == sorted([*CAUGHT, *LEFT_TO_THE_SIMULATION])
+    assert sorted(bugs) == sorted([*CAUGHT, *LEFT_TO_THE_SIMULATION, *LEFT_TO_THE_MODEL])
 
 
 @pytest.mark.long

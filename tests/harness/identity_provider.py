@@ -11,7 +11,7 @@ import pytest
 
 from .browser import Browser
 from .ports import PortBlock
-from .waiting import Final, wait_for
+from .waiting import Final, Late, wait_for
 
 SCRIPT = Path(__file__).parents[1] / "accounts" / "provider" / "provider.mjs"
 CLIENT_SECRET = "client secret: +%&="
@@ -44,6 +44,14 @@ class IdentityProvider:
         self.stop()
 
     def start(self):
+        """Starts a second process if the first one hangs before it listens."""
+        try:
+            self._launch()
+        except Late:
+            self.stop()
+            self._launch()
+
+    def _launch(self):
         with self._log.open("ab") as log:
             command = ["node", SCRIPT, json.dumps(self._settings)]
             self._process = subprocess.Popen(command, stdout=log, stderr=log)
@@ -53,7 +61,7 @@ class IdentityProvider:
                 raise Final(self._log.read_text())
             return self._http.get(f"{self.url}/jwks", timeout=5).ok
 
-        wait_for(is_listening, 60, "the identity provider listens")
+        wait_for(is_listening, 40, "the identity provider listens")
 
     def stop(self):
         self._process.kill()

@@ -4,7 +4,7 @@
 // Any name signs in with any password. Tests also have two endpoints of their own:
 //   POST /test/person  sets further claims of a subject
 //   POST /test/token   signs any claims with one of the provider's keys
-import { generateKeyPairSync, randomUUID, sign } from 'node:crypto';
+import { createPrivateKey, generateKeyPairSync, randomUUID, sign } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
@@ -15,9 +15,12 @@ const { modules, port, redirects, certificate, key } = JSON.parse(process.argv[2
 const { default: Provider } = await import(pathToFileURL(`${modules}/oidc-provider/lib/index.js`));
 
 // Each start has new keys, as after a rotation.
+// Node.js 20 can hang while it exports a newly generated key as a JWK, so each key is imported from PEM.
+const pem = { privateKeyEncoding: { type: 'pkcs8', format: 'pem' }, publicKeyEncoding: { type: 'spki', format: 'pem' } };
+const newKey = (type, options) => createPrivateKey(generateKeyPairSync(type, { ...options, ...pem }).privateKey);
 const keys = {
-  RS256: { kid: randomUUID(), ...generateKeyPairSync('rsa', { modulusLength: 2048 }) },
-  ES256: { kid: randomUUID(), ...generateKeyPairSync('ec', { namedCurve: 'P-256' }) },
+  RS256: { kid: randomUUID(), privateKey: newKey('rsa', { modulusLength: 2048 }) },
+  ES256: { kid: randomUUID(), privateKey: newKey('ec', { namedCurve: 'P-256' }) },
 };
 const claimsOf = new Map();
 
