@@ -31,6 +31,7 @@ mod status;
 mod top;
 mod upgrade;
 mod users;
+mod vos;
 mod webhooks;
 mod work;
 
@@ -91,6 +92,9 @@ pub(crate) enum Command {
     /// Manages the OpenID Connect providers through which people sign in.
     #[command(subcommand, after_help = issuers::EXAMPLES)]
     Issuer(issuers::IssuerCommand),
+    /// Manages the virtual organisations of the grid, whose proxies and WLCG tokens the site accepts.
+    #[command(subcommand, after_help = vos::EXAMPLES)]
+    Vo(vos::VoCommand),
     /// Lists, approves and rejects requests for an account.
     #[command(subcommand, after_help = enrolments::EXAMPLES)]
     Enrolment(enrolments::EnrolmentCommand),
@@ -142,6 +146,7 @@ impl Command {
             Self::Group(command) => command.run(client, out).await,
             Self::Role(command) => command.run(client, out).await,
             Self::Issuer(command) => command.run(client, out).await,
+            Self::Vo(command) => command.run(client, out).await,
             Self::Enrolment(command) => command.run(client, out).await,
             Self::Policy(command) => return command.run(client, out).await,
             Self::Events(arguments) => arguments.run(client, out).await,

@@ -3,8 +3,10 @@
 mod account;
 mod client_config;
 mod credentials;
+mod grid_config;
 mod login;
 mod login_file;
+mod proxy;
 
 use clap::Subcommand;
 
@@ -21,7 +23,7 @@ pub(crate) enum UserAction {
     /// Prints temporary credentials, in the format of `credential_process` in ~/.aws/config.
     #[command(after_help = credentials::EXAMPLES)]
     Credentials(credentials::CredentialsArguments),
-    /// Prints a configuration for an S3 client.
+    /// Prints a configuration for an S3 client or a grid tool.
     #[command(after_help = client_config::EXAMPLES)]
     ClientConfig(client_config::ClientConfigArguments),
     /// Shows and manages your own account and keys, and the groups that you manage.

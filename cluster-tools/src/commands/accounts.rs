@@ -67,13 +67,13 @@ pub(crate) enum AccountCommand {
         #[arg(long)]
         yes: bool,
     },
-    /// Lets a person at an issuer sign in as an existing user.
+    /// Lets a person at an issuer, or the holder of a certificate, sign in as an existing user.
     Link {
         user: String,
-        /// Name of the issuer.
+        /// Name of the issuer, or x509 for a certificate.
         #[arg(long)]
         issuer: String,
-        /// The claim `sub` of the person at the issuer.
+        /// The claim `sub` of the person at the issuer, or the subject of the certificate, as in /C=FR/CN=Name.
         #[arg(long)]
         subject: String,
     },

@@ -70,10 +70,10 @@ pub(crate) enum GroupCommand {
     /// Gives a role to everybody whom an issuer asserts to be in one of its groups.
     Map {
         group: String,
-        /// Name of the issuer.
+        /// Name of the issuer, or vo:NAME for a VO.
         #[arg(long)]
         issuer: String,
-        /// The group at the issuer, exactly as its tokens name it.
+        /// The group at the issuer, exactly as its tokens name it, or an FQAN of the VO.
         #[arg(long, value_name = "GROUP")]
         asserted: String,
         /// What its members may do.
@@ -83,7 +83,7 @@ pub(crate) enum GroupCommand {
     /// Removes a mapping. The people whom it made members lose their role at once.
     Unmap {
         group: String,
-        /// Name of the issuer.
+        /// Name of the issuer, or vo:NAME for a VO.
         #[arg(long)]
         issuer: String,
         /// The group at the issuer.

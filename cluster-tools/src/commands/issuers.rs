@@ -162,7 +162,7 @@ fn issuer_text(issuer: &Issuer) -> String {
     labelled(lines)
 }
 
-fn rule_text(rule: &EnrolmentRule) -> String {
+pub(super) fn rule_text(rule: &EnrolmentRule) -> String {
     let who = rule.group.as_ref().map_or("everybody".to_owned(), |group| format!("members of {group}"));
     let how = match (rule.needs_approval, &rule.approvers) {
         (false, _) => "admitted at once".to_owned(),

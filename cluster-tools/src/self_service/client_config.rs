@@ -1,4 +1,4 @@
-//! `mucuractl client-config`: prints the configuration of an S3 client.
+//! `mucuractl client-config`: prints the configuration of an S3 client or a grid tool.
 
 use anyhow::{Context as _, ensure};
 use clap::{Args, ValueEnum};
@@ -7,6 +7,7 @@ use mucura_admin_api::calls::keys::KeyCreated;
 use mucura_admin_api::self_service::{Account, CreateOwnKey, GetAccount};
 use serde::Serialize;
 
+use super::grid_config;
 use super::login_file::{Login, LoginArgument};
 use crate::commands::keys::created_text;
 use crate::output::Output;
@@ -17,9 +18,11 @@ pub(super) const EXAMPLES: &str = "Examples:
   mkdir -p ~/.config/rclone && mucuractl client-config rclone >> ~/.config/rclone/rclone.conf
   (umask 077; mucuractl client-config s3cmd > ~/.s3cfg)
   mucuractl client-config cyberduck > mucura.cyberduckprofile
+  (umask 077; mucuractl client-config root >> ~/.rootrc)
+  mucuractl client-config rucio --name IN2P3_MUCURA --path group-juno/rucio
 
-s3cmd and Cyberduck cannot renew temporary credentials, so this command creates an access key for them. That
-needs a login within the last ten minutes.";
+s3cmd, Cyberduck, ROOT and gfal2 cannot renew temporary credentials, so this command creates an access key for
+them. That needs a login within the last ten minutes.";
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum ClientKind {
@@ -28,6 +31,14 @@ enum ClientKind {
     Rclone,
     S3cmd,
     Cyberduck,
+    /// Lines for ~/.rootrc, for s3:// URLs.
+    Root,
+    /// A file for the configuration directory of gfal2, for s3:// URLs.
+    Gfal,
+    /// The section of a storage element in DIRAC's configuration, for the grid port.
+    Dirac,
+    /// The commands that add a storage element to Rucio, for the grid port.
+    Rucio,
 }
 
 #[derive(Debug, Args)]
@@ -36,9 +47,12 @@ pub(crate) struct ClientConfigArguments {
     /// The name under which the client knows this site.
     #[arg(long, default_value = "mucura")]
     name: String,
-    /// Time after which the access key for s3cmd or Cyberduck expires.
+    /// Time after which the access key expires, if the client needs one.
     #[arg(long, value_name = "DURATION", value_parser = parse_lifetime, default_value = "365d")]
     lifetime: u64,
+    /// For DIRAC and Rucio: where the storage element keeps its files.
+    #[arg(long, value_name = "BUCKET[/PREFIX]")]
+    path: Option<String>,
     #[command(flatten)]
     file: LoginArgument,
 }
@@ -50,31 +64,28 @@ struct Configuration {
     key: Option<KeyCreated>,
 }
 
-/// The S3 endpoint, in the parts that clients ask for.
-struct Endpoint<'a> {
+/// An endpoint of the site, in the parts that clients ask for.
+pub(super) struct Endpoint<'a> {
     url: &'a str,
-    region: &'a str,
-    host: String,
-    port: u16,
+    pub(super) region: &'a str,
+    pub(super) host: String,
+    pub(super) port: u16,
     is_https: bool,
 }
 
 impl<'a> Endpoint<'a> {
-    fn of(account: &'a Account) -> anyhow::Result<Self> {
+    fn of(url: &'a str, account: &'a Account) -> anyhow::Result<Self> {
         // These texts go into files in which a further line could name a command to run.
         let is_plain =
             |text: &str| text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b":/.-_[]".contains(&byte));
-        ensure!(
-            is_plain(&account.s3_url) && is_plain(&account.region),
-            "the site sent an invalid endpoint or region"
-        );
-        let uri: Uri = account.s3_url.parse().context("read the S3 endpoint of the site")?;
+        ensure!(is_plain(url) && is_plain(&account.region), "the site sent an invalid endpoint or region");
+        let uri: Uri = url.parse().context("read the endpoint of the site")?;
         let is_https = uri.scheme_str() == Some("https");
         let (host, port) = (
             uri.host().unwrap_or_default().to_owned(),
             uri.port_u16().unwrap_or(if is_https { 443 } else { 80 }),
         );
-        Ok(Self { url: &account.s3_url, region: &account.region, host, port, is_https })
+        Ok(Self { url, region: &account.region, host, port, is_https })
     }
 }
 
@@ -86,7 +97,7 @@ impl ClientConfigArguments {
         ensure!(is_plain, "the name must consist of letters, digits, - and _");
         let login = self.file.load()?;
         let account = login.call(&GetAccount {}).await?;
-        let endpoint = Endpoint::of(&account)?;
+        let endpoint = Endpoint::of(&account.s3_url, &account)?;
         let create_key = async |client: &str| {
             login
                 .call(&CreateOwnKey {
@@ -99,13 +110,14 @@ impl ClientConfigArguments {
         let (text, key) = match self.client {
             ClientKind::Aws => (aws(name, &endpoint, &login)?, None),
             ClientKind::Rclone => (rclone(name, &endpoint, &login), None),
-            ClientKind::S3cmd => {
-                let key = create_key("s3cmd").await?;
-                eprintln!(
-                    "The configuration contains the new access key {}. Keep the file private.",
-                    key.access_key
-                );
-                (s3cmd(&endpoint, &login, &key), Some(key))
+            ClientKind::S3cmd => with_key(create_key("s3cmd").await?, |key| s3cmd(&endpoint, &login, key)),
+            ClientKind::Root => with_key(create_key("root").await?, |key| grid_config::root(&endpoint, key)),
+            ClientKind::Gfal => with_key(create_key("gfal").await?, |key| grid_config::gfal(&endpoint, key)),
+            ClientKind::Dirac => {
+                (grid_config::dirac(name, &grid_port(&account)?, &self.area(&account)?), None)
+            }
+            ClientKind::Rucio => {
+                (grid_config::rucio(name, &grid_port(&account)?, &self.area(&account)?), None)
             }
             ClientKind::Cyberduck => {
                 let key = create_key("cyberduck").await?;
@@ -118,6 +130,29 @@ impl ClientConfigArguments {
         };
         out.print(&Configuration { text, key }, |configuration| configuration.text.clone())
     }
+
+    /// The path of a storage element, without slashes at its ends.
+    fn area(&self, account: &Account) -> anyhow::Result<String> {
+        let example = || format!("--path {}", account.user.buckets.last().map_or("BUCKET", String::as_str));
+        let path =
+            self.path.as_ref().with_context(|| format!("name the bucket to use, as in {}", example()))?;
+        let path = path.trim_start_matches("s3://").trim_matches('/');
+        let is_plain = path.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"/.-_".contains(&byte));
+        ensure!(is_plain && !path.is_empty(), "the path must consist of letters, digits and / . - _");
+        Ok(path.to_owned())
+    }
+}
+
+fn grid_port(account: &Account) -> anyhow::Result<Endpoint<'_>> {
+    let url =
+        account.grid_url.as_ref().context("this site has no grid port; its operators can set grid.listen")?;
+    Endpoint::of(url, account)
+}
+
+/// A configuration that contains the secret of a new key.
+fn with_key(key: KeyCreated, write: impl FnOnce(&KeyCreated) -> String) -> (String, Option<KeyCreated>) {
+    eprintln!("The configuration contains the new access key {}. Keep the file private.", key.access_key);
+    (write(&key), Some(key))
 }
 
 /// A line that names the site's own CA, if there is one.

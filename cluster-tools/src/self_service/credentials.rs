@@ -1,14 +1,20 @@
 //! `mucuractl credentials`: prints temporary credentials for the `credential_process` of AWS SDKs.
 
+use std::path::{Path, PathBuf};
+
 use anyhow::Context as _;
 use clap::Args;
-use mucura_admin_api::self_service::{Credentials, GetAccount, GetCredentials};
+use mucura_admin_api::self_service::{
+    Credentials, GetAccount, GetCredentials, GridError, ProcessCredentials,
+};
 use mucura_admin_api::{ClientError, ErrorCode};
 use mucura_s3_wire::time::parse_amz_date;
+use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::login_file::{LoginArgument, write_private};
+use super::proxy::Proxy;
 use crate::clock::now_ms;
 use crate::output::Output;
 use crate::text_file;
@@ -17,6 +23,7 @@ use crate::units::parse_lifetime;
 pub(super) const EXAMPLES: &str = "Examples:
   mucuractl credentials
   mucuractl credentials --lifetime 12h --env > job.env
+  mucuractl credentials --proxy $X509_USER_PROXY --grid-url https://grid.example.org:8443
 
 `mucuractl client-config aws` prints the line of ~/.aws/config that runs this command.";
 
@@ -32,6 +39,12 @@ pub(crate) struct CredentialsArguments {
     /// Print shell commands that give AWS clients the endpoint and the credentials, for a job.
     #[arg(long)]
     env: bool,
+    /// Authenticate with this grid proxy instead of a login. The credentials never outlive it.
+    #[arg(long, value_name = "FILE")]
+    proxy: Option<PathBuf>,
+    /// The grid port of the site, for --proxy. The default is that of the site of the login.
+    #[arg(long, value_name = "URL", env = "MUCURA_GRID_URL")]
+    grid_url: Option<String>,
     #[command(flatten)]
     file: LoginArgument,
 }
@@ -45,7 +58,19 @@ struct Cache {
 
 impl CredentialsArguments {
     pub(super) async fn run(self) -> anyhow::Result<()> {
-        let credentials = self.get().await?;
+        let (credentials, endpoint) = match &self.proxy {
+            Some(path) => {
+                let found = self.get_with_proxy(path).await?;
+                let credentials = Credentials {
+                    access_key: found.access_key_id,
+                    secret_key: found.secret_access_key,
+                    session_token: found.session_token,
+                    expires: found.expiration,
+                };
+                (credentials, Some((found.endpoint_url, found.region)))
+            }
+            None => (self.get().await?, None),
+        };
         let Credentials { access_key, secret_key, session_token, expires } = &credentials;
         let document = json!({
             "Version": 1,
@@ -57,10 +82,18 @@ impl CredentialsArguments {
         if !self.env {
             return Output::new(true).print(&document, |_| String::new());
         }
-        let account = self.file.load()?.call(&GetAccount {}).await?;
+        let (s3_url, region) = match endpoint {
+            Some(endpoint) => endpoint,
+            None => self
+                .file
+                .load()?
+                .call(&GetAccount {})
+                .await
+                .map(|account| (account.s3_url, account.region))?,
+        };
         let values = [
-            ("AWS_ENDPOINT_URL", &account.s3_url),
-            ("AWS_DEFAULT_REGION", &account.region),
+            ("AWS_ENDPOINT_URL", &s3_url),
+            ("AWS_DEFAULT_REGION", &region),
             ("AWS_ACCESS_KEY_ID", access_key),
             ("AWS_SECRET_ACCESS_KEY", secret_key),
             ("AWS_SESSION_TOKEN", session_token),
@@ -68,6 +101,48 @@ impl CredentialsArguments {
         let export =
             |(name, value): (&str, &String)| format!("export {name}='{}'\n", value.replace('\'', ""));
         Output::new(false).print(&document, |_| values.map(export).concat())
+    }
+
+    fn lifetime_s(&self) -> anyhow::Result<Option<u32>> {
+        self.lifetime.map(u32::try_from).transpose().context("the lifetime can be at most 12h")
+    }
+
+    async fn grid_url(&self) -> anyhow::Result<String> {
+        if let Some(url) = &self.grid_url {
+            return Ok(url.clone());
+        }
+        let login = self
+            .file
+            .load()
+            .ok()
+            .context("name the grid port of the site with --grid-url or MUCURA_GRID_URL")?;
+        login.call(&GetAccount {}).await?.grid_url.context("this site does not accept certificates")
+    }
+
+    async fn get_with_proxy(&self, path: &Path) -> anyhow::Result<ProcessCredentials> {
+        let (proxy, url) = (Proxy::read(path)?, self.grid_url().await?);
+        // A new proxy may have other roles, so the cache counts only for the same file contents.
+        let source = digest(&SHA256, format!("{url} {}", proxy.pem).as_bytes()).as_ref().to_vec();
+        let cache_path = self.file.path().ok().filter(|_| self.lifetime.is_none());
+        let cache_path = cache_path.map(|login| login.with_file_name("proxy.cache"));
+        let cache = cache_path.as_ref().and_then(|path| text_file::read(path).ok());
+        let cached = cache.and_then(|text| serde_json::from_str::<(Vec<u8>, ProcessCredentials)>(&text).ok());
+        let cached = cached.filter(|(from, _)| *from == source).map(|(_, credentials)| credentials);
+        let lasting = |ms: u64| cached.clone().filter(|cached| left_ms(&cached.expiration) > ms);
+        if let Some(cached) = lasting(RENEW_BEFORE_MS) {
+            return Ok(cached);
+        }
+        let own_ca = self.file.load().ok().and_then(|login| login.stored.ca);
+        match proxy.client(&url, own_ca.as_deref())?.credentials(self.lifetime_s()?).await {
+            Ok(credentials) => {
+                if let Some(path) = &cache_path {
+                    write_private(path, &serde_json::to_string(&(source, &credentials))?).ok();
+                }
+                Ok(credentials)
+            }
+            Err(error @ GridError::Refused { status, .. }) if status.is_client_error() => Err(error.into()),
+            Err(error) => lasting(USABLE_MS).ok_or_else(|| error.into()),
+        }
     }
 
     async fn get(&self) -> anyhow::Result<Credentials> {
@@ -79,13 +154,11 @@ impl CredentialsArguments {
         let cached = cache
             .filter(|cache| cache.login == login_key && self.lifetime.is_none())
             .map(|cache| cache.credentials);
-        let lasting = |ms: u64| cached.clone().filter(|cached| left_ms(cached) > ms);
+        let lasting = |ms: u64| cached.clone().filter(|cached| left_ms(&cached.expires) > ms);
         if let Some(cached) = lasting(RENEW_BEFORE_MS) {
             return Ok(cached);
         }
-        let lifetime_s =
-            self.lifetime.map(u32::try_from).transpose().context("the lifetime can be at most 12h")?;
-        match login.try_call(&GetCredentials { lifetime_s }).await {
+        match login.try_call(&GetCredentials { lifetime_s: self.lifetime_s()? }).await {
             Ok(credentials) => {
                 if self.lifetime.is_none() {
                     // Without a cache, as in a read-only home directory, each call asks the site.
@@ -105,6 +178,6 @@ impl CredentialsArguments {
     }
 }
 
-fn left_ms(credentials: &Credentials) -> u64 {
-    parse_amz_date(&credentials.expires.replace(['-', ':'], "")).unwrap_or(0).saturating_sub(now_ms())
+fn left_ms(expires: &str) -> u64 {
+    parse_amz_date(&expires.replace(['-', ':'], "")).unwrap_or(0).saturating_sub(now_ms())
 }

@@ -11,6 +11,7 @@ use mucura_types::text::escape;
 use tokio::time::{Instant, sleep};
 
 use super::login_file::{Login, LoginArgument, StoredLogin};
+use super::proxy::Proxy;
 use crate::clock::now_ms;
 use crate::commands::accounts::list;
 use crate::output::Output;
@@ -18,6 +19,7 @@ use crate::text_file;
 
 pub(super) const EXAMPLES: &str = "Examples:
   mucuractl login https://console.example.org
+  mucuractl login https://console.example.org --proxy $X509_USER_PROXY
   mucuractl login
 
 The command shows a code, which you type into the site's page after signing in there.";
@@ -29,6 +31,9 @@ pub(crate) struct LoginArguments {
     /// PEM file with the site's CA, if this computer does not trust it yet.
     #[arg(long, value_name = "FILE")]
     ca_file: Option<PathBuf>,
+    /// Sign in with this grid proxy instead of a browser. It must not be a limited one.
+    #[arg(long, value_name = "FILE")]
+    proxy: Option<PathBuf>,
     #[command(flatten)]
     file: LoginArgument,
 }
@@ -49,12 +54,18 @@ impl LoginArguments {
         let client = SelfServiceClient::new(&url, ca.as_deref())?;
         let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
         let code = client.begin_login(host.trim()).await?;
-        eprintln!(
-            "Open {} in a browser on any machine, sign in, and type this code:\n\n    {}\n\nWaiting for up to {} minutes...",
-            escape(&code.verification_uri),
-            escape(&code.user_code),
-            code.expires_in / 60
-        );
+        match &self.proxy {
+            Some(path) => {
+                let url = code.grid_url.as_deref().context("this site does not accept certificates")?;
+                Proxy::read(path)?.client(url, ca.as_deref())?.confirm_login(&code.user_code).await?;
+            }
+            None => eprintln!(
+                "Open {} in a browser on any machine, sign in, and type this code:\n\n    {}\n\nWaiting for up to {} minutes...",
+                escape(&code.verification_uri),
+                escape(&code.user_code),
+                code.expires_in / 60
+            ),
+        }
         let (token, lifetime_s) = wait_for_token(&client, &code).await?;
         let expires_ms = now_ms().saturating_add(lifetime_s.saturating_mul(1000));
         let login =

@@ -3,6 +3,7 @@
 
 use mucura_types::{GroupRole, Ownership};
 
+use crate::capability::Intent;
 use crate::decision::{Decision, Reason};
 use crate::grant::grant_for;
 use crate::member::role_for;
@@ -15,6 +16,9 @@ use crate::rights::{AclOf, DecidingOwner, acl_right, deciding_owner};
 pub fn decide(question: &Question<'_>) -> Decision {
     if let Some(reason) = question.limits.objection(&question.for_policy(), Some(question.bucket.id)) {
         return Decision::refuse(reason);
+    }
+    if !question.limits.capabilities.iter().all(|capabilities| capabilities.covers(question)) {
+        return Decision::refuse(Reason::OutsideCapabilities);
     }
     if question.requester == Requester::Operator {
         return Decision::allow(Reason::Operator);
@@ -64,6 +68,7 @@ pub fn decide_missing(question: &Question<'_>) -> Decision {
     context.set("s3:prefix", key);
     decide(&Question {
         action: Action::ListBucket,
+        intent: Intent::Stat,
         resource: Resource { key: None, ..question.resource },
         object: None,
         context: &context,

@@ -63,6 +63,8 @@ pub enum Reason {
     OutsideSessionPolicy,
     /// Refused by this statement of a session policy, counted from 1.
     SessionPolicyDenies { statement: usize },
+    /// Refused: a WLCG token, a macaroon or the role in a VO does not cover the request.
+    OutsideCapabilities,
 }
 
 impl Reason {
@@ -72,6 +74,7 @@ impl Reason {
             self,
             Self::PolicyDenies(_)
                 | Self::OutsideScope
+                | Self::OutsideCapabilities
                 | Self::OutsideSessionPolicy
                 | Self::SessionPolicyDenies { .. }
         )
@@ -103,6 +106,7 @@ impl fmt::Display for Reason {
                 write!(f, "the caller is a {role} of the group that owns the bucket")
             }
             Self::OutsideScope => f.write_str("the scope of the access key does not cover it"),
+            Self::OutsideCapabilities => f.write_str("the paths of the token or of the VO do not cover it"),
             Self::OutsideSessionPolicy => f.write_str("the session policy does not allow it"),
             Self::SessionPolicyDenies { statement } => {
                 write!(f, "denied by statement {statement} of the session policy")

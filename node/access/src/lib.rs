@@ -11,6 +11,7 @@
 //! See "How Amazon S3 authorizes a request" of the S3 user guide.
 
 mod canned;
+mod capability;
 mod decide;
 mod decision;
 mod grant;
@@ -24,6 +25,7 @@ mod resolve;
 mod rights;
 
 pub use canned::expand_canned;
+pub use capability::{Ability, Capabilities, Capability, Intent};
 pub use decide::{decide, decide_missing};
 pub use decision::{Decision, Reason};
 pub use grant::reaches;

@@ -1,9 +1,10 @@
-//! The limits of a credential: the scope of an access key, and the policies of a session.
+//! The limits of a credential: the scope of an access key, the policies of a session, and capabilities.
 
 use std::sync::Arc;
 
 use mucura_types::{BucketId, ScopePart};
 
+use crate::capability::Capabilities;
 use crate::decision::Reason;
 use crate::member::{Use, use_of};
 use crate::policy::{Action, Policy, PolicyQuestion, Verdict};
@@ -15,25 +16,38 @@ pub struct Limits {
     pub scope: Vec<ScopePart>,
     /// Each of these session policies must allow a request.
     pub policies: Vec<Arc<Policy>>,
+    /// Each of these sets must cover a request.
+    pub capabilities: Vec<Capabilities>,
 }
 
 impl Limits {
     /// The limits of a credential that has all permissions of its user.
-    pub const NONE: &'static Self = &Self { scope: Vec::new(), policies: Vec::new() };
+    pub const NONE: &'static Self =
+        &Self { scope: Vec::new(), policies: Vec::new(), capabilities: Vec::new() };
 
     pub fn is_empty(&self) -> bool {
-        self.scope.is_empty() && self.policies.is_empty()
+        self.scope.is_empty() && self.policies.is_empty() && self.capabilities.is_empty()
     }
 
     /// Whether the scope covers something in this bucket, so that a list of buckets may show it.
     pub fn reaches_bucket(&self, bucket: BucketId) -> bool {
-        self.scope.is_empty() || self.scope.iter().any(|part| part.bucket.is_none_or(|id| id == bucket))
+        self.capabilities.iter().all(|capabilities| capabilities.bucket == bucket)
+            && (self.scope.is_empty()
+                || self.scope.iter().any(|part| part.bucket.is_none_or(|id| id == bucket)))
+    }
+
+    /// Whether a caller who may write this key may also replace an object that has it.
+    pub fn allows_overwriting(&self, key: &str) -> bool {
+        self.capabilities.iter().all(|capabilities| capabilities.allows_overwriting(key))
     }
 
     /// Why the limits forbid a request, if they do. `bucket` is `None` for listing and creating buckets.
     pub fn objection(&self, question: &PolicyQuestion<'_>, bucket: Option<BucketId>) -> Option<Reason> {
         if !self.scope.is_empty() && !self.scope.iter().any(|part| covers(part, question, bucket)) {
             return Some(Reason::OutsideScope);
+        }
+        if !self.capabilities.is_empty() && question.action == Action::CreateBucket {
+            return Some(Reason::OutsideCapabilities);
         }
         self.policies.iter().find_map(|policy| match policy.evaluate(question) {
             Verdict::Allow(_) => None,

@@ -43,6 +43,7 @@ fn ask(
     };
     let resource = Resource { bucket: "runs", key };
     let question = Question {
+        intent: crate::Intent::Plain,
         requester,
         limits,
         action,
@@ -84,7 +85,7 @@ proptest! {
             _ => role == Some(GroupRole::Manager) && scope.is_empty(),
         };
         let groups = Vec::from_iter(role.map(|role| Membership { group: GROUP, role }));
-        let limits = Limits { scope: scope.clone(), policies: Vec::new() };
+        let limits = Limits { scope: scope.clone(), ..Limits::default() };
         let (is_allowed, learns_of_absence) = ask(member(&groups), &limits, None, action, &path);
         prop_assert_eq!(is_allowed, expected);
         if action.level() == Level::Object {
@@ -105,7 +106,7 @@ fn every_session_policy_must_allow_a_request_even_for_root() {
     let not_b = policy(
         r#"{"Effect":"Allow","Action":"*","Resource":"arn:aws:s3:::runs/*"},{"Effect":"Deny","Action":"s3:*","Resource":"arn:aws:s3:::*/b*"}"#,
     );
-    let limits = Limits { scope: Vec::new(), policies: vec![reads, not_b] };
+    let limits = Limits { policies: vec![reads, not_b], ..Limits::default() };
     let allows = |requester, action, key| ask(requester, &limits, None, action, key).0;
     assert!(allows(Requester::Operator, Action::GetObject, "a"));
     assert!(!allows(Requester::Operator, Action::GetObject, "b"));

@@ -102,6 +102,7 @@ impl World {
                 name => Requester::User { id: id(name), name, groups: &[] },
             };
             decide(&Question {
+                intent: crate::Intent::Plain,
                 limits: crate::Limits::NONE,
                 requester,
                 action,

@@ -2,6 +2,7 @@
 
 use mucura_types::{Acl, BucketId, Ownership, PublicAccessBlock, UserId};
 
+use crate::capability::Intent;
 use crate::limits::Limits;
 use crate::policy::{Action, Context, Policy, PolicyQuestion, Requester, Resource, Verdict};
 
@@ -13,6 +14,7 @@ pub struct Question<'a> {
     /// The limits of the credential that signed the request.
     pub limits: &'a Limits,
     pub action: Action,
+    pub intent: Intent<'a>,
     /// Has a key if and only if the action is one on objects.
     pub resource: Resource<'a>,
     pub bucket: BucketFacts<'a>,

@@ -49,6 +49,7 @@ impl World {
     fn question<'a>(&'a self, requester: Requester<'a>, action: Action) -> Question<'a> {
         let key = (action.level() == crate::policy::Level::Object).then_some("a/b");
         Question {
+            intent: crate::Intent::Plain,
             requester,
             limits: crate::Limits::NONE,
             action,

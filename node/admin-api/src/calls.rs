@@ -26,13 +26,14 @@ pub mod rotate;
 pub mod site;
 pub mod sites;
 pub mod users;
+pub mod vos;
 pub mod webhooks;
 pub mod work;
 
 use crate::call::Declaration;
 use crate::description::object;
 
-const GROUPS: [(&str, &[Declaration]); 25] = [
+const GROUPS: [(&str, &[Declaration]); 26] = [
     ("Nonces", nonces::CALLS),
     ("Site", site::CALLS),
     ("Settings", config::CALLS),
@@ -52,6 +53,7 @@ const GROUPS: [(&str, &[Declaration]); 25] = [
     ("Groups", groups::CALLS),
     ("Roles", roles::CALLS),
     ("Issuers and enrolment", issuers::CALLS),
+    ("Virtual organisations", vos::CALLS),
     ("Policies", policy::CALLS),
     ("Events", events::CALLS),
     ("Webhooks", webhooks::CALLS),

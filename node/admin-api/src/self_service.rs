@@ -3,8 +3,10 @@
 //! Its calls are declared like those of the admin API, and share their types.
 
 mod client;
+mod grid_client;
 
 pub use client::{DeviceCode, DeviceToken, SelfServiceClient};
+pub use grid_client::{GridClient, GridError, ProcessCredentials};
 
 use crate::call::{Declaration, call};
 use crate::calls::Deleted;
@@ -55,6 +57,8 @@ object! {
         pub s3_url: String,
         /// The region that clients sign for.
         pub region: String,
+        /// The URL of the port that accepts certificates; `null` if the site has none.
+        pub grid_url: Option<String>,
     }
 }
 
@@ -66,7 +70,7 @@ object! {
 
 call!(GetAccount => Account, GET, User, {
     let (site, s3_url, region) = ("lyon".to_owned(), "https://s3.example.org".to_owned(), "us-east-1".to_owned());
-    (Self {}, Account { user: UserDetails::example(), site, s3_url, region })
+    (Self {}, Account { user: UserDetails::example(), site, s3_url, region, grid_url: Some("https://grid.example.org:8443".to_owned()) })
 });
 
 object! {

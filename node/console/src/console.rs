@@ -7,12 +7,12 @@ use axum::extract::{Request, State};
 use axum::response::{IntoResponse as _, Response};
 use http::{HeaderName, HeaderValue, StatusCode, header};
 use mucura_admin_api::self_service::{DEVICE_PATH, PATH_PREFIX, TOKEN_PATH};
-use mucura_people::{AccountService, CALLBACK_PATH};
+use mucura_people::{AccountService, CALLBACK_PATH, CERTIFICATE_PATH};
 use mucura_telemetry::AuditLog;
 use mucura_types::SiteId;
 
 use crate::visit::Visit;
-use crate::{api, device, layout, pages, sign_in};
+use crate::{api, certificate, device, layout, pages, sign_in};
 
 const HEADERS: [(HeaderName, &str); 5] = [
     (
@@ -48,6 +48,12 @@ impl Console {
         Router::new().fallback(serve).with_state(Arc::new(Self { config, service }))
     }
 
+    /// Adds the console's page for certificates, and its style sheet, to the router of the grid port.
+    pub fn on_grid_port(console: Router, grid: Router) -> Router {
+        let console = axum::routing::any_service(console);
+        grid.route(CERTIFICATE_PATH, console.clone()).route(layout::STYLE_PATH, console)
+    }
+
     pub(crate) fn site_name(&self) -> &str {
         &self.service.config().site_name
     }
@@ -72,8 +78,9 @@ async fn route(visit: &Visit) -> Response {
     }
     let page = match (method, path) {
         ("POST", DEVICE_PATH) => return device::begin(visit).await,
+        ("POST", CERTIFICATE_PATH) => return certificate::confirm_device(visit).await,
         ("POST", TOKEN_PATH) => return device::token(visit).await,
-        ("GET" | "HEAD", layout::STYLE_PATH) => {
+        ("GET" | "HEAD", layout::STYLE_PATH | layout::FIRST_STYLE_PATH) => {
             return ([(header::CONTENT_TYPE, "text/css")], layout::STYLE).into_response();
         }
         ("GET" | "HEAD", _) => Box::pin(get(visit, path)).await,
@@ -94,6 +101,9 @@ async fn get(visit: &Visit, path: &str) -> pages::Page {
         "/" => pages::account(visit).await,
         "/sign-in" => sign_in::form(visit, None).await,
         CALLBACK_PATH => sign_in::callback(visit).await,
+        certificate::BEGIN_PATH => certificate::begin(visit).await,
+        CERTIFICATE_PATH => certificate::show(visit).await,
+        certificate::RETURN_PATH => certificate::callback(visit).await,
         "/device" => device::form(visit, None).await,
         _ => Err(pages::no_such_page()),
     }

@@ -25,9 +25,10 @@ pub(crate) async fn begin(visit: &Visit) -> Response {
         Ok((device_code, user_code)) => {
             let verification_uri = format!("{}/device", visit.console.config.url);
             let (expires_in, interval) = (device::LIFETIME_MS / 1000, POLL_INTERVAL_S);
+            let grid_url = visit.service().config().grid.url.clone();
             json(
                 StatusCode::OK,
-                &DeviceCode { device_code, user_code, verification_uri, expires_in, interval },
+                &DeviceCode { device_code, user_code, verification_uri, expires_in, interval, grid_url },
             )
         }
         Err(error) => failure(&error),

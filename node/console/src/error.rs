@@ -20,6 +20,7 @@ pub fn to_api_error(error: &ServiceError) -> Refusal {
         ) => ErrorCode::NotSignedIn,
         ServiceError::Account(AccountError::Denied(_) | AccountError::Forbidden(_))
         | ServiceError::Token(_)
+        | ServiceError::Certificate(_)
         | ServiceError::WrongPassword
         | ServiceError::TooManyAttempts => ErrorCode::AccessDenied,
         ServiceError::Account(AccountError::Invalid(_)) => ErrorCode::InvalidRequest,

@@ -9,7 +9,10 @@ use mucura_people::ServiceError;
 use crate::console::Console;
 use crate::error::to_api_error;
 
-pub(crate) const STYLE_PATH: &str = "/assets/sign-in.css";
+/// No bucket can have this name, so the grid port can serve it too.
+pub(crate) const STYLE_PATH: &str = "/.mucura/sign-in.css";
+/// Where release 0.5.0 served it. Its nodes still link here during an upgrade.
+pub(crate) const FIRST_STYLE_PATH: &str = "/assets/sign-in.css";
 pub(crate) const STYLE: &str = include_str!("style.css");
 
 /// A page. If there is an error, it stands above the content and sets the status.
@@ -31,7 +34,7 @@ pub(crate) fn page(
                 link rel="icon" href="data:,";
             }
             body {
-                header { a href="/" { "Mucura" } " · " (console.site_name()) }
+                header { a href={ (console.config.url) "/" } { "Mucura" } " · " (console.site_name()) }
                 main {
                     h1 { (title) }
                     @if let Some(message) = message { p.error role="alert" { (message) } }

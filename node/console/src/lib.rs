@@ -9,6 +9,7 @@
 
 mod api;
 mod audit;
+mod certificate;
 mod console;
 pub mod describe;
 mod device;

@@ -4,9 +4,10 @@ use axum::response::Response;
 use maud::{Markup, html};
 use mucura_admin_api::calls::accounts::UserDetails;
 use mucura_identity::identities::PASSWORD;
-use mucura_identity::{AccountError, issuers};
+use mucura_identity::{AccountError, certificates, issuers};
 use mucura_people::ServiceError;
 
+use crate::certificate;
 use crate::console::Console;
 use crate::describe;
 use crate::layout::{new_password_fields, page, redirect};
@@ -24,7 +25,7 @@ pub(crate) fn failure(console: &Console, error: &ServiceError) -> Response {
         console,
         "That did not work",
         Some(error),
-        html! { a.button href="/sign-in" { "Go to the sign-in page" } },
+        html! { a.button href={ (console.config.url) "/sign-in" } { "Go to the sign-in page" } },
     )
 }
 
@@ -34,7 +35,7 @@ pub(crate) async fn account(visit: &Visit) -> Page {
         .service()
         .read(move |accounts| Ok((describe::user(accounts, person.user)?, issuers::all(accounts)?)));
     let (user, issuers) = read.await?;
-    let config = &visit.console.config;
+    let (config, takes_certificates) = (&visit.console.config, visit.service().config().grid.url.is_some());
     let content = html! {
         (summary(&user, &config.s3_url))
         h2 { "Connect a computer" }
@@ -50,9 +51,12 @@ pub(crate) async fn account(visit: &Visit) -> Page {
                 form method="post" action="/password" { (new_password_fields(&user.name)) button { "Change password" } }
             }
         }
-        @if !issuers.is_empty() {
+        @if takes_certificates || !issuers.is_empty() {
             details {
                 summary { "Add another way to sign in" }
+                @if takes_certificates {
+                    a.button.plain href={ (certificate::BEGIN_PATH) "?link=" (visit.session_proof()) } { "Add a certificate" }
+                }
                 @for known in &issuers {
                     a.button.plain href={ (ISSUER_PATH) (known.name) "?link=" (visit.session_proof()) } { "Add " (known.name) }
                 }
@@ -67,8 +71,10 @@ fn summary(user: &UserDetails, s3_url: &str) -> Markup {
     let lines =
         |items: Vec<String>| html! { @if items.is_empty() { "none" } @for item in items { div { (item) } } };
     let groups = user.groups.iter().map(|group| format!("{} ({})", group.group, group.role));
-    let identities =
-        user.identities.iter().map(|identity| identity.split(' ').nth(1).unwrap_or(identity).to_owned());
+    let identities = user.identities.iter().map(|identity| match identity.split_once(' ') {
+        Some((certificates::KIND, subject)) => subject.to_owned(),
+        _ => identity.split(' ').nth(1).unwrap_or(identity).to_owned(),
+    });
     html! {
         dl {
             dt { "S3 endpoint" } dd { (s3_url) }

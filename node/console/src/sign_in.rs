@@ -2,9 +2,10 @@
 
 use axum::response::Response;
 use maud::html;
-use mucura_identity::{AccountError, identities, issuers, sessions};
-use mucura_people::{Callback, ServiceError, SignedIn};
+use mucura_identity::{AccountError, Principal, identities, issuers, sessions};
+use mucura_people::{Callback, ServiceError, SignInFlow, SignedIn};
 
+use crate::certificate;
 use crate::layout::{new_password_fields, page, redirect};
 use crate::pages::Page;
 use crate::visit::{Cookie, Visit};
@@ -14,21 +15,24 @@ pub(crate) const INVITATION_PATH: &str = "/invitation/";
 /// The only page other than the first that a sign-in can lead to, so no link can redirect elsewhere.
 pub(crate) const NEXT_DEVICE: &str = "device";
 
-fn next(visit: &Visit) -> &'static str {
+pub(crate) fn next(visit: &Visit) -> &'static str {
     if visit.query("next").as_deref() == Some(NEXT_DEVICE) { NEXT_DEVICE } else { "" }
 }
 
 pub(crate) async fn form(visit: &Visit, error: Option<&ServiceError>) -> Page {
     let issuers = visit.service().read(issuers::all).await?;
     let query = if next(visit).is_empty() { String::new() } else { format!("?next={}", next(visit)) };
+    let takes_certificates = visit.service().config().grid.url.is_some();
+    let has_other_ways = takes_certificates || !issuers.is_empty();
     let content = html! {
         @if !query.is_empty() { p { "Sign in to connect a computer." } }
         @for known in &issuers { a.button href={ (ISSUER_PATH) (known.name) (query) } { "Sign in with " (known.name) } }
-        @if !issuers.is_empty() { h2 { "Or with a password" } }
+        @if takes_certificates { a.button href={ (certificate::BEGIN_PATH) (query) } { "Sign in with a certificate" } }
+        @if has_other_ways { h2 { "Or with a password" } }
         form method="post" action={ "/sign-in" (query) } {
             label { "User name" input name="name" value=(visit.field("name")) autocomplete="username" autocapitalize="none" required; }
             label { "Password" input type="password" name="password" autocomplete="current-password" required; }
-            button.plain[!issuers.is_empty()] { "Sign in" }
+            button.plain[has_other_ways] { "Sign in" }
         }
         p.hint { "A password needs an invitation from the operators of this site. They can also reset it." }
     };
@@ -61,19 +65,18 @@ pub(crate) async fn with_password(visit: &Visit) -> Page {
     }
 }
 
+/// The signed-in user, if the request is to add an identity to that user's account.
+pub(crate) async fn linking(visit: &Visit) -> Result<Option<Principal>, ServiceError> {
+    let Some(proof) = visit.query("link") else { return Ok(None) };
+    let person = visit.person().await?.filter(|_| proof == visit.session_proof());
+    Ok(Some(
+        person.ok_or_else(|| AccountError::Forbidden("this link belongs to another session".to_owned()))?,
+    ))
+}
+
 /// Sends the browser to an issuer.
 pub(crate) async fn begin(visit: &Visit, issuer: &str) -> Page {
-    let linking =
-        match visit.query("link") {
-            None => None,
-            Some(proof) => {
-                let person = visit.person().await?.filter(|_| proof == visit.session_proof());
-                Some(person.ok_or_else(|| {
-                    AccountError::Forbidden("this link belongs to another session".to_owned())
-                })?)
-            }
-        };
-    let (url, flow) = visit.service().begin_sign_in(issuer, next(visit), linking).await?;
+    let (url, flow) = visit.service().begin_sign_in(issuer, next(visit), linking(visit).await?).await?;
     Ok(redirect(&url, [visit.set_cookie(Cookie::Flow, &flow)]))
 }
 
@@ -86,11 +89,16 @@ pub(crate) async fn callback(visit: &Visit) -> Page {
         error: visit.query("error"),
         issuer: visit.query("iss"),
     };
-    match visit.service().finish_sign_in(callback, visit.person().await?).await {
+    conclude(visit, visit.service().finish_sign_in(callback, visit.person().await?).await)
+}
+
+/// Responds to a browser that has returned from proving an identity.
+pub(crate) fn conclude(visit: &Visit, result: Result<(SignInFlow, Option<SignedIn>), ServiceError>) -> Page {
+    match result {
         Ok((flow, Some(signed_in))) => finish(visit, "SignIn", Ok(signed_in), &flow.next),
         Ok((_, None)) => {
             let content = html! {
-                p { "You are signed in at your identity provider, and have asked for an account at this site." }
+                p { "You have proved your identity, and have asked for an account at this site." }
                 p { "A manager or an operator has to approve the request. Afterwards, sign in again." }
                 a.button.plain href="/sign-in" { "Go to the sign-in page" }
             };

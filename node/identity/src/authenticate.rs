@@ -1,6 +1,6 @@
 //! Finds the principal behind an access key, a session token or a login key.
 
-use mucura_access::Limits;
+use mucura_access::{Capabilities, Limits};
 use mucura_metadata::accounts::{Generations, KeyForm, Kind, Value};
 use mucura_metadata::{UserRecord, shared_keys, user_by_key};
 use mucura_types::{PlantedBug, ScopePart, Timestamp, UserId, is_planted};
@@ -58,6 +58,20 @@ pub fn signer(
     }
     let (standing, key) = KeyInfo::find(accounts, access_key)?.ok_or(Denial::UnknownKey)?;
     key_signer(accounts, &standing, key)
+}
+
+/// Verifies an access key whose secret was sent with it, as in Basic authentication.
+pub fn with_secret(
+    accounts: &Accounts<'_>,
+    access_key: &str,
+    secret: &str,
+) -> Result<Principal, AccountError> {
+    let candidate = signer(accounts, access_key, None)?;
+    // The comparison of two hashes takes constant time.
+    if blake3::hash(candidate.secret.as_bytes()) != blake3::hash(secret.as_bytes()) {
+        return Err(Denial::UnknownKey.into());
+    }
+    Ok(candidate.verified()?)
 }
 
 fn key_signer(accounts: &Accounts<'_>, standing: &Standing, key: KeyInfo) -> Result<Candidate, AccountError> {
@@ -130,18 +144,25 @@ fn root(accounts: &Accounts<'_>, access_key: &str) -> Principal {
 }
 
 fn session_signer(accounts: &Accounts<'_>, access_key: &str, token: &str) -> Result<Candidate, AccountError> {
-    let unverified = Unverified::parse(token).ok_or(Denial::InvalidToken)?;
-    let purpose = if unverified.is_for(Purpose::RootToken) { Purpose::RootToken } else { Purpose::UserToken };
-    let signed: Signed<Token> = unverified.verify(accounts, purpose)?;
-    // Linked sites have the key of user tokens, and must not be able to act as this site's root.
-    if sessions::access_key(&signed) != access_key
-        || (signed.value.user == ROOT_USER) != (purpose == Purpose::RootToken)
-    {
+    let signed = open_token(accounts, token)?;
+    if sessions::access_key(&signed) != access_key {
         return Err(Denial::InvalidToken.into());
     }
     let secret = sessions::secret_key(&signed);
     let (principal, denial) = of_token(accounts, signed, CredentialKind::SessionToken)?;
     Ok(Candidate { secret, principal, denial })
+}
+
+/// Verifies that this site or a linked one has issued a session token.
+pub(crate) fn open_token(accounts: &Accounts<'_>, token: &str) -> Result<Signed<Token>, AccountError> {
+    let unverified = Unverified::parse(token).ok_or(Denial::InvalidToken)?;
+    let purpose = if unverified.is_for(Purpose::RootToken) { Purpose::RootToken } else { Purpose::UserToken };
+    let signed: Signed<Token> = unverified.verify(accounts, purpose)?;
+    // Linked sites have the key of user tokens, and must not be able to act as this site's root.
+    if (signed.value.user == ROOT_USER) != (purpose == Purpose::RootToken) {
+        return Err(Denial::InvalidToken.into());
+    }
+    Ok(signed)
 }
 
 /// The principal of a session whose signature is right, with the present state of its parent.
@@ -166,6 +187,9 @@ pub(crate) fn of_token(
             denial,
         ));
     }
+    if matches!(credential.parent, Parent::Vo { .. }) {
+        return crate::vos::delegate(accounts, credential);
+    }
     let standing = Standing::of(accounts, user)?.ok_or(Denial::TokenRevoked)?;
     let (is_valid, mut scope) = parent_state(accounts, &standing, &credential.parent)?;
     if is_planted(PlantedBug::TokenWithoutScope) {
@@ -184,7 +208,7 @@ fn parent_state(
     parent: &Parent,
 ) -> Result<(bool, Vec<ScopePart>), AccountError> {
     Ok(match parent {
-        Parent::Root(_) => (false, Vec::new()),
+        Parent::Root(_) | Parent::Vo { .. } => (false, Vec::new()),
         Parent::Key(access_key) => match KeyInfo::of_user(accounts, standing, access_key)? {
             Some(key) => (key.denial(accounts.now).is_none(), key.key.scope),
             None => (false, Vec::new()),
@@ -241,10 +265,20 @@ pub(crate) fn principal(
     })
 }
 
-fn limits(accounts: &Accounts<'_>, credential: &Credential, scope: Vec<ScopePart>) -> Result<Limits, Denial> {
-    // A site with a later release may have accepted a policy that this one cannot evaluate.
-    let parse = |text: &String| accounts.policies.parse(text).map_err(|_| Denial::InvalidToken);
-    Ok(Limits { scope, policies: credential.policies.iter().map(parse).collect::<Result<_, _>>()? })
+pub(crate) fn limits(
+    accounts: &Accounts<'_>,
+    credential: &Credential,
+    scope: Vec<ScopePart>,
+) -> Result<Limits, Denial> {
+    let mut limits = Limits { scope, ..Limits::default() };
+    for text in &credential.policies {
+        match Capabilities::from_text(text) {
+            Some(capabilities) => limits.capabilities.push(capabilities),
+            // A site with a later release may have accepted a policy that this one cannot evaluate.
+            None => limits.policies.push(accounts.policies.parse(text).map_err(|_| Denial::InvalidToken)?),
+        }
+    }
+    Ok(limits)
 }
 
 /// The principal that a request of this user would have, and why it would be denied, for `policy explain`.

@@ -1,6 +1,6 @@
-//! Admits the people whom an issuer vouches for: at once by a rule, or after approval.
+//! Admits the people whom an issuer or a VO vouches for: at once by a rule, or after approval.
 
-use mucura_metadata::accounts::{Asserted, Enrolment, Kind, Value, entries_of};
+use mucura_metadata::accounts::{Asserted, Enrolment, Kind, Rule, Value, entries_of};
 use mucura_types::{GroupRole, Timestamp};
 
 use crate::DAY_MS;
@@ -60,11 +60,36 @@ pub fn admit(
         let message = "you have no account here, and no rule of this site admits you; contact its operators";
         return Err(AccountError::Forbidden(message.to_owned()));
     };
-    let enrolment = Enrolment {
+    let applicant = Applicant {
         identity: identities::name_at(&issuer.url, &person.subject),
         issuer: known.name.clone(),
-        name: suggested_name(person),
-        email: person.email.clone().filter(|email| users::check_email(email).is_ok()).unwrap_or_default(),
+        names: person.user_name.iter().chain(&person.email).cloned().collect(),
+        email: person.email.clone(),
+    };
+    apply(plan, applicant, rule, may_wait)
+}
+
+/// A person without an account, who has proved an identity.
+pub(crate) struct Applicant {
+    pub(crate) identity: String,
+    pub(crate) issuer: String,
+    /// Texts from which a user name can be made, the best first.
+    pub(crate) names: Vec<String>,
+    pub(crate) email: Option<String>,
+}
+
+/// Enrols the person, or asks for approval, as the rule says.
+pub(crate) fn apply(
+    plan: &mut Plan<'_>,
+    applicant: Applicant,
+    rule: &Rule,
+    may_wait: bool,
+) -> Result<Admission, AccountError> {
+    let enrolment = Enrolment {
+        identity: applicant.identity,
+        issuer: applicant.issuer,
+        name: suggested_name(&applicant.names),
+        email: applicant.email.filter(|email| users::check_email(email).is_ok()).unwrap_or_default(),
         requested: plan.now,
         approvers: rule.approvers,
         account: rule.account.clone(),
@@ -102,7 +127,7 @@ fn ends(enrolment: &Enrolment) -> Timestamp {
 }
 
 /// A valid user name that resembles the person's name at the issuer.
-fn suggested_name(person: &Person) -> String {
+fn suggested_name(names: &[String]) -> String {
     let clean = |text: &String| {
         let local = text.split('@').next().unwrap_or_default().to_lowercase();
         let words = local
@@ -111,7 +136,7 @@ fn suggested_name(person: &Person) -> String {
         let name: String = words.collect::<Vec<_>>().join("-").chars().take(40).collect();
         users::check_name(&name).is_ok().then_some(name)
     };
-    person.user_name.iter().chain(&person.email).find_map(clean).unwrap_or_else(|| "member".to_owned())
+    names.iter().find_map(clean).unwrap_or_else(|| "member".to_owned())
 }
 
 fn enrol(
@@ -203,8 +228,7 @@ mod tests {
     #[test]
     fn any_name_at_an_issuer_gives_a_valid_user_name() {
         let suggest = |user_name: &str, email: Option<&str>| {
-            let (user_name, email) = (Some(user_name.to_owned()), email.map(str::to_owned));
-            suggested_name(&Person { subject: "s".to_owned(), user_name, email, groups: Vec::new() })
+            suggested_name(&[user_name].into_iter().chain(email).map(str::to_owned).collect::<Vec<_>>())
         };
         assert_eq!(suggest("Marie Curie", None), "marie-curie");
         assert_eq!(suggest("m.curie@in2p3.example", None), "m.curie");

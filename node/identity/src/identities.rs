@@ -1,6 +1,6 @@
-//! The identities with which users sign in: subjects of issuers, and passwords by invitation.
+//! The identities with which users sign in: subjects of issuers, certificates, and passwords by invitation.
 //!
-//! The name of an identity begins with its kind, so that other kinds, such as certificates, can be added.
+//! The name of an identity begins with its kind: `oidc`, `x509` or `password`.
 
 use std::collections::BTreeMap;
 
@@ -49,9 +49,18 @@ pub fn of_user(accounts: &Accounts<'_>, user: UserId) -> Result<Vec<Link>, Accou
 /// Finds the user who is this subject of an issuer. A person who enrolled at two sites during a partition has
 /// two accounts, and each site prefers its own.
 pub fn find(accounts: &Accounts<'_>, issuer: &Issuer, subject: &str) -> Result<Option<Link>, AccountError> {
+    find_named(accounts, &names_at(issuer, subject))
+}
+
+/// The names that a subject has under the present URL of an issuer and under its former ones.
+fn names_at(issuer: &Issuer, subject: &str) -> Vec<String> {
+    [&issuer.url].into_iter().chain(&issuer.former_urls).map(|url| name_at(url, subject)).collect()
+}
+
+pub(crate) fn find_named(accounts: &Accounts<'_>, names: &[String]) -> Result<Option<Link>, AccountError> {
     let mut links = Vec::new();
-    for url in [&issuer.url].into_iter().chain(&issuer.former_urls) {
-        for entry in indexed(accounts.view, Kind::Identity, Some(&name_at(url, subject)))? {
+    for name in names {
+        for entry in indexed(accounts.view, Kind::Identity, Some(name))? {
             if Standing::of(accounts, entry.id.subject)?.is_some() {
                 links.extend(Link::of(&entry));
             }
@@ -73,12 +82,17 @@ pub fn duplicates(accounts: &Accounts<'_>) -> Result<Vec<Vec<String>>, AccountEr
 
 /// Adds a subject of an issuer to a user's identities.
 pub fn link(plan: &mut Plan<'_>, user: UserId, issuer: &Issuer, subject: &str) -> Result<Link, AccountError> {
-    plan.check_home(user)?;
     check_text("a subject", subject, 255)?;
     if subject.is_empty() {
         return Err(AccountError::Invalid("a subject must not be empty".to_owned()));
     }
-    match find(plan, issuer, subject)? {
+    link_named(plan, user, &names_at(issuer, subject))
+}
+
+/// Adds the first of `names` to a user's identities. The others are former names of the same identity.
+pub(crate) fn link_named(plan: &mut Plan<'_>, user: UserId, names: &[String]) -> Result<Link, AccountError> {
+    plan.check_home(user)?;
+    match find_named(plan, names)? {
         Some(link) if link.user == user => return Ok(link),
         Some(_) => {
             return Err(AccountError::Conflict(
@@ -91,7 +105,7 @@ pub fn link(plan: &mut Plan<'_>, user: UserId, issuer: &Issuer, subject: &str) -
     if of_user(plan, user)?.len() >= IDENTITIES_MAX {
         return Err(AccountError::Conflict(format!("a user can have at most {IDENTITIES_MAX} identities")));
     }
-    let name = name_at(&issuer.url, subject);
+    let name = names.first().cloned().unwrap_or_default();
     plan.put(user, &name, Value::Identity { linked: plan.now });
     Ok(Link { user, name, linked: plan.now })
 }

@@ -21,11 +21,28 @@ pub fn all(accounts: &Accounts<'_>) -> Result<Vec<KnownIssuer>, AccountError> {
     let mut issuers = Vec::new();
     for Entry { id, record } in entries_of(accounts.view, accounts.own_subject(), Kind::Issuer)? {
         let Some(Value::Issuer(issuer)) = record.value else { continue };
-        let metadata = match accounts.value(id.subject, Kind::IssuerMetadata, &id.name)? {
-            Some(Value::IssuerMetadata(metadata)) => Some(metadata),
-            _ => None,
-        };
-        issuers.push(KnownIssuer { name: id.name, issuer, metadata });
+        issuers.push(with_metadata(accounts, id.name, issuer)?);
+    }
+    Ok(issuers)
+}
+
+pub(crate) fn with_metadata(
+    accounts: &Accounts<'_>,
+    name: String,
+    issuer: Issuer,
+) -> Result<KnownIssuer, AccountError> {
+    let metadata = match accounts.value(accounts.own_subject(), Kind::IssuerMetadata, &name)? {
+        Some(Value::IssuerMetadata(metadata)) => Some(metadata),
+        _ => None,
+    };
+    Ok(KnownIssuer { name, issuer, metadata })
+}
+
+/// All issuers whose keys the site stores: those for signing in, and those of VOs.
+pub fn with_those_of_vos(accounts: &Accounts<'_>) -> Result<Vec<KnownIssuer>, AccountError> {
+    let mut issuers = all(accounts)?;
+    for known in crate::vos::all(accounts)? {
+        issuers.extend(known.token_issuer(accounts)?);
     }
     Ok(issuers)
 }
@@ -66,6 +83,12 @@ pub fn check(name: &str, issuer: &Issuer) -> Result<(), AccountError> {
             "the name of an issuer must have 1 to 32 lower-case letters, digits and hyphens".to_owned(),
         ));
     }
+    [&issuer.url].into_iter().chain(&issuer.former_urls).try_for_each(|url| check_url(url))?;
+    check_lists(issuer)
+}
+
+/// Checks the number and the texts of rules, scopes and audiences.
+pub(crate) fn check_lists(issuer: &Issuer) -> Result<(), AccountError> {
     if [issuer.former_urls.len(), issuer.audiences.len(), issuer.scopes.len(), issuer.rules.len()]
         .iter()
         .any(|len| *len > LIST_MAX)
@@ -74,7 +97,6 @@ pub fn check(name: &str, issuer: &Issuer) -> Result<(), AccountError> {
             "an issuer can have at most {LIST_MAX} rules, scopes, audiences and former URLs"
         )));
     }
-    [&issuer.url].into_iter().chain(&issuer.former_urls).try_for_each(|url| check_url(url))?;
     let texts =
         [&issuer.client_id, &issuer.groups_claim].into_iter().chain(&issuer.audiences).chain(&issuer.scopes);
     for text in texts.chain(issuer.rules.iter().flat_map(|rule| &rule.group)) {
@@ -129,8 +151,8 @@ pub fn update_metadata(
     url: &str,
     metadata: &IssuerMetadata,
 ) -> Result<(), AccountError> {
-    let known = named(plan, name)?;
-    if known.issuer.url == url && known.metadata.as_ref() != Some(metadata) {
+    let known = with_those_of_vos(plan)?.into_iter().find(|known| known.name == name);
+    if known.is_some_and(|known| known.issuer.url == url && known.metadata.as_ref() != Some(metadata)) {
         plan.put(plan.own_subject(), name, Value::IssuerMetadata(metadata.clone()));
     }
     Ok(())

@@ -44,8 +44,12 @@ pub enum JwtError {
     #[error("the token belongs to another sign-in")]
     Nonce,
     /// The token would otherwise get all permissions of its user, which its holder did not intend.
-    #[error("tokens with storage scopes are not supported")]
+    #[error("the token has storage scopes, but its issuer is not that of a VO of this site")]
     StorageScopes,
+    #[error("a storage scope of the token lacks a path that begins with /, or has .. in it")]
+    ScopePath,
+    #[error("the token's wlcg.ver is not 1.x")]
+    Version,
 }
 
 /// A token whose signature has not been verified yet.
@@ -114,6 +118,11 @@ impl<'a> Unverified<'a> {
         self.claims.get("iss").and_then(Value::as_str).unwrap_or_default()
     }
 
+    /// Whether the token limits its holder to paths, and so must not be taken as a proof of identity.
+    pub fn has_storage_scopes(&self) -> bool {
+        scopes(&self.claims).any(|scope| scope.starts_with("storage."))
+    }
+
     /// Verifies the signature, issuer, audience and times. The ID token of a sign-in must have that sign-in's
     /// `nonce`, and be meant for the client id.
     pub fn verify(
@@ -138,12 +147,6 @@ impl<'a> Unverified<'a> {
             && (text("nonce") != nonce || text("azp").is_some_and(|party| party != issuer.client_id))
         {
             return Err(JwtError::Nonce);
-        }
-        if nonce.is_none()
-            && text("scope")
-                .is_some_and(|scopes| scopes.split(' ').any(|scope| scope.starts_with("storage.")))
-        {
-            return Err(JwtError::StorageScopes);
         }
         let seconds = |name: &str| self.claims.get(name).and_then(Value::as_f64);
         let seconds_at = |ms: u64| std::time::Duration::from_millis(ms).as_secs_f64();
@@ -191,11 +194,18 @@ impl<'a> Unverified<'a> {
     }
 }
 
+/// The scopes of a token. The claim is one text with spaces, or in some issuers a list.
+pub(crate) fn scopes(claims: &Claims) -> impl Iterator<Item = &str> {
+    values(claims.get("scope")).iter().filter_map(Value::as_str).flat_map(str::split_whitespace)
+}
+
+fn values(claim: Option<&Value>) -> &[Value] {
+    claim.map_or(&[], |claim| claim.as_array().map_or(std::slice::from_ref(claim), Vec::as_slice))
+}
+
 /// The texts of a claim that is one text or a list of them.
 fn texts(claim: Option<&Value>) -> Vec<String> {
-    let values =
-        claim.map_or(&[][..], |claim| claim.as_array().map_or(std::slice::from_ref(claim), Vec::as_slice));
-    values.iter().filter_map(Value::as_str).map(str::to_owned).collect()
+    values(claim).iter().filter_map(Value::as_str).map(str::to_owned).collect()
 }
 
 /// What an issuer says about a person.

@@ -40,8 +40,9 @@ pub struct Credential {
     pub session_name: String,
     pub(crate) parent: Parent,
     pub(crate) generations: Generations,
+    /// Session policies, and capabilities in their text form.
     pub(crate) policies: Vec<String>,
-    /// The groups of a web identity token. `None`: those of the user's last sign-ins count.
+    /// The groups of a web identity token or a proxy. `None`: those of the user's last sign-ins count.
     pub(crate) asserted: Option<Vec<Asserted>>,
 }
 
@@ -49,7 +50,7 @@ pub struct Credential {
 pub enum CredentialKind {
     AccessKey,
     SessionToken,
-    /// A token of an identity provider, which can only be exchanged for a session token.
+    /// A token of an identity provider, or a certificate.
     WebIdentity,
     BrowserSession {
         id: [u8; 12],
@@ -70,6 +71,12 @@ pub(crate) enum Parent {
         name: String,
         linked: Timestamp,
     },
+    /// The caller acts for a VO, without an account. `identity` is the name that an account would know it by.
+    Vo {
+        name: String,
+        since: Timestamp,
+        identity: String,
+    },
 }
 
 impl Principal {
@@ -85,7 +92,15 @@ impl Principal {
     pub fn parent_key(&self) -> Option<&str> {
         match &self.credential.parent {
             Parent::Key(access_key) => Some(access_key),
-            Parent::Root(_) | Parent::Identity { .. } => None,
+            Parent::Root(_) | Parent::Identity { .. } | Parent::Vo { .. } => None,
+        }
+    }
+
+    /// The identity that the credential is or came from, such as the subject of a certificate.
+    pub fn identity(&self) -> Option<&str> {
+        match &self.credential.parent {
+            Parent::Identity { name: identity, .. } | Parent::Vo { identity, .. } => Some(identity),
+            Parent::Root(_) | Parent::Key(_) => None,
         }
     }
 

@@ -64,6 +64,15 @@ impl NewSession {
     /// Checks the policy of a request. `caller` is known unless the request has a web identity token.
     pub fn of(request: SessionRequest, caller: Option<&Principal>) -> Result<Self, StsError> {
         let policy = request.policy.as_deref().map(compact_policy).transpose()?;
+        Ok(Self { name: request.name, ..Self::limited(request.duration_s, policy, caller)? })
+    }
+
+    /// A session that adds a policy, or capabilities in their text form, to those of the caller.
+    pub(crate) fn limited(
+        lifetime_s: u32,
+        policy: Option<String>,
+        caller: Option<&Principal>,
+    ) -> Result<Self, StsError> {
         let inherited = caller.map_or(&[][..], |caller| &caller.credential.policies);
         let all = || inherited.iter().chain(&policy);
         if all().map(String::len).sum::<usize>() > POLICY_BYTES_MAX || all().count() > POLICIES_MAX {
@@ -72,7 +81,7 @@ impl NewSession {
             );
             return Err(StsError::new(StsCode::PackedPolicyTooLarge, message));
         }
-        Ok(Self { name: request.name, policy, ..Self::plain(request.duration_s) })
+        Ok(Self { policy, ..Self::plain(lifetime_s) })
     }
 }
 
@@ -104,14 +113,22 @@ pub fn issue(
     caller: &Principal,
     session: &NewSession,
 ) -> Result<TemporaryCredentials, AccountError> {
+    let signed = sign(accounts, caller, session)?;
+    let (access_key, secret_key) = (access_key(&signed), secret_key(&signed));
+    Ok(TemporaryCredentials { access_key, secret_key, token: signed.text, expires: signed.value.expires })
+}
+
+pub(crate) fn sign(
+    accounts: &Accounts<'_>,
+    caller: &Principal,
+    session: &NewSession,
+) -> Result<Signed<Token>, AccountError> {
     if matches!(caller.credential.kind, CredentialKind::BrowserSession { .. } | CredentialKind::AdminKey(_)) {
         // Other sites do not learn when a browser signs out, so the token would outlive its parent there.
         return Err(AccountError::Forbidden("temporary credentials need `mucuractl login`".to_owned()));
     }
     let purpose = if caller.user == ROOT_USER { Purpose::RootToken } else { Purpose::UserToken };
-    let signed = Signed::new(accounts, purpose, token(accounts, caller, session)?)?;
-    let (access_key, secret_key) = (access_key(&signed), secret_key(&signed));
-    Ok(TemporaryCredentials { access_key, secret_key, token: signed.text, expires: signed.value.expires })
+    Signed::new(accounts, purpose, token(accounts, caller, session)?)
 }
 
 pub(crate) fn access_key(signed: &Signed<Token>) -> String {

@@ -26,6 +26,8 @@ pub enum Purpose {
     BrowserSession = 3,
     SignInFlow = 4,
     DeviceCode = 5,
+    /// Carries the holder of a certificate from the grid port to the console.
+    CertificateTicket = 6,
 }
 
 /// A signed text that has not been verified yet.

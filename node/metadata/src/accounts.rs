@@ -25,8 +25,11 @@ pub use query::{
 };
 pub use value::{
     Account, AdminKey, AdminRole, Asserted, Enrolment, Generations, Issuer, IssuerMetadata, Key, KeyForm,
-    NewAccount, Rule, SignIn, Value,
+    NewAccount, Rule, SignIn, Value, Vo,
 };
 
 /// The format version from which a site has account entries.
 pub const FORMAT_VERSION: u32 = 3;
+
+/// The format version from which a site has entries for VOs.
+pub const VO_FORMAT_VERSION: u32 = 4;

@@ -1,5 +1,6 @@
 //! Why a request to the account service fails.
 
+use mucura_grid::ChainError;
 use mucura_identity::jwt::JwtError;
 use mucura_identity::{AccountError, Denial};
 use mucura_store::StoreError;
@@ -13,6 +14,8 @@ pub enum ServiceError {
     /// A token of an identity provider is not accepted.
     #[error(transparent)]
     Token(#[from] JwtError),
+    #[error("the client certificate is not accepted: {0}")]
+    Certificate(#[from] ChainError),
     /// The identity provider is unreachable, or does not follow the protocol.
     #[error("the identity provider {url} cannot be used: {reason}")]
     Provider { url: String, reason: String },

@@ -101,7 +101,7 @@ impl Work for RefreshIssuers {
     };
 
     async fn step(&mut self, _run: &WorkRun) -> Result<Next, StepFailed> {
-        let Some(all) = or_later(self.0.read(issuers::all).await)? else {
+        let Some(all) = or_later(self.0.read(issuers::with_those_of_vos).await)? else {
             return Ok(Next::after(KEY_CHECK_PERIOD));
         };
         let refreshed =

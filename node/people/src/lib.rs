@@ -9,7 +9,10 @@
 //! - A node calls only URLs that an operator configured, or that such an issuer has published.
 
 mod attempts;
+mod bearer;
+mod certificates;
 mod error;
+mod grid;
 mod jobs;
 mod key_uses;
 mod mail;
@@ -18,7 +21,9 @@ mod provider;
 mod service;
 mod sign_in;
 
+pub use certificates::CERTIFICATE_PATH;
 pub use error::ServiceError;
+pub use grid::{GridConfig, SharedTrust};
 pub use mail::{Mail, Mailer};
 pub use provider::{Web, WebRequest};
 pub use service::{AccountService, ServiceConfig};

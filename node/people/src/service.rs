@@ -8,11 +8,12 @@ use mucura_identity::sessions::{self, NewSession, TemporaryCredentials};
 use mucura_identity::{AccountError, Accounts, Plan, Principal};
 use mucura_metadata::Rejection;
 use mucura_runtime::{AnyResult, Runtime, Typed};
-use mucura_store::{Store, StoreError};
+use mucura_store::{Fresh, Store, StoreError};
 use mucura_types::Timestamp;
 use tokio::time::Instant;
 
 use crate::error::ServiceError;
+use crate::grid::GridConfig;
 use crate::jobs::{KeepAccounts, RefreshIssuers, StoreKeyUses};
 use crate::key_uses::KeyUses;
 use crate::mail::Mailer;
@@ -29,6 +30,7 @@ pub struct ServiceConfig {
     pub site_name: String,
     /// Where people sign in; `None` if this node has no console.
     pub console_url: Option<String>,
+    pub grid: GridConfig,
     pub web: Arc<dyn Web>,
     /// `None` if the site sends no mail.
     pub mailer: Option<Arc<dyn Mailer>>,
@@ -78,6 +80,15 @@ impl AccountService {
         read: impl Fn(&Accounts<'_>) -> Result<T, AccountError> + Send + Sync + 'static,
     ) -> Typed<'_, T, ServiceError> {
         Typed::new(self.run_read(Arc::new(move |accounts| Ok(Box::new(read(accounts)?)))))
+    }
+
+    /// Like [`AccountService::read`], for a request that has already waited for the latest metadata.
+    pub(crate) async fn read_with<T: Send + 'static>(
+        &self,
+        _fresh: &Fresh,
+        read: impl FnOnce(&Accounts<'_>) -> Result<T, AccountError> + Send + 'static,
+    ) -> Result<T, ServiceError> {
+        Ok(self.0.store.read_accounts(read).await??)
     }
 
     /// Works out a change on the latest accounts and executes it. `change` runs again if another change came
@@ -152,6 +163,6 @@ impl AccountService {
     }
 }
 
-fn deadline() -> Instant {
+pub(crate) fn deadline() -> Instant {
     Instant::now() + METADATA_TIMEOUT
 }

@@ -7,7 +7,7 @@ use mucura_identity::identities::{self, Link};
 use mucura_identity::issuers::{self, KnownIssuer};
 use mucura_identity::jwt::{JwtError, Person, Unverified};
 use mucura_identity::signed::{Purpose, Signed};
-use mucura_identity::{AccountError, Principal, sessions};
+use mucura_identity::{AccountError, Accounts, Principal, sessions};
 use mucura_metadata::accounts::Asserted;
 use mucura_types::{Timestamp, UserId};
 use serde::{Deserialize, Serialize};
@@ -15,7 +15,7 @@ use sha2::{Digest as _, Sha256};
 
 use crate::error::ServiceError;
 use crate::provider::{encode_form, error_code, failed};
-use crate::service::AccountService;
+use crate::service::{AccountService, deadline};
 
 /// The path of the redirect URI, which must be registered at each issuer.
 pub const CALLBACK_PATH: &str = "/auth/callback";
@@ -29,9 +29,39 @@ pub struct SignInFlow {
     /// The page that follows the sign-in.
     pub next: String,
     /// The signed-in user who adds this identity to an account.
-    link: Option<UserId>,
+    pub(crate) link: Option<UserId>,
     expires: Timestamp,
     random: String,
+}
+
+impl SignInFlow {
+    /// Opens the cookie of a flow that has not expired, and to which this state belongs.
+    pub(crate) fn open(
+        accounts: &Accounts<'_>,
+        cookie: &str,
+        state: &str,
+    ) -> Result<Signed<Self>, AccountError> {
+        let flow = match Signed::<Self>::open(accounts, Purpose::SignInFlow, cookie) {
+            Err(AccountError::Denied(_)) => None,
+            opened => Some(opened?),
+        };
+        let flow =
+            flow.filter(|flow| flow.value.expires > accounts.now && flow.derive_text("state") == state);
+        let message =
+            "this sign-in has expired, was already used, or began in another browser; sign in again";
+        flow.ok_or_else(|| AccountError::Invalid(message.to_owned()))
+    }
+}
+
+/// Fails unless the user who began to add an identity is still signed in, and has signed in recently.
+pub(crate) fn check_linking(
+    accounts: &Accounts<'_>,
+    caller: Option<&Principal>,
+    user: UserId,
+) -> Result<(), AccountError> {
+    let ended =
+        || AccountError::Forbidden("the session that began to add this identity has ended".to_owned());
+    caller.filter(|caller| caller.user == user).ok_or_else(ended)?.check_recent_sign_in(accounts)
 }
 
 /// What the issuer sent the browser back with.
@@ -63,20 +93,9 @@ impl AccountService {
         next: &str,
         linking: Option<Principal>,
     ) -> Result<(String, String), ServiceError> {
-        let (issuer, next) = (issuer.to_owned(), next.to_owned());
-        let (known, flow) = self
-            .read(move |accounts| {
-                linking.as_ref().map_or(Ok(()), |caller| caller.check_recent_sign_in(accounts))?;
-                let flow = SignInFlow {
-                    issuer: issuer.clone(),
-                    next: next.clone(),
-                    link: linking.as_ref().map(|caller| caller.user),
-                    expires: Timestamp(accounts.now.0 + FLOW_LIFETIME_MS),
-                    random: accounts.random_text()?,
-                };
-                Ok((issuers::named(accounts, &issuer)?, Signed::new(accounts, Purpose::SignInFlow, flow)?))
-            })
-            .await?;
+        let flow = self.begin_flow(issuer, next, linking).await?;
+        let issuer = issuer.to_owned();
+        let known = self.read(move |accounts| issuers::named(accounts, &issuer)).await?;
         let endpoint = self.refresh_on_demand(&known).await?.authorization_endpoint;
         if endpoint.is_empty() {
             return Err(failed(&known.issuer.url, "it issues only tokens, and has no sign-in page"));
@@ -99,6 +118,27 @@ impl AccountService {
         Ok((format!("{endpoint}{}{query}", if endpoint.contains('?') { '&' } else { '?' }), flow.text))
     }
 
+    pub(crate) async fn begin_flow(
+        &self,
+        issuer: &str,
+        next: &str,
+        linking: Option<Principal>,
+    ) -> Result<Signed<SignInFlow>, ServiceError> {
+        let (issuer, next) = (issuer.to_owned(), next.to_owned());
+        self.read(move |accounts| {
+            linking.as_ref().map_or(Ok(()), |caller| caller.check_recent_sign_in(accounts))?;
+            let flow = SignInFlow {
+                issuer: issuer.clone(),
+                next: next.clone(),
+                link: linking.as_ref().map(|caller| caller.user),
+                expires: Timestamp(accounts.now.0 + FLOW_LIFETIME_MS),
+                random: accounts.random_text()?,
+            };
+            Signed::new(accounts, Purpose::SignInFlow, flow)
+        })
+        .await
+    }
+
     /// Finishes a sign-in. Returns no session if the person's request for an account waits for approval.
     /// `caller` is the user who is already signed in, if any.
     pub async fn finish_sign_in(
@@ -114,22 +154,21 @@ impl AccountService {
             let Some(user) = linking else {
                 return Ok((enrolment::admit(plan, &known, &person, true)?, groups));
             };
-            let other = || {
-                AccountError::Forbidden("the session that began to add this identity has ended".to_owned())
-            };
-            caller
-                .as_ref()
-                .filter(|caller| caller.user == user)
-                .ok_or_else(other)?
-                .check_recent_sign_in(plan)?;
+            check_linking(plan, caller.as_ref(), user)?;
             Ok((Admission::Known(identities::link(plan, user, &known.issuer, &person.subject)?), groups))
         });
-        let (admission, groups) = change.await?;
-        let signed_in = match self.follow_admission(admission).await {
-            Some(link) => Some(self.begin_session(link, groups).await?),
-            None => None,
-        };
-        Ok((flow, signed_in))
+        Ok((flow, self.sign_in_admitted(change.await?).await?))
+    }
+
+    /// Begins a browser session, unless the person has to wait for approval.
+    pub(crate) async fn sign_in_admitted(
+        &self,
+        (admission, groups): (Admission, Vec<Asserted>),
+    ) -> Result<Option<SignedIn>, ServiceError> {
+        match self.follow_admission(admission).await {
+            Some(link) => Ok(Some(self.begin_session(link, groups).await?)),
+            None => Ok(None),
+        }
     }
 
     async fn open_flow(
@@ -138,15 +177,7 @@ impl AccountService {
     ) -> Result<(Signed<SignInFlow>, KnownIssuer), ServiceError> {
         let (cookie, state) = (callback.flow.clone(), callback.state.clone());
         let opened = self.read(move |accounts| {
-            let flow = match Signed::<SignInFlow>::open(accounts, Purpose::SignInFlow, &cookie) {
-                Err(AccountError::Denied(_)) => None,
-                opened => Some(opened?),
-            };
-            let flow =
-                flow.filter(|flow| flow.value.expires > accounts.now && flow.derive_text("state") == state);
-            let message =
-                "this sign-in has expired, was already used, or began in another browser; sign in again";
-            let flow = flow.ok_or_else(|| AccountError::Invalid(message.to_owned()))?;
+            let flow = SignInFlow::open(accounts, &cookie, &state)?;
             let known = issuers::named(accounts, &flow.value.issuer)?;
             Ok((flow, known))
         });
@@ -195,7 +226,7 @@ impl AccountService {
     }
 
     /// Logs and mails what an admission has done. Returns the identity, unless the person has to wait.
-    async fn follow_admission(&self, admission: Admission) -> Option<Link> {
+    pub(crate) async fn follow_admission(&self, admission: Admission) -> Option<Link> {
         match admission {
             Admission::Known(link) => Some(link),
             Admission::Enrolled(link, created) => {
@@ -235,14 +266,30 @@ impl AccountService {
         Ok(signed_in)
     }
 
-    /// The principal of a web identity token, with its issuer's URL and its subject. A person whom a rule
-    /// admits at once is enrolled; otherwise nothing is written.
+    /// The principal of a web identity token, with its issuer's URL and its subject. A token that does not
+    /// identify a person to this site may still be the WLCG token of a VO.
     pub async fn web_identity(&self, token: &str) -> Result<(Principal, String, String), ServiceError> {
         let token = Unverified::parse(token)?;
+        let error = match self.person_of(&token).await {
+            Err(ServiceError::Token(
+                error @ (JwtError::Issuer | JwtError::Audience | JwtError::StorageScopes),
+            )) => error,
+            decided => return decided,
+        };
+        let fresh = self.0.store.fresh(deadline()).await?;
+        let (principal, subject) = self.wlcg_token(&fresh, &token).await?.ok_or(error)?;
+        Ok((principal, token.issuer().to_owned(), subject))
+    }
+
+    /// A person whom a rule admits at once is enrolled; otherwise nothing is written.
+    async fn person_of(&self, token: &Unverified<'_>) -> Result<(Principal, String, String), ServiceError> {
         let all = self.read(issuers::all).await?;
         let known =
             all.into_iter().find(|known| known.issuer.url == token.issuer()).ok_or(JwtError::Issuer)?;
-        let person = Person::of(&self.verify(&known, &token, None).await?, &known.issuer)?;
+        if token.has_storage_scopes() {
+            return Err(JwtError::StorageScopes.into());
+        }
+        let person = Person::of(&self.verify(&known, token, None).await?, &known.issuer)?;
         let (url, subject) = (known.issuer.url.clone(), person.subject.clone());
         let admit = self.change(move |plan| {
             Ok((enrolment::admit(plan, &known, &person, false)?, enrolment::asserted(plan, &known, &person)?))

@@ -18,6 +18,7 @@ mod patient_disk;
 mod real_disk;
 mod simulated;
 mod timings;
+mod watched;
 
 use std::sync::Arc;
 
@@ -30,6 +31,7 @@ pub use patient_disk::{LongWaits, PatientDisk};
 pub use real_disk::RealDisk;
 pub use simulated::{DiskImage, SimClock, SimDisk, SimEntropy, SimFault, Simulated, Unsynced};
 pub use timings::{Timing, Timings};
+pub use watched::{WatchedEntry, list_watched};
 
 /// Handles to the machine that a node runs on, real or simulated.
 #[derive(Clone)]

@@ -19,7 +19,8 @@
 //! 4. [`conditions`] and [`range`] decide what to answer, [`xml`] writes the answer, and [`error::S3Error`]
 //!    is the answer to a request that is refused.
 //!
-//! [`config`] has the documents that configure buckets and objects, and evaluates them.
+//! [`config`] has the documents that configure buckets and objects, and evaluates them. [`dav`] has WebDAV and
+//! third-party copies, which share the endpoint with S3.
 //!
 //! Invariant: no input makes anything here panic, and every parser limits the size of what it reads.
 
@@ -29,6 +30,7 @@ pub mod checksum;
 pub mod chunked;
 pub mod conditions;
 pub mod config;
+pub mod dav;
 pub mod error;
 pub mod form;
 mod head;
@@ -40,6 +42,7 @@ pub mod sigv4;
 pub mod sse;
 pub mod sts;
 pub mod time;
+pub mod torrent;
 mod uri;
 pub mod xml;
 

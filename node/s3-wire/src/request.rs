@@ -20,9 +20,8 @@ mod settings;
 mod upload;
 mod website;
 
-pub(crate) use address::bucket_of_host;
 pub(crate) use address::check_new_key;
-pub use address::{check_bucket_name, check_key};
+pub use address::{Address, bucket_of_host, check_bucket_name, check_key};
 pub use attributes::ObjectAttributes;
 pub use body::{BodyLen, OBJECT_PART_LEN_MAX, RequestBody};
 pub use copy::{CopyObject, CopySource, SourcePath, UploadPartCopy};
@@ -89,6 +88,7 @@ pub enum Operation {
     GetObject(GetObject),
     HeadObject(GetObject),
     GetObjectAttributes(GetObjectAttributes),
+    GetObjectTorrent,
     GetObjectSetting(ObjectSettingRequest),
     PutObjectSetting(PutObjectSetting),
     DeleteObjectSetting(ObjectSettingRequest),
@@ -144,6 +144,7 @@ impl Route {
             OperationName::GetObjectAttributes => {
                 Operation::GetObjectAttributes(GetObjectAttributes::parse(target)?)
             }
+            OperationName::GetObjectTorrent => Operation::GetObjectTorrent,
             OperationName::PutObject => Operation::PutObject(PutObject::parse(target)?),
             OperationName::GetObject => Operation::GetObject(GetObject::parse(target)?),
             OperationName::HeadObject => Operation::HeadObject(GetObject::parse(target)?),

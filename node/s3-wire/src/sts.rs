@@ -9,8 +9,8 @@ mod response;
 pub use error::{StsCode, StsError};
 pub use request::{
     Action, BODY_BYTES_MAX, DEFAULT_DURATION_S, DURATIONS_S, Parameters, SessionRequest, StsRequest, claim,
-    is_sts,
+    is_sts, wants_json,
 };
-pub use response::{Caller, Session, caller_identity, session};
+pub use response::{Caller, Session, caller_identity, process_credentials, session};
 
 const NAMESPACE: &str = "https://sts.amazonaws.com/doc/2011-06-15/";

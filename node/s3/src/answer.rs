@@ -53,6 +53,16 @@ impl Answer {
         answer
     }
 
+    /// 200 with a body of this media type.
+    pub(crate) fn typed(content_type: &str, body: impl Into<Bytes>) -> Self {
+        Self::document(body.into()).with(header::CONTENT_TYPE, content_type)
+    }
+
+    /// 201 without a body.
+    pub(crate) fn created() -> Self {
+        Self { status: StatusCode::CREATED, ..Self::ok() }
+    }
+
     /// An error. Answers to HEAD, and 304, have no body.
     pub(crate) fn refusal(
         error: &S3Error,

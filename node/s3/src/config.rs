@@ -1,8 +1,10 @@
 //! How the S3 front end is configured.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use crate::request::audit::RequestAudit;
+use crate::transfer::remote::Remote;
 
 /// Where Signature Version 2 is taken. It never covers the body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,6 +21,10 @@ pub enum OldSignatures {
 pub struct S3Config {
     /// The region that requests must be signed for.
     pub region: String,
+    /// The URL at which clients reach the S3 endpoint.
+    pub url: String,
+    /// The client for third-party copies; without one they are refused.
+    pub remote: Option<Arc<dyn Remote>>,
     pub signature_v2: OldSignatures,
     /// Whether users learn the names of others, and may grant them access by e-mail address.
     pub user_directory: bool,
@@ -49,6 +55,8 @@ impl S3Config {
     pub fn new(region: impl Into<String>, domains: Vec<String>, host_id: impl Into<String>) -> Self {
         Self {
             region: region.into(),
+            url: String::new(),
+            remote: None,
             signature_v2: OldSignatures::Nowhere,
             user_directory: false,
             sandbox: false,

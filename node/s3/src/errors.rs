@@ -34,6 +34,8 @@ pub(crate) enum Failure {
     },
     /// There is no such object here. Another site may have it, as the two had not all changes of each other for a while.
     MissingHere { error: S3Error, lag_s: u64 },
+    /// The credential is missing or invalid. `challenge` is the value of `WWW-Authenticate`.
+    Challenge { error: S3Error, challenge: &'static str },
     /// The store failed or refused.
     Store(StoreError),
 }
@@ -57,6 +59,20 @@ impl From<StoreError> for Failure {
 }
 
 impl Failure {
+    /// Whether there is no such object, which the caller may know.
+    pub(crate) fn is_missing(&self) -> bool {
+        match self {
+            Self::S3(error) | Self::DeleteMarker { error, .. } | Self::MissingHere { error, .. } => {
+                error.code == ErrorCode::NoSuchKey
+            }
+            Self::Challenge { .. } | Self::Store(_) => false,
+        }
+    }
+
+    pub(crate) fn is_denial(&self) -> bool {
+        matches!(self, Self::S3(error) if error.code == ErrorCode::AccessDenied)
+    }
+
     /// Headers that the answer has besides the common ones.
     pub(crate) fn headers(&self) -> HeaderMap {
         let mut headers = HeaderMap::new();
@@ -74,6 +90,7 @@ impl Failure {
                 set(&mut headers, DELETE_MARKER, "false");
                 set(&mut headers, PEER_LAG, &lag_s.to_string());
             }
+            Self::Challenge { challenge, .. } => set(&mut headers, header::WWW_AUTHENTICATE, challenge),
             // AWS leaves this header out. With it, a client sees when a marker has gone.
             Self::S3(error) if error.code == ErrorCode::NoSuchKey => {
                 set(&mut headers, DELETE_MARKER, "false")
@@ -96,7 +113,10 @@ impl Failure {
                 tracing::error!(%error, "a request failed with an internal error");
                 error
             }
-            Self::S3(error) | Self::DeleteMarker { error, .. } | Self::MissingHere { error, .. } => error,
+            Self::S3(error)
+            | Self::DeleteMarker { error, .. }
+            | Self::MissingHere { error, .. }
+            | Self::Challenge { error, .. } => error,
             Self::Store(error) => {
                 let answer = s3_error(&error);
                 match answer.status().as_u16() {

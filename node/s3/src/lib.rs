@@ -17,6 +17,7 @@
 //!   body that looks whole.
 //! - The text of an error is fixed by its code; the cause goes to the log, with the
 //!   request id.
+//! - WebDAV and third-party copies are authorised as the S3 operations that they consist of.
 //! - Requests to the host of a web site are anonymous and only read.
 //! - A request that changes something runs to its end even if its client goes
 //!   away: none is cut off between storing and committing.
@@ -28,12 +29,14 @@ mod answer;
 mod body;
 mod bucket;
 mod config;
+mod dav;
 mod errors;
 mod object;
 mod operations;
 mod request;
 mod service;
 mod sts;
+mod transfer;
 mod upload;
 mod website;
 
@@ -41,5 +44,6 @@ pub use access::explain::{AccessAnswer, AccessQuestion, ExplainError, ObjectPart
 pub use config::{OldSignatures, S3Config};
 pub use operations::operation_names;
 pub use request::audit::RequestAudit;
-pub use request::connection::Connection;
+pub use request::connection::{ClientChain, Connection};
 pub use service::S3;
+pub use transfer::remote::{Remote, RemoteResponse};

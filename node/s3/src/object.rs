@@ -18,3 +18,4 @@ pub(crate) mod post_object;
 pub(crate) mod put_object;
 pub(crate) mod settings;
 pub(crate) mod storage_class;
+pub(crate) mod torrent;

@@ -1,5 +1,6 @@
 //! Which handler serves each operation.
 
+use mucura_s3_wire::dav::DavMethod;
 use mucura_s3_wire::request::{Operation, OperationName, Request};
 use mucura_s3_wire::{ErrorCode, sts};
 
@@ -8,8 +9,9 @@ use crate::answer::Answer;
 use crate::body::payload::Payload;
 use crate::bucket::{absent_settings, bucket_settings, buckets, listing, versions};
 use crate::errors::Failure;
-use crate::object::{copy, delete, get_object, object_attributes, object_settings, put_object};
+use crate::object::{copy, delete, get_object, object_attributes, object_settings, put_object, torrent};
 use crate::request::call::Call;
+use crate::transfer;
 use crate::upload::{complete, uploads};
 use crate::website::VISIT;
 
@@ -17,7 +19,8 @@ use crate::website::VISIT;
 /// [`mucura_telemetry::Metrics::new`].
 pub fn operation_names() -> Vec<&'static str> {
     let served = OperationName::ALL.iter().filter(|name| name.is_served()).map(|name| name.as_str());
-    served.chain([VISIT]).chain(sts::Action::ALL.map(sts::Action::as_str)).collect()
+    let of_dav = DavMethod::ALL.map(DavMethod::as_str).into_iter().chain([transfer::PULL, transfer::PUSH]);
+    served.chain([VISIT]).chain(sts::Action::ALL.map(sts::Action::as_str)).chain(of_dav).collect()
 }
 
 /// Finds what the request names, checks the right to it, and performs the operation.
@@ -53,6 +56,7 @@ pub(crate) async fn perform(
         Operation::GetObjectAttributes(request) => {
             object_attributes::get(call, subject.object()?, request).await
         }
+        Operation::GetObjectTorrent => Box::pin(torrent::get(call, subject.object()?)).await,
         Operation::GetObjectSetting(request) => object_settings::get(call, subject.object()?, request).await,
         Operation::PutObjectSetting(request) => {
             object_settings::put(call, subject.object_to_change()?, request, payload).await

@@ -9,7 +9,7 @@ use futures_util::future::BoxFuture;
 use http::{HeaderMap, HeaderValue, Method, header};
 use mucura_people::AccountService;
 use mucura_runtime::Runtime;
-use mucura_s3_wire::auth::{Claim, Plus, with_plus_as_space};
+use mucura_s3_wire::dav::{DavMethod, DirectCredential};
 use mucura_s3_wire::request::{OperationName, Route, WebsiteHost, route, with_hoisted};
 use mucura_s3_wire::{ErrorCode, RequestHead, without_empty_headers};
 use mucura_store::Store;
@@ -31,10 +31,10 @@ use crate::request::audit::AuditNote;
 use crate::request::call::Call;
 use crate::request::connection::Connection;
 use crate::request::incoming::Incoming;
+use crate::request::proof::{Authenticated, Proof};
 use crate::request::sender::Sender;
 use crate::request::shared::Shared;
-use crate::request::signer::authenticate;
-use crate::{sts, website};
+use crate::{dav, sts, website};
 
 /// The S3 front end of a node. Clones share everything.
 #[derive(Clone)]
@@ -121,6 +121,7 @@ async fn serve(
     let (parts, body) = request.into_parts();
     let mut payload = Payload::new(body, &parts.headers);
     let incoming = Incoming::new(&shared, &id, RequestHead::from(&parts), parts.extensions.get(), &sender);
+    let incoming = Incoming { chain: parts.extensions.get(), ..incoming };
     let config = &shared.config;
     let mut answer = match WebsiteHost::of(&incoming.head, &config.domains, &config.website_domains) {
         Some(site) => Box::pin(website::answer(&incoming, &site, &mut account)).await,
@@ -136,7 +137,7 @@ async fn serve(
             let mut answer = incoming.answer(result, cors);
             // In path style all buckets share one origin, so an upload must not become a script of that origin.
             answer.headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
-            if config.sandbox {
+            if config.sandbox || has_remembered_credential(&incoming) {
                 answer.headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static("sandbox"));
             }
             answer
@@ -144,6 +145,12 @@ async fn serve(
     };
     shared.set_common_headers(&mut answer.headers, &id);
     answer.send(payload, account, &shared.tasks)
+}
+
+/// Whether the request has a credential that a browser would also add to the requests of a stored page.
+fn has_remembered_credential(incoming: &Incoming<'_>) -> bool {
+    incoming.chain.is_some()
+        || matches!(DirectCredential::of(&incoming.head), Ok(Some(DirectCredential::Basic { .. })))
 }
 
 /// The headers by which the page of another origin may read why a request was refused, such as that its link has expired.
@@ -164,6 +171,9 @@ async fn answer(
 ) -> Result<Answer, Failure> {
     let (shared, head) = (incoming.shared, incoming.head);
     incoming.check_size()?;
+    if let Some(method) = DavMethod::of(&head, incoming.chain.is_some()) {
+        return Box::pin(dav::serve(incoming, method, payload, account)).await;
+    }
     let routed = route(&head, &shared.config.domains);
     if sts::is_sts(&head, routed.as_ref().ok()) {
         return Ok(Box::pin(sts::serve(incoming, payload, account)).await);
@@ -175,19 +185,11 @@ async fn answer(
         note_operation(account, OperationName::PostObject.as_str(), Some(bucket));
         return post_object::post(incoming, bucket, payload).await;
     }
-    // Browsers do not sign the preflight of a signed request.
-    let claim = match *head.method {
-        Method::OPTIONS => None,
-        _ => Claim::parse(&head, shared.expected(), &shared.config.domains)?,
-    };
-    if let Some(claim) = &claim {
-        shared.check_version(claim.form())?;
-    }
+    let proof = Proof::of(incoming)?;
     let mut fresh = incoming.fresh().await?;
-    let signed = authenticate(incoming, &mut fresh, claim, routed.as_ref().ok()).await?;
-    let (signer, verified) = signed.unzip();
-    let has_spaces = verified.as_ref().is_some_and(|verified| verified.plus == Plus::Space);
-    let spaced = has_spaces.then(|| with_plus_as_space(head.uri)).flatten();
+    let sender = proof.authenticate(incoming, &mut fresh, routed.as_ref().ok()).await?;
+    let spaced = sender.respaced(head.uri);
+    let Authenticated { signer, verified } = sender;
     let (head, route) = match &spaced {
         None => (head, routed?),
         Some(uri) => {
@@ -218,7 +220,10 @@ async fn answer(
         version: request.version.take(),
         upload_id: request.upload_id.take(),
     };
-    let result = perform(&call, request, target, payload).await;
+    let result = match call.is_dav_client() {
+        true => Box::pin(dav::perform(&call, request, target, payload)).await,
+        false => perform(&call, request, target, payload).await,
+    };
     Ok(incoming.answer(result, cors))
 }
 

@@ -6,12 +6,12 @@ use mucura_identity::sessions::NewSession;
 use mucura_identity::{AccountError, CredentialKind, Principal};
 use mucura_people::ServiceError;
 use mucura_s3_wire::RequestHead;
+use mucura_s3_wire::dav::is_from_web_page;
 use mucura_s3_wire::request::Route;
 use mucura_s3_wire::sts::{
     self, Action, BODY_BYTES_MAX, Caller, Parameters, Session, StsCode, StsError, StsRequest,
 };
 use mucura_store::{Names, StoreError};
-use tokio::time::timeout;
 
 use crate::answer::Answer;
 use crate::body::payload::Payload;
@@ -26,42 +26,55 @@ pub(crate) fn is_sts(head: &RequestHead<'_>, route: Option<&Route>) -> bool {
 }
 
 pub(crate) async fn serve(incoming: &Incoming<'_>, payload: &mut Payload, account: &mut Account) -> Answer {
-    match perform(incoming, payload, account).await {
-        Ok(xml) => Answer::xml(xml).with(http::header::CACHE_CONTROL, "no-store"),
+    let (result, as_json) = match read(incoming, payload).await {
+        Ok((action, parameters, body)) => {
+            note_operation(account, action.as_str(), None);
+            (perform(incoming, action, &parameters, &body).await, sts::wants_json(&incoming.head, action))
+        }
+        Err(error) => (Err(error), false),
+    };
+    let content_type = if as_json { "application/json" } else { "application/xml" };
+    match result {
+        Ok(text) => Answer::typed(content_type, text).with(http::header::CACHE_CONTROL, "no-store"),
         Err(error) => {
             tracing::debug!(code = error.code.as_str(), message = error.message, "refuse");
-            let xml = Answer::xml(error.to_xml(incoming.request_id));
-            Answer { status: error.code.status(), error: Some(error.code.as_str()), ..xml }
+            let text = if as_json { error.to_json() } else { error.to_xml(incoming.request_id) };
+            Answer {
+                status: error.code.status(),
+                error: Some(error.code.as_str()),
+                ..Answer::typed(content_type, text)
+            }
         }
     }
 }
 
 async fn perform(
     incoming: &Incoming<'_>,
-    payload: &mut Payload,
-    account: &mut Account,
+    action: Action,
+    parameters: &Parameters,
+    body: &[u8],
 ) -> Result<String, StsError> {
-    let body = read_body(incoming, payload).await?;
-    let parameters = Parameters::parse(incoming.head.uri.query().unwrap_or_default(), &body)?;
-    let action = parameters.action()?;
-    note_operation(account, action.as_str(), None);
     let accounts = &incoming.shared.accounts;
     let (caller, session, web_identity) = match parameters.request()? {
         StsRequest::GetCallerIdentity => {
-            let principal = authenticate(incoming, &body).await?;
+            let principal = authenticate(incoming, body).await?;
             return Ok(sts::caller_identity(
                 caller(&principal, &principal.credential.session_name),
                 incoming.request_id,
             ));
         }
         StsRequest::GetSessionToken(session) | StsRequest::AssumeRole(session) => {
-            (authenticate(incoming, &body).await?, session, None)
+            (authenticate(incoming, body).await?, session, None)
+        }
+        StsRequest::AssumeRoleWithCertificate(session) => {
+            NewSession::of(session.clone(), None)?;
+            (holder_of_certificate(incoming).await?, session, None)
         }
         StsRequest::AssumeRoleWithWebIdentity { session, token } => {
             // A wrong policy must fail before a new user is enrolled.
             NewSession::of(session.clone(), None)?;
             let (principal, issuer, subject) = accounts.web_identity(&token).await.map_err(to_sts)?;
-            incoming.sender.is(principal.user, &principal.name);
+            incoming.sender.is(&principal);
             (principal, session, Some((issuer, subject)))
         }
     };
@@ -81,6 +94,10 @@ async fn perform(
         expires_ms: issued.expires.0,
         web_identity: web_identity.as_ref().map(|(issuer, subject)| (issuer.as_str(), subject.as_str())),
     };
+    let config = &incoming.shared.config;
+    if sts::wants_json(&incoming.head, action) {
+        return Ok(sts::process_credentials(&session, &config.url, &config.region));
+    }
     Ok(sts::session(action, &session, incoming.request_id))
 }
 
@@ -89,21 +106,29 @@ fn caller<'a>(principal: &'a Principal, session_name: &'a str) -> Caller<'a> {
 }
 
 /// The body comes before the caller is known, so it is small and must arrive at once.
-async fn read_body(incoming: &Incoming<'_>, payload: &mut Payload) -> Result<BytesMut, StsError> {
-    let limit = incoming.shared.config.idle_timeout;
-    let incomplete = || StsError::new(StsCode::ValidationError, "The request body is incomplete.");
-    let read = async {
-        let mut body = BytesMut::new();
-        while let Some(piece) = payload.next(limit).await.map_err(|_| incomplete())? {
-            if body.len() + piece.len() > BODY_BYTES_MAX {
-                let message = format!("The request body is longer than {BODY_BYTES_MAX} bytes.");
-                return Err(StsError::new(StsCode::ValidationError, message));
-            }
-            body.extend_from_slice(&piece);
-        }
-        Ok(body)
-    };
-    timeout(limit, read).await.map_err(|_| incomplete())?
+async fn read(
+    incoming: &Incoming<'_>,
+    payload: &mut Payload,
+) -> Result<(Action, Parameters, BytesMut), StsError> {
+    let invalid = |message: String| StsError::new(StsCode::ValidationError, message);
+    let body = payload
+        .read_small(BODY_BYTES_MAX, incoming.shared.config.idle_timeout)
+        .await
+        .map_err(|_| invalid("The request body is incomplete.".to_owned()))?
+        .ok_or_else(|| invalid(format!("The request body is longer than {BODY_BYTES_MAX} bytes.")))?;
+    let parameters = Parameters::parse(incoming.head.query(), &body)?;
+    Ok((parameters.action()?, parameters, body))
+}
+
+async fn holder_of_certificate(incoming: &Incoming<'_>) -> Result<Principal, StsError> {
+    let message = "This action needs a client certificate or a proxy, which only the grid port accepts.";
+    let chain = incoming.chain.filter(|_| !is_from_web_page(&incoming.head));
+    let chain = chain.ok_or_else(|| StsError::new(StsCode::AccessDenied, message))?;
+    let accounts = &incoming.shared.accounts;
+    let holder = accounts.certified(chain.0.clone()).await.map_err(to_sts)?;
+    let principal = accounts.enrolled(holder).await.map_err(to_sts)?;
+    incoming.sender.is(&principal);
+    Ok(principal)
 }
 
 async fn authenticate(incoming: &Incoming<'_>, body: &[u8]) -> Result<Principal, StsError> {
@@ -118,7 +143,7 @@ async fn authenticate(incoming: &Incoming<'_>, body: &[u8]) -> Result<Principal,
         |secret: &str| incoming.shared.runtime.clock.check(|now_ms| claim.clone().verify(secret, now_ms));
     let (principal, _) =
         verify(incoming, &claim.access_key, candidate, check).map_err(StsError::of_signature)?;
-    incoming.sender.is(principal.user, &principal.name);
+    incoming.sender.is(&principal);
     Ok(principal)
 }
 
@@ -139,9 +164,10 @@ fn to_sts(error: ServiceError) -> StsError {
         | ServiceError::Account(AccountError::NotEnabled | AccountError::NoTokenKey) => {
             StsCode::ServiceUnavailable
         }
-        ServiceError::Account(_) | ServiceError::WrongPassword | ServiceError::TooManyAttempts => {
-            StsCode::AccessDenied
-        }
+        ServiceError::Account(_)
+        | ServiceError::Certificate(_)
+        | ServiceError::WrongPassword
+        | ServiceError::TooManyAttempts => StsCode::AccessDenied,
     };
     StsError::new(code, error.to_string())
 }

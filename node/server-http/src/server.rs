@@ -12,7 +12,7 @@ use http::{HeaderValue, Request, Response, StatusCode, Version, header};
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
-use mucura_s3::Connection;
+use mucura_s3::{ClientChain, Connection};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{Instant, sleep, timeout_at};
@@ -143,20 +143,30 @@ impl Serving {
         };
         let wire = Wire::new(stream, place.is_sending.clone());
         let Some(tls) = self.tls.clone() else {
-            return self.speak(wire, over, place).await;
+            return self.speak(wire, over, None, place).await;
         };
         let shaken = tokio::select! {
             () = self.cancel.cancelled() => return,
             shaken = tls.accept(wire) => shaken,
         };
         match shaken {
-            Ok(stream) => self.speak(stream, Connection { secure: true, ..over }, place).await,
+            Ok(stream) => {
+                let shown = stream.get_ref().1.peer_certificates().filter(|shown| !shown.is_empty());
+                let chain = shown.map(|shown| ClientChain(shown.iter().map(|der| der.to_vec()).collect()));
+                self.speak(stream, Connection { secure: true, ..over }, chain, place).await;
+            }
             Err(error) => tracing::debug!(%peer, %error, "the client did not complete a TLS handshake"),
         }
     }
 
     /// Answers the requests of one connection until either side ends it.
-    async fn speak(self, stream: impl AsyncRead + AsyncWrite + Unpin, over: Connection, place: &Arc<Place>) {
+    async fn speak(
+        self,
+        stream: impl AsyncRead + AsyncWrite + Unpin,
+        over: Connection,
+        chain: Option<ClientChain>,
+        place: &Arc<Place>,
+    ) {
         let (router, proxies) = (self.router, self.proxies);
         let service = hyper::service::service_fn(move |mut request: Request<Incoming>| {
             let mut router = router.clone();
@@ -164,6 +174,9 @@ impl Serving {
             place.set_address(client.peer.ip());
             let busy = BusyPlace::of(place);
             request.extensions_mut().insert(client);
+            if let Some(chain) = &chain {
+                request.extensions_mut().insert(chain.clone());
+            }
             async move {
                 if !names_its_host(&request) {
                     let mut refusal = Response::new(ResponseBody::new(Body::empty(), busy));

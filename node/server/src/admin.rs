@@ -33,6 +33,7 @@ mod rotate;
 mod site;
 mod sites;
 mod users;
+mod vos;
 mod webhooks;
 mod work;
 
@@ -46,7 +47,7 @@ pub(crate) use crate::admin::nonces::Nonces;
 use crate::serve::RunningNode;
 
 /// The handlers of all calls, by group.
-const GROUPS: [&[handler::Route]; 25] = [
+const GROUPS: [&[handler::Route]; 26] = [
     nonces::ROUTES,
     site::ROUTES,
     config::ROUTES,
@@ -66,6 +67,7 @@ const GROUPS: [&[handler::Route]; 25] = [
     groups::ROUTES,
     roles::ROUTES,
     issuers::ROUTES,
+    vos::ROUTES,
     policy::ROUTES,
     events::ROUTES,
     webhooks::ROUTES,

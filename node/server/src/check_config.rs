@@ -14,6 +14,7 @@ use tokio::time::timeout;
 
 use crate::config::{ConfigError, Environment, Fault, RootKey, RootSettings, Settings};
 use crate::formats;
+use crate::grid::Directories;
 use crate::serve::check_key_files;
 use crate::site_keys::KeySource;
 use crate::tls::CertificateFiles;
@@ -28,7 +29,15 @@ pub(crate) async fn check_config(
     environment: &Environment,
 ) -> anyhow::Result<String> {
     formats::check_node(runtime, &settings.node.dir, &settings.storage.drives).await?;
-    check_certificate(runtime, path, settings).await?;
+    check_certificate(runtime, path, ("s3", CertificateFiles::of(&settings.s3))).await?;
+    check_certificate(runtime, path, ("grid", CertificateFiles::of_grid(settings))).await?;
+    if let Some(directories) = Directories::of(&settings.grid) {
+        runtime
+            .blocking
+            .run(move || directories.read())
+            .await?
+            .context("load the trust directory of the grid")?;
+    }
     if let Some(source) = KeySource::of(&settings.encryption) {
         source.parse(&source.read(runtime).await?)?;
     }
@@ -52,11 +61,15 @@ pub(crate) async fn check_config(
     Ok(valid)
 }
 
-async fn check_certificate(runtime: &Runtime, path: &Path, settings: &Settings) -> anyhow::Result<()> {
-    let Some(files) = CertificateFiles::of(&settings.s3) else { return Ok(()) };
+async fn check_certificate(
+    runtime: &Runtime,
+    path: &Path,
+    (section, files): (&str, Option<CertificateFiles>),
+) -> anyhow::Result<()> {
+    let Some(files) = files else { return Ok(()) };
     let (disk, path, now_ms) = (runtime.disk.clone(), std::path::absolute(path)?, runtime.clock.now_ms());
     let check = move || files.check_dates(files.server_config(&files.read(&*disk)?)?.validity, now_ms);
-    runtime.blocking.run(check).await?.map_err(|error| error.in_config(path).into())
+    runtime.blocking.run(check).await?.map_err(|error| error.in_config(path, section).into())
 }
 
 /// Reads the node's own keys and certificate. Returns its site, or none if the directory does not belong to a node.

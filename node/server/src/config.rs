@@ -16,7 +16,7 @@ pub use settings::{
     AdminSettings, AuditSettings, EncryptionSettings, LogSettings, MeshSettings, MetadataSettings,
     NodeSettings,
 };
-pub use settings::{RootSettings, S3Settings, Settings, StorageSettings};
+pub use settings::{GridSettings, RootSettings, S3Settings, Settings, StorageSettings};
 
 /// The largest configuration file that is read, bytes. Real ones have a few KiB.
 pub const CONFIG_BYTES_MAX: usize = 1 << 20;

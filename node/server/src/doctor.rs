@@ -2,11 +2,13 @@
 
 mod accounts;
 mod file_systems;
+mod grid;
 mod network;
 
 use std::path::Path;
 
 use mucura_admin_api::calls::doctor::{Finding, Severity};
+use mucura_mesh::identity::Validity;
 use mucura_runtime::{Disk, OpenMode};
 use mucura_s3_wire::time::iso8601;
 use mucura_sites::Problem;
@@ -26,7 +28,14 @@ const SOCKET_LIMIT: &str = "/proc/sys/net/core/rmem_max";
 
 pub(crate) async fn examine(node: &Node) -> Vec<Finding> {
     let mut findings = vec![clock(node), certificate(node), open_files()];
-    findings.extend(s3_certificate(node));
+    findings.extend(host_certificate(node, node.s3_certificate(), "S3 certificate", "s3.tls_certificate"));
+    findings.extend(host_certificate(
+        node,
+        node.grid_certificate(),
+        "grid certificate",
+        "grid.tls_certificate",
+    ));
+    findings.extend(grid::examine(node).await);
     findings.extend(drives(node));
     let disk = node.runtime.disk.clone();
     if let Ok(buffers) = node.runtime.blocking.run(move || socket_buffers(&*disk)).await {
@@ -93,17 +102,16 @@ fn certificate(node: &Node) -> Finding {
     }
 }
 
-fn s3_certificate(node: &Node) -> Option<Finding> {
-    const SUBJECT: &str = "S3 certificate";
-    let (dates, now_ms) = (node.s3_certificate()?, node.runtime.clock.now_ms());
+fn host_certificate(node: &Node, dates: Option<Validity>, subject: &str, key: &str) -> Option<Finding> {
+    let (dates, now_ms) = (dates?, node.runtime.clock.now_ms());
     let until = iso8601(dates.until_ms);
     Some(match dates.until_ms.checked_sub(now_ms) {
-        None => fault(SUBJECT, format!("it expired at {until}: replace the file of s3.tls_certificate")),
+        None => fault(subject, format!("it expired at {until}: replace the file of {key}")),
         Some(_) if now_ms < dates.from_ms => {
-            fault(SUBJECT, format!("it is not valid before {}", iso8601(dates.from_ms)))
+            fault(subject, format!("it is not valid before {}", iso8601(dates.from_ms)))
         }
-        Some(left_ms) if left_ms < RENEWAL_MS => warning(SUBJECT, format!("it expires at {until}: renew it")),
-        Some(_) => fine(SUBJECT, format!("valid until {until}")),
+        Some(left_ms) if left_ms < RENEWAL_MS => warning(subject, format!("it expires at {until}: renew it")),
+        Some(_) => fine(subject, format!("valid until {until}")),
     })
 }
 

@@ -23,6 +23,7 @@ pub mod demo;
 mod doctor;
 mod formats;
 pub mod found;
+mod grid;
 mod health;
 mod join;
 mod machine_memory;

@@ -49,9 +49,10 @@ pub async fn serve(
         loaded = Loaded::read(&settings, &runtime, environment) => loaded?,
         () = stop_requested(&mut signals, until_stdin_ends) => return Ok(()),
     };
-    let listeners = Listeners::start(&settings, files.certificate.as_ref(), certificate.tls).await?;
+    let listeners = Listeners::start(&settings, &files, certificate.tls).await?;
+    let grid = crate::grid::config(&settings, files.grid.as_ref());
     let node = tokio::select! {
-        node = Node::start(&settings, &runtime, dir, &root, certificate.fingerprint) => Arc::new(node?),
+        node = Node::start(&settings, &runtime, dir, &root, certificate.fingerprint, grid) => Arc::new(node?),
         () = stop_requested(&mut signals, until_stdin_ends) => return Ok(()),
     };
     node.follow_files(files)?;
@@ -67,6 +68,7 @@ pub async fn serve(
         s3 = settings.s3.listen,
         admin = settings.admin.listen,
         console = Some(settings.console.listen.as_str()).filter(|listen| !listen.is_empty()),
+        grid = Some(settings.grid.listen.as_str()).filter(|listen| !listen.is_empty()),
         mesh = settings.mesh.listen,
         "node started"
     );

@@ -13,5 +13,5 @@ pub(crate) mod test_papers;
 mod tests;
 
 pub(crate) use certificate::CertificateFiles;
-pub(crate) use keeper::CertificateKeeper;
+pub(crate) use keeper::{CertificateKeeper, Endpoint};
 pub(crate) use node_certificate::NodeCertificate;

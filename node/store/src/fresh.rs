@@ -58,6 +58,11 @@ impl Store {
 }
 
 impl Fresh {
+    /// Another reader for a later step of the same request. It remembers no records, and waits for nothing.
+    pub fn fork(&self, deadline: Instant) -> Self {
+        Self { store: self.store.clone(), deadline, found: FoundRows::default() }
+    }
+
     /// The time by which the request must be done with the metadata.
     pub fn deadline(&self) -> Instant {
         self.deadline

@@ -6,6 +6,7 @@
 mod chunks;
 mod credentials;
 mod documents;
+mod grid;
 mod signatures;
 
 use mucura_access::policy::Policy;
@@ -19,6 +20,9 @@ pub const TARGETS: &[(&str, fn(&[u8]))] = &[
     ("tokens", credentials::read_token),
     ("jwts", credentials::read_jwt),
     ("sts", credentials::read_sts),
+    ("certificates", grid::read_der),
+    ("trust", grid::read_trust_file),
+    ("webdav", grid::read_webdav),
 ];
 
 /// The target of this name.

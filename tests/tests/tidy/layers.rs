@@ -5,7 +5,7 @@ use crate::tree::Tree;
 /// Our crates by layer, lowest first.
 const LAYERS: [&[&str]; 9] = [
     &["mucura-types", "mucura-line", "mucura-manual", "mucura-recorded", "mucura-version"],
-    &["mucura-s3-wire", "mucura-metadata", "mucura-runtime", "mucura-telemetry"],
+    &["mucura-s3-wire", "mucura-metadata", "mucura-runtime", "mucura-telemetry", "mucura-grid"],
     &["mucura-access", "mucura-admin-api", "mucura-chunks", "mucura-mesh"],
     &["mucura-consensus", "mucura-identity"],
     &["mucura-store"],
@@ -25,7 +25,14 @@ const BESIDE: [(&str, &[&str]); 5] = [
     ("mucura-tests", &[]),
     (
         "mucura-fuzz",
-        &["mucura-types", "mucura-s3-wire", "mucura-access", "mucura-metadata", "mucura-identity"],
+        &[
+            "mucura-types",
+            "mucura-s3-wire",
+            "mucura-access",
+            "mucura-metadata",
+            "mucura-identity",
+            "mucura-grid",
+        ],
     ),
     (
         "mucura-sim",

@@ -239,9 +239,9 @@ object! {
     pub struct LinkIdentity {
         /// The name or the ID of the user.
         pub user: String,
-        /// The name of the issuer.
+        /// The name of the issuer, or `x509` for a certificate.
         pub issuer: String,
-        /// The claim `sub` of the person at the issuer.
+        /// The claim `sub` of the person at the issuer, or the subject of the certificate.
         pub subject: String,
     }
 }

@@ -138,9 +138,9 @@ object! {
     pub struct SetGroupMapping {
         /// The name or the ID of the group.
         pub group: String,
-        /// The name of the issuer.
+        /// The name of the issuer, or `vo:NAME` for a VO.
         pub issuer: String,
-        /// The group at the issuer, exactly as its tokens name it.
+        /// The group at the issuer, exactly as its tokens name it, or an FQAN of the VO.
         pub asserted: String,
         /// The role in the group; `null` removes the mapping.
         pub role: Option<GroupRole>,

@@ -27,6 +27,8 @@ pub struct DeviceCode {
     pub verification_uri: String,
     pub expires_in: u64,
     pub interval: u64,
+    /// Where the holder of a certificate can confirm the code without a browser.
+    pub grid_url: Option<String>,
 }
 
 /// The response of the token endpoint.

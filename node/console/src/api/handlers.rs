@@ -41,7 +41,13 @@ impl Handler for GetAccount {
     async fn handle(self, console: &Console, caller: Principal) -> Result<Account, ServiceError> {
         let user = console.service.read(move |accounts| describe::user(accounts, caller.user)).await?;
         let (s3_url, region) = (console.config.s3_url.clone(), console.config.region.clone());
-        Ok(Account { user, site: console.site_name().to_owned(), s3_url, region })
+        Ok(Account {
+            user,
+            site: console.site_name().to_owned(),
+            s3_url,
+            region,
+            grid_url: console.service.config().grid.url.clone(),
+        })
     }
 }
 

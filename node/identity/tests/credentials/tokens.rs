@@ -102,7 +102,6 @@ fn each_fault_of_a_jwt_has_its_error() {
         (&none, json!({ "exp": "never" }), None, Err(JwtError::Incomplete)),
         (&none, json!({ "nbf": 1061 }), None, Err(JwtError::NotYetValid)),
         (&none, json!({ "sub": "a\u{0}b" }), None, Err(JwtError::Incomplete)),
-        (&none, json!({ "scope": "openid storage.read:/" }), None, Err(JwtError::StorageScopes)),
         (&none, json!({ "padding": "x".repeat(20_000) }), None, Err(JwtError::Malformed)),
     ] {
         assert_eq!(verify(&provider.token(header, &claims), nonce), expected, "{header} {claims}");

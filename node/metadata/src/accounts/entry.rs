@@ -83,6 +83,8 @@ kinds! {
     IssuerMetadata = 20, Local, false;
     /// A request for an account that waits for approval.
     Enrolment = 21, Local, false;
+    /// A virtual organisation of the grid, from format version 4.
+    Vo = 22, Local, false;
 }
 
 /// Which sites write the entries of a kind.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use mucura_types::{GroupRole, ScopePart, SiteId, Timestamp, UserId};
+use mucura_types::{BucketId, GroupRole, ScopePart, SiteId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
 use super::entry::Kind;
@@ -54,6 +54,7 @@ pub enum Value {
     Issuer(Issuer),
     IssuerMetadata(IssuerMetadata),
     Enrolment(Enrolment),
+    Vo(Vo),
 }
 
 impl Value {
@@ -80,6 +81,7 @@ impl Value {
             Self::Issuer(_) => Kind::Issuer,
             Self::IssuerMetadata(_) => Kind::IssuerMetadata,
             Self::Enrolment(_) => Kind::Enrolment,
+            Self::Vo(_) => Kind::Vo,
         }
     }
 }
@@ -207,4 +209,22 @@ pub struct Enrolment {
     pub requested: Timestamp,
     pub approvers: Option<UserId>,
     pub account: NewAccount,
+}
+
+/// A virtual organisation whose VOMS attributes and WLCG tokens this site accepts.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Vo {
+    /// The group that owns the bucket of the area.
+    pub group: UserId,
+    pub bucket: BucketId,
+    /// Where the area begins in the bucket. It is empty, or ends with a slash.
+    pub prefix: String,
+    /// The URL of the issuer of the VO's tokens, if it has one.
+    pub issuer: Option<String>,
+    /// Audiences that are accepted besides the URLs of the site.
+    pub audiences: Vec<String>,
+    /// Who may enrol with a certificate. The group of a rule is an FQAN.
+    pub rules: Vec<Rule>,
+    /// When the area or the issuer was last changed. Sessions from before then are void.
+    pub since: Timestamp,
 }

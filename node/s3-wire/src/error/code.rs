@@ -116,6 +116,7 @@ error_codes! {
     SignatureDoesNotMatch "SignatureDoesNotMatch" 403 "The request signature we calculated does not match the signature you provided. Check your key and signing method."
     SlowDown "SlowDown" 503 "Please reduce your request rate."
     TooManyBuckets "TooManyBuckets" 400 "You have attempted to create more buckets than allowed"
+    Unauthorized "Unauthorized" 401 "The request needs a valid token, certificate or access key."
     UnexpectedContent "UnexpectedContent" 400 "This request contains unsupported content."
     UnresolvableGrantByEmailAddress "UnresolvableGrantByEmailAddress" 400 "The email address you provided does not match any account on record."
     XAmzContentSha256Mismatch "XAmzContentSHA256Mismatch" 400 "The provided 'x-amz-content-sha256' header does not match what was computed."

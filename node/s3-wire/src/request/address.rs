@@ -8,13 +8,13 @@ const KEY_LEN_MAX: usize = 1_024;
 
 /// The bucket and key that a request names.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Address {
-    pub(super) bucket: Option<String>,
-    pub(super) key: Option<String>,
+pub struct Address {
+    pub bucket: Option<String>,
+    pub key: Option<String>,
 }
 
 impl Address {
-    pub(super) fn of(head: &RequestHead<'_>, domains: &[String]) -> Result<Self, S3Error> {
+    pub fn of(head: &RequestHead<'_>, domains: &[String]) -> Result<Self, S3Error> {
         let path = head.uri.path();
         let path =
             path.strip_prefix('/').or_else(|| path.is_empty().then_some("")).ok_or(ErrorCode::InvalidUri)?;
@@ -45,7 +45,7 @@ impl Address {
 
 /// The bucket that a host names in front of one of `domains`. `None` if the host is a domain itself, or in
 /// none of them.
-pub(crate) fn bucket_of_host(host: &str, domains: &[String]) -> Option<String> {
+pub fn bucket_of_host(host: &str, domains: &[String]) -> Option<String> {
     in_front(&plain_name(host), domains).filter(|bucket| !bucket.is_empty()).map(str::to_owned)
 }
 

@@ -38,7 +38,7 @@ operations! {
         GetBucketOwnershipControls GetBucketPolicy GetBucketPolicyStatus GetBucketReplication
         GetBucketRequestPayment GetBucketTagging GetBucketVersioning GetBucketWebsite GetObject
         GetObjectAcl GetObjectAttributes GetObjectLegalHold GetObjectLockConfiguration
-        GetObjectRetention GetObjectTagging GetPublicAccessBlock HeadBucket HeadObject
+        GetObjectRetention GetObjectTagging GetObjectTorrent GetPublicAccessBlock HeadBucket HeadObject
         ListBucketAnalyticsConfigurations ListBucketIntelligentTieringConfigurations
         ListBucketInventoryConfigurations ListBucketMetricsConfigurations ListBuckets
         ListMultipartUploads ListObjectVersions ListObjects ListObjectsV2 ListParts PostObject
@@ -53,7 +53,7 @@ operations! {
         DeleteBucketInventoryConfiguration DeleteBucketMetadataConfiguration
         DeleteBucketMetadataTableConfiguration DeleteBucketMetricsConfiguration
         GetBucketAbac GetBucketMetadataConfiguration
-        GetBucketMetadataTableConfiguration GetObjectTorrent PutBucketAbac
+        GetBucketMetadataTableConfiguration PutBucketAbac
         PutBucketAccelerateConfiguration PutBucketAnalyticsConfiguration
         PutBucketIntelligentTieringConfiguration PutBucketInventoryConfiguration
         PutBucketMetricsConfiguration RenameObject RestoreObject

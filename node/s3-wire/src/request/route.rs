@@ -319,7 +319,7 @@ fn refuse_unknown(query: &Query, table: &[SubResource]) -> Result<(), S3Error> {
     Ok(())
 }
 
-/// The error for a method that a resource does not have. A method that S3 does not use at all, such as `COPY` of
+/// The error for a method that a resource does not have. A method that S3 does not use at all, such as `LOCK` of
 /// WebDAV, is `NotImplemented`: tools of the grid then go on in another way, but give up after
 /// `MethodNotAllowed`.
 fn not_allowed(method: &Method) -> S3Error {

@@ -69,6 +69,10 @@ impl StsError {
         Self::new(code, error.message)
     }
 
+    pub fn to_json(&self) -> String {
+        format!("{}\n", serde_json::json!({ "Code": self.code.as_str(), "Message": self.message }))
+    }
+
     pub fn to_xml(&self, request_id: &str) -> String {
         let mut xml = XmlWriter::document();
         xml.open_root_in("ErrorResponse", NAMESPACE);

@@ -28,6 +28,12 @@ pub fn is_sts(head: &RequestHead<'_>) -> bool {
         && (is_form || (matches!(*head.method, Method::GET | Method::POST) && has_action()))
 }
 
+/// Whether the client wants JSON instead of XML. This extension lets curl serve as a `credential_process`.
+pub fn wants_json(head: &RequestHead<'_>, action: Action) -> bool {
+    action == Action::AssumeRoleWithCertificate
+        && head.header("accept").ok().flatten() == Some("application/json")
+}
+
 /// Reads who the request claims to be from. The signature always covers the body.
 pub fn claim(head: &RequestHead<'_>, body: &[u8], region: &str) -> Result<Claim, StsError> {
     let hash = hex::encode(Sha256::digest(body));
@@ -44,11 +50,18 @@ pub enum Action {
     GetSessionToken,
     AssumeRole,
     AssumeRoleWithWebIdentity,
+    /// Has the name and the parameters that MinIO gave it.
+    AssumeRoleWithCertificate,
 }
 
 impl Action {
-    pub const ALL: [Self; 4] =
-        [Self::GetCallerIdentity, Self::GetSessionToken, Self::AssumeRole, Self::AssumeRoleWithWebIdentity];
+    pub const ALL: [Self; 5] = [
+        Self::GetCallerIdentity,
+        Self::GetSessionToken,
+        Self::AssumeRole,
+        Self::AssumeRoleWithWebIdentity,
+        Self::AssumeRoleWithCertificate,
+    ];
 
     pub fn as_str(self) -> &'static str {
         match self {
@@ -56,6 +69,7 @@ impl Action {
             Self::GetSessionToken => "GetSessionToken",
             Self::AssumeRole => "AssumeRole",
             Self::AssumeRoleWithWebIdentity => "AssumeRoleWithWebIdentity",
+            Self::AssumeRoleWithCertificate => "AssumeRoleWithCertificate",
         }
     }
 }
@@ -66,6 +80,7 @@ pub enum StsRequest {
     GetSessionToken(SessionRequest),
     AssumeRole(SessionRequest),
     AssumeRoleWithWebIdentity { session: SessionRequest, token: String },
+    AssumeRoleWithCertificate(SessionRequest),
 }
 
 /// The session that a client asks for.
@@ -109,6 +124,7 @@ impl Parameters {
             Action::GetCallerIdentity => StsRequest::GetCallerIdentity,
             Action::GetSessionToken => StsRequest::GetSessionToken(self.session(String::new())?),
             Action::AssumeRole => StsRequest::AssumeRole(self.role_session()?),
+            Action::AssumeRoleWithCertificate => StsRequest::AssumeRoleWithCertificate(self.role_session()?),
             Action::AssumeRoleWithWebIdentity => StsRequest::AssumeRoleWithWebIdentity {
                 session: self.role_session()?,
                 // Token files usually end with a line feed, which SDKs send along.

@@ -1,4 +1,4 @@
-//! Writes the XML responses of STS.
+//! Writes the responses of STS.
 
 use mucura_types::UserId;
 
@@ -69,6 +69,20 @@ pub fn session(action: Action, session: &Session<'_>, request_id: &str) -> Strin
             xml.text("SubjectFromWebIdentityToken", subject);
         }
     })
+}
+
+/// The session as a `credential_process` prints it. SDKs ignore the endpoint and the region.
+pub fn process_credentials(session: &Session<'_>, endpoint: &str, region: &str) -> String {
+    let document = serde_json::json!({
+        "Version": 1,
+        "AccessKeyId": session.access_key,
+        "SecretAccessKey": session.secret_key,
+        "SessionToken": session.token,
+        "Expiration": iso8601_seconds(session.expires_ms),
+        "EndpointUrl": endpoint,
+        "Region": region,
+    });
+    format!("{document}\n")
 }
 
 fn response(action: Action, request_id: &str, result: impl FnOnce(&mut XmlWriter)) -> String {

@@ -14,6 +14,7 @@ use mucura_s3_wire::S3Error;
 use mucura_store::ObjectInfo;
 use mucura_types::{Acl, Grant, UserId};
 
+use crate::access::grant::Object;
 use crate::bucket::Bucket;
 use crate::bucket::acl;
 use crate::request::call::Call;
@@ -78,6 +79,13 @@ impl Call<'_> {
         let access = object.map(ObjectAccess::of);
         let context = self.context_of(bucket, object, version)?;
         Ok(decide(&self.question(bucket, action, Some(key), access.as_ref(), &context)))
+    }
+
+    /// Whether a client without any credential may do the action with this object.
+    pub(crate) fn is_open_to_all(&self, object: &Object, action: Action) -> Result<bool, S3Error> {
+        let fresh = self.fresh.fork(self.deadline());
+        let anybody = Call::new(self.incoming, fresh, None, self.facts.head);
+        Ok(anybody.decide_on_key(&object.bucket, action, &object.key, None, Some(&object.info))?.allowed)
     }
 
     /// Whether the caller may be allowed to do the action with some key of the bucket. What the policy says of a
@@ -181,6 +189,7 @@ impl Call<'_> {
         Question {
             requester: self.requester(),
             limits: self.limits(),
+            intent: self.intent,
             action,
             resource: Resource { bucket: &bucket.name, key },
             bucket: bucket.facts(),

@@ -87,9 +87,10 @@ impl From<Failure> for ExplainError {
     fn from(failure: Failure) -> Self {
         match failure {
             Failure::Store(error) => Self::Store(error),
-            Failure::S3(error) | Failure::DeleteMarker { error, .. } | Failure::MissingHere { error, .. } => {
-                error.into()
-            }
+            Failure::S3(error)
+            | Failure::DeleteMarker { error, .. }
+            | Failure::MissingHere { error, .. }
+            | Failure::Challenge { error, .. } => error.into(),
         }
     }
 }
@@ -123,13 +124,14 @@ impl S3 {
         let now_ms = shared.runtime.clock.now_ms();
         let signer = question.principal.clone().map(|principal| Signer {
             principal: principal.into(),
-            form: SignatureForm { signed_ms: Some(now_ms), ..SIGNED },
+            form: Some(SignatureForm { signed_ms: Some(now_ms), ..SIGNED }),
         });
         let (method, uri) = (method_of(question.action), uri_of(&question)?);
         let head = RequestHead { method: &method, uri: &uri, headers: &question.headers };
         let (source_ip, secure) = (question.source_ip, question.secure);
         let sender = Sender::default();
-        let incoming = Incoming { shared, request_id: "", head, source_ip, secure, sender: &sender };
+        let incoming =
+            Incoming { shared, request_id: "", head, source_ip, secure, chain: None, sender: &sender };
         let call = Call::new(incoming, fresh, signer, head);
         Ok(explain(&call, &question).await?)
     }

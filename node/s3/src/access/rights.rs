@@ -47,7 +47,7 @@ pub(crate) fn right_of(operation: OperationName) -> Option<Right> {
         ListObjectVersions => Right::Bucket(Action::ListBucketVersions),
         ListMultipartUploads => Right::Bucket(Action::ListBucketMultipartUploads),
         DeleteBucket => Right::Bucket(Action::DeleteBucket),
-        GetObject | HeadObject | GetObjectAttributes => Right::Object(READ),
+        GetObject | HeadObject | GetObjectAttributes | GetObjectTorrent => Right::Object(READ),
         PutObject
         | PostObject
         | CopyObject

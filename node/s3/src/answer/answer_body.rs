@@ -4,6 +4,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
+use futures_util::stream::BoxStream;
 use http_body::{Body, Frame, SizeHint};
 use mucura_store::ObjectStream;
 
@@ -16,6 +17,19 @@ pub(crate) enum Content {
     Whole(Bytes),
     /// A stream, and its length in bytes.
     Stream(ObjectStream, u64),
+    /// Text that is produced while it is sent, and whose length is not known.
+    Live(BoxStream<'static, Result<Piece, Incomplete>>),
+}
+
+/// A part of a [`Content::Live`].
+pub(crate) enum Piece {
+    Text(String),
+    /// A third-party copy has ended. This is counted, and not sent.
+    Copied {
+        status: u16,
+        bytes_in: u64,
+        bytes_out: u64,
+    },
 }
 
 /// Why the connection of an answer is ended.
@@ -35,6 +49,7 @@ enum Source {
     Nothing,
     Whole(Bytes),
     Stream(ObjectStream),
+    Live(BoxStream<'static, Result<Piece, Incomplete>>),
     Failed,
 }
 
@@ -47,6 +62,7 @@ impl AnswerBody {
                 (Source::Whole(bytes), left)
             }
             Content::Stream(stream, left) => (Source::Stream(stream), left),
+            Content::Live(pieces) => (Source::Live(pieces), u64::MAX),
         };
         if left == 0 {
             account.end(End::Whole);
@@ -76,6 +92,19 @@ impl Body for AnswerBody {
         let piece = match &mut this.source {
             Source::Nothing | Source::Failed => return Poll::Ready(None),
             Source::Whole(bytes) => std::mem::take(bytes),
+            Source::Live(pieces) => match ready!(pieces.as_mut().poll_next(cx)) {
+                Some(Ok(Piece::Text(text))) => text.into(),
+                Some(Ok(Piece::Copied { status, bytes_in, bytes_out })) => {
+                    this.account.copied(status, bytes_in, bytes_out);
+                    Bytes::new()
+                }
+                Some(Err(Incomplete)) => return this.fail(),
+                None => {
+                    this.left = 0;
+                    this.account.end(End::Whole);
+                    return Poll::Ready(None);
+                }
+            },
             Source::Stream(stream) => match ready!(stream.as_mut().poll_next(cx)) {
                 Some(Ok(piece)) => piece,
                 Some(Err(error)) => {
@@ -107,7 +136,7 @@ impl Body for AnswerBody {
     fn size_hint(&self) -> SizeHint {
         match self.source {
             // Not even a length of zero: it would be that of another answer.
-            Source::Nothing => SizeHint::default(),
+            Source::Nothing | Source::Live(_) => SizeHint::default(),
             _ => SizeHint::with_exact(self.left),
         }
     }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use axum::body::Body;
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 use http::{HeaderMap, header};
 use http_body::Body as _;
 use http_body_util::BodyExt;
@@ -88,6 +88,25 @@ impl Payload {
             }
         }
         Ok(None)
+    }
+
+    /// Reads a small body that must arrive at once, within `limit`. Returns `None` if it has more than `bytes_max`.
+    pub(crate) async fn read_small(
+        &mut self,
+        bytes_max: usize,
+        limit: Duration,
+    ) -> Result<Option<BytesMut>, PayloadFault> {
+        let read = async {
+            let mut body = BytesMut::new();
+            while let Some(piece) = self.next(limit).await? {
+                if body.len() + piece.len() > bytes_max {
+                    return Ok(None);
+                }
+                body.extend_from_slice(&piece);
+            }
+            Ok(Some(body))
+        };
+        timeout(limit, read).await.map_err(|_| PayloadFault::Stalled)?
     }
 
     /// Bytes received so far, framing of S3 included.

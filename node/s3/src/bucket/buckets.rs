@@ -2,7 +2,7 @@
 
 use http::{HeaderName, header};
 use mucura_access::check_bucket_acl_fits;
-use mucura_metadata::{NewBucket, Rejection};
+use mucura_metadata::{BucketRecord, NewBucket, Rejection};
 use mucura_s3_wire::request::{CreateBucket, ListBuckets};
 use mucura_s3_wire::xml::{self, ListedBucket, parse_bucket_configuration};
 use mucura_s3_wire::{ErrorCode, S3Error};
@@ -34,12 +34,7 @@ pub(crate) async fn list(
     let after = request.continuation_token.as_deref().map(parse_token).transpose()?.unwrap_or_default();
     let here = request.bucket_region.as_ref().is_none_or(|requested| requested == region);
     let prefix = request.prefix.as_deref().unwrap_or("");
-    let mut all = call.fresh.buckets(caller.user).await?;
-    for membership in call.principal().iter().flat_map(|principal| &principal.groups) {
-        all.extend(call.fresh.buckets(membership.group).await?);
-    }
-    all.retain(|(_, record)| call.limits().reaches_bucket(record.id));
-    all.sort_by(|a, b| a.0.cmp(&b.0));
+    let all = visible(call, &caller).await?;
     let mut buckets: Vec<ListedBucket> = all
         .into_iter()
         .filter(|(name, _)| here && name.starts_with(prefix) && name.as_bytes() > &after[..])
@@ -51,6 +46,20 @@ pub(crate) async fn list(
     let next = buckets.last().filter(|_| more).map(|last| token(last.name.as_bytes()));
     let owner = call.owner(caller.user).await?;
     Ok(Answer::xml(xml::list_buckets(&request, &owner, region, &buckets, next.as_deref())))
+}
+
+/// The buckets of the caller and of the caller's groups that the credential can reach, by name.
+pub(crate) async fn visible(
+    call: &Call<'_>,
+    caller: &Granted<Caller>,
+) -> Result<Vec<(String, BucketRecord)>, Failure> {
+    let mut all = call.fresh.buckets(caller.user).await?;
+    for membership in call.principal().iter().flat_map(|principal| &principal.groups) {
+        all.extend(call.fresh.buckets(membership.group).await?);
+    }
+    all.retain(|(_, record)| call.limits().reaches_bucket(record.id));
+    all.sort_by(|a, b| a.0.cmp(&b.0));
+    Ok(all)
 }
 
 pub(crate) async fn create(

@@ -1,18 +1,48 @@
 //! Conditions of writes, from the wire to the state machine, which decides them.
 
-use mucura_metadata::{DeleteCondition, ETag, WriteCondition};
-use mucura_s3_wire::S3Error;
+use mucura_metadata::{DeleteCondition, ETag, Rejection, WriteCondition};
 use mucura_s3_wire::conditions::{EtagMatch, WriteCondition as WireCondition};
+use mucura_s3_wire::{ErrorCode, S3Error};
+use mucura_store::StoreError;
+
+use crate::access::grant::Key;
+use crate::errors::Failure;
+use crate::request::call::Call;
 
 /// An ETag that no object has.
 const NO_TAG: ETag = ETag { md5: [0; 16], parts: Some(0) };
 
-/// The condition of a PUT, a copy or a Complete.
-pub(crate) fn of_write(condition: &WireCondition) -> WriteCondition {
+/// The condition of an upload, a copy or a Complete. If the caller may only create objects, the key must be free.
+pub(crate) fn of_write(call: &Call<'_>, key: &Key, condition: &WireCondition) -> WriteCondition {
+    let requested = requested(condition);
+    match call.limits().allows_overwriting(&key.name) {
+        true => requested,
+        false => WriteCondition { if_none_match: Some(known(&EtagMatch::Any)), ..requested },
+    }
+}
+
+fn requested(condition: &WireCondition) -> WriteCondition {
     WriteCondition {
         if_match: condition.if_match.as_ref().map(known),
         if_none_match: condition.if_none_match.as_ref().map(known),
     }
+}
+
+/// Turns the failure of a condition that [`of_write`] has added into the denial that it stands for.
+pub(crate) fn explain(call: &Call<'_>, key: &Key, failure: Failure) -> Failure {
+    match failure {
+        Failure::Store(StoreError::Rejected(Rejection::PreconditionFailed))
+            if !call.limits().allows_overwriting(&key.name) =>
+        {
+            may_not_overwrite()
+        }
+        other => other,
+    }
+}
+
+pub(crate) fn may_not_overwrite() -> Failure {
+    let message = "Access Denied: the object exists, and the token allows only creating objects.";
+    S3Error::with_message(ErrorCode::AccessDenied, message).into()
 }
 
 /// The condition of a deletion: S3 has no `If-None-Match` there.
@@ -46,20 +76,20 @@ mod tests {
     fn tags_that_are_not_ours_match_nothing_rather_than_anything() {
         for tags in [vec![], vec!["other".to_owned()]] {
             let condition = WireCondition::matches(EtagMatch::OneOf(tags));
-            assert_eq!(of_write(&condition).if_match, Some(vec![NO_TAG]));
+            assert_eq!(requested(&condition).if_match, Some(vec![NO_TAG]));
             assert_eq!(of_delete(&condition).unwrap().if_match, Some(vec![NO_TAG]));
         }
-        assert_eq!(of_write(&WireCondition::matches(EtagMatch::Any)).if_match, Some(vec![]));
+        assert_eq!(requested(&WireCondition::matches(EtagMatch::Any)).if_match, Some(vec![]));
     }
 
     #[test]
     fn each_condition_becomes_its_own() {
         let tag = ETag { md5: [7; 16], parts: Some(3) };
         let condition = WireCondition::matches(EtagMatch::OneOf(vec!["x".to_owned(), tag.to_string()]));
-        assert_eq!(of_write(&condition), WriteCondition { if_match: Some(vec![tag]), if_none_match: None });
+        assert_eq!(requested(&condition), WriteCondition { if_match: Some(vec![tag]), if_none_match: None });
         let absent = WireCondition { if_match: None, if_none_match: Some(EtagMatch::Any) };
-        assert_eq!(of_write(&absent), WriteCondition { if_match: None, if_none_match: Some(vec![]) });
-        assert_eq!(of_write(&WireCondition::default()), WriteCondition::default());
+        assert_eq!(requested(&absent), WriteCondition { if_match: None, if_none_match: Some(vec![]) });
+        assert_eq!(requested(&WireCondition::default()), WriteCondition::default());
         assert!(of_delete(&absent).is_err());
     }
 }

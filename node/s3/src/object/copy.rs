@@ -63,7 +63,7 @@ pub(crate) async fn copy_object(
         owner: new.owner,
         size: BodySize::Exact(size),
         attributes: attributes.clone(),
-        condition: conditions::of_write(&request.condition),
+        condition: conditions::of_write(call, &key, &request.condition),
         origin: Origin { kind: OriginKind::Copy, ..call.origin() },
         seal: new.seal,
     };
@@ -72,7 +72,7 @@ pub(crate) async fn copy_object(
     let mut body = open(call, &source, span, algorithm).await?;
     let stored = match call.store_object(put, &mut body).await {
         Ok(stored) => stored,
-        Err(error) => return Err(explain(error, body)),
+        Err(error) => return Err(conditions::explain(call, &key, explain(error, body))),
     };
     let document = xml::copy_object_result(&CopyResult {
         last_modified_ms: stored.modified.0,

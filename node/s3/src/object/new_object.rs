@@ -13,7 +13,7 @@ use crate::access::grant::{Granted, Key};
 use crate::bucket::Bucket;
 use crate::bucket::acl;
 use crate::errors::Failure;
-use crate::object::{attributes, encryption, settings, storage_class};
+use crate::object::{attributes, conditions, encryption, put_object, settings, storage_class};
 use crate::request::call::Call;
 
 /// The name under which an object's redirect of a website is stored.
@@ -37,7 +37,11 @@ impl NewObject {
         request: &UploadSettings,
     ) -> Result<Self, Failure> {
         let bucket = &key.bucket;
-        call.fresh.check_write(&bucket.record, false).await?;
+        let must_be_new = !call.limits().allows_overwriting(&key.name);
+        if must_be_new && put_object::current(call, key).await?.is_some() {
+            return Err(conditions::may_not_overwrite());
+        }
+        call.fresh.check_write(&bucket.record, must_be_new).await?;
         check_lock(call, key, &request.lock)?;
         let requested_acl = effective_acl(call, bucket, &request.acl);
         let owner = owner_of_new(call, bucket, requested_acl);
@@ -88,10 +92,11 @@ fn owner_of_new(call: &Call<'_>, bucket: &Bucket, acl: &AclRequest) -> UserId {
 }
 
 /// Clients such as rclone send the ACL `private` with every upload. It grants nothing, so the members of a
-/// group and keys with a scope need no permission for it.
+/// group, keys with a scope and tokens need no permission for it.
 fn effective_acl<'a>(call: &Call<'_>, bucket: &Bucket, requested: &'a AclRequest) -> &'a AclRequest {
-    let is_exempt =
-        call.requester().role_in(bucket.record.owner).is_some() || !call.limits().scope.is_empty();
+    let is_exempt = call.requester().role_in(bucket.record.owner).is_some()
+        || !call.limits().scope.is_empty()
+        || !call.limits().capabilities.is_empty();
     if is_exempt && *requested == AclRequest::Canned(CannedAcl::Private) {
         &AclRequest::None
     } else {

@@ -2,7 +2,8 @@
 //! body, which is read first, up to the file.
 
 use http::{HeaderMap, header};
-use mucura_metadata::{Origin, OriginKind, WriteCondition};
+use mucura_metadata::{Origin, OriginKind};
+use mucura_s3_wire::conditions::WriteCondition;
 use mucura_s3_wire::config::lock::LockHeaders;
 use mucura_s3_wire::form::{
     Boundary, Claim, PostObject, Success, Verified, object_url, post_response, redirect_location,
@@ -22,10 +23,10 @@ use crate::bucket::Bucket;
 use crate::bucket::cors;
 use crate::bucket::lifecycle::Lifecycle;
 use crate::errors::Failure;
-use crate::object::encryption;
 use crate::object::locked_body::check_digest;
 use crate::object::new_object::NewObject;
 use crate::object::put_object::show_checksum;
+use crate::object::{conditions, encryption};
 use crate::request::call::Call;
 use crate::request::incoming::Incoming;
 use crate::request::signer::{Signer, verify};
@@ -85,7 +86,7 @@ async fn store(
         owner: new.owner,
         size: size_of(&announced),
         attributes: new.attributes,
-        condition: WriteCondition::default(),
+        condition: conditions::of_write(call, &key, &WriteCondition::default()),
         seal: new.seal,
         origin: Origin { kind: OriginKind::FormUpload, ..call.origin() },
     };
@@ -101,7 +102,7 @@ async fn store(
             lifecycle.show_new(&key.name, &stored, &attributes, &mut answer.headers);
             Ok(answer)
         }
-        Err(error) => Err(body.explain(error)),
+        Err(error) => Err(conditions::explain(call, &key, body.explain(error))),
     }
 }
 
@@ -141,7 +142,7 @@ async fn authenticate(
     let Some(claim) = claim? else { return Ok(None) };
     let (access_key, form) = (claim.access_key().to_owned(), claim.form());
     let (principal, verified) = verify(incoming, &access_key, candidate, |secret| claim.verify(secret))?;
-    Ok(Some((Signer { principal: principal.into(), form }, verified)))
+    Ok(Some((Signer { principal: principal.into(), form: Some(form) }, verified)))
 }
 
 /// The fields of a form as headers, with those headers of its request that

@@ -28,33 +28,43 @@ pub(crate) async fn put(
     let bucket = &key.bucket;
     let is_locked = request.settings.lock != LockHeaders::default();
     check_digest(bucket, is_locked, &request.body, "Put Object")?;
-    let new = NewObject::prepare(call, &key, Some(&request.attributes), &request.settings).await?;
-    check_early(call, &key, &request.condition).await?;
+    let put = prepare(call, &key, &request).await?;
     let lifecycle = Lifecycle::of(call, bucket).await?;
-    let put = PutObjectRequest {
-        bucket: bucket.record.id,
-        key: key.name.clone(),
-        owner: new.owner,
-        size: upload_body::size_of(&request.body),
-        attributes: new.attributes.clone(),
-        condition: conditions::of_write(&request.condition),
-        origin: call.origin(),
-        seal: new.seal,
-    };
+    let attributes = put.attributes.clone();
     let mut answer = Answer::ok();
     encryption::show_new(put.seal.as_ref(), &mut answer.headers);
     let mut body = call.upload(request.body, payload)?;
     let stored = match call.store_object(put, &mut body).await {
         Ok(stored) => stored,
-        Err(error) => return Err(body.explain(error)),
+        Err(error) => return Err(conditions::explain(call, &key, body.explain(error))),
     };
     answer = answer.with(header::ETAG, &quoted(stored.etag));
     if let Some(checksum) = &stored.checksum {
         show_checksum(checksum, &mut answer.headers);
     }
     bucket.show_new_version(stored.version, &mut answer.headers);
-    lifecycle.show_new(&key.name, &stored, &new.attributes, &mut answer.headers);
+    lifecycle.show_new(&key.name, &stored, &attributes, &mut answer.headers);
     Ok(answer)
+}
+
+/// Checks all that the head of an upload asks for, and describes the object to the store.
+pub(crate) async fn prepare(
+    call: &Call<'_>,
+    key: &Granted<Key>,
+    request: &PutObject,
+) -> Result<PutObjectRequest, Failure> {
+    let new = NewObject::prepare(call, key, Some(&request.attributes), &request.settings).await?;
+    check_early(call, key, &request.condition).await?;
+    Ok(PutObjectRequest {
+        bucket: key.bucket.record.id,
+        key: key.name.clone(),
+        owner: new.owner,
+        size: upload_body::size_of(&request.body),
+        attributes: new.attributes,
+        condition: conditions::of_write(call, key, &request.condition),
+        origin: call.origin(),
+        seal: new.seal,
+    })
 }
 
 /// Answers a condition that does not hold now before the body is read. One
@@ -90,7 +100,7 @@ pub(crate) async fn allow_condition(
     call.require_read(key, object.as_ref())
 }
 
-async fn current(call: &Call<'_>, key: &Key) -> Result<Option<ObjectInfo>, Failure> {
+pub(crate) async fn current(call: &Call<'_>, key: &Key) -> Result<Option<ObjectInfo>, Failure> {
     let object = call.fresh.object(key.bucket.record.id, &key.name, None).await?;
     Ok(object.filter(|object| !object.is_delete_marker()))
 }

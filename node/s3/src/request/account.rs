@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use mucura_s3_wire::request::Route;
+use mucura_s3_wire::request::{Address, Route};
 use mucura_telemetry::{Metrics, S3Request};
 use tokio::time::Instant;
 use tracing::Span;
@@ -61,11 +61,27 @@ impl Account {
 
     /// Notes for the audit log what the request asks for, which is known before its sender is.
     pub(crate) fn asks_for(&mut self, route: &Route) {
+        self.note_target(route.name.as_str(), &route.bucket, &route.key);
+    }
+
+    /// Like [`Account::asks_for`], for a request of WebDAV.
+    pub(crate) fn asks_at(&mut self, operation: &'static str, address: &Address) {
+        self.note_target(operation, &address.bucket, &address.key);
+    }
+
+    fn note_target(&mut self, operation: &'static str, bucket: &Option<String>, key: &Option<String>) {
         if let Some(note) = &mut self.audit {
-            note.operation = Some(route.name.as_str());
-            note.bucket.clone_from(&route.bucket);
-            note.key.clone_from(&route.key);
+            note.operation = Some(operation);
+            note.bucket.clone_from(bucket);
+            note.key.clone_from(key);
         }
+    }
+
+    /// Counts a third-party copy by its outcome, which is known only long after its status was sent.
+    pub(crate) fn copied(&mut self, status: u16, bytes_in: u64, bytes_out: u64) {
+        self.status = Some(status);
+        self.bytes_in += bytes_in;
+        self.bytes_out += bytes_out;
     }
 
     pub(crate) fn operation(&mut self, operation: &'static str) {

@@ -59,6 +59,8 @@ struct Line<'a> {
     access_key: Option<&'a str>,
     user: Option<&'a str>,
     user_id: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    identity: Option<&'a str>,
     operation: &'a str,
     bucket: Option<&'a str>,
     key: Option<&'a str>,
@@ -84,6 +86,7 @@ impl AuditNote {
             access_key: self.sender.access_key().map(short),
             user: user.map(|(_, name)| name.as_str()),
             user_id: user.map(|(id, _)| id.to_string()),
+            identity: self.sender.identity(),
             operation,
             bucket: self.bucket.as_deref().map(short),
             key: self.key.as_deref().map(short),

@@ -1,6 +1,7 @@
 //! A request whose sender is known, while it is served.
 
-use mucura_access::RequestFacts;
+use http::Method;
+use mucura_access::{Intent, RequestFacts};
 use mucura_identity::Principal;
 use mucura_s3_wire::auth::Verified;
 use mucura_s3_wire::request::RequestBody;
@@ -32,6 +33,7 @@ pub(crate) struct Call<'a> {
     pub(crate) verified: Option<Verified>,
     /// The account that must own the bucket, if the client insists on one.
     pub(crate) expected_owner: Option<String>,
+    pub(crate) intent: Intent<'a>,
     pub(crate) facts: PolicyFacts<'a>,
 }
 
@@ -45,12 +47,12 @@ impl<'a> Call<'a> {
         head: RequestHead<'a>,
     ) -> Self {
         if let Some(signer) = &signer {
-            incoming.sender.is(signer.principal.user, &signer.principal.name);
+            incoming.sender.is(&signer.principal);
         }
         let request = RequestFacts {
             source_ip: incoming.source_ip,
             secure: incoming.secure,
-            signed: signer.as_ref().map(|signer| signer.form),
+            signed: signer.as_ref().and_then(|signer| signer.form),
             now_ms: incoming.shared.runtime.clock.now_ms(),
         };
         Self {
@@ -60,6 +62,7 @@ impl<'a> Call<'a> {
             signer,
             verified: None,
             expected_owner: None,
+            intent: if head.method == Method::HEAD { Intent::Stat } else { Intent::Plain },
             facts: PolicyFacts::new(head, request),
             incoming,
         }
@@ -78,6 +81,11 @@ impl<'a> Call<'a> {
     /// The authenticated caller; `None` for an anonymous request.
     pub(crate) fn principal(&self) -> Option<&Principal> {
         self.signer.as_ref().map(|signer| &*signer.principal)
+    }
+
+    /// Whether the caller has proved its identity as WebDAV clients do, without a signature.
+    pub(crate) fn is_dav_client(&self) -> bool {
+        self.signer.as_ref().is_some_and(|signer| signer.form.is_none())
     }
 
     pub(crate) fn store(&self) -> &Store {

@@ -1,6 +1,7 @@
 //! The connection that a request came over.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 
 /// How a request reached the node. Whoever owns the listener puts it into the
 /// extensions of every request.
@@ -12,6 +13,11 @@ pub struct Connection {
     /// Whether it came over TLS.
     pub secure: bool,
 }
+
+/// The certificates that the client has shown, in DER. The TLS handshake has proved only that the client has the
+/// key of the first. The extensions of a request have this only on the grid port.
+#[derive(Clone, Debug)]
+pub struct ClientChain(pub Arc<[Vec<u8>]>);
 
 impl Connection {
     /// One without TLS.

@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use crate::answer::headers::BUCKET_REGION;
 use crate::answer::{Answer, set};
 use crate::errors::Failure;
-use crate::request::connection::Connection;
+use crate::request::connection::{ClientChain, Connection};
 use crate::request::sender::Sender;
 use crate::request::shared::Shared;
 
@@ -28,6 +28,7 @@ pub(crate) struct Incoming<'a> {
     pub(crate) source_ip: Option<IpAddr>,
     /// Whether it came over TLS.
     pub(crate) secure: bool,
+    pub(crate) chain: Option<&'a ClientChain>,
     pub(crate) sender: &'a Sender,
 }
 
@@ -41,7 +42,7 @@ impl<'a> Incoming<'a> {
     ) -> Self {
         let source_ip = connection.map(|connection| connection.peer.ip());
         let secure = connection.is_some_and(|connection| connection.secure);
-        Self { shared, request_id, head, source_ip, secure, sender }
+        Self { shared, request_id, head, source_ip, secure, chain: None, sender }
     }
 
     /// `RequestHeaderSectionTooLarge` for a head that is longer than S3 takes.
@@ -89,7 +90,10 @@ impl<'a> Incoming<'a> {
     fn refuse(&self, failure: Failure) -> Answer {
         let mut headers = failure.headers();
         let config = &self.shared.config;
-        let error = with_request_fields(failure.into_s3(), &self.head, &config.domains);
+        let mut error = with_request_fields(failure.into_s3(), &self.head, &config.domains);
+        if let Some(why) = self.sender.why_anonymous().filter(|_| error.code == ErrorCode::AccessDenied) {
+            error.message = format!("Access Denied: {why}.").into();
+        }
         // Clients that signed for another region sign again for this one. The body of the error names it too,
         // but answers to HEAD have none.
         if error.code != ErrorCode::NoSuchBucket {

@@ -20,8 +20,10 @@ use crate::body::document::DocumentMemory;
 use crate::bucket::parsed::Parsed;
 use crate::config::{OldSignatures, S3Config};
 use crate::errors::Failure;
+use crate::object::torrent::PieceCache;
 use crate::request::request_id::RequestIds;
 use crate::request::tasks::Tasks;
+use crate::transfer::slots::Slots;
 
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-amz-request-id");
 const HOST_ID: HeaderName = HeaderName::from_static("x-amz-id-2");
@@ -37,6 +39,8 @@ pub(crate) struct Shared {
     pub(crate) policies: Parsed<Policy>,
     pub(crate) lifecycles: Parsed<LifecycleConfiguration>,
     pub(crate) tasks: Tasks,
+    pub(crate) transfers: Slots,
+    pub(crate) pieces: PieceCache,
 }
 
 impl Shared {
@@ -55,6 +59,8 @@ impl Shared {
             policies: Parsed::default(),
             lifecycles: Parsed::default(),
             tasks: Tasks::default(),
+            transfers: Slots::default(),
+            pieces: PieceCache::default(),
             config,
             store,
             accounts,

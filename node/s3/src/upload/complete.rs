@@ -61,10 +61,11 @@ pub(crate) async fn complete(
         parts,
         etag,
         checksum,
-        condition: conditions::of_write(&request.condition),
+        condition: conditions::of_write(call, &key, &request.condition),
         origin: call.origin(),
     };
-    let stored = call.store().complete_upload(complete).await?;
+    let stored = call.store().complete_upload(complete).await;
+    let stored = stored.map_err(|error| conditions::explain(call, &key, error.into()))?;
     let checksum = stored.checksum.as_ref().and_then(checksums::to_wire);
     let etag = stored.etag.to_string();
     let document = xml::complete_multipart_upload(

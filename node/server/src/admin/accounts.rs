@@ -8,7 +8,7 @@ use mucura_admin_api::calls::accounts::{
 use mucura_console::describe;
 use mucura_identity::identities::{self, Invitation};
 use mucura_identity::users::{self, Departure};
-use mucura_identity::{AccountError, Plan, Standing, issuers};
+use mucura_identity::{AccountError, Plan, Standing, certificates, issuers};
 use mucura_metadata::accounts::NewAccount;
 use mucura_types::UserId;
 use tokio::time::Instant;
@@ -140,8 +140,13 @@ impl Handler for RevokeCredentials {
 impl Handler for LinkIdentity {
     async fn handle(self, node: &Node, _deadline: Instant) -> Result<UserDetails, AdminError> {
         let link = move |plan: &mut Plan<'_>, user: &Standing| {
-            let issuer = issuers::named(plan, &self.issuer)?.issuer;
-            identities::link(plan, user.id, &issuer, &self.subject).map(drop)
+            let linked = match issuers::named(plan, &self.issuer) {
+                Err(AccountError::NotFound(_)) if self.issuer == certificates::KIND => {
+                    certificates::link(plan, user.id, &self.subject)
+                }
+                known => identities::link(plan, user.id, &known?.issuer, &self.subject),
+            };
+            linked.map(drop)
         };
         change_user(node, self.user, link).await
     }

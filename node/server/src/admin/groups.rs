@@ -5,7 +5,7 @@ use mucura_admin_api::calls::groups::{
     CreateGroup, CreateGroupBucket, DeleteGroup, Group, Groups, ListGroups, SetGroupMapping, SetGroupMember,
 };
 use mucura_console::describe;
-use mucura_identity::{AccountError, Plan, groups, issuers, users};
+use mucura_identity::{AccountError, Plan, groups, users, vos};
 use mucura_types::UserId;
 use tokio::time::Instant;
 
@@ -70,8 +70,8 @@ impl Handler for SetGroupMember {
 impl Handler for SetGroupMapping {
     async fn handle(self, node: &Node, _deadline: Instant) -> Result<Group, AdminError> {
         let set = move |plan: &mut Plan<'_>, group| {
-            let issuer = issuers::named(plan, &self.issuer)?.issuer;
-            groups::set_mapping(plan, group, &issuer, &self.asserted, self.role.map(describe::role_of_api))
+            let (issuer, asserted) = vos::asserter(plan, &self.issuer, &self.asserted)?;
+            groups::set_mapping(plan, group, &issuer, &asserted, self.role.map(describe::role_of_api))
         };
         change_group(node, self.group, set).await
     }

@@ -79,23 +79,14 @@ fn to_stored(accounts: &Accounts<'_>, issuer: Issuer) -> Result<stored::Issuer, 
     } else if !scopes.iter().any(|scope| scope == "openid") {
         scopes.insert(0, "openid".to_owned());
     }
-    let rule = |EnrolmentRule { group, needs_approval, approvers, lifetime_s, replicate }| {
-        let approvers =
-            approvers.map(|name| groups::named(accounts, &name)).transpose()?.map(|group| group.id);
-        Ok(Rule { group, needs_approval, approvers, account: NewAccount { lifetime_s, replicate } })
-    };
-    let rules = rules.into_iter().map(rule).collect::<Result<_, AccountError>>()?;
+    let rules = rules_to_stored(accounts, rules)?;
     let groups_claim = groups_claim.unwrap_or_else(|| DEFAULT_GROUPS_CLAIM.to_owned());
     Ok(stored::Issuer { url, former_urls, client_id, audiences, scopes, groups_claim, rules })
 }
 
 fn to_api(accounts: &Accounts<'_>, known: KnownIssuer) -> Result<Issuer, AccountError> {
     let stored::Issuer { url, former_urls, client_id, audiences, scopes, groups_claim, rules } = known.issuer;
-    let rule = |Rule { group, needs_approval, approvers, account: NewAccount { lifetime_s, replicate } }| {
-        let approvers = approvers.map(|group| accounts.name_of(group)).transpose()?.flatten();
-        Ok(EnrolmentRule { group, needs_approval, approvers, lifetime_s, replicate })
-    };
-    let rules = rules.into_iter().map(rule).collect::<Result<_, AccountError>>()?;
+    let rules = rules_to_api(accounts, rules)?;
     Ok(Issuer {
         name: known.name,
         url,
@@ -106,4 +97,27 @@ fn to_api(accounts: &Accounts<'_>, known: KnownIssuer) -> Result<Issuer, Account
         groups_claim: Some(groups_claim),
         rules,
     })
+}
+
+pub(super) fn rules_to_stored(
+    accounts: &Accounts<'_>,
+    rules: Vec<EnrolmentRule>,
+) -> Result<Vec<Rule>, AccountError> {
+    let rule = |EnrolmentRule { group, needs_approval, approvers, lifetime_s, replicate }| {
+        let approvers =
+            approvers.map(|name| groups::named(accounts, &name)).transpose()?.map(|group| group.id);
+        Ok(Rule { group, needs_approval, approvers, account: NewAccount { lifetime_s, replicate } })
+    };
+    rules.into_iter().map(rule).collect()
+}
+
+pub(super) fn rules_to_api(
+    accounts: &Accounts<'_>,
+    rules: Vec<Rule>,
+) -> Result<Vec<EnrolmentRule>, AccountError> {
+    let rule = |Rule { group, needs_approval, approvers, account: NewAccount { lifetime_s, replicate } }| {
+        let approvers = approvers.map(|group| accounts.name_of(group)).transpose()?.flatten();
+        Ok(EnrolmentRule { group, needs_approval, approvers, lifetime_s, replicate })
+    };
+    rules.into_iter().map(rule).collect()
 }

@@ -25,7 +25,7 @@ const fn key(section: &'static str, name: &'static str, default: &'static str, a
 }
 
 /// Every key, in the order of the example file.
-pub const KEYS: [Key; 47] = [
+pub const KEYS: [Key; 54] = [
     key(
         "node",
         "dir",
@@ -197,6 +197,47 @@ pub const KEYS: [Key; 47] = [
         r#""""#,
         "URL at which browsers reach the console, best with a host name of its own; the same on all nodes \
          behind a load balancer. It must use HTTPS, except on loopback. Empty: derived from `listen`.",
+    ),
+    key(
+        "grid",
+        "listen",
+        r#""""#,
+        "TCP address of the grid port, which serves S3 and WebDAV and accepts client certificates and proxies. \
+         Empty: there is none.",
+    ),
+    key(
+        "grid",
+        "url",
+        r#""""#,
+        "https:// URL at which clients reach the grid port. Empty: derived from `listen`.",
+    ),
+    key(
+        "grid",
+        "tls_certificate",
+        r#""""#,
+        "PEM file with the host certificate of the grid port. Empty: that of the S3 endpoint.",
+    ),
+    key("grid", "tls_key", r#""""#, "PEM file with the private key of that certificate."),
+    key(
+        "grid",
+        "ca_dir",
+        r#""""#,
+        "The trust directory with CAs, CRLs and signing policies, usually /etc/grid-security/certificates. The \
+         grid port needs it, and third-party copies trust its CAs too.",
+    ),
+    key(
+        "grid",
+        "voms_dir",
+        r#""""#,
+        "The directory with the .lsc files of each VO, usually /etc/grid-security/vomsdir. Empty: VOMS \
+         attributes are not accepted.",
+    ),
+    key(
+        "grid",
+        "allowed_networks",
+        "[]",
+        "Private, loopback or link-local networks that third-party copies may connect to, such as \
+         [\"10.20.0.0/16\"]. Public addresses are always allowed.",
     ),
     key(
         "mail",

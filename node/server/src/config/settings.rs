@@ -1,6 +1,7 @@
 //! The settings of one node: their types and defaults, and the rules that their values must keep.
 
 mod accounts;
+mod grid;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -28,6 +29,7 @@ pub struct Settings {
     pub s3: S3Settings,
     pub admin: AdminSettings,
     pub console: ConsoleSettings,
+    pub grid: GridSettings,
     pub mail: MailSettings,
     pub health: HealthSettings,
     pub storage: StorageSettings,
@@ -91,6 +93,15 @@ section!(S3Settings {
 });
 section!(AdminSettings { listen: String = "127.0.0.1:9400".to_owned(), url: String = String::new() });
 section!(ConsoleSettings { listen: String = String::new(), url: String = String::new() });
+section!(GridSettings {
+    listen: String = String::new(),
+    url: String = String::new(),
+    tls_certificate: PathBuf = PathBuf::new(),
+    tls_key: PathBuf = PathBuf::new(),
+    ca_dir: PathBuf = PathBuf::new(),
+    voms_dir: PathBuf = PathBuf::new(),
+    allowed_networks: Vec<String> = Vec::new(),
+});
 section!(MailSettings {
     server: String = String::new(),
     security: String = "starttls".to_owned(),
@@ -222,6 +233,7 @@ impl Settings {
             self.admin.url = self.admin.usual_url();
         }
         self.console.complete(self.s3.speaks_https());
+        self.grid.complete(&self.node.dir);
         if !self.mail.password_file.as_os_str().is_empty() {
             self.mail.password_file = self.node.dir.join(&self.mail.password_file);
         }
@@ -282,6 +294,9 @@ impl Settings {
         if !self.console.listen.is_empty() {
             listen("console.listen", "console.url", &self.console.listen, &self.console.url);
         }
+        if !self.grid.listen.is_empty() {
+            listen("grid.listen", "grid.url", &self.grid.listen, &self.grid.url);
+        }
         listen("s3.listen", "s3.url", &self.s3.listen, &self.s3.url);
         listen("admin.listen", "admin.url", &self.admin.listen, &self.admin.url);
         if !self.health.listen.is_empty() && self.health.listen.parse::<SocketAddr>().is_err() {
@@ -294,6 +309,10 @@ impl Settings {
             ("console.listen", &self.console.listen, "s3.listen", &self.s3.listen),
             ("console.listen", &self.console.listen, "admin.listen", &self.admin.listen),
             ("console.listen", &self.console.listen, "health.listen", &self.health.listen),
+            ("grid.listen", &self.grid.listen, "s3.listen", &self.s3.listen),
+            ("grid.listen", &self.grid.listen, "admin.listen", &self.admin.listen),
+            ("grid.listen", &self.grid.listen, "health.listen", &self.health.listen),
+            ("grid.listen", &self.grid.listen, "console.listen", &self.console.listen),
             ("sites.listen", &self.sites.listen, "mesh.listen", &self.mesh.listen),
         ] {
             if share_a_port(address, other) {
@@ -382,6 +401,7 @@ impl Settings {
         }
         faults.extend(self.encryption.faults());
         faults.extend(self.console.faults(self.s3.speaks_https()));
+        faults.extend(self.grid.faults(self.s3.speaks_https()));
         faults.extend(self.mail.faults());
         let mut drives: Vec<&PathBuf> = self.storage.drives.iter().collect();
         drives.sort();

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use anyhow::Context as _;
-use mucura_people::{AccountService, Mailer, ServiceConfig};
+use mucura_people::{AccountService, GridConfig, Mailer, ServiceConfig};
 use mucura_runtime::{Disk, Runtime, read_file};
 use mucura_server_http::{SmtpMailer, SmtpSettings, WebClient};
 use mucura_store::Store;
@@ -34,7 +34,7 @@ pub(super) fn mailer(settings: &Settings, disk: &dyn Disk) -> anyhow::Result<Opt
 pub(super) fn start(
     settings: &Settings,
     site_name: &str,
-    (authorities, mailer): (RootCertStore, Option<Arc<dyn Mailer>>),
+    (authorities, mailer, grid): (RootCertStore, Option<Arc<dyn Mailer>>, GridConfig),
     store: &Store,
     runtime: &Runtime,
 ) -> anyhow::Result<AccountService> {
@@ -43,6 +43,7 @@ pub(super) fn start(
         console_url: (!settings.console.listen.is_empty()).then(|| settings.console.url.clone()),
         web: Arc::new(WebClient::new(authorities)?),
         mailer,
+        grid,
     };
     Ok(AccountService::start(config, store.clone(), runtime.clone()))
 }

@@ -1,4 +1,4 @@
-//! The endpoints of a node for S3, the admin API, the console, and health and metrics. They listen before the
+//! The endpoints of a node for S3, the grid, the admin API, the console, and health and metrics. They listen before the
 //! node has started, so that clients learn at once that it is starting.
 
 use std::net::SocketAddr;
@@ -6,6 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
+use futures_util::future::join_all;
+use mucura_console::Console;
 use mucura_server_http::{Gate, HttpServer, Tls, TrustedProxies};
 use tokio::time::Instant;
 
@@ -13,6 +15,7 @@ use crate::admin;
 use crate::config::Settings;
 use crate::health;
 use crate::open_files::connections_max;
+use crate::serve::loaded::LoadedFiles;
 use crate::serve::node::{Node, RunningNode};
 use crate::tls::CertificateKeeper;
 
@@ -31,6 +34,8 @@ pub(super) struct Listeners {
     health: Option<HttpServer>,
     /// None if the settings name no address for it.
     console: Option<(HttpServer, Gate)>,
+    /// None if the settings name no address for it.
+    grid: Option<(HttpServer, Gate)>,
     gate: Gate,
     running_node: RunningNode,
 }
@@ -38,7 +43,7 @@ pub(super) struct Listeners {
 impl Listeners {
     pub(super) async fn start(
         settings: &Settings,
-        certificate: Option<&CertificateKeeper>,
+        files: &LoadedFiles,
         admin_tls: Tls,
     ) -> anyhow::Result<Self> {
         let (gate, running_node) = (Gate::default(), RunningNode::default());
@@ -48,7 +53,7 @@ impl Listeners {
             "" => None,
             listen => Some(HttpServer::bind(address(listen)?).await?),
         };
-        let tls = certificate.map(CertificateKeeper::tls);
+        let tls = files.certificate.as_ref().map(CertificateKeeper::tls);
         let proxies = || TrustedProxies::new(&settings.s3.trusted_proxies, settings.s3.proxy_protocol == 1);
         let connections = connections_max()?;
         let console = match settings.console.listen.as_str() {
@@ -67,6 +72,18 @@ impl Listeners {
                 ))
             }
         };
+        let grid_tls =
+            files.grid.as_ref().and_then(|grid| grid.certificate.as_ref()).map(CertificateKeeper::tls);
+        // The two ports share the open files that the node has for clients.
+        let connections = if grid_tls.is_some() { connections.div_ceil(2) } else { connections };
+        let grid = match grid_tls {
+            None => None,
+            Some(tls) => {
+                let (listener, gate) =
+                    (HttpServer::bind(address(&settings.grid.listen)?).await?, Gate::default());
+                Some((HttpServer::start(listener, gate.router(), Some(tls), proxies(), connections), gate))
+            }
+        };
         let s3 = HttpServer::start(s3_listener, gate.router(), tls, proxies(), connections);
         let router = admin::router(running_node.clone());
         let none = TrustedProxies::default;
@@ -80,13 +97,19 @@ impl Listeners {
                 ADMIN_CONNECTIONS_MAX,
             )
         });
-        Ok(Self { s3, admin, health, console, gate, running_node })
+        Ok(Self { s3, admin, health, console, grid, gate, running_node })
     }
 
     /// Hands requests to the node from now on.
     pub(super) fn open(&self, node: &Arc<Node>, settings: &Settings) {
         if let Some((_, gate)) = &self.console {
             gate.open(node.console(settings));
+        }
+        if let Some((_, gate)) = &self.grid {
+            gate.open(match self.console {
+                Some(_) => Console::on_grid_port(node.console(settings), node.s3.router()),
+                None => node.s3.router(),
+            });
         }
         self.gate.open(node.s3.router());
         // `open` is called once, so no node can be set already.
@@ -95,7 +118,9 @@ impl Listeners {
 
     /// Accepts no more S3 requests, and waits at most so many seconds for those under way.
     pub(super) async fn drain_s3(&self, seconds: u32) {
-        if !self.s3.stop(Instant::now() + Duration::from_secs(u64::from(seconds))).await {
+        let deadline = Instant::now() + Duration::from_secs(u64::from(seconds));
+        let servers = [&self.s3].into_iter().chain(self.grid.as_ref().map(|(grid, _)| grid));
+        if join_all(servers.map(|server| server.stop(deadline))).await.contains(&false) {
             tracing::warn!("requests were still running at the end of the shutdown timeout");
         }
     }

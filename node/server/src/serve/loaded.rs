@@ -9,10 +9,11 @@ use mucura_store::encryption::KeyRing;
 
 use crate::config::{Environment, RootKey, Settings};
 use crate::formats;
+use crate::grid::GridKeeper;
 use crate::serve::key_files::check_key_files;
 use crate::signals::Hangup;
 use crate::site_keys::{KeySource, SiteKeys};
-use crate::tls::{CertificateFiles, CertificateKeeper, NodeCertificate};
+use crate::tls::{CertificateFiles, CertificateKeeper, Endpoint, NodeCertificate};
 
 pub(super) struct Loaded {
     pub(super) dir: LockedDir,
@@ -28,6 +29,8 @@ pub(super) struct LoadedFiles {
     pub(super) site_keys: Option<(KeyRing, SiteKeys)>,
     /// None if the S3 endpoint speaks plain HTTP.
     pub(super) certificate: Option<CertificateKeeper>,
+    /// None if the settings name no trust directory.
+    pub(super) grid: Option<GridKeeper>,
     /// The signal on which the files are read again.
     pub(super) hangup: Hangup,
 }
@@ -55,14 +58,19 @@ impl Loaded {
             None => None,
         };
         let certificate = match CertificateFiles::of(&settings.s3) {
-            Some(files) => Some(CertificateKeeper::load(runtime.clone(), files).await?),
+            Some(files) => Some(CertificateKeeper::load(runtime.clone(), Endpoint::S3, files).await?),
             None => None,
         };
         Ok(Self {
             dir,
             root,
             certificate: node_certificate,
-            files: LoadedFiles { site_keys, certificate, hangup },
+            files: LoadedFiles {
+                site_keys,
+                certificate,
+                grid: GridKeeper::load(runtime, settings).await?,
+                hangup,
+            },
         })
     }
 }

@@ -6,14 +6,16 @@ use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 use std::time::Duration;
 
 use anyhow::Context as _;
+use mucura_access::policy::Network;
 use mucura_consensus::Consensus;
 use mucura_console::{Console, ConsoleConfig};
 use mucura_member::{LockedDir, Member, Membership};
 use mucura_mesh::SocketFactory;
 use mucura_mesh::identity::Validity;
-use mucura_people::AccountService;
+use mucura_people::{AccountService, GridConfig};
 use mucura_runtime::{Runtime, Timings};
 use mucura_s3::{OldSignatures, S3, S3Config, operation_names};
+use mucura_server_http::TransferClient;
 use mucura_server_http::notify::{HttpCourier, trusted_authorities};
 use mucura_store::{Store, Work};
 use mucura_telemetry::{Metrics, SiteSample};
@@ -23,6 +25,7 @@ use tokio::time::Instant;
 use crate::admin::Nonces;
 use crate::audit::{Act, Audit};
 use crate::config::{RootKey, Settings};
+use crate::grid::GridKeeper;
 use crate::serve::accounts;
 use crate::serve::loaded::LoadedFiles;
 use crate::serve::member_config::member_config;
@@ -54,6 +57,8 @@ pub(crate) struct Node {
     pub(crate) certificate: String,
     /// The dates of the certificate of the S3 endpoint; not set without HTTPS.
     s3_certificate: OnceLock<watch::Receiver<Validity>>,
+    /// The same for the grid port; not set without one.
+    grid_certificate: OnceLock<watch::Receiver<Validity>>,
     pub(crate) nonces: Nonces,
     pub(crate) admin_calls: Timings<&'static str>,
     pub(super) counted: RwLock<Option<SiteSample>>,
@@ -70,6 +75,7 @@ impl Node {
         dir: LockedDir,
         root: &RootKey,
         certificate: String,
+        grid: GridConfig,
     ) -> anyhow::Result<Self> {
         let config = member_config(settings, &dir, root)?;
         let (audit_settings, path) = (settings.audit.clone(), dir.dir().path().to_owned());
@@ -89,9 +95,12 @@ impl Node {
         // Requests are judged by the right time, even if the clock of this machine is wrong.
         let runtime = Runtime { clock: member.consensus.clock(), ..runtime.clone() };
         let requests = audit.as_ref().map(|audit| audit.requests.clone());
-        let s3_config = S3Config { audit: requests, ..s3_config(settings, &membership) };
+        let allowed = settings.grid.allowed_networks.iter().filter_map(|text| Network::parse(text)).collect();
+        let remote = Arc::new(TransferClient::new(allowed, authorities.clone(), grid.trust.clone()));
+        let s3_config =
+            S3Config { audit: requests, remote: Some(remote), ..s3_config(settings, &membership) };
         let accounts =
-            accounts::start(settings, &membership.site_name, (authorities, mailer), &store, &runtime)?;
+            accounts::start(settings, &membership.site_name, (authorities, mailer, grid), &store, &runtime)?;
         let s3 = S3::new(s3_config, store.clone(), accounts.clone(), runtime.clone(), metrics.clone())
             .context("start the S3 front end")?;
         Ok(Self {
@@ -108,6 +117,7 @@ impl Node {
             audit,
             certificate,
             s3_certificate: OnceLock::new(),
+            grid_certificate: OnceLock::new(),
             nonces: Nonces::default(),
             admin_calls: Timings::default(),
             counted: RwLock::default(),
@@ -140,7 +150,7 @@ impl Node {
 
     /// Takes the encryption keys into use, and starts to follow changes of them and of the certificate.
     pub(super) fn follow_files(&self, files: LoadedFiles) -> anyhow::Result<()> {
-        let LoadedFiles { site_keys, certificate, mut hangup } = files;
+        let LoadedFiles { site_keys, certificate, grid, mut hangup } = files;
         if let Some((keys, source)) = site_keys {
             self.store.use_keys(keys).context("activate the encryption keys")?;
             let store = self.store.clone();
@@ -150,12 +160,19 @@ impl Node {
             self.s3_certificate.get_or_init(|| certificate.validity());
             self.store.run(move || certificate.clone());
         }
+        if let Some(grid) = grid {
+            if let Some(certificate) = &grid.certificate {
+                self.grid_certificate.get_or_init(|| certificate.validity());
+            }
+            self.store.run(move || grid.clone());
+        }
         let store = self.store.clone();
         self.member.spawn(async move {
             loop {
                 hangup.next().await;
                 store.run_own_work(ReloadKeys::KIND.name);
                 store.run_own_work(CertificateKeeper::KIND.name);
+                store.run_own_work(GridKeeper::KIND.name);
             }
         });
         Ok(())
@@ -163,6 +180,10 @@ impl Node {
 
     pub(crate) fn s3_certificate(&self) -> Option<Validity> {
         self.s3_certificate.get().map(|validity| *validity.borrow())
+    }
+
+    pub(crate) fn grid_certificate(&self) -> Option<Validity> {
+        self.grid_certificate.get().map(|validity| *validity.borrow())
     }
 
     /// The figures of the last count of the site; none if that count failed.
@@ -188,6 +209,7 @@ impl Node {
 fn s3_config(settings: &Settings, membership: &Membership) -> S3Config {
     let host_id = format!("node-{}", membership.node);
     S3Config {
+        url: settings.s3.url.clone(),
         website_domains: settings.s3.website_domains.clone(),
         storage_classes: settings.s3.storage_classes.clone(),
         signature_v2: match settings.s3.signature_v2 {

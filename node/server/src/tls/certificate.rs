@@ -16,7 +16,7 @@ use rustls::sign::{CertifiedKey, SigningKey, SingleCertAndKey};
 use rustls::version::{TLS12, TLS13};
 use rustls::{InconsistentKeys, ServerConfig};
 
-use crate::config::{ConfigError, Fault, S3Settings};
+use crate::config::{ConfigError, Fault, S3Settings, Settings};
 use crate::reload::Fingerprint;
 
 /// The largest certificate or key file that is read, bytes. A usual chain has a few KiB.
@@ -91,6 +91,16 @@ impl CertificateFiles {
         settings
             .speaks_https()
             .then(|| Self { certificate: settings.tls_certificate.clone(), key: settings.tls_key.clone() })
+    }
+
+    /// The files of the grid port; none if the node has no such port.
+    pub(crate) fn of_grid(settings: &Settings) -> Option<Self> {
+        let grid = &settings.grid;
+        grid.served_url()?;
+        match grid.tls_certificate.as_os_str().is_empty() {
+            true => Self::of(&settings.s3),
+            false => Some(Self { certificate: grid.tls_certificate.clone(), key: grid.tls_key.clone() }),
+        }
     }
 
     /// Reads both files. Blocks.
@@ -204,13 +214,13 @@ fn signing_key(pem: &[u8], provider: &CryptoProvider) -> Result<Arc<dyn SigningK
 
 impl CertificateError {
     /// Reports the faults as those of the configuration file at `path`, under the keys that name the files.
-    pub(crate) fn in_config(&self, path: PathBuf) -> ConfigError {
+    pub(crate) fn in_config(&self, path: PathBuf, section: &str) -> ConfigError {
         let fault = |fault: &CertificateFault| {
             let key = match fault.file {
-                PemFile::Certificate => "s3.tls_certificate",
-                PemFile::Key => "s3.tls_key",
+                PemFile::Certificate => "tls_certificate",
+                PemFile::Key => "tls_key",
             };
-            Fault::at(None, key, &fault.to_string())
+            Fault::at(None, &format!("{section}.{key}"), &fault.to_string())
         };
         ConfigError { path, faults: self.0.iter().map(fault).collect() }
     }
@@ -303,7 +313,7 @@ mod tests {
     #[test]
     fn all_faults_are_told_at_once() {
         let files = CertificateFiles { certificate: "/nowhere/c.pem".into(), key: "/nowhere/k.pem".into() };
-        let error = files.read(&RealDisk).err().unwrap().in_config("/srv/mucura.toml".into());
+        let error = files.read(&RealDisk).err().unwrap().in_config("/srv/mucura.toml".into(), "s3");
         let keys: Vec<_> = error.faults.iter().map(|fault| fault.key.as_str()).collect();
         assert_eq!(keys, ["s3.tls_certificate", "s3.tls_key"]);
         assert!(error.to_string().contains("/nowhere/k.pem cannot be read"), "{error}");

@@ -1,11 +1,14 @@
-//! Background work that follows changes of the S3 endpoint's certificate while the node runs.
+//! Background work that follows changes of an endpoint's certificate while the node runs.
+
+use std::sync::Arc;
 
 use anyhow::Context as _;
 use mucura_mesh::identity::Validity;
 use mucura_runtime::Runtime;
-use mucura_server_http::Tls;
+use mucura_server_http::{Tls, asking_for_certificates};
 use mucura_store::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 use mucura_types::text::error_chain;
+use rustls::ServerConfig;
 use tokio::sync::watch;
 
 use crate::reload::{CHECK_PERIOD, Changes, Fingerprint, Occasion};
@@ -14,10 +17,25 @@ use crate::tls::certificate::{CertificateError, CertificateFiles, Served};
 /// A new certificate may begin this far in the future, because its issuer's clock may be ahead.
 const CLOCK_SKEW_MS: u64 = 300_000;
 
+/// The port that a certificate is served on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Endpoint {
+    S3,
+    /// This port also asks clients for their certificates.
+    Grid,
+}
+
+impl Endpoint {
+    fn configure(self, config: Arc<ServerConfig>) -> Result<Arc<ServerConfig>, rustls::Error> {
+        if self == Self::Grid { asking_for_certificates(&config) } else { Ok(config) }
+    }
+}
+
 /// Takes a new certificate into use when the files of an endpoint change.
 #[derive(Clone)]
 pub(crate) struct CertificateKeeper {
     runtime: Runtime,
+    endpoint: Endpoint,
     files: CertificateFiles,
     tls: Tls,
     changes: Changes,
@@ -34,15 +52,22 @@ enum CheckOutcome {
 
 impl CertificateKeeper {
     /// Reads the files for the first time.
-    pub(crate) async fn load(runtime: Runtime, files: CertificateFiles) -> anyhow::Result<Self> {
+    pub(crate) async fn load(
+        runtime: Runtime,
+        endpoint: Endpoint,
+        files: CertificateFiles,
+    ) -> anyhow::Result<Self> {
         let (fingerprint, config) = read(&runtime, &files).await?;
-        let Served { config, validity } = config.context("load the certificate of the S3 endpoint")?;
+        let Served { config, validity } = config.context(match endpoint {
+            Endpoint::S3 => "load the certificate of the S3 endpoint",
+            Endpoint::Grid => "load the certificate of the grid port",
+        })?;
         // The node still starts, because the other nodes need its vote and its drives.
         if let Err(error) = files.check_dates(validity, runtime.clock.now_ms()) {
             tracing::error!(%error, "S3 clients will reject the certificate of this node");
         }
-        let (tls, validity) = (Tls::new(config), watch::Sender::new(validity));
-        Ok(Self { runtime, files, tls, changes: Changes::since(fingerprint), validity })
+        let (tls, validity) = (Tls::new(endpoint.configure(config)?), watch::Sender::new(validity));
+        Ok(Self { runtime, endpoint, files, tls, changes: Changes::since(fingerprint), validity })
     }
 
     /// Follows the dates of the certificate that is in use.
@@ -67,7 +92,7 @@ impl CertificateKeeper {
         });
         match checked {
             Ok(Served { config, validity }) => {
-                self.tls.replace(config);
+                self.tls.replace(self.endpoint.configure(config)?);
                 self.validity.send_replace(validity);
                 Ok(CheckOutcome::Replaced)
             }
@@ -123,7 +148,7 @@ mod tests {
     async fn keeper(dir: &Path, papers: &Papers) -> CertificateKeeper {
         let runtime = Runtime { blocking: Blocking::inline(), ..Runtime::real(1) };
         let files = files_in(dir, &papers.certificate, &papers.key);
-        CertificateKeeper::load(runtime, files).await.unwrap()
+        CertificateKeeper::load(runtime, Endpoint::S3, files).await.unwrap()
     }
 
     async fn check(keeper: &mut CertificateKeeper, occasion: Occasion) -> CheckOutcome {

@@ -1,0 +1,131 @@
+//! `mucuractl vo`: manages the virtual organisations whose proxies and tokens the site accepts.
+
+use clap::{Args, Subcommand};
+use mucura_admin_api::Client;
+use mucura_admin_api::calls::issuers::EnrolmentRule;
+use mucura_admin_api::calls::vos::{ListVos, RemoveVo, SetVo, Vo, VoDetails, Vos};
+
+use crate::commands::accounts::{labelled, list};
+use crate::commands::issuers::rule_text;
+use crate::commands::nodes::confirm;
+use crate::output::Output;
+use crate::units::parse_lifetime;
+
+pub(super) const EXAMPLES: &str = "Examples:
+  mucuractl group create juno
+  mucuractl vo set juno --area group-juno --issuer https://iam.example.org/ --admit /juno
+  mucuractl group map juno --issuer vo:juno --asserted /juno/Role=production --role writer
+  mucuractl vo list";
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum VoCommand {
+    /// Lists the VOs with their areas, and who may read and write there.
+    List,
+    /// Adds a VO, or replaces all its settings.
+    Set(SetArguments),
+    /// Removes a VO. Its group, its data and the accounts of its members stay.
+    Remove {
+        name: String,
+        /// Do not ask for confirmation.
+        #[arg(long)]
+        yes: bool,
+    },
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct SetArguments {
+    /// The name of the VO, exactly as in its VOMS attributes.
+    name: String,
+    /// Where the VO stores its data. A group must own the bucket.
+    #[arg(long, value_name = "BUCKET[/PREFIX]")]
+    area: String,
+    /// The issuer of the VO's WLCG tokens, exactly as in their claim `iss`.
+    #[arg(long, value_name = "URL")]
+    issuer: Option<String>,
+    /// An audience to accept besides the URLs of the site; may be given several times.
+    #[arg(long = "audience", value_name = "AUDIENCE", requires = "issuer")]
+    audiences: Vec<String>,
+    /// Give the holders of a proxy with this FQAN a personal account at once; may be given several times.
+    #[arg(long, value_name = "FQAN")]
+    admit: Vec<String>,
+    /// Let the holders of a proxy with this FQAN ask for an account; may be given several times.
+    #[arg(long, value_name = "FQAN")]
+    approve: Vec<String>,
+    /// Let everybody with a trusted certificate ask for an account, also in a browser.
+    #[arg(long)]
+    approve_all: bool,
+    /// A group of this site whose managers may approve requests, besides operators.
+    #[arg(long, value_name = "GROUP")]
+    approvers: Option<String>,
+    /// Time after which new accounts expire, such as 730d. By default they never do.
+    #[arg(long, value_name = "DURATION", value_parser = parse_lifetime)]
+    lifetime: Option<u64>,
+    /// Replicate new personal buckets to all linked sites.
+    #[arg(long)]
+    replicate: bool,
+}
+
+impl SetArguments {
+    fn into_request(self) -> SetVo {
+        let admitted = self.admit.into_iter().map(|fqan| (Some(fqan), false));
+        let approved = self.approve.into_iter().map(Some).chain(self.approve_all.then_some(None));
+        let rule = |(group, needs_approval): (Option<String>, bool)| EnrolmentRule {
+            group,
+            needs_approval,
+            approvers: self.approvers.clone().filter(|_| needs_approval),
+            lifetime_s: self.lifetime,
+            replicate: self.replicate,
+        };
+        let rules = admitted.chain(approved.map(|fqan| (fqan, true))).map(rule).collect();
+        SetVo {
+            vo: Vo {
+                name: self.name,
+                area: self.area,
+                issuer: self.issuer,
+                audiences: self.audiences,
+                rules,
+            },
+        }
+    }
+}
+
+impl VoCommand {
+    pub(super) async fn run(self, client: &Client, out: &Output) -> anyhow::Result<()> {
+        match self {
+            Self::List => out.print(&client.call(&ListVos {}).await?, vos_text),
+            Self::Set(arguments) => out.print(&client.call(&arguments.into_request()).await?, vos_text),
+            Self::Remove { name, yes } => {
+                if !yes {
+                    let effect = format!("This site will refuse the tokens and VOMS attributes of {name}.");
+                    confirm(&effect, &format!("remove {name}"))?;
+                }
+                out.print(&client.call(&RemoveVo { name }).await?, |removed| {
+                    format!("VO {} is removed.\n", removed.deleted)
+                })
+            }
+        }
+    }
+}
+
+fn vos_text(all: &Vos) -> String {
+    let port = all.grid_url.clone().unwrap_or_else(|| "none on this node (grid.listen)".to_owned());
+    let site = labelled([("grid port", port), ("audiences", list(&all.audiences))]);
+    all.vos.iter().map(|vo| vo_text(vo) + "\n").chain([site]).collect()
+}
+
+fn vo_text(details: &VoDetails) -> String {
+    let Vo { name, area, issuer, audiences, rules } = &details.settings;
+    let proxies =
+        if details.has_voms_server { "accepted" } else { "not accepted: grid.voms_dir has no .lsc file" };
+    let mut lines = vec![
+        ("VO", name.clone()),
+        ("area", area.clone()),
+        ("group", details.group.clone().unwrap_or_else(|| "deleted".to_owned())),
+        ("VOMS proxies", proxies.to_owned()),
+        ("token issuer", issuer.clone().unwrap_or_else(|| "none".to_owned())),
+    ];
+    lines.extend(audiences.iter().map(|audience| ("audience", audience.clone())));
+    lines.extend([("readers", list(&details.readers)), ("writers", list(&details.writers))]);
+    lines.extend(rules.iter().map(|rule| ("enrolment", rule_text(rule))));
+    labelled(lines)
+}

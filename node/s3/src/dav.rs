@@ -1,0 +1,131 @@
+//! Serves WebDAV. Buckets and the prefixes of keys are its folders.
+//!
+//! [`serve`] takes the methods that S3 does not have. [`perform`] takes the others, from clients that do not
+//! sign, because WebDAV gives some of them another meaning.
+
+mod change;
+mod copy;
+mod macaroon;
+mod propfind;
+mod resource;
+
+use bytes::BytesMut;
+use http::{HeaderName, StatusCode, header};
+use mucura_s3_wire::dav::{ALLOW, BODY_BYTES_MAX, CopyRequest, DavMethod};
+use mucura_s3_wire::request::{Address, OperationName, Request};
+use mucura_s3_wire::{ErrorCode, RequestHead, S3Error};
+
+use crate::access::grant::Target;
+use crate::answer::Answer;
+use crate::body::payload::Payload;
+use crate::errors::Failure;
+use crate::request::account::Account;
+use crate::request::call::Call;
+use crate::request::incoming::Incoming;
+use crate::request::proof::{BASIC_CHALLENGE, Proof};
+use crate::service::note_operation;
+use crate::{operations, transfer};
+use resource::Path;
+
+const DAV: HeaderName = HeaderName::from_static("dav");
+
+pub(crate) async fn serve(
+    incoming: &Incoming<'_>,
+    method: DavMethod,
+    payload: &mut Payload,
+    account: &mut Account,
+) -> Result<Answer, Failure> {
+    note_operation(account, method.as_str(), None);
+    if method == DavMethod::Options {
+        return Ok(Answer::ok().with(DAV, "1").with(header::ALLOW, ALLOW));
+    }
+    let domains = &incoming.shared.config.domains;
+    account.asks_at(method.as_str(), &Address::of(&incoming.head, domains)?);
+    let proof = Proof::of(incoming)?;
+    // File managers send their password only when they are asked for it.
+    let can_challenge =
+        matches!(proof, Proof::Nothing) && incoming.secure && incoming.sender.why_anonymous().is_none();
+    let mut fresh = incoming.fresh().await?;
+    let sender = proof.authenticate(incoming, &mut fresh, None).await?;
+    let spaced = sender.respaced(incoming.head.uri);
+    let head = RequestHead { uri: spaced.as_ref().unwrap_or(incoming.head.uri), ..incoming.head };
+    let call = Call::new(Incoming { head, ..*incoming }, fresh, sender.signer, head);
+    match dispatch(&call, method, Address::of(&head, domains)?, payload, account).await {
+        Err(failure) if can_challenge && failure.is_denial() => {
+            Err(Failure::Challenge { error: ErrorCode::Unauthorized.into(), challenge: BASIC_CHALLENGE })
+        }
+        result => result,
+    }
+}
+
+async fn dispatch(
+    call: &Call<'_>,
+    method: DavMethod,
+    address: Address,
+    payload: &mut Payload,
+    account: &mut Account,
+) -> Result<Answer, Failure> {
+    let path = match (method, Path::of(&address)) {
+        (_, Some(path)) => path,
+        (DavMethod::Propfind, None) => {
+            return propfind::buckets(call, &read_body(call, payload).await?).await;
+        }
+        (_, None) => {
+            return Err(S3Error::with_message(ErrorCode::MethodNotAllowed, "The URL names no bucket.").into());
+        }
+    };
+    note_operation(account, method.as_str(), Some(&path.bucket));
+    match method {
+        DavMethod::Propfind => Box::pin(propfind::find(call, &path, payload)).await,
+        DavMethod::Mkcol => Box::pin(change::make_folder(call, &path)).await,
+        DavMethod::Macaroon => macaroon::issue(call, &path, payload).await,
+        _ => match CopyRequest::parse(&call.facts.head, &call.shared.config.domains)? {
+            CopyRequest::Local(to) => Box::pin(copy::copy(call, &path, &to, method == DavMethod::Move)).await,
+            CopyRequest::ThirdParty(_) if method == DavMethod::Move => {
+                Err(invalid("The Destination of a MOVE must be on the same endpoint."))
+            }
+            CopyRequest::ThirdParty(_) if path.is_folder() => {
+                Err(invalid("A third-party copy needs the URL of a file."))
+            }
+            CopyRequest::ThirdParty(request) => {
+                let name = transfer::operation_name(request.direction);
+                note_operation(account, name, Some(&path.bucket));
+                account.asks_at(name, &address);
+                Box::pin(transfer::start(call, &path.bucket, &path.key, request)).await
+            }
+        },
+    }
+}
+
+/// Performs an operation of S3 for a WebDAV client.
+pub(crate) async fn perform(
+    call: &Call<'_>,
+    request: Request,
+    target: Target,
+    payload: &mut Payload,
+) -> Result<Answer, Failure> {
+    let path = Path { bucket: target.bucket.clone(), key: target.key.clone() };
+    let name = Some(request.name).filter(|_| call.facts.head.query().is_empty());
+    if name == Some(OperationName::DeleteObject)
+        && let Some(deleted) = change::delete_folder(call, &path).await?
+    {
+        return Ok(deleted);
+    }
+    match (name, operations::perform(call, request, target, payload).await) {
+        (Some(OperationName::PutObject), Ok(answer)) => Ok(Answer { status: StatusCode::CREATED, ..answer }),
+        (Some(OperationName::HeadObject), Err(failure)) if failure.is_missing() || failure.is_denial() => {
+            path.folder_or(call, failure).await.map(|_| Answer::ok())
+        }
+        (_, result) => result,
+    }
+}
+
+async fn read_body(call: &Call<'_>, payload: &mut Payload) -> Result<BytesMut, Failure> {
+    let body =
+        payload.read_small(BODY_BYTES_MAX, call.shared.config.idle_timeout).await.map_err(S3Error::from)?;
+    Ok(body.ok_or(ErrorCode::MaxMessageLengthExceeded)?)
+}
+
+fn invalid(message: impl Into<String>) -> Failure {
+    S3Error::with_message(ErrorCode::InvalidRequest, message.into()).into()
+}

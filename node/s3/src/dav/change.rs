@@ -1,0 +1,102 @@
+//! Creates and deletes folders.
+
+use futures_util::future::join_all;
+use http::header;
+use mucura_access::Intent;
+use mucura_metadata::ListedObject;
+use mucura_s3_wire::request::OperationName;
+use mucura_s3_wire::{ErrorCode, S3Error};
+
+use super::invalid;
+use super::resource::{Path, Resource};
+use crate::answer::Answer;
+use crate::bucket::listing::text;
+use crate::errors::Failure;
+use crate::request::call::Call;
+use crate::request::step::Step;
+
+/// The most objects in a folder that one request deletes, moves or copies.
+const TREE_OBJECTS_MAX: usize = 10_000;
+/// How many steps of one request run at once.
+const STEPS_AT_ONCE: usize = 8;
+
+/// Stores an empty object whose key ends with a slash, as S3 tools do. Missing parents exist from then on too.
+pub(super) async fn make_folder(call: &Call<'_>, path: &Path) -> Result<Answer, Failure> {
+    let headers = call.facts.head.headers;
+    if headers.get(header::CONTENT_LENGTH).is_some_and(|length| length != "0") {
+        return Err(invalid("MKCOL takes no body."));
+    }
+    match path.find(call).await {
+        Ok(_) => {
+            return Err(S3Error::with_message(ErrorCode::MethodNotAllowed, "The name already exists.").into());
+        }
+        Err(failure) if !path.key.is_empty() && (failure.is_missing() || failure.is_denial()) => {}
+        Err(Failure::S3(error)) if error.code == ErrorCode::NoSuchBucket && path.key.is_empty() => {
+            let message = "Access Denied: WebDAV cannot create buckets. Create the folder inside a bucket.";
+            return Err(S3Error::with_message(ErrorCode::AccessDenied, message).into());
+        }
+        Err(failure) => return Err(failure),
+    }
+    let step = Step::new(call, OperationName::PutObject, &path.bucket, &path.prefix());
+    // The MD5 of no bytes, which buckets with a default retention ask for.
+    let step = step.with(http::HeaderName::from_static("content-md5"), "1B2M2Y8AsgTpgAmY7PhCfg==");
+    step.intending(Intent::MakeFolder).perform().await?;
+    Ok(Answer::created())
+}
+
+/// Deletes the tree at this path if it is a folder, and fails if nothing is there. Returns `None` if the path
+/// is to be deleted as a single object.
+pub(super) async fn delete_folder(call: &Call<'_>, path: &Path) -> Result<Option<Answer>, Failure> {
+    let may_delete =
+        Step::new(call, OperationName::DeleteObject, &path.bucket, &path.key).authorise().await.map(drop);
+    match path.find(call).await {
+        Ok(Resource::Folder(_)) => {}
+        Err(failure) if !failure.is_denial() => return may_delete.and(Err(failure)),
+        // A key that may write but not read can still delete.
+        Ok(Resource::File(_)) | Err(_) => return Ok(None),
+    }
+    if call.facts.head.headers.contains_key(header::IF_MATCH) {
+        return Err(S3Error::with_message(ErrorCode::PreconditionFailed, "A folder has no ETag.").into());
+    }
+    let objects = tree(call, path, Intent::Stat).await?;
+    let step = |object: &ListedObject| {
+        Step::new(call, OperationName::DeleteObject, &path.bucket, &text(&object.key))
+    };
+    let steps: Vec<Step<'_>> = objects.iter().map(step).collect();
+    authorise_all(&steps).await?;
+    perform_all(&steps).await?;
+    Ok(Some(Answer::no_content()))
+}
+
+/// Lists all objects below a folder.
+pub(super) async fn tree(
+    call: &Call<'_>,
+    path: &Path,
+    intent: Intent<'_>,
+) -> Result<Vec<ListedObject>, Failure> {
+    let listing = Step::listing(call, &path.bucket, &path.prefix(), true)?.intending(intent);
+    let bucket = listing.authorise().await?.2.bucket()?;
+    let page = path.first_keys(call, bucket.record.id, TREE_OBJECTS_MAX).await?;
+    if page.truncated {
+        return Err(invalid(format!(
+            "The folder holds more than {TREE_OBJECTS_MAX} objects. Work on its subfolders, or use an S3 client."
+        )));
+    }
+    Ok(page.objects)
+}
+
+/// Checks all steps first, so that a missing permission changes nothing.
+pub(super) async fn authorise_all(steps: &[Step<'_>]) -> Result<(), Failure> {
+    for step in steps {
+        step.authorise().await?;
+    }
+    Ok(())
+}
+
+/// Performs the steps. After a failure no further step begins, but those that run are finished.
+pub(super) async fn perform_all(steps: &[Step<'_>]) -> Result<(), Failure> {
+    for batch in steps.chunks(STEPS_AT_ONCE) {
+        join_all(batch.iter().map(Step::perform)).await.into_iter().collect::<Result<(), _>>()?;
+    }
+    Ok(())
+}

@@ -1,0 +1,126 @@
+//! The method PROPFIND. The entries of a folder are sent page by page, so that it can have any number of them.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::{StreamExt as _, stream};
+use http::{StatusCode, header};
+use mucura_metadata::{ListQuery, VersionSummary};
+use mucura_s3_wire::dav::{Depth, Entry, MULTISTATUS_END, Propfind, multistatus_start};
+use mucura_s3_wire::request::{OperationName, bucket_of_host};
+use mucura_store::{Store, StoreError};
+use mucura_types::BucketId;
+use tokio::time::Instant;
+
+use super::read_body;
+use super::resource::{Path, Resource};
+use crate::access::grant::Target;
+use crate::answer::answer_body::{Incomplete, Piece};
+use crate::answer::{Answer, Content};
+use crate::body::payload::Payload;
+use crate::bucket::buckets;
+use crate::bucket::listing::text;
+use crate::errors::Failure;
+use crate::request::call::Call;
+use crate::request::step::Step;
+
+const CONTENT_TYPE: &str = "application/xml; charset=utf-8";
+const PAGE_ENTRIES: usize = 250;
+
+/// Lists the caller's buckets as the folders of the root.
+pub(super) async fn buckets(call: &Call<'_>, body: &[u8]) -> Result<Answer, Failure> {
+    let caller = call.grant(OperationName::ListBuckets, Target::key("", "")).await?.caller()?;
+    let mut entries = vec![folder("/".to_owned(), call.shared.runtime.clock.now_ms())];
+    if Depth::of(&call.facts.head)? == Depth::Children {
+        let all = buckets::visible(call, &caller).await?.into_iter();
+        entries.extend(all.map(|(name, record)| folder(format!("/{name}/"), record.created.0)));
+    }
+    Ok(whole(&entries, &Propfind::parse(body)?))
+}
+
+pub(super) async fn find(call: &Call<'_>, path: &Path, payload: &mut Payload) -> Result<Answer, Failure> {
+    let (head, config) = (&call.facts.head, &call.shared.config);
+    let (resource, depth) = (path.find(call).await?, Depth::of(head)?);
+    let request = Propfind::parse(&read_body(call, payload).await?)?;
+    let base = match bucket_of_host(head.host().unwrap_or_default(), &config.domains) {
+        Some(_) => "/".to_owned(),
+        None => format!("/{}/", path.bucket),
+    };
+    let (prefix, modified_ms) = match resource {
+        Resource::File(info) => {
+            return Ok(whole(&[file(format!("{base}{}", path.key), &info.record.summary)], &request));
+        }
+        Resource::Folder(found) => (path.prefix(), found.modified_ms),
+    };
+    let itself = folder(format!("{base}{prefix}"), modified_ms);
+    if depth == Depth::Itself {
+        return Ok(whole(&[itself], &request));
+    }
+    let bucket = Step::listing(call, &path.bucket, &prefix, false)?.authorise().await?.2.bucket()?.record.id;
+    let start = Piece::Text(multistatus_start() + &itself.to_xml(&request));
+    let (store, timeout) = (call.store().clone(), config.metadata_timeout);
+    let listing =
+        Listing { store, timeout, bucket, base, prefix, modified_ms, request, after: Some(Bytes::new()) };
+    let pages = stream::try_unfold(listing, Listing::next_page).map(|page| {
+        page.inspect_err(|error| tracing::warn!(%error, "the listing of a folder was aborted"))
+            .map_err(|_| Incomplete)
+    });
+    let content = Content::Live(stream::iter([Ok(start)]).chain(pages).boxed());
+    Ok(Answer { content, ..Answer::bare(StatusCode::MULTI_STATUS) }.with(header::CONTENT_TYPE, CONTENT_TYPE))
+}
+
+fn folder(path: String, modified_ms: u64) -> Entry {
+    Entry { path, modified_ms, file: None }
+}
+
+fn file(path: String, summary: &VersionSummary) -> Entry {
+    Entry { path, modified_ms: summary.modified.0, file: Some((summary.size, summary.etag.to_string())) }
+}
+
+fn whole(entries: &[Entry], request: &Propfind) -> Answer {
+    let entries: String = entries.iter().map(|entry| entry.to_xml(request)).collect();
+    let document = format!("{}{entries}{MULTISTATUS_END}", multistatus_start());
+    Answer { status: StatusCode::MULTI_STATUS, ..Answer::typed(CONTENT_TYPE, document) }
+}
+
+/// The part of a folder that has not been sent yet.
+struct Listing {
+    store: Store,
+    timeout: Duration,
+    bucket: BucketId,
+    /// The path of the bucket in the URL.
+    base: String,
+    prefix: String,
+    /// The date that subfolders are given.
+    modified_ms: u64,
+    request: Propfind,
+    /// `None` after the last page.
+    after: Option<Bytes>,
+}
+
+impl Listing {
+    async fn next_page(mut self) -> Result<Option<(Piece, Self)>, StoreError> {
+        let Some(after) = self.after.take() else { return Ok(None) };
+        let query =
+            ListQuery { prefix: self.prefix.clone().into(), delimiter: "/".into(), after, max: PAGE_ENTRIES };
+        let page =
+            self.store.fresh(Instant::now() + self.timeout).await?.list_objects(self.bucket, query).await?;
+        let folders =
+            page.common_prefixes.iter().filter_map(|key| Some(folder(self.path_of(key)?, self.modified_ms)));
+        let files =
+            page.objects.iter().filter_map(|object| Some(file(self.path_of(&object.key)?, &object.summary)));
+        let mut xml: String = folders.chain(files).map(|entry| entry.to_xml(&self.request)).collect();
+        match page.truncated {
+            true => self.after = Some(page.last),
+            false => xml.push_str(MULTISTATUS_END),
+        }
+        Ok(Some((Piece::Text(xml), self)))
+    }
+
+    /// Returns `None` for the folder's own marker, and for names that a file system cannot have.
+    fn path_of(&self, key: &Bytes) -> Option<String> {
+        let key = text(key);
+        let name = key.strip_prefix(&self.prefix)?.trim_end_matches('/');
+        (!["", ".", ".."].contains(&name)).then(|| format!("{}{key}", self.base))
+    }
+}

@@ -1,0 +1,100 @@
+//! Finds out whether a path is a file or a folder, as far as the caller may know.
+
+use bytes::Bytes;
+use mucura_access::Intent;
+use mucura_metadata::{ListPage, ListQuery};
+use mucura_s3_wire::request::{Address, OperationName};
+use mucura_s3_wire::{ErrorCode, S3Error};
+use mucura_store::ObjectInfo;
+use mucura_types::BucketId;
+
+use crate::bucket::Bucket;
+use crate::errors::Failure;
+use crate::request::call::Call;
+use crate::request::step::Step;
+
+/// A path in a bucket. The key is empty for the bucket itself.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Path {
+    pub(super) bucket: String,
+    pub(super) key: String,
+}
+
+pub(super) enum Resource {
+    File(Box<ObjectInfo>),
+    Folder(Folder),
+}
+
+/// A bucket, or a prefix that at least one key has.
+pub(super) struct Folder {
+    /// Folders have no dates, so this is that of the first object in the tree, or else that of the bucket.
+    pub(super) modified_ms: u64,
+}
+
+impl Path {
+    pub(super) fn of(address: &Address) -> Option<Self> {
+        Some(Self { bucket: address.bucket.clone()?, key: address.key.clone().unwrap_or_default() })
+    }
+
+    /// Whether the path cannot be a file by its form.
+    pub(super) fn is_folder(&self) -> bool {
+        self.key.is_empty() || self.key.ends_with('/')
+    }
+
+    /// The prefix of the keys in the folder with this path.
+    pub(super) fn prefix(&self) -> String {
+        if self.is_folder() { self.key.clone() } else { format!("{}/", self.key) }
+    }
+
+    /// Finds the file or the folder. A file hides a folder of the same name, unless the path ends with a slash.
+    pub(super) async fn find(&self, call: &Call<'_>) -> Result<Resource, Failure> {
+        if self.is_folder() {
+            return self.folder_or(call, ErrorCode::AccessDenied.into()).await.map(Resource::Folder);
+        }
+        let step =
+            Step::new(call, OperationName::HeadObject, &self.bucket, &self.key).intending(Intent::Stat);
+        match step.authorise().await.and_then(|(_, _, subject)| subject.object()) {
+            Ok(object) => Ok(Resource::File(Box::new(object.into_inner().info))),
+            Err(failure) if failure.is_missing() || failure.is_denial() => {
+                self.folder_or(call, failure).await.map(Resource::Folder)
+            }
+            Err(failure) => Err(failure),
+        }
+    }
+
+    /// Finds the folder with this path. `of_file` says why there is no file, and counts if the folder is denied.
+    pub(super) async fn folder_or(&self, call: &Call<'_>, of_file: Failure) -> Result<Folder, Failure> {
+        let step = Step::listing(call, &self.bucket, &self.prefix(), false)?.intending(Intent::Stat);
+        let bucket = match step.authorise().await {
+            Ok((_, _, subject)) => subject.bucket()?,
+            Err(failure) => return Err(if failure.is_denial() { of_file } else { failure }),
+        };
+        let first = self.first_keys(call, bucket.record.id, 1).await?.objects.pop();
+        match first
+            .map(|object| object.summary.modified)
+            .or(self.key.is_empty().then_some(bucket.record.created))
+        {
+            Some(modified) => Ok(Folder { modified_ms: modified.0 }),
+            None if of_file.is_missing() || self.has_file(call, &bucket).await? => Err(of_file),
+            None => Err(S3Error::new(ErrorCode::NoSuchKey).field("Key", &self.key).into()),
+        }
+    }
+
+    /// Whether an object has this key. The caller's permission is not checked.
+    pub(super) async fn has_file(&self, call: &Call<'_>, bucket: &Bucket) -> Result<bool, Failure> {
+        let found = call.fresh.object(bucket.record.id, &self.key, None).await?;
+        Ok(!self.is_folder() && found.is_some_and(|object| !object.is_delete_marker()))
+    }
+
+    /// Lists up to `max` objects of the folder's whole tree. The caller's permission is not checked.
+    pub(super) async fn first_keys(
+        &self,
+        call: &Call<'_>,
+        bucket: BucketId,
+        max: usize,
+    ) -> Result<ListPage, Failure> {
+        let query =
+            ListQuery { prefix: self.prefix().into(), delimiter: Bytes::new(), after: Bytes::new(), max };
+        Ok(call.fresh.list_objects(bucket, query).await?)
+    }
+}

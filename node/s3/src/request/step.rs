@@ -1,0 +1,102 @@
+//! One S3 operation on behalf of a WebDAV request.
+//!
+//! A step has a head like the one that an S3 client would send. So it passes through the same parser and the
+//! same authorisation, and the conditions of bucket policies see the same values.
+
+use axum::body::Body;
+use http::{HeaderMap, HeaderName, Method, Uri, header};
+use mucura_access::Intent;
+use mucura_s3_wire::dav::encode_path;
+use mucura_s3_wire::request::{OperationName, Request, Route};
+use mucura_s3_wire::{ErrorCode, RequestHead};
+
+use crate::access::grant::{Subject, Target};
+use crate::answer::set;
+use crate::body::payload::Payload;
+use crate::errors::Failure;
+use crate::operations;
+use crate::request::call::Call;
+
+pub(crate) struct Step<'a> {
+    outer: &'a Call<'a>,
+    route: Route,
+    method: Method,
+    uri: Uri,
+    headers: HeaderMap,
+    intent: Intent<'a>,
+}
+
+impl<'a> Step<'a> {
+    /// An operation on an object. It inherits the headers of the request that policies or encryption depend on.
+    pub(crate) fn new(outer: &'a Call<'a>, name: OperationName, bucket: &str, key: &str) -> Self {
+        let method = match name {
+            OperationName::PutObject | OperationName::CopyObject => Method::PUT,
+            OperationName::DeleteObject => Method::DELETE,
+            _ => Method::GET,
+        };
+        let is_inherited = |(name, _): &(&HeaderName, _)| {
+            let prefixes = ["x-amz-server-side-encryption", "x-amz-meta-", "x-amz-storage-class"];
+            [header::USER_AGENT, header::REFERER].contains(name)
+                || prefixes.iter().any(|prefix| name.as_str().starts_with(prefix))
+        };
+        let inherited = outer.facts.head.headers.iter().filter(is_inherited);
+        let mut headers: HeaderMap = inherited.map(|(name, value)| (name.clone(), value.clone())).collect();
+        set(&mut headers, header::CONTENT_LENGTH, "0");
+        let route = Route { name, bucket: Some(bucket.to_owned()), key: Some(key.to_owned()) };
+        Self { outer, route, method, uri: Uri::default(), headers, intent: Intent::Plain }
+    }
+
+    /// A listing of the keys with this prefix: of one folder, or with `is_deep` of its whole tree.
+    pub(crate) fn listing(
+        outer: &'a Call<'a>,
+        bucket: &str,
+        prefix: &str,
+        is_deep: bool,
+    ) -> Result<Self, Failure> {
+        let query = format!("/?prefix={}{}", encode_path(prefix), if is_deep { "" } else { "&delimiter=/" });
+        let uri = query.parse().map_err(|_| ErrorCode::InvalidUri)?;
+        Ok(Self { uri, ..Self::new(outer, OperationName::ListObjects, bucket, "") })
+    }
+
+    #[must_use]
+    pub(crate) fn with(mut self, name: HeaderName, value: &str) -> Self {
+        set(&mut self.headers, name, value);
+        self
+    }
+
+    /// Adds the condition that no object has the key, unless it may be overwritten.
+    #[must_use]
+    pub(crate) fn overwriting(self, may_overwrite: bool) -> Self {
+        if may_overwrite { self } else { self.with(header::IF_NONE_MATCH, "*") }
+    }
+
+    #[must_use]
+    pub(crate) fn intending(self, intent: Intent<'a>) -> Self {
+        Self { intent, ..self }
+    }
+
+    fn begin(&self) -> Result<(Call<'_>, Request, Target), Failure> {
+        let (outer, route) = (self.outer, &self.route);
+        let head = RequestHead { method: &self.method, uri: &self.uri, headers: &self.headers };
+        let request = route.clone().parse(&head, outer.shared.runtime.clock.now_ms())?;
+        let mut call =
+            Call::new(outer.incoming, outer.fresh.fork(outer.deadline()), outer.signer.clone(), head);
+        call.intent = self.intent;
+        let [bucket, key] = [&route.bucket, &route.key].map(|name| name.as_deref().unwrap_or_default());
+        Ok((call, request, Target::key(bucket, key)))
+    }
+
+    /// Checks the permission for the step, and returns what it works on.
+    pub(crate) async fn authorise(&self) -> Result<(Call<'_>, Request, Subject), Failure> {
+        let (call, request, target) = self.begin()?;
+        let subject = Box::pin(call.grant(request.name, target)).await?;
+        Ok((call, request, subject))
+    }
+
+    /// Authorises and performs the step, with an empty body.
+    pub(crate) async fn perform(&self) -> Result<(), Failure> {
+        let (call, request, target) = self.begin()?;
+        let mut payload = Payload::new(Body::empty(), &self.headers);
+        Box::pin(operations::perform(&call, request, target, &mut payload)).await.map(drop)
+    }
+}

@@ -1,0 +1,80 @@
+"""Runs Debian's XRootD server on loopback, as the other end of third-party copies."""
+
+import base64
+import os
+import shutil
+import subprocess
+import tempfile
+from pathlib import Path
+
+import requests
+
+from .ports import PortBlock
+from .waiting import Final, wait_for
+
+CONFIGURATION = """
+all.role server
+all.sitename TEST
+all.adminpath {folder}/admin
+all.pidpath {folder}/admin
+all.export /data
+oss.localroot {folder}
+xrd.port {port}
+xrd.allow host localhost
+xrd.protocol http:{port} libXrdHttp.so
+xrd.tls {folder}/host.pem {folder}/host.pem
+xrd.tlsca certdir {folder}/certificates
+xrootd.chksum max 2 adler32
+http.exthandler xrdtpc libXrdHttpTPC.so
+http.exthandler xrdmacaroons libXrdMacaroons.so
+http.header2cgi Authorization authz
+macaroons.secretkey {folder}/macaroon.key
+ofs.authorize 1
+ofs.authlib ++ libXrdMacaroons.so
+acc.authdb {folder}/authdb
+"""
+
+
+class Xrootd:
+    """Every holder of a certificate or of a macaroon may do everything below /data."""
+
+    def __init__(self, site):
+        self._site, self._ports = site, PortBlock()
+        self.url = f"https://localhost:{self._ports.first}/data"
+
+    def __enter__(self):
+        # XRootD refuses to run as root, and another user cannot enter the test's folder.
+        self._folder = folder = Path(tempfile.mkdtemp(prefix="mucura-xrootd-"))
+        self.data, self.log = folder / "data", self._site.folder / f"xrootd-{self._ports.first}.txt"
+        self.data.mkdir()
+        shutil.copytree(self._site.ca_dir, folder / "certificates")
+        shutil.copy(self._site.pki.ca.file("r0"), folder / "certificates")
+        shutil.copy(self._site.pki.host, folder / "host.pem")
+        (folder / "macaroon.key").write_bytes(base64.b64encode(os.urandom(48)) + b"\n")
+        (folder / "authdb").write_text("u * /data a\n")
+        (folder / "xrootd.cfg").write_text(CONFIGURATION.format(folder=folder, port=self._ports.first))
+        user = {"user": "xrootd", "group": "xrootd"} if os.geteuid() == 0 else {}
+        for path in [folder, *folder.rglob("*")] if user else []:
+            shutil.chown(path, **user)
+        with self.log.open("wb") as log:
+            command = ["xrootd", "-c", folder / "xrootd.cfg"]
+            self._process = subprocess.Popen(command, stdout=log, stderr=log, cwd=folder, **user)
+        try:
+            wait_for(self._is_listening, 60, "XRootD listens")
+        except BaseException:
+            self.__exit__()
+            raise
+        return self
+
+    def _is_listening(self):
+        if self._process.poll() is not None:
+            raise Final(self.log.read_text())
+        return requests.options(self.url, verify=self._site.ca_file, timeout=5).ok
+
+    def kill(self):
+        self._process.kill()
+        self._process.wait(30)
+
+    def __exit__(self, *_):
+        self.kill()
+        shutil.rmtree(self._folder)
