@@ -110,6 +110,13 @@ def folder(request: pytest.FixtureRequest) -> Iterator[Path]:
         yield made
 
 
+@pytest.fixture(scope="module")
+def module_folder(request: pytest.FixtureRequest) -> Iterator[Path]:
+    """An empty folder for the tests of a file."""
+    with _work_folder(request.module.__name__.rsplit(".", 1)[-1]) as made:
+        yield made
+
+
 @pytest.fixture
 def new_demo(folder: Path) -> Iterator[Callable[..., Demo]]:
     """Makes running demos of this test's own."""

@@ -24,7 +24,6 @@ BUCKET_SETTINGS = {
 }
 REFUSED = [(name, method) for name, methods in BUCKET_SETTINGS.items() for method in methods.split()]
 OBJECT_ACTIONS = [
-    ("torrent", "GET"),
     ("restore", "POST"),
     ("select", "POST"),
     ("renameObject", "PUT"),

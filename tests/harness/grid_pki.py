@@ -94,6 +94,7 @@ def certify(signer, subject, extensions, *, start_s=-3600, end_s=86_400 * 30, el
     issuer = issuer or (signer.certificate.subject if signer else subject)
     builder = x509.CertificateBuilder(issuer, subject, key.public_key(), next(_numbers))
     builder = builder.not_valid_before(after(start_s)).not_valid_after(after(end_s))
+    builder = builder.add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), False)
     for extension, is_critical in extensions:
         builder = builder.add_extension(extension, is_critical)
     return Credential(key, [builder.sign(signer.key if signer else key, hashes.SHA256())])
@@ -200,7 +201,7 @@ class Authority:
         self._files = directory / openssl_hash(self.credential.certificate.subject)
         self.file("signing_policy").write_text(
             f"# Signing policy\naccess_id_CA X509 '{self.credential.subject}'\npos_rights globus CA:sign\n"
-            f"cond_subjects globus '\"/C=XX/*\" \"{self.namespace}/*\"'\n"
+            f'cond_subjects globus \'"/C=XX/*" "{self.namespace}/*"\'\n'
         )
         self.revoke()
         self.file("0").write_bytes(self.credential.certificate.public_bytes(PEM))

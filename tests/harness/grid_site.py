@@ -1,14 +1,14 @@
 """A site with a grid port and the VO juno, whose area is group-juno/area."""
 
 import json
+import shutil
 import subprocess
 import uuid
-from pathlib import Path
 
 import requests
 
 from .demo import STEADY_LEADER, Demo, binary
-from .grid_pki import PEM, Pki, openssl_hash, x509
+from .grid_pki import Pki
 from .ports import PortBlock
 from .programs import environment_for
 from .researcher import client
@@ -21,7 +21,7 @@ def grid_settings(pki, port=None, allowed_networks="127.0.0.1"):
     """The environment of nodes that trust this PKI. Without a port, they use it only for copies."""
     settings = {"CA_DIR": pki.ca_dir, "VOMS_DIR": pki.voms_dir, "ALLOWED_NETWORKS": allowed_networks}
     if port:
-        settings |= {"LISTEN": f"127.0.0.1:{port}", "URL": f"https://localhost:{port}"}
+        settings |= {"LISTEN": f"127.0.0.1:{port}", "URL": f"https://127.0.0.1:{port}"}
         settings |= {"TLS_CERTIFICATE": pki.host, "TLS_KEY": pki.host}
     return {f"MUCURA_GRID_{name}": str(value) for name, value in settings.items() if value}
 
@@ -33,8 +33,12 @@ def fresh_name():
 class GridSite:
     def __init__(self, folder, pki=None, name="lyon", allowed_networks="127.0.0.1"):
         self.folder, self.pki, self._ports = folder, pki or Pki(folder / "pki"), PortBlock()
-        self.url = f"https://localhost:{self._ports.first}"
+        self.url = f"https://127.0.0.1:{self._ports.first}"
         environment = grid_settings(self.pki, self._ports.first, allowed_networks) | STEADY_LEADER
+        # The S3 port gets a certificate of the grid CA too, as XRootD trusts only CAs that have a CRL.
+        of_s3 = self.pki.save(self.pki.ca.issue_host("/C=FR/O=Grid/CN=s3"))
+        environment |= {"MUCURA_S3_TLS_CERTIFICATE": of_s3, "MUCURA_S3_TLS_KEY": of_s3}
+        self.ca_dir, self.ca_file = self.pki.ca_dir, str(self.pki.ca.file("0"))
         self.demo = Demo(folder / name, nodes=1, environment=environment, options=["--tls", "--name", name])
 
     def __enter__(self):
@@ -43,17 +47,10 @@ class GridSite:
         except BaseException:
             self.demo.kill_all()
             raise
+        shutil.copy(self.ca_file, self.demo.described["ca_certificate"])
         self.ctl, self.s3_url = self.demo.ctl(), self.demo.endpoints[0]
         self.root = client("s3", self.demo, vars(self.demo.keys))
         self.basic = (self.demo.keys.access_key, self.demo.keys.secret_key)
-        # Clients must trust both the CA of the grid port and the demo's own CA, which the S3 port uses.
-        self.ca_dir, self.ca_file = self.demo.root / "client-cas", str(self.demo.root / "client-cas.pem")
-        self.ca_dir.mkdir()
-        of_demo = x509.load_pem_x509_certificate(Path(self.demo.described["ca_certificate"]).read_bytes())
-        authorities = [of_demo, self.pki.ca.credential.certificate]
-        for authority in authorities:
-            (self.ca_dir / f"{openssl_hash(authority.subject)}.0").write_bytes(authority.public_bytes(PEM))
-        Path(self.ca_file).write_bytes(b"".join(authority.public_bytes(PEM) for authority in authorities))
         return self
 
     def __exit__(self, *_):

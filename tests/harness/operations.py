@@ -252,6 +252,7 @@ _ON_OBJECT: dict[str, tuple[str, str, bytes]] = {
     "HeadObject": ("HEAD", "", b""),
     "DeleteObject": ("DELETE", "", b""),
     "GetObjectAttributes": ("GET", "attributes", b""),
+    "GetObjectTorrent": ("GET", "torrent", b""),
     "GetObjectAcl": ("GET", "acl", b""),
     "PutObjectAcl": ("PUT", "acl", _ACL),
     "GetObjectTagging": ("GET", "tagging", b""),

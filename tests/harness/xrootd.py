@@ -2,6 +2,7 @@
 
 import base64
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -36,20 +37,19 @@ acc.authdb {folder}/authdb
 
 
 class Xrootd:
-    """Every holder of a certificate or of a macaroon may do everything below /data."""
+    """Every client may do everything below /data."""
 
-    def __init__(self, site):
-        self._site, self._ports = site, PortBlock()
+    def __init__(self, pki):
+        self._pki, self._ports = pki, PortBlock()
         self.url = f"https://localhost:{self._ports.first}/data"
 
     def __enter__(self):
         # XRootD refuses to run as root, and another user cannot enter the test's folder.
         self._folder = folder = Path(tempfile.mkdtemp(prefix="mucura-xrootd-"))
-        self.data, self.log = folder / "data", self._site.folder / f"xrootd-{self._ports.first}.txt"
+        self.data, self.log = folder / "data", self._pki.folder / f"xrootd-{self._ports.first}.txt"
         self.data.mkdir()
-        shutil.copytree(self._site.ca_dir, folder / "certificates")
-        shutil.copy(self._site.pki.ca.file("r0"), folder / "certificates")
-        shutil.copy(self._site.pki.host, folder / "host.pem")
+        shutil.copytree(self._pki.ca_dir, folder / "certificates")
+        shutil.copy(self._pki.host, folder / "host.pem")
         (folder / "macaroon.key").write_bytes(base64.b64encode(os.urandom(48)) + b"\n")
         (folder / "authdb").write_text("u * /data a\n")
         (folder / "xrootd.cfg").write_text(CONFIGURATION.format(folder=folder, port=self._ports.first))
@@ -69,7 +69,10 @@ class Xrootd:
     def _is_listening(self):
         if self._process.poll() is not None:
             raise Final(self.log.read_text())
-        return requests.options(self.url, verify=self._site.ca_file, timeout=5).ok
+        return requests.options(self.url, verify=str(self._pki.ca.file("0")), timeout=5).ok
+
+    def bytes_sent(self):
+        return int(re.search(r"wchar: (\d+)", Path(f"/proc/{self._process.pid}/io").read_text())[1])
 
     def kill(self):
         self._process.kill()

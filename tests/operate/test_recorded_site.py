@@ -31,7 +31,7 @@ BODY = bytes(range(256)) * 40
 
 
 @pytest.mark.parametrize("source", ["rows", "log", "copy"])
-@pytest.mark.parametrize("version", ["v1", "v2", "v3"])
+@pytest.mark.parametrize("version", ["v1", "v2", "v3", "v4"])
 def test_a_recorded_site_is_served_and_repaired(folder: Path, version: str, source: str) -> None:
     with tarfile.open(RECORDED / version / "site.tar.xz") as archive:
         # Python 3.11.2 has no filters yet.
@@ -55,9 +55,11 @@ def test_a_recorded_site_is_served_and_repaired(folder: Path, version: str, sour
         assert answers(boto3_client(fleet.site(), keys=Keys(*recorded["keys"]))) == recorded["answers"]
         if "accounts" in recorded:
             assert accounts(fleet, recorded["scoped_key"]) == recorded["accounts"]
+        if "vos" in recorded:
+            assert fleet.ctl().json("vo", "list")["vos"] == recorded["vos"]
         fleet.assert_holds(fleet.fill(2))
         stamp = machine.folder / "format"
-        wait_for(lambda: stamp.read_text() == "mucura node directory, format version 3\n", 30, "the directory is stamped")
+        wait_for(lambda: stamp.read_text() == "mucura node directory, format version 4\n", 30, "the directory is stamped")
 
 
 def answers(s3: Any) -> dict[str, Any]:
@@ -139,6 +141,9 @@ def record(folder: Path, to: Path) -> None:
         fleet.ctl().create_user("bob")
         fleet.ctl().run("user", "suspend", "bob", "--reason", "left")
         recorded = {"keys": keys, "answers": answers(s3), "scoped_key": scoped_key, "accounts": accounts(fleet, scoped_key)}
+        fleet.ctl().run("vo", "set", "juno", "--area", "group-juno/grid", "--admit", "/juno", "--approve-all")
+        fleet.ctl().run("group", "map", "juno", "--issuer", "vo:juno", "--asserted", "/juno")
+        recorded["vos"] = fleet.ctl().json("vo", "list")["vos"]
         (folder / "answers.json").write_text(json.dumps(recorded))
         # A back-up waits until the copies on the drives have everything.
         fleet.ctl().run("metadata", "backup", str(folder / "backup"))

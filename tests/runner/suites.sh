@@ -138,6 +138,7 @@ suite_drills() {
 # Folders of Python tests.
 
 suite_accounts() { pytest_folder accounts "$@"; }
+suite_grid() { pytest_folder grid "$@"; }
 suite_clients() { pytest_folder clients "$@"; }
 suite_cluster() { pytest_folder cluster "$@"; }
 suite_compat() { pytest_folder compat "$@"; }

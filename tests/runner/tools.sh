@@ -6,11 +6,15 @@ RUST_VERSION=1.95.0
 VENV=${MUCURA_VENV:-.venv}
 PYTHON=$(realpath -m "$VENV")/bin/python
 
-# Programs, each with the Debian package that has it.
-DEFAULT_TIER_PROGRAMS=(git:git rclone:rclone node:nodejs npm:npm)
+# Programs or files, each with the Debian package that has it.
+DEFAULT_TIER_PROGRAMS=(git:git rclone:rclone curl:curl node:nodejs npm:npm)
 FULL_TIER_PROGRAMS=(
     # Clients.
-    fusermount3:fuse3 s3fs:s3fs restic:restic davix-get:davix curl:curl jq:jq
+    fusermount3:fuse3 s3fs:s3fs restic:restic davix-get:davix jq:jq aria2c:aria2
+    # The tools of the grid.
+    voms-proxy-fake:voms-clients grid-proxy-init:globus-proxy-utils xrootd:xrootd-server
+    gfal-copy:gfal2-util-scripts /usr/lib/python3/dist-packages/gfal2_util:python3-gfal2-util
+    /etc/gfal2.d/http_plugin.conf:gfal2-plugin-http /usr/share/doc/gfal2-plugin-file:gfal2-plugin-file
     # What operators run beside a site, or run it with.
     prometheus:prometheus nginx:nginx haproxy:haproxy systemd-analyze:systemd dh:debhelper iptables:iptables
     podman:podman runc:runc /usr/lib/podman/netavark:netavark /usr/lib/podman/aardvark-dns:aardvark-dns
@@ -43,7 +47,8 @@ install_packages() {
             programs=("${DEFAULT_TIER_PROGRAMS[@]}" "${FULL_TIER_PROGRAMS[@]}")
     done
     for program in "${programs[@]}"; do
-        command -v "${program%:*}" >/dev/null || missing+=("${program#*:}")
+        command -v "${program%:*}" >/dev/null || [[ $program == /* && -e ${program%:*} ]] ||
+            missing+=("${program#*:}")
     done
     can_make_venv || missing+=(python3-venv)
     ((${#missing[@]})) || return 0

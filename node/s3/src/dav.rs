@@ -106,9 +106,12 @@ pub(crate) async fn perform(
 ) -> Result<Answer, Failure> {
     let path = Path { bucket: target.bucket.clone(), key: target.key.clone() };
     let name = Some(request.name).filter(|_| call.facts.head.query().is_empty());
-    if name == Some(OperationName::DeleteObject)
-        && let Some(deleted) = change::delete_folder(call, &path).await?
-    {
+    if name == Some(OperationName::DeleteObject) {
+        let deleted = match change::delete_folder(call, &path).await? {
+            Some(deleted) => deleted,
+            None => operations::perform(call, request, target, payload).await?,
+        };
+        Box::pin(change::keep_parent(call, &path)).await;
         return Ok(deleted);
     }
     match (name, operations::perform(call, request, target, payload).await) {

@@ -80,3 +80,48 @@ impl ClientCertVerifier for ProofOfKey {
         self.0.supported_schemes()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use rustls::crypto::ring::default_provider;
+    use rustls::pki_types::PrivateKeyDer;
+    use rustls::sign::{CertifiedKey, SingleCertAndKey};
+    use rustls::version::{TLS12, TLS13};
+    use rustls::{ClientConfig, RootCertStore};
+    use tokio_rustls::{TlsAcceptor, TlsConnector};
+
+    use super::*;
+
+    fn certificate_and_key() -> (CertificateDer<'static>, PrivateKeyDer<'static>) {
+        let made = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
+        (made.cert.der().clone(), made.signing_key.serialize_der().try_into().unwrap())
+    }
+
+    #[tokio::test]
+    async fn a_client_must_have_the_key_of_its_certificate() {
+        let provider = Arc::new(default_provider());
+        let [(host, host_key), (ada, own_key), (_, other_key)] = [(); 3].map(|()| certificate_and_key());
+        let server =
+            ServerConfig::builder_with_provider(provider.clone()).with_safe_default_protocol_versions();
+        let server =
+            server.unwrap().with_no_client_auth().with_single_cert(vec![host.clone()], host_key).unwrap();
+        let acceptor = TlsAcceptor::from(asking_for_certificates(&server).unwrap());
+        let mut roots = RootCertStore::empty();
+        roots.add(host).unwrap();
+        for version in [&TLS12, &TLS13] {
+            for (key, is_accepted) in [(&own_key, true), (&other_key, false)] {
+                let key = provider.key_provider.load_private_key(key.clone_key()).unwrap();
+                let shown = SingleCertAndKey::from(CertifiedKey::new(vec![ada.clone()], key));
+                let client =
+                    ClientConfig::builder_with_provider(provider.clone()).with_protocol_versions(&[version]);
+                let client = client.unwrap().with_root_certificates(roots.clone());
+                let connector =
+                    TlsConnector::from(Arc::new(client.with_client_cert_resolver(Arc::new(shown))));
+                let (near, far) = tokio::io::duplex(1 << 16);
+                let connect = connector.connect("localhost".try_into().unwrap(), far);
+                let (accepted, _connected) = tokio::join!(acceptor.accept(near), connect);
+                assert_eq!(accepted.is_ok(), is_accepted, "{version:?}");
+            }
+        }
+    }
+}

@@ -22,7 +22,7 @@ const SIGN_IN_PATH: &str = "/.mucura/sign-in";
 pub enum GridError {
     #[error("{0:?} is not the https:// URL of a grid port, such as https://grid.example.org:8443")]
     BadUrl(String),
-    #[error("it must contain certificates and their private key in PEM, without a password")]
+    #[error("it must contain certificates in PEM, and the private key of the first one without a password")]
     BadProxy,
     #[error(
         "the TLS handshake with {url} failed ({reason}); check that X509_CERT_DIR has the CA of the site"
@@ -76,6 +76,12 @@ impl GridClient {
         let key = key
             .and_then(|key| provider.key_provider.load_private_key(key).ok())
             .ok_or(GridError::BadProxy)?;
+        let is_in = |part: &[u8], certificate: &[u8]| {
+            certificate.windows(part.len().max(1)).any(|bytes| bytes == part)
+        };
+        if key.public_key().zip(chain.first()).is_some_and(|(public, first)| !is_in(&public, first)) {
+            return Err(GridError::BadProxy);
+        }
         // `with_client_auth_cert` would reject the critical extension of a proxy.
         let tls = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()

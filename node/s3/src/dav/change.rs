@@ -9,7 +9,9 @@ use mucura_s3_wire::{ErrorCode, S3Error};
 
 use super::invalid;
 use super::resource::{Path, Resource};
+use crate::access::policy_facts::BodyFacts;
 use crate::answer::Answer;
+use crate::bucket::Bucket;
 use crate::bucket::listing::text;
 use crate::errors::Failure;
 use crate::request::call::Call;
@@ -37,11 +39,34 @@ pub(super) async fn make_folder(call: &Call<'_>, path: &Path) -> Result<Answer, 
         }
         Err(failure) => return Err(failure),
     }
+    store_marker(call, path).await?;
+    Ok(Answer::created())
+}
+
+async fn store_marker(call: &Call<'_>, path: &Path) -> Result<(), Failure> {
     let step = Step::new(call, OperationName::PutObject, &path.bucket, &path.prefix());
     // The MD5 of no bytes, which buckets with a default retention ask for.
     let step = step.with(http::HeaderName::from_static("content-md5"), "1B2M2Y8AsgTpgAmY7PhCfg==");
-    step.intending(Intent::MakeFolder).perform().await?;
-    Ok(Answer::created())
+    step.intending(Intent::MakeFolder).perform().await
+}
+
+/// Keeps the folder from which `path` was just removed. A prefix would vanish with its last key, and clients
+/// that delete a tree from the bottom up would then fail. The removal itself has succeeded in any case.
+pub(super) async fn keep_parent(call: &Call<'_>, path: &Path) {
+    let Some((key, _)) = path.key.trim_end_matches('/').rsplit_once('/') else { return };
+    let parent = Path { bucket: path.bucket.clone(), key: format!("{key}/") };
+    let keep = async {
+        let call = call.refreshed(BodyFacts::None).await?;
+        let bucket = Bucket::find(&call, &parent.bucket, None).await?.record;
+        // A default retention would lock the marker.
+        if bucket.lock.is_none() && parent.first_keys(&call, bucket.id, 1).await?.objects.is_empty() {
+            store_marker(&call, &parent).await?;
+        }
+        Ok::<(), Failure>(())
+    };
+    if let Err(failure) = keep.await {
+        tracing::debug!(?failure, "an empty folder was not kept");
+    }
 }
 
 /// Deletes the tree at this path if it is a folder, and fails if nothing is there. Returns `None` if the path

@@ -9,7 +9,7 @@ use mucura_s3_wire::request::{Address, OBJECT_PART_LEN_MAX, OperationName, check
 use mucura_s3_wire::{ErrorCode, S3Error};
 use mucura_store::ObjectInfo;
 
-use super::change::{authorise_all, perform_all, tree};
+use super::change::{authorise_all, keep_parent, perform_all, tree};
 use super::invalid;
 use super::resource::{Path, Resource};
 use crate::answer::{Answer, quoted};
@@ -47,8 +47,10 @@ pub(super) async fn copy(
     let is_at_home = call.fresh.check_write(&source.record, true).await.is_ok();
     let deletions: Vec<Step<'_>> =
         items.iter().filter(|_| is_move).map(|item| item.deletion(call, from, is_at_home)).collect();
-    authorise_all(&copies).await?;
-    authorise_all(&deletions).await?;
+    let reads: Vec<Step<'_>> = items.iter().map(|item| item.read(call, from, is_move)).collect();
+    for steps in [&reads, &copies, &deletions] {
+        authorise_all(steps).await?;
+    }
 
     let destination = Bucket::find(call, &to.bucket, None).await?;
     let replaces = to.has_file(call, &destination).await?;
@@ -62,6 +64,9 @@ pub(super) async fn copy(
         check_unchanged(call, &source, &items).await?;
     }
     perform_all(&deletions).await?;
+    if is_move {
+        Box::pin(keep_parent(call, from)).await;
+    }
     Ok(if replaces { Answer::no_content() } else { Answer::created() })
 }
 
@@ -124,6 +129,12 @@ async fn check_unchanged(call: &Call<'_>, bucket: &Bucket, items: &[Item]) -> Re
 impl Item {
     fn etag(&self) -> String {
         quoted(self.info.record.summary.etag)
+    }
+
+    /// This step is only authorised. The copy itself checks its source too, but only when it runs.
+    fn read<'a>(&'a self, call: &'a Call<'a>, from: &Path, is_move: bool) -> Step<'a> {
+        Step::new(call, OperationName::GetObject, &from.bucket, &self.from)
+            .intending(intent(is_move, &self.to))
     }
 
     /// Unlike a plain CopyObject, this keeps the storage class and the encryption.

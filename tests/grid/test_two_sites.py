@@ -1,0 +1,42 @@
+"""A job's output, written with nothing but a proxy, reaches its owner at the other site."""
+
+from harness import programs
+from harness.demo import binary
+from harness.grid_pki import LIMITED, proxy
+from harness.grid_site import GridSite
+from harness.provoked import LINK_BEGUN
+from harness.researcher import works
+from harness.waiting import wait_for
+
+ARRIVES_S = 90
+
+
+def test_a_job_uploads_with_aws_cli_and_the_owner_reads_at_the_other_site(folder):
+    with GridSite(folder) as lyon, GridSite(folder, lyon.pki, "beijing") as beijing:
+        for site in (lyon, beijing):
+            site.demo.log.announce(LINK_BEGUN)
+        beijing.ctl.run("site", "accept", "--yes", lyon.ctl.json("site", "invite")["invitation"])
+        lyon.support_juno("--admit", "/juno", "--replicate")
+        pki, marie = lyon.pki, lyon.pki.ca.issue("/C=FR/O=Grid/CN=Marie Curie")
+        own = proxy(marie, pki.attributes(marie, "/juno"))
+        lyon.credentials(pki.save(own))
+
+        of_job, worker = pki.save(proxy(own, language=LIMITED)), folder / "worker node"
+        (worker / ".aws").mkdir(parents=True)
+        (worker / "output.root").write_bytes(b"events" * 2_000_000)
+        process = f"{binary('mucuractl')} credentials --proxy {of_job} --grid-url {lyon.url}"
+        (worker / ".aws/config").write_text(
+            f"[default]\nregion = us-east-1\ncredential_process = {process}\n"
+        )
+        upload = ["s3", "cp", str(worker / "output.root"), "s3://user-marie-curie/job-1/"]
+        aws = [programs.beside_python("aws"), "--endpoint-url", lyon.s3_url]
+        programs.run(*aws, *upload, environment=lyon.environment(worker))
+
+        def read_at_beijing():
+            return beijing.request("GET", "/user-marie-curie/job-1/output.root", cert=pki.save(marie)).content
+
+        wait_for(lambda: read_at_beijing() == b"events" * 2_000_000, ARRIVES_S, "the output arrives")
+        assert works(beijing.demo, lyon.credentials(of_job))
+        # Each site decides for itself which VOs it supports.
+        of_member = lyon.credentials(pki.voms_proxy(pki.person(), "/juno", language=LIMITED))
+        assert works(lyon.demo, of_member) and not works(beijing.demo, of_member)
