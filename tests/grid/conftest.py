@@ -15,7 +15,7 @@ def issuer():
 @pytest.fixture(scope="module")
 def site(module_folder, issuer):
     """Members of /juno/users get an account at once, and members of /juno/guests after approval."""
-    with GridSite(module_folder) as running:
+    with GridSite(module_folder, MUCURA_S3_TRUSTED_PROXIES="127.0.0.1") as running:
         rules = ["--admit", "/juno/users", "--approve", "/juno/guests"]
         yield running.support_juno("--issuer", issuer.url, *rules)
 

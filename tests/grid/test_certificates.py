@@ -6,6 +6,7 @@ import http.client
 import json
 import socket
 import ssl
+import subprocess
 import time
 
 import pytest
@@ -13,8 +14,9 @@ from botocore.exceptions import ClientError
 from cryptography import x509
 
 from harness import grid_pki
+from harness.demo import binary
 from harness.grid_pki import INDEPENDENT, LIMITED, Authority, Credential, oid, proxy, rewritten, unknown
-from harness.grid_site import AREA, BUCKET, READER, WRITER
+from harness.grid_site import AREA, BUCKET, READER, WRITER, grid_settings
 from harness.researcher import Researcher, works
 from harness.site import host_and_port
 from harness.site_log import Provoked
@@ -431,3 +433,46 @@ def test_a_browser_signs_in_links_and_enrols_with_a_certificate(site, pki, ada, 
     site.ctl.run("enrolment", "approve", request["id"])
     site.ctl.run("vo", "remove", "visitors", "--yes")
     assert "Signed in as newcomer-" in browser_of(site, folder, newcomer).click(sign_in).text
+
+
+def test_a_client_behind_a_tcp_balancer_cannot_choose_its_address(site):
+    """The site trusts 127.0.0.1 as a proxy, which can add a header only on the S3 port."""
+    site.root.create_bucket(Bucket="campus")
+    inside = {"IpAddress": {"aws:SourceIp": "192.0.2.0/24"}}
+    statement = {"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject", "Condition": inside}
+    policy = {"Statement": [statement | {"Resource": "arn:aws:s3:::campus/*"}]}
+    site.root.put_bucket_policy(Bucket="campus", Policy=json.dumps(policy))
+    path, claim = site.store("/campus/a"), {"X-Forwarded-For": "192.0.2.1"}
+    assert [site.status("GET", url + path, headers=claim) for url in (site.s3_url, site.url)] == [200, 403]
+
+
+def test_a_holder_without_an_account_or_a_role_can_read_public_objects(site, pki):
+    site.root.create_bucket(Bucket="open")
+    site.root.put_object(Bucket="open", Key="a", Body=b"a", ACL="public-read")
+    assert site.status("GET", "/open/a", cert=pki.save(proxy(pki.person()))) == 200
+
+
+@pytest.mark.parametrize(
+    ("settings", "reason"),
+    [
+        ({"CA_DIR": ""}, "grid.ca_dir"),
+        ({"CA_DIR": "/no/such/folder"}, "list /no/such/folder"),
+        ({"TLS_KEY": ""}, "grid.tls_key"),
+        ({"TLS_KEY": "", "TLS_CERTIFICATE": ""}, "needs a host certificate"),
+        ({"TLS_KEY": "/no/such/key"}, "grid.tls_key"),
+        ({"LISTEN": "127.0.0.1:9000"}, "same port as s3.listen"),
+        ({"URL": "http://127.0.0.1"}, "grid.url"),
+        ({"ALLOWED_NETWORKS": "campus"}, "grid.allowed_networks"),
+    ],
+)
+def test_check_config_explains_wrong_grid_settings(pki, folder, settings, reason):
+    (folder / "mucura.toml").touch()
+    command = [binary("mucura"), "serve", "--check-config", "--config", folder / "mucura.toml"]
+
+    def check(changes):
+        environment = grid_settings(pki, 8443) | {
+            f"MUCURA_GRID_{name}": value for name, value in changes.items()
+        }
+        return subprocess.run(command, env=environment, capture_output=True, text=True, timeout=60)
+
+    assert check({}).returncode == 0 and reason in check(settings).stderr

@@ -7,6 +7,7 @@ import time
 import pytest
 from botocore.exceptions import ClientError
 
+from harness.grid_servers import ANY_AUDIENCE, TokenIssuer
 from harness.grid_site import AREA, BUCKET, READER, WRITER, fresh_name
 from harness.researcher import ROLE, client
 from harness.site import host_and_port
@@ -205,6 +206,32 @@ def test_a_session_from_a_token_has_its_scopes_and_ends_with_it(site, issuer, na
             s3.get_object(Bucket=BUCKET, Key=f"{key}/{number}")
     with pytest.raises(ClientError, match="InvalidIdentityToken"):
         session_of(site, issuer.token("storage.read:/", aud="https://other.test"))
+
+
+def test_a_scope_never_becomes_the_full_account_of_its_subject(site, issuer, place):
+    """People sign in through both issuers, and only the first belongs to a VO."""
+    path = site.store(f"{place}/a")
+    with TokenIssuer() as second:
+        for name, provider in (("of-vo", issuer), ("other", second)):
+            client_options = ["--client-id", "mucura", "--audience", ANY_AUDIENCE, "--admit-all"]
+            site.ctl.run("issuer", "set", name, "--url", provider.url, *client_options)
+        person = {"sub": "lise", "preferred_username": "lise"}
+        site.s3(session_of(site, issuer.token(**person))).head_bucket(Bucket="user-lise")
+        scoped = issuer.token("storage.read:/", **person)
+        s3 = site.s3(session_of(site, scoped))
+        assert [bucket["Name"] for bucket in s3.list_buckets()["Buckets"]] == [BUCKET]
+        assert site.status("GET", "/user-lise", token=scoped) == 403
+        for scope in ("storage.read:/", ["storage.read:/"]):
+            with pytest.raises(ClientError, match="not that of a VO"):
+                session_of(site, second.token(scope, **person))
+        assert site.status("GET", path, token=second.token(**person)) == 401
+    assert site.status("GET", path, token=scoped) == 200
+    site.ctl.run("user", "ban", "lise", "--reason", "incident")
+    assert site.status("GET", path, token=scoped) == 403
+    with pytest.raises(ClientError, match="banned"):
+        s3.list_buckets()
+    for name in ("of-vo", "other"):
+        site.ctl.run("issuer", "remove", name, "--yes")
 
 
 def test_create_never_overwrites_by_any_operation_or_race(site, issuer, name):

@@ -37,6 +37,14 @@ def test_a_job_uploads_with_aws_cli_and_the_owner_reads_at_the_other_site(folder
 
         wait_for(lambda: read_at_beijing() == b"events" * 2_000_000, ARRIVES_S, "the output arrives")
         assert works(beijing.demo, lyon.credentials(of_job))
+        # Beijing is not the home of the bucket, so it cannot make the deletion of a move conditional.
+        at_beijing, bucket = {"cert": pki.save(marie)}, "/user-marie-curie"
+        assert (
+            beijing.status("MOVE", f"{bucket}/job-1", headers={"Destination": f"{bucket}/done"}, **at_beijing)
+            == 201
+        )
+        wait_for(lambda: lyon.read(f"{bucket}/job-1/output.root") is None, ARRIVES_S, "the move arrives")
+        assert wait_for(lambda: lyon.read(f"{bucket}/done/output.root"), ARRIVES_S, "its data arrives")
         # Each site decides for itself which VOs it supports.
         of_member = lyon.credentials(pki.voms_proxy(pki.person(), "/juno", language=LIMITED))
         assert works(lyon.demo, of_member) and not works(beijing.demo, of_member)

@@ -153,6 +153,30 @@ def test_move_and_copy_keep_the_object_and_replace_only_files(drive):
     assert drive.keys() == [ODD_NAME, "b", "d/1", "e/1"]
 
 
+def test_a_move_keeps_the_storage_class_and_the_encryption(drive):
+    settings = {"StorageClass": "STANDARD_IA", "ServerSideEncryption": "AES256"}
+    drive.s3.put_object(Bucket=drive.bucket, Key="a", Body=b"a", **settings)
+    assert drive.status("MOVE", "a", "b") == 201
+    assert settings.items() <= drive.s3.head_object(Bucket=drive.bucket, Key="b").items()
+    assert drive.status("MOVE", "b", Destination=drive.url("") + "%2E%2E/out") == 400
+
+
+def test_a_key_with_a_scope_is_confined_to_it(site, drive):
+    drive.fill("in/a", "out/a")
+    key = site.ctl.json(
+        "key", "create", drive.bucket, "--write", f"{drive.bucket}/in/", "--read", f"{drive.bucket}/in/"
+    )
+    drive.basic = (key["access_key"], key["secret_key"])
+    assert drive.entries("in") == {"in/": None, "in/a": 4} and drive.status("MOVE", "in/a", "in/b") == 201
+    for request in [
+        ("PROPFIND", "out"),
+        ("MOVE", "in/b", "out/b"),
+        ("COPY", "out/a", "in/c"),
+        ("DELETE", "out"),
+    ]:
+        assert drive.status(*request) == 403, request
+
+
 def test_webdav_is_authorised_like_s3_and_changes_nothing_if_a_part_is_denied(site, drive):
     drive.fill("d/free", "d/kept")
     drive.deny("s3:DeleteObject", "/d/kept")

@@ -31,10 +31,10 @@ def fresh_name():
 
 
 class GridSite:
-    def __init__(self, folder, pki=None, name="lyon", allowed_networks="127.0.0.1"):
+    def __init__(self, folder, pki=None, name="lyon", allowed_networks="127.0.0.1", **settings):
         self.folder, self.pki, self._ports = folder, pki or Pki(folder / "pki"), PortBlock()
         self.url = f"https://127.0.0.1:{self._ports.first}"
-        environment = grid_settings(self.pki, self._ports.first, allowed_networks) | STEADY_LEADER
+        environment = grid_settings(self.pki, self._ports.first, allowed_networks) | STEADY_LEADER | settings
         # The S3 port gets a certificate of the grid CA too, as XRootD trusts only CAs that have a CRL.
         of_s3 = self.pki.save(self.pki.ca.issue_host("/C=FR/O=Grid/CN=s3"))
         environment |= {"MUCURA_S3_TLS_CERTIFICATE": of_s3, "MUCURA_S3_TLS_KEY": of_s3}

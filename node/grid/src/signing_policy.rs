@@ -62,3 +62,26 @@ fn matches(pattern: &[u8], text: &[u8]) -> bool {
     }
     pattern.iter().skip(in_pattern).all(|byte| *byte == b'*')
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_rules_of_the_ca_itself_count_in_every_form_that_distributions_use() {
+        let text = "# cond_subjects globus '\"/*\"'\n\
+            access_id_CA X509 '/C=FR/CN=Other'\npos_rights globus CA:sign\ncond_subjects globus '\"/C=XX/*\"'\n\
+            access_id_CA\tX509\t'/O=L'Institut/Email=ca@example.org'\npos_rights globus CA:sign\n\
+            cond_subjects globus '\"/C=FR/O=L'Institut/*\"\n  \"/DC=?r/*/CN=Robot*\"'\n";
+        let policy = SigningPolicy::parse(text, "/O=L'Institut/emailAddress=ca@example.org").unwrap();
+        for subject in ["/C=FR/O=l'institut/CN=Ada", "/DC=fr/O=Lab/CN=Robot: pilot"] {
+            assert!(policy.allows(subject), "{subject}");
+        }
+        for subject in ["/C=XX/CN=Ada", "/C=FR/O=L'Institute/CN=Ada", "/DC=fr/O=Lab/CN=Ada", "/CN=Ada", ""] {
+            assert!(!policy.allows(subject), "{subject}");
+        }
+        assert!(SigningPolicy::parse(text, "/CN=Unnamed").is_none());
+        let single = "access_id_CA X509 '/CN=CA'\npos_rights globus CA:sign\ncond_subjects globus '/C=FR/*'";
+        assert!(SigningPolicy::parse(single, "/CN=CA").unwrap().allows("/C=FR/CN=Ada"));
+    }
+}

@@ -20,7 +20,7 @@ const SUBJECT_BYTES_MAX: usize = 512;
 /// The holder of a verified certificate, as far as accounts depend on it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Certified {
-    pub subject: String,
+    subject: String,
     common_name: Option<String>,
     /// The FQANs, by VO.
     memberships: Vec<(String, Vec<String>)>,
@@ -49,7 +49,7 @@ fn identity_of(subject: &str) -> Result<String, AccountError> {
     Ok(format!("{KIND} {subject}"))
 }
 
-/// Lets the holder of a certificate with this subject act as a user.
+/// Lets the holder of a certificate act as a user. An operator has typed the subject.
 pub fn link(plan: &mut Plan<'_>, user: UserId, subject: &str) -> Result<Link, AccountError> {
     let subject = mucura_grid::normalise_subject(subject);
     if !subject.starts_with('/') || !subject.contains('=') {
@@ -62,6 +62,11 @@ pub fn link(plan: &mut Plan<'_>, user: UserId, subject: &str) -> Result<Link, Ac
 }
 
 impl Certified {
+    /// Adds the certificate to a user's identities.
+    pub fn link(&self, plan: &mut Plan<'_>, user: UserId) -> Result<Link, AccountError> {
+        identities::link_named(plan, user, &[identity_of(&self.subject)?])
+    }
+
     /// The VOs of this site in which the holder is a member, each with the holder's FQANs.
     fn vos(&self, accounts: &Accounts<'_>) -> Result<Vec<(KnownVo, &[String])>, AccountError> {
         let mut found = Vec::new();

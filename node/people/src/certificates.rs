@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use mucura_identity::certificates::{self, Certified};
+use mucura_identity::certificates::Certified;
 use mucura_identity::enrolment::Admission;
 use mucura_identity::signed::{Purpose, Signed};
 use mucura_identity::{AccountError, Principal, device};
@@ -107,7 +107,7 @@ impl AccountService {
                 None => holder.admit(plan, true)?,
                 Some(user) => {
                     check_linking(plan, caller.as_ref(), user)?;
-                    Admission::Known(certificates::link(plan, user, &holder.subject)?)
+                    Admission::Known(holder.link(plan, user)?)
                 }
             };
             Ok((admission, holder.asserted(plan)?))

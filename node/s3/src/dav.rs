@@ -25,6 +25,7 @@ use crate::request::incoming::Incoming;
 use crate::request::proof::{BASIC_CHALLENGE, Proof};
 use crate::service::note_operation;
 use crate::{operations, transfer};
+pub(crate) use change::TREES_AT_ONCE;
 use resource::Path;
 
 const DAV: HeaderName = HeaderName::from_static("dav");

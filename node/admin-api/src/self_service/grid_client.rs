@@ -91,7 +91,7 @@ impl GridClient {
         Ok(Self { url, tls: Arc::new(tls) })
     }
 
-    /// Calls `AssumeRoleWithCertificate`.
+    /// Gets temporary credentials from the STS action `AssumeRoleWithCertificate`.
     pub async fn credentials(&self, lifetime_s: Option<u32>) -> Result<ProcessCredentials, GridError> {
         let duration = lifetime_s.map(|seconds| format!("&DurationSeconds={seconds}")).unwrap_or_default();
         self.post("/", format!("Action=AssumeRoleWithCertificate&Version=2011-06-15{duration}")).await

@@ -1,11 +1,15 @@
 //! Creates and deletes folders.
 
+use std::time::Duration;
+
 use futures_util::future::join_all;
 use http::header;
 use mucura_access::Intent;
 use mucura_metadata::ListedObject;
 use mucura_s3_wire::request::OperationName;
 use mucura_s3_wire::{ErrorCode, S3Error};
+use tokio::sync::SemaphorePermit;
+use tokio::time::timeout;
 
 use super::invalid;
 use super::resource::{Path, Resource};
@@ -19,6 +23,9 @@ use crate::request::step::Step;
 
 /// The most objects in a folder that one request deletes, moves or copies.
 const TREE_OBJECTS_MAX: usize = 10_000;
+/// How many such requests run on a node at once. Each holds the list of its folder in memory.
+pub(crate) const TREES_AT_ONCE: usize = 8;
+const TURN_TIMEOUT: Duration = Duration::from_secs(30);
 /// How many steps of one request run at once.
 const STEPS_AT_ONCE: usize = 8;
 
@@ -83,7 +90,7 @@ pub(super) async fn delete_folder(call: &Call<'_>, path: &Path) -> Result<Option
     if call.facts.head.headers.contains_key(header::IF_MATCH) {
         return Err(S3Error::with_message(ErrorCode::PreconditionFailed, "A folder has no ETag.").into());
     }
-    let objects = tree(call, path, Intent::Stat).await?;
+    let (objects, _turn) = tree(call, path, Intent::Stat).await?;
     let step = |object: &ListedObject| {
         Step::new(call, OperationName::DeleteObject, &path.bucket, &text(&object.key))
     };
@@ -93,21 +100,23 @@ pub(super) async fn delete_folder(call: &Call<'_>, path: &Path) -> Result<Option
     Ok(Some(Answer::no_content()))
 }
 
-/// Lists all objects below a folder.
-pub(super) async fn tree(
-    call: &Call<'_>,
+/// Lists all objects below a folder. The caller keeps the permit for as long as it works on them.
+pub(super) async fn tree<'a>(
+    call: &Call<'a>,
     path: &Path,
     intent: Intent<'_>,
-) -> Result<Vec<ListedObject>, Failure> {
+) -> Result<(Vec<ListedObject>, SemaphorePermit<'a>), Failure> {
     let listing = Step::listing(call, &path.bucket, &path.prefix(), true)?.intending(intent);
     let bucket = listing.authorise().await?.2.bucket()?;
+    let turn = timeout(TURN_TIMEOUT, call.shared.trees.acquire()).await.ok().and_then(Result::ok);
+    let turn = turn.ok_or(ErrorCode::SlowDown)?;
     let page = path.first_keys(call, bucket.record.id, TREE_OBJECTS_MAX).await?;
     if page.truncated {
         return Err(invalid(format!(
             "The folder holds more than {TREE_OBJECTS_MAX} objects. Work on its subfolders, or use an S3 client."
         )));
     }
-    Ok(page.objects)
+    Ok((page.objects, turn))
 }
 
 /// Checks all steps first, so that a missing permission changes nothing.

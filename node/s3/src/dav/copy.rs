@@ -4,10 +4,12 @@
 
 use http::{HeaderName, header};
 use mucura_access::Intent;
+use mucura_metadata::{ListedObject, VersionSummary};
 use mucura_s3_wire::dav::{encode_path, may_overwrite};
 use mucura_s3_wire::request::{Address, OBJECT_PART_LEN_MAX, OperationName, check_key};
 use mucura_s3_wire::{ErrorCode, S3Error};
 use mucura_store::ObjectInfo;
+use mucura_types::Order;
 
 use super::change::{authorise_all, keep_parent, perform_all, tree};
 use super::invalid;
@@ -28,7 +30,9 @@ const ENCRYPTION: HeaderName = HeaderName::from_static("x-amz-server-side-encryp
 struct Item {
     from: String,
     to: String,
-    info: ObjectInfo,
+    summary: VersionSummary,
+    order: Order,
+    is_encrypted: bool,
 }
 
 pub(super) async fn copy(
@@ -40,7 +44,13 @@ pub(super) async fn copy(
     let to = check_request(call, from, to)?;
     let may_overwrite = may_overwrite(&call.facts.head)?;
     let source = Bucket::find(call, &from.bucket, None).await?;
-    let items = items(call, (from, &source), &to, is_move).await?;
+    let (items, _turn) = match from.find(call).await? {
+        Resource::File(info) => (vec![Item::new(from.key.clone(), to.key.clone(), *info)], None),
+        Resource::Folder(_) => {
+            let (objects, turn) = tree(call, from, intent(is_move, &to.key)).await?;
+            (items(call, (from, &source), &to, &objects).await?, Some(turn))
+        }
+    };
     let copies: Vec<Step<'_>> =
         items.iter().map(|item| item.copy(call, from, &to, is_move).overwriting(may_overwrite)).collect();
     // Only the home site of a replicated bucket can decide a condition.
@@ -90,12 +100,8 @@ async fn items(
     call: &Call<'_>,
     (from, bucket): (&Path, &Bucket),
     to: &Path,
-    is_move: bool,
+    objects: &[ListedObject],
 ) -> Result<Vec<Item>, Failure> {
-    if let Resource::File(info) = from.find(call).await? {
-        return Ok(vec![Item { from: from.key.clone(), to: to.key.clone(), info: *info }]);
-    }
-    let objects = tree(call, from, intent(is_move, &to.key)).await?;
     if objects.iter().map(|object| object.summary.size).sum::<u64>() > OBJECT_PART_LEN_MAX {
         return Err(invalid("The folder holds more than 5 GiB. Work on its parts, or use an S3 client."));
     }
@@ -105,7 +111,7 @@ async fn items(
         check_key(&new_key)?;
         let info =
             call.fresh.object(bucket.record.id, &key, None).await?.filter(|info| !info.is_delete_marker());
-        items.extend(info.map(|info| Item { from: key, to: new_key, info }));
+        items.extend(info.map(|info| Item::new(key, new_key, info)));
     }
     Ok(items)
 }
@@ -119,7 +125,7 @@ async fn check_unchanged(call: &Call<'_>, bucket: &Bucket, items: &[Item]) -> Re
     let fresh = call.incoming.fresh().await?;
     for item in items {
         let current = fresh.object(bucket.record.id, &item.from, None).await?;
-        if current.is_some_and(|current| current.order != item.info.order) {
+        if current.is_some_and(|current| current.order != item.order) {
             return Err(ErrorCode::PreconditionFailed.into());
         }
     }
@@ -127,8 +133,14 @@ async fn check_unchanged(call: &Call<'_>, bucket: &Bucket, items: &[Item]) -> Re
 }
 
 impl Item {
+    /// Keeps only the summary, because the record of a small object includes its data.
+    fn new(from: String, to: String, info: ObjectInfo) -> Self {
+        let is_encrypted = info.record.attributes.encryption.is_some();
+        Self { from, to, summary: info.record.summary, order: info.order, is_encrypted }
+    }
+
     fn etag(&self) -> String {
-        quoted(self.info.record.summary.etag)
+        quoted(self.summary.etag)
     }
 
     /// This step is only authorised. The copy itself checks its source too, but only when it runs.
@@ -139,15 +151,14 @@ impl Item {
 
     /// Unlike a plain CopyObject, this keeps the storage class and the encryption.
     fn copy<'a>(&'a self, call: &'a Call<'a>, from: &Path, to: &Path, is_move: bool) -> Step<'a> {
-        let record = &self.info.record;
         let mut step = Step::new(call, OperationName::CopyObject, &to.bucket, &self.to)
             .intending(intent(is_move, &self.to))
             .with(COPY_SOURCE, &encode_path(&format!("/{}/{}", from.bucket, self.from)))
             .with(SOURCE_IF_MATCH, &self.etag());
-        if let Some(class) = &record.summary.storage_class {
+        if let Some(class) = &self.summary.storage_class {
             step = step.with(STORAGE_CLASS, class);
         }
-        if record.attributes.encryption.is_some() { step.with(ENCRYPTION, "AES256") } else { step }
+        if self.is_encrypted { step.with(ENCRYPTION, "AES256") } else { step }
     }
 
     fn deletion<'a>(&'a self, call: &'a Call<'a>, from: &Path, is_conditional: bool) -> Step<'a> {

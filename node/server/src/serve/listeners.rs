@@ -81,7 +81,10 @@ impl Listeners {
             Some(tls) => {
                 let (listener, gate) =
                     (HttpServer::bind(address(&settings.grid.listen)?).await?, Gate::default());
-                Some((HttpServer::start(listener, gate.router(), Some(tls), proxies(), connections), gate))
+                // A proxy cannot see into these connections, so any X-Forwarded-For comes from the client.
+                let proxies =
+                    if settings.s3.proxy_protocol == 1 { proxies() } else { TrustedProxies::default() };
+                Some((HttpServer::start(listener, gate.router(), Some(tls), proxies, connections), gate))
             }
         };
         let s3 = HttpServer::start(s3_listener, gate.router(), tls, proxies(), connections);
