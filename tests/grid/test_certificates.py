@@ -385,6 +385,8 @@ def test_a_proxy_enrols_and_signs_in_unless_it_is_limited(site, pki, folder):
     assert "limited proxy" in log_in(site, folder, limited).stderr
     assert site.credentials(limited) and "grace" not in site.ctl.run("user", "list")
     assert "Signed in as grace-" in log_in(site, folder, pki.voms_proxy(person, USER, READER)).stdout
+    # A later sign-in without attributes, as in a browser, keeps the groups.
+    assert "Signed in as grace-" in log_in(site, folder, pki.save(person)).stdout
     account = json.loads(site.mucuractl(folder, "account", "show", "--json").stdout)["user"]
     assert account["identities"] == [f"x509 {person.subject}"]
     assert [group["role"] for group in account["groups"]] == ["reader"]

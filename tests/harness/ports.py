@@ -7,6 +7,8 @@ FIRST_PORT = 20_000
 # No site of the suites needs more ports. They lie below those that the kernel gives to clients.
 BLOCK_PORTS = 32
 BLOCKS = 300
+# The admin ports of the sites in tests/recorded. A rebuild from their copies stops if anything listens there.
+RECORDED_PORTS = {21_378, 23_330, 24_578, 26_882}
 
 
 class PortBlock:
@@ -22,7 +24,7 @@ class PortBlock:
             self._lock = socket.socket(socket.AF_UNIX)
             self.first = FIRST_PORT + block * BLOCK_PORTS
             ports = range(self.first, self.first + BLOCK_PORTS)
-            if _take_lock(self._lock, block) and all(map(_is_free, ports)):
+            if RECORDED_PORTS.isdisjoint(ports) and _take_lock(self._lock, block) and all(map(_is_free, ports)):
                 return
             self._lock.close()
         raise RuntimeError("no free ports")

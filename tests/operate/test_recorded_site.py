@@ -1,7 +1,8 @@
 """Today's program serves from the log, snapshot, rows, shards and copies that each format version left on its disks.
 
 Each site was recorded by running this file as a program, under a clock that was two years behind: so its certificates have
-expired, and the test goes the same way in any year. A later version records a site of its own beside them.
+expired, and the test goes the same way in any year. A later version records a site of its own beside them,
+and adds its admin port to `RECORDED_PORTS` in harness/ports.py.
 """
 
 import json

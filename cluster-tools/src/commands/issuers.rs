@@ -72,6 +72,13 @@ pub(crate) struct SetArguments {
     /// Let everybody else ask for an account.
     #[arg(long)]
     approve_all: bool,
+    #[command(flatten)]
+    accounts: NewAccountArguments,
+}
+
+/// The options that apply to all enrolment rules of an issuer or a VO.
+#[derive(Debug, Args)]
+pub(super) struct NewAccountArguments {
     /// A group of this site whose managers may approve requests, besides operators.
     #[arg(long, value_name = "GROUP")]
     approvers: Option<String>,
@@ -81,6 +88,20 @@ pub(crate) struct SetArguments {
     /// Replicate new personal buckets to all linked sites.
     #[arg(long)]
     replicate: bool,
+}
+
+impl NewAccountArguments {
+    /// One rule for each of the groups, followed by one for everybody if `all` is set.
+    pub(super) fn rules(&self, groups: Vec<String>, all: bool, needs_approval: bool) -> Vec<EnrolmentRule> {
+        let rule = |group| EnrolmentRule {
+            group,
+            needs_approval,
+            approvers: self.approvers.clone().filter(|_| needs_approval),
+            lifetime_s: self.lifetime,
+            replicate: self.replicate,
+        };
+        groups.into_iter().map(Some).chain(all.then_some(None)).map(rule).collect()
+    }
 }
 
 impl SetArguments {
@@ -95,21 +116,8 @@ impl SetArguments {
             Ok(text.trim().to_owned())
         };
         let client_secret = self.client_secret_file.as_ref().map(read).transpose()?;
-        let rules = |groups: Vec<String>, all: bool, needs_approval: bool| {
-            let approvers = self.approvers.clone().filter(|_| needs_approval);
-            let (lifetime_s, replicate) = (self.lifetime, self.replicate);
-            let groups = groups.into_iter().map(Some).chain(all.then_some(None));
-            groups.map(move |group| EnrolmentRule {
-                group,
-                needs_approval,
-                approvers: approvers.clone(),
-                lifetime_s,
-                replicate,
-            })
-        };
-        let rules = rules(self.admit, self.admit_all, false)
-            .chain(rules(self.approve, self.approve_all, true))
-            .collect();
+        let mut rules = self.accounts.rules(self.admit, self.admit_all, false);
+        rules.extend(self.accounts.rules(self.approve, self.approve_all, true));
         let Self { name, url, former_urls, client_id, audiences, scopes, groups_claim, .. } = self;
         Ok(SetIssuer {
             issuer: Issuer { name, url, former_urls, client_id, audiences, scopes, groups_claim, rules },

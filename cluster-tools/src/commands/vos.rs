@@ -2,14 +2,12 @@
 
 use clap::{Args, Subcommand};
 use mucura_admin_api::Client;
-use mucura_admin_api::calls::issuers::EnrolmentRule;
 use mucura_admin_api::calls::vos::{ListVos, RemoveVo, SetVo, Vo, VoDetails, Vos};
 
 use crate::commands::accounts::{labelled, list};
-use crate::commands::issuers::rule_text;
+use crate::commands::issuers::{NewAccountArguments, rule_text};
 use crate::commands::nodes::confirm;
 use crate::output::Output;
-use crate::units::parse_lifetime;
 
 pub(super) const EXAMPLES: &str = "Examples:
   mucuractl group create juno
@@ -54,29 +52,14 @@ pub(crate) struct SetArguments {
     /// Let everybody with a trusted certificate ask for an account, also in a browser.
     #[arg(long)]
     approve_all: bool,
-    /// A group of this site whose managers may approve requests, besides operators.
-    #[arg(long, value_name = "GROUP")]
-    approvers: Option<String>,
-    /// Time after which new accounts expire, such as 730d. By default they never do.
-    #[arg(long, value_name = "DURATION", value_parser = parse_lifetime)]
-    lifetime: Option<u64>,
-    /// Replicate new personal buckets to all linked sites.
-    #[arg(long)]
-    replicate: bool,
+    #[command(flatten)]
+    accounts: NewAccountArguments,
 }
 
 impl SetArguments {
     fn into_request(self) -> SetVo {
-        let admitted = self.admit.into_iter().map(|fqan| (Some(fqan), false));
-        let approved = self.approve.into_iter().map(Some).chain(self.approve_all.then_some(None));
-        let rule = |(group, needs_approval): (Option<String>, bool)| EnrolmentRule {
-            group,
-            needs_approval,
-            approvers: self.approvers.clone().filter(|_| needs_approval),
-            lifetime_s: self.lifetime,
-            replicate: self.replicate,
-        };
-        let rules = admitted.chain(approved.map(|fqan| (fqan, true))).map(rule).collect();
+        let mut rules = self.accounts.rules(self.admit, false, false);
+        rules.extend(self.accounts.rules(self.approve, self.approve_all, true));
         SetVo {
             vo: Vo {
                 name: self.name,

@@ -4,7 +4,7 @@
 //! [`Trust`] holds what a site's trust directory says. [`Trust::verify`] turns a chain into its [`Holder`].
 //! The caller must know from the TLS handshake that the client has the key of the first certificate.
 //!
-//! Invariants:
+//! The crate keeps these invariants:
 //! - No I/O. Files and the time are passed in.
 //! - Only CAs of the trust directory count, each for the subjects that its signing policy allows.
 //! - VOMS attributes that cannot be verified give no membership, but do not invalidate the chain.

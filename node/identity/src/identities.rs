@@ -12,6 +12,7 @@ use mucura_types::{Timestamp, UserId};
 use crate::DAY_MS;
 use crate::accounts::{Accounts, check_text, to_text};
 use crate::authenticate::{credential, denial_of, principal};
+use crate::certificates;
 use crate::error::AccountError;
 use crate::plan::Plan;
 use crate::principal::{Credential, CredentialKind, Parent, Principal};
@@ -149,9 +150,14 @@ pub fn proved(
     principal(accounts, &standing, Credential { issued: accounts.now, asserted, ..base }, Vec::new())
 }
 
-/// Notes a sign-in in a browser, with the groups that the issuer has asserted.
-pub fn note_sign_in(plan: &mut Plan<'_>, link: &Link, groups: Vec<Asserted>) {
-    plan.put(link.user, &link.name, Value::SignIn(SignIn { at: plan.now, groups }));
+/// Notes a sign-in, with the groups that the issuer or the VO has asserted.
+pub fn note_sign_in(plan: &mut Plan<'_>, link: &Link, groups: Vec<Asserted>) -> Result<(), AccountError> {
+    // A browser sends no VOMS attributes. That must not end the groups from a recent sign-in with a proxy.
+    let is_bare_certificate = groups.is_empty() && link.name.starts_with(certificates::KIND);
+    if !is_bare_certificate || !users::user(plan, link.user)?.has_groups_through(&link.name, plan.now) {
+        plan.put(link.user, &link.name, Value::SignIn(SignIn { at: plan.now, groups }));
+    }
+    Ok(())
 }
 
 /// The secret of a link with which a user chooses a password. It has no `Debug`.

@@ -102,6 +102,13 @@ impl Standing {
         self.sign_ins.values().map(|sign_in| sign_in.at).max()
     }
 
+    /// Whether groups from the last sign-in of this identity still count.
+    pub(crate) fn has_groups_through(&self, identity: &str, now: Timestamp) -> bool {
+        self.sign_ins
+            .get(identity)
+            .is_some_and(|last| !last.groups.is_empty() && now.since_ms(last.at) <= ASSERTED_MS)
+    }
+
     /// The groups that issuers have asserted at the last sign-ins.
     pub(crate) fn asserted(&self, now: Timestamp) -> Vec<Asserted> {
         let recent = self.sign_ins.values().filter(|sign_in| now.since_ms(sign_in.at) <= ASSERTED_MS);

@@ -258,11 +258,7 @@ impl AccountService {
             Ok(SignedIn { cookie: sessions::begin_browser_session(accounts, &principal)?, principal })
         });
         let signed_in = signed_in.await?;
-        self.change(move |plan| {
-            identities::note_sign_in(plan, &link, groups.clone());
-            Ok(())
-        })
-        .await?;
+        self.change(move |plan| identities::note_sign_in(plan, &link, groups.clone())).await?;
         Ok(signed_in)
     }
 

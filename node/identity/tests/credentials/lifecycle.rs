@@ -49,11 +49,7 @@ fn enrol(site: &mut Site, subject: &str) -> Link {
 
 fn sign_in_through_issuer(site: &mut Site, link: &Link) {
     let groups = enrolment::asserted(&site.accounts(), &issuer(false), &person("")).unwrap();
-    site.change(|plan| {
-        identities::note_sign_in(plan, link, groups);
-        Ok(())
-    })
-    .unwrap();
+    site.change(|plan| identities::note_sign_in(plan, link, groups)).unwrap();
 }
 
 fn plain_key(site: &mut Site, link: &Link) -> CreatedKey {
