@@ -17,10 +17,13 @@ const EXAMPLES: &str = "Examples for users:
   mucuractl login https://console.example.org
   mucuractl client-config aws
   mucuractl account show
+  mucuractl share add user-alice/plots --with bob
+  mucuractl trash restore user-alice/thesis/ --within 2h
 
 Examples for operators:
   mucuractl status
   mucuractl user create alice --email alice@example.org
+  mucuractl quota set --user alice --bytes 500GB
   mucuractl drive replace 3 /mnt/new-disk
   mucuractl policy explain --user alice --action s3:GetObject --resource photos/a.jpg
   mucuractl bench put --size 4MiB --concurrency 16 --duration 30

@@ -23,13 +23,18 @@ mod metadata;
 pub(crate) mod nodes;
 mod plans;
 mod policy;
+pub(crate) mod quotas;
 mod roles;
 mod rotate;
+pub(crate) mod shares;
 mod site;
 mod sites;
 mod status;
 mod top;
+mod trace;
+pub(crate) mod trash;
 mod upgrade;
+pub(crate) mod usage;
 mod users;
 mod vos;
 mod webhooks;
@@ -68,15 +73,21 @@ pub(crate) enum Command {
     /// Links this site with other sites, and manages the links.
     #[command(name = "site", subcommand, after_help = sites::EXAMPLES)]
     Sites(sites::SitesCommand),
-    /// Replicates buckets to other sites, and manages the copies of their buckets.
+    /// Lists buckets, replicates them to other sites, and manages the copies of their buckets.
     #[command(subcommand, after_help = buckets::BUCKET_EXAMPLES)]
     Bucket(buckets::BucketCommand),
     /// Lists the versions that lost a conflict with a concurrent write at another site.
     #[command(after_help = buckets::CONFLICTS_EXAMPLES)]
     Conflicts(buckets::ConflictsCommand),
-    /// Restores deleted objects of a replicated bucket.
-    #[command(after_help = buckets::UNDELETE_EXAMPLES)]
-    Undelete(buckets::UndeleteCommand),
+    /// Restores deleted and overwritten objects from the trash of a bucket.
+    #[command(after_help = trash::EXAMPLES)]
+    Undelete(trash::UndeleteCommand),
+    /// Shows usage, and sets quotas and limits on traffic for users, groups and buckets.
+    #[command(subcommand, after_help = quotas::EXAMPLES)]
+    Quota(quotas::QuotaCommand),
+    /// Reports stored data and traffic for each day, by user, group or bucket.
+    #[command(after_help = usage::EXAMPLES)]
+    Usage(usage::UsageArguments),
     /// Lists, creates, invites, suspends and deletes users.
     #[command(subcommand, after_help = users::EXAMPLES)]
     User(users::UserCommand),
@@ -113,9 +124,12 @@ pub(crate) enum Command {
     /// Replaces the root key, the site key or the CA.
     #[command(subcommand, after_help = rotate::EXAMPLES)]
     Rotate(rotate::RotateCommand),
-    /// Shows a live view of the site: requests, drives and running background jobs.
+    /// Shows a live view of the site: requests, drives, background jobs and the busiest users and buckets.
     #[command(after_help = top::EXAMPLES)]
     Top(top::TopArguments),
+    /// Prints slow and failed requests as they happen.
+    #[command(after_help = trace::EXAMPLES)]
+    Trace(trace::TraceArguments),
     /// Lists, pauses, resumes and starts background jobs, such as repair and scrub.
     #[command(visible_alias = "jobs", after_help = work::EXAMPLES)]
     Work(work::WorkArguments),
@@ -141,6 +155,9 @@ impl Command {
             Self::Bucket(command) => command.run(client, out).await,
             Self::Conflicts(command) => command.run(client, out).await,
             Self::Undelete(command) => command.run(client, out).await,
+            Self::Quota(command) => command.run(client, out).await,
+            Self::Usage(arguments) => arguments.run(client, out).await,
+            Self::Trace(arguments) => arguments.run(client, out).await,
             Self::User(command) => command.run(client, out).await,
             Self::Key(command) => command.run(client, out).await,
             Self::Group(command) => command.run(client, out).await,

@@ -19,16 +19,22 @@ pub(crate) struct Output {
     /// Whether `--json` was given.
     pub(crate) json: bool,
     is_negative: AtomicBool,
+    is_closed: AtomicBool,
 }
 
 impl Output {
     pub(crate) fn new(json: bool) -> Self {
-        Self { json, is_negative: AtomicBool::new(false) }
+        Self { json, is_negative: AtomicBool::new(false), is_closed: AtomicBool::new(false) }
     }
 
     /// Records the result of a check, which decides the exit code.
     pub(crate) fn verdict(&self, is_positive: bool) {
         self.is_negative.fetch_or(!is_positive, Ordering::Relaxed);
+    }
+
+    /// Whether the reader of the output has gone away.
+    pub(crate) fn is_closed(&self) -> bool {
+        self.is_closed.load(Ordering::Relaxed)
     }
 
     pub(crate) fn outcome(&self) -> Outcome {
@@ -47,7 +53,10 @@ impl Output {
         };
         match std::io::stdout().write_all(text.as_bytes()) {
             // Whoever reads has seen enough, as `head` does.
-            Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(()),
+            Err(error) if error.kind() == ErrorKind::BrokenPipe => {
+                self.is_closed.store(true, Ordering::Relaxed);
+                Ok(())
+            }
             written => written.context("write the output"),
         }
     }

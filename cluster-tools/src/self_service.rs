@@ -7,6 +7,8 @@ mod grid_config;
 mod login;
 mod login_file;
 mod proxy;
+mod share;
+mod trash;
 
 use clap::Subcommand;
 
@@ -29,6 +31,12 @@ pub(crate) enum UserAction {
     /// Shows and manages your own account and keys, and the groups that you manage.
     #[command(after_help = account::EXAMPLES)]
     Account(account::AccountArguments),
+    /// Lists and restores your deleted and overwritten files.
+    #[command(after_help = trash::EXAMPLES)]
+    Trash(trash::TrashArguments),
+    /// Shares your folders with users and groups, and makes links and drop boxes.
+    #[command(after_help = share::EXAMPLES)]
+    Share(share::ShareArguments),
 }
 
 impl UserAction {
@@ -39,6 +47,8 @@ impl UserAction {
             Self::Credentials(arguments) => arguments.run().await,
             Self::ClientConfig(arguments) => arguments.run(out).await,
             Self::Account(arguments) => arguments.run(out).await,
+            Self::Trash(arguments) => arguments.run(out).await,
+            Self::Share(arguments) => arguments.run(out).await,
         }
     }
 }

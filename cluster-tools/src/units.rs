@@ -3,25 +3,11 @@
 use std::fmt::Display;
 use std::time::Duration;
 
-use mucura_types::units::{UnitError, parse_duration, parse_duration_in};
-
-const UNITS: [&str; 5] = ["KiB", "MiB", "GiB", "TiB", "PiB"];
+use mucura_types::units::{SizeUnits, UnitError, parse_duration, parse_duration_in};
 
 /// Writes a size with three significant digits, such as `1.50 KiB`.
 pub(crate) fn bytes(count: u64) -> String {
-    if count < 1024 {
-        return format!("{count} B");
-    }
-    let (mut value, mut unit) = (to_f64(count) / 1024.0, UNITS[0]);
-    for next in &UNITS[1..] {
-        if value < 999.5 {
-            break;
-        }
-        value /= 1024.0;
-        unit = next;
-    }
-    let digits = if value < 9.995 { 2 } else { usize::from(value < 99.95) };
-    format!("{value:.digits$} {unit}")
+    SizeUnits::Binary.format(count)
 }
 
 /// Parses a duration as whole minutes. The unit is required, because the option's name does not give it.
@@ -37,6 +23,10 @@ pub(crate) fn parse_minutes_or_number(text: &str) -> Result<u32, UnitError> {
 /// Parses a lifetime, such as `30d`, as seconds. The unit is required.
 pub(crate) fn parse_lifetime(text: &str) -> Result<u64, UnitError> {
     Ok(parse_duration(text)?.as_secs())
+}
+
+pub(crate) fn parse_days(text: &str) -> Result<u32, UnitError> {
+    parse_duration_in(text, Duration::from_secs(86_400))
 }
 
 pub(crate) fn parse_seconds(text: &str) -> Result<u32, UnitError> {
@@ -68,6 +58,17 @@ pub(crate) fn time_span(seconds: u64) -> String {
         3600..86_400 => format!("{hours} h {} min", minutes % 60),
         _ => format!("{} d {} h", hours / 24, hours % 24),
     }
+}
+
+/// How much of something is used, as a bar and in percent.
+pub(crate) fn bar(used: u64, total: u64) -> String {
+    const CHARACTERS: u64 = 12;
+    if total == 0 {
+        return "-".to_owned();
+    }
+    let part = |of: u64| u64::try_from(u128::from(used) * u128::from(of) / u128::from(total)).unwrap_or(of);
+    let cells: String = (0..CHARACTERS).map(|cell| if cell < part(CHARACTERS) { '#' } else { '.' }).collect();
+    format!("[{cells}] {:>3} %", part(100))
 }
 
 /// Converts a count for display and for rates. The result is exact up to 2^53.

@@ -1,32 +1,35 @@
-//! `mucuractl bucket`, `conflicts` and `undelete`: about buckets that several sites have.
+//! `mucuractl bucket` and `conflicts`: lists buckets, and replicates them to other sites.
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
-use mucura_admin_api::Client;
 use mucura_admin_api::calls::buckets::{
     Conflicts, ListConflicts, ListSharedBuckets, MoveBucket, ReleaseBucket, ReplicateBucket,
-    ReplicatedBucket, SharedBuckets, Undelete, Undeleted, WritingSites,
+    ReplicatedBucket, SharedBuckets, WritingSites,
 };
 use mucura_admin_api::calls::copies::CopyState;
+use mucura_admin_api::calls::quotas::{ListBucketUsage, QuotaStatus};
+use mucura_admin_api::{Client, ClientError, ErrorCode};
 
 use crate::commands::copies::CopyCommand;
-use crate::commands::nodes::confirm;
+use crate::commands::quotas::{bucket_table, warnings};
 use crate::commands::sites::lag;
+use crate::commands::trash::{self, Location};
 use crate::output::Output;
 use crate::table::{Table, or_dash};
-use crate::units::{bytes, counted, parse_minutes};
+use crate::units::bytes;
 
 pub(super) const CONFLICTS_EXAMPLES: &str = "Example, and how to make a listed version current again:
   mucuractl conflicts runs
   aws s3api copy-object --bucket runs --key notes.txt --copy-source 'runs/notes.txt?versionId=VERSION'";
 
 pub(super) const BUCKET_EXAMPLES: &str = "Examples:
+  mucuractl bucket list
+  mucuractl bucket trash runs/2026/
   mucuractl bucket replicate runs --to beijing
   mucuractl bucket replicate backups --to beijing --writes home
   mucuractl bucket replicate runs --deletions-max 500
   mucuractl bucket replicate runs              ends the replication; beijing keeps a read-only copy
   mucuractl bucket home runs --to beijing
-  mucuractl bucket list
   mucuractl bucket release runs
 
 At the receiving site:
@@ -35,15 +38,15 @@ At the receiving site:
   mucuractl bucket detach runs
   mucuractl bucket remove runs";
 
-pub(super) const UNDELETE_EXAMPLES: &str = "Examples:
-  mucuractl undelete runs
-  mucuractl undelete runs --within 90m --prefix 2026/
-  mucuractl undelete runs --within 2h --replaced    also undoes overwrites";
-
 #[derive(Debug, Subcommand)]
 pub(crate) enum BucketCommand {
-    /// Lists the replicated buckets and their replication lag.
+    /// Lists every bucket with its owner and size, and the replication lag of those that are replicated.
     List,
+    /// Lists the deleted and overwritten versions that `mucuractl undelete` can restore.
+    Trash {
+        #[arg(value_name = "BUCKET[/PREFIX]")]
+        location: Location,
+    },
     /// Resumes replication that was paused after a mass deletion at another site. This applies the deletions,
     /// and disables the pause for one hour.
     Release {
@@ -125,80 +128,13 @@ impl ConflictsCommand {
     }
 }
 
-/// The arguments of `mucuractl undelete`.
-#[derive(Debug, Args)]
-pub(crate) struct UndeleteCommand {
-    /// Name of the bucket.
-    bucket: String,
-    /// Restore only objects that were deleted within this time, such as 90m, 2h or 1d.
-    #[arg(long, default_value = "1d", value_parser = parse_minutes)]
-    within: u32,
-    /// Restore only objects whose keys begin with this prefix.
-    #[arg(long)]
-    prefix: Option<String>,
-    /// Also undo overwrites and deletions by version ID. Each key gets the version that it had at the start
-    /// of the period, or else its first later version. The command shows how many objects would change, and
-    /// asks first.
-    #[arg(long)]
-    replaced: bool,
-    /// Only count the objects.
-    #[arg(long, conflicts_with = "yes")]
-    dry_run: bool,
-    /// With --replaced: do not ask for confirmation.
-    #[arg(long)]
-    yes: bool,
-}
-
-impl UndeleteCommand {
-    pub(super) async fn run(self, client: &Client, out: &Output) -> anyhow::Result<()> {
-        let Self { bucket, within, prefix, replaced, dry_run, yes } = self;
-        let request = Undelete {
-            bucket,
-            prefix,
-            minutes: within,
-            replaced: replaced.then_some(true),
-            dry_run: None,
-            place: None,
-        };
-        if dry_run || (replaced && !yes) {
-            let found = undelete(Undelete { dry_run: Some(true), ..request.clone() }, client).await?;
-            let plan =
-                format!("{} would be restored in {}.", counted(found.restored, "object"), request.bucket);
-            if dry_run {
-                return out.print(&found, |_| plan + "\n");
-            }
-            if found.restored > 0 {
-                let warning = format!("{plan} They replace the current versions at all sites.");
-                confirm(&warning, &format!("restore {}", request.bucket))?;
-            }
-        }
-        out.print(&undelete(request, client).await?, |all| match all.restored {
-            0 if replaced => "Restored 0 objects: no version was removed within that time.\n".to_owned(),
-            0 => "Restored 0 objects: no deleted key was found. To undo overwrites, add --replaced.\n"
-                .to_owned(),
-            1 => "Restored 1 object.\n".to_owned(),
-            count => format!("Restored {count} objects.\n"),
-        })
-    }
-}
-
-/// Repeats the call until it has gone through all keys.
-async fn undelete(mut request: Undelete, client: &Client) -> anyhow::Result<Undeleted> {
-    let mut restored = 0;
-    loop {
-        let page = client.call(&request).await?;
-        restored += page.restored;
-        request.place = page.place;
-        if request.place.is_none() {
-            return Ok(Undeleted { restored, place: None });
-        }
-    }
-}
-
 impl BucketCommand {
     pub(super) async fn run(self, client: &Client, out: &Output) -> anyhow::Result<()> {
         let request = match self {
-            Self::List => return out.print(&client.call(&ListSharedBuckets {}).await?, list),
+            Self::List => return out.print(&AllBuckets::fetch(client).await?, AllBuckets::text),
+            Self::Trash { location } => {
+                return trash::list(location, out, async |request| Ok(client.call(&request).await?)).await;
+            }
             Self::Copy(command) => return command.run(client, out).await,
             Self::Release { bucket } => {
                 let released = client.call(&ReleaseBucket { bucket }).await?;
@@ -243,10 +179,44 @@ fn writing_sites() -> impl TypedValueParser<Value = WritingSites> {
         .map(|text| if text == WritingSites::Home.as_str() { WritingSites::Home } else { WritingSites::Any })
 }
 
-fn list(answer: &SharedBuckets) -> String {
-    if answer.buckets.is_empty() {
-        return "This site has no replicated buckets.\n".to_owned();
+/// What `bucket list` prints.
+#[derive(serde::Serialize)]
+struct AllBuckets {
+    /// Its field `buckets` has one entry for each replicated bucket and other site.
+    #[serde(flatten)]
+    replicated: SharedBuckets,
+    all_buckets: Vec<QuotaStatus>,
+}
+
+impl AllBuckets {
+    async fn fetch(client: &Client) -> anyhow::Result<Self> {
+        let is = |error: &ClientError, code| matches!(error, ClientError::Refused(refusal) if refusal.code == code);
+        let replicated = match client.call(&ListSharedBuckets {}).await {
+            // The node does not listen for other sites.
+            Err(error) if is(&error, ErrorCode::Conflict) => SharedBuckets { buckets: Vec::new() },
+            listed => listed?,
+        };
+        let all_buckets = match client.call(&ListBucketUsage {}).await {
+            // The node has not been upgraded yet.
+            Err(error) if is(&error, ErrorCode::NotFound) => Vec::new(),
+            listed => listed?.quotas,
+        };
+        Ok(Self { replicated, all_buckets })
     }
+
+    fn text(&self) -> String {
+        let mut parts = Vec::new();
+        if !self.all_buckets.is_empty() {
+            parts.push(bucket_table(self.all_buckets.iter()) + &warnings(&self.all_buckets));
+        }
+        if !self.replicated.buckets.is_empty() {
+            parts.push(replication_table(&self.replicated));
+        }
+        if parts.is_empty() { "This site has no buckets.\n".to_owned() } else { parts.join("\n") }
+    }
+}
+
+fn replication_table(answer: &SharedBuckets) -> String {
     let mut table = Table::new(&[
         "BUCKET",
         "HOME",

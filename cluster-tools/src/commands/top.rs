@@ -1,5 +1,6 @@
 //! `mucuractl top`: a live screen of the site.
 
+mod busiest;
 mod screen;
 
 use std::collections::BTreeMap;
@@ -9,6 +10,7 @@ use std::time::Duration;
 use anyhow::bail;
 use futures_util::future::join_all;
 use mucura_admin_api::Client;
+use mucura_admin_api::calls::activity::{Activity, GetActivity};
 use mucura_admin_api::calls::drives::{Drive, DriveState};
 use mucura_admin_api::calls::site::{GetStatus, GetTraffic, Node, NodeState, SiteStatus, Traffic};
 use mucura_admin_api::calls::work::{ListWorks, WorkState, Works};
@@ -18,7 +20,7 @@ use tokio::time::{Instant, timeout};
 use crate::commands::{drives, status, work};
 use crate::output::Output;
 use crate::table::{Table, or_dash};
-use crate::units::bytes;
+use crate::units::{bar, bytes};
 
 pub(super) const EXAMPLES: &str = "Examples:
   mucuractl top
@@ -29,8 +31,6 @@ Press q, Escape or Ctrl-C to quit.";
 
 /// Time between two looks whether a key was pressed.
 const KEYS: Duration = Duration::from_millis(200);
-/// Characters of the bar that shows how full a node's drives are.
-const BAR: u64 = 12;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct TopArguments {
@@ -49,6 +49,7 @@ struct Look {
     works: Works,
     /// By node; a node is missing if its admin API does not answer from here.
     traffic: BTreeMap<NodeId, Traffic>,
+    activity: Vec<Activity>,
 }
 
 impl TopArguments {
@@ -94,12 +95,16 @@ async fn look(client: &Client) -> anyhow::Result<Look> {
     let status = client.call(&GetStatus {}).await?;
     let works = client.call(&ListWorks {}).await?;
     let up = status.nodes.iter().filter(|node| node.state == NodeState::Up);
+    let activity =
+        join_all(up.clone().map(async |node| client.with_url(&node.admin).call(&GetActivity {}).await.ok()));
     let asked = up.map(|node| async move {
         let traffic = client.with_url(&node.admin).call(&GetTraffic {}).await.ok()?;
         Some((node.id, traffic))
     });
-    let traffic = join_all(asked).await.into_iter().flatten().collect();
-    Ok(Look { at: Instant::now(), status, works, traffic })
+    let (traffic, activity) = futures_util::future::join(join_all(asked), activity).await;
+    let (traffic, activity) =
+        (traffic.into_iter().flatten().collect(), activity.into_iter().flatten().collect());
+    Ok(Look { at: Instant::now(), status, works, traffic, activity })
 }
 
 /// The text of the screen: what changed between two looks, and the state at the second.
@@ -126,7 +131,7 @@ fn page(before: &Look, now: &Look) -> String {
         true => "\nNo background job is running.\n".to_owned(),
         false => format!("\n{}", work::table(&works, |_| true)),
     };
-    format!("{}\n{nodes}{drives}{works}", status::summary(&now.status))
+    format!("{}\n{nodes}{drives}{works}{}", status::summary(&now.status), busiest::tables(&now.activity))
 }
 
 fn cells(
@@ -167,16 +172,6 @@ fn parse_interval(text: &str) -> Result<u64, String> {
         seconds @ 1..=3600 => Ok(seconds.into()),
         _ => Err("the interval must be from 1 second to 1 hour".to_owned()),
     }
-}
-
-/// How much of something is used, as a bar and in percent.
-fn bar(used: u64, total: u64) -> String {
-    if total == 0 {
-        return or_dash::<u64>(None);
-    }
-    let share = |of: u64| u64::try_from(u128::from(used) * u128::from(of) / u128::from(total)).unwrap_or(of);
-    let cells: String = (0..BAR).map(|cell| if cell < share(BAR) { '#' } else { '.' }).collect();
-    format!("[{cells}] {:>3} %", share(100))
 }
 
 #[cfg(test)]

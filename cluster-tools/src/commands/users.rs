@@ -2,10 +2,12 @@
 
 use clap::Subcommand;
 use mucura_admin_api::Client;
+use mucura_admin_api::calls::shares::{ListShares, RevokeShare};
 use mucura_admin_api::calls::users::{CreateUser, DeleteUser, ListUsers, RenameUser, User};
 
 use crate::commands::accounts::AccountCommand;
 use crate::commands::keys::secret_text;
+use crate::commands::shares::shares_text;
 use crate::output::Output;
 use crate::table::{Table, or_dash};
 
@@ -46,6 +48,18 @@ pub(crate) enum UserCommand {
         /// Name or ID of the user.
         user: String,
     },
+    /// Lists the shares and links of a user or group.
+    Shares {
+        /// Name or ID of the user or group.
+        owner: String,
+    },
+    /// Revokes a share or link of a user or group.
+    RevokeShare {
+        /// Name or ID of the user or group that owns the bucket.
+        owner: String,
+        /// The ID that `user shares` shows.
+        id: String,
+    },
     #[command(flatten)]
     Account(AccountCommand),
 }
@@ -61,6 +75,11 @@ impl UserCommand {
                     format!("User {} has the id {}.\n{keys}", created.name, created.id)
                 })
             }
+            Self::Shares { owner } => out.print(&client.call(&ListShares { owner }).await?, shares_text),
+            Self::RevokeShare { owner, id } => out
+                .print(&client.call(&RevokeShare { owner, id }).await?, |revoked| {
+                    format!("{} is revoked.\n", revoked.deleted)
+                }),
             Self::List => {
                 let users = client.call(&ListUsers {}).await?;
                 out.print(&users, |answer| table(&answer.users).to_string())

@@ -2,6 +2,7 @@
 
 use clap::{Args, Subcommand};
 use mucura_admin_api::Client;
+use mucura_admin_api::calls::reports::GetStorageReport;
 use mucura_admin_api::calls::vos::{ListVos, RemoveVo, SetVo, Vo, VoDetails, Vos};
 
 use crate::commands::accounts::{labelled, list};
@@ -13,7 +14,8 @@ pub(super) const EXAMPLES: &str = "Examples:
   mucuractl group create juno
   mucuractl vo set juno --area group-juno --issuer https://iam.example.org/ --admit /juno
   mucuractl group map juno --issuer vo:juno --asserted /juno/Role=production --role writer
-  mucuractl vo list";
+  mucuractl vo list
+  mucuractl vo report";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum VoCommand {
@@ -21,6 +23,8 @@ pub(crate) enum VoCommand {
     List,
     /// Adds a VO, or replaces all its settings.
     Set(SetArguments),
+    /// Prints the used and total space of each VO, as a WLCG storage resource report (SRR) in JSON.
+    Report,
     /// Removes a VO. Its group, its data and the accounts of its members stay.
     Remove {
         name: String,
@@ -77,6 +81,9 @@ impl VoCommand {
         match self {
             Self::List => out.print(&client.call(&ListVos {}).await?, vos_text),
             Self::Set(arguments) => out.print(&client.call(&arguments.into_request()).await?, vos_text),
+            Self::Report => out.print(&client.call(&GetStorageReport {}).await?, |report| {
+                format!("{:#}\n", serde_json::json!(report))
+            }),
             Self::Remove { name, yes } => {
                 if !yes {
                     let effect = format!("This site will refuse the tokens and VOMS attributes of {name}.");

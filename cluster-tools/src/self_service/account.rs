@@ -1,6 +1,8 @@
 //! `mucuractl account`: a user's own account and keys, and the groups that the user manages.
 
 use clap::{Args, Subcommand};
+use mucura_admin_api::calls::reports::GetUsageReport;
+use mucura_admin_api::self_service::storage::{GetOwnUsage, GetOwnUsageReport};
 use mucura_admin_api::self_service::{
     CreateManagedBucket, CreateOwnKey, DecideManagedEnrolment, DeleteOwnKey, GetAccount,
     ListManagedEnrolments, ListManagedGroups, ListOwnKeys, RevokeOwnCredentials, SetManagedMember,
@@ -13,10 +15,14 @@ use crate::commands::enrolments::{self, decided_text};
 use crate::commands::groups::{RoleArgument, group_text};
 use crate::commands::keys::{self, KeyLimits, created_text};
 use crate::commands::nodes::confirm;
+use crate::commands::quotas;
+use crate::commands::usage::ReportArguments;
 use crate::output::Output;
 
 pub(super) const EXAMPLES: &str = "Examples:
   mucuractl account show
+  mucuractl account usage
+  mucuractl account report --by bucket --csv
   mucuractl account create-key jobs --lifetime 30d --read group-juno --write user-alice/out/
   mucuractl account keys
 
@@ -36,6 +42,10 @@ pub(crate) struct AccountArguments {
 enum AccountCommand {
     /// Shows your account, groups and buckets.
     Show,
+    /// Shows what you and your groups store, and your quotas.
+    Usage,
+    /// Reports your stored data and traffic for each day.
+    Report(ReportArguments),
     /// Lists your access keys, and the computers that are signed in.
     Keys,
     /// Creates an access key. This needs a login within the last ten minutes.
@@ -97,10 +107,24 @@ impl AccountArguments {
             out.print(&login.call(&SetManagedMember { group, user, role }).await?, group_text)
         };
         match self.command {
-            Command::Show => out.print(&login.call(&GetAccount {}).await?, |account| {
-                details_text(&account.user)
-                    + &labelled([("S3 endpoint", account.s3_url.clone()), ("region", account.region.clone())])
-            }),
+            Command::Usage => out.print(&login.call(&GetOwnUsage {}).await?, quotas::details),
+            Command::Report(report) => {
+                let fetch = async |GetUsageReport { kind, from, to, place, .. }| {
+                    login.call(&GetOwnUsageReport { kind, from, to, place }).await
+                };
+                report.print(out, fetch).await
+            }
+            Command::Show => {
+                let (account, warnings) = (login.call(&GetAccount {}).await?, login.quota_warnings().await);
+                out.print(&account, |account| {
+                    details_text(&account.user)
+                        + &labelled([
+                            ("S3 endpoint", account.s3_url.clone()),
+                            ("region", account.region.clone()),
+                        ])
+                        + &warnings
+                })
+            }
             Command::Keys => {
                 out.print(&login.call(&ListOwnKeys {}).await?, |own| keys::table(&own.keys).to_string())
             }

@@ -71,9 +71,10 @@ impl LoginArguments {
         let login =
             Login { path, stored: StoredLogin { url: client.url().to_owned(), token, expires_ms, ca } };
         login.save()?;
+        let warnings = login.quota_warnings().await;
         out.print(&login.call(&GetAccount {}).await?, |account| {
             format!(
-                "Signed in as {} at {} for {} days. Your buckets: {}\nNext, configure a client: mucuractl client-config --help\n",
+                "Signed in as {} at {} for {} days. Your buckets: {}\nNext, configure a client: mucuractl client-config --help\n{warnings}",
                 account.user.name,
                 account.site,
                 lifetime_s / 86_400,

@@ -8,11 +8,13 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, anyhow, bail};
 use clap::Args;
 use mucura_admin_api::self_service::SelfServiceClient;
+use mucura_admin_api::self_service::storage::GetOwnUsage;
 use mucura_admin_api::{Call, ClientError, ErrorCode};
 use serde::{Deserialize, Serialize};
 
 use crate::access::config_dir;
 use crate::clock::now_ms;
+use crate::commands::quotas::warnings;
 use crate::text_file;
 
 #[derive(Debug, Args)]
@@ -105,6 +107,11 @@ impl Login {
 
     pub(super) async fn call<C: Call>(&self, request: &C) -> anyhow::Result<C::Answer> {
         self.try_call(request).await.map_err(|error| self.explain(error))
+    }
+
+    /// The warnings about quotas that are nearly used up. It is empty if the site cannot tell, as before an upgrade.
+    pub(super) async fn quota_warnings(&self) -> String {
+        self.try_call(&GetOwnUsage {}).await.map(|own| warnings(&own.quotas)).unwrap_or_default()
     }
 
     pub(super) fn explain(&self, error: ClientError) -> anyhow::Error {

@@ -63,8 +63,7 @@ impl Capabilities {
     }
 
     pub(crate) fn covers(&self, question: &Question<'_>) -> bool {
-        let listed = || question.context.get("s3:prefix").first().map_or("", String::as_str);
-        let name = question.resource.key.unwrap_or_else(listed);
+        let name = question.resource.key.unwrap_or_else(|| question.for_policy().listed_prefix());
         // Keys are not resolved like paths, but a client that stores the object under its key would do that.
         let is_plain = !name.split('/').any(|segment| segment == "." || segment == "..");
         is_plain

@@ -1,5 +1,5 @@
 //! Decides whether a request is allowed: first by the limits of its credential, then by the policy, by
-//! ownership and membership, and by the grants of access control lists.
+//! ownership and membership, by the grants of access control lists, and by shares.
 
 use mucura_types::{GroupRole, Ownership};
 
@@ -10,9 +10,10 @@ use crate::member::role_for;
 use crate::policy::{Action, Requester, Resource, Verdict};
 use crate::question::Question;
 use crate::rights::{AclOf, DecidingOwner, acl_right, deciding_owner};
+use crate::share::allowed_by_share;
 
 /// Decides whether an action is allowed. A `Deny` statement that applies refuses it, whatever else allows it.
-/// Otherwise one `Allow` statement, ownership or one grant is enough to allow it.
+/// Otherwise one `Allow` statement, ownership, one grant or one share is enough to allow it.
 pub fn decide(question: &Question<'_>) -> Decision {
     if let Some(reason) = question.limits.objection(&question.for_policy(), Some(question.bucket.id)) {
         return Decision::refuse(reason);
@@ -46,10 +47,12 @@ pub fn decide(question: &Question<'_>) -> Decision {
         return Decision::allow(Reason::MemberOfOwner(role));
     }
     match grant(question) {
-        Granted::Yes(reason) => Decision::allow(reason),
-        Granted::WithoutEffect(reason) => Decision::refuse(reason),
-        Granted::No => Decision::refuse(refusal),
+        Granted::Yes(reason) => return Decision::allow(reason),
+        Granted::WithoutEffect(reason) => refusal = reason,
+        Granted::No => {}
     }
+    // Shares come last, because a listing that only they allow is incomplete.
+    allowed_by_share(question).map_or(Decision::refuse(refusal), Decision::allow)
 }
 
 /// Decides whether a requester may learn that an object, version or upload does not exist. A requester who
@@ -66,14 +69,15 @@ pub fn decide_missing(question: &Question<'_>) -> Decision {
     // Conditions on the prefix are evaluated as for a listing of this one key.
     let mut context = question.context.clone();
     context.set("s3:prefix", key);
-    decide(&Question {
+    let listing = decide(&Question {
         action: Action::ListBucket,
         intent: Intent::Stat,
         resource: Resource { key: None, ..question.resource },
         object: None,
         context: &context,
         ..*question
-    })
+    });
+    if listing.reason == Reason::LeadsToShare { Decision::refuse(Reason::NothingAllows) } else { listing }
 }
 
 fn owns_bucket(question: &Question<'_>) -> bool {

@@ -65,6 +65,12 @@ pub enum Reason {
     SessionPolicyDenies { statement: usize },
     /// Refused: a WLCG token, a macaroon or the role in a VO does not cover the request.
     OutsideCapabilities,
+    /// Allowed: this folder is shared with the caller.
+    Shared { prefix: String },
+    /// Allowed for a listing above a shared folder, which then shows only what is shared.
+    LeadsToShare,
+    /// Refused: the credential came from a link, which does not cover the request.
+    OutsideLink,
 }
 
 impl Reason {
@@ -75,6 +81,7 @@ impl Reason {
             Self::PolicyDenies(_)
                 | Self::OutsideScope
                 | Self::OutsideCapabilities
+                | Self::OutsideLink
                 | Self::OutsideSessionPolicy
                 | Self::SessionPolicyDenies { .. }
         )
@@ -107,6 +114,14 @@ impl fmt::Display for Reason {
             }
             Self::OutsideScope => f.write_str("the scope of the access key does not cover it"),
             Self::OutsideCapabilities => f.write_str("the paths of the token or of the VO do not cover it"),
+            Self::Shared { prefix } if prefix.is_empty() => {
+                f.write_str("the owner has shared the bucket with the caller")
+            }
+            Self::Shared { prefix } => write!(f, "the owner has shared the folder {prefix} with the caller"),
+            Self::LeadsToShare => {
+                f.write_str("the listing shows only the folders that are shared with the caller")
+            }
+            Self::OutsideLink => f.write_str("the link does not cover it"),
             Self::OutsideSessionPolicy => f.write_str("the session policy does not allow it"),
             Self::SessionPolicyDenies { statement } => {
                 write!(f, "denied by statement {statement} of the session policy")

@@ -5,8 +5,8 @@
 //! the bucket forbid.
 //!
 //! Invariant: pure. Nothing here reads the metadata, a clock or the network: the caller passes in all that is
-//! known of the request, the bucket and the object. A request is refused unless a statement, ownership or a
-//! grant allows it.
+//! known of the request, the bucket and the object. A request is refused unless a statement, ownership, a
+//! grant or a share allows it.
 //!
 //! See "How Amazon S3 authorizes a request" of the S3 user guide.
 
@@ -23,6 +23,7 @@ mod question;
 mod request_context;
 mod resolve;
 mod rights;
+mod share;
 
 pub use canned::expand_canned;
 pub use capability::{Ability, Capabilities, Capability, Intent};
@@ -37,6 +38,7 @@ pub use question::{BucketFacts, ObjectFacts, Question};
 pub use request_context::{RequestFacts, context_of, set_request_retention, set_request_tags};
 pub use resolve::resolve;
 pub use rights::AclOf;
+pub use share::{LinkLimit, SharedFolder};
 
 pub use crate::policy::{Action, Context, Requester, Resource};
 
@@ -44,5 +46,7 @@ pub use crate::policy::{Action, Context, Requester, Resource};
 mod limits_tests;
 #[cfg(test)]
 mod model_tests;
+#[cfg(test)]
+mod share_tests;
 #[cfg(test)]
 mod tests;

@@ -1,4 +1,4 @@
-//! The limits of a credential: the scope of an access key, the policies of a session, and capabilities.
+//! The limits of a credential: the scope of an access key, the policies of a session, capabilities and links.
 
 use std::sync::Arc;
 
@@ -8,6 +8,7 @@ use crate::capability::Capabilities;
 use crate::decision::Reason;
 use crate::member::{Use, use_of};
 use crate::policy::{Action, Policy, PolicyQuestion, Verdict};
+use crate::share::LinkLimit;
 
 /// What a credential is limited to. Limits never grant anything: the user must also have the permission.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -18,15 +19,20 @@ pub struct Limits {
     pub policies: Vec<Arc<Policy>>,
     /// Each of these sets must cover a request.
     pub capabilities: Vec<Capabilities>,
+    /// Set if the credential came from a link.
+    pub link: Option<LinkLimit>,
 }
 
 impl Limits {
     /// The limits of a credential that has all permissions of its user.
     pub const NONE: &'static Self =
-        &Self { scope: Vec::new(), policies: Vec::new(), capabilities: Vec::new() };
+        &Self { scope: Vec::new(), policies: Vec::new(), capabilities: Vec::new(), link: None };
 
     pub fn is_empty(&self) -> bool {
-        self.scope.is_empty() && self.policies.is_empty() && self.capabilities.is_empty()
+        self.scope.is_empty()
+            && self.policies.is_empty()
+            && self.capabilities.is_empty()
+            && self.link.is_none()
     }
 
     /// Whether the scope covers something in this bucket, so that a list of buckets may show it.
@@ -38,13 +44,17 @@ impl Limits {
 
     /// Whether a caller who may write this key may also replace an object that has it.
     pub fn allows_overwriting(&self, key: &str) -> bool {
-        self.capabilities.iter().all(|capabilities| capabilities.allows_overwriting(key))
+        self.link.is_none()
+            && self.capabilities.iter().all(|capabilities| capabilities.allows_overwriting(key))
     }
 
     /// Why the limits forbid a request, if they do. `bucket` is `None` for listing and creating buckets.
     pub fn objection(&self, question: &PolicyQuestion<'_>, bucket: Option<BucketId>) -> Option<Reason> {
         if !self.scope.is_empty() && !self.scope.iter().any(|part| covers(part, question, bucket)) {
             return Some(Reason::OutsideScope);
+        }
+        if self.link.as_ref().is_some_and(|link| !link.covers(question, bucket)) {
+            return Some(Reason::OutsideLink);
         }
         if !self.capabilities.is_empty() && question.action == Action::CreateBucket {
             return Some(Reason::OutsideCapabilities);
@@ -59,8 +69,9 @@ impl Limits {
 
 fn covers(part: &ScopePart, question: &PolicyQuestion<'_>, bucket: Option<BucketId>) -> bool {
     let Some(bucket) = bucket else { return question.action == Action::ListAllMyBuckets };
-    let listed = || question.context.get("s3:prefix").first().map_or("", String::as_str);
-    let is_inside = question.resource.key.unwrap_or_else(listed).starts_with(&part.prefix);
+
+    let is_inside =
+        question.resource.key.unwrap_or_else(|| question.listed_prefix()).starts_with(&part.prefix);
     part.bucket.is_none_or(|id| id == bucket)
         && match use_of(question.action) {
             Use::Locate => true,

@@ -50,6 +50,7 @@ fn ask(
         resource,
         bucket,
         object: None,
+        shares: &[],
         upload_initiator: None,
         context: &context,
     };

@@ -121,6 +121,7 @@ impl World {
                 object: self
                     .object_owner
                     .map(|owner| ObjectFacts { owner: id(owner), acl: &self.object_acl }),
+                shares: &[],
                 upload_initiator: None,
                 context: &Context::of(requester),
             })

@@ -5,6 +5,7 @@ use mucura_types::{Acl, BucketId, Ownership, PublicAccessBlock, UserId};
 use crate::capability::Intent;
 use crate::limits::Limits;
 use crate::policy::{Action, Context, Policy, PolicyQuestion, Requester, Resource, Verdict};
+use crate::share::SharedFolder;
 
 /// Asks whether a requester may do something with an existing bucket, or with an object in it. Listing and
 /// creating buckets needs no such question, because every user may do that.
@@ -18,6 +19,8 @@ pub struct Question<'a> {
     /// Has a key if and only if the action is one on objects.
     pub resource: Resource<'a>,
     pub bucket: BucketFacts<'a>,
+    /// The folders of the bucket that are shared with the requester.
+    pub shares: &'a [SharedFolder],
     /// The object or version, if it exists. When the source of a copy is read, this is the source.
     pub object: Option<ObjectFacts<'a>>,
     /// The user who started the multipart upload that the request names.
@@ -45,7 +48,7 @@ pub struct ObjectFacts<'a> {
     pub acl: &'a Acl,
 }
 
-impl Question<'_> {
+impl<'a> Question<'a> {
     /// The owner of the object. It is the owner of the bucket if there is no object, or if the bucket
     /// enforces that its owner owns everything in it.
     pub(super) fn object_owner(&self) -> UserId {
@@ -60,7 +63,7 @@ impl Question<'_> {
         self.bucket.policy.map_or(Verdict::Silent, |policy| policy.evaluate(&self.for_policy()))
     }
 
-    pub(super) fn for_policy(&self) -> PolicyQuestion<'_> {
+    pub(super) fn for_policy(&self) -> PolicyQuestion<'a> {
         let Self { requester, action, resource, context, .. } = *self;
         PolicyQuestion { requester, action, resource, context }
     }

@@ -63,6 +63,7 @@ impl World {
                 policy: self.policy.as_ref(),
             },
             object: key.map(|_| ObjectFacts { owner: self.object_owner, acl: &self.object_acl }),
+            shares: &[],
             upload_initiator: None,
             context: &self.context,
         }

@@ -4,6 +4,7 @@
 //! To add a call to a group: declare it in the group's file and name it in the `CALLS` there.
 
 pub mod accounts;
+pub mod activity;
 pub mod buckets;
 pub mod clock;
 pub mod config;
@@ -21,10 +22,14 @@ pub mod nodes;
 pub mod nonces;
 pub mod plans;
 pub mod policy;
+pub mod quotas;
+pub mod reports;
 pub mod roles;
 pub mod rotate;
+pub mod shares;
 pub mod site;
 pub mod sites;
+pub mod trash;
 pub mod users;
 pub mod vos;
 pub mod webhooks;
@@ -33,7 +38,7 @@ pub mod work;
 use crate::call::Declaration;
 use crate::description::object;
 
-const GROUPS: [(&str, &[Declaration]); 26] = [
+const GROUPS: [(&str, &[Declaration]); 31] = [
     ("Nonces", nonces::CALLS),
     ("Site", site::CALLS),
     ("Settings", config::CALLS),
@@ -54,6 +59,11 @@ const GROUPS: [(&str, &[Declaration]); 26] = [
     ("Roles", roles::CALLS),
     ("Issuers and enrolment", issuers::CALLS),
     ("Virtual organisations", vos::CALLS),
+    ("Quotas", quotas::CALLS),
+    ("Usage reports", reports::CALLS),
+    ("Activity", activity::CALLS),
+    ("Trash", trash::CALLS),
+    ("Shares and links", shares::CALLS),
     ("Policies", policy::CALLS),
     ("Events", events::CALLS),
     ("Webhooks", webhooks::CALLS),

@@ -4,6 +4,7 @@
 
 mod client;
 mod grid_client;
+pub mod storage;
 
 pub use client::{DeviceCode, DeviceToken, SelfServiceClient};
 pub use grid_client::{GridClient, GridError, ProcessCredentials};
@@ -25,7 +26,13 @@ pub const TOKEN_PATH: &str = "/auth/token";
 pub const DEVICE_GRANT: &str = "urn:ietf:params:oauth:grant-type:device_code";
 
 /// Every call, by group, in the order of the OpenAPI document.
-pub const GROUPS: &[(&str, &[Declaration])] = &[("Own account", OWN), ("Managed groups", MANAGED)];
+pub const GROUPS: &[(&str, &[Declaration])] = &[
+    ("Own account", OWN),
+    ("Managed groups", MANAGED),
+    ("Usage", storage::USAGE),
+    ("Trash", storage::TRASH),
+    ("Sharing", storage::SHARING),
+];
 
 const OWN: &[Declaration] = &[
     Declaration::of::<GetAccount>(),

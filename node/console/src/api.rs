@@ -1,6 +1,7 @@
 //! Authenticates a call of the self-service API, checks its role, and runs its handler.
 
 mod handlers;
+mod storage;
 
 use axum::response::{IntoResponse as _, Response};
 use futures_util::future::BoxFuture;
@@ -10,6 +11,7 @@ use mucura_identity::{AccountError, Principal, authenticate};
 use mucura_people::ServiceError;
 use mucura_types::GroupRole;
 use serde::Serialize;
+use serde_json::Value;
 
 use crate::console::Console;
 use crate::error::to_api_error;
@@ -66,8 +68,10 @@ pub(crate) async fn serve(visit: &Visit, name: &str) -> Response {
     if name == "openapi.json" {
         return (JSON, self_service_openapi_text()).into_response();
     }
-    let found =
-        handlers::ROUTES.iter().find(|route| route.name == name && route.method == visit.parts.method);
+    let found = handlers::ROUTES
+        .iter()
+        .chain(storage::ROUTES)
+        .find(|route| route.name == name && route.method == visit.parts.method);
     let Some(route) = found else {
         return failure(&AccountError::NotFound("there is no such call with this method".to_owned()).into());
     };
@@ -88,11 +92,27 @@ pub(crate) async fn serve(visit: &Visit, name: &str) -> Response {
         visit.note(
             route.name,
             Some(&caller),
-            serde_json::from_slice(&visit.body).ok(),
+            serde_json::from_slice(&visit.body).ok().map(without_passwords),
             result.as_ref().err(),
         );
     }
     result.unwrap_or_else(|error| failure(&error))
+}
+
+/// The password of a link must not get into the audit log, wherever a client has put it.
+fn without_passwords(mut request: Value) -> Value {
+    for (name, value) in request.as_object_mut().into_iter().flatten() {
+        *value = match value.take() {
+            // A client can also send the options of a link as a list.
+            hidden
+                if (name == "password" && !hidden.is_null()) || (name == "options" && hidden.is_array()) =>
+            {
+                "(hidden)".into()
+            }
+            other => without_passwords(other),
+        };
+    }
+    request
 }
 
 async fn caller(visit: &Visit) -> Result<Principal, ServiceError> {

@@ -1,4 +1,4 @@
-//! The pages with which people sign in with a certificate. [`show`] and [`confirm_device`] are served on the
+//! The pages with which people sign in with a certificate. [`show`], [`confirm_device`] and [`storage_report`] are served on the
 //! grid port, and the others on the console's.
 
 use axum::response::Response;
@@ -48,6 +48,15 @@ pub(crate) async fn show(visit: &Visit) -> Page {
 pub(crate) async fn callback(visit: &Visit) -> Page {
     let texts = (visit.cookie(Cookie::Flow).unwrap_or_default(), visit.query("ticket").unwrap_or_default());
     sign_in::conclude(visit, visit.service().finish_certificate_sign_in(texts, visit.person().await?).await)
+}
+
+/// Gives the storage resource report to any holder of a trusted certificate, as WLCG's collectors have no account.
+pub(crate) async fn storage_report(visit: &Visit) -> Response {
+    let report = async {
+        holder(visit).await?;
+        crate::describe::reports::storage(visit.service(), &visit.console.config.s3_url).await
+    };
+    report.await.map_or_else(|error| failure(&error), |report| json(StatusCode::OK, &report))
 }
 
 /// Confirms the code of `mucuractl login --proxy`.

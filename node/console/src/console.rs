@@ -12,13 +12,14 @@ use mucura_telemetry::AuditLog;
 use mucura_types::SiteId;
 
 use crate::visit::Visit;
-use crate::{api, certificate, device, layout, pages, sign_in};
+use crate::{api, certificate, device, layout, link, pages, sign_in};
+
+pub(crate) const SECURITY_POLICY: &str = "default-src 'none'; style-src 'self'; img-src data:; form-action 'self'; frame-ancestors 'none'; base-uri 'none'";
+/// No bucket can have this name, so the grid port can serve it.
+const STORAGE_REPORT_PATH: &str = "/.mucura/srr.json";
 
 const HEADERS: [(HeaderName, &str); 5] = [
-    (
-        header::CONTENT_SECURITY_POLICY,
-        "default-src 'none'; style-src 'self'; img-src data:; form-action 'self'; frame-ancestors 'none'; base-uri 'none'",
-    ),
+    (header::CONTENT_SECURITY_POLICY, SECURITY_POLICY),
     (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
     (header::CACHE_CONTROL, "no-store"),
     // With `no-referrer`, browsers would also hide the origin of the console's own forms.
@@ -48,10 +49,12 @@ impl Console {
         Router::new().fallback(serve).with_state(Arc::new(Self { config, service }))
     }
 
-    /// Adds the console's page for certificates, and its style sheet, to the router of the grid port.
+    /// Adds the console's page for certificates, its style sheet and the storage resource report to the router of the grid port.
     pub fn on_grid_port(console: Router, grid: Router) -> Router {
         let console = axum::routing::any_service(console);
-        grid.route(CERTIFICATE_PATH, console.clone()).route(layout::STYLE_PATH, console)
+        grid.route(CERTIFICATE_PATH, console.clone())
+            .route(STORAGE_REPORT_PATH, console.clone())
+            .route(layout::STYLE_PATH, console)
     }
 
     pub(crate) fn site_name(&self) -> &str {
@@ -67,7 +70,9 @@ async fn serve(State(console): State<Arc<Console>>, request: Request) -> Respons
         Err(error) if is_of_program => api::failure(&error),
         Err(error) => pages::failure(&console, &error),
     };
-    response.headers_mut().extend(HEADERS.map(|(name, value)| (name, HeaderValue::from_static(value))));
+    for (name, value) in HEADERS {
+        response.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
+    }
     response
 }
 
@@ -76,7 +81,11 @@ async fn route(visit: &Visit) -> Response {
     if let Some(name) = path.strip_prefix(PATH_PREFIX) {
         return api::serve(visit, name).await;
     }
+    if path.starts_with(link::LINK_PATH) || path.starts_with(link::VISIT_PATH) {
+        return link::serve(visit).await;
+    }
     let page = match (method, path) {
+        ("GET", STORAGE_REPORT_PATH) => return certificate::storage_report(visit).await,
         ("POST", DEVICE_PATH) => return device::begin(visit).await,
         ("POST", CERTIFICATE_PATH) => return certificate::confirm_device(visit).await,
         ("POST", TOKEN_PATH) => return device::token(visit).await,

@@ -1,5 +1,10 @@
 //! Converts between accounts and the types that the admin API and the self-service API share.
 
+pub mod quotas;
+pub mod reports;
+pub mod shares;
+pub mod trash;
+
 use mucura_admin_api::calls::accounts::{AccountState, UserDetails, UserGroup};
 use mucura_admin_api::calls::groups::{Group, GroupMapping, GroupMember, GroupRole};
 use mucura_admin_api::calls::issuers::{Enrolment, EnrolmentDecided, Enrolments};
@@ -9,11 +14,21 @@ use mucura_identity::groups::GroupInfo;
 use mucura_identity::keys::{CreatedKey, KeyInfo, KeyRequest, NamedScope};
 use mucura_identity::users::Created;
 use mucura_identity::{
-    AccountError, Accounts, Denial, Principal, Standing, authenticate, groups, identities, keys, users,
+    ANONYMOUS_USER, AccountError, Accounts, Denial, Principal, ROOT_NAME, ROOT_USER, Standing, authenticate,
+    groups, identities, keys, users,
 };
 use mucura_metadata::buckets_of;
 use mucura_s3_wire::time::iso8601;
 use mucura_types::{GroupRole as Role, Timestamp, UserId};
+
+/// The name of a user or group, or its id if it was deleted.
+pub fn owner_name(accounts: &Accounts<'_>, id: UserId) -> Result<String, AccountError> {
+    Ok(match id {
+        ROOT_USER => ROOT_NAME.to_owned(),
+        ANONYMOUS_USER => "anonymous".to_owned(),
+        _ => accounts.name_of(id)?.unwrap_or_else(|| id.to_string()),
+    })
+}
 
 pub fn time(at: Timestamp) -> String {
     iso8601(at.0)

@@ -7,7 +7,7 @@ use std::time::Duration;
 use axum::extract::Request;
 use bytes::Bytes;
 use http::request::Parts;
-use http::{HeaderName, HeaderValue, header};
+use http::{HeaderName, HeaderValue, Method, header};
 use http_body_util::{BodyExt as _, Limited};
 use mucura_identity::{AccountError, Principal, sessions};
 use mucura_people::{AccountService, ServiceError};
@@ -18,6 +18,7 @@ use tokio::time::timeout;
 use crate::console::Console;
 
 const BODY_BYTES_MAX: usize = 64 << 10;
+const SKIPPED_BYTES_MAX: usize = 16 << 20;
 const BODY_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Copy)]
@@ -36,6 +37,20 @@ pub(crate) struct Visit {
 impl Visit {
     pub(crate) async fn read(console: Arc<Console>, request: Request) -> Result<Self, ServiceError> {
         let (parts, body) = request.into_parts();
+        // An upload to a drop box is redirected. A client that does not wait for `100 Continue` must be heard out first.
+        if parts.method == Method::PUT {
+            if !parts.headers.contains_key(header::EXPECT) {
+                timeout(
+                    BODY_TIMEOUT,
+                    Limited::new(body, SKIPPED_BYTES_MAX)
+                        .map_frame(|frame| frame.map_data(|_| Bytes::new()))
+                        .collect(),
+                )
+                .await
+                .ok();
+            }
+            return Ok(Self { console, parts, body: Bytes::new() });
+        }
         let body = timeout(BODY_TIMEOUT, Limited::new(body, BODY_BYTES_MAX).collect())
             .await
             .ok()

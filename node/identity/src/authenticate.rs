@@ -190,6 +190,9 @@ pub(crate) fn of_token(
     if matches!(credential.parent, Parent::Vo { .. }) {
         return crate::vos::delegate(accounts, credential);
     }
+    if matches!(credential.parent, Parent::Link { .. }) {
+        return Ok((crate::links::principal(accounts, credential)?, None));
+    }
     let standing = Standing::of(accounts, user)?.ok_or(Denial::TokenRevoked)?;
     let (is_valid, mut scope) = parent_state(accounts, &standing, &credential.parent)?;
     if is_planted(PlantedBug::TokenWithoutScope) {
@@ -208,7 +211,7 @@ fn parent_state(
     parent: &Parent,
 ) -> Result<(bool, Vec<ScopePart>), AccountError> {
     Ok(match parent {
-        Parent::Root(_) | Parent::Vo { .. } => (false, Vec::new()),
+        Parent::Root(_) | Parent::Vo { .. } | Parent::Link { .. } => (false, Vec::new()),
         Parent::Key(access_key) => match KeyInfo::of_user(accounts, standing, access_key)? {
             Some(key) => (key.denial(accounts.now).is_none(), key.key.scope),
             None => (false, Vec::new()),

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use mucura_metadata::AccountStep;
 use mucura_metadata::accounts::{Entry, EntryId, Kind, Value, entries_from, is_known_site, site_subject};
-use mucura_types::UserId;
+use mucura_types::{BucketId, UserId};
 
 use crate::DAY_MS;
 use crate::error::AccountError;
@@ -50,7 +50,11 @@ pub fn page(
             && missing_before.contains(&subject)
             && plan.now.0.saturating_sub(entry.record.version) > ORPHAN_MS;
         let has_ended = entry.record.keep_until.is_some_and(|until| until <= plan.now);
-        if has_ended || is_orphan || !is_known_site(plan.view, plan.site, subject.site())? {
+        if has_ended
+            || is_orphan
+            || is_of_removed_bucket(plan, &entry)?
+            || !is_known_site(plan.view, plan.site, subject.site())?
+        {
             dropped.push(entry.id);
         } else if settled != Some(subject)
             && let Some(standing) = unsettled(plan, &entry)?
@@ -62,6 +66,17 @@ pub fn page(
     // Drops come last, because the steps before may delete the same entries and need them to exist.
     dropped.into_iter().for_each(|id| plan.step(AccountStep::Drop(id)));
     Ok(Page { last: page.last.filter(|_| !is_last_page), ..page })
+}
+
+/// Whether this site has written the entry about a bucket that it does not have any more.
+fn is_of_removed_bucket(plan: &Plan<'_>, entry: &Entry) -> Result<bool, AccountError> {
+    let bucket = match entry.value() {
+        _ if entry.id.author != plan.site => None,
+        Some(Value::Share(share)) => Some(share.bucket),
+        Some(Value::BucketSettings(_) | Value::Rate(_)) => entry.id.name.parse().ok().map(BucketId),
+        _ => None,
+    };
+    Ok(bucket.map(|id| mucura_metadata::bucket_name(plan.view, id)).transpose()? == Some(None))
 }
 
 /// The account, if the entry suggests that its keys may need a change.

@@ -178,13 +178,7 @@ pub fn waiting_for(accounts: &Accounts<'_>, caller: &Principal) -> Result<Vec<Re
 
 /// The mail addresses of the managers who may decide a request.
 pub fn approver_addresses(accounts: &Accounts<'_>, request: &Request) -> Result<Vec<String>, AccountError> {
-    let Some(group) = request.enrolment.approvers else { return Ok(Vec::new()) };
-    let mut addresses = Vec::new();
-    for (member, role) in crate::groups::members(accounts, group)? {
-        let record = mucura_metadata::user(accounts.view, member)?.filter(|_| role == GroupRole::Manager);
-        addresses.extend(record.map(|record| record.email).filter(|email| !email.is_empty()));
-    }
-    Ok(addresses)
+    request.enrolment.approvers.map_or(Ok(Vec::new()), |group| crate::groups::addresses(accounts, group))
 }
 
 /// A decision about a request.

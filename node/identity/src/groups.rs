@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use mucura_metadata::accounts::{Asserted, Entry, Issuer, Kind, Value, entries_of, indexed};
+use mucura_metadata::usage::Quota;
 use mucura_metadata::{NewBucket, Ownership, Replication, buckets_of};
 use mucura_s3_wire::request::check_bucket_name;
 use mucura_types::{GroupRole, Membership, UserId};
@@ -166,6 +167,17 @@ pub fn create_bucket(
     name: &str,
     replicate: bool,
 ) -> Result<(), AccountError> {
+    create_enforced_bucket(plan, group, name, Quota::default(), replicate)
+}
+
+/// Creates a bucket with a name that a person has chosen. All objects in it belong to its owner.
+pub(crate) fn create_enforced_bucket(
+    plan: &mut Plan<'_>,
+    owner: UserId,
+    name: &str,
+    quota: Quota,
+    replicate: bool,
+) -> Result<(), AccountError> {
     if check_bucket_name(name).is_err() {
         let rule = "a bucket name must have 3 to 63 lower-case letters, digits, dots and hyphens";
         return Err(AccountError::Invalid(rule.to_owned()));
@@ -174,7 +186,7 @@ pub fn create_bucket(
         return Err(AccountError::Conflict(format!("the bucket {name} already exists")));
     }
     let settings = NewBucket { ownership: Some(Ownership::BucketOwnerEnforced), ..NewBucket::default() };
-    users::create_bucket(plan, group, name, settings, replicate)
+    users::create_bucket(plan, owner, name, (settings, quota), replicate)
 }
 
 /// Creates a bucket at a manager's request. It is replicated if another bucket of the group is.
@@ -257,4 +269,16 @@ pub fn empty(plan: &mut Plan<'_>, group: UserId) -> Result<bool, AccountError> {
     let has_more = entries.len() > ENTRIES_MAX;
     entries.into_iter().take(ENTRIES_MAX).for_each(|entry| plan.delete(entry.id));
     Ok(has_more)
+}
+
+/// The mail addresses of a user, or of the managers of a group.
+pub fn addresses(accounts: &Accounts<'_>, owner: UserId) -> Result<Vec<String>, AccountError> {
+    let managers = members(accounts, owner)?.into_iter().filter(|(_, role)| *role == GroupRole::Manager);
+    let mut addresses = Vec::new();
+    for id in managers.map(|(id, _)| id).chain([owner]) {
+        addresses.extend(
+            mucura_metadata::user(accounts.view, id)?.map(|user| user.email).filter(|to| !to.is_empty()),
+        );
+    }
+    Ok(addresses)
 }

@@ -5,7 +5,7 @@
 //!
 //! Invariants:
 //! - No I/O. The metadata, the time, randomness and the site key come in through [`Accounts`].
-//! - A session token names its parent (a key, an identity or a VO), which is looked up at every request. So a token
+//! - A session token names its parent (a key, an identity, a VO or a link), which is looked up at every request. So a token
 //!   never has a wider scope or a longer life than its parent.
 //! - Admin roles and root's tokens rest only on secrets that are never sent to another site.
 //! - No error message contains a secret.
@@ -13,6 +13,7 @@
 mod accounts;
 pub mod admin_keys;
 pub mod authenticate;
+pub mod buckets;
 pub mod certificates;
 pub mod cleanup;
 pub mod device;
@@ -23,12 +24,15 @@ pub mod identities;
 pub mod issuers;
 pub mod jwt;
 pub mod keys;
+pub mod links;
 pub mod macaroon;
 pub mod password;
 mod plan;
 mod policy_cache;
 mod principal;
+pub mod quotas;
 pub mod sessions;
+pub mod shares;
 pub mod signed;
 mod standing;
 pub mod users;

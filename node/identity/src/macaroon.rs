@@ -11,7 +11,8 @@ use crate::accounts::Accounts;
 use crate::authenticate::{of_token, open_token};
 use crate::error::{AccountError, Denial};
 use crate::principal::{CredentialKind, Principal};
-use crate::sessions::{self, NewSession};
+use crate::sessions::{self, NewSession, Token};
+use crate::signed::Signed;
 
 const SEPARATOR: char = '~';
 const SECRET_LABEL: &str = "bearer secret";
@@ -35,7 +36,11 @@ pub fn issue(
     let session = NewSession::limited(request.validity_s, Some(capabilities.to_text()), Some(caller));
     let signed =
         sessions::sign(accounts, caller, &session.map_err(|error| AccountError::Invalid(error.message))?)?;
-    Ok((format!("{}{SEPARATOR}{}", signed.text, signed.derive_text(SECRET_LABEL)), signed.value.expires))
+    Ok((bearer(&signed), signed.value.expires))
+}
+
+pub(crate) fn bearer(signed: &Signed<Token>) -> String {
+    format!("{}{SEPARATOR}{}", signed.text, signed.derive_text(SECRET_LABEL))
 }
 
 /// Whether a bearer token has the form of a macaroon, and not that of a JSON Web Token.
@@ -43,13 +48,19 @@ pub fn is_macaroon(bearer: &str) -> bool {
     bearer.contains(SEPARATOR)
 }
 
-pub fn verify(accounts: &Accounts<'_>, bearer: &str) -> Result<Principal, AccountError> {
+/// The session token in a bearer token whose secret is right.
+pub(crate) fn open(accounts: &Accounts<'_>, bearer: &str) -> Result<Signed<Token>, AccountError> {
     let (token, secret) = bearer.split_once(SEPARATOR).ok_or(Denial::InvalidToken)?;
-    let signed = open_token(accounts, token)?;
+    let mut signed = open_token(accounts, token)?;
+    token.clone_into(&mut signed.text);
     // The comparison of two hashes takes constant time.
     if blake3::hash(signed.derive_text(SECRET_LABEL).as_bytes()) != blake3::hash(secret.as_bytes()) {
         return Err(Denial::InvalidToken.into());
     }
-    let (principal, denial) = of_token(accounts, signed, CredentialKind::SessionToken)?;
+    Ok(signed)
+}
+
+pub fn verify(accounts: &Accounts<'_>, bearer: &str) -> Result<Principal, AccountError> {
+    let (principal, denial) = of_token(accounts, open(accounts, bearer)?, CredentialKind::SessionToken)?;
     denial.map_or(Ok(principal), |denial| Err(denial.into()))
 }

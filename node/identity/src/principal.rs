@@ -77,6 +77,11 @@ pub(crate) enum Parent {
         since: Timestamp,
         identity: String,
     },
+    /// The caller has opened a link. `folder` is the one that a visitor of a drop box gets.
+    Link {
+        name: String,
+        folder: String,
+    },
 }
 
 impl Principal {
@@ -88,18 +93,30 @@ impl Principal {
         }
     }
 
+    /// The ids of the user and of the user's groups.
+    pub fn ids(&self) -> Vec<UserId> {
+        [self.user].into_iter().chain(self.groups.iter().map(|membership| membership.group)).collect()
+    }
+
+    /// Whether the caller has no account, and acts for the group of a VO.
+    pub fn acts_for_vo(&self) -> bool {
+        matches!(self.credential.parent, Parent::Vo { .. })
+    }
+
     /// The access key that the credential is or came from, unless that is the root key.
     pub fn parent_key(&self) -> Option<&str> {
         match &self.credential.parent {
             Parent::Key(access_key) => Some(access_key),
-            Parent::Root(_) | Parent::Identity { .. } | Parent::Vo { .. } => None,
+            Parent::Root(_) | Parent::Identity { .. } | Parent::Vo { .. } | Parent::Link { .. } => None,
         }
     }
 
     /// The identity that the credential is or came from, such as the subject of a certificate.
     pub fn identity(&self) -> Option<&str> {
         match &self.credential.parent {
-            Parent::Identity { name: identity, .. } | Parent::Vo { identity, .. } => Some(identity),
+            Parent::Identity { name: identity, .. }
+            | Parent::Vo { identity, .. }
+            | Parent::Link { name: identity, .. } => Some(identity),
             Parent::Root(_) | Parent::Key(_) => None,
         }
     }

@@ -113,9 +113,12 @@ pub fn issue(
     caller: &Principal,
     session: &NewSession,
 ) -> Result<TemporaryCredentials, AccountError> {
-    let signed = sign(accounts, caller, session)?;
-    let (access_key, secret_key) = (access_key(&signed), secret_key(&signed));
-    Ok(TemporaryCredentials { access_key, secret_key, token: signed.text, expires: signed.value.expires })
+    Ok(credentials(&sign(accounts, caller, session)?))
+}
+
+pub(crate) fn credentials(signed: &Signed<Token>) -> TemporaryCredentials {
+    let (access_key, secret_key) = (access_key(signed), secret_key(signed));
+    TemporaryCredentials { access_key, secret_key, token: signed.text.clone(), expires: signed.value.expires }
 }
 
 pub(crate) fn sign(

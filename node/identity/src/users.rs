@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use mucura_metadata::accounts::{Account, Kind, NewAccount, Value, entries_of, followed_entries, indexed};
+use mucura_metadata::usage::Quota;
 use mucura_metadata::{
     AccountStep, CreateBucket, NewBucket, Replication, WritingSites, buckets_of, peers, user_by_name,
 };
@@ -92,7 +93,7 @@ pub(crate) fn create(
     let expires = new.lifetime_s.map(|seconds| expiry(plan, seconds)).transpose()?;
     plan.put(id, "", Value::Account(Account { suspended: None, expires, needs_sign_in }));
     let bucket = free_bucket_name(plan, "user", name)?;
-    create_bucket(plan, id, &bucket, NewBucket::default(), new.replicate)?;
+    create_bucket(plan, id, &bucket, Default::default(), new.replicate)?;
     Ok(Created { id, name: name.to_owned(), bucket })
 }
 
@@ -138,7 +139,7 @@ pub(crate) fn create_bucket(
     plan: &mut Plan<'_>,
     owner: UserId,
     name: &str,
-    settings: NewBucket,
+    (settings, quota): (NewBucket, Quota),
     replicate: bool,
 ) -> Result<(), AccountError> {
     let (home, mut sites) = (plan.site, Vec::from_iter(peers(plan.view)?.into_keys()));
@@ -149,7 +150,7 @@ pub(crate) fn create_bucket(
         Replication { sites, home, epoch: 0, writes: WritingSites::Any, deletions_max: DELETIONS_MAX };
     let bucket = CreateBucket { name: name.to_owned(), owner, limit: BUCKETS_MAX, settings };
     plan.step(AccountStep::CreateBucket { bucket, replication: is_replicated.then_some(replication) });
-    Ok(())
+    crate::buckets::set_up(plan, name, quota)
 }
 
 /// Suspends an account at all sites, or resumes it if there is no reason.

@@ -21,11 +21,12 @@ pub use entry::{Entry, EntryId, EntryRecord, Kind, site_subject};
 pub(crate) use exchange::{EntryCursor, forget_cursor, take};
 pub use exchange::{EntryPage, entries_after, followed_entries};
 pub use query::{
-    entries_from, entries_named, entries_of, entry, indexed, is_known_site, is_managed_here, standing_entries,
+    entries_from, entries_named, entries_of, entry, indexed, indexed_by_prefix, is_known_site,
+    is_managed_here, standing_entries,
 };
 pub use value::{
-    Account, AdminKey, AdminRole, Asserted, Enrolment, Generations, Issuer, IssuerMetadata, Key, KeyForm,
-    NewAccount, Rule, SignIn, Value, Vo,
+    Account, AdminKey, AdminRole, Asserted, Audience, BucketSettings, Enrolment, Generations, Issuer,
+    IssuerMetadata, Key, KeyForm, NewAccount, Rule, Share, SignIn, Value, Vo,
 };
 
 /// The format version from which a site has account entries.

@@ -19,6 +19,7 @@ mod site;
 mod tests;
 mod topology;
 mod uploads;
+mod usage;
 mod users;
 
 use std::fmt;
@@ -42,6 +43,7 @@ pub use sessions::*;
 pub use site::*;
 pub use topology::*;
 pub use uploads::*;
+pub use usage::*;
 pub use users::*;
 
 use crate::decide::Decided;
@@ -65,6 +67,7 @@ domains! {
         Rebuild(RebuildCommand),
         Copy(CopyCommand),
         Account(AccountCommand),
+        Usage(UsageCommand),
     }
 }
 

@@ -15,6 +15,7 @@ use crate::query;
 use crate::record::{ResultRecord, SiteRecord};
 use crate::reply::{Outcome, Rejection};
 use crate::site_clock::Stamps;
+use crate::usage;
 use crate::view::{View, ViewError};
 
 /// Physical writes by key; `None` deletes the row.
@@ -106,7 +107,9 @@ fn carry_out(envelope: &Envelope, stamps: &mut Stamps, rows: &Overlay<'_>) -> Re
         return Ok(Err(Rejection::NotDue));
     }
     let (own, clock) = (rows.nested(), stamps.clock());
-    match decide(envelope, stamps, &own) {
+    let decided = decide(envelope, stamps, &own)
+        .and_then(|reply| usage::account_for(&envelope.command, stamps.site(), rows, &own).map(|()| reply));
+    match decided {
         Ok(reply) => {
             let writes = own.into_writes();
             rows.apply(writes);

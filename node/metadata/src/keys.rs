@@ -70,15 +70,15 @@ const INCOMING_BUCKET: u8 = 0x37;
 const COPY_NOTE: u8 = 0x38;
 const REPLICATION_DOCUMENT: u8 = 0x39;
 pub(crate) const CURRENT_VERSION: u8 = 0x40;
-const UPLOAD: u8 = 0x41;
-const PART: u8 = 0x42;
+pub(crate) const UPLOAD: u8 = 0x41;
+pub(crate) const PART: u8 = 0x42;
 const COMPLETED: u8 = 0x43;
 const NULL_VERSION: u8 = 0x44;
 pub(crate) const OTHER_VERSION: u8 = 0x45;
 const CONFLICT: u8 = 0x46;
 const MISSING_BODY: u8 = 0x47;
 const MISSING_SUM: u8 = 0x48;
-const TRASH: u8 = 0x49;
+pub(crate) const TRASH: u8 = 0x49;
 const LOST_VERSION: u8 = 0x4a;
 const CHUNK: u8 = 0x50;
 const CHUNK_AT_RISK: u8 = 0x51;
@@ -90,6 +90,11 @@ pub(crate) const WEBHOOK: u8 = 0x72;
 const TARGET_USERS: u8 = 0x73;
 const QUEUE_OF_USER: u8 = 0x74;
 const WAITING_OF_BUCKET: u8 = 0x75;
+pub(crate) const BUCKET_USAGE: u8 = 0x80;
+pub(crate) const OWNER_USAGE: u8 = 0x81;
+pub(crate) const UPLOAD_USAGE: u8 = 0x82;
+pub(crate) const TRASH_BY_AGE: u8 = 0x83;
+pub(crate) const USAGE_HISTORY: u8 = 0x84;
 
 /// Whether a row is about the site itself, its nodes or its drives. There are few of these, however many objects there are.
 pub fn is_about_site(row: &[u8]) -> bool {

@@ -61,6 +61,16 @@ impl<'a> Overlay<'a> {
         self.writes.borrow_mut().extend(writes);
     }
 
+    /// The writes to the tables from `first` to `last`, in the order of their keys.
+    pub(crate) fn writes_to(&self, first: u8, last: u8) -> Vec<(Bytes, Option<Bytes>)> {
+        let range = (Bound::Included(&[first][..]), Bound::Excluded(&[last + 1][..]));
+        self.writes
+            .borrow()
+            .range::<[u8], _>(range)
+            .map(|(key, value)| (key.clone(), value.clone()))
+            .collect()
+    }
+
     pub(crate) fn into_writes(self) -> WriteSet {
         self.writes.into_inner()
     }

@@ -45,7 +45,7 @@ pub use directory::{
 pub(crate) use directory::{directory_changed_since, items_from};
 pub use entries::{Entry, EntryKind, entries};
 pub use lag::{COUNTED_CHANGES_MAX, Lag, exchange, first_untaken, lag, missing_bytes, return_reports};
-pub use listing::{ListPage, ListQuery, ListedObject, list_objects};
+pub use listing::{ListPage, ListQuery, ListedObject, list_folders, list_objects};
 pub use losses::{losses, lost_versions, recallable_versions};
 pub(crate) use notification::{count_queues_of, waiting_of_bucket};
 pub use notification::{events, notification_rules, queue, queues, target_users, webhook, webhooks};
@@ -66,8 +66,8 @@ pub use topology::{
     drives, format_version, maintenance, node, node_labels, nodes, removed_nodes, session, sessions,
     shared_keys, site, table, tables,
 };
-pub use trash::{ReplacedVersion, all_trash, hiding_markers, last_removed, replaced_versions};
-pub(crate) use trash::{trash, trashed, trashed_at};
+pub use trash::{ReplacedVersion, all_trash, hiding_markers, last_removed, list_trash, replaced_versions};
+pub(crate) use trash::{trashed, trashed_at};
 pub use uploads::{
     ListedPart, ListedUpload, PartPage, PartPlace, UploadPage, UploadQuery, completed_upload, list_parts,
     list_uploads, part, parts_of_upload, parts_within, upload,

@@ -4,6 +4,7 @@ use mucura_types::{BucketId, DriveId, NodeId, Order, SessionId, TableId, Timesta
 use serde::{Deserialize, Serialize};
 
 use crate::record::{Checksum, ETag, VersionId};
+use crate::usage::Excess;
 
 /// The answer to a command.
 pub type Outcome = Result<Reply, Rejection>;
@@ -254,6 +255,9 @@ pub enum Rejection {
     NotDetached,
     #[error("no other site replicates this bucket to this site")]
     NotIncoming,
+    /// The write would pass a quota.
+    #[error("{0}")]
+    QuotaExceeded(Box<Excess>),
 }
 
 /// How a command contradicts itself.

@@ -21,7 +21,7 @@ const KEY_USES_MAX: usize = 500;
 
 /// A job of accounts has nothing to do before the site has accounts, and waits while it has no quorum. Other
 /// jobs and the status report that.
-fn or_later<T>(result: Result<T, ServiceError>) -> Result<Option<T>, StepFailed> {
+pub(crate) fn or_later<T>(result: Result<T, ServiceError>) -> Result<Option<T>, StepFailed> {
     match result {
         Ok(value) => Ok(Some(value)),
         Err(

@@ -15,9 +15,11 @@ mod error;
 mod grid;
 mod jobs;
 mod key_uses;
+mod links;
 mod mail;
 mod passwords;
 mod provider;
+mod quota_warnings;
 mod service;
 mod sign_in;
 

@@ -25,7 +25,7 @@ pub trait Mailer: Send + Sync + 'static {
 
 impl AccountService {
     /// Returns whether the mail server has accepted the mail.
-    async fn mail(&self, to: &str, subject: &str, text: String) -> bool {
+    pub(crate) async fn mail(&self, to: &str, subject: &str, text: String) -> bool {
         let Some(mailer) = self.config().mailer.as_ref().filter(|_| !to.is_empty()) else { return false };
         let subject = format!("[{}] {subject}", self.config().site_name);
         let sent = mailer.send(Mail { to: to.to_owned(), subject, text }).await;

@@ -71,18 +71,18 @@ impl AccountService {
         self.begin_session(link, Vec::new()).await
     }
 
-    fn attempts(&self) -> MutexGuard<'_, Attempts> {
+    pub(crate) fn attempts(&self) -> MutexGuard<'_, Attempts> {
         self.0.passwords.attempts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    async fn new_hash(&self, chosen: String) -> Result<String, ServiceError> {
+    pub(crate) async fn new_hash(&self, chosen: String) -> Result<String, ServiceError> {
         password::check(&chosen)?;
         let mut salt = [0; 16];
         self.0.runtime.entropy.fill(&mut salt).map_err(|error| AccountError::Internal(error.to_string()))?;
         Ok(self.hash(move || password::hash(&chosen, salt)).await??)
     }
 
-    async fn hash<T: Send + 'static>(
+    pub(crate) async fn hash<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, ServiceError> {

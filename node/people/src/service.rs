@@ -19,6 +19,7 @@ use crate::key_uses::KeyUses;
 use crate::mail::Mailer;
 use crate::passwords::PasswordGuard;
 use crate::provider::{Refreshes, Web};
+use crate::quota_warnings::WarnOwners;
 
 /// How long one read or one change of the metadata may take.
 const METADATA_TIMEOUT: Duration = Duration::from_secs(5);
@@ -59,15 +60,20 @@ impl AccountService {
         let (key_uses, passwords, refreshes) = Default::default();
         let service =
             Self(Arc::new(Inner { config, store: store.clone(), runtime, key_uses, passwords, refreshes }));
-        let [first, second, third] = [(); 3].map(|()| service.clone());
+        let [first, second, third, fourth] = [(); 4].map(|()| service.clone());
         store.run(move || KeepAccounts::new(first.clone()));
         store.run(move || RefreshIssuers(second.clone()));
         store.run(move || StoreKeyUses(third.clone()));
+        store.run(move || WarnOwners(fourth.clone()));
         service
     }
 
     pub fn config(&self) -> &ServiceConfig {
         &self.0.config
+    }
+
+    pub fn store(&self) -> &Store {
+        &self.0.store
     }
 
     pub fn now(&self) -> Timestamp {

@@ -22,9 +22,7 @@ pub(crate) use key::parse_digest;
 pub use key::{ChunkSigner, Scope, SigningKey};
 pub(crate) use mismatch::mismatch;
 pub use payload::PayloadMode;
-#[cfg(test)]
-pub(crate) use sign::presign;
-pub use sign::{Credentials, SignError, sign};
+pub use sign::{Credentials, SignError, presign, sign, sign_form};
 
 /// The only signature algorithm that is served.
 pub(crate) const ALGORITHM: &str = "AWS4-HMAC-SHA256";

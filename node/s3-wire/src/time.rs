@@ -140,6 +140,23 @@ fn number<T: FromStr>(text: &str) -> Option<T> {
     if digits { text.parse().ok() } else { None }
 }
 
+/// Writes a day, counted from 1970-01-01, as `2026-12-24`.
+pub fn iso_day(day: u32) -> String {
+    iso8601(u64::from(day) * 86_400_000).chars().take(10).collect()
+}
+
+/// Reads what [`iso_day`] writes.
+pub fn parse_iso_day(text: &str) -> Option<u32> {
+    let day =
+        u32::try_from(parse_amz_date(&format!("{}T000000Z", text.replace('-', "")))? / 86_400_000).ok()?;
+    (iso_day(day) == text).then_some(day)
+}
+
+/// The first day of the month that contains this day. Both are counted from 1970-01-01.
+pub fn first_day_of_month(day: u32) -> u32 {
+    iso_day(day).get(..8).and_then(|month| parse_iso_day(&format!("{month}01"))).unwrap_or(day)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -19,12 +19,15 @@ use std::sync::Arc;
 use http::HeaderMap;
 use mucura_access::policy::Policy;
 use mucura_access::{
-    BucketFacts, bucket_is_public, check_acl_supported, check_public_acl, check_public_policy,
+    BucketFacts, SharedFolder, bucket_is_public, check_acl_supported, check_public_acl, check_public_policy,
 };
-use mucura_metadata::{BucketRecord, VersionId, Versioning};
+use mucura_identity::buckets::acts_for;
+use mucura_identity::{Principal, shares};
+use mucura_metadata::{BucketRecord, ListPage, ListQuery, VersionId, Versioning};
 use mucura_s3_wire::acl::AclRequest;
 use mucura_s3_wire::{ErrorCode, S3Error};
-use mucura_types::{Acl, Ownership, PublicAccessBlock};
+use mucura_store::{Fresh, ROOT_USER, StoreError};
+use mucura_types::{Acl, GroupRole, Ownership, PublicAccessBlock};
 
 use crate::answer::headers::VERSION_ID;
 use crate::answer::set;
@@ -37,10 +40,23 @@ pub(crate) struct Bucket {
     pub(crate) record: BucketRecord,
     pub(crate) acl: Acl,
     pub(crate) policy: Option<Arc<Policy>>,
+    /// The folders that are shared with the caller.
+    pub(crate) shares: Vec<SharedFolder>,
+    /// Set if the caller may list only these folders, and those that lead to them.
+    pub(crate) only_folders: Option<Vec<String>>,
 }
 
 /// A site with a later release can replicate a policy that this one cannot evaluate.
 const UNREADABLE_POLICY: &str = "This site cannot evaluate the policy of the bucket. Use its home site.";
+
+/// This costs a read, but not for those who have all that a share could give them.
+async fn shared_with_caller(call: &Call<'_>, bucket: &BucketRecord) -> Result<Vec<SharedFolder>, StoreError> {
+    let needs_share =
+        |caller: &&Principal| caller.user != ROOT_USER && !acts_for(caller, bucket.owner, GroupRole::Writer);
+    let Some(caller) = call.principal().filter(needs_share) else { return Ok(Vec::new()) };
+    let (recipients, id) = (caller.ids(), bucket.id);
+    call.fresh.read_accounts(move |accounts| shares::folders(accounts, &recipients, id)).await
+}
 
 impl Bucket {
     /// Finds a bucket. `expected_owner` is whose it must be, if the client
@@ -73,7 +89,23 @@ impl Bucket {
             }
         };
         let acl = record.acl.clone().unwrap_or_else(|| Acl::private(record.owner));
-        Ok(Self { name: name.to_owned(), record, acl, policy })
+        call.incoming.sender.uses(record.id);
+        let shares = shared_with_caller(call, &record).await?;
+        Ok(Self { name: name.to_owned(), record, acl, policy, shares, only_folders: None })
+    }
+
+    /// Whether the key is the name of a shared folder, or of a folder above one.
+    pub(crate) fn leads_to_share(&self, key: &str) -> bool {
+        let folder = format!("{}/", key.strip_suffix('/').unwrap_or(key));
+        self.shares.iter().any(|share| share.prefix.starts_with(&folder))
+    }
+
+    /// Lists a page of the objects that the caller may see.
+    pub(crate) async fn list(&self, fresh: &Fresh, query: ListQuery) -> Result<ListPage, StoreError> {
+        match &self.only_folders {
+            Some(folders) => fresh.list_folders(self.record.id, folders.clone(), query).await,
+            None => fresh.list_objects(self.record.id, query).await,
+        }
     }
 
     /// What the decision about access looks at.

@@ -50,8 +50,10 @@ pub(crate) async fn serve(
     let sender = proof.authenticate(incoming, &mut fresh, None).await?;
     let spaced = sender.respaced(incoming.head.uri);
     let head = RequestHead { uri: spaced.as_ref().unwrap_or(incoming.head.uri), ..incoming.head };
-    let call = Call::new(Incoming { head, ..*incoming }, fresh, sender.signer, head);
-    match dispatch(&call, method, Address::of(&head, domains)?, payload, account).await {
+    let (mut call, address) =
+        (Call::new(Incoming { head, ..*incoming }, fresh, sender.signer, head), Address::of(&head, domains)?);
+    call.admit(address.bucket.as_deref()).await?;
+    match dispatch(&call, method, address, payload, account).await {
         Err(failure) if can_challenge && failure.is_denial() => {
             Err(Failure::Challenge { error: ErrorCode::Unauthorized.into(), challenge: BASIC_CHALLENGE })
         }

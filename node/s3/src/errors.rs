@@ -100,6 +100,11 @@ impl Failure {
                     set(&mut headers, header::CONTENT_RANGE, &format!("bytes */{size}"));
                 }
             }
+            // AWS SDKs ignore the standard header, and read the other one, which is in milliseconds.
+            Self::S3(error) if error.code == ErrorCode::SlowDown => {
+                set(&mut headers, header::RETRY_AFTER, "5");
+                set(&mut headers, HeaderName::from_static("x-amz-retry-after"), "5000");
+            }
             Self::S3(_) | Self::Store(_) => {}
         }
         headers
@@ -278,6 +283,9 @@ fn rejected(rejection: &Rejection) -> S3Error {
             .field("MinSizeAllowed", (5_u64 << 20).to_string())
             .field("PartNumber", number.to_string()),
         Rejection::ObjectTooLarge => ErrorCode::EntityTooLarge.into(),
+        Rejection::QuotaExceeded(excess) => {
+            S3Error::with_message(ErrorCode::QuotaExceeded, format!("Quota exceeded: {excess}."))
+        }
     }
 }
 

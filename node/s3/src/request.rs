@@ -4,6 +4,7 @@ pub(crate) mod account;
 pub(crate) mod audit;
 pub(crate) mod call;
 pub(crate) mod connection;
+pub(crate) mod fair_use;
 pub(crate) mod ids;
 pub(crate) mod incoming;
 pub(crate) mod proof;

@@ -30,6 +30,7 @@ use crate::request::account::Account;
 use crate::request::audit::AuditNote;
 use crate::request::call::Call;
 use crate::request::connection::Connection;
+use crate::request::fair_use::ActivityNote;
 use crate::request::incoming::Incoming;
 use crate::request::proof::{Authenticated, Proof};
 use crate::request::sender::Sender;
@@ -61,6 +62,10 @@ impl S3 {
         Router::new().fallback(take).with_state(self.clone())
     }
 
+    pub fn config(&self) -> &S3Config {
+        &self.0.config
+    }
+
     pub(crate) fn shared(&self) -> &Shared {
         &self.0
     }
@@ -90,6 +95,13 @@ async fn take(State(s3): State<S3>, request: Request) -> Response {
         key: None,
         error: None,
     }));
+    account.observe(ActivityNote {
+        shared: shared.clone(),
+        sender: sender.clone(),
+        request_id: id.clone(),
+        uri: request.uri().clone(),
+        error: None,
+    });
     let reads = matches!(*request.method(), Method::GET | Method::HEAD);
     let serving: BoxFuture<'static, Response> =
         Box::pin(serve(shared.clone(), request, id.clone(), sender, account).instrument(span));
@@ -213,6 +225,8 @@ async fn answer(
     let mut call = Call::new(*incoming, fresh, signer, merged);
     call.verified = verified;
     call.expected_owner = request.expected_bucket_owner.take();
+    call.admit(bucket.as_deref()).await?;
+    payload.pace(incoming.sender.pacer());
     let cors = cors::headers_for(&call.fresh, &head, bucket.as_deref()).await?;
     let target = Target {
         bucket: bucket.unwrap_or_default(),

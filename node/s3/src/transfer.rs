@@ -42,8 +42,10 @@ pub(crate) async fn start(
     key: &str,
     request: ThirdParty,
 ) -> Result<Answer, Failure> {
-    // Even for a public object, nobody may make the node send requests anonymously.
-    call.principal().ok_or(ErrorCode::AccessDenied)?;
+    // Even for a public object, nobody may make the node send requests anonymously or through a link.
+    if call.incoming.sender.is_visitor() {
+        return Err(ErrorCode::AccessDenied.into());
+    }
     let shared = call.shared;
     let remote = shared.config.remote.clone().ok_or(ErrorCode::NotImplemented)?;
     let (direction, may_overwrite) = (request.direction, may_overwrite(&call.facts.head)?);

@@ -71,7 +71,9 @@ async fn find_bucket<'a>(incoming: Incoming<'a>, wanted: &GetObject) -> Result<C
     let mut fresh = incoming.fresh().await?;
     let key = Some(&wanted.key[..]).filter(|key| !key.is_empty() && !key.ends_with('/'));
     fresh.look_up(Names { bucket: Some(&wanted.bucket), key, ..Names::default() }).await?;
-    Ok(Call::new(incoming, fresh, None, incoming.head))
+    let mut call = Call::new(incoming, fresh, None, incoming.head);
+    call.admit(Some(&wanted.bucket)).await?;
+    Ok(call)
 }
 
 async fn serve(call: &Call<'_>, site: &WebsiteHost, wanted: &GetObject) -> Result<Answer, WebsiteError> {

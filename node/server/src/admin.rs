@@ -7,6 +7,7 @@
 //! Invariant: a handler only checks its request and calls one operation of the store or of this node.
 
 mod accounts;
+mod activity;
 mod authority;
 mod buckets;
 mod clock;
@@ -28,10 +29,14 @@ mod nodes;
 mod nonces;
 mod plans;
 mod policy;
+mod quotas;
+mod reports;
 mod roles;
 mod rotate;
+mod shares;
 mod site;
 mod sites;
+mod trash;
 mod users;
 mod vos;
 mod webhooks;
@@ -47,7 +52,7 @@ pub(crate) use crate::admin::nonces::Nonces;
 use crate::serve::RunningNode;
 
 /// The handlers of all calls, by group.
-const GROUPS: [&[handler::Route]; 26] = [
+const GROUPS: [&[handler::Route]; 31] = [
     nonces::ROUTES,
     site::ROUTES,
     config::ROUTES,
@@ -68,6 +73,11 @@ const GROUPS: [&[handler::Route]; 26] = [
     roles::ROUTES,
     issuers::ROUTES,
     vos::ROUTES,
+    quotas::ROUTES,
+    reports::ROUTES,
+    activity::ROUTES,
+    trash::ROUTES,
+    shares::ROUTES,
     policy::ROUTES,
     events::ROUTES,
     webhooks::ROUTES,

@@ -58,11 +58,12 @@ impl Sites {
 
 impl ServeSites {
     pub(crate) async fn accounts(&self, peer: SiteId, request: &[u8]) -> Result<Bytes, SitesError> {
-        let AskAccounts { after, wait_ms, bytes_max, .. } = decode(request)?;
+        let AskAccounts { after, format_version, wait_ms, bytes_max } = decode(request)?;
         self.0.check_whole(after.into_iter().collect()).await?;
         let bytes_max = usize::try_from(bytes_max.min(PAGE_BYTES)).unwrap_or(0);
         let read = move |view: &dyn View| entries_after(view, peer, after.unwrap_or(0), bytes_max);
         let mut page = self.wait_for(read, |page| after != Some(page.through), wait_ms).await?;
+        page.restrict_to(format_version);
         self.0.inner().store.open_entries(&mut page.entries)?;
         Ok(encode(&page))
     }

@@ -9,6 +9,7 @@ use mucura_types::Timestamp;
 use tokio::time::Instant;
 
 use crate::error::StoreError;
+use crate::fresh::Fresh;
 use crate::store::Store;
 
 /// A read of the accounts whose types are erased, so that the code which runs it is compiled once.
@@ -83,6 +84,20 @@ impl Store {
     pub fn seal_entries(&self, entries: &mut [Entry]) -> Result<(), StoreError> {
         let (ring, entropy) = (self.node_keys().site_keys(), &*self.runtime().entropy);
         convert_secrets(entries, |purpose, secret| ring.seal(purpose, secret, entropy))
+    }
+}
+
+impl Fresh {
+    /// Reads the accounts for a request that has already waited for the latest metadata.
+    pub async fn read_accounts<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&Accounts<'_>) -> Result<T, AccountError> + Send + 'static,
+    ) -> Result<T, StoreError> {
+        let store = self.store.clone();
+        self.read(move |view| Ok(read(&store.accounts(view)))).await?.map_err(|error| match error {
+            AccountError::Metadata(error) => error.into(),
+            other => StoreError::internal(other),
+        })
     }
 }
 

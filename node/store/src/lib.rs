@@ -15,6 +15,7 @@
 //!   and evaluate. Its errors are kinds that a front end turns into codes.
 
 mod accounts;
+mod activity;
 mod body;
 mod chunk_io;
 pub mod encryption;
@@ -26,9 +27,11 @@ mod service;
 mod shards;
 mod site;
 mod store;
+mod throttling;
 mod upkeep;
 mod work;
 
+pub use activity::{Activity, NotableRequest, Party, SLOW_REQUEST, Tally};
 pub use body::digest::checksum_record;
 pub use body::request_body::{Body, BodyFailed, BodySize};
 pub use encryption::encrypted::SealWith;
@@ -38,6 +41,7 @@ pub use fresh::{Fresh, Names};
 pub use gateway::PendingReply;
 pub use mucura_metadata::Deleted;
 pub use objects::events::QueueStatus;
+pub use throttling::{Admitted, Pacer, RateLimits, Throttled};
 pub use upkeep::copies::{COPIES_DIR, CopyPiece, METADATA_COPIES};
 pub use upkeep::deliver::{Courier, NotDelivered, Webhook};
 // `Body` has the types of `s3-wire` that are exported here in its signatures.

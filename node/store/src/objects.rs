@@ -6,6 +6,7 @@ pub(crate) mod buckets;
 pub(crate) mod commit;
 pub(crate) mod events;
 pub(crate) mod object;
+mod quota;
 pub(crate) mod replicas;
 pub(crate) mod undelete;
 pub(crate) mod uploads;

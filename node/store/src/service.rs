@@ -15,7 +15,7 @@ use crate::store::Store;
 const SERVE_READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl Service for Store {
-    fn call(&self, _from: NodeId, method: u16, payload: Bytes) -> BoxFuture<'_, Result<Bytes, Refusal>> {
+    fn call(&self, from: NodeId, method: u16, payload: Bytes) -> BoxFuture<'_, Result<Bytes, Refusal>> {
         Box::pin(async move {
             match Method::of(method) {
                 Some(Method::Remove) => {
@@ -45,6 +45,10 @@ impl Service for Store {
                 Some(Method::Missing) => {
                     let (drive, after) = decode(&payload).map_err(|_| Refusal::Malformed)?;
                     Ok(encode(&self.local_drives().keeper.missing(drive, after)).into())
+                }
+                Some(Method::Demand) => {
+                    self.rate_limits().heard(from, decode(&payload).map_err(|_| Refusal::Malformed)?);
+                    Ok(Bytes::new())
                 }
                 Some(Method::Works) => Ok(encode(&self.own_works()).into()),
                 Some(Method::Hears) => {

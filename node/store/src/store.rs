@@ -11,8 +11,9 @@ use mucura_identity::PolicyCache;
 use mucura_mesh::{BoxFuture, Mesh};
 use mucura_runtime::Runtime;
 use mucura_types::{NodeId, SiteId};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 
+use crate::activity::Activity;
 use crate::body::remote::RemoteSources;
 use crate::chunk_io::ChunkIo;
 use crate::chunk_io::pools::Pools;
@@ -31,6 +32,7 @@ use crate::site::nodes::Nodes;
 use crate::site::room::MetadataRoom;
 use crate::site::settings::SiteSettings;
 use crate::site::survey::Survey;
+use crate::throttling::RateLimits;
 use crate::upkeep::cleanup::RemoveGivenUp;
 use crate::upkeep::collect::CollectGarbage;
 use crate::upkeep::copies::{CopyMetadata, WholeCopies};
@@ -40,6 +42,7 @@ use crate::upkeep::lost_drives::GiveUpLostDrives;
 use crate::upkeep::pace::Throttle;
 use crate::upkeep::planner::PlanPlacement;
 use crate::upkeep::poll::PollDrives;
+use crate::upkeep::rates::DivideRates;
 use crate::upkeep::rebalance::Rebalance;
 use crate::upkeep::repair::{RepairDrives, Repairer};
 use crate::upkeep::rewrap::RewrapKeys;
@@ -47,10 +50,13 @@ use crate::upkeep::scrub::Scrub;
 use crate::upkeep::session::KeepSession;
 use crate::upkeep::slow_drives::EmptySlowDrives;
 use crate::upkeep::trash::EmptyTrash;
+use crate::upkeep::usage::{CountBuckets, KeepHistory, SaveTraffic};
 use crate::work::{SiteLog, Work, Works};
 
 /// How long a node that stops tries to end its session. Without a majority it cannot, and its next start does.
 const END_SESSION_TIMEOUT: Duration = Duration::from_secs(5);
+
+const SAVE_TRAFFIC_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The configuration of a node's part of the store.
 #[derive(Clone, Debug)]
@@ -102,6 +108,8 @@ struct Parts {
     fetches: Arc<Fetches>,
     copies: Arc<WholeCopies>,
     session_policies: PolicyCache,
+    rate_limits: Arc<RateLimits>,
+    activity: Arc<Activity>,
 }
 
 impl Store {
@@ -190,6 +198,8 @@ impl Store {
             fetches,
             copies,
             session_policies: PolicyCache::default(),
+            rate_limits: Arc::default(),
+            activity: Arc::default(),
         };
         parts.start_jobs(given_up);
         Ok(Self(Arc::new(parts)))
@@ -207,6 +217,13 @@ impl Store {
             if !self.0.works.end(deadline).await {
                 tracing::warn!("background jobs did not stop in time");
             }
+            let save = self.0.metadata.save_traffic(&self.0.activity);
+            if !matches!(
+                timeout_at(deadline.min(Instant::now() + SAVE_TRAFFIC_TIMEOUT), save).await,
+                Ok(Ok(()))
+            ) {
+                tracing::info!("the traffic of the last minute is missing from the usage reports");
+            }
             if let Err(error) =
                 self.0.metadata.gateway.close(deadline.min(Instant::now() + END_SESSION_TIMEOUT)).await
             {
@@ -218,6 +235,14 @@ impl Store {
                 }
             }
         })
+    }
+
+    pub fn rate_limits(&self) -> &RateLimits {
+        &self.0.rate_limits
+    }
+
+    pub fn activity(&self) -> &Arc<Activity> {
+        &self.0.activity
     }
 
     pub(crate) fn config(&self) -> &StoreConfig {
@@ -331,6 +356,11 @@ impl Parts {
         };
         self.start(collect, identity);
         self.start((metadata(), garbage()), |(metadata, garbage)| EmptyTrash::new(metadata, garbage));
+        self.start(metadata(), CountBuckets::new);
+        self.start(KeepHistory { metadata: metadata(), last: String::new() }, identity);
+        self.start(SaveTraffic { metadata: metadata(), activity: self.activity.clone() }, identity);
+        let (mesh, limits) = (self.nodes.mesh.clone(), self.rate_limits.clone());
+        self.start(DivideRates { metadata: metadata(), mesh, limits }, identity);
         let day = self.config.lifecycle_day;
         self.start(RuleRunner { metadata: metadata(), day, garbage: garbage() }, Lifecycle::new);
         self.start(RewrapKeys { metadata: metadata(), keys: self.keys.clone() }, identity);

@@ -85,6 +85,8 @@ pub struct SiteSample {
     pub events_lost: u64,
     /// Whether the site's time has jumped, and an operator has to accept it.
     pub clock_jumped: bool,
+    /// Users, groups and buckets that use at least 90 % of a quota.
+    pub quotas_near_limit: u64,
 }
 
 /// The size and free space of a disk.
@@ -146,6 +148,7 @@ pub(crate) struct NodeGauges {
     certificate_valid: IntGauge,
     s3_certificate_left: IntGaugeVec,
     clock_jumped: IntGaugeVec,
+    quotas_near_limit: IntGaugeVec,
     audit_lines_lost: IntGauge,
     at_risk: IntGaugeVec,
     unreadable: IntGaugeVec,
@@ -241,6 +244,12 @@ impl NodeGauges {
                 registry,
                 "mucura_metadata_disk_free_bytes",
                 "Free space of the metadata disk in bytes.",
+                &[],
+            )?,
+            quotas_near_limit: define::gauges(
+                registry,
+                "mucura_site_nearly_full_quotas",
+                "Users, groups and buckets that use at least 90 % of a quota.",
                 &[],
             )?,
             clock_jumped: define::gauges(
@@ -387,6 +396,7 @@ impl NodeGauges {
         for (gauges, count) in [
             (&self.s3_certificate_left, now.s3_certificate_left_s),
             (&self.clock_jumped, now.site.as_ref().map(|site| u64::from(site.clock_jumped))),
+            (&self.quotas_near_limit, now.site.as_ref().map(|site| site.quotas_near_limit)),
             (&self.metadata_disk, now.metadata_disk.map(|disk| disk.size_bytes)),
             (&self.metadata_free, now.metadata_disk.map(|disk| disk.free_bytes)),
             (&self.at_risk, now.site.as_ref().map(|site| site.stripes_at_risk)),

@@ -24,6 +24,7 @@ pub struct S3Metrics {
     received: IntCounterVec,
     sent: IntCounterVec,
     under_way: IntGauge,
+    throttled: IntCounterVec,
     sums: Sums,
 }
 
@@ -121,6 +122,12 @@ impl S3Metrics {
                 &["operation"],
             )?,
             under_way: define::gauge(registry, "mucura_s3_open_requests", "S3 requests in progress.")?,
+            throttled: define::counters(
+                registry,
+                "mucura_s3_throttled_requests_total",
+                "S3 requests that a limit on traffic has delayed or rejected.",
+                &["outcome"],
+            )?,
             sums: Sums::default(),
         })
     }
@@ -140,6 +147,11 @@ impl S3Metrics {
     /// Counts a request as open. [`S3Metrics::ended`] must follow.
     pub fn begun(&self) {
         self.under_way.inc();
+    }
+
+    /// Counts a request that a limit on traffic has `delayed` or `rejected`.
+    pub fn throttled(&self, outcome: &'static str) {
+        self.throttled.with_label_values(&[outcome]).inc();
     }
 
     /// Takes a request off the open ones.

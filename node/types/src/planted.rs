@@ -59,10 +59,16 @@ pub enum PlantedBug {
     TokenWithoutScope,
     /// A site applies the revocations that it made itself, and ignores those of other sites.
     PeerRevocationIgnored,
+    /// The usage counters keep a noncurrent version that was deleted, or that became current again.
+    OldVersionStaysCounted,
+    /// A quota is compared with the total before a write, so the last write passes it.
+    QuotaCheckedBeforeWrite,
+    /// The bytes of a removed version are freed without a grace period.
+    RemovedBytesFreedAtOnce,
 }
 
 impl PlantedBug {
-    pub const ALL: [Self; 26] = [
+    pub const ALL: [Self; 29] = [
         Self::LogAckBeforeSync,
         Self::ShardAckBeforeSync,
         Self::VoteNotSynced,
@@ -89,6 +95,9 @@ impl PlantedBug {
         Self::PeerBytesUnchecked,
         Self::TokenWithoutScope,
         Self::PeerRevocationIgnored,
+        Self::OldVersionStaysCounted,
+        Self::QuotaCheckedBeforeWrite,
+        Self::RemovedBytesFreedAtOnce,
     ];
 
     /// Those that the model test of `mucura-identity` catches, as the clients of the simulation have no credentials.

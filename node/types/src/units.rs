@@ -1,4 +1,4 @@
-//! Parses sizes, durations and switches as people type them.
+//! Parses sizes, durations, times and switches as people type them, and writes sizes.
 
 use std::time::Duration;
 
@@ -9,6 +9,8 @@ pub enum UnitError {
     NotASize(String),
     #[error("{0:?} is not a duration, such as 45s, 90min, 2h30m or 1d")]
     NotADuration(String),
+    #[error("{0:?} is not a time, such as 2027-03-01, \"2027-03-01 14:30\" or 2027-03-01T14:30+01:00")]
+    NotATime(String),
     #[error("{0:?} is too large")]
     TooLarge(String),
     #[error("{text:?} is not a multiple of {}", humantime::format_duration(*unit))]
@@ -28,6 +30,46 @@ pub fn parse_size(text: &str) -> Result<u64, UnitError> {
         parse_size::Error::PosOverflow => UnitError::TooLarge(text.to_owned()),
         _ => UnitError::NotASize(text.to_owned()),
     })
+}
+
+/// Whether sizes are written in powers of 1024 or of 1000.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SizeUnits {
+    Binary,
+    Decimal,
+}
+
+impl SizeUnits {
+    /// The units in which this limit was probably typed, so that `500GB` does not come back as `466 GiB`.
+    pub fn of(limit: u64) -> Self {
+        if limit.is_multiple_of(1000) && !limit.is_multiple_of(1 << 20) {
+            Self::Decimal
+        } else {
+            Self::Binary
+        }
+    }
+
+    /// Writes a size with three significant digits, such as `1.50 KiB`.
+    #[allow(clippy::cast_precision_loss, reason = "three digits are shown")]
+    pub fn format(self, bytes: u64) -> String {
+        let (base, units) = match self {
+            Self::Binary => (1024.0, ["KiB", "MiB", "GiB", "TiB", "PiB"]),
+            Self::Decimal => (1000.0, ["kB", "MB", "GB", "TB", "PB"]),
+        };
+        let (mut value, mut unit) = (bytes as f64 / base, units[0]);
+        if value < 1.0 {
+            return format!("{bytes} B");
+        }
+        for next in &units[1..] {
+            if value < 999.5 {
+                break;
+            }
+            value /= base;
+            unit = next;
+        }
+        let digits = if value < 9.995 { 2 } else { usize::from(value < 99.95) };
+        format!("{value:.digits$} {unit}")
+    }
 }
 
 /// Parses a duration with units. Case does not matter, so `90M` means minutes.
@@ -54,6 +96,37 @@ pub fn parse_duration_in<T: TryFrom<u128>>(text: &str, unit: Duration) -> Result
         },
     };
     T::try_from(count).map_err(|_| UnitError::TooLarge(text.to_owned()))
+}
+
+/// Parses a time such as `2027-03-01 14:30`, as milliseconds since 1970. It is in UTC unless it ends with an offset
+/// such as `+01:00`. A day alone stands for its beginning.
+pub fn parse_time(text: &str) -> Result<u64, UnitError> {
+    let plain = without_odd_spaces(text).to_uppercase();
+    let plain = plain.trim_end_matches("UTC").trim_end_matches('Z');
+    let parse = || {
+        let (day, rest) = plain.split_at_checked(10)?;
+        let (clock, offset) = rest.split_at(rest.find(['+', '-']).unwrap_or(rest.len()));
+        let clock = clock.trim_matches([' ', 'T']);
+        let padding = match clock.len() {
+            0 => "00:00:00",
+            5 => ":00",
+            _ => "",
+        };
+        let time = humantime::parse_rfc3339(&format!("{day}T{clock}{padding}Z")).ok()?;
+        let ms = i64::try_from(time.duration_since(std::time::UNIX_EPOCH).ok()?.as_millis()).ok()?;
+        u64::try_from(ms - offset_minutes(offset.trim())? * 60_000).ok()
+    };
+    parse().ok_or_else(|| UnitError::NotATime(text.to_owned()))
+}
+
+/// Parses `+01:00`, `-0530` or `+08`; an empty text is UTC.
+fn offset_minutes(text: &str) -> Option<i64> {
+    let Some((sign, digits)) = text.split_at_checked(1) else { return Some(0) };
+    let number: u16 = format!("{:0<4}", digits.replace(':', ""))
+        .parse()
+        .ok()
+        .filter(|number| digits.len() >= 2 && *number <= 1400)?;
+    Some(i64::from(number / 100 * 60 + number % 100) * if sign == "-" { -1 } else { 1 })
 }
 
 /// Parses `on`, `true`, `yes` or `1`, and their opposites.

@@ -110,6 +110,11 @@ impl Policy {
         self.statements.iter().any(|statement| statement.may_allow(requester, action))
     }
 
+    /// Whether the policy has a `Deny` statement.
+    pub fn denies_anything(&self) -> bool {
+        self.statements.iter().any(|statement| statement.effect == Effect::Deny)
+    }
+
     /// Whether the policy allows or denies the request. One `Deny` statement that applies outweighs every
     /// `Allow`.
     pub fn evaluate(&self, question: &PolicyQuestion<'_>) -> Verdict {

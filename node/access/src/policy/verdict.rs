@@ -14,6 +14,13 @@ pub struct PolicyQuestion<'a> {
     pub context: &'a Context,
 }
 
+impl<'a> PolicyQuestion<'a> {
+    /// The prefix of a listing; empty if the request has none.
+    pub(crate) fn listed_prefix(&self) -> &'a str {
+        self.context.get("s3:prefix").first().map_or("", String::as_str)
+    }
+}
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
     /// A `Deny` statement applies: it outweighs every `Allow`, grant and ownership.

@@ -113,7 +113,7 @@ impl Call for ReleaseBucket {
 }
 
 object! {
-    /// Restores deleted objects of a replicated bucket. A key that has a current version is skipped, unless
+    /// Restores deleted objects of a bucket. A key that has a current version is skipped, unless
     /// `replaced` is set. One call restores a few hundred objects; repeat it with `place` until that is
     /// `null`.
     #[serde(deny_unknown_fields)]
@@ -124,6 +124,9 @@ object! {
         pub prefix: Option<String>,
         /// Restore only objects that were deleted within this many minutes.
         pub minutes: u32,
+        /// If given, the period begins at this time instead, in milliseconds since 1970.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub since_ms: Option<u64>,
         /// Whether overwrites and deletions by version ID are also undone. Each key then gets the version
         /// that it had at the start of the period, or else its first later version. Without versioning, the
         /// current version goes to the trash.
@@ -157,6 +160,7 @@ impl Call for Undelete {
             bucket: "runs".to_owned(),
             prefix: Some("2026/".to_owned()),
             minutes: 90,
+            since_ms: None,
             replaced: None,
             dry_run: None,
             place: None,

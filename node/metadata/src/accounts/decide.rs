@@ -2,9 +2,10 @@
 
 use std::ops::ControlFlow;
 
+use bytes::Bytes;
 use mucura_types::{SiteId, UserId};
 
-use super::entry::{EntryId, EntryRecord, Kind, StoredEntry, Writer};
+use super::entry::{EntryId, EntryRecord, Kind, StoredEntry, Writer, site_subject};
 use super::keys;
 use super::query::{indexed, is_managed_here, stored};
 use super::value::Value;
@@ -15,6 +16,7 @@ use crate::execute::ExecuteError;
 use crate::keys::all;
 use crate::overlay::Overlay;
 use crate::query::{self, each};
+use crate::record::BucketDocument;
 use crate::reply::{MalformedCommand, Rejection};
 use crate::site_clock::Stamps;
 
@@ -52,6 +54,19 @@ pub(crate) fn change(command: &ChangeAccounts, cx: &mut Execution<'_>) -> Decide
                 }
             }
             AccountStep::GiveBucket { bucket, owner } => bucket::give(*bucket, *owner, cx.stamps, rows)?,
+            AccountStep::SetUpBucket { name, settings, lifecycle } => {
+                let bucket = query::bucket(rows, name)?.ok_or(Rejection::NoSuchBucket)?.id;
+                let rules = BucketChange::Document {
+                    document: BucketDocument::Lifecycle,
+                    text: Some(lifecycle.clone()),
+                };
+                bucket::change(bucket, &rules, cx.origin, cx.stamps, rows)?;
+                let own = cx.stamps.site();
+                let id = EntryId::new(own, site_subject(own), Kind::BucketSettings, bucket.0.to_string());
+                let value = Some(Value::BucketSettings(*settings));
+                let entry = PutEntry { id, value, sealed_secret: Bytes::new(), keep_until: None };
+                put(&entry, command.read_at, position, cx.stamps, rows)?;
+            }
         }
     }
     Ok(())

@@ -85,6 +85,25 @@ kinds! {
     Enrolment = 21, Local, false;
     /// A virtual organisation of the grid, from format version 4.
     Vo = 22, Local, false;
+    /// From format version 5, like all kinds below. The site's own entries are the defaults, named by their class.
+    Quota = 23, Local, false;
+    /// The site's own entries are the defaults, and the limits of buckets, named by their ids.
+    Rate = 24, Local, true;
+    /// The subject is the site that was the bucket's home, and the name is the id of the bucket.
+    BucketSettings = 25, Home, true;
+    /// The subject owns the bucket. The name begins with the recipient, or is the hash of a link's secret.
+    Share = 26, AnySite, true;
+    /// Named like the link whose openings it counts.
+    LinkOpenings = 27, AnySite, false;
+    /// The owner was warned that a quota is nearly used up. The name is empty, or the id of a bucket.
+    QuotaWarning = 28, Local, true;
+}
+
+impl Kind {
+    /// The lowest format version of a site that can read entries of this kind.
+    pub(crate) fn since(self) -> u32 {
+        if self >= Self::Quota { crate::usage::FORMAT_VERSION } else { super::FORMAT_VERSION }
+    }
 }
 
 /// Which sites write the entries of a kind.

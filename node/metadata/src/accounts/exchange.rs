@@ -37,6 +37,13 @@ pub struct EntryPage {
     pub entries: Vec<Entry>,
 }
 
+impl EntryPage {
+    /// Leaves out the entries that a site at this format version cannot read.
+    pub fn restrict_to(&mut self, format_version: u32) {
+        self.entries.retain(|entry| entry.id.kind.since() <= format_version);
+    }
+}
+
 /// How far this site has applied the entries of a peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct EntryCursor {
@@ -49,13 +56,16 @@ pub(crate) struct EntryCursor {
 /// case with a release that has no accounts.
 pub fn followed_entries(view: &dyn View, peer: SiteId) -> Found<Option<u64>> {
     let recovery = query::recovery(view)?.through;
-    let cursor: Option<EntryCursor> = get(view, &keys::cursor(peer))?;
-    Ok(cursor.map(|cursor| if cursor.recovery == recovery { cursor.through } else { 0 }))
+    match get::<EntryCursor>(view, &keys::cursor(peer, query::format_version(view)?))? {
+        Some(cursor) => Ok(Some(if cursor.recovery == recovery { cursor.through } else { 0 })),
+        None => Ok(view.get(&keys::cursor(peer, super::FORMAT_VERSION))?.map(|_| 0)),
+    }
 }
 
 pub(crate) fn forget_cursor(peer: SiteId, rows: &Overlay<'_>) {
     if rows.format_version() >= super::FORMAT_VERSION {
-        rows.delete(keys::cursor(peer));
+        rows.delete(keys::cursor(peer, super::FORMAT_VERSION));
+        rows.delete(keys::cursor(peer, rows.format_version()));
     }
 }
 
@@ -88,7 +98,10 @@ pub fn entries_after(view: &dyn View, peer: SiteId, cursor: u64, max_bytes: usiz
 /// Whether the entry can only take access away, or give back what its own author took away.
 fn is_revocation(entry: &Entry) -> bool {
     match entry.value() {
-        Some(value) => matches!(value, Value::Generation(_) | Value::KeyRevoked | Value::KeyDisabled),
+        Some(value) => matches!(
+            value,
+            Value::Generation(_) | Value::KeyRevoked | Value::KeyDisabled | Value::ShareRevoked
+        ),
         None => entry.id.kind == Kind::Key,
     }
 }
@@ -118,7 +131,8 @@ pub(crate) fn take(take: &TakeEntries, stamps: &mut Stamps, rows: &Overlay<'_>) 
             write(&entry.id, old.as_ref(), &new, rows);
         }
     }
-    rows.put(keys::cursor(*from), &EntryCursor { through: page.through, recovery: recovery.through });
+    let cursor = EntryCursor { through: page.through, recovery: recovery.through };
+    rows.put(keys::cursor(*from, rows.format_version()), &cursor);
     Ok(())
 }
 

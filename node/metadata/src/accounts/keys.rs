@@ -71,6 +71,9 @@ pub(super) fn parse_position(row: &[u8]) -> Option<(u64, EntryId)> {
     Some((u64::from_be_bytes(*position), parse_entry(entry)?))
 }
 
-pub(super) fn cursor(peer: SiteId) -> Vec<u8> {
-    key(ACCOUNT_CURSOR, &[&peer.0.to_be_bytes()])
+/// The cursor of a site at this format version. A peer leaves out the kinds that the site cannot read, so the site
+/// begins anew when it can read more.
+pub(super) fn cursor(peer: SiteId, format_version: u32) -> Vec<u8> {
+    let suffix: &[u8] = if format_version >= crate::usage::FORMAT_VERSION { &[5] } else { &[] };
+    key(ACCOUNT_CURSOR, &[&peer.0.to_be_bytes(), suffix])
 }

@@ -53,8 +53,17 @@ fn live(view: &dyn View, range: (Vec<u8>, Vec<u8>)) -> Found<Vec<Entry>> {
 
 /// The entries of an indexed kind that have this name, whatever their subject; without a name, all of them.
 pub fn indexed(view: &dyn View, kind: Kind, name: Option<&str>) -> Found<Vec<Entry>> {
+    in_index(view, &keys::index_prefix(kind, name))
+}
+
+/// The entries of an indexed kind whose names begin with this text.
+pub fn indexed_by_prefix(view: &dyn View, kind: Kind, prefix: &str) -> Found<Vec<Entry>> {
+    in_index(view, &[&keys::index_prefix(kind, None), prefix.as_bytes()].concat())
+}
+
+fn in_index(view: &dyn View, prefix: &[u8]) -> Found<Vec<Entry>> {
     let mut ids = Vec::new();
-    each(view, all(&keys::index_prefix(kind, name)), |key, _| {
+    each(view, all(prefix), |key, _| {
         ids.push(keys::parse_index(key).ok_or(BAD_KEY)?);
         Ok(ControlFlow::Continue(()))
     })?;

@@ -6,6 +6,7 @@ use mucura_types::{BucketId, GroupRole, ScopePart, SiteId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
 use super::entry::Kind;
+use crate::usage::{Quota, Rate};
 
 /// For each site, how often it has revoked all credentials of a user. A credential stores the numbers that
 /// were known when it was issued, and is void once one of them has grown.
@@ -55,6 +56,14 @@ pub enum Value {
     IssuerMetadata(IssuerMetadata),
     Enrolment(Enrolment),
     Vo(Vo),
+    Quota(Quota),
+    Rate(Rate),
+    BucketSettings(BucketSettings),
+    Share(Share),
+    /// Ends the share or link of the same name, whichever site made it.
+    ShareRevoked,
+    LinkOpenings(u64),
+    QuotaWarning,
 }
 
 impl Value {
@@ -82,6 +91,12 @@ impl Value {
             Self::IssuerMetadata(_) => Kind::IssuerMetadata,
             Self::Enrolment(_) => Kind::Enrolment,
             Self::Vo(_) => Kind::Vo,
+            Self::Quota(_) => Kind::Quota,
+            Self::Rate(_) => Kind::Rate,
+            Self::BucketSettings(_) => Kind::BucketSettings,
+            Self::Share(_) | Self::ShareRevoked => Kind::Share,
+            Self::LinkOpenings(_) => Kind::LinkOpenings,
+            Self::QuotaWarning => Kind::QuotaWarning,
         }
     }
 }
@@ -227,4 +242,39 @@ pub struct Vo {
     pub rules: Vec<Rule>,
     /// When the area or the issuer was last changed. Sessions from before then are void.
     pub since: Timestamp,
+}
+
+/// The settings of a bucket that S3 does not know. They apply at every site that has the bucket.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BucketSettings {
+    pub quota: Quota,
+    /// For how many days the trash keeps a version. It always keeps it for the site's grace period.
+    pub trash_days: u32,
+}
+
+/// Access to a part of a bucket. It ends if the bucket gets another owner.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Share {
+    pub maker: UserId,
+    pub bucket: BucketId,
+    /// A folder, which is empty or ends with a slash. A link can also name one object.
+    pub path: String,
+    pub audience: Audience,
+    pub created: Timestamp,
+    pub expires: Option<Timestamp>,
+}
+
+/// Who a share is for, and what they may do.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Audience {
+    /// A user, or all members of a group.
+    Account { id: UserId, may_write: bool },
+    /// Whoever has the secret. The entry's own secret is the hash of the password, if there is one.
+    Link {
+        /// A drop box only takes uploads. Other links only read.
+        is_drop_box: bool,
+        openings_max: Option<u64>,
+        /// The link ends when its maker revokes all credentials.
+        generations: Generations,
+    },
 }

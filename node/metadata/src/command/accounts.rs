@@ -6,17 +6,19 @@ use serde::{Deserialize, Serialize};
 
 use super::declaration::commands;
 use super::{CreateBucket, CreateKey, DeleteKey, SetKeyEnabled};
-use crate::accounts::{self, EntryId, EntryPage, Kind, Value};
+use crate::accounts::{self, BucketSettings, EntryId, EntryPage, Kind, Value};
 use crate::record::Replication;
 
 commands! {
     pub enum AccountCommand {
         ChangeAccounts {
             number: 80, since: 3, reply: (),
+            content_since: |c| c.steps.iter().map(AccountStep::since).max().unwrap_or(0),
             decide: |c, cx| accounts::change(c, cx),
         }
         TakeEntries {
             number: 81, since: 3, reply: (),
+            content_since: |c| c.page.entries.iter().map(|entry| entry.id.kind.since()).max().unwrap_or(0),
             decide: |c, cx| accounts::take(c, cx.stamps, cx.rows),
         }
     }
@@ -57,6 +59,22 @@ pub enum AccountStep {
         bucket: BucketId,
         owner: UserId,
     },
+    /// Gives its first settings to a bucket that an earlier step has created.
+    SetUpBucket {
+        name: String,
+        settings: BucketSettings,
+        lifecycle: Bytes,
+    },
+}
+
+impl AccountStep {
+    fn since(&self) -> u32 {
+        match self {
+            Self::Put(PutEntry { id, .. }) | Self::Drop(id) => id.kind.since(),
+            Self::SetUpBucket { .. } => Kind::BucketSettings.since(),
+            _ => accounts::FORMAT_VERSION,
+        }
+    }
 }
 
 /// Writes or deletes an entry.

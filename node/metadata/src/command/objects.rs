@@ -34,6 +34,10 @@ commands! {
             number: 79, since: 2, reply: StoredVersion,
             decide: |c, cx| trash::restore_over(c.bucket, &c.place, c.current, cx.stamps, cx.rows),
         }
+        RewrapTrashed {
+            number: 86, since: 5, reply: (),
+            decide: |c, cx| trash::rewrap(c.bucket, &c.place, &c.rewrap, cx.rows),
+        }
         EmptyTrash {
             number: 58, since: 1, reply: (),
             decide: |c, cx| trash::empty(c.bucket, &c.places, cx.stamps, cx.rows),
@@ -100,6 +104,14 @@ pub struct RestoreOver {
     pub place: TrashPlace,
     /// The version that must be current; none: the key must be deleted.
     pub current: Option<Order>,
+}
+
+/// Wraps the data key of a version in the trash by another key of the site.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct RewrapTrashed {
+    pub bucket: BucketId,
+    pub place: TrashPlace,
+    pub rewrap: Rewrap,
 }
 
 /// Removes versions from the trash for good.

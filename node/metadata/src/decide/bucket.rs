@@ -112,6 +112,9 @@ pub(super) fn remove(
         let record = ScopeRecord { is_leftover: true, ..ScopeRecord::default() };
         rows.put(keys::scope(Scope::Bucket(bucket.id)), &record);
         discard(GarbageClass::AtOnce, Garbage::Bucket(bucket.id), stamps, rows);
+    } else if !query::list_trash(rows, bucket.id, &[], None, 1)?.is_empty() {
+        // Until then the trash counts for the owner, so deleting buckets is no way around its ceiling.
+        discard(GarbageClass::AfterGrace, Garbage::Bucket(bucket.id), stamps, rows);
     }
     Ok(())
 }

@@ -2,16 +2,17 @@
 
 use std::ops::ControlFlow;
 
-use mucura_types::{BucketId, WriteId};
+use mucura_types::{BucketId, HybridTime, WriteId};
 
 use crate::decide::{Decided, directory, missing};
 use crate::execute::ExecuteError;
 use crate::keys;
 use crate::overlay::Overlay;
 use crate::query::{self, UploadQuery};
-use crate::record::{Body, Garbage, GarbageClass, GarbageItem, Scope};
+use crate::record::{Body, Garbage, GarbageClass, GarbageItem, Scope, TrashedVersion};
 use crate::reply_type::Completion;
 use crate::site_clock::Stamps;
+use crate::usage;
 use crate::view::View;
 
 /// The most parts of an upload that one command forgets.
@@ -19,10 +20,28 @@ const STEP: usize = 256;
 
 /// Lists the bytes of a body as garbage. Inline bytes need no item, as they go with their row.
 pub(super) fn discard_body(body: &Body, class: GarbageClass, stamps: &mut Stamps, rows: &Overlay<'_>) {
+    if let Some(garbage) = garbage_of(body) {
+        discard(class, garbage, stamps, rows);
+    }
+}
+
+/// Lists the bytes of a version that leaves the trash. From format version 5 they stay until the grace period after
+/// its removal has ended, however early that happens, so that running downloads finish.
+pub(super) fn discard_trashed(trashed: &TrashedVersion, stamps: &mut Stamps, rows: &Overlay<'_>) {
+    if rows.format_version() < usage::FORMAT_VERSION {
+        return discard_body(&trashed.version.body, GarbageClass::AtOnce, stamps, rows);
+    }
+    if let Some(garbage) = garbage_of(&trashed.version.body) {
+        let since = HybridTime::default().next(trashed.removed);
+        list(GarbageItem { class: GarbageClass::AfterGrace, since, garbage }, rows);
+    }
+}
+
+fn garbage_of(body: &Body) -> Option<Garbage> {
     match body {
-        Body::Inline(_) | Body::Elsewhere => {}
-        Body::Chunks(write) => discard(class, Garbage::Write(*write), stamps, rows),
-        Body::Parts(upload) => discard(class, Garbage::Upload(*upload), stamps, rows),
+        Body::Inline(_) | Body::Elsewhere => None,
+        Body::Chunks(write) => Some(Garbage::Write(*write)),
+        Body::Parts(upload) => Some(Garbage::Upload(*upload)),
     }
 }
 
@@ -32,11 +51,14 @@ pub(super) fn discard_upload(upload: WriteId, stamps: &mut Stamps, rows: &Overla
 }
 
 pub(super) fn discard(class: GarbageClass, garbage: Garbage, stamps: &mut Stamps, rows: &Overlay<'_>) {
-    let item = GarbageItem { class, since: stamps.time(), garbage };
-    if let Garbage::Write(write) = garbage {
+    list(GarbageItem { class, since: stamps.time(), garbage }, rows);
+}
+
+fn list(item: GarbageItem, rows: &Overlay<'_>) {
+    if let Garbage::Write(write) = item.garbage {
         rows.put(keys::garbage_of_write(write), &item);
     }
-    rows.put(keys::garbage(item.class, item.since, garbage.id()), &item);
+    rows.put(keys::garbage(item.class, item.since, item.garbage.id()), &item);
 }
 
 /// Dates an item of garbage anew that became garbage while the site's clock was far ahead. Its grace period
@@ -107,9 +129,9 @@ fn forget_bucket(bucket: BucketId, stamps: &mut Stamps, rows: &Overlay<'_>) -> R
         discard_upload(upload.id, stamps, rows);
     }
     let mut gone = versions.len() + uploads.len();
-    for (place, trashed) in query::trash(rows, bucket, None, STEP - gone)? {
+    for (place, trashed) in query::list_trash(rows, bucket, &[], None, STEP - gone)? {
         rows.delete(keys::trash(bucket, &place));
-        discard_body(&trashed.version.body, GarbageClass::AtOnce, stamps, rows);
+        discard_trashed(&trashed, stamps, rows);
         gone += 1;
     }
     let others = [keys::lost_versions_of(bucket), keys::replication_document(bucket)];

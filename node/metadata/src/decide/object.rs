@@ -23,6 +23,7 @@ use crate::record::{
 use crate::reply::{MalformedCommand, Rejection};
 use crate::reply_type::{Deleted, StoredVersion};
 use crate::site_clock::Stamps;
+use crate::usage;
 
 /// The longest key (S3, object keys), bytes.
 const KEY_BYTES_MAX: usize = 1024;
@@ -130,6 +131,9 @@ fn delete_current(
     check_key(&delete.key)?;
     slot.check_delete(&delete.condition, slot.newest().filter(|(_, v)| !v.summary.delete_marker), rows)?;
     let existed = slot.current().is_some();
+    if !existed && is_useless_marker_over_quota(slot, stamps, rows)? {
+        return Ok(Deleted { existed, version: None, marker: false });
+    }
     let null = slot.make_room(stamps, rows)?;
     // Another site may have sent versions before the setting that made it keep them. These must be hidden.
     let hides = bucket.replication.is_some() && query::has_versions(rows, bucket.id, &delete.key, 1)?;
@@ -162,6 +166,22 @@ fn delete_current(
         rows.put(keys::null_version(bucket.id, &delete.key), &NullVersion(order));
     }
     Ok(Deleted { existed, version: Some(marker.id(order)), marker: true })
+}
+
+/// Whether deleting a key without a current version would only add a delete marker that passes a quota.
+fn is_useless_marker_over_quota(
+    slot: &Slot<'_>,
+    stamps: &Stamps,
+    rows: &Overlay<'_>,
+) -> Result<bool, ExecuteError> {
+    let removes_nothing = || match slot.bucket().versioning {
+        Versioning::Never => Ok(false),
+        Versioning::Enabled => Ok(true),
+        Versioning::Suspended => slot.replaceable(rows).map(|versions| versions.is_empty()),
+    };
+    Ok(rows.format_version() >= usage::FORMAT_VERSION
+        && removes_nothing()?
+        && usage::is_at_object_limit(rows, stamps.site(), slot.bucket())?)
 }
 
 /// Deletes one version for good.

@@ -1,18 +1,19 @@
-//! Keeps what was removed from buckets that several sites have, and brings it back.
+//! Keeps removed versions in the trash, and restores them. Before format version 5 only replicated buckets do.
 
 use bytes::Bytes;
 use mucura_types::{BucketId, Order};
 
+use crate::command::Rewrap;
 use crate::decide::Decided;
-use crate::decide::garbage::discard_body;
-use crate::decide::object::writable_bucket;
+use crate::decide::garbage::discard_trashed;
+use crate::decide::object::{self, writable_bucket};
 use crate::decide::version::Slot;
 use crate::execute::ExecuteError;
 use crate::keys;
 use crate::overlay::Overlay;
 use crate::query;
 use crate::record::{
-    Body, BucketRecord, GarbageClass, TrashPlace, TrashedVersion, VersionRecord, VersionSummary, Versioning,
+    Body, BucketRecord, ObjectAction, TrashPlace, TrashedVersion, VersionRecord, VersionSummary, Versioning,
 };
 use crate::reply::Rejection;
 use crate::reply_type::StoredVersion;
@@ -50,6 +51,14 @@ pub(crate) fn empty(
     Ok(())
 }
 
+pub(crate) fn rewrap(bucket: BucketId, place: &TrashPlace, change: &Rewrap, rows: &Overlay<'_>) -> Decided {
+    let mut trashed = query::trashed(rows, bucket, place)?.ok_or(Rejection::NoSuchVersion)?;
+    object::rewrap(&mut trashed.version.attributes, change)?;
+    object::check_attributes(&place.key, &trashed.version.attributes)?;
+    rows.put(keys::trash(bucket, place), &trashed);
+    Ok(())
+}
+
 fn is_needed(bucket: BucketId, key: &[u8], rows: &Overlay<'_>) -> Result<bool, ExecuteError> {
     let newest = query::newest_version(rows, bucket, key)?;
     Ok(newest.is_some_and(|(_, version)| version.body == Body::Elsewhere))
@@ -63,7 +72,7 @@ fn remove(
 ) -> Result<(), ExecuteError> {
     if let Some(trashed) = query::trashed(rows, bucket, place)? {
         rows.delete(keys::trash(bucket, place));
-        discard_body(&trashed.version.body, GarbageClass::AtOnce, stamps, rows);
+        discard_trashed(&trashed, stamps, rows);
     }
     Ok(())
 }
@@ -103,7 +112,7 @@ pub(crate) fn restore_over(
     }
     if bucket.versioning != Versioning::Enabled {
         for (order, mut version) in slot.replaceable(rows)? {
-            // Only a bucket with other sites keeps what is removed, so the data goes to the trash here.
+            // Before format version 5 not every bucket keeps what is removed, so the data goes to the trash here.
             if version.body != Body::Elsewhere && !version.summary.delete_marker {
                 keep(bucket.id, &place.key, (order, &version), stamps, rows)?;
                 version.body = Body::Elsewhere;
@@ -154,6 +163,12 @@ fn add_again(
 ) -> Result<(Order, bool), ExecuteError> {
     rows.delete(keys::trash(slot.bucket().id, place));
     let order = stamps.version_order(slot.newest_order());
+    if slot.bucket().replication.is_none() {
+        let null = slot.make_room(stamps, rows)?;
+        let restored = VersionRecord { summary: VersionSummary { null, ..version.summary }, ..version };
+        slot.put(order, &restored, ObjectAction::Put, Vec::new(), rows);
+        return Ok((order, null));
+    }
     let null = slot.bucket().versioning != Versioning::Enabled;
     let summary = VersionSummary { null, ..version.summary };
     let seen = slot.seen(stamps, rows)?;

@@ -26,6 +26,7 @@ use crate::record::{
 };
 use crate::reply::Rejection;
 use crate::site_clock::Stamps;
+use crate::usage;
 
 /// A key of a bucket with its newest version.
 pub(super) struct Slot<'a> {
@@ -272,7 +273,7 @@ impl<'a> Slot<'a> {
         }
     }
 
-    /// Removes a version, and lists its bytes as garbage.
+    /// Removes a version. It goes to the trash, or its bytes become garbage.
     pub(super) fn remove(
         &self,
         (order, version): (Order, &VersionRecord),
@@ -306,11 +307,16 @@ impl<'a> Slot<'a> {
         if version.summary.null && !has_one_version(bucket) {
             rows.delete(keys::null_version(bucket.id, key));
         }
-        let has_peers = bucket.replication.as_ref().is_some_and(Replication::has_peers);
+        let has_trash = rows.format_version() >= usage::FORMAT_VERSION
+            || bucket.replication.as_ref().is_some_and(Replication::has_peers);
+        if is_planted(PlantedBug::RemovedBytesFreedAtOnce) && version.body != Body::Elsewhere {
+            discard_body(&version.body, GarbageClass::AtOnce, stamps, rows);
+            return Ok(());
+        }
         match &version.body {
             Body::Elsewhere => missing::forget(bucket.id, order, stamps, rows),
             // Whoever removed it may have done so by mistake, or a change at another site may bring it back.
-            _ if has_peers && !version.summary.delete_marker => {
+            _ if has_trash && !version.summary.delete_marker => {
                 trash::keep(bucket.id, key, (order, version), stamps, rows)
             }
             body => {

@@ -90,6 +90,50 @@ pub fn list_objects(view: &dyn View, bucket: BucketId, query: &ListQuery) -> Fou
     }
 }
 
+/// Lists one page as if the bucket held only these folders, whose names end with a slash. A folder that leads to
+/// one of them is listed even if it is empty, so the page reveals nothing about other keys.
+pub fn list_folders(
+    view: &dyn View,
+    bucket: BucketId,
+    folders: &[String],
+    query: &ListQuery,
+) -> Found<ListPage> {
+    let mut folders: Vec<&[u8]> = folders.iter().map(String::as_bytes).collect();
+    folders.sort_unstable();
+    folders.dedup_by(|inner, outer| inner.starts_with(outer));
+    if folders.iter().any(|folder| query.prefix.starts_with(folder)) {
+        return list_objects(view, bucket, query);
+    }
+    let mut page = ListPage::default();
+    for folder in folders.into_iter().filter(|folder| query.max > 0 && folder.starts_with(&query.prefix)) {
+        let free = query.max - page.objects.len() - page.common_prefixes.len();
+        let part = match common_prefix(folder, &query.prefix, &query.delimiter).map(Bytes::from) {
+            Some(common) if common <= query.after || common == page.last => continue,
+            Some(common) => {
+                ListPage { common_prefixes: vec![common.clone()], last: common, ..ListPage::default() }
+            }
+            None => {
+                let inner =
+                    ListQuery { prefix: Bytes::copy_from_slice(folder), max: free.max(1), ..query.clone() };
+                list_objects(view, bucket, &inner)?
+            }
+        };
+        if part.last.is_empty() {
+            continue;
+        }
+        page.truncated = free == 0 || part.truncated;
+        if free > 0 {
+            page.objects.extend(part.objects);
+            page.common_prefixes.extend(part.common_prefixes);
+            page.last = part.last;
+        }
+        if page.truncated {
+            break;
+        }
+    }
+    Ok(page)
+}
+
 /// The part of a key up to the first delimiter behind the prefix.
 pub(super) fn common_prefix(key: &[u8], prefix: &[u8], delimiter: &[u8]) -> Option<Vec<u8>> {
     if delimiter.is_empty() {

@@ -27,15 +27,16 @@ pub fn all_trash(
     rows(view, (from, end), max)
 }
 
-/// Up to `max` removed versions of a bucket, behind one of them.
-pub(crate) fn trash(
+/// Up to `max` versions in the trash whose keys begin with `prefix`, by key and then the last removed first.
+pub fn list_trash(
     view: &dyn View,
     bucket: BucketId,
+    prefix: &[u8],
     after: Option<&TrashPlace>,
     max: usize,
 ) -> Found<Vec<(TrashPlace, TrashedVersion)>> {
-    let (first, end) = keys::all(&keys::trash_of(bucket, &[]));
-    let from = after.map_or(first, |place| keys::after(&keys::trash(bucket, place)));
+    let (first, end) = keys::all(&keys::trash_of(bucket, prefix));
+    let from = after.map(|place| keys::after(&keys::trash(bucket, place))).unwrap_or_default().max(first);
     Ok(rows(view, (from, end), max)?.into_iter().map(|(_, place, trashed)| (place, trashed)).collect())
 }
 

@@ -25,7 +25,7 @@ pub enum Garbage {
     Upload(WriteId),
     /// The record of a completed upload.
     Completed(WriteId),
-    /// All that is left of a bucket that other sites had, too.
+    /// All that is left of a removed bucket.
     Bucket(BucketId),
     /// The users, access keys and buckets of a site that is linked no more.
     Site(SiteId),

@@ -1,4 +1,4 @@
-//! Versions that were removed from buckets which several sites have, and can be brought back.
+//! Versions that were removed, and can be restored.
 
 use bytes::Bytes;
 use mucura_types::{Order, Timestamp};

@@ -6,6 +6,7 @@ use super::*;
 use crate::accounts::{EntryCursor, StoredEntry};
 use crate::codec::{Record, Version};
 use crate::site_clock::SiteClock;
+use crate::usage::{BucketUsage, PeriodUsage, TrashAge, UploadUsage, Usage};
 
 /// Implements [`Record`] for each type, and tests all its versions against the recorded bytes.
 macro_rules! records {
@@ -29,6 +30,7 @@ records! {
     EntryCursor, "account cursor": [Version::current(1)];
     Acknowledged, "acknowledgement": [Version::current(1)];
     BucketRecord, "bucket": [Version::current(1)];
+    BucketUsage, "bucket usage": [Version::current(1)];
     ChangeRecord, "change": [Version::current(1)];
     ChunkRecord, "chunk": [Version::current(1)];
     CompletedRecord, "completed upload": [Version::current(1)];
@@ -56,6 +58,7 @@ records! {
     NumberGaps, "number gaps": [Version::current(1)];
     PartRecord, "part": [Version::current(1)];
     PeerRecord, "peer": [Version::current(1)];
+    PeriodUsage, "period usage": [Version::current(1)];
     PlacementTable, "placement table": [Version::current(1)];
     QueueOfUser, "queue of user": [Version::current(1)];
     QueueRecord, "queue": [Version::current(1)];
@@ -71,8 +74,11 @@ records! {
     SiteClock, "clock": [Version::current(1)];
     SiteRecord, "site": [Version::current(1)];
     TargetUsers, "target users": [Version::current(1)];
+    TrashAge, "trash age": [Version::current(1)];
     TrashedVersion, "trashed version": [Version::current(1)];
     UploadRecord, "upload": [Version::current(1)];
+    UploadUsage, "upload usage": [Version::current(1)];
+    Usage, "owner usage": [Version::current(1)];
     UserOfName, "user name": [Version::current(1)];
     UserRecord, "user": [Version::current(1)];
     VersionRecord, "object version": [Version::current(1)];

@@ -6,8 +6,15 @@ use crate::uri::encode;
 use crate::xml::PROLOG;
 
 pub const MULTISTATUS_END: &str = "</D:multistatus>\n";
-const PROPERTIES: [&str; 5] =
-    ["resourcetype", "getcontentlength", "getlastmodified", "creationdate", "getetag"];
+const PROPERTIES: [&str; 7] = [
+    "resourcetype",
+    "getcontentlength",
+    "getlastmodified",
+    "creationdate",
+    "getetag",
+    "quota-used-bytes",
+    "quota-available-bytes",
+];
 
 pub fn multistatus_start() -> String {
     format!("{PROLOG}<D:multistatus xmlns:D=\"DAV:\">\n")
@@ -26,6 +33,9 @@ pub struct Entry {
     pub modified_ms: u64,
     /// The size and the ETag of a file; `None` for a folder.
     pub file: Option<(u64, String)>,
+    /// The bytes that are used, and those that a quota still allows (RFC 4331). Files never have this, because
+    /// davix takes it for their size.
+    pub space: Option<(u64, Option<u64>)>,
 }
 
 impl Entry {
@@ -37,6 +47,8 @@ impl Entry {
             ("getcontentlength", Some((size, _))) => Some(size.to_string()),
             ("getetag", Some((_, etag))) => Some(format!("\"{etag}\"")),
             ("getlastmodified", _) => Some(http_date(self.modified_ms)),
+            ("quota-used-bytes", _) => self.space.map(|(used, _)| used.to_string()),
+            ("quota-available-bytes", _) => self.space?.1.map(|left| left.to_string()),
             ("creationdate", _) => Some(iso8601_seconds(self.modified_ms)),
             _ => None,
         }

@@ -1,7 +1,10 @@
-//! Signs requests, as clients do. The project's own tools use it, and tests also make presigned URLs.
+//! Signs requests, as clients do. The project's own tools use it, and so do the pages of links.
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use http::header::{AUTHORIZATION, HOST, InvalidHeaderValue};
 use http::{HeaderMap, HeaderValue, Method, Uri};
+use serde_json::json;
 
 use crate::error::S3Error;
 use crate::head::RequestHead;
@@ -9,7 +12,7 @@ use crate::sigv4::canonical::{canonical_request, string_to_sign};
 use crate::sigv4::key::{ChunkSigner, Scope, SigningKey};
 use crate::sigv4::payload::PayloadMode;
 use crate::sigv4::{ALGORITHM, Expected};
-use crate::time::amz_date;
+use crate::time::{amz_date, iso8601};
 
 /// The credentials of a client.
 #[derive(Clone)]
@@ -87,8 +90,7 @@ pub fn sign(
 /// Makes the path and query of a presigned URL that is valid for `expires_s` seconds.
 ///
 /// All of `headers` are signed, so requests with the URL must have the same ones.
-#[cfg(test)]
-pub(crate) fn presign(
+pub fn presign(
     credentials: &Credentials,
     target: Expected<'_>,
     method: &Method,
@@ -130,6 +132,35 @@ pub(crate) fn presign(
     let key = SigningKey::derive(&credentials.secret_key, &scope);
     let signature = key.sign(&string_to_sign(&amz_date, &scope, &canonical));
     Ok(format!("{unsigned}&X-Amz-Signature={}", hex::encode(signature)))
+}
+
+/// The fields of an upload form that takes any key with this prefix until `expires_ms`. `fields` are signed as they are.
+pub fn sign_form(
+    credentials: &Credentials,
+    target: Expected<'_>,
+    (bucket, prefix): (&str, &str),
+    mut fields: Vec<(&'static str, String)>,
+    (now_ms, expires_ms): (u64, u64),
+) -> Vec<(&'static str, String)> {
+    let amz_date = amz_date(now_ms);
+    let scope = scope(target, &amz_date);
+    fields.extend([
+        ("x-amz-algorithm", ALGORITHM.to_owned()),
+        ("x-amz-credential", format!("{}/{scope}", credentials.access_key)),
+        ("x-amz-date", amz_date),
+    ]);
+    fields.extend(credentials.session_token.clone().map(|token| ("x-amz-security-token", token)));
+    let mut conditions = vec![json!({ "bucket": bucket }), json!(["starts-with", "$key", prefix])];
+    conditions.extend(fields.iter().map(|(name, value)| json!({ *name: value })));
+    let policy =
+        STANDARD.encode(json!({ "expiration": iso8601(expires_ms), "conditions": conditions }).to_string());
+    let signature = hex::encode(SigningKey::derive(&credentials.secret_key, &scope).sign(&policy));
+    fields.extend([
+        ("policy", policy),
+        ("x-amz-signature", signature),
+        ("key", format!("{prefix}${{filename}}")),
+    ]);
+    fields
 }
 
 fn scope(target: Expected<'_>, amz_date: &str) -> Scope {

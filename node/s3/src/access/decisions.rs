@@ -193,6 +193,7 @@ impl Call<'_> {
             action,
             resource: Resource { bucket: &bucket.name, key },
             bucket: bucket.facts(),
+            shares: &bucket.shares,
             object: object.map(|access| ObjectFacts { owner: access.owner, acl: &access.acl }),
             upload_initiator: None,
             context,
@@ -200,7 +201,7 @@ impl Call<'_> {
     }
 
     /// What conditions of the bucket's policy may ask about, with the tags of
-    /// the object and the version that is named. Empty if there is no policy, and
+    /// the object and the version that is named. Empty if there is no policy or share, and
     /// the credential has no limits.
     fn context_of(
         &self,
@@ -208,7 +209,7 @@ impl Call<'_> {
         object: Option<&ObjectInfo>,
         version: Option<VersionId>,
     ) -> Result<Cow<'_, Context>, S3Error> {
-        if bucket.policy.is_none() && self.limits().is_empty() {
+        if bucket.policy.is_none() && bucket.shares.is_empty() && self.limits().is_empty() {
             return Ok(Cow::Borrowed(&self.facts.empty));
         }
         let context = self.facts.context(self.requester())?;

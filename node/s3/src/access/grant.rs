@@ -5,8 +5,8 @@
 use std::ops::Deref;
 use std::sync::Arc;
 
-use mucura_access::Decision;
 use mucura_access::policy::Action;
+use mucura_access::{Decision, Reason};
 use mucura_metadata::{UploadRecord, VersionId};
 use mucura_s3_wire::request::OperationName;
 use mucura_s3_wire::{ErrorCode, S3Error};
@@ -122,8 +122,13 @@ impl Call<'_> {
                 Subject::Caller(Granted(Caller { user }))
             }
             Right::Bucket(action) => {
-                let bucket = find().await?;
-                require(self.decide_on_bucket(&bucket, action)?)?;
+                let mut bucket = find().await?;
+                let decision = self.decide_on_bucket(&bucket, action)?;
+                if decision.reason == Reason::LeadsToShare {
+                    bucket.only_folders =
+                        Some(bucket.shares.iter().map(|share| share.prefix.clone()).collect());
+                }
+                require(decision)?;
                 Subject::Bucket(Granted(bucket))
             }
             Right::Key(actions) => {
@@ -167,6 +172,11 @@ impl Call<'_> {
     ) -> Result<Granted<Object>, Failure> {
         let action = actions.for_version(version);
         let found = self.fresh.object(bucket.record.id, &key, version).await?;
+        // Clients ask whether a folder is a file before they list it. On the way to a share the response is always no.
+        let require = |decision: Decision| match !decision.allowed && bucket.leads_to_share(&key) {
+            true => Err(no_such_object(key.clone(), version, None)),
+            false => require(decision),
+        };
         match found {
             Some(info) if !info.is_delete_marker() => {
                 require(self.decide_on_key(bucket, action, &key, version, Some(&info))?)?;

@@ -4,9 +4,10 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
+use futures_util::TryStreamExt as _;
 use futures_util::stream::BoxStream;
 use http_body::{Body, Frame, SizeHint};
-use mucura_store::ObjectStream;
+use mucura_store::{ObjectStream, Pacer};
 
 use crate::request::account::{Account, End};
 
@@ -53,6 +54,18 @@ enum Source {
     Failed,
 }
 
+/// Holds the bytes of an object to a limit on bandwidth.
+pub(crate) fn paced(stream: ObjectStream, pacer: Option<Pacer>) -> ObjectStream {
+    let Some(pacer) = pacer else { return stream };
+    Box::pin(stream.and_then(move |piece| {
+        let pacer = pacer.clone();
+        async move {
+            pacer.pass(piece.len() as u64).await;
+            Ok(piece)
+        }
+    }))
+}
+
 impl AnswerBody {
     pub(crate) fn new(content: Content, mut account: Account) -> Self {
         let (source, left) = match content {
@@ -61,7 +74,7 @@ impl AnswerBody {
                 let left = bytes.len() as u64;
                 (Source::Whole(bytes), left)
             }
-            Content::Stream(stream, left) => (Source::Stream(stream), left),
+            Content::Stream(stream, left) => (Source::Stream(paced(stream, account.pacer())), left),
             Content::Live(pieces) => (Source::Live(pieces), u64::MAX),
         };
         if left == 0 {

@@ -7,6 +7,7 @@ use bytes::{Bytes, BytesMut};
 use http::{HeaderMap, header};
 use http_body::Body as _;
 use http_body_util::BodyExt;
+use mucura_store::Pacer;
 use tokio::time::{Instant, timeout, timeout_at};
 
 /// The most bytes that are read of a body that nobody wants. A client that still
@@ -42,6 +43,10 @@ pub(crate) struct Payload {
     /// there is no body, nothing does.
     held_back: bool,
     over: bool,
+    /// `None` if the bandwidth is not limited.
+    pacer: Option<Pacer>,
+    /// Up to how many received bytes the pacer has been paid.
+    paid: u64,
 }
 
 impl Payload {
@@ -49,7 +54,33 @@ impl Payload {
         let expected = headers.get(header::EXPECT);
         let held_back = expected.is_some_and(|value| value.as_bytes().eq_ignore_ascii_case(b"100-continue"));
         let over = body.is_end_stream();
-        Self { body, received: 0, waited: Duration::ZERO, received_before: 0, held_back, over }
+        Self {
+            body,
+            received: 0,
+            waited: Duration::ZERO,
+            received_before: 0,
+            held_back,
+            over,
+            pacer: None,
+            paid: 0,
+        }
+    }
+
+    /// Holds the rest of the body to a limit on bandwidth.
+    pub(crate) fn pace(&mut self, pacer: Option<Pacer>) {
+        self.pacer = pacer;
+    }
+
+    /// Pays for what has arrived and, if the length is known, for the next step in advance.
+    async fn pay(&mut self) {
+        let Some(pacer) = self.pacer.as_ref().filter(|_| self.received >= self.paid) else { return };
+        let (step, owed) = (pacer.upload_step(), self.received - self.paid);
+        let ahead = self.body.size_hint().exact().map(|left| left.min(step));
+        let cost = owed + ahead.unwrap_or(0);
+        if cost > 0 && (ahead.is_some() || owed >= step || self.over) {
+            Box::pin(pacer.pass(cost)).await;
+            self.paid += cost;
+        }
     }
 
     /// The next bytes, never empty; none at the end.
@@ -62,6 +93,7 @@ impl Payload {
                 }
                 (self.waited, self.received_before) = (Duration::ZERO, self.received);
             }
+            self.pay().await;
             let began = Instant::now();
             let frame = timeout(idle, self.body.frame()).await;
             // Only the time in which the node waited for the client counts.
@@ -87,6 +119,7 @@ impl Payload {
                 return Ok(Some(data));
             }
         }
+        self.pay().await;
         Ok(None)
     }
 
@@ -130,6 +163,7 @@ impl Payload {
 
     /// Reads on for a while and forgets it.
     pub(crate) async fn drain(mut self) {
+        self.pacer = None;
         let (from, deadline) = (self.received, Instant::now() + DRAIN_TIMEOUT);
         while self.received - from < DRAIN_BYTES_MAX {
             match timeout_at(deadline, self.next(DRAIN_TIMEOUT)).await {

@@ -2,11 +2,12 @@
 
 use http::{HeaderName, header};
 use mucura_access::check_bucket_acl_fits;
+use mucura_identity::{Principal, shares};
 use mucura_metadata::{BucketRecord, NewBucket, Rejection};
 use mucura_s3_wire::request::{CreateBucket, ListBuckets};
 use mucura_s3_wire::xml::{self, ListedBucket, parse_bucket_configuration};
 use mucura_s3_wire::{ErrorCode, S3Error};
-use mucura_store::StoreError;
+use mucura_store::{ROOT_USER, StoreError};
 
 use crate::access::grant::{Caller, Granted};
 use crate::answer::Answer;
@@ -48,7 +49,7 @@ pub(crate) async fn list(
     Ok(Answer::xml(xml::list_buckets(&request, &owner, region, &buckets, next.as_deref())))
 }
 
-/// The buckets of the caller and of the caller's groups that the credential can reach, by name.
+/// The buckets of the caller and of the caller's groups, and those shared with them, that the credential can reach.
 pub(crate) async fn visible(
     call: &Call<'_>,
     caller: &Granted<Caller>,
@@ -57,8 +58,13 @@ pub(crate) async fn visible(
     for membership in call.principal().iter().flat_map(|principal| &principal.groups) {
         all.extend(call.fresh.buckets(membership.group).await?);
     }
+    let recipients = call.principal().map(Principal::ids).unwrap_or_default();
+    let shared =
+        call.fresh.read_accounts(move |accounts| shares::received(accounts, &recipients, None)).await?;
+    all.extend(shared.into_iter().map(|known| (known.bucket_name, known.bucket)));
     all.retain(|(_, record)| call.limits().reaches_bucket(record.id));
     all.sort_by(|a, b| a.0.cmp(&b.0));
+    all.dedup_by(|a, b| a.0 == b.0);
     Ok(all)
 }
 
@@ -121,6 +127,13 @@ pub(crate) async fn head(call: &Call<'_>, bucket: Granted<Bucket>) -> Result<Ans
 }
 
 pub(crate) async fn delete(call: &Call<'_>, bucket: Granted<Bucket>) -> Result<Answer, Failure> {
+    if call.user != ROOT_USER && call.fresh.has_protected_trash(bucket.record.id).await? {
+        let message = format!(
+            "The trash of the bucket is not empty, and would be lost. To give it up, run `mucuractl trash keep {} 0` first.",
+            bucket.name
+        );
+        return Err(S3Error::with_message(ErrorCode::BucketNotEmpty, message).into());
+    }
     call.store().delete_bucket(&bucket.name, bucket.record.id, call.origin(), call.deadline()).await?;
     Ok(Answer::no_content())
 }

@@ -22,7 +22,7 @@ pub(crate) async fn list_objects(
 ) -> Result<Answer, Failure> {
     let after = request.marker.as_bytes();
     let query = query(&request.prefix, request.delimiter.as_deref(), after, request.max_keys);
-    let found = call.fresh.list_objects(bucket.record.id, query).await?;
+    let found = bucket.list(&call.fresh, query).await?;
     let next = found.truncated.then(|| text(&found.last));
     let owners = owners(call, &found).await?;
     Ok(Answer::xml(xml::list_objects(&request, &page(found, next, Some(&owners)))))
@@ -38,7 +38,7 @@ pub(crate) async fn list_objects_v2(
         None => request.start_after.as_deref().unwrap_or("").as_bytes().to_vec(),
     };
     let query = query(&request.prefix, request.delimiter.as_deref(), &after, request.max_keys);
-    let found = call.fresh.list_objects(bucket.record.id, query).await?;
+    let found = bucket.list(&call.fresh, query).await?;
     let next = found.truncated.then(|| token(&found.last));
     let owners = match request.fetch_owner {
         true => Some(owners(call, &found).await?),

@@ -64,9 +64,9 @@ pub(super) async fn keep_parent(call: &Call<'_>, path: &Path) {
     let parent = Path { bucket: path.bucket.clone(), key: format!("{key}/") };
     let keep = async {
         let call = call.refreshed(BodyFacts::None).await?;
-        let bucket = Bucket::find(&call, &parent.bucket, None).await?.record;
+        let bucket = Bucket::find(&call, &parent.bucket, None).await?;
         // A default retention would lock the marker.
-        if bucket.lock.is_none() && parent.first_keys(&call, bucket.id, 1).await?.objects.is_empty() {
+        if bucket.record.lock.is_none() && parent.first_keys(&call, &bucket, 1).await?.objects.is_empty() {
             store_marker(&call, &parent).await?;
         }
         Ok::<(), Failure>(())
@@ -110,7 +110,7 @@ pub(super) async fn tree<'a>(
     let bucket = listing.authorise().await?.2.bucket()?;
     let turn = timeout(TURN_TIMEOUT, call.shared.trees.acquire()).await.ok().and_then(Result::ok);
     let turn = turn.ok_or(ErrorCode::SlowDown)?;
-    let page = path.first_keys(call, bucket.record.id, TREE_OBJECTS_MAX).await?;
+    let page = path.first_keys(call, &bucket, TREE_OBJECTS_MAX).await?;
     if page.truncated {
         return Err(invalid(format!(
             "The folder holds more than {TREE_OBJECTS_MAX} objects. Work on its subfolders, or use an S3 client."

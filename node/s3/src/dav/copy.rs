@@ -65,7 +65,7 @@ pub(super) async fn copy(
     let destination = Bucket::find(call, &to.bucket, None).await?;
     let replaces = to.has_file(call, &destination).await?;
     let is_file = items.iter().any(|item| item.to == to.key);
-    if (replaces && !is_file) || !to.first_keys(call, destination.record.id, 1).await?.objects.is_empty() {
+    if (replaces && !is_file) || !to.first_keys(call, &destination, 1).await?.objects.is_empty() {
         let message = "The destination exists. Only a file can replace a file; delete the destination first.";
         return Err(S3Error::with_message(ErrorCode::PreconditionFailed, message).into());
     }

@@ -5,11 +5,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::{StreamExt as _, stream};
 use http::{StatusCode, header};
+use mucura_identity::buckets::acts_for;
 use mucura_metadata::{ListQuery, VersionSummary};
 use mucura_s3_wire::dav::{Depth, Entry, MULTISTATUS_END, Propfind, multistatus_start};
 use mucura_s3_wire::request::{OperationName, bucket_of_host};
-use mucura_store::{Store, StoreError};
-use mucura_types::BucketId;
+use mucura_store::{ROOT_USER, Store, StoreError};
+use mucura_types::GroupRole;
 use tokio::time::Instant;
 
 use super::read_body;
@@ -18,8 +19,8 @@ use crate::access::grant::Target;
 use crate::answer::answer_body::{Incomplete, Piece};
 use crate::answer::{Answer, Content};
 use crate::body::payload::Payload;
-use crate::bucket::buckets;
 use crate::bucket::listing::text;
+use crate::bucket::{Bucket, buckets};
 use crate::errors::Failure;
 use crate::request::call::Call;
 use crate::request::step::Step;
@@ -30,7 +31,8 @@ const PAGE_ENTRIES: usize = 250;
 /// Lists the caller's buckets as the folders of the root.
 pub(super) async fn buckets(call: &Call<'_>, body: &[u8]) -> Result<Answer, Failure> {
     let caller = call.grant(OperationName::ListBuckets, Target::key("", "")).await?.caller()?;
-    let mut entries = vec![folder("/".to_owned(), call.shared.runtime.clock.now_ms())];
+    let space = Some(call.fresh.space_of_owner(caller.user).await?);
+    let mut entries = vec![Entry { space, ..folder("/".to_owned(), call.shared.runtime.clock.now_ms()) }];
     if Depth::of(&call.facts.head)? == Depth::Children {
         let all = buckets::visible(call, &caller).await?.into_iter();
         entries.extend(all.map(|(name, record)| folder(format!("/{name}/"), record.created.0)));
@@ -52,11 +54,13 @@ pub(super) async fn find(call: &Call<'_>, path: &Path, payload: &mut Payload) ->
         }
         Resource::Folder(found) => (path.prefix(), found.modified_ms),
     };
-    let itself = folder(format!("{base}{prefix}"), modified_ms);
+    let itself =
+        Entry { space: space(call, &path.bucket).await?, ..folder(format!("{base}{prefix}"), modified_ms) };
     if depth == Depth::Itself {
         return Ok(whole(&[itself], &request));
     }
-    let bucket = Step::listing(call, &path.bucket, &prefix, false)?.authorise().await?.2.bucket()?.record.id;
+    let bucket =
+        Step::listing(call, &path.bucket, &prefix, false)?.authorise().await?.2.bucket()?.into_inner();
     let start = Piece::Text(multistatus_start() + &itself.to_xml(&request));
     let (store, timeout) = (call.store().clone(), config.metadata_timeout);
     let listing =
@@ -69,12 +73,27 @@ pub(super) async fn find(call: &Call<'_>, path: &Path, payload: &mut Payload) ->
     Ok(Answer { content, ..Answer::bare(StatusCode::MULTI_STATUS) }.with(header::CONTENT_TYPE, CONTENT_TYPE))
 }
 
+/// The space of the whole bucket, if the caller may know it. Rucio asks for it on any folder.
+async fn space(call: &Call<'_>, bucket: &str) -> Result<Option<(u64, Option<u64>)>, Failure> {
+    let bucket = Bucket::find(call, bucket, None).await?;
+    let caller = call.principal().filter(|_| !call.incoming.sender.is_visitor());
+    let is_insider = caller.is_some_and(|caller| {
+        caller.user == ROOT_USER || acts_for(caller, bucket.record.owner, GroupRole::Reader)
+    });
+    if is_insider { Ok(Some(call.fresh.space_of_bucket(&bucket.record).await?)) } else { Ok(None) }
+}
+
 fn folder(path: String, modified_ms: u64) -> Entry {
-    Entry { path, modified_ms, file: None }
+    Entry { path, modified_ms, file: None, space: None }
 }
 
 fn file(path: String, summary: &VersionSummary) -> Entry {
-    Entry { path, modified_ms: summary.modified.0, file: Some((summary.size, summary.etag.to_string())) }
+    Entry {
+        path,
+        modified_ms: summary.modified.0,
+        file: Some((summary.size, summary.etag.to_string())),
+        space: None,
+    }
 }
 
 fn whole(entries: &[Entry], request: &Propfind) -> Answer {
@@ -87,7 +106,7 @@ fn whole(entries: &[Entry], request: &Propfind) -> Answer {
 struct Listing {
     store: Store,
     timeout: Duration,
-    bucket: BucketId,
+    bucket: Bucket,
     /// The path of the bucket in the URL.
     base: String,
     prefix: String,
@@ -103,8 +122,7 @@ impl Listing {
         let Some(after) = self.after.take() else { return Ok(None) };
         let query =
             ListQuery { prefix: self.prefix.clone().into(), delimiter: "/".into(), after, max: PAGE_ENTRIES };
-        let page =
-            self.store.fresh(Instant::now() + self.timeout).await?.list_objects(self.bucket, query).await?;
+        let page = self.bucket.list(&self.store.fresh(Instant::now() + self.timeout).await?, query).await?;
         let folders =
             page.common_prefixes.iter().filter_map(|key| Some(folder(self.path_of(key)?, self.modified_ms)));
         let files =

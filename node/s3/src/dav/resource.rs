@@ -6,7 +6,6 @@ use mucura_metadata::{ListPage, ListQuery};
 use mucura_s3_wire::request::{Address, OperationName};
 use mucura_s3_wire::{ErrorCode, S3Error};
 use mucura_store::ObjectInfo;
-use mucura_types::BucketId;
 
 use crate::bucket::Bucket;
 use crate::errors::Failure;
@@ -69,10 +68,10 @@ impl Path {
             Ok((_, _, subject)) => subject.bucket()?,
             Err(failure) => return Err(if failure.is_denial() { of_file } else { failure }),
         };
-        let first = self.first_keys(call, bucket.record.id, 1).await?.objects.pop();
+        let first = self.first_keys(call, &bucket, 1).await?.objects.pop();
         match first
             .map(|object| object.summary.modified)
-            .or(self.key.is_empty().then_some(bucket.record.created))
+            .or((self.key.is_empty() || bucket.leads_to_share(&self.key)).then_some(bucket.record.created))
         {
             Some(modified) => Ok(Folder { modified_ms: modified.0 }),
             None if of_file.is_missing() || self.has_file(call, &bucket).await? => Err(of_file),
@@ -90,11 +89,11 @@ impl Path {
     pub(super) async fn first_keys(
         &self,
         call: &Call<'_>,
-        bucket: BucketId,
+        bucket: &Bucket,
         max: usize,
     ) -> Result<ListPage, Failure> {
         let query =
             ListQuery { prefix: self.prefix().into(), delimiter: Bytes::new(), after: Bytes::new(), max };
-        Ok(call.fresh.list_objects(bucket, query).await?)
+        Ok(bucket.list(&call.fresh, query).await?)
     }
 }

@@ -43,8 +43,10 @@ impl NewObject {
         }
         call.fresh.check_write(&bucket.record, must_be_new).await?;
         check_lock(call, key, &request.lock)?;
-        let requested_acl = effective_acl(call, bucket, &request.acl);
-        let owner = owner_of_new(call, bucket, requested_acl);
+        let is_shared =
+            bucket.shares.iter().any(|share| share.may_write && key.name.starts_with(&share.prefix));
+        let requested_acl = effective_acl(call, is_shared, bucket, &request.acl);
+        let owner = if is_shared { bucket.record.owner } else { owner_of_new(call, bucket, requested_acl) };
         let mut new = attributes.cloned().map(attributes::to_record).unwrap_or_default();
         if let Some(redirect) = &request.website_redirect {
             new.headers.push((REDIRECT.to_owned(), redirect.clone()));
@@ -92,9 +94,16 @@ fn owner_of_new(call: &Call<'_>, bucket: &Bucket, acl: &AclRequest) -> UserId {
 }
 
 /// Clients such as rclone send the ACL `private` with every upload. It grants nothing, so the members of a
-/// group, keys with a scope and tokens need no permission for it.
-fn effective_acl<'a>(call: &Call<'_>, bucket: &Bucket, requested: &'a AclRequest) -> &'a AclRequest {
-    let is_exempt = call.requester().role_in(bucket.record.owner).is_some()
+/// group, the recipients of shares, keys with a scope and tokens need no permission for it.
+fn effective_acl<'a>(
+    call: &Call<'_>,
+    is_shared: bool,
+    bucket: &Bucket,
+    requested: &'a AclRequest,
+) -> &'a AclRequest {
+    let is_exempt = is_shared
+        || call.limits().link.is_some()
+        || call.requester().role_in(bucket.record.owner).is_some()
         || !call.limits().scope.is_empty()
         || !call.limits().capabilities.is_empty();
     if is_exempt && *requested == AclRequest::Canned(CannedAcl::Private) {

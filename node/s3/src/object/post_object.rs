@@ -69,7 +69,10 @@ async fn store(
     let clock = &incoming.shared.runtime.clock;
     let post = clock.check(|now_ms| PostObject::accept(&form.form, bucket, verified.as_ref(), now_ms))?;
     let headers = headers_for_policies(&incoming.head, &post.headers);
-    let call = &Call::new(*incoming, fresh, signer, RequestHead { headers: &headers, ..incoming.head });
+    let mut call = Call::new(*incoming, fresh, signer, RequestHead { headers: &headers, ..incoming.head });
+    call.admit(Some(bucket)).await?;
+    payload.pace(incoming.sender.pacer());
+    let call = &call;
     let target = Target::key(&post.bucket, &post.key);
     let key = call.grant(OperationName::PostObject, target).await?.key()?;
     let announced = RequestBody {

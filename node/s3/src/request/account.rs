@@ -2,12 +2,15 @@
 
 use std::sync::Arc;
 
+use mucura_metadata::usage::Traffic;
 use mucura_s3_wire::request::{Address, Route};
+use mucura_store::Pacer;
 use mucura_telemetry::{Metrics, S3Request};
 use tokio::time::Instant;
 use tracing::Span;
 
 use crate::request::audit::AuditNote;
+use crate::request::fair_use::ActivityNote;
 
 /// The HTTP status that a request is counted under when its client disconnects.
 const CLIENT_GONE: u16 = 499;
@@ -26,6 +29,7 @@ pub(crate) struct Account {
     end: End,
     /// None if there is no audit log.
     audit: Option<AuditNote>,
+    activity: Option<ActivityNote>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,12 +55,22 @@ impl Account {
             bytes_out: 0,
             end: End::Open,
             audit: None,
+            activity: None,
         }
     }
 
     /// Notes the request in the audit log when it has ended.
     pub(crate) fn audit(&mut self, note: Option<AuditNote>) {
         self.audit = note;
+    }
+
+    /// Notes the request in the node's record of activity when it has ended.
+    pub(crate) fn observe(&mut self, note: ActivityNote) {
+        self.activity = Some(note);
+    }
+
+    pub(crate) fn pacer(&self) -> Option<Pacer> {
+        self.activity.as_ref()?.sender.pacer()
     }
 
     /// Notes for the audit log what the request asks for, which is known before its sender is.
@@ -94,6 +108,9 @@ impl Account {
         if let Some(note) = &mut self.audit {
             note.error = error;
         }
+        if let Some(note) = &mut self.activity {
+            note.error = error;
+        }
         self.bytes_in = bytes_in;
     }
 
@@ -128,6 +145,10 @@ impl Drop for Account {
         });
         if let Some(note) = &self.audit {
             note.finish(note.operation.unwrap_or(self.operation), status, self.bytes_in, self.bytes_out);
+        }
+        if let Some(note) = self.activity.take() {
+            let traffic = Traffic { requests: 1, uploaded: self.bytes_in, downloaded: self.bytes_out };
+            note.finish(self.operation, status, duration, traffic);
         }
         let duration_us = u64::try_from(duration.as_micros()).unwrap_or(u64::MAX);
         let (bytes_in, bytes_out) = (self.bytes_in, self.bytes_out);

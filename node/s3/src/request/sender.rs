@@ -1,12 +1,13 @@
-//! Who sent a request, as far as that is known, for the audit log.
+//! Who sent a request, as far as that is known, for the audit log and the usage reports.
 
 use std::sync::OnceLock;
 
 use mucura_identity::Principal;
-use mucura_types::UserId;
+use mucura_store::Pacer;
+use mucura_types::{BucketId, UserId};
 
 /// Filled in while the request is served, and read when it has ended.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(crate) struct Sender {
     /// The access key that the request names, whether its signature is right or not.
     access_key: OnceLock<String>,
@@ -16,6 +17,10 @@ pub(crate) struct Sender {
     identity: OnceLock<String>,
     /// Why a request with a valid certificate counts as anonymous.
     why_anonymous: OnceLock<String>,
+    is_visitor: OnceLock<bool>,
+    /// The first bucket that the request has used, which for a copy is its destination.
+    bucket: OnceLock<BucketId>,
+    pacer: OnceLock<Option<Pacer>>,
 }
 
 impl Sender {
@@ -27,9 +32,32 @@ impl Sender {
 
     pub(crate) fn is(&self, principal: &Principal) {
         self.user.get_or_init(|| (principal.user, principal.name.clone()));
+        self.is_visitor.get_or_init(|| principal.limits.link.is_some());
         if let Some(identity) = principal.identity() {
             self.identity.get_or_init(|| identity.to_owned());
         }
+    }
+
+    /// Whether the sender is anonymous or has opened a link, and so may learn nothing about the bucket's owner.
+    pub(crate) fn is_visitor(&self) -> bool {
+        self.is_visitor.get() != Some(&false)
+    }
+
+    pub(crate) fn uses(&self, bucket: BucketId) {
+        self.bucket.get_or_init(|| bucket);
+    }
+
+    pub(crate) fn bucket(&self) -> Option<BucketId> {
+        self.bucket.get().copied()
+    }
+
+    pub(crate) fn is_paced_by(&self, pacer: Option<Pacer>) {
+        self.pacer.get_or_init(|| pacer);
+    }
+
+    /// What limits the bandwidth of the request, once it has been admitted.
+    pub(crate) fn pacer(&self) -> Option<Pacer> {
+        self.pacer.get()?.clone()
     }
 
     pub(crate) fn stays_anonymous(&self, why: String) {

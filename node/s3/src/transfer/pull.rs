@@ -9,7 +9,9 @@ use mucura_metadata::Checksum;
 use mucura_s3_wire::ErrorCode;
 use mucura_s3_wire::dav::adler32_of;
 use mucura_s3_wire::request::{OBJECT_PART_LEN_MAX, Operation, OperationName};
-use mucura_store::{Body, BodyFailed, BodyPlan, BodySize, Digests, PutObjectRequest, Store, StoreError};
+use mucura_store::{
+    Body, BodyFailed, BodyPlan, BodySize, Digests, Pacer, PutObjectRequest, Store, StoreError,
+};
 
 use super::Transfer;
 use super::remote::{Peer, STALL_TIMEOUT, compare};
@@ -34,10 +36,10 @@ pub(super) async fn prepare(
         return Err(ErrorCode::InternalError.into());
     };
     let put = put_object::prepare(&call, &subject.key()?, &request).await?;
-    Ok(Box::pin(pull(call.store().clone(), put, peer)))
+    Ok(Box::pin(pull(call.store().clone(), put, peer, call.incoming.sender.pacer())))
 }
 
-async fn pull(store: Store, put: PutObjectRequest, peer: Peer) -> Result<(), String> {
+async fn pull(store: Store, put: PutObjectRequest, peer: Peer, pacer: Option<Pacer>) -> Result<(), String> {
     let (head, body) = peer.ask(Method::GET).await?.into_parts();
     if head.status != StatusCode::OK {
         return Err(peer.unexpected(&Method::GET, head.status));
@@ -55,7 +57,8 @@ async fn pull(store: Store, put: PutObjectRequest, peer: Peer) -> Result<(), Str
         }
         None => return Err(format!("{} gives neither a length nor a checksum", peer.host())),
     };
-    let payload = Payload::new(body, &head.headers);
+    let mut payload = Payload::new(body, &head.headers);
+    payload.pace(pacer);
     let mut download = Download { peer, payload, adler32, failure: None };
     match (store.put_object(PutObjectRequest { size, ..put }, &mut download).await, download.failure) {
         (Ok(_), _) => Ok(()),

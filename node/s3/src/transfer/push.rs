@@ -4,10 +4,11 @@ use axum::body::Body;
 use futures_util::{TryFutureExt as _, TryStreamExt as _};
 use http::{HeaderMap, HeaderValue, Method, header};
 use mucura_s3_wire::request::OperationName;
-use mucura_store::ObjectReader;
+use mucura_store::{ObjectReader, Pacer};
 
 use super::Transfer;
 use super::remote::{Peer, compare};
+use crate::answer::answer_body::paced;
 use crate::errors::Failure;
 use crate::object::encryption;
 use crate::request::call::Call;
@@ -18,6 +19,7 @@ struct Upload {
     reader: ObjectReader,
     size: u64,
     adler32: u32,
+    pacer: Option<Pacer>,
 }
 
 /// Authorises the copy as a GetObject.
@@ -33,7 +35,12 @@ pub(super) async fn prepare(
     let record = &object.info.record;
     let customer = encryption::of_read(&call.facts.head, record.attributes.encryption.as_ref())?;
     let reader = call.fresh.reader(object.bucket.record.id, key, &object.info, customer.as_ref())?;
-    let upload = Upload { reader, size: record.summary.size, adler32: record.summary.adler32.0 };
+    let upload = Upload {
+        reader,
+        size: record.summary.size,
+        adler32: record.summary.adler32.0,
+        pacer: call.incoming.sender.pacer(),
+    };
     Ok(Box::pin(push(upload, peer, may_overwrite)))
 }
 
@@ -54,7 +61,8 @@ async fn push(upload: Upload, peer: Peer, may_overwrite: bool) -> Result<(), Str
         let (reader, size, progress) = (upload.reader.clone(), upload.size, peer.progress.clone());
         progress.restart();
         let bytes = async move { reader.open_for_client(0..size).await }.try_flatten_stream();
-        let counted = bytes.inspect_ok(move |piece| progress.add(piece.len()));
+        let counted =
+            paced(Box::pin(bytes), upload.pacer.clone()).inspect_ok(move |piece| progress.add(piece.len()));
         Body::from_stream(
             counted.inspect_err(|error| tracing::warn!(%error, "the source of a copy cannot be read")),
         )

@@ -8,10 +8,12 @@ use mucura_admin_api::calls::buckets::{
     SharedBuckets, Undelete, Undeleted, WritingSites,
 };
 use mucura_admin_api::calls::copies::CopyState;
+use mucura_console::describe::trash;
 use mucura_metadata::{ConflictVersion, CopyNote, Rejection, VersionPlace};
+use mucura_people::ServiceError;
 use mucura_s3_wire::time::iso8601;
 use mucura_sites::Sharing;
-use mucura_store::{StoreError, UndeletePlace};
+use mucura_store::StoreError;
 use mucura_types::Timestamp;
 use tokio::time::Instant;
 
@@ -30,8 +32,7 @@ pub(super) const ROUTES: &[Route] = &[
     Route::to::<AuditBucket>(),
 ];
 
-const NO_TRASH: &str =
-    "this bucket is not replicated to another site, so it has no trash from which objects could be restored";
+const NO_TRASH: &str = "this bucket is not replicated, so it has a trash only from format version 5; finish the upgrade of all nodes";
 /// About how many conflicts one answer lists.
 const CONFLICTS: usize = 1000;
 
@@ -85,40 +86,25 @@ impl Handler for ReleaseBucket {
 
 impl Handler for Undelete {
     async fn handle(self, node: &Node, deadline: Instant) -> Result<Undeleted, AdminError> {
-        let now_ms = node.runtime.clock.now_ms();
-        let place = match self.place.as_deref().map(|place| place.split_once(':')) {
-            None => UndeletePlace::Markers { after: None },
-            Some(Some(("hidden", after))) => UndeletePlace::Markers { after: after_key(after) },
-            Some(Some(("removed", after))) => UndeletePlace::Removed { after: after_key(after) },
-            Some(_) => {
-                return Err(AdminError::invalid(
-                    "`place` must be the continuation token from the previous response",
-                ));
-            }
-        };
+        let place = trash::restore_place(self.place.as_deref())?;
+        let bucket =
+            node.store.fresh(deadline).await?.bucket(&self.bucket).await?.ok_or(Rejection::NoSuchBucket)?;
+        let within = node.runtime.clock.now_ms().saturating_sub(u64::from(self.minutes) * 60_000);
         let wanted = mucura_store::Undelete {
-            bucket: self.bucket,
+            bucket: bucket.id,
             prefix: self.prefix.unwrap_or_default(),
-            since: Timestamp(now_ms.saturating_sub(u64::from(self.minutes) * 60_000)),
+            since: Timestamp(self.since_ms.unwrap_or(within)),
             replaced: self.replaced.unwrap_or(false),
             is_dry_run: self.dry_run.unwrap_or(false),
             place,
         };
-        let (restored, next) = node.store.undelete(&wanted, deadline).await.map_err(|error| match error {
-            StoreError::Rejected(Rejection::NotShared) => AdminError::new(ErrorCode::Conflict, NO_TRASH),
+        trash::restore(&node.store, &wanted, deadline).await.map_err(|error| match error {
+            ServiceError::Store(StoreError::Rejected(Rejection::NotShared)) => {
+                AdminError::new(ErrorCode::Conflict, NO_TRASH)
+            }
             error => error.into(),
-        })?;
-        let text = |key: Option<Bytes>| String::from_utf8_lossy(&key.unwrap_or_default()).into_owned();
-        let place = next.map(|next| match next {
-            UndeletePlace::Markers { after } => format!("hidden:{}", text(after)),
-            UndeletePlace::Removed { after } => format!("removed:{}", text(after)),
-        });
-        Ok(Undeleted { restored, place })
+        })
     }
-}
-
-fn after_key(text: &str) -> Option<Bytes> {
-    (!text.is_empty()).then(|| Bytes::copy_from_slice(text.as_bytes()))
 }
 
 impl Handler for ListConflicts {

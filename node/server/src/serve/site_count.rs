@@ -1,8 +1,9 @@
-//! The background job that counts the stripes at risk and the waiting events of the site, for the metrics.
+//! The background job that counts the stripes at risk, the waiting events and the nearly full quotas of the site, for the metrics.
 
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
+use mucura_identity::quotas;
 use mucura_store::{DataSafety, Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 use mucura_telemetry::SiteSample;
 use tokio::time::Instant;
@@ -37,6 +38,12 @@ impl Work for CountSite {
 
     async fn step(&mut self, _: &WorkRun) -> Result<Next, StepFailed> {
         let status = self.node.store.status().await;
+        let near = self
+            .node
+            .store
+            .read_accounts(|accounts| quotas::near_limit(accounts, quotas::WARNING_PERCENT))
+            .await;
+        let quotas_near_limit = near.ok().and_then(Result::ok).map_or(0, |near| near.len() as u64);
         let counted = status.as_ref().ok().map(|status| SiteSample {
             stripes_at_risk: status.stripes_at_risk,
             unreadable_stripes: status.safety.unreadable,
@@ -46,6 +53,7 @@ impl Work for CountSite {
             events_waiting: status.events_waiting,
             events_lost: status.events_lost,
             clock_jumped: status.clock_jumped,
+            quotas_near_limit,
         });
         // After a failed count the metrics lack these figures; old ones would hide that they are not known.
         *self.node.counted.write().unwrap_or_else(PoisonError::into_inner) = counted;

@@ -79,6 +79,27 @@ impl Fresh {
         self.store.metadata().scan(move |view| metadata::list_objects(view, bucket, &query)).await
     }
 
+    /// A page of the objects in these folders of a bucket, and of the folders that lead to them.
+    pub async fn list_folders(
+        &self,
+        bucket: BucketId,
+        folders: Vec<String>,
+        query: ListQuery,
+    ) -> Result<ListPage, StoreError> {
+        self.store.metadata().scan(move |view| metadata::list_folders(view, bucket, &folders, &query)).await
+    }
+
+    /// Whether a bucket without objects still has versions in a trash that has its own period.
+    pub async fn has_protected_trash(&self, bucket: BucketId) -> Result<bool, StoreError> {
+        let site = self.store.config().site;
+        self.read(move |view| {
+            Ok(metadata::usage::bucket_settings(view, site, bucket)?.trash_days > 0
+                && metadata::bucket_by_id_is_empty(view, bucket)?
+                && !metadata::list_trash(view, bucket, &[], None, 1)?.is_empty())
+        })
+        .await
+    }
+
     /// A page of the versions of a bucket.
     ///
     /// # Errors

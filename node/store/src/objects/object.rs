@@ -99,7 +99,10 @@ impl Store {
         request: PutObjectRequest,
         body: &'a mut dyn Body,
     ) -> BoxFuture<'a, Result<Stored, StoreError>> {
-        self.objects().store_object(request, None, body)
+        Box::pin(async move {
+            self.objects().check_quota((request.bucket, &request.key), None, request.size).await?;
+            self.objects().store_object(request, None, body).await
+        })
     }
 
     /// Deletes an object, or one version of it.

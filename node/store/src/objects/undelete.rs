@@ -1,4 +1,4 @@
-//! Brings back objects that were deleted by mistake from buckets which several sites have.
+//! Restores objects that were deleted or overwritten by mistake.
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
@@ -7,7 +7,8 @@ use mucura_identity::ROOT_USER;
 use mucura_metadata as metadata;
 use mucura_metadata::{
     Command, DeleteCondition, DeleteObject, Rejection, ReplacedVersion, RestoreOver, RestoreVersion,
-    VersionId, Versioning, View, current_version, hiding_markers, last_removed, replaced_versions,
+    TrashPlace, VersionId, Versioning, View, current_version, hiding_markers, last_removed,
+    replaced_versions,
 };
 use mucura_types::{BucketId, Timestamp};
 use tokio::time::Instant;
@@ -23,7 +24,7 @@ const AT_ONCE: usize = 32;
 /// Which objects are to come back.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Undelete {
-    pub bucket: String,
+    pub bucket: BucketId,
     /// Only keys that begin with this.
     pub prefix: String,
     /// Only what was deleted at this time or later.
@@ -45,7 +46,42 @@ pub enum UndeletePlace {
     Removed { after: Option<Bytes> },
 }
 
+impl UndeletePlace {
+    /// Reads the text of [`UndeletePlace::to_token`]; without one, this is the beginning.
+    pub fn parse(token: Option<&str>) -> Option<Self> {
+        let (phase, key) = token.unwrap_or("hidden:").split_once(':')?;
+        let after = (!key.is_empty()).then(|| Bytes::copy_from_slice(key.as_bytes()));
+        match phase {
+            "hidden" => Some(Self::Markers { after }),
+            "removed" => Some(Self::Removed { after }),
+            _ => None,
+        }
+    }
+
+    pub fn to_token(&self) -> String {
+        let (phase, after) = match self {
+            Self::Markers { after } => ("hidden", after),
+            Self::Removed { after } => ("removed", after),
+        };
+        format!("{phase}:{}", String::from_utf8_lossy(after.as_deref().unwrap_or_default()))
+    }
+}
+
 impl Store {
+    /// Makes one version in the trash the current one of its key. Without versioning, the version that is current now
+    /// goes to the trash.
+    pub async fn restore_version(
+        &self,
+        bucket: BucketId,
+        place: TrashPlace,
+        deadline: Instant,
+    ) -> Result<(), StoreError> {
+        let key = place.key.clone();
+        let current = self.metadata().read(move |view| current_version(view, bucket, &key)).await?;
+        let restore = RestoreOver { bucket, place, current: current.map(|(order, _)| order) };
+        self.metadata().gateway.once(restore, deadline).await.map(drop)
+    }
+
     /// Brings back some objects, and tells how many, and where to go on; none at the end.
     ///
     /// # Errors
@@ -57,10 +93,12 @@ impl Store {
         deadline: Instant,
     ) -> BoxFuture<'a, Result<(u64, Option<UndeletePlace>), StoreError>> {
         Box::pin(async move {
-            let name = wanted.bucket.clone();
-            let bucket = self.metadata().read(move |view| metadata::bucket(view, &name)).await?;
+            let id = wanted.bucket;
+            let bucket = self.metadata().read(move |view| metadata::bucket_by_id(view, id)).await?;
             let record = bucket.ok_or(StoreError::Rejected(Rejection::NoSuchBucket))?;
-            if record.replication.is_none() && (wanted.replaced || record.versioning == Versioning::Never) {
+            let has_trash = record.replication.is_some()
+                || self.metadata().read(metadata::format_version).await? >= metadata::usage::FORMAT_VERSION;
+            if !has_trash && (wanted.replaced || record.versioning == Versioning::Never) {
                 return Err(Rejection::NotShared.into());
             }
             let bucket = record.id;

@@ -118,6 +118,8 @@ impl Store {
         body: &'a mut dyn Body,
     ) -> BoxFuture<'a, Result<PartInfo, StoreError>> {
         Box::pin(async move {
+            let part = Some((request.upload, request.number));
+            self.objects().check_quota((request.bucket, &request.key), part, request.size).await?;
             let note = self
                 .objects()
                 .body_note(request.size, BodyOf::Part { upload: request.upload, number: request.number });

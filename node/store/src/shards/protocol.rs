@@ -44,6 +44,8 @@ pub(crate) enum Method {
     Release = 0x0220,
     /// Call: lists the shards that a drive should hold and does not.
     Missing = 0x0221,
+    /// Call: tells the node's demand under the limits on traffic.
+    Demand = 0x0222,
 }
 
 impl Method {
@@ -63,6 +65,7 @@ impl Method {
             Self::List,
             Self::Release,
             Self::Missing,
+            Self::Demand,
         ]
         .into_iter()
         .find(|method| *method as u16 == number)

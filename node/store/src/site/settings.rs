@@ -40,8 +40,14 @@ pub(crate) const GC_GRACE_S: Setting = Setting {
     name: "storage.gc_grace_s",
     values: Values::Number { min: 0, max: 3650 * DAY_S },
     default: DAY_S,
-    about: "Seconds for which the data of deleted objects is kept. Deleted objects of a replicated bucket \
-            can be restored for this long.",
+    about: "Seconds for which the data of deleted objects is kept. Running downloads finish, and the trash \
+            keeps every version for at least this long.",
+};
+pub(crate) const TRASH_DAYS_MAX: Setting = Setting {
+    name: "trash.max_days",
+    values: Values::Number { min: 0, max: 90 },
+    default: 90,
+    about: "Days after which the trash removes a version even if its bucket has a longer trash period.",
 };
 pub(crate) const SCRUB_DAYS: Setting = Setting {
     name: "storage.scrub_days",
@@ -104,10 +110,11 @@ const APPROVE_INCOMING: Setting = Setting {
 };
 
 /// All settings, in the order in which operators see them.
-pub const SETTINGS: [Setting; 10] = [
+pub const SETTINGS: [Setting; 11] = [
     ENCRYPT_ALL,
     PROFILE,
     GC_GRACE_S,
+    TRASH_DAYS_MAX,
     SCRUB_DAYS,
     LOST_AFTER_S,
     SLOW_AFTER_S,

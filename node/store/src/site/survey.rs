@@ -4,10 +4,12 @@ use std::sync::Arc;
 
 use mucura_runtime::Blocking;
 
+use crate::error::StoreError;
 use crate::shards::ShardClient;
 use crate::site::health::HealthBoard;
 use crate::site::metadata::SiteMetadata;
 use crate::site::safety::Counts;
+use crate::store::Store;
 
 /// Counts damage and plans changes of drives. It changes nothing.
 pub(crate) struct Survey {
@@ -19,4 +21,15 @@ pub(crate) struct Survey {
     pub(crate) drive_reserve_bytes: Option<u64>,
     /// How safe all chunks are. Only one caller counts at a time, and the others use its result.
     pub(crate) counted: tokio::sync::Mutex<Counts>,
+}
+
+impl Store {
+    /// About how many bytes of objects fit into the free space of the drives, with the erasure code of new data.
+    pub async fn free_bytes(&self) -> Result<u64, StoreError> {
+        let (topology, health) = (self.metadata().topology().await?, &self.survey().health);
+        let free: u64 =
+            topology.targets().filter_map(|target| health.health(target)).map(|drive| drive.bytes_free).sum();
+        let table = topology.current.and_then(|id| topology.tables.get(&id));
+        Ok(table.map_or(0, |table| free / table.profile.shards() as u64 * table.profile.data() as u64))
+    }
 }

@@ -8,8 +8,8 @@ use bytes::Bytes;
 use futures_util::stream::{self, StreamExt};
 use mucura_metadata::{
     BucketRecord, ChangeVersion, Command, Encryption, EncryptionMethod, ExecuteError, ListedUpload,
-    ListedVersion, Record, Rejection, Rewrap, RewrapUpload, Version, VersionChange, VersionId, VersionRecord,
-    View,
+    ListedVersion, Record, Rejection, Rewrap, RewrapTrashed, RewrapUpload, TrashPlace, Version,
+    VersionChange, VersionId, VersionRecord, View, all_trash,
 };
 use mucura_runtime::Entropy;
 use mucura_types::{BucketId, WriteId};
@@ -72,6 +72,7 @@ impl Record for Progress {
 enum Holder {
     Upload(WriteId),
     Version(VersionId),
+    Trashed(TrashPlace),
 }
 
 /// A data key that is wrapped by a key of the site, and not by one that the client holds.
@@ -216,6 +217,10 @@ impl RewrapKeys {
             )));
         }
         let place = progress.place.clone();
+        // Versions move in and out of the trash meanwhile, so it is visited before and after them.
+        if place == Place::default() {
+            self.rewrap_trash(&ring, &mut progress.status).await?;
+        }
         let (found, next) = self
             .metadata
             .read(move |view| {
@@ -227,9 +232,35 @@ impl RewrapKeys {
         self.rewrap_page(&ring, found, &mut progress.status).await?;
         match next {
             Some(next) => progress.place = next,
-            None => progress.status.finished = true,
+            None => {
+                progress.status.left += self.rewrap_trash(&ring, &mut progress.status).await?;
+                progress.status.finished = true;
+            }
         }
         Ok(())
+    }
+
+    /// Wraps the data keys in the trash anew. Returns how many of them cannot be opened.
+    async fn rewrap_trash(&self, ring: &KeyRing, status: &mut RewrapStatus) -> Result<u64, StoreError> {
+        let (mut after, mut of_trash) = (None, RewrapStatus { left: 0, ..status.clone() });
+        loop {
+            let page = self.metadata.scan(move |view| all_trash(view, after.as_ref(), PAGE)).await?;
+            let mut collector = Collector::default();
+            for (bucket, place, trashed) in &page {
+                collector.bucket = *bucket;
+                collector.add(
+                    &place.key,
+                    Holder::Trashed(place.clone()),
+                    trashed.version.attributes.encryption.as_ref(),
+                );
+            }
+            self.rewrap_page(ring, collector.found, &mut of_trash).await?;
+            after = page.into_iter().nth(PAGE - 1).map(|(bucket, place, _)| (bucket, place));
+            if after.is_none() {
+                status.rewrapped = of_trash.rewrapped;
+                return Ok(of_trash.left);
+            }
+        }
     }
 
     async fn rewrap_page(
@@ -273,6 +304,9 @@ impl RewrapKeys {
         let Wrapped { bucket, key, holder, .. } = wrapped;
         let command = match holder {
             Holder::Upload(upload) => Command::from(RewrapUpload { bucket, key, upload, rewrap }),
+            // Every node can execute this only from format version 5.
+            Holder::Trashed(_) if !self.metadata.counts_usage().await? => return Ok(Done::Nothing),
+            Holder::Trashed(place) => Command::from(RewrapTrashed { bucket, place, rewrap }),
             Holder::Version(id) => Command::from(ChangeVersion {
                 bucket,
                 key,

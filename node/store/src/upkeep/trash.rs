@@ -1,38 +1,56 @@
-//! Background work of the leader that removes versions from the trash for good, once nobody can want them back.
+//! The background job that removes versions from the trash for good. Their bytes then become garbage.
+
+mod due;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mucura_metadata::{TrashPlace, TrashedVersion, View, all_trash, first_untaken};
-use mucura_types::{BucketId, Timestamp};
+use mucura_metadata::{View, site_clock};
+use mucura_types::UserId;
 use tokio::time::Instant;
 
+use crate::error::StoreError;
 use crate::site::metadata::SiteMetadata;
-use crate::site::settings::GC_GRACE_S;
+use crate::site::settings::{GC_GRACE_S, TRASH_DAYS_MAX};
 use crate::upkeep::lost_versions::give_up_lost;
 use crate::work::{Bell, Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
+use due::{Cursor, Rules, Search};
 
-/// Removed versions that one read of the metadata returns at most, and one command removes.
-const PAGE: usize = 500;
-/// The longest time between two walks through the trash.
-const PERIOD_MAX: Duration = Duration::from_secs(3600);
-/// Versions that nobody may have looked at, as another site replaced them unseen, stay so many times longer than others.
-const CONFLICT_STAYS: u32 = 30;
-/// While the disks of the metadata are nearly full, removed versions go after this time.
-const SHORT: Duration = Duration::from_secs(3600);
+/// The longest time between two passes through the trash.
+const PERIOD_MAX: Duration = Duration::from_secs(300);
+/// How often the job looks whether an operator has changed its settings to free space.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(crate) struct EmptyTrash {
     metadata: Arc<SiteMetadata>,
     /// Wakes the garbage collection.
     garbage: Bell,
-    after: Option<(BucketId, TrashPlace)>,
+    /// `None` between two passes.
+    cursor: Option<Cursor>,
+    /// When the last pass began, and by which rules.
+    last_pass: Option<(Instant, Rules)>,
 }
 
 impl EmptyTrash {
     pub(crate) fn new(metadata: Arc<SiteMetadata>, garbage: Bell) -> Self {
-        Self { metadata, garbage, after: None }
+        Self { metadata, garbage, cursor: None, last_pass: None }
+    }
+
+    async fn begin_pass(&mut self, rules: Rules, run: &WorkRun) -> Result<Option<Cursor>, StoreError> {
+        let period = Duration::from_millis(rules.grace_ms / 8).min(PERIOD_MAX);
+        if !run.is_requested()
+            && self.last_pass.is_some_and(|(at, before)| before == rules && at.elapsed() < period)
+        {
+            return Ok(None);
+        }
+        (0..give_up_lost(&self.metadata).await?).for_each(|_| run.count("give_up_bytes"));
+        self.last_pass = Some((Instant::now(), rules));
+        Ok(Some(match self.metadata.counts_usage().await? {
+            true => Cursor::Indexed { owner: UserId(0), last: BTreeMap::new() },
+            false => Cursor::Plain { last: None },
+        }))
     }
 }
 
@@ -41,33 +59,22 @@ impl Work for EmptyTrash {
         WorkKind { name: "trash", runs_on: RunsOn::Leader, pausing: Pausing::Allowed, rest_max: PERIOD_MAX };
 
     async fn step(&mut self, run: &WorkRun) -> Result<Next, StepFailed> {
-        if self.after.is_none() {
-            (0..give_up_lost(&self.metadata).await?).for_each(|_| run.count("give_up_bytes"));
-        }
-        let after = self.after.take();
-        let read = move |view: &dyn View| {
-            let page = all_trash(view, after.as_ref(), PAGE)?;
-            let mut untaken = BTreeMap::new();
-            for (bucket, ..) in &page {
-                if !untaken.contains_key(bucket) {
-                    untaken.insert(*bucket, first_untaken(view, *bucket)?.unwrap_or(u64::MAX));
-                }
-            }
-            Ok((page, untaken))
+        let settings = self.metadata.settings().await?;
+        let rules = Rules {
+            grace_ms: settings.get(&GC_GRACE_S).saturating_mul(1000),
+            days_max: settings.get(&TRASH_DAYS_MAX),
+            is_short: self.metadata.room.is_short(),
         };
-        let (page, untaken) = self.metadata.scan(read).await?;
-        let last =
-            (page.len() == PAGE).then(|| page.last().map(|(bucket, place, _)| (*bucket, place.clone())));
-        let settled = self.metadata.site_time().await?.settled;
-        let grace = self.metadata.settings().await?.seconds(&GC_GRACE_S);
-        let mut due: BTreeMap<BucketId, Vec<TrashPlace>> = BTreeMap::new();
-        for (bucket, place, trashed) in page {
-            // As long as another site has not taken the removal, somebody may still find out that it was a mistake.
-            let is_told = untaken.get(&bucket).is_none_or(|first| place.change < *first);
-            if self.is_over(&trashed, settled, grace) && (is_told || self.metadata.room.is_short()) {
-                due.entry(bucket).or_default().push(place);
-            }
+        if self.cursor.is_none() {
+            self.cursor = self.begin_pass(rules, run).await?;
         }
+        let Some(cursor) = self.cursor.clone() else { return Ok(Next::after(POLL_INTERVAL)) };
+        let (site, time) = (self.metadata.site, self.metadata.site_time().await?);
+        let search = move |view: &dyn View| {
+            let latest = site_clock(view)?.last.timestamp().max(time.now);
+            Search { view, site, rules, settled: time.settled, latest }.page(cursor)
+        };
+        let (due, next) = self.metadata.scan(search).await?;
         for (bucket, places) in due {
             let count = places.len();
             self.metadata
@@ -75,24 +82,9 @@ impl Work for EmptyTrash {
                 .repeatable(mucura_metadata::EmptyTrash { bucket, places }, Instant::now() + TIMEOUT)
                 .await?;
             (0..count).for_each(|_| run.count("remove_version"));
+            self.garbage.ring();
         }
-        self.garbage.ring();
-        self.after = last.flatten();
-        match self.after {
-            Some(_) => Ok(Next::now()),
-            None => Ok(Next::after((grace / 8).clamp(Duration::from_secs(1), PERIOD_MAX))),
-        }
-    }
-}
-
-impl EmptyTrash {
-    /// Whether the time is over in which a version can be brought back.
-    fn is_over(&self, trashed: &TrashedVersion, settled: Timestamp, grace: Duration) -> bool {
-        let stays = match self.metadata.room.is_short() {
-            true => grace.min(SHORT),
-            false if trashed.was_conflict() => grace * CONFLICT_STAYS,
-            false => grace,
-        };
-        u128::from(settled.since_ms(trashed.removed)) > stays.as_millis()
+        self.cursor = next;
+        Ok(if self.cursor.is_some() { Next::now() } else { Next::after(POLL_INTERVAL) })
     }
 }

@@ -1,0 +1,166 @@
+//! `mucuractl undelete`, and what it shares with the `mucuractl trash` of users.
+
+use clap::Args;
+use mucura_admin_api::Client;
+use mucura_admin_api::calls::buckets::{Undelete, Undeleted};
+use mucura_admin_api::calls::trash::{ListTrash, Trash};
+use mucura_types::units::parse_time;
+
+use crate::commands::nodes::confirm;
+use crate::output::Output;
+use crate::table::Table;
+use crate::units::{bytes, counted, parse_minutes};
+
+pub(super) const EXAMPLES: &str = "Examples:
+  mucuractl undelete runs
+  mucuractl undelete runs --within 90m --prefix 2026/
+  mucuractl undelete runs --within 2h --replaced    also undoes overwrites
+  mucuractl undelete runs --since '2027-03-01 14:30' --replaced
+
+`mucuractl bucket trash runs` lists what can be restored. Users restore their own files with `mucuractl trash`.";
+
+/// A bucket, and a key or prefix in it.
+#[derive(Clone, Debug)]
+pub(crate) struct Location {
+    pub(crate) bucket: String,
+    pub(crate) path: Option<String>,
+}
+
+impl std::str::FromStr for Location {
+    type Err = String;
+
+    /// Reads `BUCKET/PATH`, also as aws-cli and rclone write it.
+    fn from_str(text: &str) -> Result<Self, String> {
+        let text = text.strip_prefix("s3://").unwrap_or(text).trim_start_matches('/');
+        let (bucket, path) = text.split_once('/').unwrap_or((text, ""));
+        match bucket.rsplit(':').next().unwrap_or_default() {
+            "" => Err("expected BUCKET or BUCKET/PATH".to_owned()),
+            bucket => {
+                Ok(Self { bucket: bucket.to_owned(), path: (!path.is_empty()).then(|| path.to_owned()) })
+            }
+        }
+    }
+}
+
+/// The options of a restore that operators and users both have.
+#[derive(Debug, Args)]
+pub(crate) struct RestoreArguments {
+    /// Restore only what was removed at or after this time, such as '2027-03-01 14:30'. It is in UTC unless it has an
+    /// offset such as +01:00.
+    #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with = "within")]
+    pub(crate) since: Option<u64>,
+    /// Also undo overwrites and deletions by version ID. Each key gets the version that it had at the start
+    /// of the period, or else its first later version. The command shows how many objects would change, and
+    /// asks first.
+    #[arg(long)]
+    pub(crate) replaced: bool,
+    /// Only count the objects.
+    #[arg(long, conflicts_with = "yes")]
+    dry_run: bool,
+    /// With --replaced: do not ask for confirmation.
+    #[arg(long)]
+    yes: bool,
+}
+
+impl RestoreArguments {
+    /// `page` makes one call, with whether it is a dry run and with its continuation token.
+    pub(crate) async fn run(
+        &self,
+        bucket: &str,
+        out: &Output,
+        page: impl AsyncFn(bool, Option<String>) -> anyhow::Result<Undeleted>,
+    ) -> anyhow::Result<()> {
+        let all = async |is_dry_run| {
+            let mut done = page(is_dry_run, None).await?;
+            while done.place.is_some() {
+                let next = page(is_dry_run, done.place).await?;
+                done = Undeleted { restored: done.restored + next.restored, place: next.place };
+            }
+            anyhow::Ok(done)
+        };
+        if self.dry_run || (self.replaced && !self.yes) {
+            let found = all(true).await?;
+            let plan = format!("{} would be restored in {bucket}.", counted(found.restored, "object"));
+            if self.dry_run {
+                return out.print(&found, |_| plan + "\n");
+            }
+            if found.restored > 0 {
+                confirm(
+                    &format!("{plan} They replace the current versions at all sites."),
+                    &format!("restore {bucket}"),
+                )?;
+            }
+        }
+        out.print(&all(false).await?, |all| match all.restored {
+            0 if self.replaced => "Restored 0 objects: no version was removed within that time.\n".to_owned(),
+            0 => "Restored 0 objects: no deleted key was found. To undo overwrites, add --replaced.\n"
+                .to_owned(),
+            count => format!("Restored {}.\n", counted(count, "object")),
+        })
+    }
+}
+
+/// The arguments of `mucuractl undelete`.
+#[derive(Debug, Args)]
+pub(crate) struct UndeleteCommand {
+    /// Name of the bucket.
+    bucket: String,
+    /// Restore only objects that were deleted within this time, such as 90m, 2h or 1d.
+    #[arg(long, default_value = "1d", value_parser = parse_minutes)]
+    within: u32,
+    /// Restore only objects whose keys begin with this prefix.
+    #[arg(long)]
+    prefix: Option<String>,
+    #[command(flatten)]
+    restore: RestoreArguments,
+}
+
+impl UndeleteCommand {
+    pub(super) async fn run(self, client: &Client, out: &Output) -> anyhow::Result<()> {
+        let page = async |is_dry_run: bool, place| {
+            let request = Undelete {
+                bucket: self.bucket.clone(),
+                prefix: self.prefix.clone(),
+                minutes: self.within,
+                since_ms: self.restore.since,
+                replaced: self.restore.replaced.then_some(true),
+                dry_run: is_dry_run.then_some(true),
+                place,
+            };
+            Ok(client.call(&request).await?)
+        };
+        self.restore.run(&self.bucket, out, page).await
+    }
+}
+
+/// Fetches all pages of a trash, and prints it.
+pub(crate) async fn list(
+    Location { bucket, path }: Location,
+    out: &Output,
+    fetch: impl AsyncFn(ListTrash) -> anyhow::Result<Trash>,
+) -> anyhow::Result<()> {
+    let request = |place| ListTrash { bucket: bucket.clone(), prefix: path.clone(), place };
+    let mut trash = fetch(request(None)).await?;
+    while trash.place.is_some() {
+        let page = fetch(request(trash.place)).await?;
+        trash.versions.extend(page.versions);
+        trash.place = page.place;
+    }
+    out.print(&trash, |trash| {
+        if trash.versions.is_empty() {
+            return format!("The trash has nothing from {bucket}/{}.\n", path.as_deref().unwrap_or_default());
+        }
+        let mut table = Table::new(&["REMOVED (UTC)", "WRITTEN (UTC)", "SIZE", "ID", "NOW", "KEY"]);
+        for version in &trash.versions {
+            let now = if version.replaced { "replaced" } else { "deleted" }.to_owned();
+            let [removed, written] = [&version.removed, &version.modified].map(|time| to_the_second(time));
+            table.row([removed, written, bytes(version.size), version.id.clone(), now, version.key.clone()]);
+        }
+        table.to_string()
+    })
+}
+
+/// Shortens a time of the API to the form that `--since` reads.
+pub(crate) fn to_the_second(time: &str) -> String {
+    time.get(..19).unwrap_or(time).replace('T', " ")
+}

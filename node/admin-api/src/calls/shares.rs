@@ -1,0 +1,106 @@
+//! Calls with which operators see and end the shares and links of users and groups.
+
+use crate::call::{Declaration, call};
+use crate::calls::Deleted;
+use crate::description::{choice, object};
+
+pub(super) const CALLS: &[Declaration] = &[Declaration::of::<ListShares>(), Declaration::of::<RevokeShare>()];
+
+choice! {
+    /// What a share or link allows.
+    pub enum ShareAccess {
+        /// List and download.
+        Read = "read",
+        /// Also upload, overwrite and delete.
+        Write = "write",
+        /// Only upload, as into a drop box.
+        Upload = "upload",
+    }
+}
+
+object! {
+    /// A share with a user or group, or a link.
+    pub struct Share {
+        /// The ID by which it is revoked.
+        pub id: String,
+        /// The name of the bucket.
+        pub bucket: String,
+        /// The folder, which is empty for the whole bucket. A link can also name one object.
+        pub path: String,
+        /// The name of the user or group that it is shared with; `null` for a link.
+        pub recipient: Option<String>,
+        /// What the recipient may do.
+        pub access: ShareAccess,
+        /// The name of the user who made it.
+        pub maker: String,
+        /// When it was made.
+        pub created: String,
+        /// When it ends; `null` if it does not.
+        pub expires: Option<String>,
+        /// Whether the link asks for a password.
+        pub password: bool,
+        /// How often a counted link was opened; otherwise `null`.
+        pub openings: Option<u64>,
+        /// How often a counted link may be opened; otherwise `null`.
+        pub openings_max: Option<u64>,
+        /// Whether its maker's account or the bucket's public access block stops the link.
+        pub stopped: bool,
+    }
+}
+
+object! {
+    /// The shares and links that are in force.
+    pub struct Shares {
+        /// What the user or group has shared, the oldest first.
+        pub given: Vec<Share>,
+        /// What others have shared with the user or group.
+        pub received: Vec<Share>,
+    }
+}
+
+impl Share {
+    pub(crate) fn example() -> Self {
+        Self {
+            id: "7be35a689f2c".to_owned(),
+            bucket: "user-alice".to_owned(),
+            path: "plots/".to_owned(),
+            recipient: Some("bob".to_owned()),
+            access: ShareAccess::Read,
+            maker: "alice".to_owned(),
+            created: "2027-03-01T12:00:00.000Z".to_owned(),
+            expires: Some("2027-03-31T12:00:00.000Z".to_owned()),
+            password: false,
+            openings: None,
+            openings_max: None,
+            stopped: false,
+        }
+    }
+}
+
+object! {
+    /// Lists the shares and links of a user or group.
+    #[serde(deny_unknown_fields)]
+    pub struct ListShares {
+        /// The name or the ID of the user or group.
+        pub owner: String,
+    }
+}
+
+call!(ListShares => Shares, POST, Operator, {
+    (Self { owner: "alice".to_owned() }, Shares { given: vec![Share::example()], received: Vec::new() })
+});
+
+object! {
+    /// Revokes a share or link of a user or group, at all sites.
+    #[serde(deny_unknown_fields)]
+    pub struct RevokeShare {
+        /// The name or the ID of the user or group that owns the bucket.
+        pub owner: String,
+        /// The ID of the share or link.
+        pub id: String,
+    }
+}
+
+call!(RevokeShare => Deleted, POST, Operator, {
+    (Self { owner: "alice".to_owned(), id: Share::example().id }, Deleted { deleted: Share::example().id })
+});

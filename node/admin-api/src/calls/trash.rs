@@ -1,0 +1,65 @@
+//! Calls about the trash of a bucket. `Undelete` restores many objects at once.
+
+use crate::call::{Declaration, call};
+use crate::description::object;
+
+pub(super) const CALLS: &[Declaration] = &[Declaration::of::<ListTrash>()];
+
+object! {
+    /// Lists the deleted and overwritten versions of a bucket. Repeat the call with `place` until that is `null`.
+    #[serde(deny_unknown_fields)]
+    pub struct ListTrash {
+        /// The name of the bucket.
+        pub bucket: String,
+        /// List only keys that begin with this prefix.
+        pub prefix: Option<String>,
+        /// The continuation token from the previous response; omit it in the first call.
+        pub place: Option<String>,
+    }
+}
+
+object! {
+    /// A part of the trash of a bucket.
+    pub struct Trash {
+        /// The versions by key, and for each key the last removed first.
+        pub versions: Vec<TrashedVersion>,
+        /// The continuation token for the next call; `null` if there is nothing more.
+        pub place: Option<String>,
+    }
+}
+
+object! {
+    /// A version in the trash.
+    pub struct TrashedVersion {
+        /// The key of the object.
+        pub key: String,
+        /// Tells this version from the others of its key.
+        pub id: String,
+        /// The size in bytes.
+        pub size: u64,
+        /// When the version was written.
+        pub modified: String,
+        /// When it was deleted or overwritten.
+        pub removed: String,
+        /// Whether the key has a current version now.
+        pub replaced: bool,
+    }
+}
+
+impl TrashedVersion {
+    pub(crate) fn example() -> Self {
+        Self {
+            key: "thesis/fit.py".to_owned(),
+            id: "5f0c19ab".to_owned(),
+            size: 4812,
+            modified: "2027-03-01T09:00:00.000Z".to_owned(),
+            removed: "2027-03-01T12:00:00.000Z".to_owned(),
+            replaced: false,
+        }
+    }
+}
+
+call!(ListTrash => Trash, POST, Root, {
+    let request = Self { bucket: "user-alice".to_owned(), prefix: Some("thesis/".to_owned()), place: None };
+    (request, Trash { versions: vec![TrashedVersion::example()], place: None })
+});

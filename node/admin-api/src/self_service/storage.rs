@@ -1,0 +1,250 @@
+//! The calls with which users see their usage, restore from the trash, and share.
+
+use crate::call::{Declaration, call};
+use crate::calls::Deleted;
+use crate::calls::buckets::Undeleted;
+use crate::calls::quotas::{ConsumerKind, Quotas};
+use crate::calls::reports::UsageReport;
+use crate::calls::shares::{Share, ShareAccess, Shares};
+use crate::calls::trash::{Trash, TrashedVersion};
+use crate::description::object;
+
+pub(super) const USAGE: &[Declaration] =
+    &[Declaration::of::<GetOwnUsage>(), Declaration::of::<GetOwnUsageReport>()];
+
+pub(super) const TRASH: &[Declaration] = &[
+    Declaration::of::<ListOwnTrash>(),
+    Declaration::of::<RestoreOwnObjects>(),
+    Declaration::of::<RestoreOwnVersion>(),
+    Declaration::of::<SetOwnTrashPeriod>(),
+];
+
+pub(super) const SHARING: &[Declaration] = &[
+    Declaration::of::<ListOwnShares>(),
+    Declaration::of::<CreateShare>(),
+    Declaration::of::<CreateLink>(),
+    Declaration::of::<CreateDropBox>(),
+    Declaration::of::<RevokeOwnShare>(),
+];
+
+object! {
+    /// Returns the usage and the limits of the caller, of the caller's groups, and of the buckets of both.
+    #[serde(deny_unknown_fields)]
+    pub struct GetOwnUsage {}
+}
+
+call!(GetOwnUsage => Quotas, GET, User, (Self {}, Quotas { defaults: Vec::new(), ..Quotas::example() }));
+
+object! {
+    /// Returns the usage for each day of the caller, of the caller's groups, or of the buckets of both. Repeat the
+    /// call with `place` until that is `null`.
+    #[serde(deny_unknown_fields)]
+    pub struct GetOwnUsageReport {
+        /// Whether the report is by user, by group or by bucket.
+        pub kind: ConsumerKind,
+        /// The first day in UTC, such as `2027-03-01`. By default the report covers 30 days.
+        pub from: Option<String>,
+        /// The last day in UTC; today by default.
+        pub to: Option<String>,
+        /// The continuation token from the previous response; omit it in the first call.
+        pub place: Option<String>,
+    }
+}
+
+call!(GetOwnUsageReport => UsageReport, POST, User, {
+    (Self { kind: ConsumerKind::User, from: None, to: None, place: None }, UsageReport::example())
+});
+
+object! {
+    /// Lists the trash of a bucket of the caller, or of a group in which the caller writes. Repeat the call with
+    /// `place` until that is `null`.
+    #[serde(deny_unknown_fields)]
+    pub struct ListOwnTrash {
+        /// The name of the bucket.
+        pub bucket: String,
+        /// List only keys that begin with this prefix.
+        pub prefix: Option<String>,
+        /// The continuation token from the previous response; omit it in the first call.
+        pub place: Option<String>,
+    }
+}
+
+call!(ListOwnTrash => Trash, POST, User, {
+    (Self { bucket: "user-alice".to_owned(), prefix: None, place: None }, Trash { versions: vec![TrashedVersion::example()], place: None })
+});
+
+object! {
+    /// Restores deleted objects. A key that has a current version is skipped, unless `replaced` is set. Repeat the call
+    /// with `place` until that is `null`.
+    #[serde(deny_unknown_fields)]
+    pub struct RestoreOwnObjects {
+        /// The name of the bucket.
+        pub bucket: String,
+        /// Restore only objects whose keys begin with this prefix.
+        pub prefix: Option<String>,
+        /// Restore only what was removed at or after this time, in milliseconds since 1970.
+        pub since_ms: Option<u64>,
+        /// Whether overwrites are also undone. Each key then gets the version that it had at `since_ms`, or else its
+        /// first later version. Without versioning, the current version goes to the trash.
+        #[serde(default)]
+        pub replaced: bool,
+        /// Whether the objects are only counted.
+        #[serde(default)]
+        pub dry_run: bool,
+        /// The continuation token from the previous response; omit it in the first call.
+        pub place: Option<String>,
+    }
+}
+
+call!(RestoreOwnObjects => Undeleted, POST, User, {
+    let (bucket, prefix) = ("user-alice".to_owned(), Some("thesis/".to_owned()));
+    let request = Self { bucket, prefix, since_ms: Some(1_803_902_400_000), replaced: true, dry_run: false, place: None };
+    (request, Undeleted { restored: 12, place: None })
+});
+
+object! {
+    /// Makes one version in the trash the current version of its key. Without versioning, the version that is current
+    /// now goes to the trash.
+    #[serde(deny_unknown_fields)]
+    pub struct RestoreOwnVersion {
+        /// The name of the bucket.
+        pub bucket: String,
+        /// The key of the object.
+        pub key: String,
+        /// The ID that `ListOwnTrash` gives for the version.
+        pub id: String,
+    }
+}
+
+call!(RestoreOwnVersion => Undeleted, POST, User, {
+    let TrashedVersion { key, id, .. } = TrashedVersion::example();
+    (Self { bucket: "user-alice".to_owned(), key, id }, Undeleted { restored: 1, place: None })
+});
+
+object! {
+    /// Sets for how long the trash of a bucket keeps a version. The caller must own the bucket or manage its group.
+    #[serde(deny_unknown_fields)]
+    pub struct SetOwnTrashPeriod {
+        /// The name of the bucket.
+        pub bucket: String,
+        /// From 0 to 90 days. The site's grace period is the minimum.
+        pub days: u32,
+    }
+}
+
+call!(SetOwnTrashPeriod => Quotas, POST, User, {
+    (Self { bucket: "user-alice".to_owned(), days: 7 }, Quotas { defaults: Vec::new(), ..Quotas::example() })
+});
+
+object! {
+    /// Lists the shares and links that the caller may revoke, and what others have shared with the caller.
+    #[serde(deny_unknown_fields)]
+    pub struct ListOwnShares {}
+}
+
+call!(ListOwnShares => Shares, GET, User, (Self {}, Shares { given: vec![Share::example()], received: Vec::new() }));
+
+object! {
+    /// Shares a bucket or folder with a user or group, in place of an earlier share of it with that recipient. The caller
+    /// must own the bucket or manage its group.
+    #[serde(deny_unknown_fields)]
+    pub struct CreateShare {
+        /// The name of the bucket.
+        pub bucket: String,
+        /// The folder; by default the whole bucket.
+        pub folder: Option<String>,
+        /// The exact name of a user or group, or the mail address of a user.
+        pub recipient: String,
+        /// Whether the recipient may also upload, overwrite and delete.
+        #[serde(default)]
+        pub write: bool,
+        /// Seconds after which the share ends. By default it does not.
+        pub lifetime_s: Option<u64>,
+    }
+}
+
+call!(CreateShare => Share, POST, User, {
+    let (bucket, folder, recipient) = ("user-alice".to_owned(), Some("plots/".to_owned()), "bob".to_owned());
+    (Self { bucket, folder, recipient, write: false, lifetime_s: Some(2_592_000) }, Share::example())
+});
+
+object! {
+    /// How a link is protected.
+    #[serde(deny_unknown_fields)]
+    pub struct LinkOptions {
+        /// Seconds after which the link ends; 30 days by default.
+        pub lifetime_s: Option<u64>,
+        /// A password of at least 12 characters.
+        pub password: Option<String>,
+        /// How often the link may be opened. By default there is no limit.
+        pub openings_max: Option<u64>,
+    }
+}
+
+object! {
+    /// A new link. Its URL is shown only this once.
+    pub struct LinkCreated {
+        /// The URL to hand out.
+        pub url: String,
+        /// The link, as `ListOwnShares` returns it.
+        pub link: Share,
+    }
+}
+
+fn link_example(access: ShareAccess) -> (Option<LinkOptions>, LinkCreated) {
+    let link =
+        Share { recipient: None, access, openings: Some(0), openings_max: Some(3), ..Share::example() };
+    let url = "https://console.example.org/link/the-secret/".to_owned();
+    (
+        Some(LinkOptions { lifetime_s: Some(2_592_000), password: None, openings_max: Some(3) }),
+        LinkCreated { url, link },
+    )
+}
+
+object! {
+    /// Makes a link with which people without an account download an object or a folder. The caller must own the bucket
+    /// or manage its group.
+    #[serde(deny_unknown_fields)]
+    pub struct CreateLink {
+        /// The name of the bucket.
+        pub bucket: String,
+        /// The key of an object, or a folder; by default the whole bucket.
+        pub path: Option<String>,
+        /// The end, the password and the count of the link.
+        pub options: Option<LinkOptions>,
+    }
+}
+
+call!(CreateLink => LinkCreated, POST, User, {
+    let (options, created) = link_example(ShareAccess::Read);
+    (Self { bucket: "user-alice".to_owned(), path: Some("plots/".to_owned()), options }, created)
+});
+
+object! {
+    /// Makes a link that only takes uploads. Each opening gets a new folder in the bucket.
+    #[serde(deny_unknown_fields)]
+    pub struct CreateDropBox {
+        /// The name of the bucket.
+        pub bucket: String,
+        /// Creates the bucket with this quota in bytes. Without it, the bucket must exist and have a quota.
+        pub bytes: Option<u64>,
+        /// The end, the password and the count of the link.
+        pub options: Option<LinkOptions>,
+    }
+}
+
+call!(CreateDropBox => LinkCreated, POST, User, {
+    let (options, created) = link_example(ShareAccess::Upload);
+    (Self { bucket: "alice-inbox".to_owned(), bytes: Some(10_000_000_000), options }, created)
+});
+
+object! {
+    /// Revokes a share or link at all sites. A user can also decline what was shared with them personally.
+    #[serde(deny_unknown_fields)]
+    pub struct RevokeOwnShare {
+        /// The ID of the share or link.
+        pub id: String,
+    }
+}
+
+call!(RevokeOwnShare => Deleted, POST, User, (Self { id: Share::example().id }, Deleted { deleted: Share::example().id }));

@@ -1,0 +1,225 @@
+//! The handlers of the self-service calls about usage, the trash and sharing.
+
+use std::time::Duration;
+
+use mucura_admin_api::calls::Deleted;
+use mucura_admin_api::calls::buckets::Undeleted;
+use mucura_admin_api::calls::quotas::{ConsumerKind, Quotas};
+use mucura_admin_api::calls::reports::UsageReport;
+use mucura_admin_api::calls::shares::{Share, Shares};
+use mucura_admin_api::calls::trash::Trash;
+use mucura_admin_api::self_service::storage::{
+    CreateDropBox, CreateLink, CreateShare, GetOwnUsage, GetOwnUsageReport, LinkCreated, LinkOptions,
+    ListOwnShares, ListOwnTrash, RestoreOwnObjects, RestoreOwnVersion, RevokeOwnShare, SetOwnTrashPeriod,
+};
+use mucura_identity::links::NewLink;
+use mucura_identity::quotas::{self, Target};
+use mucura_identity::shares::{self, NewShare};
+use mucura_identity::{AccountError, Accounts, Principal, buckets};
+use mucura_metadata::buckets_of;
+use mucura_metadata::usage::Consumer;
+use mucura_people::ServiceError;
+use mucura_store::Undelete;
+use mucura_types::{GroupRole, Timestamp};
+use tokio::time::Instant;
+
+use super::{Handler, Route};
+use crate::console::Console;
+use crate::describe::quotas::Describer;
+use crate::describe::reports::Subjects;
+use crate::{describe, link};
+
+const RESTORE_TIMEOUT: Duration = Duration::from_secs(20);
+
+pub(super) const ROUTES: &[Route] = &[
+    Route::to::<GetOwnUsage>(),
+    Route::to::<GetOwnUsageReport>(),
+    Route::to::<ListOwnTrash>(),
+    Route::to::<RestoreOwnObjects>(),
+    Route::to::<RestoreOwnVersion>(),
+    Route::to::<SetOwnTrashPeriod>(),
+    Route::to::<ListOwnShares>(),
+    Route::to::<CreateShare>(),
+    Route::to::<CreateLink>(),
+    Route::to::<CreateDropBox>(),
+    Route::to::<RevokeOwnShare>(),
+];
+
+impl Handler for GetOwnUsage {
+    async fn handle(self, console: &Console, caller: Principal) -> Result<Quotas, ServiceError> {
+        let read = console.service.read(move |accounts| {
+            let (describer, mut quotas) = (Describer::new(accounts)?, Vec::new());
+            for owner in caller.ids() {
+                quotas.extend(describer.owner(owner)?);
+            }
+            Ok(Quotas { quotas, defaults: Vec::new() })
+        });
+        read.await
+    }
+}
+
+fn own_consumers(
+    accounts: &Accounts<'_>,
+    caller: &Principal,
+    kind: ConsumerKind,
+) -> Result<Vec<Consumer>, AccountError> {
+    let mut found = Vec::new();
+    for id in caller.ids() {
+        match kind {
+            ConsumerKind::User if id == caller.user => found.push(Consumer::User(id)),
+            ConsumerKind::Group if id != caller.user => found.push(Consumer::Group(id)),
+            ConsumerKind::Bucket => {
+                found.extend(
+                    buckets_of(accounts.view, id, usize::MAX)?
+                        .iter()
+                        .map(|(_, bucket)| Consumer::Bucket(bucket.id)),
+                );
+            }
+            _ => {}
+        }
+    }
+    Ok(found)
+}
+
+impl Handler for GetOwnUsageReport {
+    async fn handle(self, console: &Console, caller: Principal) -> Result<UsageReport, ServiceError> {
+        let read = console.service.read(move |accounts| {
+            let subjects = Subjects::Only(own_consumers(accounts, &caller, self.kind)?);
+            describe::reports::usage(
+                accounts,
+                &subjects,
+                [&self.from, &self.to, &self.place].map(Option::as_deref),
+            )
+        });
+        read.await
+    }
+}
+
+impl Handler for ListOwnTrash {
+    async fn handle(self, console: &Console, caller: Principal) -> Result<Trash, ServiceError> {
+        let read = console.service.read(move |accounts| {
+            let bucket = buckets::with_trash_for(accounts, &caller, &self.bucket)?.id;
+            describe::trash::list(accounts, bucket, self.prefix.as_deref(), self.place.as_deref())
+        });
+        read.await
+    }
+}
+
+impl Handler for RestoreOwnObjects {
+    async fn handle(self, console: &Console, caller: Principal) -> Result<Undeleted, ServiceError> {
+        let bucket = console
+            .service
+            .read(move |accounts| buckets::with_trash_for(accounts, &caller, &self.bucket))
+            .await?;
+        let wanted = Undelete {
+            bucket: bucket.id,
+            prefix: self.prefix.unwrap_or_default(),
+            since: Timestamp(self.since_ms.unwrap_or(0)),
+            replaced: self.replaced,
+            is_dry_run: self.dry_run,
+            place: describe::trash::restore_place(self.place.as_deref())?,
+        };
+        describe::trash::restore(console.service.store(), &wanted, Instant::now() + RESTORE_TIMEOUT).await
+    }
+}
+
+impl Handler for RestoreOwnVersion {
+    async fn handle(self, console: &Console, caller: Principal) -> Result<Undeleted, ServiceError> {
+        let read = console.service.read(move |accounts| {
+            let bucket = buckets::with_trash_for(accounts, &caller, &self.bucket)?.id;
+            Ok((bucket, describe::trash::find(accounts, bucket, &self.key, &self.id)?))
+        });
+        let (bucket, place) = read.await?;
+        console.service.store().restore_version(bucket, place, Instant::now() + RESTORE_TIMEOUT).await?;
+        Ok(Undeleted { restored: 1, place: None })
+    }
+}
+
+impl Handler for SetOwnTrashPeriod {
+    async fn handle(self, console: &Console, caller: Principal) -> Result<Quotas, ServiceError> {
+        let owner = caller.clone();
+        let change = console.service.change(move |plan| {
+            let bucket = buckets::looked_after(plan, &owner, &self.bucket, GroupRole::Manager)?.id;
+            quotas::change(plan, Target::Bucket(bucket), |settings| settings.trash_days = self.days)
+        });
+        change.await?;
+        GetOwnUsage {}.handle(console, caller).await
+    }
+}
+
+impl Handler for ListOwnShares {
+    async fn handle(self, console: &Console, caller: Principal) -> Result<Shares, ServiceError> {
+        let read = console.service.read(move |accounts| {
+            let received = shares::received(accounts, &caller.ids(), None)?;
+            describe::shares::shares(accounts, &shares::given(accounts, &caller)?, &received)
+        });
+        read.await
+    }
+}
+
+/// Describes the share or link that the caller has just made.
+async fn made(console: &Console, caller: Principal, id: String) -> Result<Share, ServiceError> {
+    let read = console.service.read(move |accounts| {
+        let found = shares::given(accounts, &caller)?.into_iter().find(|known| known.id() == id);
+        describe::shares::share(
+            accounts,
+            &found.ok_or_else(|| AccountError::Conflict("it has ended already".to_owned()))?,
+        )
+    });
+    read.await
+}
+
+impl Handler for CreateShare {
+    async fn handle(self, console: &Console, caller: Principal) -> Result<Share, ServiceError> {
+        let Self { bucket, folder, recipient, write, lifetime_s } = self;
+        let (new, maker) = (
+            NewShare { bucket, folder: folder.unwrap_or_default(), recipient, may_write: write, lifetime_s },
+            caller.clone(),
+        );
+        let id = console.service.change(move |plan| shares::create(plan, &maker, &new)).await?;
+        made(console, caller, id).await
+    }
+}
+
+async fn create_link(
+    console: &Console,
+    caller: Principal,
+    mut new: NewLink,
+    options: Option<LinkOptions>,
+    drop_box_bytes: Option<u64>,
+) -> Result<LinkCreated, ServiceError> {
+    let mut password = None;
+    if let Some(options) = options {
+        (new.lifetime_s, new.openings_max, password) =
+            (options.lifetime_s, options.openings_max, options.password);
+    }
+    let (id, secret) = console.service.create_link(caller.clone(), new, password, drop_box_bytes).await?;
+    let link = made(console, caller, id).await?;
+    Ok(LinkCreated { url: link::url(&console.config.url, &secret, &link.path), link })
+}
+
+impl Handler for CreateLink {
+    async fn handle(self, console: &Console, caller: Principal) -> Result<LinkCreated, ServiceError> {
+        let new = NewLink { bucket: self.bucket, path: self.path.unwrap_or_default(), ..NewLink::default() };
+        create_link(console, caller, new, self.options, None).await
+    }
+}
+
+impl Handler for CreateDropBox {
+    async fn handle(self, console: &Console, caller: Principal) -> Result<LinkCreated, ServiceError> {
+        let new = NewLink { bucket: self.bucket, is_drop_box: true, ..NewLink::default() };
+        create_link(console, caller, new, self.options, self.bytes).await
+    }
+}
+
+impl Handler for RevokeOwnShare {
+    async fn handle(self, console: &Console, caller: Principal) -> Result<Deleted, ServiceError> {
+        let deleted = self.id.clone();
+        let change = console.service.change(move |plan| {
+            let candidates =
+                [shares::given(plan, &caller)?, shares::received(plan, &[caller.user], None)?].concat();
+            shares::revoke(plan, candidates, &self.id)
+        });
+        change.await.map(|()| Deleted { deleted })
+    }
+}

@@ -1,0 +1,88 @@
+//! Lists the trash of a bucket, and restores from it.
+
+use bytes::Bytes;
+use mucura_admin_api::calls::buckets::Undeleted;
+use mucura_admin_api::calls::trash::{Trash, TrashedVersion};
+use mucura_identity::{AccountError, Accounts};
+use mucura_metadata::{TrashPlace, current_version, list_trash};
+use mucura_people::ServiceError;
+use mucura_store::{Store, Undelete, UndeletePlace};
+use mucura_types::BucketId;
+use tokio::time::Instant;
+
+use super::time;
+
+const PAGE: usize = 1000;
+
+fn bad_place() -> AccountError {
+    AccountError::Invalid("`place` must be the continuation token from the previous response".to_owned())
+}
+
+/// Short enough to type. It only has to tell the versions of one key apart.
+fn id_of(place: &TrashPlace) -> String {
+    blake3::hash(format!("{}:{}", place.change, place.order).as_bytes()).to_hex()[..10].to_owned()
+}
+
+fn parse_place(text: &str) -> Option<TrashPlace> {
+    let [change, order, key] = Vec::from_iter(text.splitn(3, ':'))[..] else { return None };
+    Some(TrashPlace {
+        key: Bytes::copy_from_slice(key.as_bytes()),
+        change: change.parse().ok()?,
+        order: order.parse().ok()?,
+    })
+}
+
+pub fn list(
+    accounts: &Accounts<'_>,
+    bucket: BucketId,
+    prefix: Option<&str>,
+    place: Option<&str>,
+) -> Result<Trash, AccountError> {
+    let after = place.map(|text| parse_place(text).ok_or_else(bad_place)).transpose()?;
+    let found =
+        list_trash(accounts.view, bucket, prefix.unwrap_or_default().as_bytes(), after.as_ref(), PAGE)?;
+    let mut trash = Trash { versions: Vec::new(), place: None };
+    for (place, trashed) in &found {
+        let key = String::from_utf8_lossy(&place.key).into_owned();
+        trash.place = (found.len() == PAGE).then(|| format!("{}:{}:{key}", place.change, place.order));
+        trash.versions.push(TrashedVersion {
+            id: id_of(place),
+            size: trashed.version.summary.size,
+            modified: time(trashed.version.summary.modified),
+            removed: time(trashed.removed),
+            replaced: current_version(accounts.view, bucket, &place.key)?.is_some(),
+            key,
+        });
+    }
+    Ok(trash)
+}
+
+/// Finds the version of a key that has this id in a listing.
+pub(crate) fn find(
+    accounts: &Accounts<'_>,
+    bucket: BucketId,
+    key: &str,
+    id: &str,
+) -> Result<TrashPlace, AccountError> {
+    let mut after = None;
+    loop {
+        let page = list_trash(accounts.view, bucket, key.as_bytes(), after.as_ref(), PAGE)?;
+        let places =
+            Vec::from_iter(page.into_iter().map(|(place, _)| place).filter(|place| place.key == key));
+        if let Some(place) = places.iter().find(|place| id_of(place) == id.trim()) {
+            return Ok(place.clone());
+        }
+        let missing = || AccountError::NotFound(format!("the trash has no version {id} of {key}"));
+        after = Some(places.into_iter().nth(PAGE - 1).ok_or_else(missing)?);
+    }
+}
+
+/// Reads the continuation token of a restore.
+pub fn restore_place(token: Option<&str>) -> Result<UndeletePlace, AccountError> {
+    UndeletePlace::parse(token).ok_or_else(bad_place)
+}
+
+pub async fn restore(store: &Store, wanted: &Undelete, deadline: Instant) -> Result<Undeleted, ServiceError> {
+    let (restored, next) = store.undelete(wanted, deadline).await?;
+    Ok(Undeleted { restored, place: next.as_ref().map(UndeletePlace::to_token) })
+}

@@ -1,0 +1,128 @@
+//! The pages that the visitors of a link see. They work without scripts.
+
+use axum::response::Response;
+use bytes::Bytes;
+use http::StatusCode;
+use maud::{Markup, html};
+use mucura_identity::links::Link;
+use mucura_metadata::{ListQuery, list_objects};
+use mucura_people::ServiceError;
+use mucura_s3_wire::dav::encode_path;
+use mucura_s3_wire::sigv4::sign_form;
+use mucura_types::Timestamp;
+use mucura_types::units::SizeUnits;
+
+use super::Opened;
+use crate::describe::time;
+use crate::layout::page;
+use crate::pages::Page;
+use crate::visit::Visit;
+
+const PAGE_ENTRIES: usize = 1000;
+
+fn minute(at: Timestamp) -> String {
+    format!("{} UTC", time(at).replace('T', " ").get(..16).unwrap_or_default())
+}
+
+/// The form that opens a link with a password or a count. It reveals nothing about the files.
+pub(super) fn gate(visit: &Visit, link: &Link, base: &str, error: Option<&ServiceError>) -> Response {
+    let content = html! {
+        form method="post" action=(base) {
+            @if link.known.has_password() {
+                label { "Password" input type="password" name="password" autocomplete="off" required autofocus; }
+            }
+            @if link.openings_max.is_some() {
+                p.hint { "This link can be opened only a limited number of times. Each opening lasts up to twelve hours." }
+            }
+            button { "Open" }
+        }
+    };
+    let title = if link.is_drop_box { "Send files" } else { "Files were shared with you" };
+    let mut response = page(&visit.console, title, error, content);
+    if error.is_none() {
+        // `curl --fail` must not store this page in place of the file, or report an upload as done.
+        *response.status_mut() = StatusCode::FORBIDDEN;
+    }
+    response
+}
+
+pub(super) async fn listing(opened: &Opened<'_>) -> Page {
+    let (limit, prefix) = (opened.link.limit.clone(), opened.key());
+    let after =
+        Bytes::from(opened.request.query("after").map(|name| format!("{prefix}{name}")).unwrap_or_default());
+    let is_folder = limit.is_folder();
+    let query = ListQuery {
+        prefix: prefix.clone().into(),
+        delimiter: "/".into(),
+        after,
+        max: if is_folder { PAGE_ENTRIES } else { 1 },
+    };
+    let mut found = opened
+        .request
+        .service()
+        .read(move |accounts| Ok(list_objects(accounts.view, limit.bucket, &query)?))
+        .await?;
+    found.objects.retain(|object| (object.key == prefix) != is_folder);
+    found.common_prefixes.retain(|_| is_folder);
+
+    let folder_len = prefix.rfind('/').map_or(0, |slash| slash + 1);
+    let name = |key: &Bytes| String::from_utf8_lossy(key.get(folder_len..).unwrap_or_default()).into_owned();
+    let here = format!("{}{}", opened.base, encode_path(&opened.rest));
+    let entry = |key: &Bytes| html! { a href={ (here) (encode_path(&name(key))) } { (name(key)) } };
+    let content = html! {
+        @if !opened.rest.is_empty() { p { a href={ (here) "../" } { "Up one folder" } } }
+        @if found.objects.is_empty() && found.common_prefixes.is_empty() {
+            p { "There are no files here." }
+        } @else {
+            table {
+                thead { tr { th { "Name" } th.number { "Size" } th { "Modified" } } }
+                tbody {
+                    @for folder in &found.common_prefixes { tr { td colspan="3" { (entry(folder)) } } }
+                    @for object in &found.objects {
+                        tr {
+                            td { (entry(&object.key)) }
+                            td.number { (SizeUnits::Binary.format(object.summary.size)) }
+                            td.time { (minute(object.summary.modified)) }
+                        }
+                    }
+                }
+            }
+        }
+        @if is_folder && found.truncated {
+            a.button.plain href={ (here) "?after=" (encode_path(&name(&found.last))) } { "Next page" }
+        }
+    };
+    let title = prefix
+        .trim_end_matches('/')
+        .rsplit('/')
+        .next()
+        .filter(|name| !name.is_empty())
+        .unwrap_or(&opened.link.bucket);
+    Ok(page(&opened.request.console, title, None, content))
+}
+
+/// The form posts straight to the S3 port, which sends the browser back here.
+pub(super) fn drop_box(opened: &Opened<'_>) -> Response {
+    let (request, link) = (opened.request, &opened.link);
+    let ((credentials, target), here) =
+        (opened.credentials(), format!("{}{}", request.console.config.url, opened.base));
+    let times = (request.service().now().0, link.credentials.expires.0);
+    let fields = sign_form(
+        &credentials,
+        target,
+        (&link.bucket, &link.limit.path),
+        vec![("success_action_redirect", here)],
+        times,
+    );
+    let received = request.query("key").and_then(|key| Some(key.strip_prefix(&link.limit.path)?.to_owned()));
+    let content: Markup = html! {
+        @if let Some(name) = received { p.done role="status" { (name) " has arrived." } }
+        p { "Only the owner of this drop box can see what you send." }
+        form method="post" action=(opened.bucket_url()) enctype="multipart/form-data" {
+            @for (name, value) in &fields { input type="hidden" name=(name) value=(value); }
+            label { "A file of up to 5 GiB" input type="file" name="file" required; }
+            button { "Send" }
+        }
+    };
+    page(&request.console, "Send files", None, content)
+}

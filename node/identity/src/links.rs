@@ -1,0 +1,263 @@
+//! Links for people without an account, and drop boxes.
+//!
+//! A link is a share for whoever has its secret, of which only a hash is stored. Opening it yields a session token.
+//! That token acts as the bucket's owner within the limits of the link, and ends with the link.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use mucura_access::LinkLimit;
+use mucura_metadata::accounts::{Audience, Generations, Kind, Value, entries_named, indexed};
+use mucura_metadata::usage::Quota;
+use mucura_metadata::{ListQuery, current_version, list_objects};
+use mucura_s3_wire::time::amz_date;
+use mucura_types::GroupRole;
+
+use crate::accounts::{Accounts, to_text};
+use crate::authenticate::{credential, limits, of_token};
+use crate::error::{AccountError, Denial};
+use crate::plan::Plan;
+use crate::principal::{Credential, CredentialKind, Parent, Principal};
+use crate::sessions::{self, LIFETIME_MAX_MS, NewSession, TemporaryCredentials};
+use crate::shares::{self, KnownShare};
+use crate::standing::Standing;
+use crate::{buckets, groups, macaroon, quotas, users};
+
+/// For how long a link works unless its maker chooses otherwise.
+pub const DEFAULT_LIFETIME_S: u64 = 30 * 86_400;
+/// Without this limit, visitors could fill the metadata with empty files.
+pub const DROP_BOX_OBJECTS: u64 = 10_000;
+
+/// The settings of a link that is to be made.
+#[derive(Clone, Debug, Default)]
+pub struct NewLink {
+    pub bucket: String,
+    /// An object or a folder.
+    pub path: String,
+    pub is_drop_box: bool,
+    pub lifetime_s: Option<u64>,
+    pub openings_max: Option<u64>,
+}
+
+impl NewLink {
+    fn check(&self, accounts: &Accounts<'_>) -> Result<u64, AccountError> {
+        if self.openings_max == Some(0) {
+            return Err(AccountError::Invalid("a link must open at least once".to_owned()));
+        }
+        let lifetime_s = self.lifetime_s.unwrap_or(DEFAULT_LIFETIME_S);
+        users::expiry(accounts, lifetime_s).map(|_| lifetime_s)
+    }
+}
+
+fn name_of(secret: &str) -> String {
+    format!("link {}", &blake3::hash(secret.as_bytes()).to_hex()[..32])
+}
+
+/// Creates the bucket of a drop box. Its link is made in a second change, when the bucket has an id.
+pub fn create_drop_box(
+    plan: &mut Plan<'_>,
+    caller: &Principal,
+    new: &NewLink,
+    bytes: u64,
+) -> Result<(), AccountError> {
+    caller.check_signed_in_here(plan)?;
+    quotas::check_enabled(plan)?;
+    new.check(plan)?;
+    shares::check_count(plan, caller.user)?;
+    let quota = Quota { bytes: Some(bytes), objects: Some(DROP_BOX_OBJECTS), buckets: None };
+    groups::create_enforced_bucket(plan, caller.user, &new.bucket, quota, false)
+}
+
+/// Makes a link. Returns its id and its secret.
+pub fn create(
+    plan: &mut Plan<'_>,
+    caller: &Principal,
+    new: &NewLink,
+    password_hash: Option<&str>,
+) -> Result<(String, String), AccountError> {
+    let bucket = buckets::looked_after(plan, caller, &new.bucket, GroupRole::Manager)?;
+    let lifetime_s = new.check(plan)?;
+    if bucket.public_access.is_some_and(|block| block.block_public_policy || block.restrict_public_buckets) {
+        return Err(AccountError::Forbidden(format!(
+            "the public access block of {} forbids links",
+            new.bucket
+        )));
+    }
+    let mut path = new.path.clone();
+    if new.is_drop_box {
+        let quota = quotas::settings(plan, quotas::Target::Bucket(bucket.id))?.quota.effective();
+        if quota.bytes.is_none() {
+            return Err(AccountError::Conflict(format!(
+                "the bucket {} has no quota, so it cannot be a drop box",
+                new.bucket
+            )));
+        }
+        path = shares::as_folder(&path);
+    } else if !path.is_empty() && current_version(plan.view, bucket.id, path.as_bytes())?.is_none() {
+        path = shares::as_folder(&path);
+        let query = ListQuery { prefix: path.clone().into(), max: 1, ..ListQuery::default() };
+        if list_objects(plan.view, bucket.id, &query)?.objects.is_empty() {
+            return Err(AccountError::NotFound(format!(
+                "there is no file or folder {}/{}",
+                new.bucket, new.path
+            )));
+        }
+    }
+    let secret = URL_SAFE_NO_PAD.encode(plan.random::<16>()?);
+    let generations = users::user(plan, caller.user)?.generations;
+    let audience =
+        Audience::Link { is_drop_box: new.is_drop_box, openings_max: new.openings_max, generations };
+    let id = shares::store(
+        plan,
+        (caller, &bucket),
+        (&name_of(&secret), password_hash),
+        path,
+        audience,
+        Some(lifetime_s),
+    )?;
+    Ok((id, secret))
+}
+
+/// A link that works now.
+#[derive(Clone, Debug)]
+pub struct Link {
+    pub known: KnownShare,
+    pub is_drop_box: bool,
+    pub openings_max: Option<u64>,
+}
+
+impl Link {
+    /// Finds the link with this secret. All reasons for which there is none look the same.
+    pub fn find(accounts: &Accounts<'_>, secret: &str) -> Result<Self, AccountError> {
+        Self::named(accounts, &name_of(secret))?.ok_or_else(gone)
+    }
+
+    fn named(accounts: &Accounts<'_>, name: &str) -> Result<Option<Self>, AccountError> {
+        let known =
+            shares::in_force(accounts, indexed(accounts.view, Kind::Share, Some(name))?)?.into_iter().next();
+        Ok(known.map(|known| Self::of(accounts, known)).transpose()?.flatten())
+    }
+
+    /// `None` if the share is no link, or if its maker's account or the bucket's public access block stops it.
+    pub fn of(accounts: &Accounts<'_>, known: KnownShare) -> Result<Option<Self>, AccountError> {
+        let Audience::Link { is_drop_box, openings_max, generations } = known.share.audience.clone() else {
+            return Ok(None);
+        };
+        let is_active =
+            |maker: Standing| maker.denial(accounts.now).is_none() && !maker.has_revoked(&generations);
+        let is_blocked = known.bucket.public_access.is_some_and(|block| block.restrict_public_buckets);
+        let works = !is_blocked && Standing::of(accounts, known.share.maker)?.is_some_and(is_active);
+        Ok(works.then_some(Self { known, is_drop_box, openings_max }))
+    }
+
+    /// Whether the link opens without a form, so that a plain GET can use it.
+    pub fn is_direct(&self) -> bool {
+        self.openings_max.is_none() && !self.known.has_password()
+    }
+
+    pub fn password_hash(&self, accounts: &Accounts<'_>) -> Result<Option<String>, AccountError> {
+        self.known.has_password().then(|| to_text(accounts.secret(&self.known.entry)?)).transpose()
+    }
+
+    /// Fails if the link is counted, and cannot be opened here or any more.
+    pub fn check_openings(&self, accounts: &Accounts<'_>) -> Result<(), AccountError> {
+        let (Some(max), author) = (self.openings_max, self.known.entry.id.author) else { return Ok(()) };
+        if author != accounts.site {
+            let site = accounts.site_name(author)?;
+            return Err(AccountError::Conflict(format!(
+                "this link opens only at the site {site}, which counts its uses"
+            )));
+        }
+        if openings(accounts, &self.known)? >= max {
+            return Err(AccountError::Forbidden(
+                "this link has been opened as often as its maker allowed".to_owned(),
+            ));
+        }
+        Ok(())
+    }
+}
+
+fn gone() -> AccountError {
+    AccountError::NotFound("this link does not exist, has expired or was revoked".to_owned())
+}
+
+/// How often a counted link was opened.
+pub fn openings(accounts: &Accounts<'_>, known: &KnownShare) -> Result<u64, AccountError> {
+    let id = &known.entry.id;
+    let counts = entries_named(accounts.view, id.subject, Kind::LinkOpenings, &id.name)?.into_iter();
+    Ok(counts
+        .filter_map(|entry| {
+            if let Some(Value::LinkOpenings(count)) = entry.record.value { Some(count) } else { None }
+        })
+        .max()
+        .unwrap_or(0))
+}
+
+/// Opens a link whose password, if it has one, was verified. Returns the text that stands for the visit.
+pub fn open(plan: &mut Plan<'_>, secret: &str) -> Result<String, AccountError> {
+    let link = Link::find(plan, secret)?;
+    link.check_openings(plan)?;
+    let id = &link.known.entry.id;
+    if link.openings_max.is_some() {
+        let count = Value::LinkOpenings(openings(plan, &link.known)? + 1);
+        plan.put_until(id.subject, &id.name, count, link.known.share.expires);
+    }
+    let folder = match link.is_drop_box {
+        true => format!("{}-{}/", amz_date(plan.now.0), hex::encode(plan.random::<8>()?)),
+        false => String::new(),
+    };
+    let parent = Parent::Link { name: id.name.clone(), folder };
+    let base = credential(plan, CredentialKind::WebIdentity, parent, &Generations::new());
+    let visitor = principal(plan, Credential { expires: link.known.share.expires, ..base })?;
+    let session = NewSession::plain(u32::try_from(LIFETIME_MAX_MS / 1000).unwrap_or(u32::MAX));
+    Ok(macaroon::bearer(&sessions::sign(plan, &visitor, &session)?))
+}
+
+/// The principal of a credential whose parent is a link, by the present state of that link.
+pub(crate) fn principal(accounts: &Accounts<'_>, credential: Credential) -> Result<Principal, AccountError> {
+    let Parent::Link { name, folder } = &credential.parent else { return Err(Denial::InvalidToken.into()) };
+    let Link { known, is_drop_box, .. } = Link::named(accounts, name)?.ok_or(Denial::TokenRevoked)?;
+    let mut limits = limits(accounts, &credential, Vec::new())?;
+    limits.link = Some(LinkLimit {
+        bucket: known.bucket.id,
+        path: format!("{}{folder}", known.share.path),
+        is_drop_box,
+    });
+    let user = known.bucket.owner;
+    Ok(Principal {
+        user,
+        name: accounts.name_of(user)?.unwrap_or_default(),
+        groups: Vec::new(),
+        limits,
+        credential,
+    })
+}
+
+/// An opened link, with credentials for S3.
+#[derive(Clone)]
+pub struct LinkVisit {
+    pub bucket: String,
+    pub limit: LinkLimit,
+    pub credentials: TemporaryCredentials,
+}
+
+/// Verifies the text that [`open`] has returned.
+pub fn visit(accounts: &Accounts<'_>, text: &str) -> Result<LinkVisit, AccountError> {
+    let find = || {
+        let signed = macaroon::open(accounts, text)?;
+        let credentials = sessions::credentials(&signed);
+        let limit =
+            of_token(accounts, signed, CredentialKind::SessionToken)?.0.limits.link.ok_or_else(gone)?;
+        Ok(LinkVisit {
+            bucket: mucura_metadata::bucket_name(accounts.view, limit.bucket)?.ok_or_else(gone)?,
+            limit,
+            credentials,
+        })
+    };
+    find().map_err(|error| match error {
+        AccountError::Denied(Denial::TokenExpired) => {
+            AccountError::NotFound("this visit has ended; open the link again".to_owned())
+        }
+        AccountError::Denied(_) => gone(),
+        other => other,
+    })
+}

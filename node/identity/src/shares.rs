@@ -1,0 +1,238 @@
+//! Shares folders with users and groups, and lists and revokes shares and links.
+//!
+//! Each is an entry about the bucket's owner. Any site can make or revoke one, and a revocation always wins.
+
+use std::collections::BTreeMap;
+
+use mucura_access::SharedFolder;
+use mucura_metadata::accounts::{
+    Audience, Entry, EntryId, Kind, Share, Value, entries_of, indexed_by_prefix,
+};
+use mucura_metadata::{BucketRecord, bucket_name};
+use mucura_types::{BucketId, GroupRole, UserId};
+
+use crate::accounts::{Accounts, check_text};
+use crate::error::AccountError;
+use crate::plan::Plan;
+use crate::principal::Principal;
+use crate::{buckets, users};
+
+/// How many shares and links one user or group can have at a time.
+pub const SHARES_MAX: usize = 1000;
+const PATH_BYTES_MAX: usize = 900;
+/// The name of an entry ends with the id that people see, which has this many characters.
+const ID_CHARS: usize = 12;
+
+/// A share or link that is neither revoked nor expired, and whose bucket is here and has not changed hands.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct KnownShare {
+    pub(crate) entry: Entry,
+    pub share: Share,
+    pub bucket_name: String,
+    pub bucket: BucketRecord,
+}
+
+impl KnownShare {
+    pub fn id(&self) -> &str {
+        id_of(&self.entry.id.name)
+    }
+
+    pub fn has_password(&self) -> bool {
+        !self.entry.record.sealed_secret.is_empty()
+    }
+}
+
+fn id_of(name: &str) -> &str {
+    name.get(name.len().saturating_sub(ID_CHARS)..).unwrap_or(name)
+}
+
+/// Combines the entries of all authors into the shares that are in force.
+pub(crate) fn in_force(
+    accounts: &Accounts<'_>,
+    entries: Vec<Entry>,
+) -> Result<Vec<KnownShare>, AccountError> {
+    let mut by_name = BTreeMap::new();
+    for entry in entries {
+        let name = (entry.id.subject, entry.id.name.clone());
+        match entry.value() {
+            Some(Value::ShareRevoked) => drop(by_name.insert(name, None)),
+            _ => drop(by_name.entry(name).or_insert(Some(entry))),
+        }
+    }
+    let mut found = Vec::new();
+    for entry in by_name.into_values().flatten() {
+        if let Some(Value::Share(share)) = entry.value().cloned()
+            && share.expires.is_none_or(|expires| accounts.now < expires)
+            && let Some(bucket_name) = bucket_name(accounts.view, share.bucket)?
+            && let Some(bucket) = mucura_metadata::bucket(accounts.view, &bucket_name)?
+            && bucket.owner == entry.id.subject
+        {
+            found.push(KnownShare { entry, share, bucket_name, bucket });
+        }
+    }
+    found.sort_by_key(|known| known.share.created);
+    Ok(found)
+}
+
+/// The shares and links of the buckets of a user or group, the oldest first.
+pub fn of_owner(accounts: &Accounts<'_>, owner: UserId) -> Result<Vec<KnownShare>, AccountError> {
+    in_force(accounts, entries_of(accounts.view, owner, Kind::Share)?)
+}
+
+/// What is shared with these users and groups, in one bucket or in all.
+pub fn received(
+    accounts: &Accounts<'_>,
+    recipients: &[UserId],
+    bucket: Option<BucketId>,
+) -> Result<Vec<KnownShare>, AccountError> {
+    let mut entries = Vec::new();
+    for recipient in recipients {
+        let prefix =
+            bucket.map_or_else(|| format!("{recipient} "), |bucket| format!("{recipient} {} ", bucket.0));
+        entries.extend(indexed_by_prefix(accounts.view, Kind::Share, &prefix)?);
+    }
+    // The name of an entry is only an index, and what counts is its value.
+    let mut found = in_force(accounts, entries)?;
+    found.retain(|KnownShare { share, .. }| {
+        matches!(share.audience, Audience::Account { id, .. } if recipients.contains(&id))
+            && bucket.is_none_or(|bucket| bucket == share.bucket)
+    });
+    Ok(found)
+}
+
+/// The folders of a bucket that are shared with these users and groups.
+pub fn folders(
+    accounts: &Accounts<'_>,
+    recipients: &[UserId],
+    bucket: BucketId,
+) -> Result<Vec<SharedFolder>, AccountError> {
+    let folder = |KnownShare { share, .. }| SharedFolder {
+        may_write: matches!(share.audience, Audience::Account { may_write: true, .. }),
+        prefix: share.path,
+    };
+    Ok(received(accounts, recipients, Some(bucket))?.into_iter().map(folder).collect())
+}
+
+/// The shares and links that the caller may revoke: those of the caller's buckets and managed groups, and those
+/// that the caller has made in other groups.
+pub fn given(accounts: &Accounts<'_>, caller: &Principal) -> Result<Vec<KnownShare>, AccountError> {
+    let mut found = Vec::new();
+    for owner in caller.ids() {
+        let is_manager = buckets::acts_for(caller, owner, GroupRole::Manager);
+        found.extend(
+            of_owner(accounts, owner)?
+                .into_iter()
+                .filter(|known| is_manager || known.share.maker == caller.user),
+        );
+    }
+    Ok(found)
+}
+
+/// What is to be shared, and with whom.
+#[derive(Clone, Debug)]
+pub struct NewShare {
+    pub bucket: String,
+    pub folder: String,
+    /// The name of a user or group, or the mail address of a user.
+    pub recipient: String,
+    pub may_write: bool,
+    pub lifetime_s: Option<u64>,
+}
+
+/// Shares a folder, in place of an earlier share of it with the same recipient. Returns the id of the share.
+pub fn create(plan: &mut Plan<'_>, caller: &Principal, new: &NewShare) -> Result<String, AccountError> {
+    let bucket = buckets::looked_after(plan, caller, &new.bucket, GroupRole::Manager)?;
+    let recipient = find_recipient(plan, &new.recipient)?;
+    if recipient == bucket.owner {
+        return Err(AccountError::Invalid(format!("{} owns the bucket {}", new.recipient, new.bucket)));
+    }
+    let path = as_folder(&new.folder);
+    // A link to one object is right for that; a share of the folder with its name would seem to work, and be empty.
+    if mucura_metadata::current_version(plan.view, bucket.id, new.folder.as_bytes())?.is_some()
+        && path != new.folder
+    {
+        return Err(AccountError::Invalid(format!(
+            "{} is a file; share its folder, or create a link",
+            new.folder
+        )));
+    }
+    let earlier = received(plan, &[recipient], Some(bucket.id))?;
+    earlier.iter().filter(|known| known.share.path == path).for_each(|known| end(plan, known));
+    let name = format!("{recipient} {} {}", bucket.id.0, hex::encode(plan.random::<{ ID_CHARS / 2 }>()?));
+    let audience = Audience::Account { id: recipient, may_write: new.may_write };
+    store(plan, (caller, &bucket), (&name, None), path, audience, new.lifetime_s)
+}
+
+pub(crate) fn as_folder(path: &str) -> String {
+    if path.is_empty() || path.ends_with('/') { path.to_owned() } else { format!("{path}/") }
+}
+
+/// Writes the entry of a share or link, which may have a secret. Returns its id.
+pub(crate) fn store(
+    plan: &mut Plan<'_>,
+    (caller, bucket): (&Principal, &BucketRecord),
+    (name, secret): (&str, Option<&str>),
+    path: String,
+    audience: Audience,
+    lifetime_s: Option<u64>,
+) -> Result<String, AccountError> {
+    check_text("a path", &path, PATH_BYTES_MAX)?;
+    check_count(plan, bucket.owner)?;
+    let expires = lifetime_s.map(|seconds| users::expiry(plan, seconds)).transpose()?;
+    let share = Value::Share(Share {
+        maker: caller.user,
+        bucket: bucket.id,
+        path,
+        audience,
+        created: plan.now,
+        expires,
+    });
+    match secret {
+        Some(secret) => plan.put_secret(bucket.owner, name, share, secret.as_bytes(), expires)?,
+        None => plan.put_until(bucket.owner, name, share, expires),
+    }
+    Ok(id_of(name).to_owned())
+}
+
+pub(crate) fn check_count(plan: &mut Plan<'_>, owner: UserId) -> Result<(), AccountError> {
+    let count = of_owner(plan, owner)?.len();
+    if count >= SHARES_MAX {
+        return Err(AccountError::Conflict(format!(
+            "an owner can have {SHARES_MAX} shares and links; revoke some first"
+        )));
+    }
+    // Far from the limit, shares that are made at the same moment need not wait for each other.
+    if count >= SHARES_MAX / 2 {
+        plan.depend_on(owner, Kind::Share);
+    }
+    Ok(())
+}
+
+/// Only an exact name or address finds somebody, so nobody can list the users.
+fn find_recipient(accounts: &Accounts<'_>, text: &str) -> Result<UserId, AccountError> {
+    let text = text.trim().to_lowercase();
+    if let Some(found) = users::find(accounts, &text)? {
+        return Ok(found.id);
+    }
+    let mut all = if text.contains('@') { mucura_metadata::users(accounts.view)? } else { BTreeMap::new() };
+    all.retain(|_, user| user.email.to_lowercase() == text);
+    match Vec::from_iter(all.into_keys())[..] {
+        [id] => Ok(id),
+        [] => Err(AccountError::NotFound(format!("there is no user or group {text}"))),
+        _ => {
+            Err(AccountError::Conflict(format!("several users have the address {text}; give the user name")))
+        }
+    }
+}
+
+/// Revokes the one of `candidates` that has this id.
+pub fn revoke(plan: &mut Plan<'_>, candidates: Vec<KnownShare>, id: &str) -> Result<(), AccountError> {
+    let found = candidates.into_iter().find(|known| known.id() == id.trim());
+    end(plan, &found.ok_or_else(|| AccountError::NotFound(format!("there is no share or link {id}")))?);
+    Ok(())
+}
+
+fn end(plan: &mut Plan<'_>, known: &KnownShare) {
+    let EntryId { subject, name, .. } = &known.entry.id;
+    plan.put_until(*subject, name, Value::ShareRevoked, known.share.expires);
+}

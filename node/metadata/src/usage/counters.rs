@@ -1,0 +1,198 @@
+//! Updates the counters from the records that a command has written.
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+
+use bytes::Bytes;
+use mucura_types::{BucketId, PlantedBug, UserId, WriteId, is_planted};
+
+use super::keys::{self, BAD_KEY};
+use super::query::{bucket_usage, owner_usage};
+use super::record::{Amount, BucketUsage, Phase, UploadUsage, Usage};
+use super::trash_age;
+use crate::codec::decode;
+use crate::keys::{BUCKET, CURRENT_VERSION, OTHER_VERSION, PART, TRASH, UPLOAD, bucket_id, parse_upload};
+use crate::overlay::Overlay;
+use crate::query::{Found, get};
+use crate::record::{BucketRecord, PartRecord, TrashedVersion, VersionSummary};
+use crate::view::View;
+
+/// A record before and after a command.
+struct Write {
+    key: Bytes,
+    old: Option<Bytes>,
+    new: Option<Bytes>,
+}
+
+impl Write {
+    /// Decodes the old and the new value.
+    fn both<T, E>(&self, read: impl Fn(&[u8]) -> Result<T, E>) -> Result<[Option<T>; 2], E> {
+        Ok([self.old.as_deref().map(&read).transpose()?, self.new.as_deref().map(&read).transpose()?])
+    }
+}
+
+/// The counters that one command touches, each as it was and as it is now. `None` is a bucket whose first count has
+/// not begun.
+struct Counters<'a> {
+    before: &'a Overlay<'a>,
+    after: &'a Overlay<'a>,
+    buckets: BTreeMap<BucketId, [Option<BucketUsage>; 2]>,
+}
+
+pub(super) fn update(before: &Overlay<'_>, after: &Overlay<'_>) -> Found<()> {
+    let mut counters = Counters { before, after, buckets: BTreeMap::new() };
+    // Uploads come before their parts, so the parts that a completion discards are not subtracted twice.
+    for (key, new) in after.writes_to(BUCKET, TRASH) {
+        let count = match key[0] {
+            BUCKET => Counters::bucket,
+            CURRENT_VERSION | OTHER_VERSION => Counters::version,
+            UPLOAD => Counters::upload,
+            PART => Counters::part,
+            TRASH => Counters::trash,
+            _ => continue,
+        };
+        count(&mut counters, &Write { old: before.get(&key)?, key, new })?;
+    }
+    for (id, [old, new]) in counters.buckets {
+        new.map_or(Ok(()), |new| store(id, old.as_ref(), &new, after))?;
+    }
+    Ok(())
+}
+
+impl Counters<'_> {
+    fn of(&mut self, bucket: BucketId) -> Found<&mut Option<BucketUsage>> {
+        let [_, now] = match self.buckets.entry(bucket) {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(entry) => {
+                let stored = bucket_usage(self.after, bucket)?;
+                entry.insert([stored.clone(), stored])
+            }
+        };
+        Ok(now)
+    }
+
+    fn bucket(&mut self, write: &Write) -> Found<()> {
+        let [old, new] = write.both(decode::<BucketRecord>)?;
+        if let Some(old) = old {
+            // The counter of a removed bucket goes as soon as it is zero.
+            self.of(old.id)?;
+        }
+        let Some(BucketRecord { id, owner, .. }) = new else { return Ok(()) };
+        let is_new = self.before.get(&bucket_id(id))?.is_none();
+        match self.of(id)? {
+            Some(counter) => counter.owner = owner,
+            counter if is_new => {
+                *counter = Some(BucketUsage { owner, usage: Usage::default(), cursor: None })
+            }
+            None => {}
+        }
+        Ok(())
+    }
+
+    fn version(&mut self, write: &Write) -> Found<()> {
+        let (bucket, rest) = keys::split(&write.key)?;
+        let Some(counter) =
+            self.of(BucketId(bucket))?.as_mut().filter(|it| it.includes(Phase::Versions, rest))
+        else {
+            return Ok(());
+        };
+        let sizes = write.both(|value| VersionSummary::decode(value).map(|summary| summary.size))?;
+        if is_planted(PlantedBug::OldVersionStaysCounted)
+            && write.key[0] == OTHER_VERSION
+            && write.new.is_none()
+        {
+            return Ok(());
+        }
+        let usage = &mut counter.usage;
+        replace(if write.key[0] == CURRENT_VERSION { &mut usage.current } else { &mut usage.old }, sizes);
+        Ok(())
+    }
+
+    fn trash(&mut self, write: &Write) -> Found<()> {
+        let (bucket, rest) = keys::split(&write.key)?;
+        let (bucket, versions) = (BucketId(bucket), write.both(decode::<TrashedVersion>)?);
+        if let Some(old) = &versions[0] {
+            self.after.delete(keys::trash_age(bucket, old.removed, rest));
+        }
+        if let Some(new) = &versions[1] {
+            trash_age::index(bucket, rest, new, self.after);
+        }
+        if let Some(counter) =
+            self.of(bucket)?.as_mut().filter(|counter| counter.includes(Phase::Trash, rest))
+        {
+            replace(
+                &mut counter.usage.trash,
+                versions.map(|trashed| trashed.map(|it| it.version.summary.size)),
+            );
+        }
+        Ok(())
+    }
+
+    /// An upload is counted if it has a record of its usage, wherever the cursor of its bucket is.
+    fn upload(&mut self, write: &Write) -> Found<()> {
+        let (after, bucket) = (self.after, BucketId(keys::split(&write.key)?.0));
+        let key = keys::upload(parse_upload(&write.key).ok_or(BAD_KEY)?.1);
+        let Some(counter) = self.of(bucket)? else { return Ok(()) };
+        if write.new.is_none() {
+            replace(
+                &mut counter.usage.uploads,
+                [get::<UploadUsage>(after, &key)?.map(|upload| upload.bytes), None],
+            );
+            after.delete(key);
+        } else if write.old.is_none() {
+            replace(&mut counter.usage.uploads, [None, Some(0)]);
+            after.put(key, &UploadUsage { bucket, bytes: 0 });
+        }
+        Ok(())
+    }
+
+    fn part(&mut self, write: &Write) -> Found<()> {
+        let id = write.key.get(1..).and_then(<[u8]>::first_chunk).ok_or(BAD_KEY)?;
+        let key = keys::upload(WriteId::from_bytes(*id));
+        let Some(upload) = get::<UploadUsage>(self.after, &key)? else { return Ok(()) };
+        let [old, new] = write.both(decode::<PartRecord>)?.map(|part| part.map_or(0, |part| part.size));
+        let bytes = upload.bytes.saturating_sub(old).saturating_add(new);
+        self.after.put(key, &UploadUsage { bytes, ..upload });
+        if let Some(counter) = self.of(upload.bucket)? {
+            replace(&mut counter.usage.uploads, [Some(upload.bytes), Some(bytes)]);
+        }
+        Ok(())
+    }
+}
+
+/// Replaces an object of the first size by one of the second; `None` stands for no object.
+fn replace(amount: &mut Amount, sizes: [Option<u64>; 2]) {
+    let [old, new] = sizes.map(|size| size.map_or(Amount::default(), Amount::object));
+    *amount = amount.minus(old).plus(new);
+}
+
+/// Stores the counter of a bucket, and passes the difference on to its owners.
+pub(super) fn store(
+    id: BucketId,
+    old: Option<&BucketUsage>,
+    new: &BucketUsage,
+    rows: &Overlay<'_>,
+) -> Found<()> {
+    if new.usage == Usage::default() && rows.get(&bucket_id(id))?.is_none() {
+        rows.delete(keys::bucket(id));
+    } else if old != Some(new) {
+        rows.put(keys::bucket(id), new);
+    }
+    match old {
+        Some(old) if old.owner != new.owner => {
+            charge(old.owner, old.usage, Usage::default(), rows)?;
+            charge(new.owner, Usage::default(), new.usage, rows)
+        }
+        _ => charge(new.owner, old.map(|old| old.usage).unwrap_or_default(), new.usage, rows),
+    }
+}
+
+fn charge(owner: UserId, old: Usage, new: Usage, rows: &Overlay<'_>) -> Found<()> {
+    if old != new {
+        match owner_usage(rows, owner)?.minus(old).plus(new) {
+            usage if usage == Usage::default() => rows.delete(keys::owner(owner)),
+            usage => rows.put(keys::owner(owner), &usage),
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,53 @@
+//! Rejects large writes over a quota before their bodies are read, and reads what a bucket's users may know of usage.
+
+use mucura_metadata::usage::{Allowance, check_early};
+use mucura_metadata::{BucketRecord, Rejection, View, part};
+use mucura_types::{BucketId, UserId, WriteId};
+
+use crate::body::request_body::BodySize;
+use crate::error::StoreError;
+use crate::fresh::Fresh;
+use crate::objects::Objects;
+
+/// For a smaller body the check would cost more than it can save.
+const CHECKED_BYTES_MIN: u64 = 1 << 20;
+
+impl Objects {
+    /// Fails if an object, or this part of an upload, would exceed a quota now. The commit decides again.
+    pub(crate) async fn check_quota(
+        &self,
+        (bucket, key): (BucketId, &str),
+        of_upload: Option<(WriteId, u16)>,
+        size: BodySize,
+    ) -> Result<(), StoreError> {
+        let BodySize::Exact(bytes @ CHECKED_BYTES_MIN..) = size else { return Ok(()) };
+        let (site, key) = (self.metadata.site, key.to_owned());
+        let check = move |view: &dyn View| {
+            let replaced = of_upload.map(|(upload, number)| part(view, upload, number)).transpose()?;
+            check_early(
+                view,
+                site,
+                (bucket, key.as_bytes()),
+                bytes,
+                replaced.map(|old| old.map_or(0, |old| old.size)),
+            )
+        };
+        let excess = self.metadata.read(check).await?;
+        excess.map_or(Ok(()), |excess| Err(Rejection::QuotaExceeded(Box::new(excess)).into()))
+    }
+}
+
+impl Fresh {
+    /// The bytes that a bucket uses, and how many more its quota and its owner's allow, if there is a limit.
+    pub async fn space_of_bucket(&self, bucket: &BucketRecord) -> Result<(u64, Option<u64>), StoreError> {
+        let (site, id, owner) = (self.store.config().site, bucket.id, bucket.owner);
+        self.read(move |view| Allowance::space(view, site, id, owner)).await
+    }
+
+    /// Like [`Fresh::space_of_bucket`], for all buckets of a user or group.
+    pub async fn space_of_owner(&self, owner: UserId) -> Result<(u64, Option<u64>), StoreError> {
+        let site = self.store.config().site;
+        let allowance = self.read(move |view| Allowance::of_owner(view, site, owner)).await?;
+        Ok((allowance.usage.total().bytes, allowance.bytes_left()))
+    }
+}
