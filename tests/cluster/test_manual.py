@@ -74,9 +74,9 @@ def test_the_pages_for_users(new_demo, folder):
     (folder / "lifecycle.json").write_text(lifecycle)
     (folder / "key").write_bytes(os.urandom(32))
     # The object was stored before versioning was enabled, so its version ID is `null`.
-    Terminal("docs/users/sharing.md", folder, {"--version-id ID": "--version-id null"}).connect(
-        demo
-    ).run_all()
+    sharing = Terminal("docs/users/sharing.md", folder, {"--version-id ID": "--version-id null"})
+    # The commands that need a login are run by accounts/test_storage_manual.py.
+    sharing.connect(demo).run_all(but="mucuractl share")
     assert {(folder / name).read_bytes() for name in ("old.jpg", "copy.jpg")} == {
         (folder / "a.jpg").read_bytes()
     }
