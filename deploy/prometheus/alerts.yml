@@ -65,6 +65,13 @@ groups:
         annotations:
           summary: "the drives of {{ $labels.site }} have less than 15 % free space"
           runbook: docs/runbooks/full-drives.md
+      - alert: MucuraQuotasNearlyFull
+        expr: max by (site) (mucura_site_nearly_full_quotas) > 0
+        for: 1d
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} users, groups or buckets of {{ $labels.site }} use at least 90 % of a quota"
+          runbook: docs/runbooks/full-quota.md
       - alert: MucuraMetadataDiskFills
         expr: mucura_metadata_disk_free_bytes < 0.1 * mucura_metadata_disk_size_bytes
         for: 10m
@@ -94,8 +101,11 @@ groups:
           summary: "the S3 certificate of {{ $labels.instance }} has expired, or expires within two weeks"
           runbook: docs/runbooks/expired-certificates.md
       - alert: MucuraServerErrors
+        # A client that exceeds its rate limit gets 503, which is not a fault of the site.
         expr: |
           sum by (site) (rate(mucura_s3_requests_total{status=~"5.."}[5m]))
+            - (sum by (site) (rate(mucura_s3_throttled_requests_total{outcome="rejected"}[5m]))
+               or 0 * sum by (site) (rate(mucura_s3_requests_total[5m])))
             > 0.01 * sum by (site) (rate(mucura_s3_requests_total[5m]))
         for: 10m
         labels: {severity: page}
