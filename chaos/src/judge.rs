@@ -26,6 +26,7 @@ pub enum Promise {
     Conditions,
     Durability,
     ColdRestart,
+    Usage,
     Convergence,
     Errors,
     Availability,

@@ -221,6 +221,7 @@ impl Run<'_> {
 
     /// The checks that need the power switch and the disks.
     async fn examine(&self, testbed: &Testbed) -> anyhow::Result<()> {
+        self.recount().await?;
         let sites = &self.deployment.sites;
         for (number, site) in sites.iter().enumerate() {
             let live = self.workload.archive_keys(number);
@@ -240,6 +241,7 @@ impl Run<'_> {
         if !self.holds(Promise::ColdRestart, self.settle(0).await.map(|()| 0))? {
             return Ok(());
         }
+        self.recount().await?;
         self.audit_without_one_node().await?;
 
         self.say("Deleting everything, and waiting for empty disks.");
@@ -278,6 +280,21 @@ impl Run<'_> {
                     .await
                     .map_err(Into::into),
             )?;
+        }
+        Ok(())
+    }
+
+    /// Compares the usage counter of every bucket with a recount.
+    async fn recount(&self) -> anyhow::Result<()> {
+        for site in &self.deployment.sites {
+            for bucket in site.bucket_names().await? {
+                let checked = site.command(&format!("quota check {bucket}")).await;
+                let findings = &mut self.report.borrow_mut().findings;
+                findings.checked(Promise::Usage, 1);
+                if let Err(error) = checked {
+                    findings.violated(Promise::Usage, format!("{bucket} at {}: {error:#}", site.name));
+                }
+            }
         }
         Ok(())
     }

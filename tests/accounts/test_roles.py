@@ -1,10 +1,6 @@
 """Auditors and operators, the roles that the APIs declare, and mail."""
 
-import email
-import email.policy
 import json
-import socketserver
-import threading
 
 import pytest
 from openapi_spec_validator import OpenAPIV31SpecValidator
@@ -15,6 +11,7 @@ from harness.ctl import Ctl
 from harness.demo import binary
 from harness.errors import refused
 from harness.identity_provider import IdentityProvider
+from harness.mail import MailServer
 from harness.researcher import Researcher, client, unique
 from harness.site import Keys
 from harness.site_log import Provoked
@@ -110,38 +107,9 @@ def test_the_self_service_api_has_a_valid_document_and_no_open_call(demo):
                 assert http.request(method, console + path, headers=headers).status_code == 401
 
 
-class MailServer(socketserver.ThreadingTCPServer):
-    """Accepts every mail, and keeps it."""
-
-    class Handler(socketserver.StreamRequestHandler):
-        def handle(self):
-            self.wfile.write(b"220 test\r\n")
-            for line in self.rfile:
-                if line.startswith(b"DATA"):
-                    self.wfile.write(b"354 go on\r\n")
-                    text = b"".join(iter(self.rfile.readline, b".\r\n"))
-                    self.server.mails.append(email.message_from_bytes(text, policy=email.policy.default))
-                self.wfile.write(b"221 bye\r\n" if line.startswith(b"QUIT") else b"250 ok\r\n")
-
-    def __init__(self):
-        super().__init__(("127.0.0.1", 0), self.Handler)
-        self.mails = []
-        threading.Thread(target=self.serve_forever, daemon=True).start()
-
-    def take(self, to):
-        (mail,), self.mails = self.mails, []
-        assert mail["To"] == to
-        return mail.get_content()
-
-
 def test_invitations_and_approvals_are_mailed_and_work_without_the_mail_server(new_demo, folder):
     with MailServer() as server:
-        mail = {
-            "SERVER": f"127.0.0.1:{server.server_address[1]}",
-            "SECURITY": "none",
-            "FROM": "Stockage <s@example.org>",
-        }
-        demo = new_demo(nodes=1, environment={f"MUCURA_MAIL_{name}": value for name, value in mail.items()})
+        demo = new_demo(nodes=1, environment=server.environment())
         invited = demo.ctl().json("user", "invite", "host", "--email", "host@example.org")
         assert invited["mailed"] and invited["url"] in server.take("host@example.org").split()
         demo.ctl().run("group", "create", "hosts", "--manager", "host")

@@ -123,7 +123,9 @@ def test_rewrapped_objects_need_the_old_keys_no_more(
 ) -> None:
     own = {"SSECustomerAlgorithm": "AES256", "SSECustomerKey": os.urandom(32)}
     old, plain, of_customer = put(demo, "old", **SITE), put(demo, "plain"), put(demo, "own", **own)
-    s3 = boto3_client(demo.site())
+    s3, deleted = boto3_client(demo.site()), put(demo, "deleted", **SITE)
+    for key in deleted:
+        s3.delete_object(Bucket=BUCKET, Key=key)
     s3.put_bucket_versioning(Bucket=BUCKET, VersioningConfiguration={"Status": "Enabled"})
     versions = {}
     for number in range(300):
@@ -139,14 +141,15 @@ def test_rewrapped_objects_need_the_old_keys_no_more(
     wait_for_keys(demo, 2, [1, 2])
     assert demo.ctl().json("encryption", "rewrap", "--from", "9")["rewrapped"] == 0
     done = demo.ctl().json("encryption", "rewrap", timeout_s=120)
-    sealed = len(old) + len(versions) + 1
+    sealed = len(old) + len(deleted) + len(versions) + 1
     assert (done["seen"], done["rewrapped"], done["left"]) == (sealed, sealed, 0), done
     again = demo.ctl().json("encryption", "rewrap", timeout_s=120)
     assert (again["seen"], again["rewrapped"], again["left"]) == (sealed, 0, 0), again
 
     key_file.write(second)
     wait_for_keys(demo, 2, [2])
-    read_all(demo, old | plain)
+    demo.ctl().run("undelete", BUCKET, "--prefix", "deleted")
+    read_all(demo, old | plain | deleted)
     read_all(demo, of_customer, **own)
     after = s3.head_object(Bucket=BUCKET, Key="old-200")
     assert (after["ETag"], after["LastModified"]) == (before["ETag"], before["LastModified"])

@@ -46,7 +46,7 @@ def test_a_site_is_upgraded_and_taken_back_under_load(folder: Path, seed: int, o
             with Workload(fleet.site(), seed) as load:
                 # The way back stays open until the last node runs the new program.
                 new = binary("mucura")
-                for program, machines, level in ((new, 2, 1), (old, 2, 1), (new, 3, 4)):
+                for program, machines, level in ((new, 2, 1), (old, 2, 1), (new, 3, 5)):
                     replace_programs(fleet, fleet.machines[:machines], program, page, load)
                     wait_for(
                         lambda n=level: page.run(fleet, "upgrade check")["level"] == n,

@@ -173,6 +173,8 @@ assert protocol.exists(final) and not protocol.exists(temporary)
 assert protocol.ls(protocol.path2pfn("scope/ab/cd")) == [final]
 protocol.get(final, folder + "/back")
 print(protocol.stat(final)["filesize"])
+total, free = protocol.get_space_usage()
+assert total - int(free) >= protocol.stat(final)["filesize"] and int(free) > 0, (total, free)
 protocol.delete(final)
 assert not protocol.exists(final)
 """

@@ -32,7 +32,7 @@ BODY = bytes(range(256)) * 40
 
 
 @pytest.mark.parametrize("source", ["rows", "log", "copy"])
-@pytest.mark.parametrize("version", ["v1", "v2", "v3", "v4"])
+@pytest.mark.parametrize("version", ["v1", "v2", "v3", "v4", "v5"])
 def test_a_recorded_site_is_served_and_repaired(folder: Path, version: str, source: str) -> None:
     with tarfile.open(RECORDED / version / "site.tar.xz") as archive:
         # Python 3.11.2 has no filters yet.
@@ -58,9 +58,13 @@ def test_a_recorded_site_is_served_and_repaired(folder: Path, version: str, sour
             assert accounts(fleet, recorded["scoped_key"]) == recorded["accounts"]
         if "vos" in recorded:
             assert fleet.ctl().json("vo", "list")["vos"] == recorded["vos"]
+        if "quota" in recorded:
+            assert quota(fleet) == recorded["quota"]
+        checked = wait_for(lambda: recount(fleet), 30, "the bucket is counted")
+        assert checked["counter"] == checked["recount"]
         fleet.assert_holds(fleet.fill(2))
         stamp = machine.folder / "format"
-        wait_for(lambda: stamp.read_text() == "mucura node directory, format version 4\n", 30, "the directory is stamped")
+        wait_for(lambda: stamp.read_text() == "mucura node directory, format version 5\n", 30, "the directory is stamped")
 
 
 def answers(s3: Any) -> dict[str, Any]:
@@ -105,6 +109,18 @@ def accounts(fleet: Fleet, scoped_key: dict[str, str]) -> dict[str, Any]:
     }
 
 
+def quota(fleet: Fleet) -> list[Any]:
+    """From format version 5 on, the site has usage counters, limits and a history of usage."""
+    user, bucket = fleet.ctl().json("quota", "show", "--user", "ada")["quotas"]
+    first_day = fleet.ctl().json("usage", "--bucket", "recorded", "--from", "2020-01-01")["lines"][0]
+    return [user["limits"], user["usage"]["total"], bucket["trash_days"], first_day["stored_bytes"]]
+
+
+def recount(fleet: Fleet) -> dict[str, Any] | None:
+    checked = fleet.ctl().json("quota", "check", "recorded")
+    return checked if checked["counter"] else None
+
+
 def write_examples(s3: Any, prefix: str) -> None:
     def named(key: str) -> dict[str, str]:
         return {"Bucket": "recorded", "Key": f"{prefix}/{key}"}
@@ -145,6 +161,11 @@ def record(folder: Path, to: Path) -> None:
         fleet.ctl().run("vo", "set", "juno", "--area", "group-juno/grid", "--admit", "/juno", "--approve-all")
         fleet.ctl().run("group", "map", "juno", "--issuer", "vo:juno", "--asserted", "/juno")
         recorded["vos"] = fleet.ctl().json("vo", "list")["vos"]
+        fleet.ctl().run("quota", "set", "--default", "user", "--buckets", "5", "--requests", "5000")
+        fleet.ctl().run("quota", "set", "--user", "ada", "--bytes", "1GB")
+        fleet.ctl().run("quota", "set", "--bucket", "recorded", "--trash", "30d")
+        fleet.ctl().run("work", "run", "traffic")
+        recorded["quota"] = wait_for(lambda: quota(fleet), 30, "the history has the bucket")
         (folder / "answers.json").write_text(json.dumps(recorded))
         # A back-up waits until the copies on the drives have everything.
         fleet.ctl().run("metadata", "backup", str(folder / "backup"))

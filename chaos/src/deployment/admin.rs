@@ -179,6 +179,19 @@ impl Site {
         Ok(buckets)
     }
 
+    pub(crate) async fn bucket_names(&self) -> anyhow::Result<Vec<String>> {
+        #[derive(Deserialize)]
+        struct Bucket {
+            name: String,
+        }
+        #[derive(Deserialize)]
+        struct Listing {
+            all_buckets: Vec<Bucket>,
+        }
+        let Listing { all_buckets } = self.query("bucket list").await?;
+        Ok(all_buckets.into_iter().map(|bucket| bucket.name).collect())
+    }
+
     /// Nodes that a fault has hit come last, as they may hang.
     fn admin_urls(&self) -> Vec<&str> {
         let mut members = self.members();

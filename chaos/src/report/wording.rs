@@ -10,13 +10,14 @@ pub(super) struct Wording {
 }
 
 impl Promise {
-    pub(super) const ALL: [Self; 15] = [
+    pub(super) const ALL: [Self; 16] = [
         Self::Integrity,
         Self::Linearizability,
         Self::Listings,
         Self::Conditions,
         Self::Durability,
         Self::ColdRestart,
+        Self::Usage,
         Self::Convergence,
         Self::Errors,
         Self::Availability,
@@ -85,6 +86,11 @@ impl Promise {
                 "chunks",
                 "The disks, read directly, hold all shards of the remaining objects, and enough shards to \
                  tolerate the loss of any one machine.",
+            ),
+            Self::Usage => (
+                "Usage",
+                "buckets",
+                "The usage counter of every bucket equals a recount, after the faults and after a power cut.",
             ),
             Self::Garbage => {
                 ("Garbage", "shards", "Once all objects are deleted, no shard is left on any disk.")

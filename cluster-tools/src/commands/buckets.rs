@@ -207,7 +207,7 @@ impl AllBuckets {
     fn text(&self) -> String {
         let mut parts = Vec::new();
         if !self.all_buckets.is_empty() {
-            parts.push(bucket_table(self.all_buckets.iter()) + &warnings(&self.all_buckets));
+            parts.push(bucket_table(self.all_buckets.iter(), &[]) + &warnings(&self.all_buckets));
         }
         if !self.replicated.buckets.is_empty() {
             parts.push(replication_table(&self.replicated));

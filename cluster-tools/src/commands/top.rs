@@ -184,6 +184,7 @@ mod tests {
     fn a_screen_has_rates_and_what_is_wrong() {
         let traffic = GetTraffic::example().1;
         let look = |at, traffic| Look {
+            activity: Default::default(),
             at,
             status: GetStatus::example().1,
             works: ListWorks::example().1,

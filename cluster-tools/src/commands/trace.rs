@@ -122,10 +122,12 @@ fn line(request: &NotableRequest) -> String {
     let NotableRequest { time, node, request_id, operation, path, status, .. } = request;
     let (user, error) =
         (request.user.as_deref().unwrap_or("anonymous"), request.error.as_deref().unwrap_or("-"));
-    let (took, size) = (
-        duration(Duration::from_millis(request.duration_ms)),
-        bytes(request.received_bytes.max(request.sent_bytes)),
-    );
+    let took = match request.duration_ms {
+        0 => "<1 ms".to_owned(),
+        ms @ ..1000 => format!("{ms} ms"),
+        ms => duration(Duration::from_millis(ms)),
+    };
+    let size = bytes(request.received_bytes.max(request.sent_bytes));
     let text = format!("{time} {node} {status} {error} {took} {size} {user} {operation} {path} {request_id}");
     format!("{}\n", escape(&text))
 }

@@ -86,14 +86,14 @@ impl RestoreArguments {
             }
             if found.restored > 0 {
                 confirm(
-                    &format!("{plan} They replace the current versions at all sites."),
+                    &format!("{plan} This replaces the current versions, also in replicas."),
                     &format!("restore {bucket}"),
                 )?;
             }
         }
         out.print(&all(false).await?, |all| match all.restored {
             0 if self.replaced => "Restored 0 objects: no version was removed within that time.\n".to_owned(),
-            0 => "Restored 0 objects: no deleted key was found. To undo overwrites, add --replaced.\n"
+            0 => "Restored 0 objects: no deleted key was found. To undo overwrites, add --replaced and --within.\n"
                 .to_owned(),
             count => format!("Restored {}.\n", counted(count, "object")),
         })

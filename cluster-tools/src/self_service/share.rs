@@ -36,7 +36,7 @@ pub(crate) struct ShareArguments {
 enum ShareCommand {
     /// Lists your shares and links, and what others have shared with you.
     List,
-    /// Shares a bucket or folder with a user or group. It appears in their list of buckets.
+    /// Shares a folder or a whole bucket with a user or group. It appears in their list of buckets.
     Add {
         #[arg(value_name = "BUCKET[/FOLDER]")]
         location: Location,

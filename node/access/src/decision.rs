@@ -115,7 +115,7 @@ impl fmt::Display for Reason {
             Self::OutsideScope => f.write_str("the scope of the access key does not cover it"),
             Self::OutsideCapabilities => f.write_str("the paths of the token or of the VO do not cover it"),
             Self::Shared { prefix } if prefix.is_empty() => {
-                f.write_str("the owner has shared the bucket with the caller")
+                f.write_str("the owner has shared the whole bucket with the caller")
             }
             Self::Shared { prefix } => write!(f, "the owner has shared the folder {prefix} with the caller"),
             Self::LeadsToShare => {

@@ -141,8 +141,9 @@ mod tests {
 
     #[test]
     fn every_declared_call_has_a_handler_and_a_role_of_users() {
+        let routes = || handlers::ROUTES.iter().chain(storage::ROUTES);
         let declared = mucura_admin_api::self_service::GROUPS.iter().flat_map(|(_, calls)| *calls);
-        assert!(declared.map(|call| call.name).eq(handlers::ROUTES.iter().map(|route| route.name)));
-        assert!(handlers::ROUTES.iter().all(|route| [Role::User, Role::GroupManager].contains(&route.role)));
+        assert!(declared.map(|call| call.name).eq(routes().map(|route| route.name)));
+        assert!(routes().all(|route| [Role::User, Role::GroupManager].contains(&route.role)));
     }
 }

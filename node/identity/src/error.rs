@@ -72,7 +72,7 @@ pub enum AccountError {
     #[error("only the home site {home} accepts this change{}", url.as_ref().map(|url| format!("; sign in at {url}")).unwrap_or_default())]
     Elsewhere { home: String, url: Option<String> },
     #[error(
-        "accounts need format version 3; finish the upgrade of all nodes (see `mucuractl upgrade status`)"
+        "accounts need format version 3; finish the upgrade of all nodes (see `mucuractl upgrade check`)"
     )]
     NotEnabled,
     /// A background job creates the key seconds after the site has started for the first time.

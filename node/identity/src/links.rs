@@ -74,6 +74,11 @@ pub fn create(
     new: &NewLink,
     password_hash: Option<&str>,
 ) -> Result<(String, String), AccountError> {
+    if new.is_drop_box && mucura_metadata::bucket(plan.view, &new.bucket)?.is_none() {
+        let message =
+            format!("there is no bucket {}; to create a drop box, give its size with --bytes", new.bucket);
+        return Err(AccountError::NotFound(message));
+    }
     let bucket = buckets::looked_after(plan, caller, &new.bucket, GroupRole::Manager)?;
     let lifetime_s = new.check(plan)?;
     if bucket.public_access.is_some_and(|block| block.block_public_policy || block.restrict_public_buckets) {

@@ -53,7 +53,7 @@ pub fn is_enabled(accounts: &Accounts<'_>) -> Result<bool, AccountError> {
 
 pub fn check_enabled(accounts: &Accounts<'_>) -> Result<(), AccountError> {
     let message =
-        "this needs format version 5; finish the upgrade of all nodes (see `mucuractl upgrade status`)";
+        "this needs format version 5; finish the upgrade of all nodes (see `mucuractl upgrade check`)";
     is_enabled(accounts)?.then_some(()).ok_or_else(|| AccountError::Conflict(message.to_owned()))
 }
 

@@ -232,6 +232,12 @@ pub fn revoke(plan: &mut Plan<'_>, candidates: Vec<KnownShare>, id: &str) -> Res
     Ok(())
 }
 
+/// Revokes all shares and links of an owner, so that none comes back if a bucket is returned to that owner.
+pub(crate) fn revoke_all(plan: &mut Plan<'_>, owner: UserId) -> Result<(), AccountError> {
+    of_owner(plan, owner)?.iter().for_each(|known| end(plan, known));
+    Ok(())
+}
+
 fn end(plan: &mut Plan<'_>, known: &KnownShare) {
     let EntryId { subject, name, .. } = &known.entry.id;
     plan.put_until(*subject, name, Value::ShareRevoked, known.share.expires);

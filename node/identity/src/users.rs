@@ -230,6 +230,7 @@ pub fn hand_over(plan: &mut Plan<'_>, leaver: &Standing, heir: &Standing) -> Res
         plan.step(AccountStep::GiveBucket { bucket: bucket.id, owner: heir.id });
         departure.buckets.push(name);
     }
+    crate::shares::revoke_all(plan, leaver.id)?;
     for identity in entries_of(plan.view, leaver.id, Kind::Identity)? {
         plan.delete(identity.id);
         departure.identities += 1;

@@ -234,7 +234,7 @@ pub fn set(
 ) -> Result<(), AccountError> {
     if mucura_metadata::format_version(plan.view)? < VO_FORMAT_VERSION {
         let message =
-            "VOs need format version 4; finish the upgrade of all nodes (see `mucuractl upgrade status`)";
+            "VOs need format version 4; finish the upgrade of all nodes (see `mucuractl upgrade check`)";
         return Err(AccountError::Conflict(message.to_owned()));
     }
     check(known)?;

@@ -166,6 +166,14 @@ mod tests {
     const EXAMPLE_MS: u64 = 1_369_353_600_000;
 
     #[test]
+    fn days_are_written_and_read_and_belong_to_their_month() {
+        let leap_day = parse_iso_day("2028-02-29").unwrap();
+        assert_eq!(iso_day(first_day_of_month(leap_day)), "2028-02-01");
+        assert_eq!(first_day_of_month(leap_day + 1), leap_day + 1);
+        assert_eq!(["2027-02-29", "2027-2-1", "20270201", ""].map(parse_iso_day), [None; 4]);
+    }
+
+    #[test]
     fn known_moments_are_written_and_read() {
         assert_eq!(amz_date(EXAMPLE_MS), "20130524T000000Z");
         assert_eq!(http_date(EXAMPLE_MS), "Fri, 24 May 2013 00:00:00 GMT");

@@ -99,8 +99,11 @@ mod tests {
             let last = name.rsplit('_').next().unwrap();
             assert!(
                 units.contains(&last)
-                    || ["state", "stripes", "events", "lines", "peers", "drives", "requests", "inodes"]
-                        .contains(&last),
+                    || [
+                        "state", "stripes", "events", "lines", "peers", "drives", "requests", "inodes",
+                        "quotas"
+                    ]
+                    .contains(&last),
                 "{name}"
             );
         }

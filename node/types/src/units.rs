@@ -148,6 +148,37 @@ mod tests {
     use super::*;
 
     #[test]
+    fn times_are_read_as_people_type_them() {
+        const MIDNIGHT_MS: u64 = 1_803_859_200_000;
+        for (text, minutes) in [
+            ("2027-03-01", 0),
+            (" 2027-03-01 14:30 ", 870),
+            ("2027-03-01t14:30:00z", 870),
+            ("2027-03-01 14:30 UTC", 870),
+            ("2027-03-01T14:30+01:00", 810),
+            ("2027-03-01 14:30 +08", 390),
+            ("2027-03-01T14:30:00-0530", 1200),
+        ] {
+            assert_eq!(parse_time(text), Ok(MIDNIGHT_MS + minutes * 60_000), "{text}");
+        }
+        for text in
+            ["", "yesterday", "01/03/2027", "2027-02-30", "2027-03-01 25:00", "2027-03-01+99", "2027-03-0é"]
+        {
+            assert_eq!(parse_time(text), Err(UnitError::NotATime(text.to_owned())));
+        }
+    }
+
+    #[test]
+    fn a_limit_is_shown_in_the_units_in_which_it_was_typed() {
+        for (typed, shown) in
+            [("500GB", "500 GB"), ("10MiB", "10.0 MiB"), ("1000GiB", "0.98 TiB"), ("0", "0 B")]
+        {
+            let bytes = parse_size(typed).unwrap();
+            assert_eq!(SizeUnits::of(bytes).format(bytes), shown);
+        }
+    }
+
+    #[test]
     fn sizes_are_read_as_people_type_them() {
         for (text, bytes) in [
             ("0", 0),

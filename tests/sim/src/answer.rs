@@ -2,6 +2,7 @@
 
 mod archive;
 mod sites;
+mod tenants;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -25,6 +26,7 @@ use tokio::time::Instant;
 use crate::inventory;
 use crate::node::Machine;
 use crate::requests::{Ask, Failure, Got, Reply, SiteState, failure_of};
+pub(crate) use tenants::TenantAsk;
 
 /// The bucket that all clients use.
 pub(crate) const BUCKET: &str = "bucket";
@@ -244,6 +246,7 @@ impl Handler {
             Ask::MoveHome { to } => self.move_home(to).await,
             Ask::SettleCopy { removes } => self.settle_copy(removes).await,
             Ask::DropChanges => self.drop_changes().await,
+            Ask::Tenant(ask) => self.tenant(ask).await,
         }
     }
 

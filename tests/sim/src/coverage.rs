@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 use tracing::field::{Field, Visit};
 use tracing_subscriber::layer::{Context, Layer};
 
-use crate::{faults, sites};
+use crate::{faults, sites, tenants};
 
 /// What nodes log on code paths that are seldom taken, and the name of each path in the table. The message
 /// without a name counts only if it tells of a torn log: see [`TORN`].
@@ -135,7 +135,8 @@ const MARK: &str = "coverage: ";
 pub(crate) fn of_one_site() -> Vec<String> {
     let faults = faults::KINDS.into_iter().map(|kind| format!("fault: {kind}"));
     let paths = PATHS.into_iter().map(|(_, name)| name).filter(|name| !name.is_empty());
-    let rest = OPERATIONS.into_iter().chain(paths).chain([TORN.1]).map(str::to_owned);
+    let rest =
+        OPERATIONS.into_iter().chain(tenants::OPERATIONS).chain(paths).chain([TORN.1]).map(str::to_owned);
     faults.chain(rest).collect()
 }
 
@@ -143,7 +144,9 @@ pub(crate) fn of_one_site() -> Vec<String> {
 pub(crate) fn of_linked_sites() -> Vec<String> {
     let faults = sites::KINDS.into_iter().map(|kind| format!("fault: {kind}"));
     let paths = PATHS_BETWEEN_SITES.into_iter().map(|(_, name)| name);
-    faults.chain(sites::OPERATIONS.into_iter().chain(paths).map(str::to_owned)).collect()
+    faults
+        .chain(sites::OPERATIONS.into_iter().chain(tenants::OPERATIONS).chain(paths).map(str::to_owned))
+        .collect()
 }
 
 /// Listens to the log of the nodes, and counts the messages in [`PATHS`] and [`PATHS_BETWEEN_SITES`].

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use mucura_metadata::{
-    Body, ChunkRecord, ExecuteError, GarbageClass, ListedVersion, UploadQuery, View, all_trash, chunks_from,
-    chunks_of_write, drives, garbage, list_uploads, parts_of_upload, tables, versions_from,
+    Body, ChunkRecord, ExecuteError, GarbageClass, ListedVersion, UploadQuery, View, all_trash, bucket_by_id,
+    chunks_from, chunks_of_write, drives, garbage, list_uploads, parts_of_upload, tables, versions_from,
 };
 use mucura_types::{BucketId, ChunkId, DriveId, HybridTime, NodeId, StoreId};
 
@@ -19,7 +19,7 @@ pub(crate) struct Inventory {
     /// The chunks of versions that were removed and can still be brought back. Their time may end at any moment.
     pub(crate) removed: BTreeSet<ChunkId>,
     pub(crate) drives: Vec<KnownDrive>,
-    /// Bodies that wait for their removal. Records of completed uploads do not count.
+    /// Bodies that wait for their removal, also in the trash. Records of completed uploads do not count.
     pub(crate) garbage: usize,
 }
 
@@ -80,7 +80,10 @@ pub(crate) fn take(view: &dyn View, bucket: BucketId) -> Result<Inventory, Execu
         let key = format!("an unfinished upload of {}", String::from_utf8_lossy(&upload.key));
         inventory.objects.push(KnownObject { key, tag: String::new(), chunks });
     }
-    for (_, _, removed) in all_trash(view, None, usize::MAX)? {
+    for (bucket, _, removed) in all_trash(view, None, usize::MAX)? {
+        // A replicated bucket keeps conflicts for longer than a run lasts.
+        let is_replicated = bucket_by_id(view, bucket)?.is_some_and(|bucket| bucket.replication.is_some());
+        inventory.garbage += usize::from(!is_replicated);
         let mut chunks = Vec::new();
         chunks_of(view, &removed.version.body, &mut chunks)?;
         inventory.removed.extend(chunks);

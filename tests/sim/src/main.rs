@@ -12,6 +12,7 @@
 
 mod answer;
 mod archive;
+mod audit;
 mod choices;
 mod client;
 mod console;
@@ -34,6 +35,7 @@ mod shared_state;
 mod site;
 mod sites;
 mod socket;
+mod tenants;
 mod trace;
 mod value;
 mod workload;

@@ -41,6 +41,7 @@ struct Inner {
     /// The latest term in which a leader was seen, and that leader.
     leader: Option<(u64, usize)>,
     changes_of_leader: u64,
+    has_wrong_clock: bool,
 }
 
 impl Monitor {
@@ -146,8 +147,8 @@ impl Monitor {
     /// Forgets what the nodes had, because their disks were set back to an old state.
     pub(crate) fn set_back(&self) {
         let mut inner = self.inner.lock().unwrap();
-        let (leader, changes_of_leader) = (inner.leader, inner.changes_of_leader);
-        *inner = Inner { leader, changes_of_leader, ..Inner::default() };
+        let Inner { leader, changes_of_leader, has_wrong_clock, .. } = *inner;
+        *inner = Inner { leader, changes_of_leader, has_wrong_clock, ..Inner::default() };
     }
 
     pub(crate) fn roll_back(&self, node: usize) {
@@ -170,7 +171,16 @@ impl Monitor {
         self.inner.lock().unwrap().changes_of_leader
     }
 
-    fn wrong(&self, what: String) {
+    /// Notes that a clock is wrong from now on, so that the site's times say nothing about durations.
+    pub(crate) fn distrust_clocks(&self) {
+        self.inner.lock().unwrap().has_wrong_clock = true;
+    }
+
+    pub(crate) fn trusts_clocks(&self) -> bool {
+        !self.inner.lock().unwrap().has_wrong_clock
+    }
+
+    pub(crate) fn wrong(&self, what: String) {
         self.history.wrong(format!("{what}; operations under way: {}", self.history.under_way()));
     }
 }

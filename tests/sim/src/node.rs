@@ -30,6 +30,8 @@ pub(crate) const EPOCH_MS: u64 = 1_800_000_000_000;
 pub(crate) const CERTIFICATE_LIFE: Duration = Duration::from_secs(1830);
 /// The length of a day in lifecycle rules.
 pub(crate) const DAY: Duration = Duration::from_secs(4);
+/// For how long removed bytes stay, in seconds.
+pub(crate) const GRACE_S: u64 = 5;
 pub(crate) const MESH_PORT: u16 = 7700;
 /// The port for nodes of other sites.
 const SITES_PORT: u16 = 7701;
@@ -197,26 +199,32 @@ impl Machine {
             store,
             region: "simulated".into(),
             certificate_life: CERTIFICATE_LIFE,
-            observer: Some(Arc::new(Watcher { number: self.number, monitor: self.monitor.clone() })),
+            observer: Some(Arc::new(Watcher {
+                number: self.number,
+                site: self.place.site,
+                monitor: self.monitor.clone(),
+            })),
         }
     }
 }
 
 /// The settings of a simulated site, where little time passes.
 fn settings() -> SiteSettings {
-    let settings = SiteSettings::default().with("storage.gc_grace_s", 5);
+    let settings = SiteSettings::default().with("storage.gc_grace_s", GRACE_S);
     settings.with("storage.scrub_days", 1).with("storage.lost_after_s", 86_400)
 }
 
 /// Lets the monitor watch the metadata log of a node.
 struct Watcher {
     number: usize,
+    site: SiteId,
     monitor: Monitor,
 }
 
 impl Observer for Watcher {
     fn opened(&self, consensus: &Consensus) {
         tokio::spawn(self.monitor.clone().watch(self.number, consensus.clone()));
+        tokio::spawn(crate::audit::watch(self.number, self.site, consensus.clone(), self.monitor.clone()));
     }
 
     fn answered(&self, method: u16, request: &Bytes, answer: &Bytes) {

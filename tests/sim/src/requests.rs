@@ -16,7 +16,7 @@ use mucura_types::{DriveId, NodeId, Order, Timestamp, WriteId};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep};
 
-use crate::answer::Handler;
+use crate::answer::{Handler, TenantAsk};
 use crate::inventory::Inventory;
 use crate::node::Machine;
 
@@ -165,6 +165,8 @@ pub(crate) enum Ask {
     SettleCopy {
         removes: bool,
     },
+    /// Do something with quotas, shares or links.
+    Tenant(TenantAsk),
 }
 
 #[derive(Clone, Debug)]
@@ -199,6 +201,8 @@ pub(crate) enum Reply {
     Pending(usize),
     Tagging(Option<Bytes>),
     Invitation(String),
+    /// What a request about tenants has made or found.
+    Names(Vec<String>),
 }
 
 /// An object that was read: tag and size of the whole, and the bytes of the range that was asked for.
@@ -242,8 +246,10 @@ pub(crate) fn failure_of(error: StoreError) -> Failure {
         | StoreError::Rejected(
             Rejection::SessionEnded | Rejection::WriteSessionEnded | Rejection::SequenceForgotten,
         ) => Failure::Unknown(error.to_string()),
-        // An operator may end the replication to the client's site at any time.
-        StoreError::Rejected(Rejection::Detached) => Failure::Refused(error.to_string()),
+        // An operator may end the replication to the client's site at any time, and the audit checks quotas.
+        StoreError::Rejected(Rejection::Detached | Rejection::QuotaExceeded(_)) => {
+            Failure::Refused(error.to_string())
+        }
         StoreError::Rejected(rejection) => Failure::Rejected(rejection),
         StoreError::Internal { .. } | StoreError::WrongKey => Failure::Wrong(error.to_string()),
         StoreError::Unavailable { .. }

@@ -72,6 +72,7 @@ pub(crate) fn simulate(seed: u64, trace: &Trace, coverage: &Coverage) -> Outcome
         lines: lines.clone(),
         orders: orders.clone(),
         collects_all_garbage: !plan.has_fast_clock(),
+        keeps_acknowledged_writes: plan.set_back.is_none(),
     };
     sim.client("clients", async move { workload.run().await.map_err(Into::into) });
     let choices = Choices::new(seed, "damage");

@@ -18,6 +18,7 @@ use crate::node::{drive_dir, node_id};
 use crate::requests::{Ask, Reply};
 use crate::shape::Shape;
 use crate::shared_state::Order;
+use crate::tenants::Tenants;
 
 const CLIENTS: usize = 5;
 /// The keys that clients use, in order.
@@ -46,6 +47,9 @@ impl Workload {
     /// again.
     pub(crate) async fn run(self) -> Result<(), String> {
         self.set_up().await?;
+        let tenants =
+            Tenants::of(self.seed, &self.console, Vec::from_iter(std::iter::once(0..self.shape.nodes)));
+        let tenants = Tenants::start(tenants).await?;
         self.console.history.event("the site is up");
         self.console.shared.begin();
         let clients = (0..CLIENTS).map(|number| tokio::spawn(self.clone().client(number)));
@@ -57,12 +61,14 @@ impl Workload {
             client.await.map_err(|error| format!("a client broke: {error}"))?;
         }
         self.console.history.event("all faults are over");
+        let tenants = tenants.finish().await?;
         let recovered = self.recover().await;
         operator.abort();
         // These reads are made in any case: if the site has not recovered, they show what does not work for
         // clients.
         self.final_reads().await;
         recovered?;
+        tenants.check().await?;
         self.clear_archive(archivist).await?;
         self.agree().await?;
         // While the site cannot tell which clock is right, it dates garbage by the later one, and collects it later.

@@ -38,6 +38,7 @@ const BESIDE: [(&str, &[&str]); 5] = [
         "mucura-sim",
         &[
             "mucura-types",
+            "mucura-identity",
             "mucura-metadata",
             "mucura-runtime",
             "mucura-chunks",

@@ -26,9 +26,9 @@ fn of(used: impl ToString, limit: Option<impl ToString>) -> String {
     limit.map_or_else(|| used.to_string(), |limit| format!("{} of {}", used.to_string(), limit.to_string()))
 }
 
-fn used(status: &QuotaStatus) -> [String; 2] {
+fn used(status: &QuotaStatus, units: &QuotaStatus) -> [String; 2] {
     let (total, limits) = (&status.usage.total, &status.limits);
-    [of(size(status, total.bytes), limits.bytes.map(limit_size)), of(total.objects, limits.objects)]
+    [of(size(units, total.bytes), limits.bytes.map(limit_size)), of(total.objects, limits.objects)]
 }
 
 /// One line for each quota that is nearly used up, and one if the figures are not exact yet.
@@ -49,17 +49,25 @@ pub(crate) fn warnings(all: &[QuotaStatus]) -> String {
         .collect()
 }
 
-pub(crate) fn bucket_table<'a>(buckets: impl Iterator<Item = &'a QuotaStatus>) -> String {
+/// A bucket without a quota of its own is shown in the units of its owner's, if `owners` has that.
+pub(crate) fn bucket_table<'a>(
+    buckets: impl Iterator<Item = &'a QuotaStatus>,
+    owners: &[&QuotaStatus],
+) -> String {
     let mut table =
         Table::new(&["BUCKET", "OWNER", "SIZE", "OBJECTS", "OLD VERSIONS", "UPLOADS", "TRASH", "TRASH DAYS"]);
     for bucket in buckets {
+        let owner = owners
+            .iter()
+            .find(|owner| bucket.limits.bytes.is_none() && bucket.owner.as_ref() == Some(&owner.name));
+        let units = owner.copied().unwrap_or(bucket);
         let parts = [&bucket.usage.old, &bucket.usage.uploads, &bucket.usage.trash]
-            .map(|part| size(bucket, part.bytes));
+            .map(|part| size(units, part.bytes));
         let days = or_dash(bucket.trash_days.filter(|days| *days > 0));
         table.row(
             [bucket.name.clone(), or_dash(bucket.owner.as_ref())]
                 .into_iter()
-                .chain(used(bucket))
+                .chain(used(bucket, units))
                 .chain(parts)
                 .chain([days]),
         );
@@ -82,7 +90,7 @@ pub(super) fn overview(all: &Quotas) -> String {
         Table::new(&["KIND", "NAME", "SIZE", "OBJECTS", "BUCKETS", "TRASH", "REQUESTS", "BANDWIDTH", "FULL"]);
     for status in &all.quotas {
         let buckets = or_dash(status.buckets.map(|count| of(count, status.limits.buckets)));
-        let cells = [status.kind.to_string(), status.name.clone()].into_iter().chain(used(status));
+        let cells = [status.kind.to_string(), status.name.clone()].into_iter().chain(used(status, status));
         let full = or_dash(status.percent.map(|percent| bar(percent, 100)));
         table.row(
             cells
@@ -101,7 +109,7 @@ pub(super) fn overview(all: &Quotas) -> String {
 
 fn block(status: &QuotaStatus) -> String {
     let ([bytes, objects], [requests, bandwidth], usage) =
-        (used(status), traffic(&status.limits), &status.usage);
+        (used(status, status), traffic(&status.limits), &status.usage);
     let part = |Amount { bytes, objects }: &Amount, noun| {
         format!("{} in {}", size(status, *bytes), counted(objects, noun))
     };
@@ -133,7 +141,7 @@ pub(crate) fn details(all: &Quotas) -> String {
         (true, []) => parts.push(defaults(&all.defaults)),
         (true, [bucket]) => parts.push(block(bucket)),
         (false, []) => {}
-        _ => parts.push(bucket_table(buckets.into_iter())),
+        _ => parts.push(bucket_table(buckets.into_iter(), &owners)),
     }
     parts.extend(Some(warnings(&all.quotas)).filter(|warnings| !warnings.is_empty()));
     parts.join("\n")

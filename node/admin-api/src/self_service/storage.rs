@@ -145,7 +145,7 @@ object! {
 call!(ListOwnShares => Shares, GET, User, (Self {}, Shares { given: vec![Share::example()], received: Vec::new() }));
 
 object! {
-    /// Shares a bucket or folder with a user or group, in place of an earlier share of it with that recipient. The caller
+    /// Shares a folder or a whole bucket with a user or group, in place of an earlier share of it with that recipient. The caller
     /// must own the bucket or manage its group.
     #[serde(deny_unknown_fields)]
     pub struct CreateShare {

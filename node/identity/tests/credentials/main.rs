@@ -4,6 +4,7 @@
 mod lifecycle;
 mod model;
 mod peers;
+mod sharing;
 mod site;
 mod tokens;
 

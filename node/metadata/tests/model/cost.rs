@@ -1,12 +1,13 @@
 //! Counts the rows that listings read: the cost of a page depends on what it lists, not on what lies between.
 
 use mucura_metadata::{
-    BucketChange, DeleteCondition, Envelope, ListQuery, VersionQuery, Versioning, WriteCondition,
-    current_version, list_objects, list_versions,
+    Batch, BucketChange, ClockReading, CountUsage, DeleteCondition, Envelope, ListQuery, VersionQuery,
+    Versioning, WriteCondition, current_version, execute, list_objects, list_versions,
 };
-use mucura_types::BucketId;
+use mucura_types::{BucketId, Timestamp};
 
 use crate::rows::{Counted, Node, Rows, change_bucket, delete, put, site};
+use crate::usage::upgrade;
 
 /// A bucket with `versions` versions of each key.
 fn bucket_of(keys: &[String], versions: usize) -> (Rows, BucketId) {
@@ -139,4 +140,24 @@ fn a_page_of_versions_costs_a_few_rows_for_each() {
             assert!(seeks <= max / 10 + 12, "{seeks} scans for {max} versions, {old} of each key");
         }
     }
+}
+
+#[test]
+fn counting_adds_a_fixed_number_of_reads_to_a_write() {
+    let put_cost = |objects: usize, format_version| {
+        let (mut rows, bucket) = bucket_of(&Vec::from_iter((0..objects).map(|n| n.to_string())), 1);
+        upgrade(&mut rows, 20, format_version);
+        if format_version == 5 {
+            rows.one(20, CountUsage { bucket }).unwrap();
+        }
+        let commands = vec![Envelope::repeatable(put(bucket, b"new", 1, WriteCondition::default()))];
+        let batch = Batch { clock: ClockReading::agreed(Timestamp(30)), commands };
+        cost(&rows, |view| assert!(execute(&batch, view).unwrap().replies[0].is_ok()))
+    };
+    let (without, with) = (put_cost(900, 4), put_cost(900, 5));
+    assert_eq!(with, put_cost(1, 5));
+    assert!(
+        with.0 <= without.0 + 6 && with.1 <= without.1 + 1,
+        "{with:?} reads and scans, {without:?} without"
+    );
 }

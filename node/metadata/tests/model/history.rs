@@ -21,7 +21,7 @@ use crate::steps::{Step, history, history_of_versions};
 use crate::world::World;
 
 /// A site with two nodes, two drives in each, and a placement table. There are no sessions and no buckets.
-fn new_site() -> (Rows, Model) {
+pub fn new_site() -> (Rows, Model) {
     let mut rows = Rows::default();
     let node = |n: u8| NodeRecord {
         name: format!("n{n}"),

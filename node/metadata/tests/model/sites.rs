@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use mucura_metadata::merge::Dot;
+use mucura_metadata::usage::{Class, Quota, recount};
 use mucura_metadata::{
     Acknowledged, BucketChange, ChangeVersion, Command, CreateBucket, Envelope, ForgetGarbage, InitSite,
     LinkPeer, NewBucket, NodeRecord, NoteSetBack, PeerRecord, Recipient, Rejection, Replication, Scope,
@@ -19,6 +20,7 @@ use proptest::prelude::*;
 use crate::agreement::all_garbage;
 use crate::recovery::is_ready;
 use crate::rows::{Node, OWNER, Rows, change_bucket, delete, delete_version, put};
+use crate::usage::{check_counters, set_default_quota};
 
 /// A dot of a version. The version exists while it has one.
 pub type Mark = (Bytes, Order, Dot);
@@ -28,6 +30,8 @@ pub struct Site {
     pub rows: Rows,
     /// Its clock, which may be wrong.
     pub wall: u64,
+    /// The quota of each bucket at this site.
+    pub quota: Quota,
 }
 
 impl Site {
@@ -55,7 +59,7 @@ impl Site {
             nodes: Vec::from_iter((level > 1).then_some(node)),
         };
         rows.one(1, InitSite(seed)).unwrap();
-        Self { id: SiteId(id), rows, wall: 1000 }
+        Self { id: SiteId(id), rows, wall: 1000, quota: Quota::default() }
     }
 
     pub fn link(&mut self, other: SiteId) {
@@ -332,13 +336,23 @@ impl World {
             What::Hold(which) => change(which, VersionChange::LegalHold(LegalHold::On)),
         };
         match site.one(command) {
+            Ok(_) if matches!(what, What::Put) => {
+                let stored = recount(&site.rows, bucket).unwrap().total().bytes;
+                assert!(
+                    site.quota.bytes.is_none_or(|limit| stored <= limit),
+                    "{stored} bytes, {:?}",
+                    site.quota
+                );
+            }
             Ok(_) => {}
+            Err(Rejection::QuotaExceeded(_)) if matches!(what, What::Put) => return,
             Err(Rejection::NoSuchBucket | Rejection::Locked | Rejection::NoObjectLock) => return,
             Err(
                 Rejection::DeleteMarker { .. } | Rejection::WrittenElsewhere { .. } | Rejection::Detached,
             ) => return,
             Err(other) => panic!("{what:?}: {other}"),
         }
+        check_counters(&site.rows, [bucket]);
         let after = site.marks(bucket);
         self.added.extend(after.difference(&before).cloned());
         self.removed.extend(before.difference(&after).cloned());
@@ -370,6 +384,7 @@ impl World {
             Err(other) => panic!("{other}"),
         }
         self.check_ids(to);
+        check_counters(&self.sites[to].rows, [self.bucket]);
     }
 
     /// Clients find each version by its id, and by no other.
@@ -509,6 +524,22 @@ proptest! {
             _ => (Versioning::Enabled, true),
         };
         play(World::at_formats(versioning, locks, formats), &steps);
+    }
+
+    /// Every object has one byte. `deliver` fails if a change from another site is rejected for a quota.
+    #[test]
+    fn sites_with_quotas_count_exactly_and_converge(
+        versioning in prop::sample::select(&[Versioning::Never, Versioning::Suspended, Versioning::Enabled][..]),
+        limits in [prop::option::of(1..7u64), prop::option::of(1..7u64)],
+        last_format in 4..=5u32,
+        steps in proptest::collection::vec(step(), 0..60),
+    ) {
+        let mut world = World::at_formats(versioning, false, [5, 5, last_format]);
+        for (site, bytes) in world.sites.iter_mut().zip(limits) {
+            site.quota = Quota { bytes, objects: bytes.map(|bytes| bytes + 1), buckets: None };
+            site.one(set_default_quota(&site.rows, site.id, Class::Bucket, site.quota)).unwrap();
+        }
+        play(world, &steps);
     }
 }
 

@@ -299,7 +299,7 @@ mod tests {
 
     #[test]
     fn the_messages_of_version_1_are_understood() {
-        mucura_recorded::replay!("store", Postcard:
+        mucura_recorded::replay!("store", Postcard: crate::throttling::Report,
             ShardFault, NodeHealth, ShardNames, WriteHeader, WritePart, ReadHeader, RemoveRequest,
             ReplaceRequest, NodeReport, KeysStatus, WorkStatus, BodyNote, DriveDetails,
         );

@@ -18,6 +18,7 @@ use crate::choices::Choices;
 use crate::client::Client;
 use crate::console::{Console, LOOK};
 use crate::requests::{Ask, Got, Reply};
+use crate::tenants::Tenants;
 use crate::workload::DAYS_FAR;
 
 /// How long the sites may take for each step of their start, and until all answer alike after the last fault.
@@ -44,12 +45,18 @@ pub(super) struct Workload {
     pub(super) orders: Orders,
     /// Whether all garbage must be gone at the end.
     pub(super) collects_all_garbage: bool,
+    /// Whether no site is set back. Such a site forgets openings of links, and gets its own writes back from others.
+    pub(super) keeps_acknowledged_writes: bool,
 }
 
 impl Workload {
     /// Links the sites, lets clients work until all faults are over, and checks that all sites come to the same.
     pub(super) async fn run(self) -> Result<(), String> {
-        self.set_up().await?;
+        self.link_sites().await?;
+        let sites = (0..self.shape.sites()).map(|site| self.shape.machines_of(site)).collect();
+        let tenants = Tenants::of(self.seed, &self.console, sites).filter(|_| self.keeps_acknowledged_writes);
+        let tenants = Tenants::start(tenants).await?;
+        self.create_bucket().await?;
         self.event("the sites share the bucket");
         self.ledger.records().homes.insert(0);
         self.console.shared.begin();
@@ -76,6 +83,7 @@ impl Workload {
             })
             .await?;
         operator.abort();
+        tenants.finish().await?.check().await?;
         let last = self.converge().await?;
         let wrong = verdict(&self.ledger.records(), &last, &self.lines);
         wrong.into_iter().for_each(|what| self.console.history.wrong(what));
@@ -110,7 +118,7 @@ impl Workload {
         self.shape.machines_of(site).start
     }
 
-    async fn set_up(&self) -> Result<(), String> {
+    async fn link_sites(&self) -> Result<(), String> {
         let console = &self.console;
         for site in 0..self.shape.sites() {
             let first = self.first(site);
@@ -126,6 +134,11 @@ impl Workload {
         for (inviting, accepting) in self.lines.all().filter(|(from, to)| from < to) {
             console.until("two sites are linked", || self.link(inviting, accepting)).await?;
         }
+        Ok(())
+    }
+
+    async fn create_bucket(&self) -> Result<(), String> {
+        let console = &self.console;
         let bucket = Ask::Bucket { name: BUCKET, days: DAYS_FAR, lock: self.shape.keeps_versions };
         console.ask_within(0, bucket, OPERATOR_LIMIT).await?;
         let mut first = self.client(0, CLIENTS);

@@ -99,6 +99,7 @@ impl World<'_> {
                 let middle = i64::try_from(self.machines.len() - 1).unwrap();
                 for (machine, number) in self.machines.iter().zip(0..) {
                     let drift_ms_per_s = (2 * number - middle) * ms_per_s / 2;
+                    machine.monitor.distrust_clocks();
                     machine.clock.set(ClockError { ms: 0, drift_ms_per_s });
                 }
             }
@@ -176,6 +177,7 @@ impl World<'_> {
     }
 
     fn set_clock(&self, node: usize, ms: i64) {
+        self.machines[node].monitor.distrust_clocks();
         self.machines[node].clock.set(ClockError { ms, ..ClockError::default() });
     }
 

@@ -1,0 +1,163 @@
+//! Shares and links at two sites that exchange their entries now and then.
+
+use std::collections::BTreeSet;
+
+use mucura_identity::links::{self, NewLink};
+use mucura_identity::shares::{self, NewShare};
+use mucura_identity::{Plan, users};
+use mucura_metadata::accounts::{Kind, entries_after};
+use mucura_metadata::bucket;
+use proptest::prelude::*;
+use proptest::sample::Index;
+
+use crate::site::{exchange, linked_sites};
+
+fn whole_bucket(openings_max: Option<u64>) -> NewLink {
+    NewLink { bucket: "user-ada".to_owned(), openings_max, lifetime_s: Some(3600), ..NewLink::default() }
+}
+
+fn share_with_bo(folder: &str) -> NewShare {
+    let (bucket, recipient) = ("user-ada".to_owned(), "bo".to_owned());
+    NewShare { bucket, folder: folder.to_owned(), recipient, may_write: false, lifetime_s: None }
+}
+
+#[derive(Clone, Debug)]
+enum Step {
+    Share,
+    Revoke(Index),
+    /// Works out an opening of the link from what the site knows now.
+    BeginOpening,
+    /// Commits one of the openings that were worked out, however long ago.
+    CommitOpening(Index),
+    Exchange,
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(300) })]
+
+    #[test]
+    fn a_link_never_opens_too_often_and_a_revoked_share_never_returns(
+        openings_max in 1..4u64,
+        steps in prop::collection::vec((0..2usize, prop_oneof![
+            2 => Just(Step::Share),
+            2 => any::<Index>().prop_map(Step::Revoke),
+            4 => Just(Step::BeginOpening),
+            3 => any::<Index>().prop_map(Step::CommitOpening),
+            1 => Just(Step::Exchange),
+        ]), 0..50),
+    ) {
+        let ([mut lyon, mut beijing], ada) = linked_sites();
+        let (bo, eve) = (beijing.add_user("bo").user, beijing.add_user("eve").user);
+        let person = lyon.person(&ada);
+        let link = whole_bucket(Some(openings_max));
+        let (_, secret) = lyon.change(|plan| links::create(plan, &person, &link, None)).unwrap();
+        exchange(&mut lyon, &mut beijing);
+
+        let (mut sites, mut begun, mut opened) = ([lyon, beijing], Vec::new(), 0);
+        // The shares that each site has heard of, and those of which it has heard that they are revoked.
+        let (mut made, mut revoked): ([BTreeSet<String>; 2], [BTreeSet<String>; 2]) = <_>::default();
+        for (number, (at, step)) in steps.into_iter().enumerate() {
+            let (person, site) = (sites[at].person(&ada), &mut sites[at]);
+            match step {
+                Step::Share => {
+                    let new = share_with_bo(&number.to_string());
+                    made[at].insert(site.change(|plan| shares::create(plan, &person, &new)).unwrap());
+                }
+                Step::Revoke(which) if !made[at].is_empty() => {
+                    let id = made[at].iter().nth(which.index(made[at].len())).unwrap();
+                    let done = site.change(|plan| shares::revoke(plan, shares::given(plan, &person)?, id));
+                    prop_assert_eq!(done.is_ok(), revoked[at].insert(id.clone()));
+                }
+                Step::BeginOpening => {
+                    let mut plan = Plan::new(site.accounts()).unwrap();
+                    let is_open = links::open(&mut plan, &secret).is_ok();
+                    prop_assert_eq!(is_open, at == 0 && opened < openings_max);
+                    begun.extend(plan.finish().filter(|_| is_open));
+                }
+                Step::CommitOpening(which) if !begun.is_empty() => {
+                    opened += u64::from(sites[0].run(begun.swap_remove(which.index(begun.len()))).is_ok());
+                }
+                Step::Exchange => {
+                    let [lyon, beijing] = &mut sites;
+                    exchange(lyon, beijing);
+                    for known in [&mut made, &mut revoked] {
+                        let both = &known[0] | &known[1];
+                        *known = [both.clone(), both];
+                    }
+                }
+                Step::Revoke(_) | Step::CommitOpening(_) => {}
+            }
+            prop_assert!(opened <= openings_max);
+            for (at, site) in sites.iter().enumerate() {
+                let received = |user| shares::received(&site.accounts(), &[user], None).unwrap();
+                let ids = BTreeSet::from_iter(received(bo).iter().map(|known| known.id().to_owned()));
+                prop_assert_eq!(ids, &made[at] - &revoked[at]);
+                prop_assert_eq!(received(eve), []);
+            }
+        }
+    }
+}
+
+#[test]
+fn a_visit_ends_with_its_link_and_with_the_suspension_of_the_maker() {
+    let ([mut lyon, _], ada) = linked_sites();
+    let person = lyon.person(&ada);
+    let mut visit = || {
+        let (id, secret) =
+            lyon.change(|plan| links::create(plan, &person, &whole_bucket(None), None)).unwrap();
+        (id, lyon.change(|plan| links::open(plan, &secret)).unwrap())
+    };
+    let ((first, revoked), (_, other)) = (visit(), visit());
+    lyon.change(|plan| shares::revoke(plan, shares::given(plan, &person)?, &first)).unwrap();
+    assert!(links::visit(&lyon.accounts(), &revoked).is_err());
+
+    for (reason, works) in [(Some("left"), false), (None, true)] {
+        lyon.change(|plan| users::set_suspended(plan, &users::named(plan, "ada")?, reason)).unwrap();
+        assert_eq!(links::visit(&lyon.accounts(), &other).is_ok(), works);
+    }
+    lyon.now_ms += 3_600_000;
+    assert!(links::visit(&lyon.accounts(), &other).is_err());
+}
+
+#[test]
+fn only_the_owner_shares_and_a_share_ends_at_its_time() {
+    let ([mut lyon, _], ada) = linked_sites();
+    let (bo, new) = (lyon.add_user("bo"), NewShare { lifetime_s: Some(60), ..share_with_bo("runs") });
+    let (owner, recipient) = (lyon.person(&ada), lyon.person(&bo));
+    lyon.change(|plan| shares::create(plan, &owner, &new)).unwrap();
+    assert!(lyon.change(|plan| shares::create(plan, &recipient, &new)).is_err());
+    assert!(lyon.change(|plan| links::create(plan, &recipient, &whole_bucket(None), None)).is_err());
+
+    let id = bucket(&lyon.rows, "user-ada").unwrap().unwrap().id;
+    assert_eq!(shares::folders(&lyon.accounts(), &[bo.user], id).unwrap()[0].prefix, "runs/");
+    lyon.now_ms += 60_000;
+    assert_eq!(shares::folders(&lyon.accounts(), &[bo.user], id).unwrap(), []);
+}
+
+#[test]
+fn a_peer_of_format_version_4_is_sent_no_shares_and_no_bucket_settings() {
+    let ([mut lyon, beijing], ada) = linked_sites();
+    let person = lyon.person(&ada);
+    lyon.change(|plan| links::create(plan, &person, &whole_bucket(None), None)).unwrap();
+    let mut page = entries_after(&lyon.rows, beijing.id, 0, usize::MAX).unwrap();
+    let has = |entries: &[mucura_metadata::accounts::Entry]| {
+        [Kind::Identity, Kind::Share, Kind::BucketSettings]
+            .map(|kind| entries.iter().any(|it| it.id.kind == kind))
+    };
+    assert_eq!(has(&page.entries), [true; 3]);
+    page.restrict_to(4);
+    assert_eq!(has(&page.entries), [true, false, false]);
+}
+
+#[test]
+fn shares_do_not_return_with_a_bucket_that_was_handed_over_and_back() {
+    let ([mut lyon, _], ada) = linked_sites();
+    let (bo, person) = (lyon.add_user("bo").user, lyon.person(&ada));
+    lyon.add_user("heir");
+    lyon.change(|plan| shares::create(plan, &person, &share_with_bo(""))).unwrap();
+    for (from, to) in [("ada", "heir"), ("heir", "ada")] {
+        lyon.change(|plan| users::hand_over(plan, &users::named(plan, from)?, &users::named(plan, to)?))
+            .unwrap();
+        assert_eq!(shares::received(&lyon.accounts(), &[bo], None).unwrap(), []);
+    }
+}
