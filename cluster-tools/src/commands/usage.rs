@@ -145,20 +145,6 @@ fn cell(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-
-    #[test]
-    fn a_spreadsheet_takes_no_name_for_a_formula() {
-        for name in ["=1+1", "+1", "-1-cmd", "@sum", "\t=1", " =1"] {
-            assert!(cell(name).starts_with("\"'"), "{name}");
-        }
-        assert_eq!(cell("a\",=b"), "\"a\"\",=b\"");
-        assert!(!cell("a\n=b").contains('\n'));
-    }
-}
-
-#[cfg(test)]
-mod tests {
     use super::cell;
 
     #[test]
