@@ -167,4 +167,4 @@ def test_top_names_the_busiest_user_and_trace_follows_failures_on_all_nodes(demo
             line = first_line(trace, 30)
         finally:
             trace.kill()
-    assert b"404 NoSuchBucket" in line and b"GetObject" in line and b"\x1b" not in line
+    assert b"node3 404 NoSuchBucket" in line and b"GetObject" in line and b"\x1b" not in line

@@ -31,11 +31,14 @@ CAUGHT = {
     "WholeWithoutBytes": ("site-cut --faults=cut-in-backlog --hold-s=10 --rate=1", "convergence"),
     "UnrecordedHandOff": ("lose-node --faults=drive-gone-in-repair --hold-s=5 --rate=2", "recovery"),
     "LogPurgedAhead": ("lose-node --faults=snapshot-flips --hold-s=5 --rate=2 --rounds=2 --recovery-s=30", "recovery"),
+    "OldVersionStaysCounted": ("lose-node --faults=transfer-leader --hold-s=1", "usage"),
     "ClockNotCompared": ("clock-drift --faults=clock-jump --hold-s=5 --rate=2 --rounds=2", "durability errors"),
 }
 LEFT_TO_THE_SIMULATION = {
     "VoteNotSynced": "a voter must lose power within milliseconds of its vote, and be back within the same election",
     "EarlyRemovalForgotten": "a removal must overtake its version, which takes three sites",
+    "QuotaCheckedBeforeWrite": "the buckets of drills have no quota",
+    "RemovedBytesFreedAtOnce": "a read must still be running when the garbage is collected",
 }
 # The model in node/identity/tests catches these. The clients of drills use no tokens and revoke nothing.
 LEFT_TO_THE_MODEL = ["TokenWithoutScope", "PeerRevocationIgnored"]

@@ -71,8 +71,10 @@ fn busiest<T>(
 
 impl Handler for ListNotableRequests {
     async fn handle(self, node: &Node, _deadline: Instant) -> Result<NotableRequests, AdminError> {
-        let ((kept, count), node_name) = (node.store.activity().notable(), node.s3.config().host_id.clone());
+        let ((kept, count), own) = (node.store.activity().notable(), node.store.config().node);
         let read = node.store.read_accounts(move |accounts| {
+            let node_name =
+                mucura_metadata::node(accounts.view, own)?.map(|node| node.name).unwrap_or_default();
             let describe = |request: mucura_store::NotableRequest| {
                 Ok(NotableRequest {
                     time: time(request.ended),
