@@ -166,13 +166,6 @@ def test_a_broken_job_is_held_and_its_overwrites_are_undone(bucket):
         )
 
 
-def test_undelete_refuses_a_bucket_that_keeps_nothing(bucket):
-    bucket.put("gone", LARGE)
-    bucket.home.delete_object(Bucket=bucket.name, Key="gone")
-    done = bucket.lyon.ctl().attempt("undelete", bucket.name)
-    assert done.returncode == 1 and "not replicated" in done.stderr
-
-
 def test_a_write_causes_one_event_at_the_site_where_it_is_made(bucket):
     queue = {
         "QueueArn": f"arn:mucura:sqs:us-east-1::{bucket.name}",

@@ -137,7 +137,10 @@ class Terminal:
                 yield log.read_text()
             finally:
                 process.send_signal(signal.SIGINT)
-                process.wait(WAIT_MAX_S)
+                try:
+                    process.wait(WAIT_MAX_S)
+                finally:
+                    process.kill()
 
     def _command(self, beginning: str) -> str:
         shown = set(commands(self.page))

@@ -53,6 +53,13 @@ fn parse_threshold(text: &str) -> Result<Duration, String> {
 
 impl TraceArguments {
     pub(super) async fn run(self, client: &Client, out: &Output) -> anyhow::Result<()> {
+        tokio::select! {
+            followed = self.follow(client, out) => followed,
+            _ = tokio::signal::ctrl_c() => Ok(()),
+        }
+    }
+
+    async fn follow(&self, client: &Client, out: &Output) -> anyhow::Result<()> {
         let nodes = client.call(&GetStatus {}).await?.nodes;
         // For each node, how many requests it had kept at the last poll, and whether that poll failed.
         let mut seen: BTreeMap<&str, (Option<u64>, bool)> = BTreeMap::new();

@@ -71,7 +71,7 @@ fn busiest<T>(
 
 impl Handler for ListNotableRequests {
     async fn handle(self, node: &Node, _deadline: Instant) -> Result<NotableRequests, AdminError> {
-        let ((kept, count), own) = (node.store.activity().notable(), node.store.config().node);
+        let ((kept, count), own) = (node.store.activity().notable(), node.membership.node);
         let read = node.store.read_accounts(move |accounts| {
             let node_name =
                 mucura_metadata::node(accounts.view, own)?.map(|node| node.name).unwrap_or_default();
