@@ -74,7 +74,8 @@ def test_existing_objects_are_counted_without_a_failed_request(folder, objects):
                     1,
                 )
                 if machine is fleet.machines[-1]:
-                    fleet.pause("usage-count")
+                    # The leader may still be the old release, which does not report this job.
+                    fleet.ctl().run("work", "pause", "usage-count")
                 machine.stop()
                 machine.program = binary("mucura")
                 machine.start()
