@@ -25,21 +25,27 @@ def cpu_us(fleet):
     return {thread: int(thread.read_text().split()[0]) / 1000 for thread in threads}
 
 
-def writer(fleet, name, *, with_quota):
-    """Returns a function that gives the CPU time of all nodes for one PUT, in microseconds."""
-    user, site = fleet.ctl().create_user(name), fleet.site()
-    if with_quota:
-        fleet.ctl().run("quota", "set", "--user", name, "--bytes", "1TB")
-    s3 = RawS3(site.endpoints[0], Keys(user["access_key"], user["secret_key"]), site.region)
-    s3.request("PUT", f"/{name}")
+class Writer:
+    """A user who writes to a bucket with the same name."""
 
-    def measure(keys):
-        before = cpu_us(fleet)
+    def __init__(self, fleet, name, *, with_quota):
+        user, site = fleet.ctl().create_user(name), fleet.site()
+        if with_quota:
+            fleet.ctl().run("quota", "set", "--user", name, "--bytes", "1TB")
+        self.fleet, self.name = fleet, name
+        self.s3 = RawS3(site.endpoints[0], Keys(user["access_key"], user["secret_key"]), site.region)
+        self.s3.request("PUT", f"/{name}")
+
+    def enable_versioning(self):
+        body = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
+        assert self.s3.request("PUT", f"/{self.name}", [("versioning", "")], body=body).status == 200
+
+    def measure(self, keys):
+        """Returns the CPU time of all nodes for one PUT, in microseconds."""
+        before = cpu_us(self.fleet)
         for key in keys:
-            assert s3.put(name, str(key), bytes(4096)).status == 200
-        return sum(used - before.get(thread, 0) for thread, used in cpu_us(fleet).items()) / len(keys)
-
-    return measure
+            assert self.s3.put(self.name, str(key), bytes(4096)).status == 200
+        return sum(used - before.get(thread, 0) for thread, used in cpu_us(self.fleet).items()) / len(keys)
 
 
 def main(folder, old_program, nodes):
@@ -52,10 +58,14 @@ def main(folder, old_program, nodes):
             fleet.found(nodes)
             if nodes > 1:
                 fleet.make_leader(1)
-            writers.append(writer(fleet, name, with_quota=name == "new"))
-        for kind in ("new keys", "overwrites"):
+            writers.append(Writer(fleet, name, with_quota=name == "new"))
+        # Only the new build keeps an overwritten object, in its trash. With versioning, both builds do.
+        for kind in ("new keys", "overwrites", "new versions"):
+            if kind == "new versions":
+                for writer in writers:
+                    writer.enable_versioning()
             batches = [range(first, first + REQUESTS) for first in range(0, ROUNDS * REQUESTS, REQUESTS)]
-            rounds = [[measure(keys) for measure in writers] for keys in batches]
+            rounds = [[writer.measure(keys) for writer in writers] for keys in batches]
             low, median, high = statistics.quantiles(new / old for old, new in rounds)
             old_us = statistics.median(old for old, _ in rounds)
             print(
