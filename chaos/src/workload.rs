@@ -33,8 +33,6 @@ const AT_ONCE: usize = 6;
 const PROBES: usize = 30;
 /// An object of this size is too large for the metadata, and gets one chunk.
 pub(crate) const SHARDED_BYTES: usize = 40_000;
-/// The largest object that goes into the metadata log.
-const INLINE_BYTES: usize = 8192;
 
 pub(crate) struct Workload<'a> {
     deployment: &'a Deployment,
@@ -155,11 +153,17 @@ impl<'a> Workload<'a> {
         join_all((0..AT_ONCE).map(store)).await;
     }
 
-    /// Adds 400 KiB to the metadata log of a site, and little to what the site holds.
+    /// Adds over 500 KiB to the metadata log of a site, and little to what the site holds. It changes tags, because
+    /// overwritten objects would stay in the trash, and a larger state delays the next snapshot.
     pub(crate) async fn grow_log(&self, site: usize) {
         let bucket = Bucket { site: Some(site), is_versioned: false };
         let store = async |number| {
-            self.client(site, bucket, Phase::Fill).put(&format!("padding/{number}"), INLINE_BYTES).await;
+            let (client, key) = (self.client(site, bucket, Phase::Fill), format!("padding/{number}"));
+            client.put(&key, 100).await;
+            for filler in ['a', 'b', 'c'] {
+                // The caller repeats this until it has the effect, so a failure does not matter.
+                client.set_largest_tags(&key, filler).await.ok();
+            }
         };
         iter(0..50).for_each_concurrent(AT_ONCE, store).await;
     }

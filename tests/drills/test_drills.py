@@ -20,7 +20,7 @@ REGRESSIONS = sorted((REPOSITORY / "tests/regressions/drills").glob("*.json"))
 def test_a_mix_of_faults_passes_and_leaves_a_whole_report() -> None:
     report = hold(KEPT_REPORTS, "run", "mix", "--seed=1")
     folder = report.pop("folder")
-    assert len([finding for finding in report["findings"].values() if finding["checked"]]) == 15, "a promise was not tested"
+    assert len([finding for finding in report["findings"].values() if finding["checked"]]) == 16, "a promise was not tested"
     assert len(report["requests"]) == 12, "a kind of request was never sent"
     assert all(report["line"][counter] for counter in ("carried", "lost", "reordered", "duplicated"))
     assert len((folder / "history.jsonl").read_text().splitlines()) > sum(report["requests"].values())

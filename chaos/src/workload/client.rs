@@ -115,6 +115,18 @@ impl Client<'_> {
         self.write(request, self.call_hold(entry, "ON")).await
     }
 
+    /// Gives an object nearly as many bytes of tags as S3 allows. The request is no part of the history.
+    pub(super) async fn set_largest_tags(self, key: &str, filler: char) -> Result<(), Failure> {
+        let text = filler.to_string();
+        let tag = |number| {
+            format!("<Tag><Key>{number}{}</Key><Value>{}</Value></Tag>", text.repeat(127), text.repeat(256))
+        };
+        let xml = format!("<Tagging><TagSet>{}</TagSet></Tagging>", (0..10).map(tag).collect::<String>());
+        self.send(&mut Request::default(), self.call(Method::PUT, key).setting("tagging", &xml))
+            .await
+            .map(drop)
+    }
+
     pub(super) async fn get(self, key: &str) -> Request {
         self.read(self.begin(Verb::Get, key), self.call(Method::GET, key), ALL).await
     }
