@@ -219,7 +219,9 @@ impl RewrapKeys {
         let place = progress.place.clone();
         // Versions move in and out of the trash meanwhile, so it is visited before and after them.
         if place == Place::default() {
-            self.rewrap_trash(&ring, &mut progress.status).await?;
+            let of_trash = self.rewrap_trash(&ring, &progress.status).await?;
+            progress.status.seen += of_trash.seen;
+            progress.status.rewrapped += of_trash.rewrapped;
         }
         let (found, next) = self
             .metadata
@@ -233,16 +235,21 @@ impl RewrapKeys {
         match next {
             Some(next) => progress.place = next,
             None => {
-                progress.status.left += self.rewrap_trash(&ring, &mut progress.status).await?;
+                let of_trash = self.rewrap_trash(&ring, &progress.status).await?;
+                // What this visit did not change was counted before.
+                progress.status.seen += of_trash.rewrapped;
+                progress.status.rewrapped += of_trash.rewrapped;
+                progress.status.left += of_trash.left;
                 progress.status.finished = true;
             }
         }
         Ok(())
     }
 
-    /// Wraps the data keys in the trash anew. Returns how many of them cannot be opened.
-    async fn rewrap_trash(&self, ring: &KeyRing, status: &mut RewrapStatus) -> Result<u64, StoreError> {
-        let (mut after, mut of_trash) = (None, RewrapStatus { left: 0, ..status.clone() });
+    /// Wraps the data keys in the trash anew. Returns the counts of this visit alone.
+    async fn rewrap_trash(&self, ring: &KeyRing, run: &RewrapStatus) -> Result<RewrapStatus, StoreError> {
+        let (mut after, mut of_trash) =
+            (None, RewrapStatus { seen: 0, rewrapped: 0, left: 0, ..run.clone() });
         loop {
             let page = self.metadata.scan(move |view| all_trash(view, after.as_ref(), PAGE)).await?;
             let mut collector = Collector::default();
@@ -257,8 +264,7 @@ impl RewrapKeys {
             self.rewrap_page(ring, collector.found, &mut of_trash).await?;
             after = page.into_iter().nth(PAGE - 1).map(|(bucket, place, _)| (bucket, place));
             if after.is_none() {
-                status.rewrapped = of_trash.rewrapped;
-                return Ok(of_trash.left);
+                return Ok(of_trash);
             }
         }
     }
