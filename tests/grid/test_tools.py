@@ -173,6 +173,8 @@ assert protocol.exists(final) and not protocol.exists(temporary)
 assert protocol.ls(protocol.path2pfn("scope/ab/cd")) == [final]
 protocol.get(final, folder + "/back")
 print(protocol.stat(final)["filesize"])
+# This method alone takes the certificate from the session, where `connect` does not put it.
+protocol.session.cert = protocol.cert
 total, free = protocol.get_space_usage()
 assert total - int(free) >= protocol.stat(final)["filesize"] and int(free) > 0, (total, free)
 protocol.delete(final)
@@ -183,6 +185,7 @@ assert not protocol.exists(final)
 def test_the_webdav_protocol_of_rucio(site, computer, folder):
     (folder / "rucio.cfg").write_text("[client]\n")
     computer.make_proxy().environment |= {"RUCIO_CONFIG": str(folder / "rucio.cfg")}
+    site.ctl.run("quota", "set", "--group", "juno", "--bytes", "1TB")
     site.store(f"{AREA}/", b"")
     printed = computer.run(sys.executable, "-c", RUCIO, site.url.split(":")[-1], AREA, folder, computer.proxy)
     assert int(printed) == len(DATA) and (folder / "back").read_bytes() == DATA
