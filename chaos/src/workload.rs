@@ -165,7 +165,7 @@ impl<'a> Workload<'a> {
                 client.set_largest_tags(&key, filler).await.ok();
             }
         };
-        iter(0..50).for_each_concurrent(AT_ONCE, store).await;
+        iter(0..50).for_each_concurrent(4 * AT_ONCE, store).await;
     }
 
     /// Reads some of the objects that stay now, so that clients meet a fault on the drives for sure. Gives how many reads failed.
