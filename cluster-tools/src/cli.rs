@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::Context as _;
 use clap::{Args, CommandFactory as _, Parser, Subcommand};
-use mucura_admin_api::{Client, openapi_document};
+use mucura_admin_api::{Client, openapi_document, self_service_openapi_document};
 use mucura_manual::ManualCommand;
 
 use crate::access::Access;
@@ -57,7 +57,11 @@ enum Action {
     #[command(flatten)]
     User(UserAction),
     /// Prints the OpenAPI document of the admin API.
-    Openapi,
+    Openapi {
+        /// Print that of the self-service API instead.
+        #[arg(long)]
+        self_service: bool,
+    },
     #[command(flatten)]
     Manual(ManualCommand),
 }
@@ -78,8 +82,9 @@ pub(crate) async fn run(arguments: Arguments) -> anyhow::Result<Outcome> {
     let command = match arguments.command {
         Action::Site(command) => *command,
         Action::User(action) => return action.run(&output).await.map(|()| Outcome::Done),
-        Action::Openapi => {
-            let printed = output.print(openapi_document(), |document| format!("{document:#}\n"));
+        Action::Openapi { self_service } => {
+            let document = if self_service { self_service_openapi_document() } else { openapi_document() };
+            let printed = output.print(document, |document| format!("{document:#}\n"));
             return printed.map(|()| Outcome::Done);
         }
         Action::Manual(command) => {

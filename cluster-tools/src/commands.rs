@@ -4,6 +4,7 @@
 //! To add a command to a group: add it to the `Subcommand` enum in the group's file.
 
 pub(crate) mod accounts;
+mod audit;
 mod bench;
 mod buckets;
 mod clock;
@@ -130,6 +131,9 @@ pub(crate) enum Command {
     /// Prints slow and failed requests as they happen.
     #[command(after_help = trace::EXAMPLES)]
     Trace(trace::TraceArguments),
+    /// Prints the newest records of the audit logs of all nodes.
+    #[command(after_help = audit::EXAMPLES)]
+    Audit(audit::AuditArguments),
     /// Lists, pauses, resumes and starts background jobs, such as repair and scrub.
     #[command(visible_alias = "jobs", after_help = work::EXAMPLES)]
     Work(work::WorkArguments),
@@ -144,6 +148,7 @@ impl Command {
     pub(crate) async fn run(self, client: &Client, out: &Output) -> anyhow::Result<Outcome> {
         match self {
             Self::Site(command) => command.run(client, out).await,
+            Self::Audit(arguments) => arguments.run(client, out).await,
             Self::Clock(arguments) => arguments.run(client, out).await,
             Self::Config(arguments) => arguments.run(client, out).await,
             Self::Doctor(arguments) => arguments.run(client, out).await,

@@ -25,7 +25,7 @@ suite_unit() {
 }
 
 suite_sites() {
-    install_python && install_provider && build && pytest_side_by_side -m "not full" "$@"
+    install_python && install_provider && install_web_tools && build && pytest_side_by_side -m "not full" "$@"
 }
 
 suite_sim() {
@@ -37,6 +37,7 @@ suite_lint() {
     install_python || return 1
     check "$PYTHON" -m ruff check --config tests/ruff.toml --no-cache .
     check "$PYTHON" -m ruff format --config tests/ruff.toml --no-cache --diff .
+    lint_web || return 1
     if ! has_pinned_rust; then
         skip "rustfmt and clippy: they need Rust $RUST_VERSION (rustup toolchain install $RUST_VERSION)"
         return
@@ -45,6 +46,17 @@ suite_lint() {
     # If clippy was started in the background, cargo now only has to check the crates that failed there.
     wait
     check "${CLIPPY[@]}"
+}
+
+# The types of the APIs come from the OpenAPI documents that mucuractl prints.
+lint_web() {
+    if ! command -v npm >/dev/null; then
+        skip "tsc and biome: npm is missing"
+        return
+    fi
+    install_web_tools && build && npm --prefix "$WEB" run --silent api-types -- "$TARGET/checked/mucuractl" || return 1
+    check env --chdir "$WEB" node_modules/.bin/tsc
+    check env --chdir "$WEB" node_modules/.bin/biome ci --error-on-warnings
 }
 
 # The suites that the full tier adds.
@@ -142,6 +154,7 @@ suite_grid() { pytest_folder grid "$@"; }
 suite_clients() { pytest_folder clients "$@"; }
 suite_cluster() { pytest_folder cluster "$@"; }
 suite_compat() { pytest_folder compat "$@"; }
+suite_console() { pytest_folder console "$@"; }
 suite_operate() { pytest_folder operate "$@"; }
 suite_power_cut() { pytest_folder power_cut "$@"; }
 
@@ -172,7 +185,7 @@ start_clippy() {
 
 prepare_full_tier() {
     install_python && install_python tests/requirements-full.txt && install_js && install_provider &&
-        build
+        install_web_tools && build
 }
 
 simulate() {

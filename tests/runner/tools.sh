@@ -3,11 +3,12 @@
 
 # The version whose rustfmt and clippy the code is held to.
 RUST_VERSION=1.95.0
+WEB=node/console/web
 VENV=${MUCURA_VENV:-.venv}
 PYTHON=$(realpath -m "$VENV")/bin/python
 
 # Programs or files, each with the Debian package that has it.
-DEFAULT_TIER_PROGRAMS=(git:git rclone:rclone curl:curl node:nodejs npm:npm)
+DEFAULT_TIER_PROGRAMS=(git:git rclone:rclone curl:curl node:nodejs npm:npm chromium:chromium)
 FULL_TIER_PROGRAMS=(
     # Clients.
     fusermount3:fuse3 s3fs:s3fs restic:restic davix-get:davix jq:jq aria2c:aria2
@@ -81,6 +82,15 @@ install_python() {
 # Installs the AWS SDK for JavaScript into the user's cache. Without npm, its tests are skipped.
 install_js() {
     install_npm tests/clients/js "${MUCURA_JS:-${XDG_CACHE_HOME:-$HOME/.cache}/mucura/js-sdk}" MUCURA_JS_MODULES
+}
+
+# Installs the type checker, the linter and axe-core of the web console beside its sources.
+install_web_tools() {
+    local stamp=$WEB/node_modules/installed wanted
+    command -v npm >/dev/null || return 0
+    wanted=$(sha256sum <"$WEB/package-lock.json")
+    [[ $(cat "$stamp" 2>/dev/null) == "$wanted" ]] && return
+    (cd "$WEB" && npm ci --silent --include=dev) && echo "$wanted" >"$stamp"
 }
 
 # Installs the OpenID Connect provider in the same way. It needs Node.js 20.

@@ -14,6 +14,7 @@ pub mod drives;
 pub mod encryption;
 pub mod events;
 pub mod groups;
+pub mod history;
 pub mod issuers;
 pub mod keys;
 pub mod losses;
@@ -38,7 +39,7 @@ pub mod work;
 use crate::call::Declaration;
 use crate::description::object;
 
-const GROUPS: [(&str, &[Declaration]); 31] = [
+const GROUPS: [(&str, &[Declaration]); 32] = [
     ("Nonces", nonces::CALLS),
     ("Site", site::CALLS),
     ("Settings", config::CALLS),
@@ -62,6 +63,7 @@ const GROUPS: [(&str, &[Declaration]); 31] = [
     ("Quotas", quotas::CALLS),
     ("Usage reports", reports::CALLS),
     ("Activity", activity::CALLS),
+    ("History", history::CALLS),
     ("Trash", trash::CALLS),
     ("Shares and links", shares::CALLS),
     ("Policies", policy::CALLS),

@@ -28,6 +28,8 @@ pub use client::{Client, ClientError, is_ready};
 pub use description::DescribedObject;
 pub use download::{CopyDownload, DownloadError};
 pub use health::{Liveness, Readiness};
-pub use openapi::{OPENAPI_PATH, openapi_document, openapi_text, self_service_openapi_text};
+pub use openapi::{
+    OPENAPI_PATH, openapi_document, openapi_text, self_service_openapi_document, self_service_openapi_text,
+};
 pub use proof::NodeProof;
 pub use refusal::{ErrorCode, Refusal};

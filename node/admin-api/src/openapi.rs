@@ -49,16 +49,22 @@ pub fn openapi_text() -> &'static str {
     &TEXT
 }
 
-/// The OpenAPI 3.1 document of the self-service API, as text.
-pub fn self_service_openapi_text() -> &'static str {
-    static TEXT: LazyLock<String> = LazyLock::new(|| {
+/// Returns the OpenAPI 3.1 document of the self-service API.
+pub fn self_service_openapi_document() -> &'static Value {
+    static DOCUMENT: LazyLock<Value> = LazyLock::new(|| {
         let (prefix, groups) = (self_service::PATH_PREFIX, self_service::GROUPS);
         let mut document = generate("Mucura self-service API", SELF_SERVICE, prefix, groups);
         document["security"] = json!([{ "login": [] }]);
         document["components"]["securitySchemes"] =
             json!({ "login": { "type": "http", "scheme": "bearer", "description": LOGIN_KEY } });
-        format!("{document}\n")
+        document
     });
+    &DOCUMENT
+}
+
+/// The document of the self-service API as text, which is written only once.
+pub fn self_service_openapi_text() -> &'static str {
+    static TEXT: LazyLock<String> = LazyLock::new(|| format!("{}\n", self_service_openapi_document()));
     &TEXT
 }
 

@@ -7,7 +7,7 @@ use axum::response::{IntoResponse as _, Response};
 use futures_util::future::BoxFuture;
 use http::{HeaderName, Method, StatusCode, header};
 use mucura_admin_api::{Call, Role, self_service_openapi_text};
-use mucura_identity::{AccountError, Principal, authenticate};
+use mucura_identity::{AccountError, Principal, ROOT_USER, authenticate};
 use mucura_people::ServiceError;
 use mucura_types::GroupRole;
 use serde::Serialize;
@@ -17,9 +17,10 @@ use crate::console::Console;
 use crate::error::to_api_error;
 use crate::visit::Visit;
 
-/// A page of another origin cannot send this header without a preflight, which is never allowed.
-const FROM_SCRIPT: HeaderName = HeaderName::from_static("x-mucura-request");
 const JSON: [(HeaderName, &str); 1] = [(header::CONTENT_TYPE, "application/json")];
+
+/// The calls that root can make in the console.
+const OF_ROOT: [&str; 3] = ["ListOwnTrash", "RestoreOwnObjects", "RestoreOwnVersion"];
 
 /// Executes a call for the user who made it.
 trait Handler: Call {
@@ -75,7 +76,7 @@ pub(crate) async fn serve(visit: &Visit, name: &str) -> Response {
     let Some(route) = found else {
         return failure(&AccountError::NotFound("there is no such call with this method".to_owned()).into());
     };
-    let caller = match caller(visit).await {
+    let caller = match caller(visit, name).await {
         Ok(caller) => caller,
         Err(error) => {
             visit.note(route.name, None, None, Some(&error));
@@ -115,7 +116,7 @@ fn without_passwords(mut request: Value) -> Value {
     request
 }
 
-async fn caller(visit: &Visit) -> Result<Principal, ServiceError> {
+async fn caller(visit: &Visit, name: &str) -> Result<Principal, ServiceError> {
     let forbidden = |message: &str| ServiceError::from(AccountError::Forbidden(message.to_owned()));
     if let Some(authorization) = visit.header(header::AUTHORIZATION) {
         let bearer =
@@ -128,13 +129,13 @@ async fn caller(visit: &Visit) -> Result<Principal, ServiceError> {
     if visit.parts.method != Method::GET {
         visit.check_origin()?;
     }
-    let person = visit.person().await?.ok_or(AccountError::NotSignedIn)?;
-    visit
-        .header(FROM_SCRIPT)
-        .map(|_| person)
-        .ok_or_else(|| forbidden("a call with a cookie needs the header x-mucura-request"))
+    let person = visit.owner_of_files().await?.ok_or(AccountError::NotSignedIn)?;
+    visit.check_script()?;
+    if person.user == ROOT_USER && !OF_ROOT.contains(&name) {
+        return Err(forbidden("root has no account; sign in as a user"));
+    }
+    Ok(person)
 }
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 
 use mucura_identity::Principal;
+use mucura_identity::operators::Operator;
 use mucura_people::ServiceError;
 use mucura_s3_wire::time::iso8601;
 use serde::Serialize;
@@ -30,18 +31,32 @@ impl Visit {
         request: Option<Value>,
         error: Option<&ServiceError>,
     ) {
-        let Some(log) = &self.console.config.audit else { return };
-        let now_ms = self.service().now().0;
-        let line = Line {
-            time: iso8601(now_ms),
-            address: self.address(),
-            user: caller.map(|caller| caller.name.as_str()),
-            user_id: caller.map(|caller| caller.user.to_string()),
+        let (user, user_id) = caller.map(|caller| (caller.name.as_str(), caller.user.to_string())).unzip();
+        self.write(operation, (user, user_id), request, error);
+    }
+
+    /// Notes that an operator has signed in or out, or why a sign-in has failed.
+    pub(crate) fn note_operator(&self, operation: &str, operator: Result<&Operator, &ServiceError>) {
+        self.write(
             operation,
-            request,
-            error: error.map(ToString::to_string),
-        };
-        match caller {
+            (operator.ok().map(|operator| operator.name.as_str()), None),
+            None,
+            operator.err(),
+        );
+    }
+
+    fn write(
+        &self,
+        operation: &str,
+        (user, user_id): (Option<&str>, Option<String>),
+        request: Option<Value>,
+        error: Option<&ServiceError>,
+    ) {
+        let Some(log) = &self.console.config.audit else { return };
+        let (now_ms, error) = (self.service().now().0, error.map(ToString::to_string));
+        let line =
+            Line { time: iso8601(now_ms), address: self.address(), user, user_id, operation, request, error };
+        match user {
             Some(_) => log.note(&line),
             None => log.note_stranger(now_ms, &line),
         }

@@ -5,14 +5,22 @@ use std::sync::Arc;
 use axum::Router;
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse as _, Response};
+use bytes::Bytes;
 use http::{HeaderName, HeaderValue, StatusCode, header};
+use mucura_access::policy::Network;
 use mucura_admin_api::self_service::{DEVICE_PATH, PATH_PREFIX, TOKEN_PATH};
 use mucura_people::{AccountService, CALLBACK_PATH, CERTIFICATE_PATH};
+use mucura_s3::S3;
 use mucura_telemetry::AuditLog;
-use mucura_types::SiteId;
+use mucura_types::{NodeId, SiteId};
+use tokio::sync::Semaphore;
 
+use crate::language::{LANGUAGE_COOKIE, Language};
+use crate::operator::AdminApi;
 use crate::visit::Visit;
-use crate::{api, certificate, device, layout, link, pages, sign_in};
+use crate::{
+    api, app, assets, certificate, device, gateway, layout, link, operator, pages, session, sign_in, zip,
+};
 
 pub(crate) const SECURITY_POLICY: &str = "default-src 'none'; style-src 'self'; img-src data:; form-action 'self'; frame-ancestors 'none'; base-uri 'none'";
 /// No bucket can have this name, so the grid port can serve it.
@@ -34,6 +42,9 @@ pub struct ConsoleConfig {
     pub s3_url: String,
     pub region: String,
     pub site: SiteId,
+    pub node: NodeId,
+    /// Where root, operators and auditors may use the console.
+    pub operator_networks: Vec<Network>,
     /// `None` if the node keeps no audit log.
     pub audit: Option<Arc<AuditLog>>,
 }
@@ -42,11 +53,21 @@ pub struct ConsoleConfig {
 pub struct Console {
     pub(crate) config: ConsoleConfig,
     pub(crate) service: AccountService,
+    pub(crate) s3: S3,
+    pub(crate) admin: Arc<dyn AdminApi>,
+    /// One permit for each byte that the directories of zip archives may take.
+    pub(crate) zip_memory: Arc<Semaphore>,
 }
 
 impl Console {
-    pub fn router(config: ConsoleConfig, service: AccountService) -> Router {
-        Router::new().fallback(serve).with_state(Arc::new(Self { config, service }))
+    pub fn router(
+        config: ConsoleConfig,
+        service: AccountService,
+        s3: S3,
+        admin: Arc<dyn AdminApi>,
+    ) -> Router {
+        let zip_memory = Arc::new(Semaphore::new(zip::DIRECTORY_BYTES_MAX));
+        Router::new().fallback(serve).with_state(Arc::new(Self { config, service, s3, admin, zip_memory }))
     }
 
     /// Adds the console's page for certificates, its style sheet and the storage resource report to the router of the grid port.
@@ -63,13 +84,24 @@ impl Console {
 }
 
 async fn serve(State(console): State<Arc<Console>>, request: Request) -> Response {
-    let is_of_program =
-        [PATH_PREFIX, DEVICE_PATH, TOKEN_PATH].iter().any(|path| request.uri().path().starts_with(path));
-    let mut response = match Visit::read(console.clone(), request).await {
-        Ok(visit) => Box::pin(route(&visit)).await,
-        Err(error) if is_of_program => api::failure(&error),
-        Err(error) => pages::failure(&console, &error),
+    let (parts, body) = request.into_parts();
+    let mut visit = Visit { console, parts, body: Bytes::new() };
+    let chosen = visit.query("lang").and_then(|tag| Language::of_tag(&tag));
+    let path = visit.parts.uri.path();
+    let is_of_program = ["/api/", DEVICE_PATH, TOKEN_PATH].iter().any(|start| path.starts_with(start));
+    let mut response = match path.starts_with(gateway::S3_PATH) {
+        true => Box::pin(gateway::serve(visit, body)).await,
+        false => match visit.read_body(body).await {
+            Ok(()) => Box::pin(route(&visit)).await,
+            Err(error) if is_of_program => api::failure(&error),
+            Err(error) => pages::failure(&visit, &error),
+        },
     };
+    let cookie = chosen
+        .map(|chosen| format!("{LANGUAGE_COOKIE}={}; Path=/; Max-Age=31536000; SameSite=Lax", chosen.tag()));
+    if let Some(cookie) = cookie.and_then(|cookie| HeaderValue::from_str(&cookie).ok()) {
+        response.headers_mut().append(header::SET_COOKIE, cookie);
+    }
     for (name, value) in HEADERS {
         response.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
     }
@@ -81,11 +113,15 @@ async fn route(visit: &Visit) -> Response {
     if let Some(name) = path.strip_prefix(PATH_PREFIX) {
         return api::serve(visit, name).await;
     }
+    if let Some(name) = path.strip_prefix(operator::CALL_PATH) {
+        return operator::call(visit, name).await;
+    }
     if path.starts_with(link::LINK_PATH) || path.starts_with(link::VISIT_PATH) {
         return link::serve(visit).await;
     }
     let page = match (method, path) {
         ("GET", STORAGE_REPORT_PATH) => return certificate::storage_report(visit).await,
+        ("GET", session::SESSION_PATH) => return session::serve(visit).await,
         ("POST", DEVICE_PATH) => return device::begin(visit).await,
         ("POST", CERTIFICATE_PATH) => return certificate::confirm_device(visit).await,
         ("POST", TOKEN_PATH) => return device::token(visit).await,
@@ -96,7 +132,7 @@ async fn route(visit: &Visit) -> Response {
         ("POST", _) => Box::pin(post(visit, path)).await,
         _ => return (StatusCode::METHOD_NOT_ALLOWED, [(header::ALLOW, "GET, HEAD, POST")]).into_response(),
     };
-    page.unwrap_or_else(|error| pages::failure(&visit.console, &error))
+    page.unwrap_or_else(|error| pages::failure(visit, &error))
 }
 
 async fn get(visit: &Visit, path: &str) -> pages::Page {
@@ -106,8 +142,15 @@ async fn get(visit: &Visit, path: &str) -> pages::Page {
     if let Some(secret) = path.strip_prefix(sign_in::INVITATION_PATH) {
         return sign_in::invitation(visit, secret, None).await;
     }
+    if let Some(name) = path.strip_prefix(assets::ASSET_PATH) {
+        return Ok(assets::serve(visit, name));
+    }
     match path {
-        "/" => pages::account(visit).await,
+        "/" => pages::first(visit).await,
+        _ if app::is_view(path) => Ok(pages::view(visit)),
+        app::VIEWER_PATH => Ok(app::viewer(visit)),
+        pages::ACCOUNT_PATH => pages::account(visit).await,
+        operator::KEY_PATH => operator::with_link(visit).await,
         "/sign-in" => sign_in::form(visit, None).await,
         CALLBACK_PATH => sign_in::callback(visit).await,
         certificate::BEGIN_PATH => certificate::begin(visit).await,
@@ -125,6 +168,7 @@ async fn post(visit: &Visit, path: &str) -> pages::Page {
     }
     match path {
         "/sign-in" => sign_in::with_password(visit).await,
+        operator::KEY_PATH => operator::with_secret(visit).await,
         "/sign-out" => sign_in::sign_out(visit).await,
         "/password" => sign_in::change_password(visit).await,
         "/device" => device::confirm(visit).await,

@@ -11,7 +11,7 @@ use mucura_people::ServiceError;
 
 use crate::api::{failure, json};
 use crate::error::to_api_error;
-use crate::layout::{page, redirect};
+use crate::layout::redirect;
 use crate::pages::Page;
 use crate::sign_in::NEXT_DEVICE;
 use crate::visit::Visit;
@@ -82,17 +82,17 @@ fn to_sign_in() -> Page {
 pub(crate) async fn form(visit: &Visit, error: Option<&ServiceError>) -> Page {
     let Some(person) = recently_signed_in(visit).await? else { return to_sign_in() };
     let content = html! {
-        p { "Type the code that " code { "mucuractl login" } " shows. That computer can then act as " strong { (person.name) } " for 30 days." }
+        p { (visit.say("Type the code that ", "Saisissez le code que ", "请输入 ")) code { "mucuractl login" } (visit.say(" shows. That computer can then act as ", " affiche. Cet ordinateur pourra alors agir en tant que ", " 显示的代码。该计算机随后可以 ")) strong { (person.name) } (visit.say(" for 30 days.", " pendant 30 jours.", " 的身份操作 30 天。")) }
         form method="post" action="/device" {
             label {
-                "Code"
+                (visit.say("Code", "Code", "代码"))
                 input.code name="code" value=(visit.field("code")) placeholder="XXXX-XXXX-XXXX" autocomplete="off" spellcheck="false" autofocus required;
             }
-            button { "Connect this computer" }
+            button { (visit.say("Connect this computer", "Connecter cet ordinateur", "连接此计算机")) }
         }
-        p.hint { "Never type a code that somebody else has sent you: it would give them your files." }
+        p.hint { (visit.say("Never type a code that somebody else has sent you: it would give them your files.", "Ne saisissez jamais un code reçu de quelqu’un d’autre : il aurait accès à vos fichiers.", "切勿输入他人发来的代码，否则对方将能访问您的文件。")) }
     };
-    Ok(page(&visit.console, "Connect a computer", error, content))
+    Ok(visit.page(visit.say("Connect a computer", "Connecter un ordinateur", "连接计算机"), error, content))
 }
 
 pub(crate) async fn confirm(visit: &Visit) -> Page {
@@ -103,7 +103,10 @@ pub(crate) async fn confirm(visit: &Visit) -> Page {
     if let Err(error) = approved {
         return form(visit, Some(&error)).await;
     }
-    let content =
-        html! { p { "You can go back to your terminal." } a.button.plain href="/" { "Show my account" } };
-    Ok(page(&visit.console, "The computer is connected", None, content))
+    let content = html! { p { (visit.say("You can go back to your terminal.", "Vous pouvez revenir à votre terminal.", "您可以返回终端了。")) } a.button.plain href="/" { (visit.say("Show my account", "Afficher mon compte", "查看我的账户")) } };
+    Ok(visit.page(
+        visit.say("The computer is connected", "L’ordinateur est connecté", "计算机已连接"),
+        None,
+        content,
+    ))
 }

@@ -8,46 +8,72 @@ use mucura_people::ServiceError;
 
 use crate::console::Console;
 use crate::error::to_api_error;
+use crate::language::Language;
+use crate::visit::Visit;
 
 /// No bucket can have this name, so the grid port can serve it too.
 pub(crate) const STYLE_PATH: &str = "/.mucura/sign-in.css";
 /// Where release 0.5.0 served it. Its nodes still link here during an upgrade.
 pub(crate) const FIRST_STYLE_PATH: &str = "/assets/sign-in.css";
 pub(crate) const STYLE: &str = include_str!("style.css");
+pub(crate) const HTML: [(HeaderName, &str); 1] = [(header::CONTENT_TYPE, "text/html; charset=utf-8")];
 
-/// A page. If there is an error, it stands above the content and sets the status.
-pub(crate) fn page(
-    console: &Console,
-    title: &str,
-    error: Option<&ServiceError>,
-    content: Markup,
-) -> Response {
-    let (status, message) = error.map(status_and_message).unzip();
-    let page = html! {
-        (DOCTYPE)
-        html lang="en" {
-            head {
-                meta charset="utf-8";
-                meta name="viewport" content="width=device-width, initial-scale=1";
-                title { (title) " · " (console.site_name()) }
-                link rel="stylesheet" href=(STYLE_PATH);
-                link rel="icon" href="data:,";
+/// The outline of the logo, a clay jar.
+const JAR: &str = "M6 1h8v1.8l-1.3 1v1.9c3.6 1.1 5.8 3.9 5.8 7.3 0 4.7-3.8 8-8.5 8s-8.5-3.3-8.5-8c0-3.4 2.2-6.2 \
+                   5.8-7.3V3.8L6 2.8z";
+
+impl Visit {
+    /// A page. If there is an error, it stands above the content and sets the status.
+    pub(crate) fn page(&self, title: &str, error: Option<&ServiceError>, content: Markup) -> Response {
+        let (status, message) = error.map(|error| status_and_message(self, error)).unzip();
+        let page = html! {
+            (DOCTYPE)
+            html lang=(self.language().tag()) data-theme=[self.theme()] {
+                head { (head(&self.console, title)) link rel="stylesheet" href=(STYLE_PATH); }
+                body { (body(self, title, message, content)) }
             }
-            body {
-                header { a href={ (console.config.url) "/" } { "Mucura" } " · " (console.site_name()) }
-                main {
-                    h1 { (title) }
-                    @if let Some(message) = message { p.error role="alert" { (message) } }
-                    (content)
-                }
-            }
-        }
-    };
-    let content_type = [(header::CONTENT_TYPE, "text/html; charset=utf-8")];
-    (status.unwrap_or(StatusCode::OK), content_type, page.into_string()).into_response()
+        };
+        (status.unwrap_or(StatusCode::OK), HTML, page.into_string()).into_response()
+    }
 }
 
-fn status_and_message(error: &ServiceError) -> (StatusCode, String) {
+pub(crate) fn head(console: &Console, title: &str) -> Markup {
+    let icon = format!(
+        "data:image/svg+xml,%3Csvg xmlns='http://www.w3.org/2000/svg' viewBox='-1 0 22 22'%3E\
+         %3Cpath fill='%23a8461f' d='{JAR}'/%3E%3C/svg%3E"
+    );
+    html! {
+        meta charset="utf-8";
+        meta name="viewport" content="width=device-width, initial-scale=1";
+        title { (title) " · " (console.site_name()) }
+        link rel="icon" href=(icon);
+    }
+}
+
+pub(crate) fn body(visit: &Visit, title: &str, error: Option<String>, content: Markup) -> Markup {
+    let next = match crate::sign_in::next(visit) {
+        "" => String::new(),
+        next => format!("&next={next}"),
+    };
+    html! {
+        header {
+            svg width="20" height="22" viewBox="0 0 20 22" aria-hidden="true" { path d=(JAR) {} }
+            a href={ (visit.console.config.url) "/" } { "Mucura" } " · " (visit.console.site_name())
+        }
+        main {
+            h1 { (title) }
+            @if let Some(message) = error { p.error role="alert" { (message) } }
+            (content)
+        }
+        footer {
+            @for language in Language::ALL {
+                a lang=(language.tag()) href={ "?lang=" (language.tag()) (next) } { (language.own_name()) }
+            }
+        }
+    }
+}
+
+fn status_and_message(visit: &Visit, error: &ServiceError) -> (StatusCode, String) {
     let described = to_api_error(error);
     let status = match error {
         ServiceError::TooManyAttempts => StatusCode::TOO_MANY_REQUESTS,
@@ -56,7 +82,19 @@ fn status_and_message(error: &ServiceError) -> (StatusCode, String) {
     };
     let mut letters = described.message.chars();
     let first: String = letters.next().into_iter().flat_map(char::to_uppercase).collect();
-    (status, format!("{first}{}.", letters.as_str()))
+    let english = format!("{first}{}.", letters.as_str());
+    let message = match error {
+        ServiceError::WrongPassword => {
+            visit.say(&*english, "Le nom ou le mot de passe est incorrect.", "用户名或密码错误。")
+        }
+        ServiceError::TooManyAttempts => visit.say(
+            &*english,
+            "Trop de tentatives. Réessayez dans 15 minutes.",
+            "尝试次数过多，请 15 分钟后再试。",
+        ),
+        _ => &english,
+    };
+    (status, message.to_owned())
 }
 
 pub(crate) fn redirect(
@@ -71,14 +109,20 @@ pub(crate) fn redirect(
 }
 
 /// The fields with which a person chooses a password.
-pub(crate) fn new_password_fields(user: &str) -> Markup {
+pub(crate) fn new_password_fields(visit: &Visit, user: &str) -> Markup {
+    let least = password::CHARS_MIN;
+    let label = visit.say(
+        format!("New password (at least {least} characters)"),
+        format!("Nouveau mot de passe (au moins {least} caractères)"),
+        format!("新密码（至少 {least} 个字符）"),
+    );
     html! {
         // Password managers store the password under this name.
         input type="hidden" name="name" value=(user) autocomplete="username";
+        label { (label) input type="password" name="password" autocomplete="new-password" minlength=(least) required; }
         label {
-            "New password (at least " (password::CHARS_MIN) " characters)"
-            input type="password" name="password" autocomplete="new-password" minlength=(password::CHARS_MIN) required;
+            (visit.say("The same password again", "Le même mot de passe", "再次输入密码"))
+            input type="password" name="again" autocomplete="new-password" required;
         }
-        label { "The same password again" input type="password" name="again" autocomplete="new-password" required; }
     }
 }

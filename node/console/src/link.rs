@@ -1,4 +1,4 @@
-//! Serves links and drop boxes. The data does not pass through here: visitors are sent to presigned URLs of the S3 port.
+//! Serves links and drop boxes. For single files, visitors are sent to presigned URLs of the S3 port.
 //!
 //! `/link/SECRET/PATH` is what people hand out. A POST opens it, and leads to `/visit/TOKEN/PATH`, which works for
 //! twelve hours without counting again. A link without a password or a count also serves `PATH` at once.
@@ -15,9 +15,11 @@ use mucura_s3_wire::dav::encode_path;
 use mucura_s3_wire::sigv4::{Credentials, Expected, presign};
 
 use crate::api::json;
-use crate::layout::{page, redirect};
+use crate::gateway::Gateway;
+use crate::layout::redirect;
 use crate::pages::{Page, no_such_page};
 use crate::visit::Visit;
+use crate::zip;
 
 pub(crate) const LINK_PATH: &str = "/link/";
 pub(crate) const VISIT_PATH: &str = "/visit/";
@@ -31,6 +33,7 @@ pub(crate) fn url(console_url: &str, secret: &str, path: &str) -> String {
 struct Opened<'a> {
     request: &'a Visit,
     link: LinkVisit,
+    token: String,
     /// The path of the console under which the link's folder appears; it ends with a slash.
     base: String,
     /// The decoded path below `base`.
@@ -40,15 +43,19 @@ struct Opened<'a> {
 pub(crate) async fn serve(visit: &Visit) -> Response {
     let served = Box::pin(route(visit)).await;
     let mut response = served.unwrap_or_else(|error| {
-        page(&visit.console, "This link does not work", Some(&error), maud::html! {})
+        visit.page(
+            visit.say("This link does not work", "Ce lien ne fonctionne pas", "此链接无效"),
+            Some(&error),
+            maud::html! {},
+        )
     });
     // Forms may lead to the S3 port, which they may not on other pages.
     let s3_url = &visit.console.config.s3_url;
     let policy = crate::console::SECURITY_POLICY
         .replace("form-action 'self'", &format!("form-action 'self' {s3_url}"));
-    response
-        .headers_mut()
-        .extend(HeaderValue::from_str(&policy).map(|policy| (header::CONTENT_SECURITY_POLICY, policy)));
+    if let Ok(policy) = HeaderValue::from_str(&policy) {
+        response.headers_mut().entry(header::CONTENT_SECURITY_POLICY).or_insert(policy);
+    }
     response
 }
 
@@ -103,7 +110,13 @@ impl<'a> Opened<'a> {
             .map_err(|_| no_such_page())?;
         let link = request.service().link_visit(token.to_owned()).await?;
         let base = base.unwrap_or_else(|| format!("{VISIT_PATH}{token}/"));
-        Ok(Self { request, link, base, rest: query.get("path").unwrap_or_default().to_owned() })
+        Ok(Self {
+            request,
+            link,
+            token: token.to_owned(),
+            base,
+            rest: query.get("path").unwrap_or_default().to_owned(),
+        })
     }
 
     async fn serve(&self) -> Page {
@@ -111,6 +124,10 @@ impl<'a> Opened<'a> {
         let is_page = self.rest.is_empty() || self.rest.ends_with('/');
         match (self.request.parts.method.as_str(), limit.is_drop_box, is_page) {
             ("GET" | "HEAD", true, true) => Ok(pages::drop_box(self)),
+            ("GET", false, true) if limit.is_folder() && self.request.query("zip").is_some() => {
+                let gateway = Gateway::of_visitor(self.request, &self.token);
+                Ok(zip::download(gateway, self.link.bucket.clone(), self.key(), Vec::new()).await)
+            }
             ("GET" | "HEAD", false, true) => pages::listing(self).await,
             ("GET" | "HEAD", false, false) => {
                 self.send_to_s3(Method::GET, "?response-content-disposition=attachment")

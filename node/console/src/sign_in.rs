@@ -5,38 +5,45 @@ use maud::html;
 use mucura_identity::{AccountError, Principal, identities, issuers, sessions};
 use mucura_people::{Callback, ServiceError, SignInFlow, SignedIn};
 
-use crate::certificate;
-use crate::layout::{new_password_fields, page, redirect};
+use crate::layout::{new_password_fields, redirect};
 use crate::pages::Page;
 use crate::visit::{Cookie, Visit};
+use crate::{certificate, operator};
 
 pub(crate) const ISSUER_PATH: &str = "/auth/oidc/";
 pub(crate) const INVITATION_PATH: &str = "/invitation/";
-/// The only page other than the first that a sign-in can lead to, so no link can redirect elsewhere.
+/// These are the only pages other than the first that a sign-in can lead to, so no link can redirect elsewhere.
 pub(crate) const NEXT_DEVICE: &str = "device";
+pub(crate) const NEXT_OPERATE: &str = "operate";
 
 pub(crate) fn next(visit: &Visit) -> &'static str {
-    if visit.query("next").as_deref() == Some(NEXT_DEVICE) { NEXT_DEVICE } else { "" }
+    let wanted = visit.query("next");
+    [NEXT_DEVICE, NEXT_OPERATE].into_iter().find(|next| wanted.as_deref() == Some(next)).unwrap_or_default()
 }
 
 pub(crate) async fn form(visit: &Visit, error: Option<&ServiceError>) -> Page {
+    if next(visit) == NEXT_OPERATE {
+        return Ok(operator::form(visit, None));
+    }
     let issuers = visit.service().read(issuers::all).await?;
     let query = if next(visit).is_empty() { String::new() } else { format!("?next={}", next(visit)) };
     let takes_certificates = visit.service().config().grid.url.is_some();
+    let title = visit.say("Sign in", "Se connecter", "登录");
     let has_other_ways = takes_certificates || !issuers.is_empty();
     let content = html! {
-        @if !query.is_empty() { p { "Sign in to connect a computer." } }
-        @for known in &issuers { a.button href={ (ISSUER_PATH) (known.name) (query) } { "Sign in with " (known.name) } }
-        @if takes_certificates { a.button href={ (certificate::BEGIN_PATH) (query) } { "Sign in with a certificate" } }
-        @if has_other_ways { h2 { "Or with a password" } }
+        @if !query.is_empty() { p { (visit.say("Sign in to connect a computer.", "Connectez-vous pour ajouter un ordinateur.", "请登录以连接计算机。")) } }
+        @for known in &issuers { a.button href={ (ISSUER_PATH) (known.name) (query) } { (visit.say("Sign in with ", "Se connecter avec ", "登录方式：")) (known.name) } }
+        @if takes_certificates { a.button href={ (certificate::BEGIN_PATH) (query) } { (visit.say("Sign in with a certificate", "Se connecter avec un certificat", "使用证书登录")) } }
+        @if has_other_ways { h2 { (visit.say("Or with a password", "Ou avec un mot de passe", "或使用密码")) } }
         form method="post" action={ "/sign-in" (query) } {
-            label { "User name" input name="name" value=(visit.field("name")) autocomplete="username" autocapitalize="none" required; }
-            label { "Password" input type="password" name="password" autocomplete="current-password" required; }
-            button.plain[has_other_ways] { "Sign in" }
+            label { (visit.say("User name", "Nom d’utilisateur", "用户名")) input name="name" value=(visit.field("name")) autocomplete="username" autocapitalize="none" required; }
+            label { (visit.say("Password", "Mot de passe", "密码")) input type="password" name="password" autocomplete="current-password" required; }
+            button.plain[has_other_ways] { (title) }
         }
-        p.hint { "A password needs an invitation from the operators of this site. They can also reset it." }
+        p.hint { (visit.say("A password needs an invitation from the operators of this site. They can also reset it.", "Un mot de passe nécessite une invitation des opérateurs de ce site, qui peuvent aussi le réinitialiser.", "使用密码需要本站点运维人员的邀请，他们也可以重置密码。")) }
+        (operator::link(visit))
     };
-    Ok(page(&visit.console, "Sign in", error, content))
+    Ok(visit.page(title, error, content))
 }
 
 /// Notes a sign-in in the audit log, and gives the browser its session if there is one.
@@ -98,11 +105,19 @@ pub(crate) fn conclude(visit: &Visit, result: Result<(SignInFlow, Option<SignedI
         Ok((flow, Some(signed_in))) => finish(visit, "SignIn", Ok(signed_in), &flow.next),
         Ok((_, None)) => {
             let content = html! {
-                p { "You have proved your identity, and have asked for an account at this site." }
-                p { "A manager or an operator has to approve the request. Afterwards, sign in again." }
-                a.button.plain href="/sign-in" { "Go to the sign-in page" }
+                p { (visit.say("You have proved your identity, and have asked for an account at this site.", "Vous avez prouvé votre identité et demandé un compte sur ce site.", "您已验证身份，并已申请本站点的账户。")) }
+                p { (visit.say("A manager or an operator has to approve the request. Afterwards, sign in again.", "Un responsable ou un opérateur doit approuver la demande. Reconnectez-vous ensuite.", "申请需要由组管理员或运维人员批准。批准后请重新登录。")) }
+                a.button.plain href="/sign-in" { (visit.say("Go to the sign-in page", "Aller à la page de connexion", "前往登录页面")) }
             };
-            Ok(page(&visit.console, "Your request is waiting for approval", None, content))
+            Ok(visit.page(
+                visit.say(
+                    "Your request is waiting for approval",
+                    "Votre demande attend une approbation",
+                    "您的申请正在等待批准",
+                ),
+                None,
+                content,
+            ))
         }
         Err(error) => finish(visit, "SignIn", Err(error), ""),
     }
@@ -114,16 +129,21 @@ pub(crate) async fn invitation(visit: &Visit, secret: &str, error: Option<&Servi
     let name =
         visit.service().read(move |accounts| identities::invited(accounts, &secret)).await?.record.name;
     let content = html! {
-        p { "Your user name is " strong { (name) } "." }
-        form method="post" { (new_password_fields(&name)) button { "Set password and sign in" } }
+        p { (visit.say("Your user name is ", "Votre nom d’utilisateur est ", "您的用户名是 ")) strong { (name) } "." }
+        form method="post" { (new_password_fields(visit, &name)) button { (visit.say("Set password and sign in", "Définir le mot de passe et se connecter", "设置密码并登录")) } }
     };
-    Ok(page(&visit.console, "Choose a password", error, content))
+    Ok(visit.page(visit.say("Choose a password", "Choisissez un mot de passe", "设置密码"), error, content))
 }
 
 fn chosen_password(visit: &Visit) -> Result<String, ServiceError> {
     let password = visit.field("password");
     if password != visit.field("again") {
-        return Err(AccountError::Invalid("the two passwords differ".to_owned()).into());
+        return Err(AccountError::Invalid(
+            visit
+                .say("the two passwords differ", "les deux mots de passe diffèrent", "两次输入的密码不一致")
+                .to_owned(),
+        )
+        .into());
     }
     Ok(password)
 }
@@ -147,5 +167,6 @@ pub(crate) async fn sign_out(visit: &Visit) -> Page {
         visit.note("SignOut", Some(&person), None, None);
         visit.service().change(move |plan| sessions::sign_out(plan, &person)).await?;
     }
-    Ok(redirect("/sign-in", [visit.set_cookie(Cookie::Session, "")]))
+    operator::sign_out(visit).await?;
+    Ok(redirect("/sign-in", [Cookie::Session, Cookie::Operator].map(|cookie| visit.set_cookie(cookie, ""))))
 }

@@ -4,11 +4,12 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::extract::Request;
+use axum::body::Body;
 use bytes::Bytes;
 use http::request::Parts;
 use http::{HeaderName, HeaderValue, Method, header};
 use http_body_util::{BodyExt as _, Limited};
+use mucura_identity::operators::Power;
 use mucura_identity::{AccountError, Principal, sessions};
 use mucura_people::{AccountService, ServiceError};
 use mucura_s3::Connection;
@@ -21,13 +22,19 @@ const BODY_BYTES_MAX: usize = 64 << 10;
 const SKIPPED_BYTES_MAX: usize = 16 << 20;
 const BODY_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// A page of another origin cannot send this header without a preflight, which is never allowed.
+const FROM_SCRIPT: HeaderName = HeaderName::from_static("x-mucura-request");
+
 #[derive(Clone, Copy)]
 pub(crate) enum Cookie {
     Session,
+    /// The session of somebody who has signed in with the root key or an admin key.
+    Operator,
     /// A sign-in at an issuer that is under way.
     Flow,
 }
 
+#[derive(Clone)]
 pub(crate) struct Visit {
     pub(crate) console: Arc<Console>,
     pub(crate) parts: Parts,
@@ -35,21 +42,15 @@ pub(crate) struct Visit {
 }
 
 impl Visit {
-    pub(crate) async fn read(console: Arc<Console>, request: Request) -> Result<Self, ServiceError> {
-        let (parts, body) = request.into_parts();
+    pub(crate) async fn read_body(&mut self, body: Body) -> Result<(), ServiceError> {
         // An upload to a drop box is redirected. A client that does not wait for `100 Continue` must be heard out first.
-        if parts.method == Method::PUT {
-            if !parts.headers.contains_key(header::EXPECT) {
-                timeout(
-                    BODY_TIMEOUT,
-                    Limited::new(body, SKIPPED_BYTES_MAX)
-                        .map_frame(|frame| frame.map_data(|_| Bytes::new()))
-                        .collect(),
-                )
-                .await
-                .ok();
+        if self.parts.method == Method::PUT {
+            if !self.parts.headers.contains_key(header::EXPECT) {
+                let skipped =
+                    Limited::new(body, SKIPPED_BYTES_MAX).map_frame(|frame| frame.map_data(|_| Bytes::new()));
+                timeout(BODY_TIMEOUT, skipped.collect()).await.ok();
             }
-            return Ok(Self { console, parts, body: Bytes::new() });
+            return Ok(());
         }
         let body = timeout(BODY_TIMEOUT, Limited::new(body, BODY_BYTES_MAX).collect())
             .await
@@ -60,7 +61,8 @@ impl Visit {
                 "the request body is incomplete, or longer than {BODY_BYTES_MAX} bytes"
             ))
         };
-        Ok(Self { console, parts, body: body.ok_or_else(invalid)?.to_bytes() })
+        self.body = body.ok_or_else(invalid)?.to_bytes();
+        Ok(())
     }
 
     pub(crate) fn service(&self) -> &AccountService {
@@ -96,11 +98,22 @@ impl Visit {
         )))
     }
 
+    /// Fails unless a script of the console has sent the request. Browsers send no `Origin` with a GET.
+    pub(crate) fn check_script(&self) -> Result<(), AccountError> {
+        if self.parts.method != Method::GET {
+            self.check_origin()?;
+        }
+        let missing =
+            || AccountError::Forbidden("a call with a cookie needs the header x-mucura-request".to_owned());
+        self.header(FROM_SCRIPT).map(drop).ok_or_else(missing)
+    }
+
     /// The name has the site's number, so that two sites on one host do not overwrite each other's cookies.
     fn cookie_name(&self, cookie: Cookie) -> String {
         let prefix = if self.is_https() { "__Host-" } else { "" };
         let kind = match cookie {
             Cookie::Session => "session",
+            Cookie::Operator => "operator",
             Cookie::Flow => "sign-in",
         };
         format!("{prefix}mucura-{kind}-{}", self.console.config.site)
@@ -111,7 +124,10 @@ impl Visit {
     }
 
     pub(crate) fn cookie(&self, cookie: Cookie) -> Option<String> {
-        let name = self.cookie_name(cookie);
+        self.named_cookie(&self.cookie_name(cookie))
+    }
+
+    pub(crate) fn named_cookie(&self, name: &str) -> Option<String> {
         let lines =
             self.parts.headers.get_all(header::COOKIE).into_iter().filter_map(|line| line.to_str().ok());
         let mut pairs = lines.flat_map(|line| line.split(';')).filter_map(|pair| pair.trim().split_once('='));
@@ -134,6 +150,17 @@ impl Visit {
             Err(ServiceError::Account(AccountError::Denied(_))) => Ok(None),
             found => found.map(Some),
         }
+    }
+
+    /// Whose files this browser shows: those of the signed-in user, or else all files if root has signed in.
+    pub(crate) async fn owner_of_files(&self) -> Result<Option<Principal>, ServiceError> {
+        if let Some(person) = self.person().await? {
+            return Ok(Some(person));
+        }
+        Ok(match crate::operator::of(self).await?.map(|operator| operator.power) {
+            Some(Power::Root(root)) => Some(*root),
+            Some(Power::Role(_)) | None => None,
+        })
     }
 
     /// A text that only the pages of this session contain, for links that begin a change.

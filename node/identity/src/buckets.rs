@@ -9,7 +9,7 @@ use mucura_types::{GroupRole, UserId};
 use crate::accounts::Accounts;
 use crate::error::AccountError;
 use crate::plan::Plan;
-use crate::principal::Principal;
+use crate::principal::{Principal, ROOT_USER};
 use crate::quotas;
 
 /// For how long the trash of a personal bucket, of a group's bucket or of a drop box keeps a version.
@@ -35,7 +35,7 @@ pub fn acts_for(caller: &Principal, owner: UserId, role: GroupRole) -> bool {
     caller.user == owner || caller.requester().role_in(owner) >= Some(role)
 }
 
-/// Finds a bucket of the caller, or of a group in which the caller has at least this role.
+/// Finds a bucket of the caller, or of a group in which the caller has at least this role. Root finds any.
 pub fn looked_after(
     accounts: &Accounts<'_>,
     caller: &Principal,
@@ -44,8 +44,8 @@ pub fn looked_after(
 ) -> Result<BucketRecord, AccountError> {
     caller.check_signed_in_here(accounts)?;
     quotas::check_enabled(accounts)?;
-    let found =
-        mucura_metadata::bucket(accounts.view, name)?.filter(|bucket| acts_for(caller, bucket.owner, role));
+    let found = mucura_metadata::bucket(accounts.view, name)?
+        .filter(|bucket| caller.user == ROOT_USER || acts_for(caller, bucket.owner, role));
     found.ok_or_else(|| {
         AccountError::Forbidden(format!(
             "there is no bucket {name} that you own, or of whose group you are a {role}"
@@ -65,7 +65,8 @@ pub fn with_trash_for(
         return Ok(bucket);
     };
     let parse = || Policy::parse(&for_bucket(std::str::from_utf8(&text).ok()?, name).ok()?, name).ok();
-    if acts_for(caller, bucket.owner, GroupRole::Manager)
+    if caller.user == ROOT_USER
+        || acts_for(caller, bucket.owner, GroupRole::Manager)
         || parse().is_some_and(|policy| !policy.denies_anything())
     {
         return Ok(bucket);

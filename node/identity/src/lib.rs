@@ -26,6 +26,7 @@ pub mod jwt;
 pub mod keys;
 pub mod links;
 pub mod macaroon;
+pub mod operators;
 pub mod password;
 mod plan;
 mod policy_cache;

@@ -28,6 +28,7 @@ pub enum Purpose {
     DeviceCode = 5,
     /// Carries the holder of a certificate from the grid port to the console.
     CertificateTicket = 6,
+    OperatorSession = 7,
 }
 
 /// A signed text that has not been verified yet.

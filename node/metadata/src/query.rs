@@ -61,7 +61,9 @@ pub(crate) use replication::{
     places_between, site_name,
 };
 pub(crate) use sharing::conflicts_beside;
-pub use sharing::{ConflictVersion, conflicts, has_objects, is_handed_over, is_shared, refusal_of_write};
+pub use sharing::{
+    ConflictVersion, conflicts, has_conflict, has_objects, is_handed_over, is_shared, refusal_of_write,
+};
 pub use topology::{
     drives, format_version, maintenance, node, node_labels, nodes, removed_nodes, session, sessions,
     shared_keys, site, table, tables,

@@ -23,6 +23,8 @@ use crate::quota_warnings::WarnOwners;
 
 /// How long one read or one change of the metadata may take.
 const METADATA_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a read that also works without a quorum waits for one.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
 /// How often a change is worked out again because another one came first.
 const ATTEMPTS_MAX: usize = 10;
 
@@ -86,6 +88,21 @@ impl AccountService {
         read: impl Fn(&Accounts<'_>) -> Result<T, AccountError> + Send + Sync + 'static,
     ) -> Typed<'_, T, ServiceError> {
         Typed::new(self.run_read(Arc::new(move |accounts| Ok(Box::new(read(accounts)?)))))
+    }
+
+    /// Like [`AccountService::read`], but without a quorum it reads what this node has. Operators need that most
+    /// when the site is down.
+    pub async fn read_available<T: Send + 'static>(
+        &self,
+        read: impl Fn(&Accounts<'_>) -> Result<T, AccountError> + Clone + Send + Sync + 'static,
+    ) -> Result<T, ServiceError> {
+        if let Err(error) = self.0.store.fresh(Instant::now() + CATCH_UP_TIMEOUT).await {
+            tracing::debug!(%error, "accounts are read without a quorum");
+        }
+        match self.0.store.read_accounts(read.clone()).await? {
+            Err(AccountError::NoTokenKey) => self.read(read).await,
+            done => Ok(done?),
+        }
     }
 
     /// Like [`AccountService::read`], for a request that has already waited for the latest metadata.

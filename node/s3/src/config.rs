@@ -30,6 +30,8 @@ pub struct S3Config {
     pub user_directory: bool,
     /// Whether browsers are told to run no scripts in what the endpoint serves. Web sites are exempt.
     pub sandbox: bool,
+    /// The host name of the console. Browsers run no scripts in what the endpoint serves under that name.
+    pub console_host: Option<String>,
     /// The names under which buckets appear as host names (`BUCKET.domain`).
     pub domains: Vec<String>,
     /// The storage classes that there are besides `STANDARD`.
@@ -60,6 +62,7 @@ impl S3Config {
             signature_v2: OldSignatures::Nowhere,
             user_directory: false,
             sandbox: false,
+            console_host: None,
             domains,
             storage_classes: Vec::new(),
             website_domains: Vec::new(),

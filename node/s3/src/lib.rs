@@ -27,6 +27,7 @@
 mod access;
 mod answer;
 mod body;
+mod browse;
 mod bucket;
 mod config;
 mod dav;
@@ -41,9 +42,10 @@ mod upload;
 mod website;
 
 pub use access::explain::{AccessAnswer, AccessQuestion, ExplainError, ObjectPart};
+pub use browse::{BROWSE_PARAMETER, FolderPage, ListedFile, Totals};
 pub use config::{OldSignatures, S3Config};
 pub use operations::operation_names;
 pub use request::audit::RequestAudit;
-pub use request::connection::{ClientChain, Connection};
+pub use request::connection::{BrowserUser, ClientChain, Connection};
 pub use service::S3;
 pub use transfer::remote::{Remote, RemoteResponse};

@@ -21,6 +21,7 @@ use tracing::field::Empty;
 use crate::access::grant::Target;
 use crate::answer::Answer;
 use crate::body::payload::Payload;
+use crate::browse::Browse;
 use crate::bucket::cors;
 use crate::config::S3Config;
 use crate::errors::Failure;
@@ -60,6 +61,11 @@ impl S3 {
     /// were received: signatures cover them, and keys may contain `//` and `..`.
     pub fn router(&self) -> Router {
         Router::new().fallback(take).with_state(self.clone())
+    }
+
+    /// Serves one request that the console makes for a browser.
+    pub async fn serve(&self, request: Request) -> Response {
+        take(State(self.clone()), request).await
     }
 
     pub fn config(&self) -> &S3Config {
@@ -133,7 +139,7 @@ async fn serve(
     let (parts, body) = request.into_parts();
     let mut payload = Payload::new(body, &parts.headers);
     let incoming = Incoming::new(&shared, &id, RequestHead::from(&parts), parts.extensions.get(), &sender);
-    let incoming = Incoming { chain: parts.extensions.get(), ..incoming };
+    let incoming = Incoming { chain: parts.extensions.get(), browser: parts.extensions.get(), ..incoming };
     let config = &shared.config;
     let mut answer = match WebsiteHost::of(&incoming.head, &config.domains, &config.website_domains) {
         Some(site) => Box::pin(website::answer(&incoming, &site, &mut account)).await,
@@ -149,7 +155,7 @@ async fn serve(
             let mut answer = incoming.answer(result, cors);
             // In path style all buckets share one origin, so an upload must not become a script of that origin.
             answer.headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
-            if config.sandbox || has_remembered_credential(&incoming) {
+            if config.sandbox || has_remembered_credential(&incoming) || shares_cookies(&incoming, &answer) {
                 answer.headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static("sandbox"));
             }
             answer
@@ -163,6 +169,16 @@ async fn serve(
 fn has_remembered_credential(incoming: &Incoming<'_>) -> bool {
     incoming.chain.is_some()
         || matches!(DirectCredential::of(&incoming.head), Ok(Some(DirectCredential::Basic { .. })))
+}
+
+/// Whether a stored page would be served under the console's host name, whose cookies reach every port. PDF is
+/// exempt, because Chrome's viewer does not work in a sandbox, and it runs no script as the page.
+fn shares_cookies(incoming: &Incoming<'_>, answer: &Answer) -> bool {
+    let Some(console) = &incoming.shared.config.console_host else { return false };
+    let host = incoming.head.host().unwrap_or_default();
+    let name = host.rsplit_once(':').filter(|(_, port)| !port.ends_with(']')).map_or(host, |(name, _)| name);
+    name.eq_ignore_ascii_case(console)
+        && answer.headers.get(header::CONTENT_TYPE).is_none_or(|kind| kind != "application/pdf")
 }
 
 /// The headers by which the page of another origin may read why a request was refused, such as that its link has expired.
@@ -183,17 +199,22 @@ async fn answer(
 ) -> Result<Answer, Failure> {
     let (shared, head) = (incoming.shared, incoming.head);
     incoming.check_size()?;
-    if let Some(method) = DavMethod::of(&head, incoming.chain.is_some()) {
+    // These three protocols authenticate a request in their own ways, which the console does not offer.
+    let is_direct = incoming.browser.is_none();
+    if is_direct && let Some(method) = DavMethod::of(&head, incoming.chain.is_some()) {
         return Box::pin(dav::serve(incoming, method, payload, account)).await;
     }
     let routed = route(&head, &shared.config.domains);
-    if sts::is_sts(&head, routed.as_ref().ok()) {
+    if is_direct && sts::is_sts(&head, routed.as_ref().ok()) {
         return Ok(Box::pin(sts::serve(incoming, payload, account)).await);
     }
     if let Ok(route) = &routed {
         account.asks_for(route);
     }
     if let Ok(Route { name: OperationName::PostObject, bucket: Some(bucket), .. }) = &routed {
+        if !is_direct {
+            return Err(ErrorCode::MethodNotAllowed.into());
+        }
         note_operation(account, OperationName::PostObject.as_str(), Some(bucket));
         return post_object::post(incoming, bucket, payload).await;
     }
@@ -234,6 +255,12 @@ async fn answer(
         version: request.version.take(),
         upload_id: request.upload_id.take(),
     };
+    if !is_direct
+        && request.name == OperationName::ListObjects
+        && let Some(browse) = Browse::of(&head)?
+    {
+        return Box::pin(browse.serve(&call, &target.bucket)).await;
+    }
     let result = match call.is_dav_client() {
         true => Box::pin(dav::perform(&call, request, target, payload)).await,
         false => perform(&call, request, target, payload).await,

@@ -12,6 +12,7 @@ mod authority;
 mod buckets;
 mod clock;
 mod config;
+mod console;
 mod copies;
 mod doctor;
 mod drives;
@@ -20,6 +21,7 @@ mod error;
 mod events;
 mod groups;
 mod handler;
+mod history;
 mod issuers;
 mod keys;
 mod losses;
@@ -47,12 +49,13 @@ use axum::routing::{any, get};
 use http::header::CONTENT_TYPE;
 use mucura_admin_api::{OPENAPI_PATH, openapi_text};
 
+pub(crate) use crate::admin::console::ConsoleCalls;
 pub(crate) use crate::admin::handler::json;
 pub(crate) use crate::admin::nonces::Nonces;
 use crate::serve::RunningNode;
 
 /// The handlers of all calls, by group.
-const GROUPS: [&[handler::Route]; 31] = [
+const GROUPS: [&[handler::Route]; 32] = [
     nonces::ROUTES,
     site::ROUTES,
     config::ROUTES,
@@ -76,6 +79,7 @@ const GROUPS: [&[handler::Route]; 31] = [
     quotas::ROUTES,
     reports::ROUTES,
     activity::ROUTES,
+    history::ROUTES,
     trash::ROUTES,
     shares::ROUTES,
     policy::ROUTES,

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use anyhow::Context as _;
 use mucura_admin_api::Role;
+use mucura_admin_api::calls::history::AuditRecords;
 use mucura_s3::RequestAudit;
 use mucura_s3_wire::time::iso8601;
 use mucura_telemetry::AuditLog;
@@ -19,6 +20,16 @@ use crate::config::AuditSettings;
 const FOLDER: &str = "audit";
 /// The longest name of a call that is noted. Whoever is refused can write anything there.
 const CALL_CHARS_MAX: usize = 64;
+/// How many bytes at the end of a log one call reads, and how many records it returns.
+const READ_MAX: (u64, usize) = (8 << 20, 500);
+/// Only root can see these fields of a request elsewhere, so readers of the log do not get them.
+const HIDDEN_FIELDS: [&str; 2] = ["url", "invitation"];
+
+#[derive(Clone, Copy)]
+pub(crate) enum Log {
+    Operators,
+    Requests,
+}
 
 #[derive(Clone, Debug)]
 pub(crate) struct Audit {
@@ -89,6 +100,29 @@ impl Audit {
             Some(_) => self.operators.note(&line),
             None => self.operators.note_stranger(act.at_ms, &line),
         }
+    }
+
+    /// Returns the newest records that contain a text. This blocks.
+    pub(crate) fn read(&self, log: Log, contains: &str) -> std::io::Result<AuditRecords> {
+        let (wanted, log) = (
+            contains.trim().to_lowercase(),
+            match log {
+                Log::Operators => &self.operators,
+                Log::Requests => &self.requests.log,
+            },
+        );
+        let has_wanted = |text: &str| text.to_lowercase().contains(&wanted);
+        let (records, truncated) = log.read_newest(READ_MAX, |line| {
+            let mut record: Value = has_wanted(line).then(|| serde_json::from_str(line).ok())??;
+            for name in HIDDEN_FIELDS {
+                if let Some(value) = record.pointer_mut(&format!("/request/{name}")) {
+                    *value = Value::from("(secret)");
+                }
+            }
+            // A match in a hidden field would reveal it, letter by letter.
+            has_wanted(&record.to_string()).then_some(record)
+        })?;
+        Ok(AuditRecords { records, truncated })
     }
 
     /// Lines that could not be written since the node started.

@@ -51,6 +51,9 @@ pub enum Command {
     /// Starts, stops or kills one node of a running demo.
     #[command(after_help = "Example:\n  mucura demo-node 2 start --dir /tmp/demo")]
     DemoNode(DemoNode),
+    /// Prints the licences of the libraries in the web console. Fails if this program was built without it.
+    #[command(after_help = "Example:\n  mucura console-licences")]
+    ConsoleLicences,
     #[command(flatten)]
     Manual(ManualCommand),
 }

@@ -62,6 +62,10 @@ pub async fn run(arguments: Arguments) -> anyhow::Result<()> {
             say!("{}", demo::node_command(&dir, node, action, !no_wait).await?);
             Ok(())
         }
+        Command::ConsoleLicences => {
+            say!("{}", mucura_console::licences().map_err(anyhow::Error::msg)?);
+            Ok(())
+        }
         Command::Manual(command) => command.run(Arguments::command()).context("write the output"),
     }
 }

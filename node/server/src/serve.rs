@@ -10,6 +10,7 @@ mod node;
 mod root_key_file;
 mod site_count;
 mod stdin_end;
+mod traffic_history;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -49,6 +49,7 @@ pub use body::reader::ObjectReader;
 pub use encryption::sealed::{SITE_KEYS_FROM, SiteKey, SiteKeyRing};
 pub use mucura_identity::{ANONYMOUS_USER, ROOT_NAME, ROOT_USER};
 pub use mucura_s3_wire::checksum::{BodyBytes, BodyPlan, Digests};
+pub use objects::copies::Copies;
 pub use objects::object::{CopySource, ObjectInfo, ObjectStream, PutObjectRequest, Stored};
 pub use objects::replicas::{OtherSites, ReplicationStatus, SentBody, TakenVersion};
 pub use objects::undelete::{Undelete, UndeletePlace};

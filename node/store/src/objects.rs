@@ -4,6 +4,7 @@
 
 pub(crate) mod buckets;
 pub(crate) mod commit;
+pub(crate) mod copies;
 pub(crate) mod events;
 pub(crate) mod object;
 mod quota;

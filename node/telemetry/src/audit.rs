@@ -1,7 +1,7 @@
 //! Writes an audit log: one JSON object a line, in files that together have a limited size.
 
 use std::fs::{self, File, OpenOptions};
-use std::io::{self, Write as _};
+use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -28,6 +28,7 @@ pub struct AuditLog {
     writer: Option<JoinHandle<()>>,
     lost: Arc<AtomicU64>,
     strangers: Mutex<Strangers>,
+    path: PathBuf,
 }
 
 /// The lines about strangers in one minute.
@@ -51,7 +52,13 @@ impl AuditLog {
         let lost_too = lost.clone();
         let write = move || files.write_all(&waiting, &lost_too);
         let writer = thread::Builder::new().name("audit".to_owned()).spawn(write)?;
-        Ok(Self { lines: Some(lines), writer: Some(writer), lost, strangers: Mutex::default() })
+        Ok(Self {
+            lines: Some(lines),
+            writer: Some(writer),
+            lost,
+            strangers: Mutex::default(),
+            path: path.to_owned(),
+        })
     }
 
     /// Adds a line. Never waits: if the disk does not keep up, the line is lost.
@@ -79,6 +86,42 @@ impl AuditLog {
             true => self.note(entry),
             false => drop(self.lost.fetch_add(1, Ordering::Relaxed)),
         }
+    }
+
+    /// Reads the last `bytes_max` of the log, and returns the whole lines in them that `accept` returns a value for,
+    /// the newest first, up to `lines_max`. The second result tells whether older lines were left unread. This blocks.
+    ///
+    /// # Errors
+    /// Those of the file system.
+    pub fn read_newest<T>(
+        &self,
+        (mut bytes_max, lines_max): (u64, usize),
+        mut accept: impl FnMut(&str) -> Option<T>,
+    ) -> io::Result<(Vec<T>, bool)> {
+        let mut found = Vec::new();
+        for number in 0..FILES {
+            let mut file = match File::open(part(&self.path, number)) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => break,
+                opened => opened?,
+            };
+            let start = file.metadata()?.len().saturating_sub(bytes_max);
+            file.seek(SeekFrom::Start(start))?;
+            let mut bytes = Vec::new();
+            bytes_max -= file.take(bytes_max).read_to_end(&mut bytes)? as u64;
+            let text = String::from_utf8_lossy(&bytes);
+            // The first line may have been cut, and the last may not be written in full yet.
+            let whole = if start > 0 { text.split_once('\n').unwrap_or_default().1 } else { &text };
+            for line in whole.rsplit('\n').skip(1).filter_map(&mut accept) {
+                if found.len() == lines_max {
+                    return Ok((found, true));
+                }
+                found.push(line);
+            }
+            if start > 0 {
+                return Ok((found, true));
+            }
+        }
+        Ok((found, false))
     }
 
     /// How many lines were lost since the log was opened.
@@ -152,20 +195,22 @@ impl Files {
     fn begin_next(&mut self) -> io::Result<()> {
         self.open = None;
         for number in (1..FILES).rev() {
-            let from = if number == 1 { self.path.clone() } else { self.older(number - 1) };
-            match fs::rename(&from, self.older(number)) {
+            match fs::rename(part(&self.path, number - 1), part(&self.path, number)) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
                 _ => {}
             }
         }
         self.reopen().map(drop)
     }
+}
 
-    fn older(&self, number: u64) -> PathBuf {
-        let mut name = self.path.clone().into_os_string();
+/// The path of one file of a log. Number 0 is the one that is being written.
+fn part(path: &Path, number: u64) -> PathBuf {
+    let mut name = path.to_owned().into_os_string();
+    if number > 0 {
         name.push(format!(".{number}"));
-        name.into()
     }
+    name.into()
 }
 
 #[cfg(test)]

@@ -13,8 +13,8 @@ use mucura_types::Timestamp;
 use mucura_types::units::SizeUnits;
 
 use super::Opened;
+use crate::app;
 use crate::describe::time;
-use crate::layout::page;
 use crate::pages::Page;
 use crate::visit::Visit;
 
@@ -24,21 +24,32 @@ fn minute(at: Timestamp) -> String {
     format!("{} UTC", time(at).replace('T', " ").get(..16).unwrap_or_default())
 }
 
+fn drop_box_title(visit: &Visit) -> &'static str {
+    visit.say("Send files", "Envoyer des fichiers", "发送文件")
+}
+
 /// The form that opens a link with a password or a count. It reveals nothing about the files.
 pub(super) fn gate(visit: &Visit, link: &Link, base: &str, error: Option<&ServiceError>) -> Response {
     let content = html! {
         form method="post" action=(base) {
             @if link.known.has_password() {
-                label { "Password" input type="password" name="password" autocomplete="off" required autofocus; }
+                label { (visit.say("Password", "Mot de passe", "密码")) input type="password" name="password" autocomplete="off" required autofocus; }
             }
             @if link.openings_max.is_some() {
-                p.hint { "This link can be opened only a limited number of times. Each opening lasts up to twelve hours." }
+                p.hint { (visit.say("This link can be opened only a limited number of times. Each opening lasts up to twelve hours.", "Ce lien ne peut être ouvert qu’un nombre limité de fois. Chaque ouverture dure jusqu’à douze heures.", "此链接的打开次数有限，每次打开最长有效十二小时。")) }
             }
-            button { "Open" }
+            button { (visit.say("Open", "Ouvrir", "打开")) }
         }
     };
-    let title = if link.is_drop_box { "Send files" } else { "Files were shared with you" };
-    let mut response = page(&visit.console, title, error, content);
+    let title = match link.is_drop_box {
+        true => drop_box_title(visit),
+        false => visit.say(
+            "Files were shared with you",
+            "Des fichiers ont été partagés avec vous",
+            "有人与您共享了文件",
+        ),
+    };
+    let mut response = visit.page(title, error, content);
     if error.is_none() {
         // `curl --fail` must not store this page in place of the file, or report an upload as done.
         *response.status_mut() = StatusCode::FORBIDDEN;
@@ -47,7 +58,7 @@ pub(super) fn gate(visit: &Visit, link: &Link, base: &str, error: Option<&Servic
 }
 
 pub(super) async fn listing(opened: &Opened<'_>) -> Page {
-    let (limit, prefix) = (opened.link.limit.clone(), opened.key());
+    let (visit, limit, prefix) = (opened.request, opened.link.limit.clone(), opened.key());
     let after =
         Bytes::from(opened.request.query("after").map(|name| format!("{prefix}{name}")).unwrap_or_default());
     let is_folder = limit.is_folder();
@@ -70,12 +81,12 @@ pub(super) async fn listing(opened: &Opened<'_>) -> Page {
     let here = format!("{}{}", opened.base, encode_path(&opened.rest));
     let entry = |key: &Bytes| html! { a href={ (here) (encode_path(&name(key))) } { (name(key)) } };
     let content = html! {
-        @if !opened.rest.is_empty() { p { a href={ (here) "../" } { "Up one folder" } } }
+        @if !opened.rest.is_empty() { p { a href={ (here) "../" } { (visit.say("Up one folder", "Dossier parent", "上一级文件夹")) } } }
         @if found.objects.is_empty() && found.common_prefixes.is_empty() {
-            p { "There are no files here." }
+            p { (visit.say("There are no files here.", "Il n’y a aucun fichier ici.", "这里没有文件。")) }
         } @else {
             table {
-                thead { tr { th { "Name" } th.number { "Size" } th { "Modified" } } }
+                thead { tr { th { (visit.say("Name", "Nom", "名称")) } th.number { (visit.say("Size", "Taille", "大小")) } th { (visit.say("Modified", "Modifié", "修改时间")) } } }
                 tbody {
                     @for folder in &found.common_prefixes { tr { td colspan="3" { (entry(folder)) } } }
                     @for object in &found.objects {
@@ -88,8 +99,11 @@ pub(super) async fn listing(opened: &Opened<'_>) -> Page {
                 }
             }
         }
+        @if is_folder && !(found.objects.is_empty() && found.common_prefixes.is_empty()) {
+            a.button href={ (here) "?zip" } { (visit.say("Download as zip", "Télécharger en zip", "下载为 zip")) }
+        }
         @if is_folder && found.truncated {
-            a.button.plain href={ (here) "?after=" (encode_path(&name(&found.last))) } { "Next page" }
+            a.button.plain href={ (here) "?after=" (encode_path(&name(&found.last))) } { (visit.say("Next page", "Page suivante", "下一页")) }
         }
     };
     let title = prefix
@@ -98,15 +112,15 @@ pub(super) async fn listing(opened: &Opened<'_>) -> Page {
         .next()
         .filter(|name| !name.is_empty())
         .unwrap_or(&opened.link.bucket);
-    Ok(page(&opened.request.console, title, None, content))
+    Ok(opened.request.page(title, None, content))
 }
 
-/// The form posts straight to the S3 port, which sends the browser back here.
+/// The script uploads through `/s3/`. Without scripts, the form posts straight to the S3 port, which sends the browser back here.
 pub(super) fn drop_box(opened: &Opened<'_>) -> Response {
-    let (request, link) = (opened.request, &opened.link);
+    let (visit, link) = (opened.request, &opened.link);
     let ((credentials, target), here) =
-        (opened.credentials(), format!("{}{}", request.console.config.url, opened.base));
-    let times = (request.service().now().0, link.credentials.expires.0);
+        (opened.credentials(), format!("{}{}", visit.console.config.url, opened.base));
+    let times = (visit.service().now().0, link.credentials.expires.0);
     let fields = sign_form(
         &credentials,
         target,
@@ -114,15 +128,18 @@ pub(super) fn drop_box(opened: &Opened<'_>) -> Response {
         vec![("success_action_redirect", here)],
         times,
     );
-    let received = request.query("key").and_then(|key| Some(key.strip_prefix(&link.limit.path)?.to_owned()));
+    let received = visit.query("key").and_then(|key| Some(key.strip_prefix(&link.limit.path)?.to_owned()));
     let content: Markup = html! {
-        @if let Some(name) = received { p.done role="status" { (name) " has arrived." } }
-        p { "Only the owner of this drop box can see what you send." }
+        @if let Some(name) = received { p.done role="status" { (name) (visit.say(" has arrived.", " est arrivé.", " 已送达。")) } }
+        p { (visit.say("Only the owner of this drop box can see what you send.", "Seul le propriétaire de cette boîte de dépôt voit ce que vous envoyez.", "只有此收件箱的所有者能看到您发送的内容。")) }
         form method="post" action=(opened.bucket_url()) enctype="multipart/form-data" {
             @for (name, value) in &fields { input type="hidden" name=(name) value=(value); }
-            label { "A file of up to 5 GiB" input type="file" name="file" required; }
-            button { "Send" }
+            label { (visit.say("A file of up to 5 GiB", "Un fichier de 5 Gio au plus", "不超过 5 GiB 的文件")) input type="file" name="file" required; }
+            button { (visit.say("Send", "Envoyer", "发送")) }
         }
     };
-    page(&request.console, "Send files", None, content)
+    let data = serde_json::json!({
+        "site": visit.console.site_name(), "bucket": link.bucket, "prefix": link.limit.path, "token": opened.token,
+    });
+    app::page(visit, "drop-box", &data, drop_box_title(visit), content)
 }

@@ -55,6 +55,14 @@ pub fn conflicts(
     Ok((found, next))
 }
 
+/// Whether the current version of a key, which has this order, has won a conflict that nobody has resolved.
+///
+/// # Errors
+/// Rows cannot be read.
+pub fn has_conflict(view: &dyn View, bucket: BucketId, key: &[u8], current: Order) -> Found<bool> {
+    Ok(conflicts_beside(view, bucket, key, current)? > 0)
+}
+
 /// Whether the writer of a version had not seen the next older one.
 fn is_conflict(newer: &VersionRecord, (order, older): (Order, &VersionRecord)) -> bool {
     newer.seen.as_ref().is_some_and(|seen| !seen.changes.covers(Dot::of(order)))

@@ -130,8 +130,16 @@ impl S3 {
         let head = RequestHead { method: &method, uri: &uri, headers: &question.headers };
         let (source_ip, secure) = (question.source_ip, question.secure);
         let sender = Sender::default();
-        let incoming =
-            Incoming { shared, request_id: "", head, source_ip, secure, chain: None, sender: &sender };
+        let incoming = Incoming {
+            shared,
+            request_id: "",
+            head,
+            source_ip,
+            secure,
+            chain: None,
+            browser: None,
+            sender: &sender,
+        };
         let call = Call::new(incoming, fresh, signer, head);
         Ok(explain(&call, &question).await?)
     }

@@ -85,7 +85,7 @@ impl<'a> Call<'a> {
 
     /// Whether the caller has proved its identity as WebDAV clients do, without a signature.
     pub(crate) fn is_dav_client(&self) -> bool {
-        self.signer.as_ref().is_some_and(|signer| signer.form.is_none())
+        self.incoming.browser.is_none() && self.signer.as_ref().is_some_and(|signer| signer.form.is_none())
     }
 
     pub(crate) fn store(&self) -> &Store {

@@ -3,6 +3,8 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use mucura_identity::Principal;
+
 /// How a request reached the node. Whoever owns the listener puts it into the
 /// extensions of every request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,6 +20,11 @@ pub struct Connection {
 /// key of the first. The extensions of a request have this only on the grid port.
 #[derive(Clone, Debug)]
 pub struct ClientChain(pub Arc<[Vec<u8>]>);
+
+/// The user whose browser session the console has verified. It stands in the extensions of a request in place of
+/// a signature, so only code in this process can put it there.
+#[derive(Clone, Debug)]
+pub struct BrowserUser(pub Arc<Principal>);
 
 impl Connection {
     /// One without TLS.

@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use crate::answer::headers::BUCKET_REGION;
 use crate::answer::{Answer, set};
 use crate::errors::Failure;
-use crate::request::connection::{ClientChain, Connection};
+use crate::request::connection::{BrowserUser, ClientChain, Connection};
 use crate::request::sender::Sender;
 use crate::request::shared::Shared;
 
@@ -29,6 +29,7 @@ pub(crate) struct Incoming<'a> {
     /// Whether it came over TLS.
     pub(crate) secure: bool,
     pub(crate) chain: Option<&'a ClientChain>,
+    pub(crate) browser: Option<&'a BrowserUser>,
     pub(crate) sender: &'a Sender,
 }
 
@@ -42,7 +43,7 @@ impl<'a> Incoming<'a> {
     ) -> Self {
         let source_ip = connection.map(|connection| connection.peer.ip());
         let secure = connection.is_some_and(|connection| connection.secure);
-        Self { shared, request_id, head, source_ip, secure, chain: None, sender }
+        Self { shared, request_id, head, source_ip, secure, chain: None, browser: None, sender }
     }
 
     /// `RequestHeaderSectionTooLarge` for a head that is longer than S3 takes.

@@ -12,7 +12,7 @@ use mucura_s3_wire::{ErrorCode, S3Error};
 use mucura_store::{Fresh, Names, StoreError};
 
 use crate::errors::Failure;
-use crate::request::connection::ClientChain;
+use crate::request::connection::{BrowserUser, ClientChain};
 use crate::request::incoming::Incoming;
 use crate::request::signer::{Signer, verify};
 
@@ -25,6 +25,8 @@ pub(crate) enum Proof {
     Signature(Box<Claim>),
     Direct(DirectCredential),
     Certificate(ClientChain),
+    /// The console has verified the session already.
+    Browser(BrowserUser),
 }
 
 /// The sender of a request, once the proof has been verified.
@@ -50,6 +52,9 @@ impl Proof {
     /// A header or a signature counts before a certificate, which gfal2 sends in any case.
     pub(crate) fn of(incoming: &Incoming<'_>) -> Result<Self, S3Error> {
         let (shared, head) = (incoming.shared, &incoming.head);
+        if let Some(user) = incoming.browser {
+            return Ok(Self::Browser(user.clone()));
+        }
         // Browsers do not sign the preflight of a signed request.
         if head.method == Method::OPTIONS {
             return Ok(Self::Nothing);
@@ -102,6 +107,7 @@ impl Proof {
         let candidate = fresh.look_up(names).await?;
         let (principal, form, verified) = match self {
             Self::Nothing => (None, None, None),
+            Self::Browser(user) => (Some(Principal::clone(&user.0)), None, None),
             Self::Signature(claim) => {
                 let clock = &incoming.shared.runtime.clock;
                 let check = |secret: &str| clock.check(|now_ms| claim.clone().verify(secret, now_ms));

@@ -12,7 +12,7 @@ use crate::request::incoming::Incoming;
 #[derive(Clone)]
 pub(crate) struct Signer {
     pub(crate) principal: Arc<Principal>,
-    /// `None` if the request has a token, a password or a certificate instead of a signature.
+    /// `None` if the request has a token, a password, a certificate or a browser session instead of a signature.
     pub(crate) form: Option<SignatureForm>,
 }
 

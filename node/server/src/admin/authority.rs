@@ -23,7 +23,8 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
 pub(super) struct Caller {
     pub(super) name: String,
     pub(super) role: Role,
-    pub(super) keys: KeyPair,
+    /// `None` for an operator who has signed in to the console.
+    pub(super) keys: Option<KeyPair>,
 }
 
 pub(super) fn role_of_key(role: AdminRole) -> Role {
@@ -47,10 +48,11 @@ fn claim(parts: &Parts) -> Result<Claim, AdminError> {
 pub(super) async fn authenticate(node: &Node, parts: &Parts, body: &[u8]) -> Result<Caller, AdminError> {
     let (access_key, root) = (claim(parts)?.access_key, node.store.root_key().await?);
     let caller = match access_key == root.access_key {
-        true => Caller { name: ROOT_NAME.to_owned(), role: Role::Root, keys: root },
+        true => Caller { name: ROOT_NAME.to_owned(), role: Role::Root, keys: Some(root) },
         false => holder(node, access_key).await?,
     };
-    node.runtime.clock.check(|now_ms| authorise(&caller.keys, parts, body, now_ms))?;
+    let keys = caller.keys.as_ref().ok_or_else(unknown_key)?;
+    node.runtime.clock.check(|now_ms| authorise(keys, parts, body, now_ms))?;
     Ok(caller)
 }
 
@@ -63,7 +65,11 @@ async fn holder(node: &Node, access_key: String) -> Result<Caller, AdminError> {
             found => found.map_err(ServiceError::from)?,
         };
     let CredentialKind::AdminKey(role) = principal.credential.kind else { return Err(unknown_key()) };
-    Ok(Caller { name: principal.name, role: role_of_key(role), keys: KeyPair { access_key, secret_key } })
+    Ok(Caller {
+        name: principal.name,
+        role: role_of_key(role),
+        keys: Some(KeyPair { access_key, secret_key }),
+    })
 }
 
 fn unknown_key() -> AdminError {

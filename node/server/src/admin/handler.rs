@@ -26,7 +26,7 @@ use crate::serve::{Node, RunningNode};
 const BODY_BYTES_MAX: usize = 64 << 10;
 const BODY_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a node may take to read who the root user is now.
-const FRESH_TIMEOUT: Duration = Duration::from_secs(5);
+pub(super) const FRESH_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a handler may take. It gets the end of this time as its deadline.
 pub(super) const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -52,6 +52,27 @@ type ResponseFuture<'a> = Pin<Box<dyn Future<Output = Result<Response, AdminErro
 impl Route {
     pub(super) const fn to<C: Handler>() -> Self {
         Self { name: C::NAME, method: C::METHOD, role: C::ROLE, run: run::<C> }
+    }
+
+    pub(super) fn check_role(&self, caller: &Caller) -> Result<(), AdminError> {
+        if caller.role.includes(self.role) {
+            return Ok(());
+        }
+        let message = format!(
+            "{} needs the role {}, but {} has the role {}",
+            self.name, self.role, caller.name, caller.role
+        );
+        Err(AdminError::new(ErrorCode::AccessDenied, message))
+    }
+
+    pub(super) async fn run(
+        &self,
+        node: &Node,
+        caller: &Caller,
+        body: Bytes,
+    ) -> Result<Response, AdminError> {
+        let begun = Instant::now();
+        node.admin_calls.ended(self.name, begun, (self.run)(node, caller, body, begun + CALL_TIMEOUT).await)
     }
 
     /// The route of `GetNonce`, whose proof is made with the caller's secret.
@@ -119,23 +140,15 @@ async fn authorise_and_run(node: &Node, request: Request<Body>) -> Result<Respon
 }
 
 async fn run_call(node: &Node, parts: &Parts, body: Bytes, caller: &Caller) -> Result<Response, AdminError> {
-    let route = find(&parts.method, parts.uri.path())?;
+    let route = find(&parts.method, parts.uri.path().strip_prefix(PATH_PREFIX).unwrap_or_default())?;
     if route.method != Method::GET && route.name != GetNonce::NAME {
         node.nonces.take(&parts.uri)?;
     }
-    if !caller.role.includes(route.role) {
-        let message = format!(
-            "{} needs the role {}, but {} has the role {}",
-            route.name, route.role, caller.name, caller.role
-        );
-        return Err(AdminError::new(ErrorCode::AccessDenied, message));
-    }
-    let begun = Instant::now();
-    node.admin_calls.ended(route.name, begun, (route.run)(node, caller, body, begun + CALL_TIMEOUT).await)
+    route.check_role(caller)?;
+    route.run(node, caller, body).await
 }
 
-fn find(method: &Method, path: &str) -> Result<&'static Route, AdminError> {
-    let name = path.strip_prefix(PATH_PREFIX).unwrap_or_default();
+pub(super) fn find(method: &Method, name: &str) -> Result<&'static Route, AdminError> {
     let routes: &'static [&[Route]] = const { &GROUPS };
     let route = routes.iter().copied().flatten().find(|route| route.name == name);
     let route = route.ok_or_else(|| AdminError::not_found(format!("there is no call {name:?}")))?;
@@ -146,7 +159,7 @@ fn find(method: &Method, path: &str) -> Result<&'static Route, AdminError> {
 }
 
 /// Parses the body of a request. An empty body means a request without fields.
-fn parse<C: Call>(body: &[u8]) -> Result<C, AdminError> {
+pub(super) fn parse<C: Call>(body: &[u8]) -> Result<C, AdminError> {
     let body = if body.is_empty() { b"{}" } else { body };
     serde_json::from_slice(body).map_err(|error| AdminError::invalid(format!("{}: {error}", C::NAME)))
 }
@@ -181,11 +194,11 @@ mod tests {
 
     #[test]
     fn a_call_is_found_by_its_name_and_method() {
-        assert_eq!(find(&Method::POST, "/admin/v1/CreateUser").unwrap().name, "CreateUser");
+        assert_eq!(find(&Method::POST, "CreateUser").unwrap().name, "CreateUser");
         let code = |method, path| find(method, path).err().unwrap().refusal().code;
-        assert_eq!(code(&Method::GET, "/admin/v1/CreateUser"), ErrorCode::InvalidRequest);
-        assert_eq!(code(&Method::GET, "/admin/v1/createuser"), ErrorCode::NotFound);
-        assert_eq!(code(&Method::GET, "/admin/v1/GetStatus/x"), ErrorCode::NotFound);
+        assert_eq!(code(&Method::GET, "CreateUser"), ErrorCode::InvalidRequest);
+        assert_eq!(code(&Method::GET, "createuser"), ErrorCode::NotFound);
+        assert_eq!(code(&Method::GET, "GetStatus/x"), ErrorCode::NotFound);
     }
 
     #[test]

@@ -60,6 +60,8 @@ pub(super) fn give_nonce(request: GetNonce, node: &Node, caller: &Caller) -> Res
             "the client received a certificate that is not this node's: the connection is intercepted";
         return Err(AdminError::new(ErrorCode::AccessDenied, reason));
     }
+    let keys =
+        caller.keys.as_ref().ok_or_else(|| AdminError::invalid("calls through the console need no nonce"))?;
     let mut bytes = [0; 16];
     if let Err(error) = node.runtime.entropy.fill(&mut bytes) {
         tracing::error!(%error, "could not generate a nonce");
@@ -69,7 +71,7 @@ pub(super) fn give_nonce(request: GetNonce, node: &Node, caller: &Caller) -> Res
     node.nonces.give(nonce.clone());
     let proof = request.certificate.map(|certificate| {
         let challenge = request.challenge.as_deref().unwrap_or_default();
-        NodeProof { certificate: &certificate, challenge, nonce: &nonce }.sign(&caller.keys.secret_key)
+        NodeProof { certificate: &certificate, challenge, nonce: &nonce }.sign(&keys.secret_key)
     });
     Ok(Nonce { nonce, proof })
 }

@@ -25,7 +25,7 @@ const fn key(section: &'static str, name: &'static str, default: &'static str, a
 }
 
 /// Every key, in the order of the example file.
-pub const KEYS: [Key; 54] = [
+pub const KEYS: [Key; 55] = [
     key(
         "node",
         "dir",
@@ -188,7 +188,7 @@ pub const KEYS: [Key; 54] = [
         "console",
         "listen",
         r#""""#,
-        "TCP address of the sign-in pages and the self-service API. It uses the certificate and the trusted \
+        "TCP address of the web console and the self-service API. It uses the certificate and the trusted \
          proxies of the S3 endpoint. Empty: they are not served.",
     ),
     key(
@@ -197,6 +197,13 @@ pub const KEYS: [Key; 54] = [
         r#""""#,
         "URL at which browsers reach the console, best with a host name of its own; the same on all nodes \
          behind a load balancer. It must use HTTPS, except on loopback. Empty: derived from `listen`.",
+    ),
+    key(
+        "console",
+        "operator_networks",
+        r#"["127.0.0.0/8", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "::1", "fc00::/7"]"#,
+        "Networks from which root, operators and auditors can use the console. Behind a proxy, this needs \
+         `s3.trusted_proxies`. Empty: the console is only for users.",
     ),
     key(
         "grid",

@@ -92,7 +92,11 @@ section!(S3Settings {
     website_domains: Vec<String> = Vec::new(),
 });
 section!(AdminSettings { listen: String = "127.0.0.1:9400".to_owned(), url: String = String::new() });
-section!(ConsoleSettings { listen: String = String::new(), url: String = String::new() });
+section!(ConsoleSettings {
+    listen: String = String::new(),
+    url: String = String::new(),
+    operator_networks: Vec<String> = accounts::PRIVATE_NETWORKS.map(str::to_owned).to_vec(),
+});
 section!(GridSettings {
     listen: String = String::new(),
     url: String = String::new(),

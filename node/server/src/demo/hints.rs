@@ -6,7 +6,13 @@ use crate::demo::state::DemoState;
 
 /// The text that `mucura demo` prints once the site is ready: addresses, keys, and a line for each client.
 /// `is_running` tells of each node whether it is still one of the site.
-pub(super) fn welcome(state: &DemoState, is_running: &[bool], region: &str, dir: &Path) -> String {
+pub(super) fn welcome(
+    state: &DemoState,
+    is_running: &[bool],
+    region: &str,
+    dir: &Path,
+    link: &str,
+) -> String {
     let ca = state.ca_certificate(dir).map(|path| path.display().to_string());
     let for_ca = |text: &dyn Fn(&str) -> String| ca.as_deref().map(text).unwrap_or_default();
     let dir = dir.display();
@@ -31,6 +37,8 @@ pub(super) fn welcome(state: &DemoState, is_running: &[bool], region: &str, dir:
          \x20 region      {region}\n\
          {ca_line}\
          \n\
+         {browser}\
+         \n\
          aws-cli:\n\
          \x20 export AWS_ACCESS_KEY_ID={access} AWS_SECRET_ACCESS_KEY={secret} AWS_DEFAULT_REGION={region} AWS_ENDPOINT_URL={first}{ca_variable}\n\
          \x20 aws s3 mb s3://first && aws s3 cp /etc/hostname s3://first/ && aws s3 ls s3://first\n\
@@ -54,6 +62,7 @@ pub(super) fn welcome(state: &DemoState, is_running: &[bool], region: &str, dir:
          \x20 mucura demo-node {last} start --dir {dir}\n\
          \n\
          Ctrl-C ends the demo; the data stays.\n",
+        browser = in_browser(&[link]),
         ca_line = for_ca(&|ca| format!("  CA          {ca}\n")),
         ca_variable = for_ca(&|ca| format!(" AWS_CA_BUNDLE={ca}")),
         ca_argument = for_ca(&|ca| format!("verify='{ca}', ")),
@@ -72,8 +81,16 @@ pub(super) fn welcome(state: &DemoState, is_running: &[bool], region: &str, dir:
     )
 }
 
+/// The links that open the console, or why this program has none.
+fn in_browser(links: &[&str]) -> String {
+    match mucura_console::licences() {
+        Ok(_) => format!("Open the web console as root: {}\n", links.join("\nAt the next site: ")),
+        Err(why) => format!("Note: {why}\n"),
+    }
+}
+
 /// The text that `mucura demo --sites` prints: the addresses of the sites, and how to share a bucket.
-pub(super) fn welcome_to_sites(sites: &[(&DemoState, &Path)]) -> String {
+pub(super) fn welcome_to_sites(sites: &[(&DemoState, &Path)], links: &[&str]) -> String {
     let Some((first, _)) = sites.first() else { return String::new() };
     let others: Vec<&str> = sites.iter().skip(1).map(|(state, _)| state.name.as_str()).collect();
     let (access, secret) = (&first.access_key, &first.secret_key);
@@ -95,6 +112,8 @@ pub(super) fn welcome_to_sites(sites: &[(&DemoState, &Path)]) -> String {
          \x20 access key  {access}\n\
          \x20 secret key  {secret}\n\
          \n\
+         {browser}\
+         \n\
          Replicate a bucket, and write to it:\n\
          \x20 export AWS_ACCESS_KEY_ID={access} AWS_SECRET_ACCESS_KEY={secret} AWS_DEFAULT_REGION=us-east-1\n\
          \x20 export MUCURA_ADMIN={admin} MUCURA_ACCESS_KEY={access} MUCURA_SECRET_KEY={secret}\n\
@@ -105,6 +124,7 @@ pub(super) fn welcome_to_sites(sites: &[(&DemoState, &Path)]) -> String {
          \x20 aws --endpoint-url {second} s3 ls s3://shared\n\
          \n\
          Ctrl-C ends the demo; the data stays.\n",
+        browser = in_browser(links),
         count = sites.len(),
         admin = first.admin_urls().join(","),
         here = endpoint(first),
@@ -138,7 +158,13 @@ mod tests {
 
     #[test]
     fn every_node_and_a_line_for_each_client_is_shown() {
-        let text = welcome(&state(false), &[true; 2], "us-east-1", Path::new("/tmp/demo"));
+        let text = welcome(
+            &state(false),
+            &[true; 2],
+            "us-east-1",
+            Path::new("/tmp/demo"),
+            "http://127.0.0.1:9006/auth/key",
+        );
         for part in [
             "node 2   S3 http://127.0.0.1:9001   admin https://127.0.0.1:9003",
             "AWS_ENDPOINT_URL=http://127.0.0.1:9000",
@@ -153,7 +179,13 @@ mod tests {
 
     #[test]
     fn with_https_every_client_is_given_the_authority() {
-        let text = welcome(&state(true), &[true; 2], "us-east-1", Path::new("/tmp/demo"));
+        let text = welcome(
+            &state(true),
+            &[true; 2],
+            "us-east-1",
+            Path::new("/tmp/demo"),
+            "http://127.0.0.1:9006/auth/key",
+        );
         for part in [
             "node 2   S3 https://127.0.0.1:9001   admin https://127.0.0.1:9003",
             "AWS_ENDPOINT_URL=https://127.0.0.1:9000 AWS_CA_BUNDLE=/tmp/demo/ca.pem",

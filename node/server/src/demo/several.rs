@@ -31,7 +31,10 @@ pub(super) async fn run(runtime: &Runtime, options: DemoOptions) -> anyhow::Resu
                 let described: Vec<_> = sites.iter().map(Demo::describe).collect();
                 format!("{}\n", serde_json::json!({ "sites": described }))
             }
-            false => hints::welcome_to_sites(&states),
+            false => {
+                let links: Vec<String> = sites.iter().map(Demo::sign_in_link).collect();
+                hints::welcome_to_sites(&states, &Vec::from_iter(links.iter().map(String::as_str)))
+            }
         })?;
         let serve = sites.iter_mut().map(|site| async {
             let mut signals = Signals::listen()?;

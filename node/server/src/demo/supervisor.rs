@@ -10,7 +10,8 @@ use std::time::Duration;
 use anyhow::{Context as _, bail};
 use mucura_admin_api::Client;
 use mucura_admin_api::calls::site::{GetStatus, NodeState, SiteStatus};
-use mucura_runtime::{Disk, Runtime};
+use mucura_runtime::{Clock as _, Disk, Runtime, SystemClock};
+use mucura_types::Timestamp;
 use mucura_types::text::error_chain;
 use serde::Serialize;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
@@ -30,6 +31,8 @@ const READY_TIMEOUT: Duration = Duration::from_secs(120);
 /// How long a process that was killed from outside may take to end.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
 const POLL: Duration = Duration::from_millis(100);
+/// The link to the console works for six days.
+const LINK_LIFETIME_MS: u64 = 6 * 24 * 3_600_000;
 const DEFAULT_NODES: u16 = 3;
 const DEFAULT_DRIVES: u16 = 2;
 
@@ -66,6 +69,8 @@ pub(super) struct SiteDescription {
     endpoints: Vec<String>,
     admin: Vec<String>,
     console: Vec<String>,
+    /// A link that signs in to the console as root.
+    console_url: String,
     health: Vec<String>,
     /// Where each node listens for other sites.
     sites_listen: Vec<SocketAddr>,
@@ -345,6 +350,7 @@ impl Demo {
             endpoints: self.state.endpoints(),
             admin: self.state.admin_urls(),
             console: self.state.console_urls(),
+            console_url: self.sign_in_link(),
             health: self.state.health_urls(),
             sites_listen: self.state.sites_addresses(),
             pids: self.nodes.iter().map(NodeProcess::pid).collect(),
@@ -356,12 +362,21 @@ impl Demo {
         }
     }
 
+    /// The link that signs in at the first node that runs.
+    pub(super) fn sign_in_link(&self) -> String {
+        let running = self.nodes.iter().zip(self.state.console_urls()).find(|(node, _)| node.pid().is_some());
+        let console = running.map(|(_, url)| url).unwrap_or_default();
+        let until = Timestamp(SystemClock.now_ms() + LINK_LIFETIME_MS);
+        mucura_console::sign_in_link(&console, (&self.state.access_key, &self.state.secret_key), until)
+    }
+
     fn announce(&self, json: bool) -> anyhow::Result<()> {
         print(&match json {
             true => format!("{}\n", serde_json::to_string(&self.describe())?),
             false => {
                 let is_running: Vec<bool> = self.nodes.iter().map(|node| node.pid().is_some()).collect();
-                hints::welcome(&self.state, &is_running, &Settings::default().s3.region, &self.dir)
+                let region = Settings::default().s3.region;
+                hints::welcome(&self.state, &is_running, &region, &self.dir, &self.sign_in_link())
             }
         })
     }

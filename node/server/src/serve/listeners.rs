@@ -25,7 +25,8 @@ const ADMIN_DRAIN: Duration = Duration::from_secs(1);
 /// Connections of operators, and as many of what watches the node. They are apart from those of S3 clients, so that the
 /// node can be managed however many of these there are.
 const ADMIN_CONNECTIONS_MAX: usize = 64;
-const CONSOLE_CONNECTIONS_MAX: usize = 256;
+/// A browser opens up to six connections.
+const CONSOLE_CONNECTIONS_MAX: usize = 4096;
 
 pub(super) struct Listeners {
     s3: HttpServer,
@@ -56,25 +57,21 @@ impl Listeners {
         let tls = files.certificate.as_ref().map(CertificateKeeper::tls);
         let proxies = || TrustedProxies::new(&settings.s3.trusted_proxies, settings.s3.proxy_protocol == 1);
         let connections = connections_max()?;
+        let console_connections = CONSOLE_CONNECTIONS_MAX.min(connections / 4);
         let console = match settings.console.listen.as_str() {
             "" => None,
             listen => {
                 let (listener, gate) = (HttpServer::bind(address(listen)?).await?, Gate::default());
                 Some((
-                    HttpServer::start(
-                        listener,
-                        gate.router(),
-                        tls.clone(),
-                        proxies(),
-                        CONSOLE_CONNECTIONS_MAX.min(connections / 4),
-                    ),
+                    HttpServer::start(listener, gate.router(), tls.clone(), proxies(), console_connections),
                     gate,
                 ))
             }
         };
         let grid_tls =
             files.grid.as_ref().and_then(|grid| grid.certificate.as_ref()).map(CertificateKeeper::tls);
-        // The two ports share the open files that the node has for clients.
+        // The ports share the open files that the node has for clients.
+        let connections = connections - if console.is_some() { console_connections } else { 0 };
         let connections = if grid_tls.is_some() { connections.div_ceil(2) } else { connections };
         let grid = match grid_tls {
             None => None,
@@ -119,10 +116,11 @@ impl Listeners {
         self.running_node.set(node.clone()).ok();
     }
 
-    /// Accepts no more S3 requests, and waits at most so many seconds for those under way.
+    /// Accepts no more requests of clients and browsers, and waits at most so many seconds for those under way.
     pub(super) async fn drain_s3(&self, seconds: u32) {
         let deadline = Instant::now() + Duration::from_secs(u64::from(seconds));
-        let servers = [&self.s3].into_iter().chain(self.grid.as_ref().map(|(grid, _)| grid));
+        let servers =
+            [&self.s3].into_iter().chain(self.grid.iter().chain(&self.console).map(|(server, _)| server));
         if join_all(servers.map(|server| server.stop(deadline))).await.contains(&false) {
             tracing::warn!("requests were still running at the end of the shutdown timeout");
         }

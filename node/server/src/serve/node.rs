@@ -22,13 +22,14 @@ use mucura_telemetry::{Metrics, SiteSample};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use crate::admin::Nonces;
+use crate::admin::{ConsoleCalls, Nonces};
 use crate::audit::{Act, Audit};
 use crate::config::{RootKey, Settings};
 use crate::grid::GridKeeper;
 use crate::serve::accounts;
 use crate::serve::loaded::LoadedFiles;
 use crate::serve::member_config::member_config;
+use crate::serve::traffic_history::RecentTraffic;
 use crate::site_keys::ReloadKeys;
 use crate::tls::CertificateKeeper;
 
@@ -52,7 +53,8 @@ pub(crate) struct Node {
     pub(crate) s3: S3,
     pub(crate) metrics: Arc<Metrics>,
     /// None if the operator wants no audit log.
-    audit: Option<Audit>,
+    pub(crate) audit: Option<Audit>,
+    pub(crate) traffic: RecentTraffic,
     /// SHA-256 of the certificate of the admin API, in hexadecimal digits.
     pub(crate) certificate: String,
     /// The dates of the certificate of the S3 endpoint; not set without HTTPS.
@@ -103,6 +105,8 @@ impl Node {
             accounts::start(settings, &membership.site_name, (authorities, mailer, grid), &store, &runtime)?;
         let s3 = S3::new(s3_config, store.clone(), accounts.clone(), runtime.clone(), metrics.clone())
             .context("start the S3 front end")?;
+        let traffic = RecentTraffic::default();
+        member.spawn(traffic.clone().record(metrics.clone(), runtime.clock.clone()));
         Ok(Self {
             runtime,
             dir: node_dir,
@@ -115,6 +119,7 @@ impl Node {
             s3,
             metrics,
             audit,
+            traffic,
             certificate,
             s3_certificate: OnceLock::new(),
             grid_certificate: OnceLock::new(),
@@ -132,16 +137,23 @@ impl Node {
         }
     }
 
-    /// The sign-in pages and the self-service API.
-    pub(super) fn console(&self, settings: &Settings) -> axum::Router {
+    /// The web console, the sign-in pages and the self-service API.
+    pub(super) fn console(self: &Arc<Self>, settings: &Settings) -> axum::Router {
         let config = ConsoleConfig {
             url: settings.console.url.clone(),
             s3_url: settings.s3.url.clone(),
             region: self.region.clone(),
             site: self.membership.site,
+            node: self.membership.node,
+            operator_networks: settings
+                .console
+                .operator_networks
+                .iter()
+                .filter_map(|text| Network::parse(text))
+                .collect(),
             audit: self.audit.as_ref().map(|audit| audit.requests.log.clone()),
         };
-        Console::router(config, self.accounts.clone())
+        Console::router(config, self.accounts.clone(), self.s3.clone(), Arc::new(ConsoleCalls(self.clone())))
     }
 
     pub(crate) fn audit_lines_lost(&self) -> u64 {
@@ -219,6 +231,12 @@ fn s3_config(settings: &Settings, membership: &Membership) -> S3Config {
         },
         user_directory: settings.s3.user_directory == 1,
         sandbox: settings.s3.sandbox == 1,
+        console_host: settings
+            .console
+            .url
+            .parse::<http::Uri>()
+            .ok()
+            .and_then(|url| url.host().map(str::to_owned)),
         kms_keys: settings.encryption.kms_keys.clone(),
         ..S3Config::new(settings.s3.region.clone(), settings.s3.domains.clone(), host_id)
     }

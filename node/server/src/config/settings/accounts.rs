@@ -1,9 +1,14 @@
 //! The rules for the settings of the console and of mail.
 
+use mucura_access::policy::Network;
 use mucura_member::is_host_and_port;
 use mucura_server_http::{SmtpMailer, SmtpSecurity};
 
 use super::{ConsoleSettings, MailSettings};
+
+/// The console is public, and must not open the admin API to the internet unless an operator says so.
+pub(super) const PRIVATE_NETWORKS: [&str; 6] =
+    ["127.0.0.0/8", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "::1", "fc00::/7"];
 
 impl ConsoleSettings {
     /// The origin that browsers send for the console: in lower case, and without a default port.
@@ -22,12 +27,19 @@ impl ConsoleSettings {
         }
     }
 
-    pub(super) fn faults(&self, speaks_https: bool) -> Option<(&'static str, String)> {
+    pub(super) fn faults(&self, speaks_https: bool) -> Vec<(&'static str, String)> {
         let is_safe =
             self.listen.is_empty() || mucura_identity::issuers::check_url(&self.origin(speaks_https)).is_ok();
         let reason =
             "passwords need HTTPS: set s3.tls_certificate, or set this key to the https:// URL of a proxy";
-        (!is_safe).then(|| ("console.url", reason.to_owned()))
+        let networks = self.operator_networks.iter().filter(|network| Network::parse(network).is_none());
+        let networks = networks.map(|network| {
+            (
+                "console.operator_networks",
+                format!("{network:?} is neither an address nor a network such as 10.0.0.0/8"),
+            )
+        });
+        (!is_safe).then(|| ("console.url", reason.to_owned())).into_iter().chain(networks).collect()
     }
 }
 

@@ -1,0 +1,98 @@
+// The frame of the console, and which view each path shows.
+
+import { lazy, type ReactNode, Suspense, useEffect, useSyncExternalStore } from "react";
+import { Redirect } from "wouter";
+import { usePathname } from "wouter/use-browser-location";
+import { Account } from "./account/Account";
+import { Connect } from "./account/Connect";
+import { Keys } from "./account/Keys";
+import { Folder } from "./files/Folder";
+import { parsePath } from "./files/paths";
+import { Spaces } from "./files/Spaces";
+import { Trash } from "./files/Trash";
+import { Navigation } from "./Navigation";
+import { languageChanges } from "./preferences";
+import { isRoot, session, signIn } from "./session";
+import { GivenShares, ReceivedShares } from "./sharing/Shares";
+import { useStore } from "./store";
+import { t } from "./text/language";
+import { ActionDialog } from "./ui/ActionDialog";
+import { isMenuOpen, Page } from "./ui/Page";
+import { Boundary, Empty, Loading, Notice } from "./ui/States";
+import { Tray } from "./uploads/Tray";
+
+const Operate = lazy(() => import("./operate/Operate"));
+
+const OF_USERS: Record<string, () => ReactNode> = {
+  "/sharing/received": ReceivedShares,
+  "/sharing/given": GivenShares,
+  "/account": Account,
+  "/account/keys": Keys,
+};
+
+function followConnection(listener: () => void): () => void {
+  const controller = new AbortController();
+  for (const event of ["online", "offline"]) addEventListener(event, listener, { signal: controller.signal });
+  return () => controller.abort();
+}
+
+export function App(): ReactNode {
+  const [path, isOpen] = [usePathname(), useStore(isMenuOpen)];
+  const isOnline = useSyncExternalStore(followConnection, () => navigator.onLine);
+  // The menu closes whenever another view opens.
+  useEffect(() => isMenuOpen.set(false), [path]);
+  return (
+    <div className={isOpen ? "screen menu-open" : "screen"} key={useStore(languageChanges)}>
+      <a className="skip" href="#view">
+        {t("Skip to the content")}
+      </a>
+      <Navigation path={path} />
+      <main id="view" tabIndex={-1}>
+        <Boundary key={path}>
+          <Suspense fallback={<Loading />}>
+            <View path={path} />
+          </Suspense>
+        </Boundary>
+        {!isOnline && <Notice>{t("You are offline. Uploads continue when the connection is back.")}</Notice>}
+        <Tray />
+      </main>
+      <ActionDialog />
+    </div>
+  );
+}
+
+function View({ path }: { path: string }): ReactNode {
+  const [section, place] = parsePath(path);
+  const hasFiles = session.user !== null || isRoot();
+  const OfUser = OF_USERS[path];
+  if (path === "/") return <Redirect replace to={hasFiles ? "/files" : "/operate"} />;
+  if (section === "operate") {
+    return session.operator ? (
+      <Operate path={path} />
+    ) : (
+      <SignInFirst why={t("These screens need an admin key or the root key.")} />
+    );
+  }
+  if (!hasFiles || (OfUser && session.user === null)) return <SignInFirst why={t("This needs a personal account.")} />;
+  if (OfUser) return <OfUser />;
+  if (path === "/account/connect") return <Connect />;
+  if (section === "files") return place.bucket ? <Folder folder={place} /> : <Spaces />;
+  if (section === "trash") return <Trash bucket={place.bucket} />;
+  return (
+    <Page title={t("Not found")}>
+      <Empty icon="search" title={t("There is no such page.")} />
+    </Page>
+  );
+}
+
+function SignInFirst({ why }: { why: string }): ReactNode {
+  return (
+    <Page title={t("Sign in")}>
+      <Empty icon="lock" title={why}>
+        <button type="button" className="primary" onClick={signIn}>
+          {t("Sign in")}
+        </button>
+      </Empty>
+    </Page>
+  );
+}

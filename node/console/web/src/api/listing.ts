@@ -1,0 +1,103 @@
+// Lists folders, trees and versions.
+
+import { t } from "../text/language";
+import { children, field, type Place, s3, s3Xml } from "./s3";
+
+export interface Copies {
+  written_at: string | null;
+  pending: string[];
+  is_arriving: boolean;
+  has_conflict: boolean;
+}
+
+export interface ListedFile {
+  key: string;
+  size: number;
+  modified_ms: number;
+  etag: string;
+  copies: Copies | null;
+}
+
+export interface Totals {
+  files: number;
+  bytes: number;
+  on_the_way: number;
+  conflicts: number;
+}
+
+/** The JSON of `FolderPage` in node/s3. */
+export interface FolderPage {
+  folders: string[];
+  files: ListedFile[];
+  next: string | null;
+  totals: Totals;
+  other_sites: string[];
+  is_home: boolean;
+}
+
+export interface Version {
+  key: string;
+  id: string;
+  size: number;
+  modified: string;
+  isLatest: boolean;
+  isDeleteMarker: boolean;
+}
+
+export type ListMode = "folder" | "tree" | "totals" | "conflicts";
+
+/** The most entries that a view or an operation keeps in memory. */
+export const ENTRIES_MAX = 100_000;
+
+export async function listPage(
+  { bucket, key }: Place,
+  mode: ListMode,
+  options: { marker?: string; search?: string; signal?: AbortSignal },
+): Promise<FolderPage> {
+  const { marker = "", search = "", signal } = options;
+  const query = { "x-mucura-list": mode, prefix: key, marker, ...(search && { "x-mucura-search": search }) };
+  return (await s3("GET", { bucket, key: "" }, { query, signal })).json();
+}
+
+export async function* listPages(folder: Place, mode: ListMode, signal?: AbortSignal): AsyncGenerator<FolderPage> {
+  for (let marker: string | null = ""; marker !== null; ) {
+    const page = await listPage(folder, mode, { marker, signal });
+    yield page;
+    marker = page.next;
+  }
+}
+
+/** Adds all files of a listing to `files`, and fails if there are too many. */
+export async function collectFiles(
+  files: ListedFile[],
+  folder: Place,
+  mode: ListMode,
+  signal?: AbortSignal,
+): Promise<void> {
+  for await (const page of listPages(folder, mode, signal)) {
+    files.push(...page.files);
+    if (files.length > ENTRIES_MAX) {
+      throw new Error(
+        t("These are more than {count, number} files. Work on smaller folders, or use rclone.", { count: ENTRIES_MAX }),
+      );
+    }
+  }
+}
+
+/** The first thousand versions and delete markers with a prefix, by key and the newest first. */
+export async function listVersions({ bucket, key }: Place): Promise<{ versions: Version[]; isComplete: boolean }> {
+  const result = await s3Xml(
+    "GET",
+    { bucket, key: "" },
+    { query: { versions: "", prefix: key, "encoding-type": "url" } },
+  );
+  const versions = children(result, "Version", "DeleteMarker").map((version) => ({
+    key: decodeURIComponent(field(version, "Key").replaceAll("+", " ")),
+    id: field(version, "VersionId"),
+    size: Number(field(version, "Size")),
+    modified: field(version, "LastModified"),
+    isLatest: field(version, "IsLatest") === "true",
+    isDeleteMarker: version.localName === "DeleteMarker",
+  }));
+  return { versions, isComplete: field(result, "IsTruncated") !== "true" };
+}

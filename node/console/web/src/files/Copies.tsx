@@ -1,0 +1,52 @@
+// Says in words which sites have a file or a folder.
+
+import type { ReactNode } from "react";
+import type { Copies, Totals } from "../api/listing";
+import { session } from "../session";
+import { list } from "../text/format";
+import { t } from "../text/language";
+import { Status } from "../ui/Icon";
+import { Facts } from "../ui/Table";
+
+export function isOnTheWay(copies: Copies | null): boolean {
+  return copies !== null && (copies.is_arriving || copies.pending.length > 0);
+}
+
+export function FileCopies({ copies, otherSites }: { copies: Copies | null; otherSites: string[] }): ReactNode {
+  if (!copies) return <Status tone="good">{session.site}</Status>;
+  if (copies.has_conflict) return <Status tone="warn">{t("Changed at two sites")}</Status>;
+  if (copies.is_arriving)
+    return <Status tone="busy">{t("Arriving from {site}", { site: copies.written_at ?? "" })}</Status>;
+  if (copies.pending.length > 0)
+    return <Status tone="busy">{t("On the way to {site}", { site: list(copies.pending) })}</Status>;
+  return <Status tone="good">{list([session.site, ...(copies.written_at ? [copies.written_at] : otherSites)])}</Status>;
+}
+
+export function FolderCopies({ totals }: { totals: Totals }): ReactNode {
+  const { conflicts, on_the_way } = totals;
+  if (conflicts > 0)
+    return (
+      <Status tone="warn">{t("{count, plural, one {# conflict} other {# conflicts}}", { count: conflicts })}</Status>
+    );
+  if (on_the_way > 0)
+    return (
+      <Status tone="busy">
+        {t("{count, plural, one {# file on the way} other {# files on the way}}", { count: on_the_way })}
+      </Status>
+    );
+  return <Status tone="good">{t("{count, plural, one {# file} other {# files}}", { count: totals.files })}</Status>;
+}
+
+/** One line for each site. Of a file from another site, only that site knows which third sites have it. */
+export function CopiesBySite({ copies, otherSites }: { copies: Copies | null; otherSites: string[] }): ReactNode {
+  const stateAt = (site: string): ReactNode => {
+    const isHere = site === session.site;
+    if (site === (copies?.written_at ?? session.site))
+      return <Status tone="good">{isHere ? t("Written here") : t("Written there")}</Status>;
+    if (copies?.pending.includes(site) || (isHere && copies?.is_arriving))
+      return <Status tone="busy">{t("On the way")}</Status>;
+    if (copies?.written_at && !isHere) return <Status tone="quiet">{t("Not known here")}</Status>;
+    return <Status tone="good">{t("Arrived in full")}</Status>;
+  };
+  return <Facts facts={[session.site, ...otherSites].map((site) => [site, stateAt(site)])} />;
+}

@@ -1,0 +1,244 @@
+// What a person can do with the entries of a folder: upload, create, move, rename and delete.
+
+import type { ReactNode } from "react";
+import { describeError, RequestError } from "../api/errors";
+import { collectFiles, type ListedFile, listPage } from "../api/listing";
+import { type Place, s3 } from "../api/s3";
+import { forEachAtOnce } from "../concurrency";
+import { size, visible } from "../text/format";
+import { t } from "../text/language";
+import { type Action, openAction, type Progress } from "../ui/actions";
+import { Table } from "../ui/Table";
+import type { Chosen } from "../uploads/choose";
+import { uploads } from "../uploads/queue";
+import { deleteUnchanged, move } from "./copy";
+import type { Entry } from "./FileList";
+import { baseName, isFolder, parentOf, pathOf } from "./paths";
+
+const REQUESTS_AT_ONCE = 4;
+const EMPTY_MD5 = "1B2M2Y8AsgTpgAmY7PhCfg==";
+
+/** The entries that an action works on, with what is known of their bucket. */
+export interface Selection {
+  bucket: string;
+  entries: Entry[];
+  isHome: boolean;
+}
+
+function checkName(name: string): string {
+  if (["", ".", ".."].includes(name) || name.includes("/"))
+    throw new Error(t("A name cannot contain a slash, or be only dots."));
+  return name;
+}
+
+async function filesOf(bucket: string, entry: Entry, signal: AbortSignal, files: ListedFile[]): Promise<void> {
+  if (entry.file) files.push(entry.file);
+  else await collectFiles(files, { bucket, key: entry.key }, "tree", signal);
+}
+
+function amount(files: ListedFile[]): { count: number; size: string } {
+  return {
+    count: files.filter(({ key }) => !isFolder(key)).length,
+    size: size(files.reduce((sum, file) => sum + file.size, 0)),
+  };
+}
+
+function nameOf({ entries }: Selection): string {
+  return entries.length === 1
+    ? visible(baseName(entries[0]?.key ?? ""))
+    : t("{count, plural, one {# item} other {# items}}", { count: entries.length });
+}
+
+/** Works on each file. A file that fails is listed at the end, unless the failure would hit all others too. */
+async function forEachFile(
+  files: ListedFile[],
+  progress: Progress,
+  work: (file: ListedFile) => Promise<void>,
+): Promise<ReactNode> {
+  const failures: Array<[key: string, error: unknown]> = [];
+  let done = 0;
+  progress.report(0, files.length);
+  await forEachAtOnce(files, REQUESTS_AT_ONCE, async (file) => {
+    progress.signal.throwIfAborted();
+    await work(file).catch((error: unknown) => {
+      if (error instanceof RequestError && [0, 401].includes(error.status)) throw error;
+      failures.push([file.key, error]);
+    });
+    progress.report(++done, files.length);
+  });
+  if (failures.length === 0) return null;
+  return (
+    <>
+      <p className="error">
+        {t("{count, plural, one {# file stays where it is.} other {# files stay where they are.}}", {
+          count: failures.length,
+        })}
+      </p>
+      <Table
+        label={t("Errors")}
+        items={failures}
+        id={([key]) => key}
+        empty=""
+        columns={[
+          [t("File"), ([key]) => visible(key), "wide"],
+          [t("Reason"), ([, error]) => describeError(error), "wide"],
+        ]}
+      />
+    </>
+  );
+}
+
+export function newFolder(parent: Place): Action {
+  return {
+    label: t("New folder"),
+    fields: [{ name: "name", label: t("Name") }],
+    run: async (values) => {
+      const place = { ...parent, key: `${parent.key}${checkName(values("name"))}/` };
+      const { files, folders } = await listPage(place, "folder", {});
+      if (files.length + folders.length > 0) throw new Error(t("“{name}” exists already.", { name: values("name") }));
+      await s3("PUT", place, { headers: { "content-md5": EMPTY_MD5 } });
+    },
+  };
+}
+
+/** `trashDays` is missing if the person does not know the settings of the bucket. */
+export function deletion(selection: Selection, trashDays?: number | null): Action {
+  const { bucket, entries, isHome } = selection;
+  let files: ListedFile[] = [];
+  return {
+    label: t("Delete"),
+    title: t("Delete {name}", { name: nameOf(selection) }),
+    isDangerous: true,
+    plan: async (_, signal) => {
+      files = [];
+      for (const entry of entries) await filesOf(bucket, entry, signal, files);
+      return (
+        <>
+          <p>{t("This deletes {count, plural, one {# file} other {# files}} ({size}).", amount(files))}</p>
+          <p>
+            {trashDays
+              ? t("You can restore them from “Deleted files” for {days, plural, one {# day} other {# days}}.", {
+                  days: trashDays,
+                })
+              : t("Do not count on restoring them: this space may keep deleted files only for a short time.")}
+          </p>
+        </>
+      );
+    },
+    run: (_, progress) =>
+      forEachFile(files, progress, (file) => deleteUnchanged({ bucket, key: file.key }, `"${file.etag}"`, isHome)),
+  };
+}
+
+/** Moves each entry to the key that `target` gives for it. */
+async function moveAll(
+  selection: Selection,
+  toBucket: string,
+  target: (entry: Entry) => string,
+  progress: Progress,
+): Promise<ReactNode> {
+  const { bucket, entries } = selection;
+  const [files, keys]: [ListedFile[], Map<string, string>] = [[], new Map()];
+  for (const entry of entries) {
+    const [to, first] = [target(entry), files.length];
+    if (toBucket === bucket && (to === entry.key || (!entry.file && to.startsWith(entry.key)))) {
+      throw new Error(t("The destination is the same place, or lies inside it."));
+    }
+    await filesOf(bucket, entry, progress.signal, files);
+    for (const { key } of files.slice(first)) keys.set(key, to + key.slice(entry.key.length));
+  }
+  const [anyKey = ""] = keys.values();
+  const isHome = {
+    from: selection.isHome,
+    to: (await listPage({ bucket: toBucket, key: anyKey }, "totals", {})).is_home,
+  };
+  return forEachFile(files, progress, (file) =>
+    move(bucket, file, { bucket: toBucket, key: keys.get(file.key) ?? "" }, isHome),
+  );
+}
+
+export function renaming(selection: Selection): Action {
+  const key = selection.entries[0]?.key ?? "";
+  return {
+    label: t("Rename"),
+    title: t("Rename {name}", { name: nameOf(selection) }),
+    description: t("Each file is copied and then deleted. Shares and links keep pointing to the old name."),
+    fields: [{ name: "name", label: t("New name"), initial: baseName(key) }],
+    run: async (values, progress) => {
+      const to = parentOf(key) + checkName(values("name")) + (isFolder(key) ? "/" : "");
+      return moveAll(selection, selection.bucket, () => to, progress);
+    },
+  };
+}
+
+export function moving(selection: Selection, folder: Place, spaces: string[]): Action {
+  return {
+    label: t("Move"),
+    title: t("Move {name}", { name: nameOf(selection) }),
+    description: t("Each file is copied and then deleted. Shares and links keep pointing to the old name."),
+    fields: [
+      {
+        name: "bucket",
+        label: t("Space"),
+        options: [...new Set([folder.bucket, ...spaces])].map((name) => [name, name]),
+      },
+      {
+        name: "folder",
+        label: t("Folder"),
+        initial: folder.key,
+        isOptional: true,
+        hint: t("For example analysis/2026. It is created if it does not exist."),
+      },
+    ],
+    run: (values, progress) => {
+      const typed = values("folder") === folder.key ? folder.key : values("folder").replace(/^\/+/, "");
+      const prefix = isFolder(typed) ? typed : `${typed}/`;
+      return moveAll(selection, values("bucket"), ({ key }) => prefix + key.slice(parentOf(key).length), progress);
+    },
+  };
+}
+
+/** The chosen files that would replace one in the folder. */
+async function existing(folder: Place, chosen: Chosen[]): Promise<Set<string>> {
+  const tops = new Set(chosen.map(({ path }) => path.replace(/\/.*/s, "/")));
+  const [inner, loose] = [[...tops].filter(isFolder), [...tops].filter((top) => !isFolder(top))];
+  const files: ListedFile[] = [];
+  // A few files are looked up by their names, so that a huge folder need not be listed.
+  for (const name of loose.length > 10 ? [""] : loose)
+    await collectFiles(files, { ...folder, key: folder.key + name }, "folder");
+  for (const name of inner) await collectFiles(files, { ...folder, key: folder.key + name }, "tree");
+  const stored = new Set(files.map(({ key }) => key.slice(folder.key.length)));
+  return new Set(chosen.map(({ path }) => path).filter((path) => stored.has(path) && !isFolder(path)));
+}
+
+/** Starts the uploads, and asks first if that would replace files. */
+export async function upload(folder: Place, chosen: Chosen[]): Promise<void> {
+  const start = (some: Chosen[]): void => {
+    for (const { path, file } of some) uploads.add({ ...folder, key: folder.key + path }, file);
+  };
+  const ask = (description: string, taken?: Set<string>): void => {
+    const skip: Array<[string, string]> = taken ? [["skip", t("Keep them, and upload only the others")]] : [];
+    openAction.set({
+      label: t("Upload"),
+      title: t("Upload to {name}", { name: visible(pathOf(folder)) }),
+      description,
+      fields: [
+        { name: "existing", label: t("Files that exist already"), options: [...skip, ["replace", t("Replace them")]] },
+      ],
+      run: async (values) => start(chosen.filter(({ path }) => values("existing") === "replace" || !taken?.has(path))),
+    });
+  };
+  try {
+    const taken = await existing(folder, chosen);
+    if (taken.size === 0) return start(chosen);
+    ask(
+      t("{count, plural, one {# file exists already:} other {# files exist already, such as}} {name}", {
+        count: taken.size,
+        name: visible([...taken][0] ?? ""),
+      }),
+      taken,
+    );
+  } catch (error) {
+    ask(`${t("It is not known which of the files exist already.")} ${describeError(error)}`);
+  }
+}

@@ -1,0 +1,205 @@
+// What operators do with the account of a user.
+
+import type { ReactNode } from "react";
+import { admin } from "../api/calls";
+import type { Role, User, UserInvited } from "../api/generated";
+import { fullTime, list } from "../text/format";
+import { t } from "../text/language";
+import { ctl } from "../text/shell";
+import type { Action, Field } from "../ui/actions";
+import { Copy } from "../ui/Copy";
+import { lifetimeField, lifetimeOption, lifetimeS, NewKey } from "../ui/fields";
+import { Facts } from "../ui/Table";
+
+function Invitation({ invited: { name, url, expires, mailed } }: { invited: UserInvited }): ReactNode {
+  return (
+    <>
+      <p>
+        {t("With this link, {name} chooses a password. It works once, until {time}.", {
+          name,
+          time: fullTime(expires),
+        })}{" "}
+        {mailed && t("It was also sent by mail.")}
+      </p>
+      <Copy label={t("Link")} text={url} />
+    </>
+  );
+}
+
+export function invitation(hasLinkedSites: boolean): Action {
+  return {
+    label: t("Invite a user"),
+    call: "InviteUser",
+    fields: [
+      { name: "name", label: t("User name") },
+      { name: "email", label: t("Mail address"), isOptional: true },
+      lifetimeField(""),
+      {
+        name: "replicate",
+        label: t("Replicate the bucket to all linked sites"),
+        type: "checkbox",
+        when: () => hasLinkedSites,
+      },
+    ],
+    command: (values) =>
+      ctl(
+        "user invite",
+        values("name"),
+        ["--email", values("email")],
+        lifetimeOption(values),
+        values("replicate") && "--replicate",
+      ),
+    run: async (values) => {
+      const request = {
+        name: values("name"),
+        email: values("email") || null,
+        lifetime_s: lifetimeS(values),
+        replicate: values("replicate") !== "",
+      };
+      return <Invitation invited={await admin("InviteUser", request)} />;
+    },
+  };
+}
+
+export function userActions({ name: user, state }: Pick<User, "name" | "state">): Array<Action | false> {
+  const reason: Field = { name: "reason", label: t("Reason"), isOptional: true };
+  const [title, isDangerous] = [user, true];
+  const blocked = async (): Promise<string> =>
+    t("The user cannot sign in, and their keys and links stop working. No data is deleted.");
+  return [
+    state === "suspended"
+      ? {
+          label: t("Lift the suspension"),
+          title,
+          call: "SuspendUser",
+          command: () => ctl("user resume", user),
+          run: () => admin("SuspendUser", { user, suspended: false }),
+        }
+      : {
+          label: t("Suspend at all sites"),
+          title,
+          isDangerous,
+          call: "SuspendUser",
+          fields: [reason],
+          plan: blocked,
+          command: (values) => ctl("user suspend", user, ["--reason", values("reason")]),
+          run: (values) => admin("SuspendUser", { user, suspended: true, reason: values("reason") || null }),
+        },
+    state === "banned"
+      ? {
+          label: t("Lift the ban"),
+          title,
+          call: "BanUser",
+          command: () => ctl("user unban", user),
+          run: () => admin("BanUser", { user, banned: false }),
+        }
+      : {
+          label: t("Ban at this site"),
+          title,
+          isDangerous,
+          call: "BanUser",
+          fields: [reason],
+          plan: blocked,
+          command: (values) => ctl("user ban", user, ["--reason", values("reason")]),
+          run: (values) => admin("BanUser", { user, banned: true, reason: values("reason") || null }),
+        },
+    {
+      label: t("Set the end of the account"),
+      title,
+      call: "SetUserLifetime",
+      fields: [lifetimeField("365")],
+      command: (values) => ctl("user expire", user, values("days") ? ["--after", `${values("days")}d`] : "--never"),
+      run: (values) => admin("SetUserLifetime", { user, lifetime_s: lifetimeS(values) }),
+    },
+    {
+      label: t("Reset the password"),
+      title,
+      call: "ResetPassword",
+      command: () => ctl("user reset-password", user),
+      run: async () => <Invitation invited={await admin("ResetPassword", { user })} />,
+    },
+    {
+      label: t("New key"),
+      title,
+      call: "CreateKey",
+      fields: [{ name: "name", label: t("What it is for"), isOptional: true }, lifetimeField("365")],
+      command: (values) => ctl("key create", user, ["--name", values("name")], lifetimeOption(values)),
+      run: async (values) => (
+        <NewKey
+          created={await admin("CreateKey", { user, name: values("name") || null, lifetime_s: lifetimeS(values) })}
+        />
+      ),
+    },
+    {
+      label: t("Grant a role"),
+      title,
+      call: "GrantRole",
+      fields: [
+        {
+          name: "role",
+          label: t("Role"),
+          options: [
+            ["auditor", t("Auditor")],
+            ["operator", t("Operator")],
+          ],
+        },
+      ],
+      plan: async () => t("The user gets a new admin key. An earlier one stops working."),
+      command: (values) => ctl("role grant", user, values("role")),
+      run: async (values) => <NewKey created={await admin("GrantRole", { user, role: values("role") as Role })} />,
+    },
+    {
+      label: t("Revoke everything"),
+      title,
+      isDangerous,
+      call: "RevokeCredentials",
+      plan: async () => {
+        const { keys } = await admin("ListKeys", { user });
+        return t(
+          "{count, plural, one {# key} other {# keys}} and all tokens, links and sessions end for good. The user can still sign in.",
+          { count: keys.length },
+        );
+      },
+      command: () => ctl("user revoke", user),
+      run: () => admin("RevokeCredentials", { user }),
+    },
+    {
+      label: t("Hand the buckets over"),
+      title,
+      isDangerous,
+      call: "HandOverUser",
+      description: t("The account loses its identities, keys and memberships, and stays suspended."),
+      fields: [{ name: "to", label: t("New owner") }],
+      confirmation: user,
+      plan: async (values) => {
+        const { buckets, keys, identities } = await admin("HandOverUser", { user, to: values("to"), dry_run: true });
+        return (
+          <Facts
+            facts={[
+              [t("Buckets"), list(buckets) || t("None")],
+              [t("Access keys"), keys],
+              [t("Ways to sign in"), identities],
+            ]}
+          />
+        );
+      },
+      command: (values) => ctl("user hand-over", user, ["--to", values("to")]),
+      run: (values) => admin("HandOverUser", { user, to: values("to") }),
+    },
+    {
+      label: t("Delete"),
+      title,
+      isDangerous,
+      call: "DeleteUser",
+      confirmation: user,
+      plan: async () => {
+        const { buckets } = await admin("GetUser", { user });
+        return buckets.length > 0
+          ? t("This fails while the user owns buckets: {names}", { names: list(buckets) })
+          : t("The account and its keys are deleted for good.");
+      },
+      command: () => ctl("user delete", user),
+      run: () => admin("DeleteUser", { user }),
+    },
+  ];
+}

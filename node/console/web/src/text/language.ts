@@ -1,0 +1,28 @@
+// Translates the texts of the console. The English text is the key, so the type checker finds a missing translation.
+
+import { IntlMessageFormat } from "intl-messageformat";
+import { forOperators } from "./for-operators";
+import { forUsers } from "./for-users";
+
+export const LANGUAGES = { en: "English", fr: "Français", zh: "中文" } as const;
+export type Language = keyof typeof LANGUAGES;
+
+const MESSAGES = { ...forUsers, ...forOperators };
+const formats = new Map<string, IntlMessageFormat>();
+
+/** The server has chosen it from a cookie or from the browser's languages. */
+export function language(): Language {
+  const tag = document.documentElement.lang;
+  return tag === "fr" || tag === "zh" ? tag : "en";
+}
+
+/** Returns a message in the syntax of ICU with its values filled in. The result is text, never HTML. */
+export function t(message: keyof typeof MESSAGES, values?: Record<string, string | number>): string {
+  const [fr, zh] = MESSAGES[message];
+  const text = { en: message, fr, zh }[language()];
+  if (!values) return text;
+  const key = `${language()} ${text}`;
+  const format = formats.get(key) ?? new IntlMessageFormat(text, language(), undefined, { ignoreTag: true });
+  formats.set(key, format);
+  return String(format.format(values));
+}

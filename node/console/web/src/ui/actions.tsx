@@ -1,0 +1,91 @@
+// Describes what a person can do, and the buttons and menus that offer it. `ActionDialog` carries it out.
+
+import type { ReactNode } from "react";
+import { Button, Menu, MenuItem, MenuTrigger, Popover } from "react-aria-components";
+import type { AdminCalls } from "../api/generated";
+import { may } from "../session";
+import { Store } from "../store";
+import { t } from "../text/language";
+import { Icon, type IconName } from "./Icon";
+
+/** Returns what a field contains. A checkbox has `on` or nothing. */
+export type Values = (name: string) => string;
+
+export interface Field {
+  name: string;
+  label: string;
+  type?: "text" | "password" | "number" | "checkbox" | "lines";
+  /** Makes it a choice between these values. */
+  options?: Array<[value: string, label: string]>;
+  initial?: string;
+  isOptional?: boolean;
+  hint?: string;
+  when?: (values: Values) => boolean;
+}
+
+export interface Progress {
+  signal: AbortSignal;
+  report: (done: number, total: number) => void;
+}
+
+export interface Action {
+  /** The text of the button, and of the one that confirms. */
+  label: string;
+  title?: string;
+  /** The action is offered only if the role allows this call. */
+  call?: keyof AdminCalls;
+  description?: ReactNode;
+  fields?: Field[];
+  isDangerous?: boolean;
+  /** A name that the person must type to confirm. */
+  confirmation?: string;
+  /** The matching command of `mucuractl`. */
+  command?: (values: Values) => string;
+  /** What the action would do. It is shown before the action can be confirmed. */
+  plan?: (values: Values, signal: AbortSignal) => Promise<ReactNode>;
+  /** Carries the action out. If it returns an element, that is shown until the person closes the dialog. */
+  run: (values: Values, progress: Progress) => Promise<unknown>;
+}
+
+export const openAction = new Store<Action | null>(null);
+
+function isOffered(action: Action | false): action is Action {
+  return action !== false && (action.call === undefined || may(action.call));
+}
+
+export function ActionButton(props: { action: Action | false; icon?: IconName; className?: string }): ReactNode {
+  const { action, icon, className = "small" } = props;
+  if (!isOffered(action)) return null;
+  return (
+    <button type="button" className={className} onClick={() => openAction.set(action)}>
+      {icon && <Icon name={icon} />}
+      {action.label}
+    </button>
+  );
+}
+
+/** A menu of the actions on the item with this name. */
+export function ActionMenu({ name, ...props }: { name: string; actions: Array<Action | false> }): ReactNode {
+  const actions = props.actions.filter(isOffered);
+  if (actions.length === 0) return null;
+  return (
+    <MenuTrigger>
+      <Button className="small square" aria-label={t("Actions for {name}", { name })}>
+        <Icon name="more" />
+      </Button>
+      <Popover className="popover" placement="bottom end">
+        <Menu>
+          {actions.map((action) => (
+            <MenuItem
+              key={action.label}
+              className={action.isDangerous ? "bad" : ""}
+              onAction={() => openAction.set(action)}
+            >
+              {action.label}
+            </MenuItem>
+          ))}
+        </Menu>
+      </Popover>
+    </MenuTrigger>
+  );
+}

@@ -1,0 +1,91 @@
+// Shows Markdown, Jupyter notebooks and SVG. The frame's policy would stop their scripts even without the sanitiser.
+
+import DOMPurify from "dompurify";
+import { marked } from "marked";
+import { size } from "../text/format";
+import { t } from "../text/language";
+import { element } from "./elements";
+import type { Source } from "./protocol";
+import { decode } from "./text";
+
+const DOCUMENT_BYTES_MAX = 30e6;
+const MARKDOWN_BYTES_MAX = 1e6;
+
+type Lines = string | string[] | undefined;
+
+interface Output {
+  text?: Lines;
+  traceback?: string[];
+  data?: Record<string, Lines>;
+}
+
+interface Cell {
+  cell_type: string;
+  source?: Lines;
+  outputs?: Output[];
+}
+
+function readWhole(source: Source, limit: number): Promise<ArrayBuffer> {
+  if (source.size > limit)
+    throw new Error(t("A preview reads at most {limit}. Download the file instead.", { limit: size(limit) }));
+  return source.read(0, source.size);
+}
+
+function fromHtml(html: string): HTMLElement {
+  const clean = DOMPurify.sanitize(html, {
+    RETURN_DOM_FRAGMENT: true,
+    FORBID_TAGS: ["style", "form", "button"],
+    FORBID_ATTR: ["style"],
+  });
+  const content = element("div", "document", clean ?? "");
+  // The frame can open no other page, so a link only shows where it leads.
+  for (const link of content.querySelectorAll("a")) {
+    link.title = link.getAttribute("href") ?? "";
+    link.removeAttribute("href");
+  }
+  return content;
+}
+
+function fromMarkdown(text: string): HTMLElement {
+  return fromHtml(marked.parse(text, { async: false }));
+}
+
+function image(src: string, alt: string): HTMLElement {
+  return Object.assign(element("img"), { src, alt });
+}
+
+/** As an image, SVG runs no script. */
+function svgUrl(svg: BlobPart): string {
+  return URL.createObjectURL(new Blob([svg], { type: "image/svg+xml" }));
+}
+
+export async function showMarkdown(source: Source, view: HTMLElement): Promise<void> {
+  view.append(fromMarkdown(decode(await readWhole(source, MARKDOWN_BYTES_MAX))));
+}
+
+export async function showSvg(source: Source, view: HTMLElement): Promise<void> {
+  view.append(image(svgUrl(await readWhole(source, DOCUMENT_BYTES_MAX)), source.name));
+}
+
+function join(lines: Lines): string {
+  return Array.isArray(lines) ? lines.join("") : (lines ?? "");
+}
+
+function showOutput({ text, traceback, data = {} }: Output): HTMLElement {
+  const [raster, plain] = [["image/png", "image/jpeg"].find((type) => data[type]), join(data["text/plain"])];
+  if (raster) return image(`data:${raster};base64,${join(data[raster])}`, plain);
+  if (data["image/svg+xml"]) return image(svgUrl(join(data["image/svg+xml"])), plain);
+  if (data["text/html"]) return fromHtml(join(data["text/html"]));
+  if (data["text/markdown"]) return fromMarkdown(join(data["text/markdown"]));
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: these are the colour codes of terminals
+  return element("pre", "", (traceback?.join("\n") ?? (join(text) || plain)).replace(/\x1b\[[\d;]*m/g, ""));
+}
+
+export async function showNotebook(source: Source, view: HTMLElement): Promise<void> {
+  const { cells }: { cells?: Cell[] } = JSON.parse(decode(await readWhole(source, DOCUMENT_BYTES_MAX)));
+  if (!Array.isArray(cells)) throw new Error(t("The file is damaged."));
+  for (const cell of cells) {
+    if (cell.cell_type === "markdown") view.append(fromMarkdown(join(cell.source)));
+    else view.append(element("pre", "code", join(cell.source)), ...(cell.outputs ?? []).map(showOutput));
+  }
+}

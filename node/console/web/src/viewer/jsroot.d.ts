@@ -1,0 +1,38 @@
+// The part of JSROOT that the viewer uses. The package has no types of its own.
+
+declare module "jsroot/core" {
+  export const settings: Record<string, unknown>;
+  export const gStyle: Record<string, unknown>;
+}
+
+declare module "jsroot/io" {
+  export interface RootKey {
+    fName: string;
+    fClassName: string;
+  }
+  export interface RootDirectory {
+    fKeys: RootKey[];
+  }
+  export interface RootFile extends RootDirectory {
+    readObject<T>(path: string): Promise<T>;
+  }
+  export class FileProxy {}
+  export function openFile(proxy: FileProxy): Promise<RootFile>;
+}
+
+declare module "jsroot/draw" {
+  export function draw(target: HTMLElement, object: unknown, options: string): Promise<unknown>;
+  export function cleanup(target: HTMLElement): void;
+}
+
+declare module "jsroot/tree" {
+  export interface Branch {
+    fName: string;
+    fBranches: { arr: Branch[] };
+  }
+  export interface Tree {
+    fEntries: number;
+    fBranches: { arr: Branch[] };
+  }
+  export function treeDraw(tree: Tree, options: { expr: string; branch: Branch; numentries: number }): Promise<unknown>;
+}

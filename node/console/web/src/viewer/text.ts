@@ -1,0 +1,39 @@
+// Shows the beginning or the end of a text. A log opens at its end.
+
+import { size } from "../text/format";
+import { t } from "../text/language";
+import { choices, element } from "./elements";
+import type { Source } from "./protocol";
+
+export const TEXT_BYTES = 128_000;
+
+/** Reads UTF-8, UTF-16 with a byte order mark, or else Windows-1252. The piece may end inside a character. */
+export function decode(buffer: ArrayBuffer): string {
+  const [first, second] = new Uint8Array(buffer);
+  const wide = first === 255 && second === 254 ? "utf-16le" : first === 254 && second === 255 && "utf-16be";
+  if (wide) return new TextDecoder(wide).decode(buffer);
+  const text = new TextDecoder().decode(buffer, { stream: true });
+  // The first character may be the rest of one that began before this piece.
+  const isUtf8 = !text.replace(/^\ufffd{1,3}/, "").includes("\ufffd") || /[\u0080-\ufffc]/.test(text);
+  return isUtf8 ? text : new TextDecoder("windows-1252").decode(buffer);
+}
+
+export async function showText(source: Source, view: HTMLElement): Promise<void> {
+  const output = element("div");
+  const showPart = async (isEnd: boolean): Promise<void> => {
+    const start = isEnd ? Math.max(0, source.size - TEXT_BYTES) : 0;
+    const text = decode(await source.read(start, start + TEXT_BYTES));
+    if (text.includes("\0")) {
+      view.replaceChildren(element("p", "message", t("There is no preview of this file.")));
+      return;
+    }
+    // biome-ignore lint/suspicious/noControlCharactersInRegex: these are the colour codes of terminals
+    const plain = text.replace(/\x1b\[[\d;]*[A-Za-z]/g, "");
+    output.replaceChildren(element("pre", "", start > 0 ? plain.slice(plain.indexOf("\n") + 1) : plain));
+    view.scrollTop = isEnd ? view.scrollHeight : 0;
+  };
+  const label = (isEnd: boolean): string[] => [t(isEnd ? "Last {size}" : "First {size}", { size: size(TEXT_BYTES) })];
+  const { bar, press } = choices([false, true], label, output, showPart);
+  view.append(...(source.size > TEXT_BYTES ? [bar] : []), output);
+  await press(source.kind === "log");
+}

@@ -1,0 +1,180 @@
+//! The listing that the console shows: JSON with the sites that have each object, a search, and the size of a folder.
+//!
+//! It is authorised as ListObjects, and only the console can ask for it.
+
+use bytes::Bytes;
+use mucura_metadata::{ListQuery, ListedObject};
+use mucura_s3_wire::{ErrorCode, Query, RequestHead, S3Error};
+use mucura_store::{Copies, StoreError};
+use serde::{Deserialize, Serialize};
+
+use crate::answer::Answer;
+use crate::bucket::Bucket;
+use crate::bucket::listing::text;
+use crate::errors::Failure;
+use crate::request::call::Call;
+use crate::request::step::Step;
+
+/// The parameter of a query that asks for this listing. Its value is `folder`, `tree`, `totals` or `conflicts`.
+pub const BROWSE_PARAMETER: &str = "x-mucura-list";
+const PAGE_ENTRIES: usize = 1000;
+/// A request that returns only some of the objects looks at this many pages.
+const PAGES_MAX: usize = 10;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Mode {
+    Folder,
+    Tree,
+    Totals,
+    Conflicts,
+}
+
+pub(crate) struct Browse {
+    mode: Mode,
+    prefix: String,
+    after: String,
+    /// Each of these must be a part of the key after the prefix. They are in lower case.
+    words: Vec<String>,
+}
+
+/// A part of a folder or of its whole tree.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct FolderPage {
+    pub folders: Vec<String>,
+    pub files: Vec<ListedFile>,
+    /// The value of `marker` for the next page; `None` at the end.
+    pub next: Option<String>,
+    /// All files that were looked at, including those that a search leaves out.
+    pub totals: Totals,
+    /// The other sites that have the bucket.
+    pub other_sites: Vec<String>,
+    /// Whether this site accepts conditional writes to the bucket.
+    pub is_home: bool,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ListedFile {
+    pub key: String,
+    pub size: u64,
+    pub modified_ms: u64,
+    pub etag: String,
+    /// `None` if no other site has the bucket.
+    #[serde(skip_deserializing)]
+    pub copies: Option<Copies>,
+}
+
+/// Sums over files. The empty objects that mark folders are not counted.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct Totals {
+    pub files: u64,
+    pub bytes: u64,
+    /// Files that some site does not have in full yet. A search by name does not count these or the conflicts.
+    pub on_the_way: u64,
+    pub conflicts: u64,
+}
+
+impl Browse {
+    /// `None` if the request is for an ordinary listing.
+    pub(crate) fn of(head: &RequestHead<'_>) -> Result<Option<Self>, S3Error> {
+        let query = Query::parse(head.uri.query().unwrap_or_default())?;
+        let mode = match query.get(BROWSE_PARAMETER) {
+            None => return Ok(None),
+            Some("folder") => Mode::Folder,
+            Some("tree") => Mode::Tree,
+            Some("totals") => Mode::Totals,
+            Some("conflicts") => Mode::Conflicts,
+            Some(_) => {
+                let message = format!("{BROWSE_PARAMETER} must be folder, tree, totals or conflicts.");
+                return Err(S3Error::with_message(ErrorCode::InvalidArgument, message));
+            }
+        };
+        let [prefix, after, search] = ["prefix", "marker", "x-mucura-search"]
+            .map(|name| query.get(name).unwrap_or_default().to_owned());
+        Ok(Some(Self {
+            mode,
+            prefix,
+            after,
+            words: search.split_whitespace().map(str::to_lowercase).collect(),
+        }))
+    }
+
+    pub(crate) async fn serve(self, call: &Call<'_>, bucket: &str) -> Result<Answer, Failure> {
+        // Policies must see the prefix and the delimiter that are really used.
+        let step = Step::listing(call, bucket, &self.prefix, self.mode != Mode::Folder)?;
+        let bucket = step.authorise().await?.2.bucket()?;
+        let is_home = match call.fresh.check_write(&bucket.record, true).await {
+            Err(StoreError::Rejected(_)) => false,
+            checked => checked.map(|()| true)?,
+        };
+        let mut page = FolderPage {
+            next: Some(self.after.clone()),
+            other_sites: call.fresh.other_sites(&bucket.record).await?,
+            is_home,
+            ..FolderPage::default()
+        };
+        for _ in 0..PAGES_MAX {
+            let Some(after) = page.next.take() else { break };
+            self.add_page(call, &bucket, after, &mut page).await?;
+            if page.files.len() + page.folders.len() >= PAGE_ENTRIES {
+                break;
+            }
+        }
+        let json =
+            serde_json::to_vec(&page).map_err(|error| StoreError::Internal { detail: error.to_string() })?;
+        Ok(Answer::typed("application/json", json))
+    }
+
+    async fn add_page(
+        &self,
+        call: &Call<'_>,
+        bucket: &Bucket,
+        after: String,
+        page: &mut FolderPage,
+    ) -> Result<(), Failure> {
+        let delimiter = Bytes::from(if self.mode == Mode::Folder { "/" } else { "" });
+        let query = ListQuery {
+            prefix: self.prefix.clone().into(),
+            delimiter,
+            after: after.into(),
+            max: PAGE_ENTRIES,
+        };
+        let fresh = call.fresh.fork(call.deadline());
+        let mut found = bucket.list(&fresh, query).await?;
+        page.next = found.truncated.then(|| text(&found.last));
+        page.folders.extend(found.common_prefixes.iter().map(text));
+        for object in found.objects.iter().filter(|object| !is_marker(object)) {
+            page.totals.files += 1;
+            page.totals.bytes += object.summary.size;
+        }
+        found.objects.retain(|object| self.matches(&object.key));
+        let versions = found.objects.iter().map(|object| (object.key.clone(), object.order)).collect();
+        let mut all_copies = fresh.copies(&bucket.record, versions).await?.into_iter().flatten();
+        for object in found.objects {
+            let copies = all_copies.next();
+            let of_file = copies.as_ref().filter(|_| !is_marker(&object));
+            let has_conflict = of_file.is_some_and(|copies| copies.has_conflict);
+            page.totals.conflicts += u64::from(has_conflict);
+            page.totals.on_the_way +=
+                u64::from(of_file.is_some_and(|copies| copies.is_arriving || !copies.pending.is_empty()));
+            if self.mode == Mode::Totals || (self.mode == Mode::Conflicts && !has_conflict) {
+                continue;
+            }
+            let (summary, key) = (object.summary, text(&object.key));
+            let (size, modified_ms, etag) = (summary.size, summary.modified.0, summary.etag.to_string());
+            page.files.push(ListedFile { key, size, modified_ms, etag, copies });
+        }
+        Ok(())
+    }
+
+    fn matches(&self, key: &[u8]) -> bool {
+        self.words.is_empty() || {
+            let name =
+                String::from_utf8_lossy(key.get(self.prefix.len()..).unwrap_or_default()).to_lowercase();
+            self.words.iter().all(|word| name.contains(word))
+        }
+    }
+}
+
+fn is_marker(object: &ListedObject) -> bool {
+    object.summary.size == 0 && object.key.ends_with(b"/")
+}

@@ -1,0 +1,74 @@
+"""Stored content never acts as the console's page: one test for each rule in docs/operators/console.md."""
+
+from urllib.parse import quote
+
+from playwright.sync_api import expect
+
+from harness.console import store, stored
+
+PAGE = b"<title>stored</title><script>document.title = 'ran'</script>"
+
+
+def test_scripts_cannot_read_the_cookie_of_the_session(ada):
+    (cookie,) = (cookie for cookie in ada.page.context.cookies() if "session" in cookie["name"])
+    assert (cookie["httpOnly"], cookie["sameSite"]) == (True, "Lax")
+    assert cookie["name"].rpartition("-")[2].isdigit()
+    assert ada.page.evaluate("document.cookie") == ""
+
+
+def test_another_origin_of_the_host_can_neither_read_nor_change(ada, demo_of_module):
+    store(ada, {"secret": b"kept"})
+    rule = {"AllowedOrigins": ["*"], "AllowedMethods": ["GET", "DELETE"], "AllowedHeaders": ["*"]}
+    ada.client.put_bucket_cors(Bucket=ada.bucket, CORSConfiguration={"CORSRules": [rule]})
+    url, page = f"{ada.console}/s3/{ada.bucket}/secret", ada.page
+    page.goto(f"{demo_of_module.health[0]}/health/ready")
+    attempt = (
+        "([url, method]) => fetch(url, {method, credentials: 'include'}).then(() => 'read', () => 'blocked')"
+    )
+    assert [page.evaluate(attempt, [url, method]) for method in ("GET", "DELETE")] == ["blocked"] * 2
+    for headers in ({"origin": ada.console}, {"origin": demo_of_module.health[0], "x-mucura-request": "1"}):
+        assert page.request.delete(url, headers=headers).status == 403
+    assert stored(ada) == {"secret": b"kept"}
+
+
+def test_a_stored_page_is_a_download_whatever_it_asks_for(ada):
+    store(ada, {"page.html": PAGE, "page.png": PAGE}, ContentType="text/html", ContentDisposition="inline")
+    base, query = f"{ada.console}/s3/{ada.bucket}", "?x-mucura-inline=1&response-content-type=text/html"
+    with ada.page.expect_download() as download:
+        ada.page.evaluate("url => { location = url }", f"{base}/page.html{query}")
+    assert download.value.path().read_bytes() == PAGE
+    headers = ada.page.goto(f"{base}/page.png{query}").headers
+    assert (headers["content-type"], headers["x-content-type-options"]) == ("image/png", "nosniff")
+    assert "sandbox" in headers["content-security-policy"] and ada.page.title() != "ran"
+
+
+def test_the_s3_port_runs_no_script_under_the_host_name_of_the_console(ada):
+    store(ada, {"page.html": PAGE}, ContentType="text/html")
+    ada.page.goto(ada.client.generate_presigned_url("get_object", {"Bucket": ada.bucket, "Key": "page.html"}))
+    assert ada.page.title() == "stored"
+
+
+def test_the_page_loads_no_stored_script(ada):
+    store(ada, {"code.js": b"document.title = 'ran'"}, ContentType="text/javascript")
+    load = """src => new Promise(resolve => {
+        addEventListener('securitypolicyviolation', event => resolve(event.effectiveDirective));
+        document.head.append(Object.assign(document.createElement('script'), {src}));
+    })"""
+    assert ada.page.evaluate(load, f"/s3/{ada.bucket}/code.js") == "script-src-elem"
+
+
+def test_a_hostile_name_is_text_and_the_viewer_reaches_nothing(ada):
+    name = "<img src=x onerror=document.title='ran'>.md"
+    store(ada, {name: b"# Hostile\n<img src=x onerror=\"document.title = 'ran'\">" + PAGE})
+    ada.page.goto(f"{ada.console}/files/{ada.bucket}/?file={quote(name)}")
+    expect(ada.page.get_by_role("heading", name=name)).to_be_visible()
+    body = ada.page.frame_locator("iframe").locator("body")
+    expect(body).to_contain_text("Hostile")
+    reached = """async () => {
+        const tries = [() => document.cookie, () => localStorage.length, () => parent.document.title,
+                       () => fetch('/api/session', {mode: 'no-cors'})];
+        const results = await Promise.allSettled(tries.map(async attempt => attempt()));
+        return [results.map(result => result.status), document.title === 'ran'];
+    }"""
+    assert body.evaluate(reached) == [["rejected"] * 4, False]
+    assert ada.page.title() != "ran"
