@@ -93,7 +93,9 @@ def test_objects_are_served_with_nosniff(raw, bucket):
 
 
 def test_the_sandbox_setting_adds_a_content_security_policy(new_demo):
-    raw = RawS3.of(new_demo(nodes=1, drives=1, environment={"MUCURA_S3_SANDBOX": "true"}).site())
+    # Under the host name of the console, the header is there in any case.
+    settings = {"MUCURA_S3_SANDBOX": "true", "MUCURA_CONSOLE_URL": "https://console.example.org"}
+    raw = RawS3.of(new_demo(nodes=1, drives=1, environment=settings).site())
     raw.request("PUT", "/pages")
     raw.put("pages", "page.html", b"<script></script>")
     assert raw.get("pages", "page.html").headers["content-security-policy"] == "sandbox"

@@ -125,3 +125,42 @@ def test_the_first_page_is_under_300_kb_and_speaks_french_and_chinese(ada, new_p
     assert 100_000 < sum(sizes) < 300_000
     page.get_by_label("Langue").select_option("zh")
     expect(page.get_by_role("heading", name="所有空间")).to_be_visible()
+
+
+def test_a_dropped_folder_asks_before_it_replaces_a_file(ada, folder):
+    page = ada.page
+    (folder / "data" / "empty").mkdir(parents=True)
+    for name in ("old", "new"):
+        (folder / "data" / name).write_text("dropped")
+    store(ada, {"data/old": b"kept"})
+    browser = page.context.new_cdp_session(page)
+    data = {"items": [], "files": [str(folder / "data")], "dragOperationsMask": 1}
+    for event in ("dragEnter", "dragOver", "drop"):
+        browser.send("Input.dispatchDragEvent", {"type": event, "x": 700, "y": 500, "data": data})
+    expect(page.get_by_role("dialog")).to_contain_text("1 file exists already: data/old")
+    assert accessibility_violations(page) == []
+    confirm(page, "Upload")
+    expect(page.get_by_text("2 files have arrived")).to_be_visible()
+    assert stored(ada) == {"data/empty/": b"", "data/new": b"dropped", "data/old": b"kept"}
+
+
+def test_every_screen_of_a_user_fits_a_phone_and_is_accessible(ada):
+    page = ada.page
+    store(ada, {"notes.txt": b"text"})
+    page.set_viewport_size({"width": 375, "height": 700})
+    views = [
+        "files",
+        "trash",
+        "sharing/given",
+        "sharing/received",
+        "account",
+        "account/keys",
+        "account/connect",
+    ]
+    for view in [*views, f"files/{ada.bucket}/", f"files/{ada.bucket}/?file=notes.txt"]:
+        page.goto(f"{ada.console}/{view}")
+        expect(page.locator(".card, .split").first).to_be_visible()
+        expect(page.locator(".loading")).to_have_count(0)
+        assert page.get_by_role("alert").all_inner_texts() == [], view
+        assert page.evaluate("document.documentElement.scrollWidth") <= 375, view
+        assert accessibility_violations(page) == [], view

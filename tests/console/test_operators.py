@@ -84,3 +84,14 @@ def test_every_command_that_the_console_shows_exists():
     assert len(commands) > 50
     for command in commands:
         subprocess.run([binary("mucuractl"), *command.split(), "--help"], check=True, capture_output=True)
+
+
+def test_an_operator_can_sign_in_and_see_why_when_the_site_has_no_quorum(new_demo, new_page):
+    demo, page = new_demo(), new_page()
+    page.goto(demo.described["console_url"])
+    page.context.clear_cookies()
+    demo.kill(2)
+    demo.kill(1)
+    sign_in(page, demo, demo.described)
+    expect(page.get_by_role("region", name="Health")).to_have_class(re.compile("is-bad"), timeout=90_000)
+    expect(page.get_by_role("region", name="Needs your attention")).to_contain_text("node2 is down")

@@ -26,7 +26,8 @@ export const UNMOUNT = "fusermount3 -u ~/mucura";
 
 export function firstSync(bucket: string): string {
   return [
-    "mkdir -p ~/sync && touch ~/sync/RCLONE_TEST",
+    // The marker has the same date on every computer. Otherwise rclone stops, because "all files were changed".
+    "mkdir -p ~/sync && touch -d 2020-01-01T00:00:00Z ~/sync/RCLONE_TEST",
     `rclone copy --ignore-existing ~/sync/RCLONE_TEST mucura:${bucket}/sync`,
     `rclone bisync ~/sync mucura:${bucket}/sync --check-access --resync --resync-mode newer`,
   ].join("\n");
