@@ -88,17 +88,17 @@ def test_an_empty_header_is_an_absent_one(raw, bucket, name):
 
 def test_objects_are_served_with_nosniff(raw, bucket):
     raw.put(bucket, "page.html", b"<script></script>", **{"Content-Type": "text/html"})
-    headers = raw.get(bucket, "page.html").headers
-    assert headers["x-content-type-options"] == "nosniff" and "content-security-policy" not in headers
+    assert raw.get(bucket, "page.html").headers["x-content-type-options"] == "nosniff"
 
 
-def test_the_sandbox_setting_adds_a_content_security_policy(new_demo):
+@pytest.mark.parametrize(("settings", "policy"), [({}, None), ({"MUCURA_S3_SANDBOX": "true"}, "sandbox")])
+def test_the_sandbox_setting_adds_a_content_security_policy(new_demo, settings, policy):
     # Under the host name of the console, the header is there in any case.
-    settings = {"MUCURA_S3_SANDBOX": "true", "MUCURA_CONSOLE_URL": "https://console.example.org"}
+    settings = settings | {"MUCURA_CONSOLE_URL": "https://console.example.org"}
     raw = RawS3.of(new_demo(nodes=1, drives=1, environment=settings).site())
     raw.request("PUT", "/pages")
     raw.put("pages", "page.html", b"<script></script>")
-    assert raw.get("pages", "page.html").headers["content-security-policy"] == "sandbox"
+    assert raw.get("pages", "page.html").headers.get("content-security-policy") == policy
 
 
 def test_a_key_stays_text_in_the_terminal(demo, bucket):
