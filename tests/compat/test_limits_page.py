@@ -26,6 +26,6 @@ def test_the_page_has_its_tables():
 def test_the_stated_limit_is_the_constant(row):
     _, stated, _, link = row
     name, path = re.match(r"\[`(\w+)`\]\((.+)\)", link).groups()
-    (expression,) = re.findall(rf"const {name}: \w+ = (.+);", (PAGE.parent / path).read_text())
+    (expression,) = re.findall(rf"const {name}(?:: \w+)? = (.+);", (PAGE.parent / path).read_text())
     number, _, unit = stated.partition(" ")
     assert int(number.replace(",", "")) * UNITS.get(unit, 1) == value_of(expression)

@@ -1,34 +1,200 @@
-"""Takes the pictures of the manual from a real console, with example data.
+"""Takes pictures of a real console with example data, at two linked sites.
 
-Run it with `tests/run console -- console/screenshots.py`. It writes to docs/images.
+Run it with `tests/run console -- console/screenshots.py`. It writes the pictures of the manual to
+docs/images, and one of every screen in both themes to target/screens.
 """
 
+import io
+import json
+
 import numpy
+import pyarrow.parquet
+import pytest
 import uproot
 from playwright.sync_api import expect
 
-from harness.console import store
-from harness.demo import REPOSITORY
+from harness.console import (
+    begin,
+    fill_dialog,
+    open_folder,
+    press,
+    show_plan,
+    sign_in_with_key,
+    store,
+    upload,
+    wait_until_loaded,
+)
+from harness.demo import REPOSITORY, STEADY_LEADER
+from harness.provoked import LINK_BEGUN
+from harness.researcher import PASSWORD, Researcher
+from harness.waiting import wait_for
 
 IMAGES = REPOSITORY / "docs" / "images"
+SCREENS = REPOSITORY / "target" / "screens"
+OF_USERS = [
+    "files",
+    "trash",
+    "sharing/given",
+    "sharing/received",
+    "account",
+    "account/keys",
+    "account/connect",
+    "account/connect?for=sync",
+    "identities",
+    "device",
+]
+OF_OPERATORS = [
+    "nodes",
+    "jobs",
+    "sites",
+    "buckets",
+    "accounts",
+    "accounts?user=alice",
+    "usage",
+    "usage?tab=month",
+    "usage?tab=now",
+    "explain?user=bob&action=s3:GetObject&resource=user-alice/analysis/fit.py",
+    "audit",
+    "drills",
+    "keys",
+    "settings",
+]
+PREVIEWED = [
+    "events.parquet",
+    "calibration.csv",
+    "fit.ipynb",
+    "README.md",
+    "submit.log",
+    "note.pdf",
+    "fit.py&tab=versions",
+]
 
 
-def test_take_screenshots(ada, folder, new_page, demo_of_module):
-    random = numpy.random.default_rng(1)
+def example_files(folder):
+    random, table = numpy.random.default_rng(1), io.BytesIO()
+    mass = numpy.concatenate([random.normal(91, 3, 60_000), random.uniform(60, 120, 40_000)])
     with uproot.recreate(folder / "dimuon.root") as file:
-        mass = numpy.concatenate([random.normal(91, 3, 60_000), random.uniform(60, 120, 40_000)])
         file["mass"] = numpy.histogram(mass, bins=60)
+        file["eta_phi"] = numpy.histogram2d(random.normal(0, 1, 9000), random.uniform(-3, 3, 9000), bins=20)
         file.mktree("events", {"mass": "float64"}).extend({"mass": mass})
-    names = ["calibration.csv", "events.parquet", "fit.ipynb", "fit.py", "job-logs/1.log", "plots/mass.png"]
-    files = {name: random.bytes(random.integers(2_000, 900_000)) for name in names}
-    files["dimuon.root"] = (folder / "dimuon.root").read_bytes()
-    store(ada, {f"analysis/{name}": body for name, body in files.items()})
-    ada.page.goto(f"{ada.console}/files/{ada.bucket}/analysis/?file=dimuon.root")
-    expect(ada.page.frame_locator("iframe").locator(".canvas svg text").first).to_be_attached()
-    ada.page.screenshot(path=IMAGES / "console-files.png")
+    pyarrow.parquet.write_table(pyarrow.table({"event": range(len(mass)), "mass": mass.round(2)}), table)
+    cells = [
+        {"cell_type": "markdown", "source": "## Fit of the Z peak"},
+        {"cell_type": "code", "source": "fit(mass)", "outputs": [{"text": "m = 91.02 GeV"}]},
+    ]
+    others = [
+        "job-logs/1.log",
+        "ntuples/a.root",
+        "plots/mass.png",
+        "note.pdf",
+        "run-0001.root",
+        "run-0002.root",
+    ]
+    return {name: random.bytes(random.integers(2_000, 3_000_000)) for name in others} | {
+        "dimuon.root": (folder / "dimuon.root").read_bytes(),
+        "events.parquet": table.getvalue(),
+        "calibration.csv": "channel,gain\n" + "".join(f"{n},{1 + n / 97:.3f}\n" for n in range(500)),
+        "fit.ipynb": json.dumps({"cells": cells}),
+        "fit.py": "import uproot\n",
+        "README.md": "# Dimuon analysis\n\nThis is **example** data.\n\n- Run `fit.py` first.\n",
+        "submit.log": "".join(f"event {n} processed\n" for n in range(20_000)),
+    }
 
-    page = new_page(color_scheme="dark")
-    page.goto(demo_of_module.described["console_url"])
-    page.get_by_role("link", name="Operate").click()
-    expect(page.get_by_role("region", name="Requests")).to_contain_text("At most")
+
+@pytest.fixture
+def alice(new_demo, new_page, folder):
+    """A user at lyon with files, shares and a key. Her last file has not reached beijing."""
+    lyon, beijing = (
+        new_demo(nodes, environment=STEADY_LEADER, options=["--name", name])
+        for nodes, name in ((3, "lyon"), (1, "beijing"))
+    )
+    for demo in (lyon, beijing):
+        demo.log.announce(LINK_BEGUN)
+    ctl = lyon.ctl()
+    beijing.ctl().run("site", "accept", "--yes", ctl.json("site", "invite")["invitation"])
+    alice, bob = (Researcher(lyon, folder, name) for name in ("alice", "bob"))
+    for person in (alice, bob):
+        person.accept(ctl.json("user", "invite", person.name, "--replicate")["url"])
+        person.log_in().client = person.s3()
+    ctl.run("quota", "set", "--user", "alice", "--bytes", "500GB")
+    ctl.run("group", "create", "juno", "--manager", "alice")
+    ctl.run("group", "create-bucket", "juno", "juno-raw")
+    ctl.run("key", "create", "alice", "--name", "laptop")
+    store(
+        alice,
+        {f"analysis/{name}": body for name, body in example_files(folder).items()} | {"draft.txt": b"a"},
+    )
+    alice.client.delete_object(Bucket=alice.bucket, Key="draft.txt")
+    alice.run("share", "add", "user-alice/analysis/", "--with", "bob")
+    bob.run("share", "add", "user-bob/theory/", "--with", "alice")
+    alice.link = alice.json("share", "link", "user-alice/analysis/")["url"]
+    alice.drop_box = alice.json("share", "drop-box", "alice-inbox", "--bytes", "10GB")["url"]
+    wait_for(lambda: ctl.json("site", "list")["sites"][0]["in_step"], 60, "beijing is up to date")
+    wait_for(
+        lambda: (
+            alice.client.head_object(Bucket=alice.bucket, Key="analysis/submit.log")["ReplicationStatus"]
+            == "COMPLETED"
+        ),
+        60,
+        "the files have arrived",
+    )
+    beijing.ctl().run("jobs", "pause", "site-bytes")
+    wait_for(lambda: "paused" in beijing.ctl().run("jobs", "--all"), 60, "the transfer has paused")
+    store(alice, {"analysis/run-0003.root": bytes(2_400_000)})
+    alice.page = new_page()
+    return alice
+
+
+def test_take_screenshots(alice, folder):
+    page, frame = alice.page, alice.page.frame_locator("iframe")
+
+    def take(name, url=None, shown=None):
+        for theme in ("dark", "light"):
+            page.emulate_media(color_scheme=theme)
+            if url:
+                page.goto(url if "://" in url else f"{alice.console}/{url}")
+            wait_until_loaded(page)
+            if shown:
+                expect(shown.first).to_be_attached()
+            page.screenshot(path=SCREENS / f"{name.replace('/', '-')[:40]}.{theme}.png")
+
+    take("sign-in", "sign-in")
+    page.get_by_label("User name").fill("alice")
+    page.get_by_label("Password").fill(PASSWORD)
+    press(page, "Sign in")
+    for name, url in [
+        ("link", alice.link),
+        ("drop-box", alice.drop_box),
+        *zip(OF_USERS, OF_USERS, strict=True),
+    ]:
+        take(name, url)
+    analysis = f"files/{alice.bucket}/analysis/?file="
+    for name in PREVIEWED:
+        take(name, analysis + name, None if "pdf" in name or "tab" in name else frame.locator("main > *"))
+    take("root-file", f"{analysis}dimuon.root", frame.locator(".canvas svg text"))
+    (folder / "run-0004.root").write_bytes(bytes(120_000_000))
+    page.route(lambda url: "partNumber=4" in url, lambda route: route.abort())
+    upload(page, folder / "run-0004.root")
+    expect(page.get_by_text("The connection is lost")).to_be_visible()
+    press(page, "Pause")
+    expect(page.get_by_text("are stored already")).to_be_visible()
+    page.screenshot(path=IMAGES / "console-files.png")
+    press(page, "Cancel the upload of run-0004.root")
+    expect(page.get_by_role("region", name="Uploads")).to_have_count(0)
+    open_folder(alice, "analysis/")
+    begin(page, "Share folder")
+    fill_dialog(page, {"User name": "juno"})
+    take("share")
+    take("refused", "files/user-bob/")
+
+    take("operator-sign-in", "sign-in?next=operate")
+    sign_in_with_key(page, alice.demo)
+    for view in OF_OPERATORS:
+        take(f"operate/{view}", f"operate/{view}")
+    page.goto(f"{alice.console}/operate/nodes")
+    begin(page, "Drain", on="Drive 3")
+    show_plan(page)
+    take("plan")
+    take("overview", "operate", page.get_by_text("At most"))
+    page.emulate_media(color_scheme="dark")
     page.screenshot(path=IMAGES / "console-overview.png")

@@ -1,15 +1,31 @@
-"""A researcher uploads, finds, moves, restores, previews and shares files in Chromium."""
+"""A researcher finds, moves, downloads, deletes and restores files in Chromium."""
 
-import io
 import os
-import zipfile
+from concurrent.futures import ThreadPoolExecutor
 
-import numpy
-import pyarrow.parquet
-import uproot
 from playwright.sync_api import expect
 
-from harness.console import accessibility_violations, choose, confirm, press, store, stored, upload
+from harness.console import (
+    accessibility_violations,
+    begin,
+    confirm,
+    download,
+    download_zip,
+    fill_dialog,
+    open_folder,
+    perform,
+    press,
+    show_plan,
+    store,
+    stored,
+    submit,
+    upload,
+)
+
+LIFECYCLE = (
+    "<LifecycleConfiguration><Rule><ID>old</ID><Filter><Prefix>tmp/</Prefix></Filter><Status>Enabled</Status>"
+    "<Expiration><Days>9</Days></Expiration></Rule></LifecycleConfiguration>"
+)
 
 
 def test_a_folder_is_uploaded_found_renamed_deleted_and_restored(ada, folder):
@@ -40,127 +56,129 @@ def test_a_folder_is_uploaded_found_renamed_deleted_and_restored(ada, folder):
     assert stored(ada) == {"run 8/logs/Été+100%.txt": b"summer"}
 
 
-def test_an_upload_continues_after_a_reload_and_sends_only_what_is_missing(ada, folder):
-    page, path, parts = ada.page, folder / "big.bin", []
-    path.write_bytes(os.urandom(33 << 20))
-    page.route("**/s3/**partNumber=3*", lambda route: route.abort())
-    with page.expect_response("**partNumber=1*"), page.expect_response("**partNumber=2*"):
-        upload(page, path)
-    page.reload()
-    page.unroute_all()
-    expect(page.get_by_text("are stored already")).to_contain_text("34")
-    page.on("request", lambda request: "partNumber" in request.url and parts.append(request.url))
-    choose(page, lambda: press(page, "Choose the file to continue"), path)
-    expect(page.get_by_text("1 file has arrived")).to_be_visible()
-    assert stored(ada)["big.bin"] == path.read_bytes()
-    assert len(parts) == 1 and "partNumber=3" in parts[0]
-
-
 def test_keys_with_dots_stay_inside_a_zip_and_are_not_resolved_by_the_browser(ada):
     page = ada.page
     store(ada, {"a/../b": b"inner", "b": b"outer", "a/空/": b""})
     page.reload()
-    with page.expect_download() as download:
-        page.get_by_role("link", name="Download as zip").click()
-    with zipfile.ZipFile(download.value.path()) as archive:
-        contents = {name: archive.read(name) for name in archive.namelist()}
-    assert contents == {"a/_../b": b"inner", "a/空/": b"", "b": b"outer"}
+    assert download_zip(page) == {"a/_../b": b"inner", "a/空/": b"", "b": b"outer"}
     page.get_by_role("grid").press("Delete")
     confirm(page, "Delete")
     assert stored(ada) == {"b": b"outer"}
 
 
-def test_previews_show_what_is_in_the_files(ada, folder):
-    values = numpy.random.default_rng(1).normal(91, 3, 10_000)
-    with uproot.recreate(folder / "z.root") as file:
-        file["mass"] = numpy.histogram(values, bins=40)
-    table = io.BytesIO()
-    pyarrow.parquet.write_table(pyarrow.table({"run": [4711]}), table)
-    notebook = b'{"cells":[{"cell_type":"code","source":["fit()"],"outputs":[{"text":["chi2 = 1.1"]}]}]}'
-    files = {
-        "z.root": ((folder / "z.root").read_bytes(), ".canvas svg path"),
-        "t.parquet": (table.getvalue(), "td:text-is('4711')"),
-        "t.csv": ("nom;valeur\r\nété;1,5\r\n".encode("cp1252"), "td:text-is('été')"),
-        "job.log": (b"event\n" * 100_000 + b"segfault\n", "pre:has-text('segfault')"),
-        "a.md": (b"# Title", "h1:text-is('Title')"),
-        "fit.ipynb": (notebook, "pre:text-is('chi2 = 1.1')"),
-    }
-    store(ada, {key: body for key, (body, _) in files.items()})
-    for key, (_, selector) in files.items():
-        ada.page.goto(f"{ada.console}/files/{ada.bucket}/?file={key}")
-        expect(ada.page.frame_locator("iframe").locator(selector).first).to_be_attached()
+def test_a_selection_is_downloaded_and_moved_to_another_space_without_replacing_a_file(ada):
+    page, archive = ada.page, f"{ada.name}-archive"
+    store(ada, {"logs/1": b"one", "plot": b"new", "rest": b"stays"}, Metadata={"run": "7"}, Tagging="a=b")
+    page.get_by_role("link", name="All spaces").click()
+    perform(page, "New space", {"Name": archive})
+    ada.client.put_object(Bucket=archive, Key="2026/plot", Body=b"old")
+    open_folder(ada)
+    for name in ("logs", "plot"):
+        page.get_by_label(f"Select {name}").click()
+    assert download_zip(page) == {"logs/1": b"one", "plot": b"new"}
+    result = perform(page, "Move", {"Space": archive, "Folder": "/2026"})
+    assert "1 file stays where it is" in result and "A file of this name exists there" in result
+    assert stored(ada) == {"plot": b"new", "rest": b"stays"}
+    assert ada.client.get_object(Bucket=archive, Key="2026/plot")["Body"].read() == b"old"
+    moved = ada.client.get_object(Bucket=archive, Key="2026/logs/1")
+    assert (moved["Body"].read(), moved["Metadata"], moved["TagCount"]) == (b"one", {"run": "7"}, 1)
 
 
-def test_a_folder_is_shared_with_a_colleague_and_a_visitor_sends_a_file(ada, new_user, new_page, folder):
-    page, bob, visitor = ada.page, new_user("bob"), new_page()
-    store(ada, {"plots/mass.txt": b"91"})
-    page.goto(f"{ada.console}/files/{ada.bucket}/plots/")
-    press(page, "Share folder")
-    page.get_by_label("User name, group name").fill(bob.name)
-    press(page.get_by_role("dialog"), "Share folder")
-    confirm(page, "Close")
-    bob.page.goto(f"{ada.console}/sharing/received")
-    bob.page.get_by_role("link", name=f"{ada.bucket}/plots/").click()
-    expect(bob.page.get_by_role("link", name="mass.txt")).to_be_visible()
-    bob.page.goto(f"{ada.console}/files/{ada.bucket}/other/")
-    expect(bob.page.get_by_text("Access denied")).to_be_visible()
-
-    page.get_by_role("link", name="Shared by me").click()
-    press(page, "New drop box")
-    press(page.get_by_role("dialog"), "New drop box")
-    visitor.goto(page.get_by_role("dialog").locator("code").inner_text())
-    (folder / "result.txt").write_text("done")
-    choose(visitor, lambda: press(visitor, "Choose files"), folder / "result.txt")
-    expect(visitor.get_by_text("1 file has arrived")).to_be_visible()
-    (sent,) = ada.client.list_objects_v2(Bucket=f"{ada.name}-inbox")["Contents"]
-    assert sent["Key"].endswith("/result.txt")
-
-
-def test_the_first_page_is_under_300_kb_and_speaks_french_and_chinese(ada, new_page, demo_of_module):
-    page = new_page(locale="fr-FR")
-    page.goto(demo_of_module.described["console_url"])
-    expect(page.get_by_role("heading", name="Tous les espaces")).to_be_visible()
-    expect(page.get_by_role("main").get_by_role("link", name=ada.bucket)).to_be_visible()
-    sizes = page.evaluate("performance.getEntries().map(entry => entry.encodedBodySize ?? 0)")
-    assert 100_000 < sum(sizes) < 300_000
-    page.get_by_label("Langue").select_option("zh")
-    expect(page.get_by_role("heading", name="所有空间")).to_be_visible()
-
-
-def test_a_dropped_folder_asks_before_it_replaces_a_file(ada, folder):
+def test_a_file_that_changes_after_the_plan_is_not_deleted(ada):
     page = ada.page
-    (folder / "data" / "empty").mkdir(parents=True)
-    for name in ("old", "new"):
-        (folder / "data" / name).write_text("dropped")
-    store(ada, {"data/old": b"kept"})
-    browser = page.context.new_cdp_session(page)
-    data = {"items": [], "files": [str(folder / "data")], "dragOperationsMask": 1}
-    for event in ("dragEnter", "dragOver", "drop"):
-        browser.send("Input.dispatchDragEvent", {"type": event, "x": 700, "y": 500, "data": data})
-    expect(page.get_by_role("dialog")).to_contain_text("1 file exists already: data/old")
-    assert accessibility_violations(page) == []
-    confirm(page, "Upload")
-    expect(page.get_by_text("2 files have arrived")).to_be_visible()
-    assert stored(ada) == {"data/empty/": b"", "data/new": b"dropped", "data/old": b"kept"}
+    store(ada, {"result": b"first"})
+    page.reload()
+    page.get_by_role("grid").press("Delete")
+    show_plan(page)
+    store(ada, {"result": b"second"})
+    assert "It was changed meanwhile" in submit(page)
+    assert stored(ada) == {"result": b"second"}
 
 
-def test_every_screen_of_a_user_fits_a_phone_and_is_accessible(ada):
+def test_a_zip_with_a_file_that_cannot_be_read_fails_and_does_not_look_whole(ada):
+    store(ada, {"a": os.urandom(4 << 20)})
+    key = {"SSECustomerAlgorithm": "AES256", "SSECustomerKey": "k" * 32}
+    store(ada, {"b": b"only for whoever has the key"}, **key)
+    ada.page.reload()
+    assert download(ada.page, "Download as zip").failure() is not None
+
+
+def test_a_long_folder_is_shown_before_its_end_is_read_and_only_visible_lines_are_drawn(ada):
+    page, held = ada.page, []
+    with ThreadPoolExecutor(16) as pool:
+        list(pool.map(lambda number: store(ada, {f"jobs/{number:04}.log": b"x"}), range(1050)))
+    page.route("**marker=jobs*", lambda route: held.append(route))
+    with page.expect_request("**marker=jobs*"):
+        open_folder(ada, "jobs/")
+    expect(page.get_by_role("link", name="0000.log")).to_be_visible()
+    held.pop().continue_()
+    expect(page.get_by_text("1,050 items")).to_be_visible()
+    page.get_by_role("grid").press("End")
+    expect(page.get_by_role("link", name="1049.log")).to_be_in_viewport()
+    assert page.get_by_role("row").count() < 60
+    page.get_by_role("grid").press("Backspace")
+    press(page, "Count")
+    expect(page.get_by_role("row", name="jobs")).to_contain_text("1,050 files")
+
+
+def test_versions_are_kept_downloaded_and_restored_also_after_a_deletion(ada):
     page = ada.page
-    store(ada, {"notes.txt": b"text"})
-    page.set_viewport_size({"width": 375, "height": 700})
-    views = [
-        "files",
-        "trash",
-        "sharing/given",
-        "sharing/received",
-        "account",
-        "account/keys",
-        "account/connect",
-    ]
-    for view in [*views, f"files/{ada.bucket}/", f"files/{ada.bucket}/?file=notes.txt"]:
-        page.goto(f"{ada.console}/{view}")
-        expect(page.locator(".card, .split").first).to_be_visible()
-        expect(page.locator(".loading")).to_have_count(0)
-        assert page.get_by_role("alert").all_inner_texts() == [], view
-        assert page.evaluate("document.documentElement.scrollWidth") <= 375, view
-        assert accessibility_violations(page) == [], view
+    perform(page, "Keep versions", on=ada.bucket)
+    for body in (b"old", b"newer"):
+        store(ada, {"fit": body})
+    open_folder(ada, "?file=fit&tab=versions")
+    old = page.get_by_role("listitem").filter(has_text="3\xa0B")
+    with page.expect_download() as started:
+        old.get_by_role("link", name="Download").click()
+    assert (started.value.suggested_filename, started.value.path().read_bytes()) == ("fit", b"old")
+    perform(old, "Restore")
+    assert stored(ada) == {"fit": b"old"}
+    perform(page, "Delete", on="fit")
+    assert stored(ada) == {}
+    page.get_by_role("link", name="Deleted files").click()
+    perform(page.get_by_role("region", name="Deleted, with earlier versions"), "Restore")
+    assert stored(ada) == {"fit": b"old"}
+
+
+def test_a_deleted_tree_is_restored_at_once_after_a_plan(ada):
+    page, files = ada.page, {"run/a": b"a", "run/sub/b": b"b", "other": b"c"}
+    store(ada, files)
+    for key in files:
+        ada.client.delete_object(Bucket=ada.bucket, Key=key)
+    page.get_by_role("link", name="Deleted files").click()
+    begin(page, "Restore many files")
+    fill_dialog(page, {"Path begins with": "run/"})
+    show_plan(page)
+    expect(page.get_by_role("region", name="Plan")).to_have_text("This restores 2 files.")
+    assert stored(ada) == {}
+    submit(page)
+    assert stored(ada) == {"run/a": b"a", "run/sub/b": b"b"}
+
+
+def test_the_owner_changes_the_settings_of_a_space_and_deletes_it(ada):
+    page, name = ada.page, f"{ada.name}-scratch"
+    page.get_by_role("link", name="All spaces").click()
+    perform(page, "New space", {"Name": name})
+    perform(page, "New folder", {"Name": "tmp"})
+    expect(page.get_by_role("link", name="tmp")).to_be_visible()
+    begin(page, "Lifecycle rules", on=name)
+    expect(page.get_by_role("textbox")).to_contain_text("abort-unfinished-uploads")
+    page.get_by_role("textbox").fill(LIFECYCLE)
+    show_plan(page)
+    submit(page)
+    (rule,) = ada.client.get_bucket_lifecycle_configuration(Bucket=name)["Rules"]
+    assert rule["Expiration"] == {"Days": 9}
+
+    begin(page, "Bucket policy", on=name)
+    page.get_by_role("textbox").fill("{not JSON")
+    show_plan(page)
+    press(page, "Save")
+    expect(page.get_by_role("alert")).to_contain_text("JSON")
+    expect(page.get_by_role("textbox")).to_have_value("{not JSON")
+    confirm(page, "Cancel")
+
+    perform(page, "Set the trash period", {"Days": "0"}, on=name)
+    ada.client.delete_object(Bucket=name, Key="tmp/")
+    perform(page, "Delete the space", on=name)
+    expect(page.get_by_role("heading", name="All spaces")).to_be_visible()
+    assert [bucket["Name"] for bucket in ada.client.list_buckets()["Buckets"]] == [ada.bucket]

@@ -4,7 +4,7 @@ from urllib.parse import quote
 
 from playwright.sync_api import expect
 
-from harness.console import store, stored
+from harness.console import accept_invitation, store, stored
 
 PAGE = b"<title>stored</title><script>document.title = 'ran'</script>"
 
@@ -14,6 +14,17 @@ def test_scripts_cannot_read_the_cookie_of_the_session(ada):
     assert (cookie["httpOnly"], cookie["sameSite"]) == (True, "Lax")
     assert cookie["name"].rpartition("-")[2].isdigit()
     assert ada.page.evaluate("document.cookie") == ""
+
+
+def test_over_https_no_other_host_or_path_can_set_the_cookies(new_demo, new_page):
+    demo, page = new_demo(nodes=1, options=["--tls"]), new_page(ignore_https_errors=True)
+    page.goto(demo.described["console_url"])
+    accept_invitation(page, demo.ctl().json("user", "invite", "ada")["url"])
+    cookies = [
+        (cookie["name"].rpartition("-")[0], cookie["secure"], cookie["httpOnly"])
+        for cookie in page.context.cookies()
+    ]
+    assert sorted(cookies) == [("__Host-mucura-operator", True, True), ("__Host-mucura-session", True, True)]
 
 
 def test_another_origin_of_the_host_can_neither_read_nor_change(ada, demo_of_module):
@@ -37,6 +48,10 @@ def test_a_stored_page_is_a_download_whatever_it_asks_for(ada):
     with ada.page.expect_download() as download:
         ada.page.evaluate("url => { location = url }", f"{base}/page.html{query}")
     assert download.value.path().read_bytes() == PAGE
+    store(ada, {"packed": b"not gzip"}, ContentEncoding="gzip", CacheControl="public")
+    packed = ada.page.request.get(f"{base}/packed")
+    assert (packed.body(), packed.headers["cache-control"]) == (b"not gzip", "no-store")
+    assert packed.headers["x-mucura-content-encoding"] == "gzip"
     headers = ada.page.goto(f"{base}/page.png{query}").headers
     assert (headers["content-type"], headers["x-content-type-options"]) == ("image/png", "nosniff")
     assert "sandbox" in headers["content-security-policy"] and ada.page.title() != "ran"

@@ -1,41 +1,20 @@
 """Root, operators and auditors use their screens in Chromium."""
 
+import json
 import re
 import subprocess
 
 from playwright.sync_api import expect
 
-from harness.console import WEB, accessibility_violations, confirm, press
+from harness.console import WEB, confirm, press, sign_in_with_key
 from harness.demo import binary
 from harness.researcher import unique
-
-
-def sign_in(page, demo, key):
-    page.goto(f"{demo.described['console'][0]}/operate")
-    page.get_by_label("Access key").fill(key["access_key"])
-    page.get_by_label("Secret key").fill(key["secret_key"])
-    press(page, "Sign in")
-
-
-def test_every_screen_loads_and_is_accessible(demo_of_module, new_page):
-    page = new_page(color_scheme="dark")
-    sign_in(page, demo_of_module, demo_of_module.described)
-    expect(page.get_by_role("region", name="Health")).to_contain_text("All data can be read")
-    links = page.locator("nav .item").all()
-    assert len(links) == 12
-    for link in links:
-        link.click()
-        expect(link).to_have_attribute("aria-current", "page")
-        expect(page.locator(".card").first).to_be_visible()
-        expect(page.locator(".loading")).to_have_count(0)
-        assert page.get_by_role("alert").all_inner_texts() == []
-        assert accessibility_violations(page) == [], page.url
 
 
 def test_a_change_shows_its_plan_and_command_and_is_in_the_audit_log(demo_of_module, new_page):
     page, name, ctl = new_page(), unique("carol"), demo_of_module.ctl(2)
     ctl.run("user", "create", name)
-    sign_in(page, demo_of_module, demo_of_module.described)
+    sign_in_with_key(page, demo_of_module)
     page.get_by_role("link", name="Accounts").click()
     press(page, f"Actions for {name}")
     page.get_by_role("menuitem", name="Suspend at all sites").click()
@@ -55,9 +34,9 @@ def test_an_auditor_can_only_read_and_the_session_ends_with_the_role(demo_of_mod
     page, name, ctl = new_page(), unique("dora"), demo_of_module.ctl()
     console, own_key = demo_of_module.described["console"][0], ctl.json("user", "create", name)
     for key in (own_key, demo_of_module.described | {"secret_key": "wrong"}):
-        sign_in(page, demo_of_module, key)
+        sign_in_with_key(page, demo_of_module, key)
         expect(page.get_by_role("alert")).to_contain_text("not the root key or an active admin key")
-    sign_in(page, demo_of_module, ctl.json("role", "grant", name, "auditor"))
+    sign_in_with_key(page, demo_of_module, ctl.json("role", "grant", name, "auditor"))
     page.get_by_role("link", name="Accounts").click()
     expect(page.get_by_role("link", name=name)).to_be_visible()
     expect(page.get_by_role("main").get_by_role("button")).to_have_count(0)
@@ -78,20 +57,32 @@ def test_links_that_are_forged_or_come_from_other_networks_do_not_sign_in(demo_o
     expect(page.get_by_role("alert")).to_contain_text("console.operator_networks")
 
 
-def test_every_command_that_the_console_shows_exists():
-    sources = "".join(path.read_text() for path in WEB.glob("src/**/*.tsx"))
-    commands = set(re.findall(r'\bctl\(\s*"([a-z -]+)"', sources))
-    assert len(commands) > 50
-    for command in commands:
-        subprocess.run([binary("mucuractl"), *command.split(), "--help"], check=True, capture_output=True)
-
-
 def test_an_operator_can_sign_in_and_see_why_when_the_site_has_no_quorum(new_demo, new_page):
     demo, page = new_demo(), new_page()
     page.goto(demo.described["console_url"])
     page.context.clear_cookies()
     demo.kill(2)
     demo.kill(1)
-    sign_in(page, demo, demo.described)
+    sign_in_with_key(page, demo)
     expect(page.get_by_role("region", name="Health")).to_have_class(re.compile("is-bad"), timeout=90_000)
     expect(page.get_by_role("region", name="Needs your attention")).to_contain_text("node2 is down")
+
+
+# The calls of the admin API that the console does not make, and why.
+WITHOUT_SCREEN = {
+    "programs make them": "GetNonce ReadEvents DropEvents GetStorageReport",
+    "a screen has the same from another call": "GetQuota GetTraffic ListDrives ListTrash Undelete",
+    "the console invites users, and runs a scrub as a job": "CreateUser StartScrub",
+    "they are set up once": "SetIssuer RemoveIssuer SetVo RemoveVo ListVos SetGroupMapping",
+    "runbooks use them": "GetMetadata ReadMetadataCopy RejoinSites ListLosses ListReturns",
+    "they run for long, or follow a stream": "AuditBucket RecountBucket ListNotableRequests",
+    "they are rare corrections": "RenameUser LinkIdentity UnlinkIdentity ShareTarget",
+}
+
+
+def test_every_admin_call_has_a_screen_or_a_reason():
+    document = json.loads(subprocess.check_output([binary("mucuractl"), "openapi"]))
+    calls = {path.rpartition("/")[2] for path in document["paths"] if path.startswith("/admin/")}
+    sources = "".join(path.read_text() for path in WEB.glob("src/*/*.tsx"))
+    excused = {call for names in WITHOUT_SCREEN.values() for call in names.split()}
+    assert {call for call in calls if f'"{call}"' not in sources} == excused

@@ -1,8 +1,11 @@
-"""The console shows which sites have a file, and lets a person resolve a conflict."""
+"""The console shows which sites have a file, and lets people link sites and resolve conflicts."""
 
+import pytest
 from playwright.sync_api import expect
 
 from harness.console import confirm, press
+from harness.console_operator import Operator, copied
+from harness.provoked import CHANGES_HELD, LINK_BEGUN, LINK_ENDED, TAKEN_OVER
 from harness.researcher import client
 from harness.waiting import wait_for
 
@@ -39,3 +42,39 @@ def test_a_file_is_on_its_way_then_in_conflict_and_then_at_both_sites(linked_dem
     confirm(page, "Keep this one")
     expect(line).to_contain_text("lyon, beijing", timeout=60_000)
     assert there.get_object(Bucket="runs", Key="fit.txt")["Body"].read() == b"lyon"
+
+
+@pytest.mark.full
+def test_two_operators_link_their_sites_replicate_a_bucket_and_part_again(new_demo, new_page):
+    demos = [new_demo(nodes=1, options=["--name", name]) for name in ("lyon", "beijing")]
+    for demo in demos:
+        for fault in (LINK_BEGUN, LINK_ENDED, CHANGES_HELD, TAKEN_OVER):
+            demo.log.announce(fault)
+    lyon, beijing = (Operator(new_page(), demo).open("Linked sites") for demo in demos)
+    here, there = (client("s3", demo, demo.described) for demo in demos)
+    invitation = lyon.do("Invite a site")
+    beijing.do("Accept an invitation", {"Invitation": copied(invitation, "Invitation")})
+    assert copied(invitation, "Fingerprint") in beijing.plan
+    expect(lyon.card("Sites")).to_contain_text(" ms")
+    assert "datagrams lost" in lyon.do("Test the WAN link", on="beijing")
+
+    here.create_bucket(Bucket="runs")
+    here.put_object(Bucket="runs", Key="a", Body=b"a")
+    lyon.open("Buckets").do("Replicate", {"beijing": True}, on="runs")
+    wait_for(lambda: there.get_object(Bucket="runs", Key="a"), 60, "the bucket is replicated")
+    assert "no conflicts" in lyon.open("Linked sites").do("List the conflicts", on="runs")
+    lyon.do("Make beijing its home site", on="runs")
+    copies = lyon.card("Buckets of other sites")
+    lyon.do("Detach", on="runs", within=copies)
+    expect(copies).to_contain_text("Detached")
+    lyon.do("Approve", on="runs", within=copies)
+    expect(copies).to_contain_text("Replicating")
+    lyon.do("Take over its buckets", on="beijing")
+    lyon.open("Buckets").do("Replicate", {"beijing": False}, on="runs")
+    copies = beijing.card("Buckets of other sites")
+    expect(copies).to_contain_text("Detached", timeout=60_000)
+    beijing.do("Delete the copy", on="runs", within=copies)
+    assert "1 version" in beijing.plan and there.list_buckets()["Buckets"] == []
+    lyon.open("Linked sites").do("End the link", on="beijing")
+    expect(lyon.card("Sites")).to_contain_text("No other site is linked")
+    assert here.get_object(Bucket="runs", Key="a")["Body"].read() == b"a"

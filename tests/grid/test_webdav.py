@@ -221,7 +221,8 @@ def test_clients_are_asked_for_a_password_and_web_pages_cannot_use_it(site, driv
     script = {"Sec-Fetch-Site": "same-origin", "Sec-Fetch-Mode": "cors"}
     for headers in (script, {"Origin": site.s3_url}):
         assert drive.status("GET", "a", **headers) == drive.status("PROPFIND", "a", **headers) == 403
-    link = drive.request("GET", "a", **script | {"Sec-Fetch-Mode": "navigate"})
+    # Under the host name of the console, every response has a sandbox.
+    link = drive.request("GET", "a", **script | {"Sec-Fetch-Mode": "navigate", "Host": "s3.example.org"})
     assert link.content == b"a" and link.headers["Content-Security-Policy"] == "sandbox"
     written = [*site.demo.log.files(), *site.demo.path(0).glob("audit/*")]
     assert not any(secret in path.read_text() for path in written)

@@ -21,8 +21,15 @@ use crate::zip;
 pub(crate) const S3_PATH: &str = "/s3/";
 /// The page of a drop box sends the token of its visit in this header.
 const VISIT_TOKEN: HeaderName = HeaderName::from_static("x-mucura-visit");
-/// The type that the object was stored with.
-const STORED_TYPE: HeaderName = HeaderName::from_static("x-mucura-content-type");
+/// The headers that an object was stored with reach the script under other names, so that the browser ignores them.
+const RENAMED: [(HeaderName, &str); 6] = [
+    (header::CACHE_CONTROL, "x-mucura-cache-control"),
+    (header::CONTENT_DISPOSITION, "x-mucura-content-disposition"),
+    (header::CONTENT_ENCODING, "x-mucura-content-encoding"),
+    (header::CONTENT_LANGUAGE, "x-mucura-content-language"),
+    (header::CONTENT_TYPE, "x-mucura-content-type"),
+    (header::EXPIRES, "x-mucura-expires"),
+];
 /// No bucket and no web site has this host name, so the path alone names the object.
 const HOST: &str = "console.invalid";
 const PDF: &str = "application/pdf";
@@ -165,7 +172,9 @@ pub(crate) fn protect(response: &mut Response, name: &str, inline: Option<&'stat
     headers.extend(
         stored.iter().filter(|(name, _)| is_passed(name)).map(|(name, value)| (name.clone(), value.clone())),
     );
-    headers.extend(stored.get(header::CONTENT_TYPE).map(|kind| (STORED_TYPE, kind.clone())));
+    for (name, renamed) in RENAMED {
+        headers.extend(stored.get(name).map(|value| (HeaderName::from_static(renamed), value.clone())));
+    }
     headers
         .insert(header::CONTENT_TYPE, HeaderValue::from_static(inline.unwrap_or("application/octet-stream")));
     let how = if inline.is_some() { "inline" } else { "attachment" };

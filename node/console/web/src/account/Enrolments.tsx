@@ -28,7 +28,7 @@ export function EnrolmentTable({ enrolments, decide }: Props): ReactNode {
         action={{
           label: t("Reject"),
           isDangerous: true,
-          description: t("{name} gets no account, and can ask again.", { name }),
+          plan: async () => t("{name} gets no account, and can ask again.", { name }),
           ...decide(() => ({ id, approve: false })),
         }}
       />

@@ -5,7 +5,7 @@
 
 import { useQuery } from "@tanstack/react-query";
 import { useVirtualizer } from "@tanstack/react-virtual";
-import { type KeyboardEvent, type MouseEvent, type ReactNode, useMemo, useRef, useState } from "react";
+import { type KeyboardEvent, type MouseEvent, type ReactNode, useEffect, useMemo, useRef, useState } from "react";
 import { describeError } from "../api/errors";
 import { type ListedFile, listPages, type Totals } from "../api/listing";
 import { queries, REFRESH_MS } from "../api/queries";
@@ -17,6 +17,9 @@ import { FileCopies, FolderCopies } from "./Copies";
 import { iconOf } from "./kinds";
 
 const LINE_PX = 34;
+
+/** Whether the page has shown a list before. */
+let hasNavigated = false;
 
 /** A file, or a folder if it has no `file`. */
 export interface Entry {
@@ -60,6 +63,12 @@ export function FileList(props: Props): ReactNode {
     scrollPaddingStart: LINE_PX,
     overscan: 8,
   });
+
+  // The list of the last folder is gone, and the focus with it. The keyboard goes on in this one.
+  useEffect(() => {
+    if (hasNavigated && document.activeElement === document.body) scroller.current?.focus({ preventScroll: true });
+    hasNavigated = true;
+  }, []);
 
   const moveTo = (wanted: number, isExtending: boolean): void => {
     const index = Math.max(0, Math.min(entries.length - 1, wanted));

@@ -14,9 +14,9 @@ import type { Opening, RangeRequest, RangeResponse } from "../viewer/protocol";
 import { type Kind, kindOf } from "./kinds";
 import { baseName } from "./paths";
 
-const IMAGE_BYTES_MAX = 50e6;
+const IMAGE_BYTES_MAX = 50_000_000;
 /** What one preview may read in total. A file must not be able to keep the browser downloading. */
-const READ_BYTES_MAX = 256e6;
+const READ_BYTES_MAX = 256_000_000;
 const READS_MAX = 5000;
 
 interface Props {

@@ -12,7 +12,7 @@ import { DAY_S, days, duration, fullTime, size, visible } from "../text/format";
 import { t } from "../text/language";
 import { type Action, ActionButton, type Values } from "../ui/actions";
 import { Card, Page, Search, useParameter } from "../ui/Page";
-import { Empty, Loaded, Notice } from "../ui/States";
+import { Empty, Incomplete, Loaded, Notice } from "../ui/States";
 import { Table } from "../ui/Table";
 import { useListing } from "./listing";
 import { viewUrl } from "./paths";
@@ -162,7 +162,7 @@ function Hidden({ bucket, prefix }: Props): ReactNode {
   });
   const markers = query.data?.versions.filter(({ isDeleteMarker, isLatest }) => isDeleteMarker && isLatest) ?? [];
   const hasVersions = query.data?.versions.some(({ id }) => id !== "null");
-  if (markers.length === 0 && (!hasVersions || query.data?.isComplete)) return null;
+  if (markers.length === 0 && (!hasVersions || query.data?.isComplete)) return <Incomplete queries={[query]} />;
   const restore = (key: string, versionId: string): Action => ({
     label: t("Restore"),
     title: t("Restore {name}", { name: visible(key) }),
@@ -171,6 +171,7 @@ function Hidden({ bucket, prefix }: Props): ReactNode {
   });
   return (
     <Card title={t("Deleted, with earlier versions")}>
+      <Incomplete queries={[query]} />
       {!query.data?.isComplete && (
         <Notice>{t("There is more than is shown here. Type the beginning of a path.")}</Notice>
       )}
@@ -191,12 +192,13 @@ function Hidden({ bucket, prefix }: Props): ReactNode {
 
 function Conflicts({ bucket, prefix }: Props): ReactNode {
   const { query, entries, searched, isLoadingMore } = useListing({ bucket, key: prefix }, "conflicts");
-  if (!query.data?.pages[0]?.other_sites.length) return null;
+  if (!query.data?.pages[0]?.other_sites.length) return <Incomplete queries={[query]} />;
   return (
     <Card
       title={t("Changed at two sites")}
       tools={isLoadingMore && <small>{t("{count, number} searched so far", { count: searched })}</small>}
     >
+      <Incomplete queries={[query]} />
       <Table
         label={t("Changed at two sites")}
         items={entries}

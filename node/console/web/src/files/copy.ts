@@ -8,6 +8,8 @@ import { isFolder } from "./paths";
 
 const COPY_BYTES_MAX = 5 * 2 ** 30;
 const PART_BYTES = 2 ** 30;
+/** The console's server puts `x-mucura-` before the headers that an object was stored with. */
+const RENAMED = /^x-mucura-(cache-control|content-(disposition|encoding|language|type)|expires)$/;
 
 /** The headers of an object, or nothing if there is none. */
 async function head(place: Place, versionId?: string): Promise<Headers | undefined> {
@@ -30,7 +32,9 @@ export async function copy(
   if (!stored) throw new RequestError(404, "NoSuchKey", "");
   const [etag, size] = [stored.get("etag") ?? "", Number(stored.get("content-length"))];
   const matching = (pattern: RegExp): Record<string, string> =>
-    Object.fromEntries([...stored].filter(([name]) => pattern.test(name)));
+    Object.fromEntries(
+      [...stored].filter(([name]) => pattern.test(name)).map(([name, value]) => [name.replace("x-mucura-", ""), value]),
+    );
   const kept = matching(/^x-amz-(storage-class|server-side-encryption(-aws-kms-key-id)?)$/);
   const source = {
     "x-amz-copy-source": `/${from.bucket}/${encodeURIComponent(from.key)}${versionId ? `?versionId=${versionId}` : ""}`,
@@ -41,7 +45,7 @@ export async function copy(
     await s3Xml("PUT", to, { headers: { ...kept, ...source, ...condition }, timeoutMs: LONG_TIMEOUT_MS });
     return etag;
   }
-  const metadata = { ...kept, ...matching(/^x-amz-meta-/), "content-type": stored.get("x-mucura-content-type") ?? "" };
+  const metadata = { ...kept, ...matching(/^x-amz-(meta-|website-redirect-location$)/), ...matching(RENAMED) };
   const uploadId = field(await s3Xml("POST", to, { query: { uploads: "" }, headers: metadata }), "UploadId");
   try {
     const etags: string[] = [];
@@ -81,7 +85,10 @@ export async function deleteUnchanged(place: Place, etag: string, isHome: boolea
   }
 }
 
-/** Moves one object. It never replaces another, and deletes the source only once the copy is stored. */
+/**
+ * Moves one object unless the target exists, and deletes the source only once the copy is stored. At the home site of
+ * the target, a file that appears there meanwhile is not replaced either.
+ */
 export async function move(
   bucket: string,
   file: ListedFile,

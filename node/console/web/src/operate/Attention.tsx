@@ -11,6 +11,7 @@ import { ctl } from "../text/shell";
 import { type Action, ActionButton } from "../ui/actions";
 import { Icon, type IconName } from "../ui/Icon";
 import { Card } from "../ui/Page";
+import { Incomplete } from "../ui/States";
 import { Table } from "../ui/Table";
 
 const SHOWN_MAX = 8;
@@ -98,9 +99,11 @@ function ofStatus(status: SiteStatus): Item[] {
 
 export function Attention({ status }: { status: SiteStatus }): ReactNode {
   const items = ofStatus(status);
-  const failing = useAdmin("ListWorks").data?.works.filter(({ state }) => state === "resting") ?? [];
-  const waiting = useAdmin("ListEnrolments").data?.enrolments.length;
-  const copies = useAdmin("ListCopies").data?.copies.filter(({ state }) => state === "waiting").length;
+  const [jobs, requests, replicas] = [useAdmin("ListWorks"), useAdmin("ListEnrolments"), useAdmin("ListCopies")];
+  const isComplete = [jobs, requests, replicas].every(({ isSuccess }) => isSuccess);
+  const failing = jobs.data?.works.filter(({ state }) => state === "resting") ?? [];
+  const waiting = requests.data?.enrolments.length;
+  const copies = replicas.data?.copies.filter(({ state }) => state === "waiting").length;
   for (const name of new Set(failing.map((job) => job.name))) {
     items.push({ title: t("The job {name} is failing", { name }), runbook: "failing-work", href: "/operate/jobs" });
   }
@@ -121,7 +124,8 @@ export function Attention({ status }: { status: SiteStatus }): ReactNode {
       span={5}
       tools={<small>{t("{count, plural, one {# item} other {# items}}", { count: items.length })}</small>}
     >
-      {items.length === 0 && <p className="none">{t("Nothing needs your attention.")}</p>}
+      <Incomplete queries={[jobs, requests, replicas]} />
+      {items.length === 0 && isComplete && <p className="none">{t("Nothing needs your attention.")}</p>}
       <ul className="attention">
         {items.slice(0, SHOWN_MAX).map((item) => (
           <li key={item.title} className="row">

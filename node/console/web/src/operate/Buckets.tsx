@@ -12,16 +12,14 @@ import { ctl } from "../text/shell";
 import { type Action, ActionMenu, type Values } from "../ui/actions";
 import { Copy } from "../ui/Copy";
 import { Card, Page, Search, useFilter } from "../ui/Page";
-import { Loaded } from "../ui/States";
+import { Incomplete, Loaded } from "../ui/States";
 import { Facts } from "../ui/Table";
 import { quotaAction } from "./quotaAction";
 
 export function Buckets(): ReactNode {
   const [query, filter] = [useAdmin("ListBucketUsage"), useFilter()];
-  const [sites, replicas] = [
-    useAdmin("ListSites").data?.sites.map(({ name }) => name) ?? [],
-    useAdmin("ListSharedBuckets").data?.buckets,
-  ];
+  const [linked, replicated] = [useAdmin("ListSites"), useAdmin("ListSharedBuckets")];
+  const [sites, replicas] = [linked.data?.sites.map(({ name }) => name) ?? [], replicated.data?.buckets];
   const replicate = ({ name: bucket, usage }: QuotaStatus): Action | false => {
     const now = replicas?.filter((replica) => replica.bucket === bucket);
     if (!now || sites.length === 0 || now.some(({ home }) => home !== session.site)) return false;
@@ -85,6 +83,7 @@ export function Buckets(): ReactNode {
             />
           )}
         </Loaded>
+        {query.isSuccess && <Incomplete queries={[linked, replicated]} />}
         <Copy text={ctl("bucket list")} />
       </Card>
     </Page>

@@ -11,7 +11,7 @@ import { ctl } from "../text/shell";
 import { Bar, Sparkline } from "../ui/Charts";
 import { Copy } from "../ui/Copy";
 import { Card, Page } from "../ui/Page";
-import { Loaded } from "../ui/States";
+import { Incomplete, Loaded } from "../ui/States";
 import { Attention } from "./Attention";
 import { MissingNodes, useEveryNode } from "./everyNode";
 import { JobTable } from "./Jobs";
@@ -94,7 +94,7 @@ function rates(histories: TrafficHistory[], ...counters: Counter[]): number[] {
 }
 
 function Traffic(): ReactNode {
-  const { data } = useEveryNode(["traffic"], (node) => adminAt(node, "GetTrafficHistory"), TRAFFIC_REFRESH_MS);
+  const { data, error } = useEveryNode(["traffic"], (node) => adminAt(node, "GetTrafficHistory"), TRAFFIC_REFRESH_MS);
   const histories = data?.responses.map(({ response }) => response) ?? [];
   const figure = (title: string, values: number[], format: (value: number) => string): ReactNode => {
     const time = duration((values.length * (histories[0]?.period_ms ?? 0)) / 1000);
@@ -119,6 +119,7 @@ function Traffic(): ReactNode {
       {figure(t("Client traffic"), rates(histories, "received_bytes", "sent_bytes"), size)}
       {figure(t("Requests"), rates(histories, "requests"), perSecond)}
       {figure(t("Server errors"), rates(histories, "failures"), perSecond)}
+      <Incomplete queries={[{ error }]} />
       <MissingNodes missing={data?.missing.filter(({ node }) => node.state === "up") ?? []} />
     </>
   );

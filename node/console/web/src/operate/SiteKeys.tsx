@@ -10,7 +10,7 @@ import { type Action, ActionButton } from "../ui/actions";
 import { NewKey } from "../ui/fields";
 import { Status } from "../ui/Icon";
 import { Card, Page } from "../ui/Page";
-import { Loaded } from "../ui/States";
+import { Incomplete, Loaded } from "../ui/States";
 import { Table } from "../ui/Table";
 
 function rotations(site: string): Action[] {
@@ -64,7 +64,8 @@ function rotations(site: string): Action[] {
 }
 
 export function SiteKeys(): ReactNode {
-  const [status, rewrap] = [useAdmin("GetStatus"), useAdmin("GetRewrap").data?.rewrap];
+  const [status, progress] = [useAdmin("GetStatus"), useAdmin("GetRewrap")];
+  const rewrap = progress.data?.rewrap;
   const start: Action = {
     label: t("Start a rewrap"),
     call: "StartRewrap",
@@ -114,6 +115,7 @@ export function SiteKeys(): ReactNode {
                   "A rewrap encrypts the data keys of all objects with the active key, so that old keys can be removed.",
                 )}
               </p>
+              <Incomplete queries={[progress]} />
               {rewrap && (
                 <Status tone={rewrap.left > 0 ? "bad" : rewrap.finished ? "good" : "busy"}>
                   {t("{seen, number} checked, {rewrapped, number} rewrapped, {left, number} without their key", {

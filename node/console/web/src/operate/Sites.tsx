@@ -11,7 +11,7 @@ import { type Action, ActionButton, ActionMenu } from "../ui/actions";
 import { Copy } from "../ui/Copy";
 import { Status } from "../ui/Icon";
 import { Card, Page } from "../ui/Page";
-import { Loaded, Notice } from "../ui/States";
+import { Incomplete, Loaded, Notice } from "../ui/States";
 import { Facts, Table } from "../ui/Table";
 
 const CONFLICT_PAGES_MAX = 100;
@@ -288,6 +288,7 @@ export function Sites(): ReactNode {
           </Loaded>
         </Card>
       )}
+      {sites.isSuccess && <Incomplete queries={[copies]} />}
       {Boolean(copies.data?.copies.length) && (
         <Card title={t("Buckets of other sites")}>
           <Table

@@ -30,6 +30,11 @@ export function describeLimit(limits: Limits, name: LimitName): string {
   return value == null ? t("None") : name.startsWith("bytes") ? size(value) : count(value);
 }
 
+/** What was typed, in a form that `mucuractl` reads too. It knows neither decimal commas nor French units. */
+function forCommand(name: LimitName, text: string): string {
+  return name.startsWith("bytes") ? text.replace(/,(\d\d?)(?!\d)/, ".$1").replace(/o$/i, "B") : text.replace(/\s/g, "");
+}
+
 function parseLimit(name: LimitName, text: string): number {
   if (name.startsWith("bytes")) return parseSize(text);
   if (!/^\d[\d\s]*$/.test(text)) throw new Error(t("“{text}” is not a whole number.", { text }));
@@ -66,7 +71,7 @@ export function quotaAction(kind: ConsumerKind, name: string | null, limits: Lim
       ctl(
         "quota set",
         name === null ? ["--default", kind] : [`--${kind === "guest" ? "user" : kind}`, name],
-        ...names.map((limit): [string, string] => [OPTIONS[limit], values(limit)]),
+        ...names.map((limit): [string, string] => [OPTIONS[limit], forCommand(limit, values(limit))]),
       ),
     run: async (values) => admin("SetQuota", request(values)),
   };

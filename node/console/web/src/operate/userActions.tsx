@@ -6,7 +6,7 @@ import type { Role, User, UserInvited } from "../api/generated";
 import { fullTime, list } from "../text/format";
 import { t } from "../text/language";
 import { ctl } from "../text/shell";
-import type { Action, Field } from "../ui/actions";
+import type { Action, Values } from "../ui/actions";
 import { Copy } from "../ui/Copy";
 import { lifetimeField, lifetimeOption, lifetimeS, NewKey } from "../ui/fields";
 import { Facts } from "../ui/Table";
@@ -61,48 +61,36 @@ export function invitation(hasLinkedSites: boolean): Action {
   };
 }
 
+/** Suspends or bans a user, or lifts that. The two differ only in their reach. */
+function blocking(user: string, call: "SuspendUser" | "BanUser", isBlocked: boolean): Action {
+  const [block, lift, blockCommand, liftCommand] =
+    call === "SuspendUser"
+      ? [t("Suspend at all sites"), t("Lift the suspension"), "user suspend", "user resume"]
+      : [t("Ban at this site"), t("Lift the ban"), "user ban", "user unban"];
+  const run = (values: Values): Promise<unknown> => {
+    const request = { user, reason: values("reason") || null };
+    return call === "SuspendUser"
+      ? admin(call, { ...request, suspended: !isBlocked })
+      : admin(call, { ...request, banned: !isBlocked });
+  };
+  if (isBlocked) return { label: lift, title: user, call, run, command: () => ctl(liftCommand, user) };
+  return {
+    label: block,
+    title: user,
+    call,
+    run,
+    isDangerous: true,
+    fields: [{ name: "reason", label: t("Reason"), isOptional: true }],
+    plan: async () => t("The user cannot sign in, and their keys and links stop working. No data is deleted."),
+    command: (values) => ctl(blockCommand, user, ["--reason", values("reason")]),
+  };
+}
+
 export function userActions({ name: user, state }: Pick<User, "name" | "state">): Array<Action | false> {
-  const reason: Field = { name: "reason", label: t("Reason"), isOptional: true };
   const [title, isDangerous] = [user, true];
-  const blocked = async (): Promise<string> =>
-    t("The user cannot sign in, and their keys and links stop working. No data is deleted.");
   return [
-    state === "suspended"
-      ? {
-          label: t("Lift the suspension"),
-          title,
-          call: "SuspendUser",
-          command: () => ctl("user resume", user),
-          run: () => admin("SuspendUser", { user, suspended: false }),
-        }
-      : {
-          label: t("Suspend at all sites"),
-          title,
-          isDangerous,
-          call: "SuspendUser",
-          fields: [reason],
-          plan: blocked,
-          command: (values) => ctl("user suspend", user, ["--reason", values("reason")]),
-          run: (values) => admin("SuspendUser", { user, suspended: true, reason: values("reason") || null }),
-        },
-    state === "banned"
-      ? {
-          label: t("Lift the ban"),
-          title,
-          call: "BanUser",
-          command: () => ctl("user unban", user),
-          run: () => admin("BanUser", { user, banned: false }),
-        }
-      : {
-          label: t("Ban at this site"),
-          title,
-          isDangerous,
-          call: "BanUser",
-          fields: [reason],
-          plan: blocked,
-          command: (values) => ctl("user ban", user, ["--reason", values("reason")]),
-          run: (values) => admin("BanUser", { user, banned: true, reason: values("reason") || null }),
-        },
+    blocking(user, "SuspendUser", state === "suspended"),
+    blocking(user, "BanUser", state === "banned"),
     {
       label: t("Set the end of the account"),
       title,

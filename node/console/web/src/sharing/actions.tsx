@@ -13,6 +13,7 @@ import type { Action, Field, Values } from "../ui/actions";
 import { Copy } from "../ui/Copy";
 import { lifetimeField, lifetimeS } from "../ui/fields";
 import { Icon } from "../ui/Icon";
+import { Incomplete } from "../ui/States";
 
 export function audienceOf(share: Share): string {
   return share.recipient ?? (share.password ? t("Anyone with the link and its password") : t("Anyone with the link"));
@@ -28,8 +29,9 @@ export function Access({ place }: { place: Place }): ReactNode {
     bucket === place.bucket &&
     access !== "upload" &&
     (isFolder(path) ? place.key.startsWith(path) : place.key === path);
-  const shares = useOwn("ListOwnShares").data?.given.filter(reaches) ?? [];
-  if (shares.length === 0) return null;
+  const query = useOwn("ListOwnShares");
+  const shares = query.data?.given.filter(reaches) ?? [];
+  if (shares.length === 0) return <Incomplete queries={[query]} />;
   return (
     <>
       <h3>{t("Shared with")}</h3>

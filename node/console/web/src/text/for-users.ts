@@ -253,6 +253,7 @@ export const forUsers = {
   ],
   "Open full size": ["Agrandir", "全尺寸查看"],
   "Open in a new tab": ["Ouvrir dans un nouvel onglet", "在新标签页中打开"],
+  "Some of this could not be read.": ["Une partie de ces données n’a pas pu être lue.", "部分内容无法读取。"],
   "opened {done, number} of {total, number} times": [
     "ouvert {done, number} fois sur {total, number}",
     "已打开 {done, number} 次，最多 {total, number} 次",

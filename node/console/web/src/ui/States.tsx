@@ -69,6 +69,17 @@ export function Loaded<T>({ query, children }: { query: Query<T>; children: (dat
   );
 }
 
+/** Says that a view is incomplete, because one of the queries that only add to it has failed. */
+export function Incomplete({ queries }: { queries: Array<{ error: unknown }> }): ReactNode {
+  const error = queries.find((query) => query.error)?.error;
+  if (!error) return null;
+  return (
+    <Notice>
+      {t("Some of this could not be read.")} {describeError(error)}
+    </Notice>
+  );
+}
+
 export function Notice({ children }: { children: ReactNode }): ReactNode {
   return (
     <p className="notice" role="status">

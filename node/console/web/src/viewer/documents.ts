@@ -8,8 +8,8 @@ import { element } from "./elements";
 import type { Source } from "./protocol";
 import { decode } from "./text";
 
-const DOCUMENT_BYTES_MAX = 30e6;
-const MARKDOWN_BYTES_MAX = 1e6;
+const DOCUMENT_BYTES_MAX = 30_000_000;
+const MARKDOWN_BYTES_MAX = 1_000_000;
 
 type Lines = string | string[] | undefined;
 

@@ -7,9 +7,12 @@ import type { Source } from "./protocol";
 
 export const TEXT_BYTES = 128_000;
 
-/** Reads UTF-8, UTF-16 with a byte order mark, or else Windows-1252. The piece may end inside a character. */
-export function decode(buffer: ArrayBuffer): string {
-  const [first, second] = new Uint8Array(buffer);
+/**
+ * Reads UTF-8, UTF-16 with a byte order mark, or else Windows-1252. The piece may end inside a character. `head` is the
+ * beginning of the file, if the piece is a later one.
+ */
+export function decode(buffer: ArrayBuffer, head: ArrayBuffer = buffer): string {
+  const [first, second] = new Uint8Array(head);
   const wide = first === 255 && second === 254 ? "utf-16le" : first === 254 && second === 255 && "utf-16be";
   if (wide) return new TextDecoder(wide).decode(buffer);
   const text = new TextDecoder().decode(buffer, { stream: true });
@@ -22,14 +25,14 @@ export async function showText(source: Source, view: HTMLElement): Promise<void>
   const output = element("div");
   const showPart = async (isEnd: boolean): Promise<void> => {
     const start = isEnd ? Math.max(0, source.size - TEXT_BYTES) : 0;
-    const text = decode(await source.read(start, start + TEXT_BYTES));
+    const text = decode(await source.read(start, start + TEXT_BYTES), start > 0 ? await source.read(0, 2) : undefined);
     if (text.includes("\0")) {
       view.replaceChildren(element("p", "message", t("There is no preview of this file.")));
       return;
     }
     // biome-ignore lint/suspicious/noControlCharactersInRegex: these are the colour codes of terminals
     const plain = text.replace(/\x1b\[[\d;]*[A-Za-z]/g, "");
-    output.replaceChildren(element("pre", "", start > 0 ? plain.slice(plain.indexOf("\n") + 1) : plain));
+    output.replaceChildren(element("pre", "", start > 0 ? plain.replace(/^.{0,1000}\r?\n/, "") : plain));
     view.scrollTop = isEnd ? view.scrollHeight : 0;
   };
   const label = (isEnd: boolean): string[] => [t(isEnd ? "Last {size}" : "First {size}", { size: size(TEXT_BYTES) })];

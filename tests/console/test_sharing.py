@@ -1,0 +1,120 @@
+"""Shares, links, drop boxes, keys and groups in Chromium, also as their visitors see them."""
+
+import json
+
+import pytest
+from botocore.exceptions import ClientError
+from playwright.sync_api import expect
+
+from harness.console import (
+    accessibility_violations,
+    choose,
+    download,
+    download_zip,
+    open_folder,
+    perform,
+    press,
+    store,
+    stored,
+    upload,
+)
+from harness.researcher import PASSWORD, client, unique, works
+
+
+def test_a_colleague_works_in_a_shared_folder_until_it_is_revoked(ada, new_user, folder):
+    page, bob = ada.page, new_user("bob")
+    store(ada, {"plots/mass.txt": b"91"})
+    open_folder(ada, "plots/")
+    assert bob.name in perform(page, "Share folder", {"User name": bob.name, "Access": "Can edit"})
+    bob.page.goto(f"{ada.console}/files/{ada.bucket}/other/")
+    expect(bob.page.get_by_text("Access denied")).to_be_visible()
+    bob.page.get_by_role("link", name="Shared with me").click()
+    bob.page.get_by_role("link", name=f"{ada.bucket}/plots/").click()
+    expect(bob.page.get_by_role("link", name="mass.txt")).to_be_visible()
+    (folder / "width.txt").write_text("2.5")
+    upload(bob.page, folder / "width.txt")
+    expect(bob.page.get_by_text("1 file has arrived")).to_be_visible()
+    assert stored(ada)["plots/width.txt"] == b"2.5"
+
+    page.get_by_role("link", name="Shared by me").click()
+    perform(page.get_by_role("row", name=bob.name), "Revoke")
+    bob.page.reload()
+    expect(bob.page.get_by_text("Access denied")).to_be_visible()
+
+
+def test_a_visitor_opens_a_link_with_its_password_and_downloads_the_folder(ada, new_page):
+    page, visitor = ada.page, new_page()
+    store(ada, {"plots/mass.txt": b"91", "plots/old/<b>.txt": b"90", "private": b"no"})
+    open_folder(ada, "plots/")
+    result = perform(page, "Share folder", {"Share with": "Anyone with the link", "Password": PASSWORD})
+    (link,) = (word for word in result.split() if word.startswith("http"))
+    visitor.goto(link)
+    assert accessibility_violations(visitor) == []
+    visitor.get_by_label("Password").fill(PASSWORD)
+    press(visitor, "Open")
+    assert download(visitor, "mass.txt").path().read_bytes() == b"91"
+    assert download_zip(visitor) == {"mass.txt": b"91", "old/<b>.txt": b"90"}
+    assert accessibility_violations(visitor) == []
+
+    page.get_by_role("link", name="Shared by me").click()
+    perform(page, "Revoke")
+    assert visitor.reload().status in (403, 404)
+
+
+def test_the_visitor_of_a_drop_box_sends_a_file_and_can_do_nothing_else(ada, new_page, folder):
+    page, visitor, inbox = ada.page, new_page(), f"{ada.name}-inbox"
+    page.get_by_role("link", name="Shared by me").click()
+    (link,) = (word for word in perform(page, "New drop box").split() if word.startswith("http"))
+    visitor.goto(link)
+    (folder / "result.txt").write_text("done")
+    choose(visitor, lambda: press(visitor, "Choose files"), folder / "result.txt")
+    expect(visitor.get_by_text("1 file has arrived")).to_be_visible()
+    assert accessibility_violations(visitor) == []
+    (sent,) = ada.client.list_objects_v2(Bucket=inbox)["Contents"]
+    assert sent["Key"].endswith("/result.txt")
+
+    token = json.loads(visitor.locator("#app").get_attribute("data-page"))["token"]
+    headers = {"origin": ada.console, "x-mucura-request": "1", "x-mucura-visit": token}
+    attempts = [
+        ("GET", f"{inbox}/{sent['Key']}"),
+        ("GET", inbox),
+        ("PUT", f"{inbox}/x"),
+        ("PUT", f"{ada.bucket}/x"),
+    ]
+    for method, path in attempts:
+        assert visitor.request.fetch(f"{ada.console}/s3/{path}", method=method, headers=headers).status == 403
+
+
+def test_a_key_has_the_chosen_scope_and_ends_when_it_is_deleted(ada):
+    page = ada.page
+    store(ada, {"in/a": b"a"})
+    page.get_by_role("link", name="Access keys").click()
+    fields = {"What it is for": "jobs", "Space": ada.bucket, "Path begins with": "in/", "Access": "Can read"}
+    lines = perform(page, "New key", fields).splitlines()
+    key = {f"{kind.lower()}_key": lines[lines.index(f"{kind} key") + 1] for kind in ("Access", "Secret")}
+    job = client("s3", ada.demo, key)
+    assert job.get_object(Bucket=ada.bucket, Key="in/a")["Body"].read() == b"a"
+    with pytest.raises(ClientError, match="AccessDenied"):
+        job.put_object(Bucket=ada.bucket, Key="in/b", Body=b"")
+    perform(page.get_by_role("row", name="jobs"), "Delete")
+    with pytest.raises(ClientError, match="InvalidAccessKeyId"):
+        job.get_object(Bucket=ada.bucket, Key="in/a")
+
+
+def test_a_manager_gives_a_group_a_space_and_a_member_who_can_only_read(ada, new_user):
+    page, bob, group = ada.page, new_user("bob"), unique("juno")
+    ada.demo.ctl().run("group", "create", group, "--manager", ada.name)
+    page.goto(f"{ada.console}/account")
+    perform(page, "New space", {"Name": f"{group}-raw"})
+    perform(page, "Add a member", {"User name": bob.name, "Role": "Reader"})
+    bob.page.goto(f"{ada.console}/files/{group}-raw/")
+    expect(bob.page.get_by_text("This folder is empty")).to_be_visible()
+    expect(bob.page.get_by_role("button", name="Upload")).to_have_count(0)
+
+
+def test_revoking_everything_ends_the_session_and_all_credentials(ada):
+    page, credentials = ada.page, ada.credentials()
+    page.get_by_role("link", name="Account", exact=True).click()
+    perform(page, "Revoke everything")
+    expect(page.get_by_label("User name")).to_be_visible()
+    assert not works(ada.demo, credentials)
