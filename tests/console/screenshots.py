@@ -115,7 +115,7 @@ def alice(new_demo, new_page, folder):
     alice, bob = (Researcher(lyon, folder, name) for name in ("alice", "bob"))
     for person in (alice, bob):
         person.accept(ctl.json("user", "invite", person.name, "--replicate")["url"])
-        person.log_in().client = person.s3()
+        person.client = person.log_in().s3()
     ctl.run("quota", "set", "--user", "alice", "--bytes", "500GB")
     ctl.run("group", "create", "juno", "--manager", "alice")
     ctl.run("group", "create-bucket", "juno", "juno-raw")
@@ -170,7 +170,11 @@ def test_take_screenshots(alice, folder):
         take(name, url)
     analysis = f"files/{alice.bucket}/analysis/?file="
     for name in PREVIEWED:
-        take(name, analysis + name, None if "pdf" in name or "tab" in name else frame.locator("main > *"))
+        take(
+            name,
+            analysis + name,
+            None if "pdf" in name or "tab" in name else frame.locator("body:not(:has(> .message)) main > *"),
+        )
     take("root-file", f"{analysis}dimuon.root", frame.locator(".canvas svg text"))
     (folder / "run-0004.root").write_bytes(bytes(120_000_000))
     page.route(lambda url: "partNumber=4" in url, lambda route: route.abort())
@@ -185,7 +189,7 @@ def test_take_screenshots(alice, folder):
     begin(page, "Share folder")
     fill_dialog(page, {"User name": "juno"})
     take("share")
-    take("refused", "files/user-bob/")
+    take("refused", "files/user-bob/private/")
 
     take("operator-sign-in", "sign-in?next=operate")
     sign_in_with_key(page, alice.demo)
@@ -195,6 +199,11 @@ def test_take_screenshots(alice, folder):
     begin(page, "Drain", on="Drive 3")
     show_plan(page)
     take("plan")
-    take("overview", "operate", page.get_by_text("At most"))
+    for language in ("fr", "zh"):
+        for size in ({"width": 375, "height": 800}, {"width": 1440, "height": 900}):
+            page.set_viewport_size(size)
+            for name, url in {"files": f"files/{alice.bucket}/analysis/", "overview": "operate"}.items():
+                take(f"{language}-{size['width']}-{name}", f"{url}?lang={language}")
+    take("overview", "operate?lang=en", page.get_by_text("At most"))
     page.emulate_media(color_scheme="dark")
     page.screenshot(path=IMAGES / "console-overview.png")

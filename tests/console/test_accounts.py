@@ -8,7 +8,7 @@ from playwright.sync_api import expect
 from harness.console import accept_invitation, perform, press, store
 from harness.console_operator import Operator, copied
 from harness.identity_provider import IdentityProvider
-from harness.researcher import unique, works
+from harness.researcher import client, unique, works
 
 
 @pytest.fixture
@@ -91,12 +91,13 @@ def test_an_operator_gets_a_role_manages_a_group_and_is_not_offered_the_actions_
     root.do("Add a member", {"User name": name, "Role": "Reader"}, on=group)
     assert [member["role"] for member in demo.ctl().json("group", "show", group)["members"]] == ["reader"]
     root.do("Remove a member", on=group)
+    client("s3", demo, demo.described).delete_bucket(Bucket=f"group-{group}")
+    expect(root.card("Groups")).not_to_contain_text(f"group-{group}")
     root.do("Delete", on=group)
     olga.do("New group", {"Name": f"{group}-2", "Manager": name})
     olga.do("New bucket", {"Name": f"{group}-raw"}, on=f"{group}-2")
-    assert [(found["name"], found["buckets"]) for found in demo.ctl().json("group", "list")["groups"]] == [
-        (f"{group}-2", [f"{group}-raw"])
-    ]
+    (left,) = demo.ctl().json("group", "list")["groups"]
+    assert left["name"] == f"{group}-2" and f"{group}-raw" in left["buckets"]
     press(olga.page, f"Actions for {name}")
     offered = olga.page.get_by_role("menuitem").all_inner_texts()
     assert "Suspend at all sites" in offered and "Grant a role" not in offered

@@ -113,9 +113,14 @@ def test_a_machine_joins_is_maintained_and_is_removed(root, folder):
         joining.result()
     demo.log.announce(NODE_DOWN)
     demo.log.announce(NODE_REMOVED)
-    expect(root.card("Nodes")).to_contain_text("node4")
-    root.do("Drain", on="node4")
-    root.do("Stop draining", on="node4")
+    machine.launch()
+    try:
+        expect(root.card("Drives")).to_contain_text("node4", timeout=60_000)
+        root.do("Drain", on="node4")
+        root.do("Stop draining", on="node4")
+    finally:
+        machine.kill()
+    expect(root.card("Nodes")).to_contain_text("Down", timeout=60_000)
     root.do("Remove", on="node4")
     expect(page.get_by_role("cell", name="node4", exact=True)).to_have_count(0)
 
@@ -124,7 +129,9 @@ def test_a_machine_joins_is_maintained_and_is_removed(root, folder):
 def test_the_keys_of_the_site_are_replaced(root, new_page):
     demo = root.demo
     assert "Keep a copy" in root.open("Keys and certificates").do("Replace the CA")
-    assert "Key 2" in root.do("Replace the site key")
+    assert "is in use" in root.do("Replace the site key")
+    # Sessions end when their node has learnt of the new key.
+    expect(root.page.get_by_text("You are signed out")).to_be_visible()
     root = Operator(new_page(), demo).open("Keys and certificates")
     root.do("Start a rewrap")
     expect(root.card("Old encryption keys")).to_contain_text("0 without their key")

@@ -27,6 +27,13 @@ def test_a_change_shows_its_plan_and_command_and_is_in_the_audit_log(demo_of_mod
     page.get_by_role("link", name="Audit log").click()
     expect(page.get_by_role("row", name="SuspendUser")).to_contain_text(name)
     expect(page.get_by_role("row", name=re.compile(f"CreateUser.*{name}"))).to_contain_text("node3")
+    page.reload()
+    expect(page.get_by_role("row", name="SuspendUser")).to_be_visible()
+    expect(page.get_by_role("row", name="ReadOperatorLog")).to_have_count(0)
+    page.get_by_role("link", name="All admin calls").click()
+    expect(page.get_by_role("row", name="ReadOperatorLog").first).to_be_visible()
+    page.get_by_role("link", name="Requests and sign-ins").click()
+    expect(page.get_by_role("row", name="OperatorSignIn").first).to_contain_text("root")
     assert "root SuspendUser" in ctl.run("audit", "--contains", name)
 
 

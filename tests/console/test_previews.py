@@ -2,6 +2,8 @@
 
 import base64
 import io
+import json
+import math
 
 import numpy
 import pyarrow.parquet
@@ -24,14 +26,17 @@ def preview(person, key):
 def test_tables_texts_and_documents_are_shown_as_they_were_saved(ada):
     table = io.BytesIO()
     pyarrow.parquet.write_table(pyarrow.table({"run": [4711]}), table)
-    notebook = b'{"cells":[{"cell_type":"code","source":["fit()"],"outputs":[{"text":["chi2 = 1.1"]}]}]}'
+    notebook = {
+        "cells": [{"cell_type": "code", "outputs": [{"text": ['"chi2" = NaN'], "y": [math.nan, -math.inf]}]}]
+    }
     files = {
         "t.parquet": (table.getvalue(), "td:text-is('4711')"),
         "excel.csv": ("nom;valeur\r\nété;1,5\r\n".encode("cp1252"), "td:text-is('été')"),
+        "joined.csv": (b"a,b\r\n1,2\r\n \r\n3,4\n5,6\r\n", "tbody tr:nth-child(3) td:text-is('5')"),
         "job.log": (LOG.encode(), "pre:has-text('segfault à la fin')"),
         "powershell.log": (LOG.encode("utf-16"), "pre:has-text('segfault à la fin')"),
         "a.md": (b"# Title", "h1:text-is('Title')"),
-        "fit.ipynb": (notebook, "pre:text-is('chi2 = 1.1')"),
+        "fit.ipynb": (json.dumps(notebook), "pre:text-is('\"chi2\" = NaN')"),
         "plot.svg": (b'<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9"/>', "img[src^=blob]"),
         "damaged.root": (b"not ROOT", ":text('This is not a ROOT file')"),
         "damaged.parquet": (b"not Parquet", ":text('There is no preview')"),

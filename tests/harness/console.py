@@ -33,6 +33,11 @@ def fill_dialog(page, fields):
             field.fill(value)
 
 
+def _assert_no_error(page):
+    errors = page.get_by_role("dialog").get_by_role("alert").all_inner_texts()
+    assert not errors, errors
+
+
 def show_plan(page):
     """Makes the dialog show its plan, if it has one. A dialog without fields does that by itself."""
     button = page.get_by_role("dialog").locator("[type=submit]")
@@ -43,7 +48,7 @@ def show_plan(page):
     expect(
         button.filter(has_not_text="Show the plan").or_(page.get_by_role("dialog").get_by_role("alert")).first
     ).to_be_visible()
-    assert page.get_by_role("dialog").get_by_role("alert").all_inner_texts() == []
+    _assert_no_error(page)
 
 
 def submit(page):
@@ -53,7 +58,7 @@ def submit(page):
         dialog.get_by_label("to confirm").fill(label.split()[1])
     dialog.locator("[type=submit]").click()
     expect(page.locator("[role=dialog] form:not(:has([role=alert]))")).to_have_count(0)
-    assert dialog.get_by_role("alert").all_inner_texts() == []
+    _assert_no_error(page)
     results = dialog.locator(".result > [role=status]").all_inner_texts()
     if results:
         confirm(page, "Close")

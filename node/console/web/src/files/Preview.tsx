@@ -83,7 +83,9 @@ function Viewer({ place, file, kind }: Props & { kind: Kind }): ReactNode {
   return (
     <>
       <iframe className="preview" title={t("Preview")} sandbox="allow-scripts" src="/viewer" onLoad={connect} />
-      <Caption>{t("Read {read} of {total}", { read: size(read), total: size(file.size) })}</Caption>
+      <Caption>
+        {t("Read {read} of {total}", { read: size(Math.min(read, file.size)), total: size(file.size) })}
+      </Caption>
     </>
   );
 }

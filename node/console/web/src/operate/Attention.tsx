@@ -131,7 +131,7 @@ export function Attention({ status }: { status: SiteStatus }): ReactNode {
           <li key={item.title} className="row">
             <Icon name={item.icon ?? "warning"} tone={item.icon ? "quiet" : "warn"} />
             <div className="grow">
-              {item.title}
+              {item.title.replaceAll("`", "")}
               <small>
                 {[item.detail, item.runbook && `docs/runbooks/${item.runbook}.md`].filter(Boolean).join(" · ")}
               </small>

@@ -14,6 +14,8 @@ import { Table } from "../ui/Table";
 import { MissingNodes, useEveryNode } from "./everyNode";
 
 const DETAIL_CHARS_MAX = 300;
+/** These calls change nothing. The console makes many of them, also to show this log. */
+const READING_CALLS = /^(Examine|Explain|Get|List|Plan|Read\w+Log)/;
 
 /** The fields of docs/reference/audit-log.md that are shown. */
 interface AuditRecord {
@@ -38,10 +40,11 @@ function detail({ bucket, key, request }: AuditRecord): string {
 export function Audit(): ReactNode {
   const contains = useParameter("q");
   const [log, tabs] = useTab<string>("log", {
-    operators: t("Admin calls"),
+    changes: t("Changes and errors"),
+    operators: t("All admin calls"),
     ...(may("ReadRequestLog") && { requests: t("Requests and sign-ins") }),
   });
-  const query = useEveryNode(["audit", log, contains], (node) =>
+  const query = useEveryNode(["audit", log === "requests", contains], (node) =>
     adminAt(node, log === "requests" ? "ReadRequestLog" : "ReadOperatorLog", { contains }),
   );
   return (
@@ -61,6 +64,7 @@ export function Audit(): ReactNode {
                   .flatMap(({ node, response }) =>
                     (response.records as AuditRecord[]).map((record) => ({ ...record, node: node.name })),
                   )
+                  .filter(({ call = "", error }) => log !== "changes" || error || !READING_CALLS.test(call))
                   .sort((a, b) => b.time.localeCompare(a.time))}
                 id={(_, index) => index}
                 empty={t("Nothing matches.")}

@@ -17,7 +17,11 @@ import { Facts } from "../ui/Table";
 
 export function Explain(): ReactNode {
   const asked = Object.fromEntries(new URLSearchParams(useSearch()));
-  const [typed, setTyped] = useState<Record<string, string>>({ action: "s3:GetObject", secure: "on", ...asked });
+  const [typed, setTyped] = useState<Record<string, string>>({
+    action: "s3:GetObject",
+    secure: asked.user ? "" : "on",
+    ...asked,
+  });
   const fields: Field[] = [
     { name: "user", label: t("User name, or anonymous") },
     { name: "action", label: t("Action") },

@@ -98,10 +98,12 @@ function Traffic(): ReactNode {
   const histories = data?.responses.map(({ response }) => response) ?? [];
   const figure = (title: string, values: number[], format: (value: number) => string): ReactNode => {
     const time = duration((values.length * (histories[0]?.period_ms ?? 0)) / 1000);
-    const note =
-      values.length > 0
-        ? t("At most {peak} in the last {time}", { peak: format(Math.max(...values)), time })
-        : t("Not measured yet");
+    const peak = Math.max(0, ...values);
+    const measured =
+      peak > 0
+        ? t("At most {peak} in the last {time}", { peak: format(peak), time })
+        : t("None in the last {time}", { time });
+    const note = values.length > 0 ? measured : t("Not measured yet");
     return (
       <Figure
         title={title}

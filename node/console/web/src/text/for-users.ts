@@ -557,8 +557,8 @@ export const forUsers = {
     "{count, number} 项",
   ],
   "{done, number} of {total, number}": ["{done, number} sur {total, number}", "{done, number} / {total, number}"],
-  "{done, number} of {total, number} files": [
-    "{done, number} fichiers sur {total, number}",
+  "{done, number} of {total, plural, one {# file} other {# files}}": [
+    "{done, number} sur {total, plural, one {# fichier} other {# fichiers}}",
     "{done, number} / {total, number} 个文件",
   ],
   "{name} gets no account, and can ask again.": [

@@ -19,12 +19,14 @@ function close(): void {
 export function ActionDialog(): ReactNode {
   const action = useStore(openAction);
   if (!action) return null;
+  // The title of an operator's action names only what it works on.
+  const title = action.call && action.title ? `${action.label} · ${action.title}` : (action.title ?? action.label);
   return (
     <ModalOverlay className="overlay" isOpen onOpenChange={close}>
       <Modal className="modal">
         <Dialog>
-          <Heading slot="title">{action.title ?? action.label}</Heading>
-          <ActionForm key={action.title ?? action.label} action={action} />
+          <Heading slot="title">{title}</Heading>
+          <ActionForm key={title} action={action} />
         </Dialog>
       </Modal>
     </ModalOverlay>

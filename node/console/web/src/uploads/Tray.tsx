@@ -38,7 +38,7 @@ export function Tray(): ReactNode {
               {t("{count, plural, one {# file has arrived} other {# files have arrived}}", { count: done })}
             </Status>
           ) : (
-            t("{done, number} of {total, number} files", { done, total: all.length })
+            t("{done, number} of {total, plural, one {# file} other {# files}}", { done, total: all.length })
           )}{" "}
           {failed.length > 0 && <Status tone="bad">{t("{count, number} failed", { count: failed.length })}</Status>}
         </span>

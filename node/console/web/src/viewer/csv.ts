@@ -7,10 +7,11 @@ import type { Source } from "./protocol";
 import { decode, TEXT_BYTES } from "./text";
 
 export async function showCsv(source: Source, view: HTMLElement): Promise<void> {
-  const text = decode(await source.read(0, TEXT_BYTES));
+  // Papa Parse expects one kind of line end in a file.
+  const text = decode(await source.read(0, TEXT_BYTES)).replace(/\r\n?/g, "\n");
   // Excel can name the separator in a first line.
-  const [hint = "", delimiter] = /^sep=(.)\r?\n/.exec(text) ?? [];
-  const { data } = Papa.parse<string[]>(text.slice(hint.length), { delimiter, skipEmptyLines: true });
+  const [hint = "", delimiter] = /^sep=(.)\n/.exec(text) ?? [];
+  const { data } = Papa.parse<string[]>(text.slice(hint.length), { delimiter, skipEmptyLines: "greedy" });
   const isCut = source.size > TEXT_BYTES;
   const [names = [], ...records] = isCut && data.length > 1 ? data.slice(0, -1) : data;
   const shown = records.slice(0, RECORDS_SHOWN);

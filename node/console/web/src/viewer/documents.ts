@@ -81,8 +81,14 @@ function showOutput({ text, traceback, data = {} }: Output): HTMLElement {
   return element("pre", "", (traceback?.join("\n") ?? (join(text) || plain)).replace(/\x1b\[[\d;]*m/g, ""));
 }
 
+/** Python writes `NaN` and `Infinity` into the outputs of a notebook, which JSON does not allow. */
+function withoutSpecialNumbers(json: string): string {
+  return json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?Infinity|NaN/g, (token) => (token.startsWith('"') ? token : "null"));
+}
+
 export async function showNotebook(source: Source, view: HTMLElement): Promise<void> {
-  const { cells }: { cells?: Cell[] } = JSON.parse(decode(await readWhole(source, DOCUMENT_BYTES_MAX)));
+  const json = decode(await readWhole(source, DOCUMENT_BYTES_MAX));
+  const { cells }: { cells?: Cell[] } = JSON.parse(withoutSpecialNumbers(json));
   if (!Array.isArray(cells)) throw new Error(t("The file is damaged."));
   for (const cell of cells) {
     if (cell.cell_type === "markdown") view.append(fromMarkdown(join(cell.source)));

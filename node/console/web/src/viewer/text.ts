@@ -25,7 +25,8 @@ export async function showText(source: Source, view: HTMLElement): Promise<void>
   const output = element("div");
   const showPart = async (isEnd: boolean): Promise<void> => {
     const start = isEnd ? Math.max(0, source.size - TEXT_BYTES) : 0;
-    const text = decode(await source.read(start, start + TEXT_BYTES), start > 0 ? await source.read(0, 2) : undefined);
+    const [piece, head] = await Promise.all([source.read(start, start + TEXT_BYTES), source.read(0, 2)]);
+    const text = decode(piece, head);
     if (text.includes("\0")) {
       view.replaceChildren(element("p", "message", t("There is no preview of this file.")));
       return;
