@@ -5,8 +5,8 @@ from functools import partial
 import pytest
 from playwright.sync_api import expect
 
-from harness.console import accept_invitation, perform, press, store
-from harness.console_operator import Operator, copied
+from harness.console import accept_invitation, copied, key_in, perform, press, store
+from harness.console_operator import Operator
 from harness.identity_provider import IdentityProvider
 from harness.researcher import client, unique, works
 
@@ -14,10 +14,6 @@ from harness.researcher import client, unique, works
 @pytest.fixture
 def root(demo_of_module, new_page):
     return Operator(new_page(), demo_of_module)
-
-
-def key_in(result):
-    return {"access_key": copied(result, "Access key"), "secret_key": copied(result, "Secret key")}
 
 
 def sign_in_at_provider(page, demo, name):

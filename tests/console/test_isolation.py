@@ -1,10 +1,11 @@
 """Stored content never acts as the console's page: one test for each rule in docs/operators/console.md."""
 
+import json
 from urllib.parse import quote
 
 from playwright.sync_api import expect
 
-from harness.console import accept_invitation, store, stored
+from harness.console import accept_invitation, open_folder, press, store, stored
 
 PAGE = b"<title>stored</title><script>document.title = 'ran'</script>"
 
@@ -87,3 +88,36 @@ def test_a_hostile_name_is_text_and_the_viewer_reaches_nothing(ada):
     }"""
     assert body.evaluate(reached) == [["rejected"] * 4, False]
     assert ada.page.title() != "ran"
+
+
+def test_no_kind_of_preview_runs_a_script_or_loads_anything(ada):
+    page, requested = ada.page, []
+    beacon = f"{ada.demo.health[0]}/beacon"
+    markup = (
+        f"<img src={beacon} onerror=\"document.title='ran'\"><script>document.title='ran'</script>hostile"
+    )
+    outputs = [{"data": {kind: markup}} for kind in ("text/html", "application/javascript", "text/plain")]
+    files = {
+        "a.html": markup,
+        "a.csv": f"name\n{markup}",
+        "a.md": f"{markup}<meta http-equiv=refresh content='0;url={beacon}'> [a](javascript:fail())",
+        "a.ipynb": json.dumps({"cells": [{"cell_type": "code", "source": markup, "outputs": outputs}]}),
+        "a.svg": f"<svg xmlns='http://www.w3.org/2000/svg' onload='fail()'><image href='{beacon}'/></svg>",
+    }
+    store(ada, files)
+    page.on("response", lambda response: requested.append(response.url))
+    for key in files:
+        open_folder(ada, f"?file={key}")
+        shown = page.frame_locator("iframe").locator("body:not(:has(> .message)) main")
+        expect(shown.locator("> *").first, key).to_be_attached()
+        assert shown.locator("script, meta, [onerror], [onload], [href]").count() == 0, key
+        assert "ran" not in (page.title(), shown.evaluate("() => document.title")), key
+    assert beacon not in requested
+
+
+def test_a_copy_of_the_cookie_is_worthless_after_signing_out(ada):
+    cookies = ada.page.context.cookies()
+    press(ada.page, "Sign out")
+    expect(ada.page.get_by_label("User name")).to_be_visible()
+    ada.page.context.add_cookies(cookies)
+    assert ada.page.request.get(f"{ada.console}/s3/{ada.bucket}").status == 401

@@ -9,8 +9,8 @@ import pytest
 from playwright.sync_api import expect
 
 from harness import layout
-from harness.console import accessibility_violations
-from harness.console_operator import Operator, copied
+from harness.console import accessibility_violations, key_in
+from harness.console_operator import Operator
 from harness.demo import STEADY_LEADER
 from harness.fleet import Machine
 from harness.manual import Terminal
@@ -135,8 +135,7 @@ def test_the_keys_of_the_site_are_replaced(root, new_page):
     root = Operator(new_page(), demo).open("Keys and certificates")
     root.do("Start a rewrap")
     expect(root.card("Old encryption keys")).to_contain_text("0 without their key")
-    result = root.do("Replace the root key")
-    key = {"access_key": copied(result, "Access key"), "secret_key": copied(result, "Secret key")}
+    key = key_in(root.do("Replace the root key"))
     assert works(demo, key) and not works(demo, demo.described)
 
 

@@ -9,8 +9,10 @@ from playwright.sync_api import expect
 from harness.console import (
     accessibility_violations,
     choose,
+    copied,
     download,
     download_zip,
+    key_in,
     open_folder,
     perform,
     press,
@@ -47,8 +49,7 @@ def test_a_visitor_opens_a_link_with_its_password_and_downloads_the_folder(ada, 
     store(ada, {"plots/mass.txt": b"91", "plots/old/<b>.txt": b"90", "private": b"no"})
     open_folder(ada, "plots/")
     result = perform(page, "Share folder", {"Share with": "Anyone with the link", "Password": PASSWORD})
-    (link,) = (word for word in result.split() if word.startswith("http"))
-    visitor.goto(link)
+    visitor.goto(copied(result, "Link"))
     assert accessibility_violations(visitor) == []
     visitor.get_by_label("Password").fill(PASSWORD)
     press(visitor, "Open")
@@ -64,8 +65,7 @@ def test_a_visitor_opens_a_link_with_its_password_and_downloads_the_folder(ada, 
 def test_the_visitor_of_a_drop_box_sends_a_file_and_can_do_nothing_else(ada, new_page, folder):
     page, visitor, inbox = ada.page, new_page(), f"{ada.name}-inbox"
     page.get_by_role("link", name="Shared by me").click()
-    (link,) = (word for word in perform(page, "New drop box").split() if word.startswith("http"))
-    visitor.goto(link)
+    visitor.goto(copied(perform(page, "New drop box"), "Link"))
     (folder / "result.txt").write_text("done")
     choose(visitor, lambda: press(visitor, "Choose files"), folder / "result.txt")
     expect(visitor.get_by_text("1 file has arrived")).to_be_visible()
@@ -90,9 +90,7 @@ def test_a_key_has_the_chosen_scope_and_ends_when_it_is_deleted(ada):
     store(ada, {"in/a": b"a"})
     page.get_by_role("link", name="Access keys").click()
     fields = {"What it is for": "jobs", "Space": ada.bucket, "Path begins with": "in/", "Access": "Can read"}
-    lines = perform(page, "New key", fields).splitlines()
-    key = {f"{kind.lower()}_key": lines[lines.index(f"{kind} key") + 1] for kind in ("Access", "Secret")}
-    job = client("s3", ada.demo, key)
+    job = client("s3", ada.demo, key_in(perform(page, "New key", fields)))
     assert job.get_object(Bucket=ada.bucket, Key="in/a")["Body"].read() == b"a"
     with pytest.raises(ClientError, match="AccessDenied"):
         job.put_object(Bucket=ada.bucket, Key="in/b", Body=b"")

@@ -5,8 +5,8 @@ import itertools
 import pytest
 from playwright.sync_api import expect
 
-from harness.console import confirm, press
-from harness.console_operator import Operator, copied
+from harness.console import confirm, copied, press
+from harness.console_operator import Operator
 from harness.provoked import CHANGES_HELD, LINK_BEGUN, LINK_ENDED, NODE_DOWN, TAKEN_OVER
 from harness.replicated import ReplicatedBucket
 from harness.researcher import client

@@ -6,7 +6,17 @@ import re
 import pytest
 from playwright.sync_api import expect
 
-from harness.console import accessibility_violations, choose, confirm, press, store, stored, upload
+from harness.console import (
+    accessibility_violations,
+    choose,
+    confirm,
+    copied,
+    perform,
+    press,
+    store,
+    stored,
+    upload,
+)
 
 
 @pytest.fixture
@@ -15,11 +25,11 @@ def three_parts(folder):
     return folder / "big.bin"
 
 
-def upload_two_parts(page, path):
+def upload_two_parts(page, path, begin=upload):
     """Begins an upload whose third part does not get through until the routes of the page are removed."""
     page.route("**/s3/**partNumber=3*", lambda route: route.abort())
     with page.expect_response("**partNumber=1*"), page.expect_response("**partNumber=2*"):
-        upload(page, path)
+        begin(page, path)
 
 
 def parts_sent_from_now(page):
@@ -112,3 +122,18 @@ def test_an_upload_beyond_the_quota_says_so_and_continues_when_there_is_space(ad
     press(page, "Continue")
     expect(page.get_by_text("1 file has arrived")).to_be_visible()
     expect(page.get_by_role("navigation")).to_contain_text("35\xa0MB of 100\xa0MB used")
+
+
+def test_the_visitor_of_a_drop_box_can_pause_a_large_upload(ada, new_page, three_parts):
+    visitor, inbox = new_page(), f"{ada.name}-inbox"
+    ada.page.get_by_role("link", name="Shared by me").click()
+    visitor.goto(copied(perform(ada.page, "New drop box"), "Link"))
+    upload_two_parts(
+        visitor, three_parts, lambda page, path: choose(page, lambda: press(page, "Choose files"), path)
+    )
+    press(visitor, "Pause")
+    visitor.unroute_all()
+    press(visitor, "Continue")
+    expect(visitor.get_by_text("1 file has arrived")).to_be_visible()
+    (sent,) = ada.client.list_objects_v2(Bucket=inbox)["Contents"]
+    assert ada.client.get_object(Bucket=inbox, Key=sent["Key"])["Body"].read() == three_parts.read_bytes()

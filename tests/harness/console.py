@@ -83,6 +83,16 @@ def perform(scope, action, fields=None, on=None):
     return submit(page)
 
 
+def copied(result, label):
+    """The text that a result offers for copying under this label."""
+    lines = result.splitlines()
+    return lines[lines.index(label) + 1]
+
+
+def key_in(result):
+    return {"access_key": copied(result, "Access key"), "secret_key": copied(result, "Secret key")}
+
+
 def accept_invitation(page, url):
     page.goto(url)
     for field in page.locator("[type=password]").all():

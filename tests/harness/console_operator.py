@@ -48,9 +48,3 @@ class Operator:
         program, *arguments = shlex.split(command)
         done = Ctl(binary(program), self.demo.admin[0], Keys("nobody", "wrong")).attempt(*arguments)
         assert done.returncode not in (0, USAGE_ERROR), f"{command}: {done.stderr}"
-
-
-def copied(result, label):
-    """The text that a result offers for copying under this label."""
-    lines = result.splitlines()
-    return lines[lines.index(label) + 1]
