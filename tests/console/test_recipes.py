@@ -43,8 +43,17 @@ def computer(home):
     return terminal
 
 
-def run(home, script):
-    return computer(home).shell(f"set -e\n{script}")
+def computer_with_rclone(person, home):
+    """A computer on which the commands of the manual use a key and the bucket of this person."""
+    terminal, key = computer(home), person.demo.ctl().json("key", "create", person.name)
+    terminal.values = {
+        "https://s3.example.org": person.demo.endpoints[0],
+        "user-alice": person.bucket,
+        "ACCESS_KEY": key["access_key"],
+        "SECRET_KEY": key["secret_key"],
+    }
+    terminal.run("rclone config create")
+    return terminal
 
 
 def test_the_manual_shows_the_commands_of_the_console(ada):
@@ -63,20 +72,18 @@ def test_the_manual_shows_the_commands_of_the_console(ada):
 
 def test_aws_cli_and_s3cmd_work_with_what_the_console_shows(ada, folder):
     (aws,), (s3cmd,) = (commands_with_a_new_key(ada, tab) for tab in ("aws", "s3cmd"))
-    assert ada.bucket in run(folder, aws)
+    assert ada.bucket in computer(folder).shell(aws)
     (folder / ".s3cfg").write_text(s3cmd)
-    assert ada.bucket in run(folder, "s3cmd ls")
+    assert ada.bucket in computer(folder).shell("s3cmd ls")
 
 
 @pytest.mark.root
 @pytest.mark.needs("fusermount3")
 def test_a_space_is_mounted(ada, folder):
-    set_up, *_ = commands_with_a_new_key(ada, "mount")
+    terminal = computer_with_rclone(ada, folder)
     store(ada, {"old": b"stored"})
-    run(folder, set_up)
-    terminal = computer(folder)
-    terminal.values = {"user-alice": ada.bucket}
-    terminal.run_all(but="rclone (config|copy|bisync)|fusermount3")
+    terminal.run("mkdir -p ~/mucura")
+    terminal.run("rclone mount mucura:user-alice")
     try:
         assert (folder / "mucura" / "old").read_bytes() == b"stored"
         (folder / "mucura" / "new").write_bytes(b"written")
@@ -90,19 +97,28 @@ def test_two_computers_synchronise_and_keep_both_files_of_a_conflict(ada, folder
     version = re.search(r"v(\d+)\.(\d+)", subprocess.check_output(["rclone", "version"], text=True))
     if (int(version[1]), int(version[2])) < (1, 66):
         pytest.skip("the recipe needs rclone 1.66 or later")
-    set_up, first, again = commands_with_a_new_key(ada, "sync")
-    homes = [folder / "laptop", folder / "desktop"]
-    for home in homes:
-        run(home, f"{set_up}\n{first}")
-    for age_s, home in zip((120, 60), homes, strict=True):
-        (home / "sync" / "notes").write_text(home.name)
-        os.utime(home / "sync" / "notes", (time.time() - age_s,) * 2)
-    for home in homes * 2:
-        run(home, again)
-    for home in homes:
-        notes = {path.name: path.read_text() for path in (home / "sync").glob("notes*")}
-        assert notes == {"notes": "desktop", "notes.conflict1": "laptop"}
-    (homes[0] / "sync" / "notes.conflict1").unlink()
-    for home in homes:
-        run(home, again)
-    assert sorted(path.name for path in (homes[1] / "sync").iterdir()) == ["RCLONE_TEST", "notes"]
+    bisync = "rclone bisync ~/sync mucura:user-alice/sync --check-access"
+    laptop, desktop = (computer_with_rclone(ada, folder / name) for name in ("laptop", "desktop"))
+
+    def notes_on(terminal):
+        return {path.name: path.read_text() for path in (terminal.folder / "sync").glob("notes*")}
+
+    for age_s, terminal in ((120, laptop), (60, desktop)):
+        for command in ("mkdir -p ~/sync", "rclone copy --ignore-existing", f"{bisync} --resync"):
+            terminal.run(command)
+        notes = terminal.folder / "sync" / "notes"
+        notes.write_text(terminal.folder.name)
+        os.utime(notes, (time.time() - age_s,) * 2)
+    for terminal in (laptop, desktop, laptop):
+        terminal.run(f"{bisync} --resilient")
+    assert notes_on(laptop) == notes_on(desktop) == {"notes": "desktop", "notes.conflict1": "laptop"}
+
+    (laptop.folder / "sync" / "notes.conflict1").unlink()
+    for terminal in (laptop, desktop):
+        terminal.run(f"{bisync} --resilient")
+    assert notes_on(desktop) == {"notes": "desktop"}
+    for path in (laptop.folder / "sync").iterdir():
+        path.unlink()
+    with pytest.raises(AssertionError, match=r"(?i)abort"):
+        laptop.run(f"{bisync} --resilient")
+    assert stored(ada)["sync/notes"] == b"desktop"
