@@ -1,6 +1,6 @@
 """Measures a folder of 10,000 files in Chromium, against one of 30 files.
 
-Run it with `tests/run console -- -s console/benchmark.py`, with `MUCURA_BIN_DIR` set to a release build.
+Run it with `tests/run sites -- -n 0 -s console/benchmark.py`. `MUCURA_BIN_DIR` can name a release build.
 """
 
 import statistics

@@ -1,6 +1,6 @@
 """Takes pictures of a real console with example data, at two linked sites.
 
-Run it with `tests/run console -- console/screenshots.py`. It writes the pictures of the manual to
+Run it with `tests/run sites -- console/screenshots.py`. It writes the pictures of the manual to
 docs/images, and one of every screen in both themes to target/screens.
 """
 

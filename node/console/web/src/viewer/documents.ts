@@ -83,7 +83,7 @@ function showOutput({ text, traceback, data = {} }: Output): HTMLElement {
 
 /** Python writes `NaN` and `Infinity` into the outputs of a notebook, which JSON does not allow. */
 function withoutSpecialNumbers(json: string): string {
-  return json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?Infinity|NaN/g, (token) => (token.startsWith('"') ? token : "null"));
+  return json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"?|-?Infinity|NaN/g, (token) => (token.startsWith('"') ? token : "null"));
 }
 
 export async function showNotebook(source: Source, view: HTMLElement): Promise<void> {
