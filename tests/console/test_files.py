@@ -133,6 +133,7 @@ def test_versions_are_kept_downloaded_and_restored_also_after_a_deletion(ada):
     assert (started.value.suggested_filename, started.value.path().read_bytes()) == ("fit", b"old")
     perform(old, "Restore")
     assert stored(ada) == {"fit": b"old"}
+    expect(page.get_by_role("row", name="fit")).to_contain_text("3\xa0B")
     perform(page, "Delete", on="fit")
     assert stored(ada) == {}
     page.get_by_role("link", name="Deleted files").click()

@@ -42,9 +42,10 @@ def test_a_failed_drive_is_noticed_and_replaced_and_another_is_drained_and_remov
     expect(root.card("Health")).to_have_class(re.compile("is-warn"))
     lost.mkdir()
     root.open("Nodes and drives").do("Replace", on=f"Drive {number}")
+    wait_for(lambda: layout.shards(lost), 90, "the new drive holds shards")
     expect(root.open("Overview").card("Health")).to_contain_text("fully protected", timeout=90_000)
 
-    drained = drives[0]
+    (drained,) = (drive for drive in drives if drive["path"] == str(layout.drives(demo.path(0))[0]))
     name, line = f"Drive {drained['id']}", root.line(drained["path"])
     root.open("Nodes and drives").do("Drain", on=name)
     assert "The site has no objection" in root.plan and "Data that moves" in root.plan

@@ -113,6 +113,8 @@ def test_a_manager_gives_a_group_a_space_and_a_member_who_can_only_read(ada, new
 def test_revoking_everything_ends_the_session_and_all_credentials(ada):
     page, credentials = ada.page, ada.credentials()
     page.get_by_role("link", name="Account", exact=True).click()
-    perform(page, "Revoke everything")
+    press(page, "Revoke everything")
+    page.get_by_label("to confirm").fill(ada.name)
+    press(page.get_by_role("dialog"), "Revoke everything")
     expect(page.get_by_label("User name")).to_be_visible()
     assert not works(ada.demo, credentials)

@@ -46,6 +46,7 @@ def views(ada):
     ]
 
 
+@pytest.mark.timeout(400)
 def test_every_view_is_accessible_in_the_light_theme_on_a_phone_and_in_the_dark_one_on_a_desk(ada, views):
     page = ada.page
     for url in [
@@ -82,6 +83,7 @@ def test_every_view_says_that_it_is_loading_refused_or_offline_and_recovers(ada,
         expect(main.get_by_role("alert").filter(has_text="Access denied").first, url).to_be_visible()
         mode["handle"] = lambda route: route.continue_()
         page.context.set_offline(True)
+        expect(main.get_by_text("You are offline")).to_be_visible()
         page.context.set_offline(False)
         expect(main.get_by_role("alert"), url).to_have_count(0)
 
