@@ -140,7 +140,7 @@ pub(crate) enum Command {
     /// Shows the progress of an upgrade, and whether the next node can be restarted.
     #[command(subcommand, after_help = upgrade::EXAMPLES)]
     Upgrade(upgrade::UpgradeCommand),
-    /// Measures the throughput and latency of the site through S3.
+    /// Measures the throughput and latency of the site through S3, and compares them with another store.
     Bench(bench::BenchArguments),
 }
 

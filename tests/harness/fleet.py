@@ -130,12 +130,16 @@ class Fleet:
 
     def join(self, *machines: Machine) -> None:
         for machine in machines:
-            if machine.has_run():
-                self.log.announce(ADDRESS_REUSED)
-            self.mount_disks(machine)
-            fingerprint = machine.mucura("fingerprint", "--dir", machine.folder).strip()
-            machine.make_node("join", "--token", self.ctl().json("node", "token", "--machine", fingerprint)["token"])
+            self.prepare_join(machine)
             machine.start()
+
+    def prepare_join(self, machine: Machine) -> None:
+        """Makes a machine a node of the site, without starting it."""
+        if machine.has_run():
+            self.log.announce(ADDRESS_REUSED)
+        self.mount_disks(machine)
+        fingerprint = machine.mucura("fingerprint", "--dir", machine.folder).strip()
+        machine.make_node("join", "--token", self.ctl().json("node", "token", "--machine", fingerprint)["token"])
 
     def rebuild(self) -> None:
         """Takes the metadata from all machines that run, and gets the site back from their drives."""

@@ -157,6 +157,7 @@ suite_compat() { pytest_folder compat "$@"; }
 suite_console() { pytest_folder console "$@"; }
 suite_operate() { pytest_folder operate "$@"; }
 suite_power_cut() { pytest_folder power_cut "$@"; }
+suite_speed() { pytest_folder speed "$@"; }
 
 pytest_folder() {
     local together=0 alone=0

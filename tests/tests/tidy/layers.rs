@@ -16,13 +16,14 @@ const LAYERS: [&[&str]; 9] = [
 ];
 
 /// Crates beside the house, and all that they may import of ours.
-const BESIDE: [(&str, &[&str]); 5] = [
+const BESIDE: [(&str, &[&str]); 6] = [
     ("mucura-chaos", &["mucura-line", "mucura-manual", "mucura-version"]),
     (
         "mucura-cluster-tools",
         &["mucura-types", "mucura-s3-wire", "mucura-admin-api", "mucura-manual", "mucura-version"],
     ),
     ("mucura-tests", &[]),
+    ("mucura-load", &["mucura-types", "mucura-metadata", "mucura-runtime", "mucura-consensus"]),
     (
         "mucura-fuzz",
         &[

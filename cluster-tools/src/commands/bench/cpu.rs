@@ -2,17 +2,20 @@
 
 use std::time::Duration;
 
+use anyhow::Context as _;
+
 /// The unit in which Linux reports the CPU time of a process (USER_HZ).
 const TICKS_PER_SECOND: u64 = 100;
 
-/// The CPU time that these processes have used so far, together. Processes that have ended are left out.
-pub(super) fn used(pids: &[u32]) -> Duration {
-    let ticks: u64 = pids
-        .iter()
-        .filter_map(|pid| std::fs::read_to_string(format!("/proc/{pid}/stat")).ok())
-        .filter_map(|stat| ticks_of(&stat))
-        .sum();
-    Duration::from_millis(ticks * 1000 / TICKS_PER_SECOND)
+/// The CPU time that these processes have used so far, together. A process that does not run is an error, because
+/// its store would look cheaper than it is.
+pub(super) fn used(pids: &[u32]) -> anyhow::Result<Duration> {
+    let ticks = pids.iter().map(|pid| {
+        let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok();
+        stat.and_then(|stat| ticks_of(&stat))
+            .with_context(|| format!("no process {pid} runs on this machine"))
+    });
+    Ok(Duration::from_millis(ticks.sum::<anyhow::Result<u64>>()? * 1000 / TICKS_PER_SECOND))
 }
 
 /// User and system time of `/proc/PID/stat`. The program's name before them may hold spaces and brackets.

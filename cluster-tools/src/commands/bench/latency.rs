@@ -26,6 +26,12 @@ impl Latencies {
         self.longest = self.longest.max(took);
     }
 
+    pub(super) fn merge(&mut self, other: &Self) {
+        self.counts.iter_mut().zip(&other.counts).for_each(|(count, more)| *count += more);
+        self.total += other.total;
+        self.longest = self.longest.max(other.longest);
+    }
+
     pub(super) fn count(&self) -> u64 {
         self.total
     }

@@ -20,6 +20,8 @@ pub(super) enum Operation {
     Get,
     Head,
     List,
+    Multipart,
+    Range,
 }
 
 impl Operation {
@@ -29,6 +31,8 @@ impl Operation {
             Self::Get => "get",
             Self::Head => "head",
             Self::List => "list",
+            Self::Multipart => "multipart",
+            Self::Range => "range",
         }
     }
 }
@@ -61,11 +65,6 @@ impl Meter {
     pub(super) fn begin(&self, count: Option<u64>) -> Option<u64> {
         let number = self.started.fetch_add(1, Ordering::Relaxed);
         count.is_none_or(|count| number < count).then_some(number)
-    }
-
-    /// An upper bound of the number of requests that were begun.
-    pub(super) fn begun(&self) -> u64 {
-        self.started.load(Ordering::Relaxed)
     }
 
     pub(super) fn done(&self, operation: Operation, took: Duration, bytes: u64) {
@@ -113,10 +112,11 @@ pub(super) struct Progress(Option<tokio::task::JoinHandle<()>>);
 
 impl Progress {
     /// `share` returns which part of the run is done, from the elapsed time and the number of requests done.
-    pub(super) fn show<M>(meter: Arc<M>, share: impl Fn(Duration, u64) -> f64 + Send + 'static) -> Self
-    where
-        M: AsRef<Meter> + Send + Sync + 'static,
-    {
+    pub(super) fn show(
+        label: String,
+        meter: Arc<Meter>,
+        share: impl Fn(Duration, u64) -> f64 + Send + 'static,
+    ) -> Self {
         if !std::io::stderr().is_terminal() {
             return Self(None);
         }
@@ -126,10 +126,9 @@ impl Progress {
             loop {
                 tick.tick().await;
                 let elapsed = begun.elapsed();
-                let meter: &Meter = (*meter).as_ref();
                 let line = meter.line(share(elapsed, meter.done.load(Ordering::Relaxed)), elapsed);
                 // The benchmark goes on if the terminal is closed.
-                write!(std::io::stderr(), "\r\x1b[K{line}").ok();
+                write!(std::io::stderr(), "\r\x1b[K{label}{line}").ok();
             }
         })))
     }

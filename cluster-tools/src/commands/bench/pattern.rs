@@ -1,6 +1,7 @@
 //! The bytes of test objects: cheap to make, and different for each object.
 
 use std::convert::Infallible;
+use std::ops::Range;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
@@ -37,9 +38,9 @@ impl Pattern {
         self.block.slice(at(start)..at(start + count))
     }
 
-    /// The body of object `number`, which has `size` bytes.
-    pub(super) fn body(&self, number: u64, size: u64) -> PatternBody {
-        PatternBody { pattern: self.clone(), number, offset: 0, size }
+    /// A body with the bytes `range` of object `number`.
+    pub(super) fn body(&self, number: u64, range: Range<u64>) -> PatternBody {
+        PatternBody { pattern: self.clone(), number, offset: range.start, end: range.end }
     }
 
     /// Whether `bytes` are those of object `number` from `offset` on.
@@ -57,12 +58,12 @@ impl Pattern {
     }
 }
 
-/// The body of a request that stores one object.
+/// The body of a request that stores one object or part.
 pub(super) struct PatternBody {
     pattern: Pattern,
     number: u64,
     offset: u64,
-    size: u64,
+    end: u64,
 }
 
 impl Body for PatternBody {
@@ -73,7 +74,7 @@ impl Body for PatternBody {
         mut self: Pin<&mut Self>,
         _: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
-        let left = self.size - self.offset;
+        let left = self.end - self.offset;
         if left == 0 {
             return Poll::Ready(None);
         }
@@ -83,11 +84,11 @@ impl Body for PatternBody {
     }
 
     fn is_end_stream(&self) -> bool {
-        self.offset == self.size
+        self.offset == self.end
     }
 
     fn size_hint(&self) -> SizeHint {
-        SizeHint::with_exact(self.size - self.offset)
+        SizeHint::with_exact(self.end - self.offset)
     }
 }
 
@@ -100,7 +101,7 @@ mod tests {
     async fn what_was_sent_matches_and_nothing_else_does() {
         let pattern = Pattern::random().unwrap();
         let size = 2_500_000;
-        let body = pattern.body(5, size).collect().await.unwrap().to_bytes();
+        let body = pattern.body(5, 0..size).collect().await.unwrap().to_bytes();
         assert_eq!(body.len() as u64, size);
         assert!(pattern.matches(5, 0, &body));
         assert!(pattern.matches(5, 1_234_567, &body[1_234_567..]));

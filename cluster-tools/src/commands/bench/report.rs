@@ -15,11 +15,21 @@ pub(super) struct Report {
     pub(super) cpu: Option<Duration>,
     pub(super) size: u64,
     pub(super) concurrency: u32,
+    /// The prefix of the keys, if the objects stay in the bucket.
+    pub(super) kept_prefix: Option<String>,
 }
 
 impl Report {
     pub(super) fn failures(&self) -> u64 {
         self.figures.failures.values().sum()
+    }
+
+    pub(super) fn requests(&self) -> u64 {
+        self.figures.by_operation.values().map(|figure| figure.latencies.count()).sum()
+    }
+
+    pub(super) fn bytes(&self) -> u64 {
+        self.figures.by_operation.values().map(|figure| figure.bytes).sum()
     }
 
     pub(super) fn to_json(&self) -> Value {
@@ -52,6 +62,7 @@ impl Report {
             "concurrency": self.concurrency,
             "duration_s": seconds,
             "operations": operations,
+            "kept_prefix": self.kept_prefix,
             "failures": self.failures(),
             "failure_reasons": self.figures.failures,
             "cpu_s": self.cpu.map(|cpu| cpu.as_secs_f64()),
@@ -86,9 +97,7 @@ impl Report {
             self.took.as_secs_f64()
         );
         if let Some(cpu) = self.cpu {
-            let requests: u64 =
-                self.figures.by_operation.values().map(|figure| figure.latencies.count()).sum();
-            let moved: u64 = self.figures.by_operation.values().map(|figure| figure.bytes).sum();
+            let (requests, moved) = (self.requests(), self.bytes());
             text.push_str(&format!("CPU time of the processes: {:.1} s", cpu.as_secs_f64()));
             if requests > 0 {
                 text.push_str(&format!(", {:.0} us per request", cpu.as_secs_f64() * 1e6 / to_f64(requests)));
@@ -97,6 +106,9 @@ impl Report {
                 text.push_str(&format!(", {:.2} s a GB", cpu.as_secs_f64() * 1e9 / to_f64(moved)));
             }
             text.push('\n');
+        }
+        if let Some(prefix) = &self.kept_prefix {
+            text.push_str(&format!("The objects are kept under the prefix {prefix}\n"));
         }
         for (reason, count) in &self.figures.failures {
             text.push_str(&format!("{count} failed: {reason}\n"));
@@ -121,6 +133,7 @@ mod tests {
             cpu: Some(Duration::from_secs(4)),
             size: 100_000_000,
             concurrency: 3,
+            kept_prefix: None,
         };
         let json = report.to_json();
         assert_eq!(json["operations"]["put"]["requests_per_s"], 5.0);

@@ -1,0 +1,67 @@
+"""A TCP/IP link with a long round trip, between this network namespace and a new one for a client."""
+
+import collections
+import fcntl
+import os
+import select
+import struct
+import subprocess
+import threading
+import time
+
+SERVER_ADDRESS, CLIENT_ADDRESS = "10.99.1.1", "10.99.1.2"
+# From linux/if_tun.h. With segmentation offload, one read has up to 64 KiB, so Python keeps up.
+TUNSETIFF, TUNSETOFFLOAD = 0x400454CA, 0x400454D0
+IFF_TUN, IFF_NO_PI, IFF_VNET_HDR = 0x1, 0x1000, 0x4000
+OFFLOAD_CHECKSUM_AND_TCP4 = 0x3
+READ_BYTES = 1 << 17
+
+
+def _tun(name):
+    device = os.open("/dev/net/tun", os.O_RDWR)
+    fcntl.ioctl(device, TUNSETIFF, struct.pack("16sH", name.encode(), IFF_TUN | IFF_NO_PI | IFF_VNET_HDR))
+    fcntl.ioctl(device, TUNSETOFFLOAD, OFFLOAD_CHECKSUM_AND_TCP4)
+    return device
+
+
+class DistantLink:
+    """The link loses packets only when its queue, which holds one round trip, is full."""
+
+    def __init__(self, round_trip_s, bits_per_s):
+        self._round_trip_s, self._bytes_per_s, self._is_up = round_trip_s, bits_per_s / 8, True
+
+    def __enter__(self):
+        holder = ["unshare", "--net", "sh", "-c", "echo; exec cat"]
+        self._holder = subprocess.Popen(holder, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        self._holder.stdout.readline()
+        # Put before a command, this runs it at the far end.
+        self.at_client = ["nsenter", f"--net=/proc/{self._holder.pid}/ns/net"]
+        near, far = _tun("near"), _tun("far")
+        subprocess.run(["ip", "link", "set", "far", "netns", str(self._holder.pid)], check=True)
+        for where, name, address in (([], "near", SERVER_ADDRESS), (self.at_client, "far", CLIENT_ADDRESS)):
+            subprocess.run([*where, "ip", "address", "add", f"{address}/24", "dev", name], check=True)
+            subprocess.run([*where, "ip", "link", "set", name, "txqueuelen", "10000", "up"], check=True)
+        self._threads = [
+            threading.Thread(target=self._carry, args=ends) for ends in ((near, far), (far, near))
+        ]
+        for thread in self._threads:
+            thread.start()
+        return self
+
+    def __exit__(self, *_):
+        self._is_up = False
+        for thread in self._threads:
+            thread.join()
+        self._holder.communicate(timeout=30)
+
+    def _carry(self, source, destination):
+        in_flight, free_at = collections.deque(), 0.0
+        while self._is_up:
+            while in_flight and in_flight[0][0] <= time.monotonic():
+                os.write(destination, in_flight.popleft()[1])
+            wait_s = in_flight[0][0] - time.monotonic() if in_flight else 0.1
+            if select.select([source], [], [], max(wait_s, 0))[0]:
+                packet, now = os.read(source, READ_BYTES), time.monotonic()
+                if free_at - now < self._round_trip_s:
+                    free_at = max(free_at, now) + len(packet) / self._bytes_per_s
+                    in_flight.append((free_at + self._round_trip_s / 2, packet))

@@ -1,0 +1,44 @@
+"""An operator changes the engine of the metadata store with one setting and a restart."""
+
+import json
+import subprocess
+
+from harness.fleet import Fleet
+
+
+def engine_of(fleet):
+    """The engine that `doctor` reports, which must be the only one that has a directory."""
+    # `doctor` fails because the test's folder is in memory.
+    (examined,) = json.loads(fleet.ctl().attempt("doctor", "--json").stdout)["nodes"]
+    (finding,) = (each for each in examined["findings"] if each["subject"] == "metadata engine")
+    (directory,) = (
+        path.name for path in (fleet.machines[0].folder / "meta" / "state").iterdir() if path.is_dir()
+    )
+    engine = directory.partition("-")[0]
+    assert finding["text"].startswith(engine)
+    return engine
+
+
+def test_a_node_changes_its_engine_and_back_without_losing_an_object(folder):
+    with Fleet(folder, 1, 1) as fleet:
+        fleet.found(1)
+        node, bodies = fleet.machines[0], fleet.fill(20)
+        assert engine_of(fleet) == "sled"
+        for number, (end, engine) in enumerate(
+            [(node.stop, "redb"), (node.stop, "redb"), (node.kill, "redb"), (node.kill, "sled")]
+        ):
+            end()
+            node.environment["MUCURA_METADATA_ENGINE"] = engine
+            node.start()
+            fleet.assert_holds(bodies)
+            assert engine_of(fleet) == engine
+            bodies |= fleet.fill(5, f"after-{number}")
+
+        node.stop()
+        command = [node.program, "serve", "--config", node.folder / "mucura.toml", "--check-config"]
+        environment = node.environment | {"MUCURA_METADATA_ENGINE": "lmdb"}
+        done = subprocess.run(
+            command, env=environment, capture_output=True, text=True, timeout=60, check=False
+        )
+        assert done.returncode != 0
+        assert '"lmdb" is neither sled nor redb' in done.stderr

@@ -1,0 +1,53 @@
+"""The benchmarks of this folder run to their end on small amounts of data. Their figures are not checked."""
+
+import re
+import subprocess
+import sys
+
+import pytest
+
+from harness.demo import REPOSITORY, binary
+
+
+def output_of(module, *arguments):
+    command = [sys.executable, "-m", f"speed.{module}", *arguments]
+    done = subprocess.run(
+        command, cwd=REPOSITORY / "tests", capture_output=True, text=True, timeout=900, check=False
+    )
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+@pytest.mark.root
+@pytest.mark.parametrize(
+    "peer",
+    [
+        f"--build={binary('mucura')}",
+        pytest.param("minio", marks=pytest.mark.needs("minio")),
+        pytest.param("garage", marks=pytest.mark.needs("garage")),
+        pytest.param("ceph", marks=pytest.mark.needs("ceph-osd", "radosgw")),
+    ],
+    ids=["build", "minio", "garage", "ceph"],
+)
+def test_the_comparison_prints_a_table(peer, folder):
+    table = output_of(
+        "compare", "--stores", peer, "--workloads=put-1m", "--rounds=1", "--scale=0.1", f"--dir={folder}"
+    )
+    assert re.search(r"^\| PUT 1 MiB, c8 \| [\d.]+ s/GB \| [\d.]+ / [\d.]+ \|$", table, re.M), table
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("engine", ["sled", "redb"])
+def test_the_growth_benchmark_loads_restarts_and_joins(engine, folder):
+    report = output_of(
+        "growth", f"--engine={engine}", "--small=2000", "--large=20000", "--scale=0.05", f"--dir={folder}"
+    )
+    assert report.count("CPU time of a request") == 4
+    assert "20,000 objects, start of the second node after a power cut" in report
+
+
+@pytest.mark.root
+@pytest.mark.needs("rclone")
+def test_the_distance_benchmark_runs_both_clients(folder):
+    table = output_of("distance", "--round-trip-ms=10", "--size-mb=40", f"--dir={folder}")
+    assert len(re.findall(r"^\| (aws-cli|rclone), .* \| \d+ \| \d+ \|$", table, re.M)) == 4, table
