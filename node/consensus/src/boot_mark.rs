@@ -21,12 +21,24 @@ struct Mark {
     clean: bool,
 }
 
-/// Whether an existing store still holds everything that was written to it. It
-/// does if it was closed in order, or if only the process ended since and not
-/// the machine.
-pub(crate) fn is_trusted(disk: &dyn Disk, path: &Path, boot: &str) -> bool {
-    let Ok(bytes) = read_file(disk, path, BYTES_MAX) else { return false };
-    encoding::decode::<Mark>("boot mark", &bytes).is_ok_and(|mark| mark.clean || mark.boot == boot)
+/// How the last process that used the store ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum LastStop {
+    /// It closed the store in order.
+    Orderly,
+    /// It ended without that, but the machine did not, so the store holds everything that was written to it.
+    Killed,
+    /// The machine may have lost power, so the store cannot be trusted.
+    Unknown,
+}
+
+pub(crate) fn last_stop(disk: &dyn Disk, path: &Path, boot: &str) -> LastStop {
+    let Ok(bytes) = read_file(disk, path, BYTES_MAX) else { return LastStop::Unknown };
+    match encoding::decode::<Mark>("boot mark", &bytes) {
+        Ok(mark) if mark.clean => LastStop::Orderly,
+        Ok(mark) if mark.boot == boot => LastStop::Killed,
+        _ => LastStop::Unknown,
+    }
 }
 
 /// Marks the store as open under this boot, or as closed in order.
@@ -43,13 +55,13 @@ mod tests {
     fn only_a_clean_end_or_the_same_boot_let_a_store_be_used() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("mark");
-        assert!(!is_trusted(&RealDisk, &path, "a"), "no mark");
+        assert_eq!(last_stop(&RealDisk, &path, "a"), LastStop::Unknown, "no mark");
         write(&RealDisk, &path, "a", false).unwrap();
-        assert!(is_trusted(&RealDisk, &path, "a"));
-        assert!(!is_trusted(&RealDisk, &path, "b"));
+        assert_eq!(last_stop(&RealDisk, &path, "a"), LastStop::Killed);
+        assert_eq!(last_stop(&RealDisk, &path, "b"), LastStop::Unknown);
         write(&RealDisk, &path, "a", true).unwrap();
-        assert!(is_trusted(&RealDisk, &path, "b"));
+        assert_eq!(last_stop(&RealDisk, &path, "b"), LastStop::Orderly);
         replace_file(&RealDisk, &path, b"\x07rot").unwrap();
-        assert!(!is_trusted(&RealDisk, &path, "a"), "damaged");
+        assert_eq!(last_stop(&RealDisk, &path, "a"), LastStop::Unknown, "damaged");
     }
 }

@@ -18,10 +18,15 @@ pub struct ConsensusConfig {
     pub dir: PathBuf,
     /// The kind of store for the working state.
     pub store: StoreKind,
+    /// After an orderly stop, a store of up to this many bytes is verified before it is used. A larger one is verified in
+    /// the background.
+    pub verify_at_start_bytes: u64,
     pub timing: Timing,
     /// A snapshot is made when the log since the last one has more bytes than
     /// this, and more than half of the state.
     pub snapshot_log_bytes: u64,
+    /// A snapshot is also made when the log since the last one has more entries than this, because each takes memory.
+    pub snapshot_log_entries: u64,
     /// The size of one file of the log, in bytes. An entry may take a quarter
     /// of it.
     pub log_segment_bytes: u64,
@@ -37,8 +42,10 @@ impl ConsensusConfig {
             group: GroupId(0),
             dir,
             store: StoreKind::Sled { cache_bytes: 64 * MIB as u64 },
+            verify_at_start_bytes: 64 * MIB as u64,
             timing: Timing::default(),
             snapshot_log_bytes: 256 * MIB as u64,
+            snapshot_log_entries: 500_000,
             log_segment_bytes: 64 * MIB as u64,
             boot_id: None,
         }
@@ -50,6 +57,8 @@ impl ConsensusConfig {
 pub enum StoreKind {
     /// sled, on disk.
     Sled { cache_bytes: u64 },
+    /// redb, on disk.
+    Redb { cache_bytes: u64 },
     /// In memory: the state is rebuilt from snapshot and log at every start.
     Memory,
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use mucura_metadata::{ClockReading, FIRST_LEVEL, View};
-use mucura_runtime::{AnyResult, Blocking, BoxFuture, Clock, Runtime, Space, Typed};
+use mucura_runtime::{AnyResult, BoxFuture, Clock, Runtime, Space, Typed};
 use mucura_types::{NodeId, PlantedBug, is_planted};
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::errors::RaftError;
@@ -29,6 +29,7 @@ use crate::shared::{Phase, Shared};
 use crate::status::{Status, space_of, status_of};
 use crate::supervisor::{Supervisor, open_parts};
 use crate::transport::{HandleError, Transport};
+use crate::verification::verify;
 
 /// How long one round of a linearizable read waits for the leader. Callers with
 /// a later deadline join the next round.
@@ -39,6 +40,14 @@ const TRANSFER: Duration = Duration::from_secs(2);
 /// The index of an entry in the log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LogIndex(pub u64);
+
+/// How many rows a read looks at, which decides the thread that runs it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum ReadSize {
+    LookUp,
+    Short,
+    Long,
+}
 
 /// A caller's read with its types erased, so that the code which runs it is compiled once.
 type BoxedRead = Box<dyn FnOnce(&dyn View, LogIndex) -> AnyResult + Send>;
@@ -245,7 +254,18 @@ impl Consensus {
         &self,
         read: impl FnOnce(&dyn View, LogIndex) -> T + Send + 'static,
     ) -> Typed<'_, T, ConsensusError> {
-        Typed::new(self.read_on(&self.shared.parts.readers.short, erase(read)))
+        Typed::new(self.read_on(ReadSize::Short, erase(read)))
+    }
+
+    /// As [`Consensus::read`], for a read of a few rows on the path of a request. It may run on the calling thread.
+    ///
+    /// # Errors
+    /// As [`Consensus::read`].
+    pub fn look_up<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&dyn View, LogIndex) -> T + Send + 'static,
+    ) -> Typed<'_, T, ConsensusError> {
+        Typed::new(self.read_on(ReadSize::LookUp, erase(read)))
     }
 
     /// As [`Consensus::read`], for reads that may look at thousands of rows. They
@@ -257,14 +277,10 @@ impl Consensus {
         &self,
         read: impl FnOnce(&dyn View, LogIndex) -> T + Send + 'static,
     ) -> Typed<'_, T, ConsensusError> {
-        Typed::new(self.read_on(&self.shared.parts.readers.long, erase(read)))
+        Typed::new(self.read_on(ReadSize::Long, erase(read)))
     }
 
-    fn read_on<'a>(
-        &'a self,
-        threads: &'a Blocking,
-        read: BoxedRead,
-    ) -> BoxFuture<'a, Result<AnyResult, ConsensusError>> {
+    fn read_on(&self, size: ReadSize, read: BoxedRead) -> BoxFuture<'_, Result<AnyResult, ConsensusError>> {
         Box::pin(async move {
             let running = self.shared.require_running()?;
             if !*running.recovered.borrow() {
@@ -274,6 +290,7 @@ impl Consensus {
             }
             let state = running.state.clone();
             drop(running);
+            let may_run_inline = size == ReadSize::LookUp && !state.is_being_written();
             // It is dropped with this future, by which the read knows that nobody
             // waits for it any more.
             let caller = Arc::new(());
@@ -282,7 +299,13 @@ impl Consensus {
                 let is_wanted = || waiting.strong_count() > 0;
                 state.read(&is_wanted, |view, index| read(view, LogIndex(index.unwrap_or(0))))
             };
-            match threads.run(work).await {
+            let readers = &self.shared.parts.readers;
+            let done = match if may_run_inline { readers.inline.try_run(work) } else { Err(work) } {
+                Ok(result) => Ok(result),
+                Err(work) if size == ReadSize::Long => readers.long.run(work).await,
+                Err(work) => readers.short.run(work).await,
+            };
+            match done {
                 Ok(Err(ReadError::Overtaken)) => Err(ConsensusError::Overtaken),
                 Ok(result) => result.map_err(|e| ConsensusError::NotReady(e.to_string())),
                 Err(error) => {
@@ -305,17 +328,14 @@ impl Consensus {
     }
 
     /// Reads every row of this node and compares the rows with their hash. A
-    /// damaged store is deleted and rebuilt. Writes wait meanwhile.
+    /// damaged store is deleted and rebuilt.
     ///
     /// # Errors
     /// `NotReady`, also when the rows were damaged; `Stopped`.
     pub fn verify(&self) -> BoxFuture<'_, Result<(), ConsensusError>> {
         Box::pin(async move {
             let state = self.shared.require_running()?.state.clone();
-            let verified = self.shared.parts.runtime.blocking.run(move || state.verify()).await;
-            verified
-                .map_err(|e| ConsensusError::NotReady(e.to_string()))?
-                .map_err(|e| ConsensusError::NotReady(e.to_string()))
+            verify(&state, &self.shared.parts.runtime.blocking, 0).await.map_err(ConsensusError::NotReady)
         })
     }
 

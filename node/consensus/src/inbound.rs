@@ -18,13 +18,14 @@ use crate::consensus::LogIndex;
 use crate::encoding::{self, Malformed};
 use crate::leader_call::{Attempt, LeaderRequest};
 use crate::message::{
-    Append, AppendReply, ChangeMembers, Method, Propose, ProposeReply, ReadIndex, ReadIndexReply,
-    RequestVote, SnapshotPiece, Transfer, TransferReply, VoteReply, decode_call,
+    Append, AppendReply, ChangeMembers, Method, Propose, ProposeReply, ReadIndex, RequestVote, SnapshotPiece,
+    Transfer, TransferReply, VoteReply, decode_call,
 };
 use crate::proposal::Proposed;
 use crate::raft_types::Types;
+use crate::read_index::{current_vote, read_index_here, read_index_with_vote};
 use crate::rollback::answer_position;
-use crate::running::{LeaderRead, Running};
+use crate::running::Running;
 use crate::shared::Shared;
 use crate::transport::HandleError;
 
@@ -119,6 +120,13 @@ impl Shared {
                 let request = decode_call::<ReadIndex>(group, &payload)?;
                 Ok(answer(&read_index_here(&running, request).await?))
             }
+            Method::ReadIndexWithVote => {
+                Ok(answer(&read_index_with_vote(&running, from, decode_call(group, &payload)?).await?))
+            }
+            Method::CurrentVote => {
+                decode_call::<()>(group, &payload)?;
+                Ok(answer(&current_vote(&self.parts, from)))
+            }
             Method::ChangeMembers => {
                 let request = decode_call::<ChangeMembers>(group, &payload)?;
                 Ok(answer(&crate::members::change_here(&running, request).await?))
@@ -136,18 +144,6 @@ async fn propose_here(running: &Running, request: Propose) -> Result<ProposeRepl
         Ok(Submitted::NotLeader { hint }) => Ok(ProposeReply::NotLeader { hint }),
         Ok(Submitted::Stopped) => Err(HandleError::NotRunning),
         Err(_) => Ok(ProposeReply::Timeout),
-    }
-}
-
-/// Answers with the log index that a linearizable read must wait for. The
-/// sender believes that this node is the leader.
-async fn read_index_here(running: &Running, request: ReadIndex) -> Result<ReadIndexReply, HandleError> {
-    let limit = Duration::from_millis(u64::from(request.timeout_ms));
-    match timeout(limit, running.leader_reads.join()).await {
-        Ok(Some(LeaderRead::At(index))) => Ok(ReadIndexReply::At { index }),
-        Ok(Some(LeaderRead::NotLeader { hint })) => Ok(ReadIndexReply::NotLeader { hint }),
-        Ok(Some(LeaderRead::NoQuorum)) | Err(_) => Ok(ReadIndexReply::Timeout),
-        Ok(Some(LeaderRead::Stopped) | None) => Err(HandleError::NotRunning),
     }
 }
 
@@ -186,35 +182,6 @@ impl LeaderRequest for ProposeRequest {
             }
             ProposeReply::NotLeader { hint } => Attempt::NotLeader { hint },
             ProposeReply::Timeout => Attempt::Unknown,
-        }
-    }
-}
-
-/// Asks for the log index that a linearizable read must wait for.
-pub(crate) struct ReadIndexRequest;
-
-impl LeaderRequest for ReadIndexRequest {
-    const METHOD: Method = Method::ReadIndex;
-    type Message = ReadIndex;
-    type Reply = ReadIndexReply;
-    type Output = u64;
-
-    fn message(&self, timeout_ms: u32) -> ReadIndex {
-        ReadIndex { timeout_ms }
-    }
-
-    fn answer_here(
-        running: Arc<Running>,
-        message: ReadIndex,
-    ) -> BoxFuture<'static, Result<ReadIndexReply, HandleError>> {
-        async move { read_index_here(&running, message).await }.boxed()
-    }
-
-    fn attempt(reply: ReadIndexReply) -> Attempt<u64> {
-        match reply {
-            ReadIndexReply::At { index } => Attempt::Done(index),
-            ReadIndexReply::NotLeader { hint } => Attempt::NotLeader { hint },
-            ReadIndexReply::Timeout => Attempt::Unknown,
         }
     }
 }

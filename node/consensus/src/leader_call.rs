@@ -37,12 +37,23 @@ pub(crate) enum Attempt<T> {
 /// is lost, so it must do no harm if it is carried out twice.
 pub(crate) trait LeaderRequest: Sync {
     const METHOD: Method;
-    type Message: Serialize + Send + Sync;
-    type Reply: DeserializeOwned + Send;
+    type Message: Serialize + Send + Sync + 'static;
+    type Reply: DeserializeOwned + Send + 'static;
     type Output: Send;
 
     /// The message to the leader, which tells it how long this node waits.
     fn message(&self, timeout_ms: u32) -> Self::Message;
+
+    /// Sends the message to another node.
+    fn send(
+        shared: &Shared,
+        to: NodeId,
+        message: Self::Message,
+        limit: Duration,
+    ) -> BoxFuture<'_, Result<Self::Reply, TransportError>> {
+        let method = Self::METHOD;
+        Box::pin(async move { shared.call(to, method, &message, limit).await })
+    }
 
     /// Answers the message on this node, as it would be answered if it came
     /// from another one.
@@ -118,7 +129,7 @@ impl Shared {
                 None => None,
             }
         } else {
-            self.call(to, R::METHOD, &message, limit).await.ok()
+            R::send(self, to, message, limit).await.ok()
         };
         reply.map_or(Attempt::Unknown, R::attempt)
     }

@@ -30,6 +30,7 @@ mod encoding;
 mod error;
 mod inbound;
 mod incoming;
+mod inline_reads;
 mod leader_call;
 mod log_store;
 mod long_read;
@@ -40,6 +41,8 @@ mod message;
 mod network;
 mod proposal;
 mod raft_types;
+mod read_index;
+mod redb_store;
 mod restore;
 mod rollback;
 mod rounds;
@@ -58,6 +61,7 @@ mod status;
 mod supervisor;
 mod transport;
 mod undo_log;
+mod verification;
 mod wal;
 
 #[cfg(test)]

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::encoding::{self, Malformed, WireLogId, WireSnapshotMeta, WireVote};
 use crate::raft_types::{LogId, Types, Vote};
+use crate::rollback::Ballot;
 
 /// The methods of the metadata log. Their numbers are part of the protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,6 +26,8 @@ pub(crate) enum Method {
     ChangeMembers = 8,
     Clock = 9,
     Position = 10,
+    ReadIndexWithVote = 11,
+    CurrentVote = 12,
 }
 
 impl Method {
@@ -34,12 +37,25 @@ impl Method {
 
     pub(crate) fn of(number: u16) -> Option<Self> {
         use Method::{
-            Append, ChangeMembers, Clock, Position, PreVote, Propose, ReadIndex, Snapshot, TransferLeader,
-            Vote,
+            Append, ChangeMembers, Clock, CurrentVote, Position, PreVote, Propose, ReadIndex,
+            ReadIndexWithVote, Snapshot, TransferLeader, Vote,
         };
-        [Append, Vote, PreVote, TransferLeader, Snapshot, Propose, ReadIndex, ChangeMembers, Clock, Position]
-            .into_iter()
-            .find(|method| method.number() == number)
+        [
+            Append,
+            Vote,
+            PreVote,
+            TransferLeader,
+            Snapshot,
+            Propose,
+            ReadIndex,
+            ChangeMembers,
+            Clock,
+            Position,
+            ReadIndexWithVote,
+            CurrentVote,
+        ]
+        .into_iter()
+        .find(|method| method.number() == number)
     }
 }
 
@@ -276,6 +292,13 @@ pub(crate) enum ProposeReply {
 pub(crate) struct ReadIndex {
     /// How long the sender waits for the answer.
     pub(crate) timeout_ms: u32,
+}
+
+/// The same from a voter, with the vote that it held after the read began.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct ReadIndexWithVote {
+    pub(crate) timeout_ms: u32,
+    pub(crate) vote: Ballot,
 }
 
 #[derive(Debug, Serialize, Deserialize)]

@@ -114,6 +114,13 @@ impl Rollback {
         self.asked.subscribe().wait_for(|asked| asked.contains(&caller)).await.ok();
     }
 
+    /// Whether this node is a voter that knows its last vote, so that it can confirm `leader` for a read.
+    pub(crate) fn may_confirm(&self, leader: NodeId) -> bool {
+        let was_asked = self.asked.borrow().contains(&leader);
+        let known = self.known();
+        was_asked && known.forgotten.is_none() && known.voters.contains(&self.me)
+    }
+
     /// If this node has forgotten a vote that deposed the leader with the vote `leader`: a vote above both.
     pub(crate) fn vote_against(&self, leader: &Vote) -> Option<Vote> {
         let forgotten = self.known().forgotten.filter(|forgotten| *forgotten > Ballot::from(leader))?;

@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::state_store::StoreError;
+
 /// A hash over a set of rows that does not depend on their order: the sum of
 /// the hashes of the rows. Each write updates it, so it is always known. If a
 /// row is lost, stale or changed, the sum differs. It protects against damage
@@ -18,6 +20,14 @@ impl RowDigest {
     /// Removes a row.
     pub(crate) fn remove(&mut self, key: &[u8], value: &[u8]) {
         self.step(key, value, u64::wrapping_sub);
+    }
+
+    /// Fails if this digest, computed from the rows of a store, is not the `expected` one.
+    pub(crate) fn compare_with(self, expected: Self) -> Result<(), StoreError> {
+        match self == expected {
+            true => Ok(()),
+            false => Err(StoreError::Bad("the records do not match their digest".into())),
+        }
     }
 
     /// The digest as bytes, for comparison.

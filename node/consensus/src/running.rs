@@ -6,9 +6,8 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use mucura_runtime::{Blocking, LongWaits, Runtime};
 use mucura_types::NodeId;
+use openraft::Raft;
 use openraft::async_runtime::watch::WatchReceiver;
-use openraft::errors::{LinearizableReadError, RaftError};
-use openraft::{Raft, ReadPolicy};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
@@ -17,10 +16,12 @@ use crate::check_quorum::CheckQuorum;
 use crate::clocks::Clocks;
 use crate::config::ConsensusConfig;
 use crate::error::FatalError;
+use crate::inline_reads::InlineReads;
 use crate::log_store::LogStore;
 use crate::machine::Machine;
 use crate::network::Network;
 use crate::raft_types::Types;
+use crate::read_index::{Confirmer, LeaderRead};
 use crate::rollback::Rollback;
 use crate::rounds::Rounds;
 use crate::shortage::is_shortage;
@@ -57,15 +58,7 @@ pub(crate) struct Readers {
     pub(crate) short: Blocking,
     /// For listings, which would hold up the others.
     pub(crate) long: Blocking,
-}
-
-/// The leader's answer to a linearizable read.
-#[derive(Clone, Debug)]
-pub(crate) enum LeaderRead {
-    At(u64),
-    NotLeader { hint: Option<u64> },
-    NoQuorum,
-    Stopped,
+    pub(crate) inline: InlineReads,
 }
 
 /// openraft and the state store that it applies entries to. Both are replaced
@@ -126,8 +119,8 @@ impl Running {
         let mut tasks = JoinSet::new();
         let (batcher, batching) = Batcher::new(raft.clone(), parts.clocks.clone());
         tasks.spawn(batching);
-        let reader = raft.clone();
-        let (leader_reads, reading) = Rounds::new(move || leader_read(reader.clone()).boxed());
+        let confirmer = Confirmer::new(raft.clone(), parts);
+        let (leader_reads, reading) = Rounds::new(move || confirmer.clone().round().boxed());
         tasks.spawn(reading);
         tasks.spawn(follow_group(raft.clone(), parts.leader.clone(), check_quorum));
         let recovered = watch::Sender::new(false);
@@ -242,19 +235,6 @@ async fn restored(parts: &Parts, discard: bool) -> Result<Arc<State>, SnapshotsE
         Ok(Arc::new(state))
     };
     parts.runtime.blocking.run(work).await?
-}
-
-/// Asks openraft for the index that a linearizable read must wait for, which
-/// takes one round of heartbeats to a majority.
-async fn leader_read(raft: Raft<Types, Machine>) -> LeaderRead {
-    match raft.get_read_log_id(ReadPolicy::ReadIndex).await {
-        Ok((read, _)) => LeaderRead::At(read.index()),
-        Err(RaftError::APIError(LinearizableReadError::ForwardToLeader(forward))) => {
-            LeaderRead::NotLeader { hint: forward.leader_id }
-        }
-        Err(RaftError::APIError(LinearizableReadError::QuorumNotEnough(_))) => LeaderRead::NoQuorum,
-        Err(RaftError::Fatal(_)) => LeaderRead::Stopped,
-    }
 }
 
 /// Passes on every change of the leader and of the voters.

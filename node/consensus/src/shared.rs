@@ -6,8 +6,8 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
 use crate::error::{ConsensusError, FatalError};
-use crate::inbound::ReadIndexRequest;
 use crate::incoming::Incoming;
+use crate::read_index::ReadIndexRequest;
 use crate::running::{Parts, Running};
 
 /// Whether the log is running on this node. A rebuild or a failure has its

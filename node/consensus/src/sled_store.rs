@@ -1,21 +1,15 @@
 //! A state store on disk, in sled.
 
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::{PoisonError, RwLock};
-use std::time::Duration;
 
 use bytes::Bytes;
 use mucura_metadata::WriteSet;
 use mucura_runtime::block_for;
 use mucura_types::GroupId;
 
-use crate::state_store::{Load, StateStore, StoreError, Visit, check_value};
+use crate::state_store::{self, Load, StateStore, StoreError, Visit, check_value, open_when_unlocked};
 
-/// sled's threads hold the lock of a store a little longer than its close. So a
-/// store that is still locked is tried this often, with this pause in between.
-const LOCKED_TRIES: u32 = 100;
-const LOCKED_PAUSE: Duration = Duration::from_millis(20);
 /// How many rows are loaded into sled in one batch.
 const LOAD_BATCH_ROWS: usize = 1000;
 
@@ -48,7 +42,7 @@ impl SledStore {
                 .flush_every_ms(None)
                 .use_compression(false)
                 .print_profile_on_drop(false);
-            let db = open_when_unlocked(|| config.open(), || block_for(LOCKED_PAUSE))?;
+            let db = open_when_unlocked(|| config.open(), is_locked, block_for)?;
             let name = match db.get(pointer(group))? {
                 Some(name) => name,
                 None => {
@@ -67,20 +61,6 @@ impl SledStore {
         let open = open.as_ref().ok_or_else(|| StoreError::Bad("the store is closed".into()))?;
         guard(|| call(open))
     }
-}
-
-/// Tries to open a store until it is no longer locked.
-fn open_when_unlocked<T>(
-    mut open: impl FnMut() -> sled::Result<T>,
-    mut pause: impl FnMut(),
-) -> sled::Result<T> {
-    for _ in 0..LOCKED_TRIES {
-        match open() {
-            Err(error) if is_locked(&error) => pause(),
-            other => return other,
-        }
-    }
-    open()
 }
 
 /// sled reports a lock only in the text of an I/O error.
@@ -216,18 +196,7 @@ fn tree_name(group: GroupId, number: u64) -> String {
 
 /// Runs a call into sled, and turns its panics into errors.
 fn guard<T>(call: impl FnOnce() -> sled::Result<T>) -> Result<T, StoreError> {
-    match catch_unwind(AssertUnwindSafe(call)) {
-        Ok(Ok(value)) => Ok(value),
-        Ok(Err(error)) => Err(StoreError::Bad(error.to_string())),
-        Err(panic) => {
-            let text = panic
-                .downcast_ref::<&str>()
-                .map(|s| (*s).to_owned())
-                .or_else(|| panic.downcast_ref::<String>().cloned())
-                .unwrap_or_else(|| "no message".to_owned());
-            Err(StoreError::Bad(format!("panicked: {text}")))
-        }
-    }
+    state_store::guard(call)
 }
 
 #[cfg(test)]
@@ -272,24 +241,24 @@ mod tests {
         let open = || sled::Config::new().path(dir.path()).open();
         let mut held = Some(open().unwrap());
         let mut pauses = 0;
-        let opened = open_when_unlocked(open, || {
+        let opened = open_when_unlocked(open, is_locked, |pause| {
             pauses += 1;
             if pauses == 3 {
                 held = None;
             }
             if held.is_none() {
                 // sled's threads release the lock a little later.
-                block_for(LOCKED_PAUSE);
+                block_for(pause);
             }
         });
         assert!(opened.is_ok() && pauses >= 3, "{pauses}");
         // A store that stays locked is an error after all tries, and any other
         // failure is one at once.
         let mut tries = 0;
-        assert!(is_locked(&open_when_unlocked(open, || tries += 1).unwrap_err()));
-        assert_eq!(tries, LOCKED_TRIES);
+        assert!(is_locked(&open_when_unlocked(open, is_locked, |_| tries += 1).unwrap_err()));
+        assert_eq!(tries, state_store::LOCKED_TRIES);
         let broken = || Err::<(), _>(sled::Error::ReportableBug("broken".into()));
-        assert!(open_when_unlocked(broken, || panic!("it is no lock")).is_err());
+        assert!(open_when_unlocked(broken, is_locked, |_| panic!("it is no lock")).is_err());
     }
 
     #[test]

@@ -70,7 +70,9 @@ impl SnapshotPolicy {
         // After the leader has sent a snapshot, the log begins behind it. If that file were damaged before there is
         // another one, the node could not start again.
         let purged = parts.wal.state(parts.config.group).purged.map(|(index, _)| index);
-        if snapshots.may_purge() < purged {
+        let covered = snapshots.newest().and_then(|snapshot| snapshot.index()).unwrap_or(0);
+        let entries = running.state.applied().index().unwrap_or(0).saturating_sub(covered);
+        if snapshots.may_purge() < purged || entries > parts.config.snapshot_log_entries {
             return Ok(true);
         }
         if snapshots.applied_bytes() <= self.log_bytes {

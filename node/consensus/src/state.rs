@@ -18,6 +18,7 @@ use crate::raft_types::{Entry, LogId, Proposal, Replies, SnapshotMeta, StoredMem
 use crate::row_digest::RowDigest;
 use crate::state_store::{StateStore, StoreError, Visit};
 use crate::undo_log::UndoLog;
+use crate::verification::Verifications;
 
 /// The keys of replicated rows begin here. Smaller keys belong to this crate.
 pub(crate) const FIRST_ROW: &[u8] = &[1];
@@ -88,6 +89,8 @@ pub(crate) struct State {
     /// What long reads need to see the rows of their beginning.
     undo: Mutex<UndoLog>,
     pub(crate) dumps: Dumps,
+    pub(crate) verifications: Verifications,
+    pub(crate) was_verified_at_start: bool,
     applied: watch::Sender<Option<u64>>,
     bad: watch::Sender<Option<String>>,
 }
@@ -99,6 +102,13 @@ impl State {
     /// # Errors
     /// `Bad`: the store is unreadable, or rows are lost, stale or changed.
     pub(crate) fn open(store: Box<dyn StateStore>) -> Result<Self, StoreError> {
+        let state = Self::open_unverified(store)?;
+        check_rows(&*state.store, state.applied().digest)?;
+        Ok(Self { was_verified_at_start: true, ..state })
+    }
+
+    /// Opens the state without reading its rows.
+    pub(crate) fn open_unverified(store: Box<dyn StateStore>) -> Result<Self, StoreError> {
         let unreadable = |e: encoding::Malformed| StoreError::Bad(e.to_string());
         let applied = match store.get(APPLIED_ROW)? {
             Some(row) => encoding::decode("record of the applied entry", &row).map_err(unreadable)?,
@@ -113,11 +123,12 @@ impl State {
                 "the membership record does not match the record of the applied entry".into(),
             ));
         }
-        check_rows(&*store, applied.digest)?;
         let applied = Applied { last: applied.last.map(LogId::from), membership, digest: applied.digest };
         Ok(Self {
             store,
             dumps: Dumps::default(),
+            verifications: Verifications::default(),
+            was_verified_at_start: false,
             applied: watch::Sender::new(applied.index()),
             bad: watch::Sender::new(None),
             gate: RwLock::new(applied),
@@ -216,6 +227,7 @@ impl State {
             StoreError::ValueTooLarge { .. } => cannot(e.to_string()),
         })?;
         self.dumps.note_writes(writes.keys());
+        self.verifications.note_writes(&overwritten, &writes);
         self.undo().note(overwritten);
         *gate = applied;
         drop(gate);
@@ -242,6 +254,7 @@ impl State {
         self.note_failure(load.write(Bytes::from_static(MEMBERSHIP_ROW), Some(membership)))?;
         let mut gate = self.gate_write();
         self.dumps.abandon();
+        self.verifications.restart();
         self.undo().abandon();
         self.note_failure(load.finish())?;
         *gate = applied;
@@ -259,12 +272,9 @@ impl State {
         (gate.index(), gate.digest.to_bytes())
     }
 
-    /// Reads all rows and compares them with their digest. Writes wait
-    /// meanwhile.
-    pub(crate) fn verify(&self) -> Result<(), StoreError> {
-        self.check()?;
-        let gate = self.gate_read();
-        self.note_failure(check_rows(&*self.store, gate.digest))
+    /// Whether a read would have to wait for a change that is being written.
+    pub(crate) fn is_being_written(&self) -> bool {
+        self.gate.try_read().is_none()
     }
 
     pub(crate) fn size(&self) -> Result<u64, StoreError> {
@@ -309,7 +319,7 @@ impl State {
         }
     }
 
-    fn note_failure<T>(&self, result: Result<T, StoreError>) -> Result<T, StoreError> {
+    pub(crate) fn note_failure<T>(&self, result: Result<T, StoreError>) -> Result<T, StoreError> {
         if let Err(StoreError::Bad(detail)) = &result {
             self.bad.send_if_modified(|bad| {
                 let first = bad.is_none();
@@ -344,11 +354,7 @@ fn check_rows(store: &dyn StateStore, expected: RowDigest) -> Result<(), StoreEr
         digest.add(key, value);
         ControlFlow::Continue(())
     })?;
-    if digest == expected {
-        Ok(())
-    } else {
-        Err(StoreError::Bad("the records do not match their digest".into()))
-    }
+    digest.compare_with(expected)
 }
 
 fn encode_membership(membership: &StoredMembership) -> Bytes {

@@ -1,14 +1,23 @@
 //! The trait of stores for the replicated rows, and the tests that each of them
 //! must pass.
 
+use std::fmt::Display;
 use std::ops::ControlFlow;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::time::Duration;
 
 use bytes::Bytes;
 use mucura_metadata::WriteSet;
+use mucura_runtime::panic_text;
 
 /// The largest value, in bytes. sled puts larger ones into files that it does
 /// not sync.
 pub(crate) const VALUE_BYTES_MAX: usize = 32 * 1024;
+
+/// Threads can hold the lock of a store a little longer than its close. So a
+/// store that is still locked is tried this often, with this pause in between.
+pub(crate) const LOCKED_TRIES: u32 = 100;
+const LOCKED_PAUSE: Duration = Duration::from_millis(20);
 
 /// Why a state store failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -60,6 +69,29 @@ pub(crate) trait Load {
 
 pub(crate) fn check_value(value: &[u8]) -> Result<(), StoreError> {
     if value.len() > VALUE_BYTES_MAX { Err(StoreError::ValueTooLarge { bytes: value.len() }) } else { Ok(()) }
+}
+
+/// Tries to open a store until it is no longer locked.
+pub(crate) fn open_when_unlocked<T, E>(
+    mut open: impl FnMut() -> Result<T, E>,
+    is_locked: impl Fn(&E) -> bool,
+    mut pause: impl FnMut(Duration),
+) -> Result<T, E> {
+    for _ in 0..LOCKED_TRIES {
+        match open() {
+            Err(error) if is_locked(&error) => pause(LOCKED_PAUSE),
+            other => return other,
+        }
+    }
+    open()
+}
+
+/// Runs a call into a storage engine, and turns its errors and panics into [`StoreError::Bad`].
+pub(crate) fn guard<T, E: Display>(call: impl FnOnce() -> Result<T, E>) -> Result<T, StoreError> {
+    match catch_unwind(AssertUnwindSafe(call)) {
+        Ok(result) => result.map_err(|error| StoreError::Bad(error.to_string())),
+        Err(panic) => Err(StoreError::Bad(format!("panicked: {}", panic_text(&*panic)))),
+    }
 }
 
 /// Visits the rows that `scan` finds, with newer or older values laid over them:

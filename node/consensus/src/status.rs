@@ -7,6 +7,7 @@ use mucura_types::NodeId;
 use openraft::ServerState;
 use openraft::async_runtime::watch::WatchReceiver;
 
+use crate::config::StoreKind;
 use crate::consensus::LogIndex;
 use crate::raft_types::{LogId, StoredMembership};
 use crate::shared::Shared;
@@ -71,6 +72,8 @@ pub struct Status {
     pub log_bytes: u64,
     /// The number of rows in the newest snapshot.
     pub snapshot_rows: Option<u64>,
+    /// The engine of the state store.
+    pub store: StoreKind,
     /// The size of the state store, in bytes.
     pub state_bytes: Option<u64>,
     /// The disk that holds log and state.
@@ -97,6 +100,7 @@ pub(crate) async fn status_of(shared: &Shared) -> Status {
         is_changing: false,
         log_bytes: log.bytes_on_disk,
         snapshot_rows: newest.map(|s| s.rows()),
+        store: parts.config.store,
         state_bytes: None,
         space,
     };

@@ -12,6 +12,7 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::clocks::{Clocks, compare_clocks, guard_leadership};
 use crate::config::ConsensusConfig;
 use crate::error::{ConsensusError, FatalError};
+use crate::inline_reads::InlineReads;
 use crate::network::flatten;
 use crate::rollback::{Rollback, guard_against_rollback, read_mark};
 use crate::running::{Ended, Parts, Readers, Running, Started};
@@ -21,6 +22,7 @@ use crate::snapshot_policy::SnapshotPolicy;
 use crate::snapshots::Snapshots;
 use crate::state_dir::StateDir;
 use crate::transport::Transport;
+use crate::verification::verify_in_background;
 use crate::wal::{Wal, WalOptions};
 
 /// How many rebuilds may follow each other closely before the node gives up.
@@ -107,6 +109,7 @@ pub(crate) async fn open_parts(
     let readers = Readers {
         short: runtime.blocking.separate(SHORT_READ_THREADS),
         long: runtime.blocking.separate(LONG_READ_THREADS),
+        inline: InlineReads::new(),
     };
     let runtime = Runtime { blocking, ..runtime };
     let (disk, dir, boot) = (runtime.disk.clone(), config.dir.clone(), config.boot_id.clone());
@@ -141,6 +144,7 @@ pub(crate) async fn open_parts(
         group: config.group,
         kind: config.store,
         boot,
+        verify_at_start_bytes: config.verify_at_start_bytes,
     };
     let leader = watch::Sender::new(None);
     let clocks = Arc::new(Clocks::new(config.node, runtime.clock.clone()));
@@ -195,6 +199,7 @@ async fn supervise(
         started.tasks.spawn(guard_leadership(shared.clone(), running.clone()));
         started.tasks.spawn(guard_against_rollback(shared.clone(), running.clone()));
         started.tasks.spawn(SnapshotPolicy::new(shared.clone()).run(running.clone()));
+        started.tasks.spawn(verify_in_background(running.state.clone(), shared.parts.readers.long.clone()));
         let ended = tokio::select! {
             _ = stop.wait_for(|stop| *stop) => None,
             ended = running.ended(&mut started.tasks, &shared.parts.wal) => Some(ended),

@@ -2,13 +2,16 @@
 
 pub(crate) mod cluster;
 mod copies;
+mod engines;
 mod entry_order;
 pub(crate) mod format_version;
 mod long_reads;
 mod network;
+mod read_index;
 mod replication;
 mod rollback;
 mod shortage;
 mod snapshots;
 mod storage;
 mod suite;
+mod verification;

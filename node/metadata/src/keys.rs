@@ -513,7 +513,7 @@ fn escape(object: &[u8], into: &mut Vec<u8>) {
 
 /// Decodes an object key up to its end mark, and gives what follows the mark.
 fn unescape(bytes: &[u8]) -> Option<(Vec<u8>, &[u8])> {
-    let mut object = Vec::new();
+    let mut object = Vec::with_capacity(bytes.len());
     let mut rest = bytes;
     loop {
         match rest {

@@ -3,6 +3,7 @@
 mod accounts;
 mod file_systems;
 mod grid;
+mod metadata;
 mod network;
 
 use std::path::Path;
@@ -37,6 +38,7 @@ pub(crate) async fn examine(node: &Node) -> Vec<Finding> {
     ));
     findings.extend(grid::examine(node).await);
     findings.extend(drives(node));
+    findings.extend(metadata::examine(node).await);
     let disk = node.runtime.disk.clone();
     if let Ok(buffers) = node.runtime.blocking.run(move || socket_buffers(&*disk)).await {
         findings.push(buffers);

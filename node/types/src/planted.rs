@@ -65,10 +65,12 @@ pub enum PlantedBug {
     QuotaCheckedBeforeWrite,
     /// The bytes of a removed version are freed without a grace period.
     RemovedBytesFreedAtOnce,
+    /// The leader and any one other node confirm a read, even if they are not a majority of the voters.
+    ReadIndexWithoutMajority,
 }
 
 impl PlantedBug {
-    pub const ALL: [Self; 29] = [
+    pub const ALL: [Self; 30] = [
         Self::LogAckBeforeSync,
         Self::ShardAckBeforeSync,
         Self::VoteNotSynced,
@@ -98,6 +100,7 @@ impl PlantedBug {
         Self::OldVersionStaysCounted,
         Self::QuotaCheckedBeforeWrite,
         Self::RemovedBytesFreedAtOnce,
+        Self::ReadIndexWithoutMajority,
     ];
 
     /// Those that the model test of `mucura-identity` catches, as the clients of the simulation have no credentials.

@@ -74,6 +74,8 @@ pub(crate) struct Cluster {
     pub(crate) store: StoreKind,
     pub(crate) snapshot_log_bytes: u64,
     pub(crate) log_segment_bytes: u64,
+    pub(crate) snapshot_log_entries: u64,
+    pub(crate) verify_at_start_bytes: u64,
     user: UserId,
 }
 
@@ -106,7 +108,17 @@ impl Cluster {
             (1..=nodes).map(|n| (n, Node { machine: machine(n), consensus: None, boot: 1 })).collect();
         let network = Network::default();
         let (snapshot_log_bytes, log_segment_bytes) = (1 << 30, 64 << 20);
-        Self { network, nodes, store, snapshot_log_bytes, log_segment_bytes, user: UserId(0) }
+        let (snapshot_log_entries, verify_at_start_bytes) = (u64::MAX, u64::MAX);
+        Self {
+            network,
+            nodes,
+            store,
+            snapshot_log_bytes,
+            log_segment_bytes,
+            snapshot_log_entries,
+            verify_at_start_bytes,
+            user: UserId(0),
+        }
     }
 
     pub(crate) fn config(&self, node: u64) -> ConsensusConfig {
@@ -115,6 +127,8 @@ impl Cluster {
         config.store = self.store;
         config.snapshot_log_bytes = self.snapshot_log_bytes;
         config.log_segment_bytes = self.log_segment_bytes;
+        config.snapshot_log_entries = self.snapshot_log_entries;
+        config.verify_at_start_bytes = self.verify_at_start_bytes;
         config.boot_id = Some(format!("boot {}", this.boot));
         config
     }

@@ -74,7 +74,8 @@ proptest! {
             expected.apply(&entries[..upto]).unwrap();
             let loaded = empty();
             snapshots.load(&snapshot, &loaded).unwrap();
-            loaded.verify().unwrap();
+            let check = loaded.verifications.begin();
+while !loaded.verify_step(&check).unwrap() {}
             assert_eq!(loaded.digest(), expected.digest());
             // And it can be gone on from.
             loaded.apply(&entries[upto..]).unwrap();

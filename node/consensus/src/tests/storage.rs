@@ -8,10 +8,10 @@ use tokio::time::sleep;
 use super::cluster::{Cluster, LONG, Machine, until};
 use crate::{ConsensusError, FatalError, Role};
 
-fn stores(cluster: &Cluster, node: u64) -> Vec<String> {
+pub(super) fn stores(cluster: &Cluster, node: u64) -> Vec<String> {
     let dir = cluster.config(node).dir.join("state");
     let entries = cluster.node(node).shared.parts.runtime.disk.list(&dir).unwrap();
-    entries.into_iter().map(|entry| entry.name).filter(|name| name.starts_with("sled-")).collect()
+    entries.into_iter().map(|entry| entry.name).filter(|name| name.contains('-')).collect()
 }
 
 #[tokio::test]

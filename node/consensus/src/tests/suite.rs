@@ -83,6 +83,7 @@ impl StoreBuilder<Types, LogStore, WithoutGaps, tempfile::TempDir> for Builder {
             group,
             kind: self.store,
             boot: "boot".into(),
+            verify_at_start_bytes: 0,
         };
         let machine = Machine {
             runtime: runtime.clone(),
@@ -102,6 +103,11 @@ async fn the_log_with_state_in_memory_conforms() {
 #[tokio::test]
 async fn the_log_with_state_in_sled_conforms() {
     Suite::test_all(Builder { store: StoreKind::Sled { cache_bytes: 1 << 20 } }).await.unwrap();
+}
+
+#[tokio::test]
+async fn the_log_with_state_in_redb_conforms() {
+    Suite::test_all(Builder { store: StoreKind::Redb { cache_bytes: 1 << 20 } }).await.unwrap();
 }
 
 #[tokio::test]

@@ -16,9 +16,7 @@ pub struct ETag {
 
 impl fmt::Display for ETag {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for byte in self.md5 {
-            write!(f, "{byte:02x}")?;
-        }
+        write!(f, "{:032x}", u128::from_be_bytes(self.md5))?;
         match self.parts {
             Some(parts) => write!(f, "-{parts}"),
             None => Ok(()),

@@ -25,7 +25,7 @@ const fn key(section: &'static str, name: &'static str, default: &'static str, a
 }
 
 /// Every key, in the order of the example file.
-pub const KEYS: [Key; 55] = [
+pub const KEYS: [Key; 56] = [
     key(
         "node",
         "dir",
@@ -288,6 +288,13 @@ pub const KEYS: [Key; 55] = [
         "86400",
         "Only for tests: the length of a day in lifecycle rules, in seconds, at least 1. The same on all \
          nodes of a site.",
+    ),
+    key(
+        "metadata",
+        "engine",
+        r#""sled""#,
+        "The engine of this node's metadata store: sled, or redb for sites with millions of objects. After a change, the \
+         node rebuilds the store at its next start.",
     ),
     key("metadata", "cache_mib", "64", "MiB of memory for the cache of the metadata store, 8 to 65536."),
     key(

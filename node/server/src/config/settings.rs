@@ -120,6 +120,7 @@ section!(StorageSettings {
 });
 section!(LifecycleSettings { day_s: u32 = 86_400 });
 section!(MetadataSettings {
+    engine: String = "sled".to_owned(),
     cache_mib: u32 = 64,
     snapshot_log_mib: u32 = 256,
     election_timeout_ms: u32 = 800,
@@ -439,6 +440,9 @@ impl Settings {
             if !(least..=most).contains(&value) {
                 faults.push((key, format!("{value} is not between {least} and {most}")));
             }
+        }
+        if !["sled", "redb"].contains(&self.metadata.engine.as_str()) {
+            faults.push(("metadata.engine", format!("{:?} is neither sled nor redb", self.metadata.engine)));
         }
         if let Err(error) = self.log.format.parse::<LogFormat>() {
             faults.push(("log.format", error.to_string()));

@@ -31,7 +31,7 @@ pub(super) fn member_config(
         },
         own: own_record(settings, membership),
         log: ConsensusConfig {
-            store: StoreKind::Sled { cache_bytes: mebibytes(settings.metadata.cache_mib) },
+            store: state_store(settings),
             snapshot_log_bytes: mebibytes(settings.metadata.snapshot_log_mib),
             timing: timing(settings),
             ..ConsensusConfig::new(membership.node, dir.dir().meta())
@@ -41,6 +41,14 @@ pub(super) fn member_config(
         certificate_life: CERTIFICATE_LIFE,
         observer: None,
     })
+}
+
+fn state_store(settings: &Settings) -> StoreKind {
+    let cache_bytes = mebibytes(settings.metadata.cache_mib);
+    match settings.metadata.engine.as_str() {
+        "redb" => StoreKind::Redb { cache_bytes },
+        _ => StoreKind::Sled { cache_bytes },
+    }
 }
 
 fn timing(settings: &Settings) -> Timing {

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use mucura_mesh::identity::Validity;
 use mucura_runtime::{Disk, read_file};
 use mucura_s3_wire::time::iso8601;
+use rustls::CipherSuite;
 use rustls::crypto::{self, CryptoProvider};
 use rustls::pki_types::pem::{self, PemObject as _};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -115,7 +116,7 @@ impl CertificateFiles {
 
     /// Checks that the files hold a certificate and its key, and configures a TLS server with them.
     pub(crate) fn server_config(&self, contents: &Contents) -> Result<Served, CertificateError> {
-        let provider = Arc::new(crypto::ring::default_provider());
+        let provider = Arc::new(provider());
         let chain = chain(&contents.certificate).map_err(|reason| self.fault(PemFile::Certificate, reason));
         let key = signing_key(&contents.key, &provider).map_err(|reason| self.fault(PemFile::Key, reason));
         let (chain, key) = both(chain, key)?;
@@ -135,6 +136,7 @@ impl CertificateFiles {
             .with_no_client_auth()
             .with_cert_resolver(Arc::new(SingleCertAndKey::from(certified)));
         config.alpn_protocols = vec![b"http/1.1".to_vec()];
+        config.ignore_client_order = true;
         Ok(Served { config: Arc::new(config), validity })
     }
 
@@ -202,6 +204,22 @@ fn chain(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, Reason> {
     let first = chain.first().ok_or(Reason::NoCertificate)?;
     ParsedCertificate::try_from(first).map_err(|_| Reason::BadCertificate)?;
     Ok(chain)
+}
+
+fn provider() -> CryptoProvider {
+    use CipherSuite::{
+        TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256, TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
+        TLS13_AES_128_GCM_SHA256,
+    };
+    let cheapest = [
+        TLS13_AES_128_GCM_SHA256,
+        TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,
+        TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
+    ];
+    let mut provider = crypto::ring::default_provider();
+    // Most clients ask for AES-256 first, which takes more processor time on both sides.
+    provider.cipher_suites.sort_by_key(|suite| !cheapest.contains(&suite.suite()));
+    provider
 }
 
 fn signing_key(pem: &[u8], provider: &CryptoProvider) -> Result<Arc<dyn SigningKey>, Reason> {
