@@ -6,7 +6,7 @@ use std::ops::{Deref, DerefMut};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
-use mucura_runtime::BoxFuture;
+use mucura_runtime::{BoxFuture, DIRECT_IO_ALIGN};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
@@ -63,7 +63,7 @@ impl BufferPool {
     /// one.
     ///
     /// The buffer still holds bytes of its last user. Whoever takes it must
-    /// overwrite every byte that it passes on.
+    /// overwrite every byte that it passes on. It is aligned for direct I/O.
     ///
     /// # Errors
     /// [`PoolExhausted`]: no buffer came free before `deadline`, or the pool is
@@ -79,7 +79,8 @@ impl BufferPool {
             let turn = tokio::time::timeout_at(deadline, self.0.units.clone().acquire_many_owned(permits));
             let permit = turn.await.map_err(|_| exhausted())?.map_err(|_| exhausted())?;
             let memory = self.0.take(class);
-            Ok(Buffer { memory, len, class, pool: self.0.clone(), _permit: permit })
+            let start = memory.as_ptr().addr().wrapping_neg() % DIRECT_IO_ALIGN;
+            Ok(Buffer { memory, start, len, class, pool: self.0.clone(), _permit: permit })
         })
     }
 
@@ -135,7 +136,7 @@ impl Pool {
         }
         drop(usage);
         drop(freed);
-        vec![0; class * UNIT_BYTES]
+        vec![0; class * UNIT_BYTES + DIRECT_IO_ALIGN]
     }
 
     fn give_back(&self, class: usize, memory: Vec<u8>) {
@@ -150,6 +151,8 @@ impl Pool {
 /// buffer is dropped or, after [`Buffer::freeze`], when the last slice is.
 pub struct Buffer {
     memory: Vec<u8>,
+    /// The offset of the first aligned byte in `memory`.
+    start: usize,
     len: usize,
     class: usize,
     pool: Arc<Pool>,
@@ -175,13 +178,13 @@ impl Deref for Buffer {
     type Target = [u8];
 
     fn deref(&self) -> &[u8] {
-        &self.memory[..self.len]
+        &self.memory[self.start..self.start + self.len]
     }
 }
 
 impl DerefMut for Buffer {
     fn deref_mut(&mut self) -> &mut [u8] {
-        &mut self.memory[..self.len]
+        &mut self.memory[self.start..self.start + self.len]
     }
 }
 
@@ -285,7 +288,7 @@ mod tests {
                         // With a deadline in the past this takes only what is
                         // free now.
                         if let Ok(buffer) = pool.acquire(len, Instant::now()).await {
-                            prop_assert_eq!(buffer.len(), len);
+                            prop_assert_eq!((buffer.len(), buffer.as_ptr().addr() % DIRECT_IO_ALIGN), (len, 0));
                             held.push(buffer);
                         }
                     } else if !held.is_empty() {

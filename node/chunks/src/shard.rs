@@ -4,6 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use bytes::Bytes;
+use mucura_runtime::DIRECT_IO_ALIGN;
 use mucura_types::{BucketId, ChunkId, ParseIdError, Profile, UserId};
 
 use crate::error::ChunkError;
@@ -27,9 +28,9 @@ const NOTE_LENGTH_BYTES: usize = 2;
 /// Headers are padded to a multiple of this length, so that cells begin
 /// aligned.
 const ALIGN: usize = 64;
-/// Headers of chunks with several stripes are padded to whole pages, so that
-/// their cells can be written without the page cache.
-const ALIGN_LONG: usize = 4096;
+/// Shards of at least this many bytes are written without the page cache, so their headers are padded to whole
+/// pages. So are those of all chunks with several stripes.
+pub(crate) const UNCACHED_BYTES_MIN: u64 = 256 << 10;
 
 /// Names one shard by its chunk and its position in the chunk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -105,7 +106,8 @@ impl ShardHeader {
         if self.key.len() > KEY_BYTES_MAX || self.note.len() > NOTE_BYTES_MAX {
             return Err(ChunkError::invalid("the key or the note is too long for a shard header"));
         }
-        let align = if self.layout.stripes() > 1 { ALIGN_LONG } else { ALIGN };
+        let is_long = self.layout.stripes() > 1 || self.layout.shard_len() >= UNCACHED_BYTES_MIN;
+        let align = if is_long { DIRECT_IO_ALIGN } else { ALIGN };
         self.encode_to((self.bytes() + HASH_BYTES).next_multiple_of(align))
     }
 

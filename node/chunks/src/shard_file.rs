@@ -8,7 +8,7 @@ use mucura_types::{HASH_GROUP_BYTES, PlantedBug, is_planted};
 
 use crate::error::ChunkError;
 use crate::layout::ChunkLayout;
-use crate::shard::{HASH_BYTES, ShardHeader};
+use crate::shard::{HASH_BYTES, ShardHeader, UNCACHED_BYTES_MIN};
 use crate::trailer::FileLayout;
 
 /// Shards longer than this are synced once before their trailer is written, so
@@ -50,11 +50,12 @@ impl ShardFile {
         Ok(Self { file, layout, header, header_hash, written: 0, group: blake3::Hasher::new(), table })
     }
 
+    pub(crate) fn chunk_len(&self) -> u64 {
+        self.header.layout.len()
+    }
+
     /// Replaces the header by one for a chunk of `chunk_len` bytes, fewer than the first header says.
     pub(crate) fn shorten(&mut self, chunk_len: u64) -> Result<(), WriteFault> {
-        if chunk_len == self.header.layout.len() {
-            return Ok(());
-        }
         if chunk_len > self.header.layout.len() {
             return Err(WriteFault::Caller(ChunkError::invalid("the chunk is longer than announced")));
         }
@@ -73,7 +74,12 @@ impl ShardFile {
             return Err(WriteFault::Caller(ChunkError::invalid("more bytes than the shard has")));
         }
         self.hash(bytes);
-        self.file.write_at(bytes, self.layout.cells_offset() + self.written).map_err(WriteFault::Disk)?;
+        let offset = self.layout.cells_offset() + self.written;
+        let written = match self.layout.shard_len >= UNCACHED_BYTES_MIN {
+            true => self.file.write_uncached_at(bytes, offset),
+            false => self.file.write_at(bytes, offset),
+        };
+        written.map_err(WriteFault::Disk)?;
         self.written += bytes.len() as u64;
         Ok(())
     }

@@ -13,6 +13,8 @@ use crate::shard_file::SINGLE_SYNC_BYTES_MAX;
 use crate::trailer::FileLayout;
 
 const GROUP: u64 = HASH_GROUP_BYTES as u64;
+/// So many bytes are read at a time, and hashed while they are in the processor's cache.
+const STEP_BYTES: usize = 4 * HASH_GROUP_BYTES;
 
 /// An open shard file. Its header, hash table and trailer were checked when it
 /// was opened; each read checks the cells against the table.
@@ -99,18 +101,17 @@ impl ShardReader {
         let touched = touched(range, self.layout.shard_len);
         let start = index(range.start - touched.start);
         let memory = &mut memory[..index(touched.end - touched.start)];
-        read_exact_at(&*self.file, memory, self.layout.cells_offset() + touched.start)?;
-        let wanted = start..start + index(range.end - range.start);
-        if is_planted(PlantedBug::UncheckedCells) {
-            return Ok(wanted);
-        }
-        let hashes = &self.table[index(touched.start / GROUP)..];
-        for (group, hash) in memory.chunks(HASH_GROUP_BYTES).zip(hashes) {
-            if blake3::hash(group).as_bytes() != hash {
+        for (offset, step) in (touched.start..).step_by(STEP_BYTES).zip(memory.chunks_mut(STEP_BYTES)) {
+            read_exact_at(&*self.file, step, self.layout.cells_offset() + offset)?;
+            let hashes = &self.table[index(offset / GROUP)..];
+            let differs = |(group, hash): (&[u8], &[u8; HASH_BYTES])| blake3::hash(group).as_bytes() != hash;
+            if step.chunks(HASH_GROUP_BYTES).zip(hashes).any(differs)
+                && !is_planted(PlantedBug::UncheckedCells)
+            {
                 return Err(ReadFault::Corrupt("a cell does not match its hash"));
             }
         }
-        Ok(wanted)
+        Ok(start..start + index(range.end - range.start))
     }
 }
 
@@ -169,7 +170,7 @@ pub(crate) mod tests {
         #![proptest_config(ProptestConfig::with_cases(32))]
 
         #[test]
-        fn any_range_reads_what_was_written(chunk_len in 1u64..400_000, from: u64, to: u64) {
+        fn any_range_reads_what_was_written(chunk_len in 1u64..1_400_000, from: u64, to: u64) {
             let dir = tempfile::tempdir().unwrap();
             let path = sealed(&dir, name(1, 0), chunk_len);
             let reader = ShardReader::open(&RealDisk, &path, name(1, 0)).unwrap();

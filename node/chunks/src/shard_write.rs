@@ -51,6 +51,9 @@ impl ShardWrite {
     /// `NoSpace`, `Failed`; `Invalid`: the chunk is longer than the header announced. After an error the
     /// write is over.
     pub async fn shorten(&mut self, chunk_len: u64) -> Result<(), ChunkError> {
+        if self.writer.as_ref().is_some_and(|writer| writer.file.chunk_len() == chunk_len) {
+            return Ok(());
+        }
         let writer =
             self.writer.take().ok_or(ChunkError::invalid("this write has already failed or finished"))?;
         self.writer =

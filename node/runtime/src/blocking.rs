@@ -9,6 +9,9 @@ use tokio::sync::Semaphore;
 
 use crate::boxed::{AnyResult, BoxFuture, Typed};
 
+/// Erasure coding of so many bytes takes about as long as handing the work to another thread.
+const INLINE_BYTES_MAX: usize = 256 << 10;
+
 /// Runs blocking and CPU-heavy work on a bounded number of threads, or inline
 /// in a simulation.
 #[derive(Clone)]
@@ -101,6 +104,19 @@ impl Blocking {
         Typed::new(self.run_boxed(Box::new(move || Box::new(work()))))
     }
 
+    /// Runs `work`, which makes a fast pass over `bytes` bytes of memory and never blocks. Little of it runs on the
+    /// calling thread.
+    ///
+    /// # Errors
+    /// As [`Blocking::run`].
+    pub async fn compute<T, W>(&self, bytes: usize, work: W) -> Result<T, BlockingError>
+    where
+        T: Send + 'static,
+        W: FnOnce() -> T + Send + 'static,
+    {
+        if bytes <= INLINE_BYTES_MAX { Ok(work()) } else { self.run(work).await }
+    }
+
     /// [`Blocking::run`] for a caller that has erased the types already.
     #[allow(clippy::disallowed_methods)] // The only call that hands work to threads.
     pub fn run_boxed(
@@ -152,7 +168,8 @@ fn ended(error: tokio::task::JoinError) -> BlockingError {
     }
 }
 
-fn panic_text(panic: &(dyn std::any::Any + Send)) -> String {
+/// The message of a panic that was caught.
+pub fn panic_text(panic: &(dyn std::any::Any + Send)) -> String {
     panic
         .downcast_ref::<&str>()
         .map(|s| (*s).to_owned())

@@ -5,6 +5,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+/// Direct I/O needs memory, offsets and lengths that are multiples of this many bytes.
+pub const DIRECT_IO_ALIGN: usize = 4096;
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OpenMode {
     /// Opens an existing file for reading.
@@ -137,6 +140,15 @@ pub trait File: Send + Sync {
     /// # Errors
     /// The operating system's. A part of `bytes` may have been written.
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()>;
+    /// As [`File::write_at`], but bypasses the page cache where the file system allows it and `bytes` and `offset`
+    /// are aligned to [`DIRECT_IO_ALIGN`]. Durability still needs [`File::sync`]. No other thread may use the file
+    /// meanwhile.
+    ///
+    /// # Errors
+    /// As [`File::write_at`].
+    fn write_uncached_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
+        self.write_at(bytes, offset)
+    }
     /// Makes contents and length survive a power cut (`fdatasync`).
     ///
     /// After an error the caller must neither retry nor trust what it wrote

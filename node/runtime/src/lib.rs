@@ -22,16 +22,23 @@ mod watched;
 
 use std::sync::Arc;
 
-pub use blocking::{Blocking, BlockingError, Pace, block_for};
+pub use blocking::{Blocking, BlockingError, Pace, block_for, panic_text};
 pub use boxed::{AnyResult, BoxFuture, Typed};
 pub use clock::{Clock, SystemClock};
-pub use disk::{DirEntry, Disk, File, Inodes, OpenMode, Space, read_exact_at, read_file, replace_file};
+pub use disk::{
+    DIRECT_IO_ALIGN, DirEntry, Disk, File, Inodes, OpenMode, Space, read_exact_at, read_file, replace_file,
+};
 pub use entropy::{Entropy, OsEntropy};
 pub use patient_disk::{LongWaits, PatientDisk};
 pub use real_disk::RealDisk;
 pub use simulated::{DiskImage, SimClock, SimDisk, SimEntropy, SimFault, Simulated, Unsynced};
 pub use timings::{Timing, Timings};
 pub use watched::{WatchedEntry, list_watched};
+
+/// Requests make many small allocations on several threads, which glibc serves more slowly. mimalloc also puts the
+/// buffers of bodies on huge pages. It is declared here because the crate of the program is not optimised.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// Handles to the machine that a node runs on, real or simulated.
 #[derive(Clone)]

@@ -7,7 +7,9 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::disk::{DirEntry, Disk, File, OpenMode, Space};
+use rustix::fs::{OFlags, fcntl_setfl};
+
+use crate::disk::{DIRECT_IO_ALIGN, DirEntry, Disk, File, OpenMode, Space};
 
 /// The operating system's file systems.
 pub struct RealDisk;
@@ -89,6 +91,21 @@ impl Disk for RealDisk {
 
 struct RealFile(fs::File);
 
+impl RealFile {
+    /// Returns `false` if the file system has no direct I/O, or needs a larger alignment.
+    fn try_write_direct(&self, bytes: &[u8], offset: u64) -> io::Result<bool> {
+        if fcntl_setfl(&self.0, OFlags::DIRECT).is_err() {
+            return Ok(false);
+        }
+        let written = self.0.write_all_at(bytes, offset);
+        fcntl_setfl(&self.0, OFlags::empty())?;
+        match written {
+            Err(error) if error.kind() == io::ErrorKind::InvalidInput => Ok(false),
+            written => written.map(|()| true),
+        }
+    }
+}
+
 impl File for RealFile {
     fn read_at(&self, bytes: &mut [u8], offset: u64) -> io::Result<usize> {
         loop {
@@ -101,6 +118,16 @@ impl File for RealFile {
 
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
         self.0.write_all_at(bytes, offset)
+    }
+
+    fn write_uncached_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
+        let (pages, rest) = bytes.split_at(bytes.len() - bytes.len() % DIRECT_IO_ALIGN);
+        let is_aligned = bytes.as_ptr().addr().is_multiple_of(DIRECT_IO_ALIGN)
+            && offset.is_multiple_of(DIRECT_IO_ALIGN as u64);
+        if is_aligned && !pages.is_empty() && self.try_write_direct(pages, offset)? {
+            return self.write_at(rest, offset + pages.len() as u64);
+        }
+        self.write_at(bytes, offset)
     }
 
     fn sync(&self) -> io::Result<()> {
@@ -130,6 +157,27 @@ mod tests {
         assert_eq!(read_file(&RealDisk, &path, 16).unwrap(), b"two");
         assert_eq!(RealDisk.list(dir.path()).unwrap().len(), 1);
         assert_eq!(read_file(&RealDisk, &path, 2).unwrap_err().kind(), io::ErrorKind::FileTooLarge);
+    }
+
+    #[test]
+    fn uncached_writes_store_the_same_bytes_at_every_alignment() {
+        const PAGE: usize = DIRECT_IO_ALIGN;
+        let memory: Vec<u8> = (0..=250).cycle().take(5 * PAGE).collect();
+        let aligned = &memory[memory.as_ptr().align_offset(PAGE)..];
+        // The second directory is in memory, where older kernels have no direct I/O.
+        for dir in [tempfile::tempdir().unwrap(), tempfile::tempdir_in("/dev/shm").unwrap()] {
+            for (skip, offset, len) in
+                [(0, PAGE, 2 * PAGE), (0, 0, 2 * PAGE + 7), (0, 64, PAGE), (1, 0, PAGE), (0, 0, 9)]
+            {
+                let (path, bytes) = (dir.path().join("file"), &aligned[skip..skip + len]);
+                let file = RealDisk.open(&path, OpenMode::Truncate).unwrap();
+                file.write_at(&vec![1; offset], 0).unwrap();
+                file.write_uncached_at(bytes, offset as u64).unwrap();
+                file.write_at(b"end", (offset + len) as u64).unwrap();
+                let expected = [&vec![1; offset], bytes, b"end"].concat();
+                assert!(read_file(&RealDisk, &path, 1 << 20).unwrap() == expected, "{skip}, {offset}, {len}");
+            }
+        }
     }
 
     #[test]

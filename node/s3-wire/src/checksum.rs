@@ -4,10 +4,12 @@
 mod algorithm;
 mod body;
 mod headers;
+mod md5;
 mod multipart;
 
 pub use algorithm::{Checksum, ChecksumHasher};
 pub use body::{BodyBytes, BodyHasher, BodyPlan, Digests};
 pub(crate) use headers::parse_header;
 pub use headers::{BodyChecksum, ContentMd5, ExpectedChecksum};
+pub use md5::{MD5_LANES, Md5};
 pub use multipart::{ObjectChecksum, PartChecksum, combine, composite};

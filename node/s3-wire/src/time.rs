@@ -34,16 +34,23 @@ fn unix_ms(year: u16, month: u8, day: u8, hour: u8, minute: u8, second: u8) -> O
 /// `2026-11-22T15:00:00.000Z`, as in listings.
 pub fn iso8601(unix_ms: u64) -> String {
     let at = calendar(unix_ms);
-    format!(
-        "{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z",
-        at.year(),
-        u8::from(at.month()),
-        at.day(),
-        at.hour(),
-        at.minute(),
-        at.second(),
-        unix_ms.min(LAST_MS) % 1_000
-    )
+    // A listing has a thousand of these, and `format!` takes several times as long.
+    let mut text = String::with_capacity(24);
+    for (number, digits, after) in [
+        (u64::from(at.year().unsigned_abs()), 4, '-'),
+        (u8::from(at.month()).into(), 2, '-'),
+        (at.day().into(), 2, 'T'),
+        (at.hour().into(), 2, ':'),
+        (at.minute().into(), 2, ':'),
+        (at.second().into(), 2, '.'),
+        (unix_ms.min(LAST_MS) % 1_000, 3, 'Z'),
+    ] {
+        for digit in [number / 1000, number / 100, number / 10, number].into_iter().skip(4 - digits) {
+            text.push(char::from(b'0' + (digit % 10) as u8));
+        }
+        text.push(after);
+    }
+    text
 }
 
 /// `2026-11-22T15:00:00Z`, as in the expiry of temporary credentials; the milliseconds are cut off.

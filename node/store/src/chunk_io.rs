@@ -2,7 +2,10 @@
 //!
 //! Invariant: this part has no keys, and knows neither object operations nor maintenance.
 
+mod hash_lane;
 mod lane;
+mod local_parity;
+pub(crate) mod md5_batches;
 mod open_chunk;
 pub(crate) mod pools;
 mod read;
@@ -17,6 +20,7 @@ use std::time::Duration;
 
 use mucura_runtime::Blocking;
 
+use crate::chunk_io::md5_batches::Md5Batches;
 use crate::chunk_io::pools::Pools;
 use crate::chunk_io::written_shards::Cleanup;
 use crate::shards::ShardClient;
@@ -33,6 +37,7 @@ const NEWS_TIMEOUT: Duration = Duration::from_secs(4);
 pub(crate) struct ChunkIo {
     pub(crate) metadata: Arc<SiteMetadata>,
     pub(crate) blocking: Blocking,
+    pub(crate) md5: Md5Batches,
     pub(crate) shards: ShardClient,
     pub(crate) health: HealthBoard,
     pub(crate) pools: Pools,

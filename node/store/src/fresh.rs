@@ -84,7 +84,9 @@ impl Fresh {
                     .map(|name| name.map(str::to_owned));
             let store = self.store.clone();
             let (signer, found) = self
-                .read(move |view| {
+                .store
+                .metadata()
+                .look_up(move |view| {
                     let signer = access_key.map(|key| signer(&store.accounts(view), &key, token.as_deref()));
                     Ok((signer, FoundRows::read(view, bucket, key)?))
                 })

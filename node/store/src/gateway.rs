@@ -1,26 +1,22 @@
 //! Sends this node's commands to the metadata, under a session by which each can be carried out exactly once.
 
+mod sequence_window;
+
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use futures_util::future::{BoxFuture, FutureExt, Map};
 use mucura_consensus::{Consensus, ConsensusError};
 use mucura_metadata::{
-    Command, EndSession, Envelope, OpenSession, Origin, Outcome, Rejection, Reply, ReplyType,
-    SEQUENCE_WINDOW, TypedCommand,
+    Command, EndSession, Envelope, OpenSession, Origin, Outcome, Rejection, Reply, ReplyType, TypedCommand,
 };
 use mucura_runtime::Entropy;
 use mucura_types::{NodeId, SessionId, Timestamp, WriteId};
-use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
 use crate::error::StoreError;
+use crate::gateway::sequence_window::SequenceWindow;
 use crate::site::room::MetadataRoom;
-
-/// Commands of one session that may be unanswered at once. The state machine forgets a result when
-/// [`SEQUENCE_WINDOW`] newer commands have come. This is well below it, so that a command that is sent again
-/// finds its own result.
-const IN_FLIGHT_MAX: u64 = SEQUENCE_WINDOW / 2;
 
 /// The reply to a command in its wire form. Code that waits for it is compiled once for all commands.
 pub(crate) type UntypedReply<'a> = BoxFuture<'a, Result<Reply, StoreError>>;
@@ -58,53 +54,17 @@ pub(crate) struct Session {
     id: SessionId,
     /// The counter of the last write that began.
     writes: AtomicU64,
-    /// Gives every command that got a permit of `in_flight` its sequence number.
-    numbers: Mutex<Numbers>,
-    in_flight: Semaphore,
-}
-
-/// The sequence numbers of unanswered commands. A new number must stay within [`IN_FLIGHT_MAX`] of the oldest
-/// of them, or the state machine could forget the result of the oldest.
-#[derive(Default)]
-struct Numbers {
-    last: u64,
-    open: std::collections::BTreeSet<u64>,
+    window: SequenceWindow,
 }
 
 impl Session {
     fn new(id: SessionId) -> Self {
-        let in_flight = Semaphore::new(usize::try_from(IN_FLIGHT_MAX).unwrap_or(1));
-        Self { id, writes: AtomicU64::new(0), numbers: Mutex::default(), in_flight }
+        Self { id, writes: AtomicU64::new(0), window: SequenceWindow::new() }
     }
 
     /// A new id, for a write that begins.
     pub(crate) fn next_write(&self) -> WriteId {
         WriteId { session: self.id, counter: self.writes.fetch_add(1, Ordering::Relaxed) + 1 }
-    }
-
-    fn open_number(&self) -> Option<u64> {
-        let mut numbers = self.numbers.lock().unwrap_or_else(PoisonError::into_inner);
-        let oldest = numbers.open.first().copied().unwrap_or(numbers.last + 1);
-        let next = numbers.last + 1;
-        if next - oldest >= IN_FLIGHT_MAX {
-            return None;
-        }
-        numbers.last = next;
-        numbers.open.insert(next);
-        Some(next)
-    }
-
-    fn close_number(&self, number: u64) {
-        self.numbers.lock().unwrap_or_else(PoisonError::into_inner).open.remove(&number);
-    }
-}
-
-/// The sequence number of a command under way. It is closed when this is dropped, however the command ended.
-struct OpenNumber<'a>(&'a Session, u64);
-
-impl Drop for OpenNumber<'_> {
-    fn drop(&mut self) {
-        self.0.close_number(self.1);
     }
 }
 
@@ -175,20 +135,32 @@ impl Gateway {
     /// The part of [`Gateway::once_from`] that is not generic.
     pub(crate) fn send_once(&self, origin: Origin, command: Command, deadline: Instant) -> UntypedReply<'_> {
         Box::pin(async move {
+            let outcome = self.all_once(origin, vec![command], deadline).await?.pop();
+            Ok(outcome.ok_or(ConsensusError::Stopped)??)
+        })
+    }
+
+    /// Carries out commands in order, each exactly once and all in one log entry. Returns the outcome of each.
+    pub(crate) fn all_once(
+        &self,
+        origin: Origin,
+        commands: Vec<Command>,
+        deadline: Instant,
+    ) -> BoxFuture<'_, Result<Vec<Outcome>, StoreError>> {
+        Box::pin(async move {
             let session = self.session(deadline).await?;
-            let _permit = tokio::time::timeout_at(deadline, session.in_flight.acquire())
-                .await
-                .map_err(|_| StoreError::Busy)?
-                .map_err(|_| StoreError::Busy)?;
-            let sequence = session.open_number().ok_or(StoreError::Busy)?;
-            let _number = OpenNumber(&session, sequence);
-            let envelope =
-                Envelope { session: session.id, sequence, ..Envelope::repeatable_from(origin, command) };
-            let outcome = self.propose(envelope, deadline).await?;
-            if outcome == Err(Rejection::SessionEnded) {
+            let open = session.window.open(commands.len(), deadline).await?;
+            let envelope = |(command, sequence)| Envelope {
+                session: session.id,
+                sequence,
+                ..Envelope::repeatable_from(origin.clone(), command)
+            };
+            let envelopes = commands.into_iter().zip(open.first..).map(envelope).collect();
+            let outcomes = self.propose(envelopes, deadline).await?;
+            if outcomes.contains(&Err(Rejection::SessionEnded)) {
                 self.forget(&session);
             }
-            Ok(outcome?)
+            Ok(outcomes)
         })
     }
 
@@ -235,17 +207,22 @@ impl Gateway {
     }
 
     fn send(&self, envelope: Envelope, deadline: Instant) -> UntypedReply<'_> {
-        Box::pin(async move { Ok(self.propose(envelope, deadline).await??) })
+        Box::pin(async move {
+            Ok(self.propose(vec![envelope], deadline).await?.pop().ok_or(ConsensusError::Stopped)??)
+        })
     }
 
-    fn propose(&self, envelope: Envelope, deadline: Instant) -> BoxFuture<'_, Result<Outcome, StoreError>> {
+    fn propose(
+        &self,
+        envelopes: Vec<Envelope>,
+        deadline: Instant,
+    ) -> BoxFuture<'_, Result<Vec<Outcome>, StoreError>> {
         Box::pin(async move {
-            if envelope.command.stores_data() {
+            if envelopes.iter().any(|envelope| envelope.command.stores_data()) {
                 self.room.check()?;
             }
             let limit = deadline.saturating_duration_since(Instant::now());
-            let mut proposed = self.consensus.propose(vec![envelope], limit).await?;
-            proposed.outcomes.pop().ok_or_else(|| ConsensusError::Stopped.into())
+            Ok(self.consensus.propose(envelopes, limit).await?.outcomes)
         })
     }
 

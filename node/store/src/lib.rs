@@ -32,6 +32,7 @@ mod upkeep;
 mod work;
 
 pub use activity::{Activity, NotableRequest, Party, SLOW_REQUEST, Tally};
+pub use body::client_stream::SHORT_RANGE_BYTES;
 pub use body::digest::checksum_record;
 pub use body::request_body::{Body, BodyFailed, BodySize};
 pub use encryption::encrypted::SealWith;
@@ -50,7 +51,7 @@ pub use encryption::sealed::{SITE_KEYS_FROM, SiteKey, SiteKeyRing};
 pub use mucura_identity::{ANONYMOUS_USER, ROOT_NAME, ROOT_USER};
 pub use mucura_s3_wire::checksum::{BodyBytes, BodyPlan, Digests};
 pub use objects::copies::Copies;
-pub use objects::object::{CopySource, ObjectInfo, ObjectStream, PutObjectRequest, Stored};
+pub use objects::object::{CopySource, DELETES_MAX, ObjectInfo, ObjectStream, PutObjectRequest, Stored};
 pub use objects::replicas::{OtherSites, ReplicationStatus, SentBody, TakenVersion};
 pub use objects::undelete::{Undelete, UndeletePlace};
 pub use objects::uploads::{CompleteRequest, NewUpload, PART_BYTES_MIN, PartInfo, PutPartRequest};

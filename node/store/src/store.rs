@@ -16,6 +16,7 @@ use tokio::time::{Instant, timeout_at};
 use crate::activity::Activity;
 use crate::body::remote::RemoteSources;
 use crate::chunk_io::ChunkIo;
+use crate::chunk_io::md5_batches::Md5Batches;
 use crate::chunk_io::pools::Pools;
 use crate::chunk_io::written_shards::{GivenUp, cleanup};
 use crate::encryption::node_keys::NodeKeys;
@@ -147,6 +148,7 @@ impl Store {
         let chunks = Arc::new(ChunkIo {
             metadata: metadata.clone(),
             blocking: runtime.blocking.clone(),
+            md5: Md5Batches::new(runtime.blocking.clone()),
             shards: shards.clone(),
             health: health.clone(),
             // Bodies have three pools of memory, so that no work waits for memory that is held by work which

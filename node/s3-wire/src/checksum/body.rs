@@ -1,10 +1,9 @@
 //! Computes all digests of a body in one pass over its bytes.
 
 use crc_fast::{CrcAlgorithm, Digest as CrcDigest};
-use md5::{Digest as _, Md5};
 use mucura_types::{Adler32, BodySums, ChecksumAlgorithm};
 
-use crate::checksum::{Checksum, ChecksumHasher};
+use crate::checksum::{Checksum, ChecksumHasher, Md5};
 
 /// Whether a body consists of the bytes that the client sent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -35,69 +34,76 @@ pub struct Digests {
     pub checksum: Option<Checksum>,
 }
 
+impl Digests {
+    /// Joins the digests of the two halves of a [`BodyHasher`].
+    #[must_use]
+    pub fn or(self, other: Self) -> Self {
+        Self {
+            md5: self.md5.or(other.md5),
+            sums: self.sums.or(other.sums),
+            sha256: self.sha256.or(other.sha256),
+            checksum: self.checksum.or(other.checksum),
+        }
+    }
+}
+
 /// Computes the digests of a [`BodyPlan`] over a stream of bytes.
 pub struct BodyHasher {
-    of_all: Option<OfAll>,
+    /// A caller may take this, to compute it together with those of other bodies, and put it back before the end.
+    pub md5: Option<Md5>,
+    sums: Option<(CrcDigest, simd_adler32::Adler32)>,
     sha256: Option<ChecksumHasher>,
-    checksum: Option<ChecksumHasher>,
-}
-
-/// Computes the digests that every body is stored with.
-struct OfAll {
-    md5: Md5,
-    crc64nvme: CrcDigest,
-    adler32: simd_adler32::Adler32,
-}
-
-impl OfAll {
-    fn new() -> Self {
-        let crc64nvme = CrcDigest::new(CrcAlgorithm::Crc64Nvme);
-        Self { md5: Md5::new(), crc64nvme, adler32: simd_adler32::Adler32::new() }
-    }
-
-    fn update(&mut self, bytes: &[u8]) {
-        self.md5.update(bytes);
-        self.crc64nvme.update(bytes);
-        self.adler32.write(bytes);
-    }
-
-    fn finish(self) -> ([u8; 16], BodySums) {
-        let adler32 = Adler32(self.adler32.finish());
-        (self.md5.finalize().into(), BodySums { crc64nvme: self.crc64nvme.finalize(), adler32 })
-    }
+    checksum: Option<(ChecksumAlgorithm, ChecksumHasher)>,
 }
 
 impl BodyHasher {
     pub fn new(plan: BodyPlan) -> Self {
+        let is_as_sent = plan.bytes == BodyBytes::AsSent;
         Self {
-            of_all: (plan.bytes == BodyBytes::AsSent).then(OfAll::new),
+            md5: is_as_sent.then(Md5::default),
+            sums: is_as_sent.then(|| (CrcDigest::new(CrcAlgorithm::Crc64Nvme), simd_adler32::Adler32::new())),
             sha256: plan.sha256.then(|| ChecksumHasher::new(ChecksumAlgorithm::Sha256)),
-            checksum: plan.checksum.map(ChecksumHasher::new),
+            checksum: plan.checksum.map(|algorithm| (algorithm, ChecksumHasher::new(algorithm))),
         }
     }
 
-    /// Whether the plan asks for no digest, so that [`BodyHasher::update`] need not be called.
+    /// Moves the CRCs and Adler-32, which take about as long as copying the bytes, to a hasher of their own.
+    #[must_use]
+    pub fn split_off_fast(&mut self) -> Self {
+        let is_crc = |(algorithm, _): &mut (_, _)| {
+            !matches!(algorithm, ChecksumAlgorithm::Sha1 | ChecksumAlgorithm::Sha256)
+        };
+        Self { md5: None, sums: self.sums.take(), sha256: None, checksum: self.checksum.take_if(is_crc) }
+    }
+
+    /// Whether no digest is computed, so that [`BodyHasher::update`] need not be called.
     pub fn is_idle(&self) -> bool {
-        self.of_all.is_none() && self.sha256.is_none() && self.checksum.is_none()
+        self.md5.is_none() && self.sums.is_none() && self.sha256.is_none() && self.checksum.is_none()
     }
 
     pub fn update(&mut self, bytes: &[u8]) {
-        if let Some(of_all) = &mut self.of_all {
-            of_all.update(bytes);
+        if let Some(md5) = &mut self.md5 {
+            md5.update(bytes);
         }
-        for hasher in [&mut self.sha256, &mut self.checksum].into_iter().flatten() {
+        if let Some((crc64nvme, adler32)) = &mut self.sums {
+            crc64nvme.update(bytes);
+            adler32.write(bytes);
+        }
+        for hasher in self.sha256.iter_mut().chain(self.checksum.as_mut().map(|(_, hasher)| hasher)) {
             hasher.update(bytes);
         }
     }
 
     /// The digests of all bytes given to [`BodyHasher::update`].
     pub fn finish(self) -> Digests {
-        let (md5, sums) = self.of_all.map(OfAll::finish).unzip();
         Digests {
-            md5,
-            sums,
+            md5: self.md5.map(Md5::finish),
+            sums: self.sums.map(|(crc, adler32)| BodySums {
+                crc64nvme: crc.finalize(),
+                adler32: Adler32(adler32.finish()),
+            }),
             sha256: self.sha256.and_then(|sha256| sha256.finish().as_bytes().try_into().ok()),
-            checksum: self.checksum.map(ChecksumHasher::finish),
+            checksum: self.checksum.map(|(_, hasher)| hasher.finish()),
         }
     }
 

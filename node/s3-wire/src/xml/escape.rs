@@ -74,7 +74,9 @@ impl XmlWriter {
 
     /// Writes an entity tag, which is quoted in XML as it is in headers.
     pub(crate) fn etag(&mut self, etag: &str) {
-        self.text("ETag", &format!("\"{etag}\""));
+        self.out.push_str("<ETag>&quot;");
+        self.content(etag);
+        self.out.push_str("&quot;</ETag>");
     }
 
     /// Writes a key, prefix or delimiter, URL-encoded if the client requested that.
@@ -109,6 +111,10 @@ impl XmlWriter {
 /// Appends text with special characters escaped. Characters that XML 1.0 forbids are written as references,
 /// as S3 does; clients whose XML reader refuses them request `encoding-type=url`.
 fn escape_into(out: &mut String, text: &str) {
+    // The forbidden characters U+FFFE and U+FFFF begin with the byte EF.
+    if !text.bytes().any(|byte| matches!(byte, ..0x20 | b'&' | b'<' | b'>' | b'"' | 0xef)) {
+        return out.push_str(text);
+    }
     for char in text.chars() {
         match char {
             '&' => out.push_str("&amp;"),

@@ -2,15 +2,13 @@
 
 use std::time::Duration;
 
-use futures_util::StreamExt;
-use futures_util::stream;
 use mucura_access::policy::Action;
 use mucura_metadata::{DeleteCondition, DeleteObject as Delete, VersionId};
 use mucura_s3_wire::conditions::{EtagMatch, WriteCondition};
 use mucura_s3_wire::request::{DeleteObject, DeleteObjects, check_key};
 use mucura_s3_wire::xml::{DeleteKey, DeletedKey, delete_result, parse_delete};
 use mucura_s3_wire::{ErrorCode, S3Error};
-use mucura_store::Deleted;
+use mucura_store::{DELETES_MAX, Deleted};
 use tokio::time::Instant;
 
 use crate::access::grant::{Granted, Key, KeysToCheck};
@@ -23,8 +21,6 @@ use crate::object::conditions;
 use crate::request::call::Call;
 use crate::request::ids::parse_version;
 
-/// Deletions of one request that are under way at once.
-const AT_ONCE: usize = 16;
 /// How long all deletions of one request may take.
 const DELETE_MANY_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -34,7 +30,8 @@ pub(crate) async fn delete(
     request: DeleteObject,
 ) -> Result<Answer, Failure> {
     let condition = conditions::of_delete(&request.condition)?;
-    let deleted = delete_key(call, &key, request.bypass_governance, condition, call.deadline()).await?;
+    let delete = checked_delete(call, &key, request.bypass_governance, condition).await?;
+    let deleted = call.store().delete_object(delete, call.origin(), call.deadline()).await?;
     let mut answer = Answer::no_content();
     if let Some(version) = deleted.version {
         key.bucket.show_version(version, &mut answer.headers);
@@ -54,48 +51,75 @@ pub(crate) async fn delete_many(
     keys.refuse_strangers(call)?;
     let list = read_document(call, request.body, payload, parse_delete).await?;
     let deadline = Instant::now() + DELETE_MANY_TIMEOUT;
-    let bypass = request.bypass_governance;
-    let deletions = list.keys.into_iter().map(|key| delete_listed(call, &keys, key, bypass, deadline));
-    let deleted: Vec<DeletedKey> = stream::iter(deletions).buffered(AT_ONCE).collect().await;
+    let mut deleted = Vec::with_capacity(list.keys.len());
+    for group in list.keys.chunks(DELETES_MAX) {
+        deleted.extend(delete_group(call, &keys, group, request.bypass_governance, deadline).await);
+    }
     let refusal =
         deleted.iter().find_map(|key| key.error.as_ref().filter(|e| e.code == ErrorCode::AccessDenied));
     let error = refusal.map(|error| error.code.as_str());
     Ok(Answer { error, ..Answer::xml(delete_result(&deleted, list.quiet)) })
 }
 
-async fn delete_listed(
+/// Deletes those of the listed keys that pass their checks, in one log entry.
+async fn delete_group(
     call: &Call<'_>,
     keys: &KeysToCheck,
-    listed: DeleteKey,
+    group: &[DeleteKey],
     bypass: bool,
     deadline: Instant,
-) -> DeletedKey {
-    let deleted = async {
-        check_key(&listed.key)?;
-        let condition = match &listed.etag {
-            None => DeleteCondition::default(),
-            Some(etag) => conditions::of_delete(&WriteCondition::matches(EtagMatch::parse(etag)))?,
+) -> Vec<DeletedKey> {
+    let (mut deletes, mut checks) = (Vec::new(), Vec::new());
+    for listed in group {
+        checks.push(check_listed(call, keys, listed, bypass).await.map(|delete| deletes.push(delete)));
+    }
+    let results = match deletes.is_empty() {
+        true => Ok(Vec::new()),
+        false => call.store().delete_objects(deletes, call.origin(), deadline).await,
+    };
+    let mut results = results.map(Vec::into_iter).map_err(|error| Failure::from(error).into_s3());
+    let mut next_result = || -> Result<Deleted, S3Error> {
+        let result =
+            results.as_mut().map_err(|error| error.clone())?.next().ok_or(ErrorCode::InternalError)?;
+        result.map_err(|error| Failure::from(error).into_s3())
+    };
+    let report = |(listed, check): (&DeleteKey, Result<(), Failure>)| {
+        let (marker, error) = match check.map_err(Failure::into_s3).and_then(|()| next_result()) {
+            Ok(deleted) => {
+                (deleted.version.filter(|_| deleted.marker).map(|version| version.to_string()), None)
+            }
+            Err(error) => (None, Some(error)),
         };
-        // In a list, S3 treats a malformed version id as one that does not exist.
-        let version =
-            parse_version(listed.version.as_deref()).map_err(|_| S3Error::new(ErrorCode::NoSuchVersion))?;
-        let key = keys.grant(call, listed.key.clone(), version)?;
-        delete_key(call, &key, bypass, condition, deadline).await
+        DeletedKey { key: listed.key.clone(), version: listed.version.clone(), marker, error }
     };
-    let (marker, error) = match deleted.await {
-        Ok(deleted) => (deleted.version.filter(|_| deleted.marker).map(|version| version.to_string()), None),
-        Err(failure) => (None, Some(failure.into_s3())),
-    };
-    DeletedKey { key: listed.key, version: listed.version, marker, error }
+    group.iter().zip(checks).map(report).collect()
 }
 
-async fn delete_key(
+async fn check_listed(
+    call: &Call<'_>,
+    keys: &KeysToCheck,
+    listed: &DeleteKey,
+    bypass: bool,
+) -> Result<Delete, Failure> {
+    check_key(&listed.key)?;
+    let condition = match &listed.etag {
+        None => DeleteCondition::default(),
+        Some(etag) => conditions::of_delete(&WriteCondition::matches(EtagMatch::parse(etag)))?,
+    };
+    // In a list, S3 treats a malformed version id as one that does not exist.
+    let version =
+        parse_version(listed.version.as_deref()).map_err(|_| S3Error::new(ErrorCode::NoSuchVersion))?;
+    let key = keys.grant(call, listed.key.clone(), version)?;
+    checked_delete(call, &key, bypass, condition).await
+}
+
+/// The command that deletes a key, if the request may send it.
+async fn checked_delete(
     call: &Call<'_>,
     key: &Granted<Key>,
     bypass: bool,
     condition: DeleteCondition,
-    deadline: Instant,
-) -> Result<Deleted, Failure> {
+) -> Result<Delete, Failure> {
     if bypass {
         call.require_on_key(key, Action::BypassGovernanceRetention)?;
     }
@@ -108,13 +132,12 @@ async fn delete_key(
         let object = call.fresh.object(bucket.record.id, &key.name, key.version).await?;
         call.require_read(key, object.filter(|object| !object.is_delete_marker()).as_ref())?;
     }
-    let delete = Delete {
+    Ok(Delete {
         bucket: bucket.record.id,
         key: key.name.clone().into(),
         version: key.version,
         by: call.user,
         bypass,
         condition,
-    };
-    Ok(call.store().delete_object(delete, call.origin(), deadline).await?)
+    })
 }

@@ -1,5 +1,5 @@
 //! Sends the bytes of an object to a client at the pace of the client, who may be slow: it keeps little memory
-//! waiting, and none of the memory that all readers share.
+//! waiting, and only a fixed part of the memory that all readers share.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use futures_util::stream::{self, StreamExt};
+use futures_util::stream::{self, StreamExt, TryStreamExt};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
@@ -18,10 +18,17 @@ use crate::error::StoreError;
 use crate::objects::Objects;
 use crate::objects::object::ObjectStream;
 
-/// Bytes that are handed to the connection at a time.
+/// Bytes that are copied for the connection at a time.
 const PIECE_BYTES: usize = 128 << 10;
 /// Pieces that the connection may hold unsent.
 const PIECES_MAX: usize = 2;
+/// A range of at most this many bytes is read whole before any of it is sent.
+pub const SHORT_RANGE_BYTES: u64 = (PIECES_MAX * PIECE_BYTES) as u64;
+/// Short ranges of one request that are read at the same time.
+const RANGES_AT_ONCE: usize = 8;
+/// A client that has taken each of its last [`FAST_PIECES`] within this time gets whole cells, without a copy.
+const FAST_PIECE_TIME: Duration = Duration::from_millis(50);
+const FAST_PIECES: u32 = 8;
 /// A client that takes longer than this for a piece loses what was read ahead for it. It is read again later.
 const PATIENCE: Duration = Duration::from_secs(1);
 /// The same while readers wait for memory.
@@ -36,10 +43,12 @@ const SHORTAGE_MAX: Duration = Duration::from_secs(60);
 /// The pause before it tries again.
 const SHORTAGE_PAUSE: Duration = Duration::from_millis(500);
 
-/// A piece in memory of its own, which counts for the client until the connection has sent it.
+/// A piece that counts for the client until the connection has sent it.
 struct Piece {
-    bytes: Vec<u8>,
+    bytes: Bytes,
     _permit: OwnedSemaphorePermit,
+    /// Set if the bytes are in the memory that all readers share.
+    _loan: Option<OwnedSemaphorePermit>,
 }
 
 impl AsRef<[u8]> for Piece {
@@ -63,6 +72,31 @@ impl ObjectReader {
             self.objects.stream_slowly(Arc::new(open), range).await
         })
     }
+
+    /// Reads several ranges at the same time, as far as the node has capacity for that. Together they should have at most
+    /// [`SHORT_RANGE_BYTES`], because they are held in memory.
+    ///
+    /// # Errors
+    /// As [`ObjectReader::open`].
+    pub fn read_ranges(&self, ranges: Vec<Range<u64>>) -> BoxFuture<'_, Result<Vec<Bytes>, StoreError>> {
+        Box::pin(async move {
+            let spare = &self.objects.chunks.pools.extra_range_reads;
+            let extra: Vec<_> =
+                (1..ranges.len().min(RANGES_AT_ONCE)).map_while(|_| spare.try_acquire().ok()).collect();
+            let reads =
+                stream::iter(ranges).map(|range| async move { copy_whole(self.open(range).await?).await });
+            reads.buffered(1 + extra.len()).try_collect().await
+        })
+    }
+}
+
+/// Copies a short stream out of the memory that all readers share.
+async fn copy_whole(mut bytes: ObjectStream) -> Result<Bytes, StoreError> {
+    let mut whole = Vec::new();
+    while let Some(piece) = bytes.next().await {
+        whole.extend_from_slice(&piece?);
+    }
+    Ok(whole.into())
 }
 
 /// Streams a range of the bytes that are read.
@@ -76,13 +110,9 @@ impl Objects {
         open: Open,
         range: Range<u64>,
     ) -> Result<ObjectStream, StoreError> {
-        let mut ahead = open(range.clone()).await?;
-        if range.end.saturating_sub(range.start) <= (PIECES_MAX * PIECE_BYTES) as u64 {
-            let mut whole = Vec::new();
-            while let Some(bytes) = ahead.next().await {
-                whole.extend_from_slice(&bytes?);
-            }
-            return Ok(Box::pin(stream::iter([Ok(whole.into())])));
+        let ahead = open(range.clone()).await?;
+        if range.end.saturating_sub(range.start) <= SHORT_RANGE_BYTES {
+            return Ok(Box::pin(stream::iter([Ok(copy_whole(ahead).await?)])));
         }
         let (pieces, sent) = mpsc::channel(PIECES_MAX + 1);
         let client = Client {
@@ -117,9 +147,17 @@ struct Client {
 impl Client {
     async fn serve(mut self, pieces: mpsc::Sender<Result<Bytes, StoreError>>) {
         let window = Arc::new(Semaphore::new(PIECES_MAX));
+        let mut fast = FAST_PIECES;
         while self.range.start < self.range.end {
+            let began = Instant::now();
             let Some(permit) = self.wait(&window).await else { return };
-            let piece = self.next_piece(permit).await;
+            fast = if began.elapsed() < FAST_PIECE_TIME { fast.saturating_add(1) } else { 0 };
+            let is_fast = fast >= FAST_PIECES && self.quick >= QUICK_PIECES;
+            let loan = is_fast
+                .then(|| self.objects.chunks.pools.lent_cells.clone().try_acquire_owned().ok())
+                .flatten();
+            let bytes = if loan.is_some() { self.next_cell().await } else { self.next_copy().await };
+            let piece = bytes.map(|bytes| Bytes::from_owner(Piece { bytes, _permit: permit, _loan: loan }));
             let failed = piece.is_err();
             if pieces.send(piece).await.is_err() || failed {
                 return;
@@ -142,7 +180,17 @@ impl Client {
         room.await.ok()
     }
 
-    async fn next_piece(&mut self, permit: OwnedSemaphorePermit) -> Result<Bytes, StoreError> {
+    /// The next bytes in the memory that they were read into.
+    async fn next_cell(&mut self) -> Result<Bytes, StoreError> {
+        if self.read.is_empty() {
+            self.read = self.read_on(self.range.start, self.range.end).await?;
+        }
+        self.range.start += self.read.len() as u64;
+        Ok(std::mem::take(&mut self.read))
+    }
+
+    /// The next bytes in memory of their own.
+    async fn next_copy(&mut self) -> Result<Bytes, StoreError> {
         let left = self.range.end - self.range.start;
         let len = usize::try_from(left).unwrap_or(usize::MAX).min(PIECE_BYTES);
         let mut bytes = Vec::with_capacity(len);
@@ -155,7 +203,7 @@ impl Client {
             bytes.extend_from_slice(&self.read.split_to(count));
         }
         self.range.start += len as u64;
-        Ok(Bytes::from_owner(Piece { bytes, _permit: permit }))
+        Ok(bytes.into())
     }
 
     /// The next bytes of the object from `at`, of a piece that ends at `piece_end`. Waits out a shortage, as the client

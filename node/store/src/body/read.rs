@@ -8,7 +8,7 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, Stream, StreamExt, TryStreamExt};
 use mucura_metadata::{Body, ExecuteError, PartPlace, View, chunk, chunk_at, parts_within};
-use mucura_types::{ChunkId, WriteId};
+use mucura_types::{CHUNK_BYTES_MAX, ChunkId, WriteId};
 
 use crate::body::remote::{Location, RemoteBody};
 use crate::body::write::BODY_PURPOSE;
@@ -71,15 +71,15 @@ impl Objects {
             }
             let cache = self.metadata.topology.clone();
             let mut from = *place.lock().unwrap_or_else(PoisonError::into_inner);
-            let found = self
-                .metadata
-                .read(move |view| {
-                    let topology = cache.of(view)?;
-                    let mut extents = Vec::new();
-                    Ok(lay_out(view, &topology, &body, range, &mut from, &mut extents)
-                        .map(|()| (extents, from)))
-                })
-                .await?;
+            // Finding a part may take a walk over thousands.
+            let is_short = matches!(body, Body::Chunks(_))
+                && range.end.saturating_sub(range.start) <= CHUNK_BYTES_MAX as u64;
+            let find = move |view: &dyn View| {
+                let topology = cache.of(view)?;
+                let mut extents = Vec::new();
+                Ok(lay_out(view, &topology, &body, range, &mut from, &mut extents).map(|()| (extents, from)))
+            };
+            let found = if is_short { self.metadata.look_up(find) } else { self.metadata.read(find) }.await?;
             let (extents, from) = found.map_err(|fault| match fault {
                 LayoutFault::Rows(error) => error.into(),
                 LayoutFault::Damage(detail) => StoreError::internal(detail),

@@ -1,5 +1,7 @@
 //! The memory of a node for the bodies that pass through it, apart for uploads, reads and recovery.
 
+use std::sync::Arc;
+
 use mucura_chunks::BufferPool;
 use mucura_types::CELL_BYTES;
 use tokio::sync::Semaphore;
@@ -15,6 +17,11 @@ const STRIPE_CELLS: usize = 12;
 /// carries only so many streams.
 const OPEN_CHUNKS_MAX: usize = 64;
 
+/// Connections may hold one part in so many of the memory for reads.
+const LENT_SHARE: usize = 8;
+/// Byte ranges that are read ahead of their turn, for all requests together. Each may need a stream of the mesh.
+const EXTRA_RANGE_READS_MAX: usize = 32;
+
 /// The memory of a gateway for the bodies that pass through it.
 pub(crate) struct Pools {
     /// Memory for bytes that came from clients and are not a stripe yet. Nobody waits for it, because uploads
@@ -24,6 +31,11 @@ pub(crate) struct Pools {
     pub(crate) uploads: BufferPool,
     /// Memory for what is read for clients and for copies of objects.
     pub(crate) reads: BufferPool,
+    /// One permit for each cell of `reads` that a connection holds until its client has taken it. Without a permit the
+    /// bytes are copied, so clients that stall cannot take the memory from others.
+    pub(crate) lent_cells: Arc<Semaphore>,
+    /// Permits for reading further byte ranges of a request at the same time.
+    pub(crate) extra_range_reads: Semaphore,
     /// Memory for the cells from which lost ones are computed.
     pub(crate) recovery: BufferPool,
     /// Permits for recoveries, as many as there is memory for. Otherwise a recovery could hold some of its
@@ -42,6 +54,8 @@ impl Pools {
             received: GrowingMemory::new(rest / 4),
             uploads: BufferPool::new((rest / 4).max(STRIPE_CELLS * CELL_BYTES)),
             reads: BufferPool::new(rest / 2),
+            lent_cells: Arc::new(Semaphore::new(rest / 2 / LENT_SHARE / CELL_BYTES)),
+            extra_range_reads: Semaphore::new(EXTRA_RANGE_READS_MAX),
             recovery: BufferPool::new(recovery),
             recoveries: Semaphore::new((recovery / (RECOVERY_CELLS * CELL_BYTES)).max(1)),
             open_chunks: Semaphore::new(OPEN_CHUNKS_MAX),

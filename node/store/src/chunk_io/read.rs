@@ -14,9 +14,9 @@ use crate::error::StoreError;
 use crate::shards::{ShardFault, ShardRef};
 
 /// If a drive takes longer than this to send its bytes, they are computed from other shards.
-const SLOW: Duration = Duration::from_secs(1);
+pub(super) const SLOW: Duration = Duration::from_secs(1);
 /// If a drive takes longer than this to send its bytes, reading from it has failed.
-const READ_TIMEOUT: Duration = Duration::from_secs(5);
+pub(super) const READ_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl ChunkIo {
     /// Reads a range of a chunk that lies within one stripe.
@@ -45,6 +45,9 @@ impl ChunkIo {
     }
 
     async fn read_stripe(&self, place: &ChunkPlace, range: Range<u64>) -> Result<Vec<Bytes>, StoreError> {
+        if let Some(plan) = self.plan_local_parity(place, &range) {
+            return Box::pin(self.read_with_parity(place, plan)).await;
+        }
         let pieces = place.layout.pieces(range);
         let reads = pieces.map(|piece| self.read_piece(place, usize::from(piece.position), piece.in_shard));
         try_join_all(reads).await
@@ -52,7 +55,7 @@ impl ChunkIo {
 
     /// Reads a range of a data shard from the drive that holds it. If that drive fails or is slow, the bytes
     /// are computed from the other shards.
-    async fn read_piece(
+    pub(super) async fn read_piece(
         &self,
         place: &ChunkPlace,
         position: usize,

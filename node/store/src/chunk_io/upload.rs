@@ -12,8 +12,8 @@ use mucura_types::{CELL_BYTES, CHUNK_BYTES_MAX, ChunkId, WriteId};
 use tokio::sync::SemaphorePermit;
 use tokio::time::{Instant, timeout};
 
-use crate::body::digest::HashLane;
 use crate::chunk_io::ChunkIo;
+use crate::chunk_io::hash_lane::HashLane;
 use crate::chunk_io::open_chunk::{OpenChunk, table_of};
 use crate::chunk_io::received::Received;
 use crate::chunk_io::write::{Label, StoredBody};
@@ -83,13 +83,14 @@ impl<'a> Upload<'a> {
             open: None,
             chunks: Vec::new(),
             stored: 0,
-            hash: HashLane::new(plan, io.blocking.clone()),
+            hash: HashLane::new(plan, io.blocking.clone(), io.md5.clone()),
             shards: WrittenShards::new(io.cleanup.clone()),
         })
     }
 
     /// Takes the next bytes of the body.
     pub(crate) async fn take(&mut self, mut piece: Bytes) -> Result<(), StoreError> {
+        self.hash.note_arrival(&piece);
         while !piece.is_empty() {
             let stripe = self.stripe_bytes()?;
             if self.received.len() == 0 && self.open.is_none() {
@@ -218,7 +219,7 @@ impl<'a> Upload<'a> {
         memory[len..cell * profile.data()].fill(0);
         let code = ErasureCode::new(profile).map_err(StoreError::internal)?;
         let encode = move || code.encode_stripe(&mut memory).map(|()| memory.freeze());
-        let cells = self.io.blocking.run(encode).await.map_err(StoreError::internal)?;
+        let cells = self.io.blocking.compute(len, encode).await.map_err(StoreError::internal)?;
         let cells = cells.map_err(StoreError::internal)?;
         self.hash.push(cells.slice(..len)).await.map_err(StoreError::internal)?;
         let open = match &mut self.open {

@@ -8,7 +8,8 @@ use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
 use mucura_metadata::{
     Attributes, BringBack, ChangeVersion, Checksum, ChecksumAlgorithm, DeleteObject, Deleted, ETag, Origin,
-    PutObject, Returning, StoredVersion, VersionId, VersionRecord, WriteCondition, Written,
+    Outcome, PutObject, ReplyType, Returning, StoredVersion, VersionId, VersionRecord, WriteCondition,
+    Written,
 };
 use mucura_s3_wire::checksum::{BodyPlan, Digests};
 use mucura_types::{BucketId, Order, Timestamp, UserId};
@@ -24,6 +25,9 @@ use crate::objects::Objects;
 use crate::store::Store;
 
 pub use crate::body::read::ObjectStream;
+
+/// The most deletions in one log entry. More would hold up the other writes of the node.
+pub const DELETES_MAX: usize = 125;
 
 /// A version of an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -116,6 +120,22 @@ impl Store {
         deadline: Instant,
     ) -> Result<Deleted, StoreError> {
         self.metadata().gateway.once_from(origin, delete, deadline).await
+    }
+
+    /// Carries out up to [`DELETES_MAX`] deletions in order and in one log entry. Returns the result of each.
+    ///
+    /// # Errors
+    /// As [`Store::delete_object`], if the entry as a whole has failed.
+    pub async fn delete_objects(
+        &self,
+        deletes: Vec<DeleteObject>,
+        origin: Origin,
+        deadline: Instant,
+    ) -> Result<Vec<Result<Deleted, StoreError>>, StoreError> {
+        let commands = deletes.into_iter().map(Into::into).collect();
+        let outcomes = self.metadata().gateway.all_once(origin, commands, deadline).await?;
+        let typed = |outcome: Outcome| ReplyType::from_wire(outcome?).map_err(StoreError::internal);
+        Ok(outcomes.into_iter().map(typed).collect())
     }
 
     /// Changes what is stored about a version besides its bytes, such as tags or retention. Returns its

@@ -32,7 +32,7 @@ impl Objects {
                 replaced.map(|old| old.map_or(0, |old| old.size)),
             )
         };
-        let excess = self.metadata.read(check).await?;
+        let excess = self.metadata.look_up(check).await?;
         excess.map_or(Ok(()), |excess| Err(Rejection::QuotaExceeded(Box::new(excess)).into()))
     }
 }

@@ -44,6 +44,15 @@ impl SiteMetadata {
         Typed::new(self.run_read(Box::new(move |view| Ok(Box::new(read(view)?)))))
     }
 
+    /// As [`SiteMetadata::read`], for a few records that a request needs.
+    pub(crate) fn look_up<T, R>(&self, read: R) -> Read<'_, T>
+    where
+        T: Send + 'static,
+        R: FnOnce(&dyn View) -> Result<T, ExecuteError> + Send + 'static,
+    {
+        Typed::new(self.run_look_up(Box::new(move |view| Ok(Box::new(read(view)?)))))
+    }
+
     /// As [`SiteMetadata::read`], for reads that may look at thousands of records.
     pub(crate) fn scan<T, R>(&self, read: R) -> Read<'_, T>
     where
@@ -56,7 +65,7 @@ impl SiteMetadata {
     /// The drives of the site and the placement of chunks, by this node's copy of the metadata.
     pub(crate) fn topology(&self) -> Read<'_, Arc<Topology>> {
         let cache = self.topology.clone();
-        self.read(move |view| cache.of(view))
+        self.look_up(move |view| cache.of(view))
     }
 
     /// Whether the site was rebuilt and does not know yet where all of its shards are. What seems to be
@@ -76,6 +85,16 @@ impl SiteMetadata {
     fn run_read(&self, query: Query) -> BoxFuture<'_, Result<AnyResult, StoreError>> {
         Box::pin(async move {
             Ok(self.consensus.read(move |view, _| query(view)).await.map_err(StoreError::unavailable)??)
+        })
+    }
+
+    fn run_look_up(&self, query: Query) -> BoxFuture<'_, Result<AnyResult, StoreError>> {
+        Box::pin(async move {
+            Ok(self
+                .consensus
+                .look_up(move |view, _| query(view))
+                .await
+                .map_err(StoreError::unavailable)??)
         })
     }
 

@@ -249,7 +249,7 @@ impl SiteMetadata {
     pub(crate) fn settings(&self) -> BoxFuture<'_, Result<SiteSettings, StoreError>> {
         Box::pin(async move {
             let mut all = self.default_settings.clone();
-            all.0.extend(self.read(settings).await?);
+            all.0.extend(self.look_up(settings).await?);
             Ok(all)
         })
     }
