@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -50,6 +51,8 @@ pub struct DriveOptions {
     /// What the drive had under way when it failed, if this process had it open
     /// before.
     pub abandoned: AbandonedWrites,
+    /// How many names of shards are kept in memory. The others are in an index on the drive.
+    pub inventory_entries_max: usize,
 }
 
 /// How a drive is and what it holds.
@@ -121,8 +124,9 @@ impl Drive {
     ) -> Result<Self, ChunkError> {
         let workers = Workers::new(&runtime.blocking, dir);
         let (disk, dir) = (runtime.disk.clone(), dir.to_owned());
-        let DriveOptions { pool, reserve_bytes, abandoned } = options;
-        let open = move || Volume::open(disk, &dir, expected, reserve_bytes, abandoned);
+        let DriveOptions { pool, reserve_bytes, abandoned, inventory_entries_max } = options;
+        let open =
+            move || Volume::open(disk, &dir, expected, reserve_bytes, abandoned, inventory_entries_max);
         let volume = run(&runtime.blocking, open).await?;
         Ok(Self { volume: Arc::new(volume), workers, pool })
     }
@@ -343,7 +347,7 @@ impl Drive {
             };
             DriveStats {
                 state: self.volume.state(),
-                shards: self.volume.inventory().len() as u64,
+                shards: self.volume.shards.load(Ordering::Relaxed),
                 space_total_bytes: space.map_or(0, |space| space.total),
                 space_free_bytes: space.map_or(0, |space| space.free),
                 quarantined: self.volume.quarantined() as u64,

@@ -150,12 +150,8 @@ impl DriveIdentity {
 
     /// The directory that holds the file of `shard`.
     pub(crate) fn leaf_dir(&self, dir: &Path, shard: ShardName) -> PathBuf {
-        // The first byte of the hash chooses the placement group, and a drive
-        // has only some of these. Later bytes spread its shards over all
-        // directories.
-        let hash = blake3::hash(&shard.chunk.to_bytes());
         let mut leaf = shards_dir(dir);
-        for byte in &hash.as_bytes()[8..8 + usize::from(self.levels)] {
+        for byte in &directory_bytes(shard)[..usize::from(self.levels)] {
             leaf.push(hex_byte(*byte));
         }
         leaf
@@ -193,6 +189,14 @@ impl DriveIdentity {
 /// The directory for damaged shards.
 pub(crate) fn quarantine_dir(dir: &Path) -> PathBuf {
     dir.join("quarantine")
+}
+
+/// The bytes that name the directories of a shard, from the top.
+pub(crate) fn directory_bytes(shard: ShardName) -> [u8; LEVELS_MAX as usize] {
+    // The first byte of the hash chooses the placement group, and a drive has only some of these. Later bytes spread its
+    // shards over all directories.
+    let hash = blake3::hash(&shard.chunk.to_bytes());
+    [hash.as_bytes()[8], hash.as_bytes()[9]]
 }
 
 fn shards_dir(dir: &Path) -> PathBuf {

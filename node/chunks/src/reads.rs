@@ -56,10 +56,14 @@ impl Volume {
         })
     }
 
+    pub(crate) fn entry(&self, shard: ShardName) -> Result<Option<Entry>, ChunkError> {
+        self.with_inventory(|inventory| inventory.get(shard))
+    }
+
     /// Opens a shard, or takes it from the cache. Its file is known to be a
     /// whole shard on stable storage after this.
     pub(crate) fn open_shard(&self, shard: ShardName) -> Result<OpenShard, ChunkError> {
-        let entry = self.inventory().get(shard).ok_or(ChunkError::NotFound { shard })?;
+        let entry = self.entry(shard)?.ok_or(ChunkError::NotFound { shard })?;
         if let Some(open) = self.open_shards().get(shard, entry.stamp) {
             return Ok(open);
         }
@@ -71,7 +75,7 @@ impl Volume {
     /// Opens a shard as [`Volume::open_shard`] does, but always reads the
     /// file's header and trailer again.
     pub(crate) fn reopen_shard(&self, shard: ShardName) -> Result<OpenShard, ChunkError> {
-        let entry = self.inventory().get(shard).ok_or(ChunkError::NotFound { shard })?;
+        let entry = self.entry(shard)?.ok_or(ChunkError::NotFound { shard })?;
         self.open_uncached(shard, entry)
     }
 
@@ -79,7 +83,7 @@ impl Volume {
         let reader = self.open_file(shard, entry.verified);
         let reader = reader.map_err(|fault| self.drop_unreadable(shard, entry, fault))?;
         if !entry.verified {
-            self.inventory().set_verified(shard, entry.stamp);
+            self.with_inventory(|inventory| inventory.set_verified(shard, entry.stamp))?;
         }
         Ok(OpenShard { shard, stamp: entry.stamp, reader: Arc::new(reader) })
     }
@@ -102,8 +106,7 @@ impl Volume {
     /// Whether the drive holds the whole shard.
     pub(crate) fn contains(&self, shard: ShardName) -> Result<bool, ChunkError> {
         self.ready()?;
-        let entry = self.inventory().get(shard);
-        match entry {
+        match self.entry(shard)? {
             None => Ok(false),
             Some(Entry { verified: true, .. }) => Ok(true),
             Some(_) => match self.open_shard(shard) {
@@ -117,7 +120,7 @@ impl Volume {
     /// Lists the whole shards among the next `limit` names after `after`.
     pub(crate) fn page(&self, after: Option<ShardName>, limit: usize) -> Result<ShardPage, ChunkError> {
         self.ready()?;
-        let names = self.inventory().page(after, limit);
+        let names = self.with_inventory(|inventory| inventory.page(after, limit))?;
         let next = names.last().map(|(shard, _)| *shard).filter(|_| names.len() == limit);
         let mut shards = Vec::with_capacity(names.len());
         for (shard, entry) in names {
@@ -133,7 +136,7 @@ impl Volume {
         self.ready()?;
         self.sweep();
         let _claim = self.claim(shard)?;
-        let known = self.inventory().remove(shard).is_some();
+        let known = self.with_inventory(|inventory| inventory.remove(shard))?;
         self.open_shards().remove(shard);
         if !known {
             return Err(ChunkError::NotFound { shard });
@@ -164,12 +167,17 @@ impl Volume {
         // If another task has claimed the name, it is removing the shard
         // already.
         if let Ok(_claim) = self.claim(shard) {
-            let same = self.inventory().get(shard) == Some(entry);
-            if same {
-                self.inventory().remove(shard);
-                self.discard(shard);
-                tracing::warn!(drive = %self.identity.drive, %shard, ?kind, "shard file missing or incomplete");
-                self.reports().push(Report { shard, kind });
+            let removed = self.with_inventory(|inventory| {
+                Ok(inventory.get(shard)? == Some(entry) && inventory.remove(shard)?)
+            });
+            match removed {
+                Err(error) => return error,
+                Ok(false) => {}
+                Ok(true) => {
+                    self.discard(shard);
+                    tracing::warn!(drive = %self.identity.drive, %shard, ?kind, "shard file missing or incomplete");
+                    self.reports().push(Report { shard, kind });
+                }
             }
         }
         ChunkError::NotFound { shard }

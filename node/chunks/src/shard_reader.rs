@@ -103,11 +103,12 @@ impl ShardReader {
         let memory = &mut memory[..index(touched.end - touched.start)];
         for (offset, step) in (touched.start..).step_by(STEP_BYTES).zip(memory.chunks_mut(STEP_BYTES)) {
             read_exact_at(&*self.file, step, self.layout.cells_offset() + offset)?;
+            if is_planted(PlantedBug::UncheckedCells) {
+                continue;
+            }
             let hashes = &self.table[index(offset / GROUP)..];
             let differs = |(group, hash): (&[u8], &[u8; HASH_BYTES])| blake3::hash(group).as_bytes() != hash;
-            if step.chunks(HASH_GROUP_BYTES).zip(hashes).any(differs)
-                && !is_planted(PlantedBug::UncheckedCells)
-            {
+            if step.chunks(HASH_GROUP_BYTES).zip(hashes).any(differs) {
                 return Err(ReadFault::Corrupt("a cell does not match its hash"));
             }
         }

@@ -179,10 +179,11 @@ impl ShardWriter {
             return Err(fail_write(&volume, "sync shard", fault));
         }
         unfinished.armed = false;
-        let mut inventory = volume.inventory();
-        inventory.insert(shard, true);
-        inventory.release(shard);
-        Ok(())
+        volume.with_inventory(|inventory| {
+            let inserted = inventory.insert(shard);
+            inventory.release(shard);
+            inserted
+        })
     }
 }
 
@@ -201,18 +202,18 @@ fn fail_write(volume: &Volume, op: &str, fault: WriteFault) -> ChunkError {
 /// whole shard.
 fn remove_incomplete(volume: &Volume, header: &ShardHeader) -> Result<(), ChunkError> {
     let shard = header.shard;
-    let verified = volume.inventory().get(shard).is_some_and(|entry| entry.verified);
+    let verified = volume.entry(shard)?.is_some_and(|entry| entry.verified);
     match volume.open_file(shard, verified) {
         Ok(reader) if reader.header() == header => {
             if !verified {
-                volume.inventory().insert(shard, true);
+                volume.with_inventory(|inventory| inventory.insert(shard))?;
             }
             Err(ChunkError::Exists { shard })
         }
         Ok(_) => Err(ChunkError::invalid("another shard has this name")),
         Err(ReadFault::Disk(error)) => Err(volume.disk_error("open shard", error)),
         Err(ReadFault::Missing | ReadFault::Corrupt(_)) => {
-            volume.inventory().remove(shard);
+            volume.with_inventory(|inventory| inventory.remove(shard))?;
             volume.open_shards().remove(shard);
             match volume.unlink(shard) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use mucura_runtime::{Disk, Space};
@@ -13,7 +14,8 @@ use crate::bad_sectors::BadSectors;
 use crate::dir_syncs::DirSyncs;
 use crate::error::ChunkError;
 use crate::identity::{DriveIdentity, quarantine_dir};
-use crate::inventory::Inventory;
+use crate::index_mark;
+use crate::inventory::{Inventory, Place};
 use crate::open_shards::OpenShards;
 use crate::reports::{Report, ReportKind, ReportQueue};
 use crate::shard::ShardName;
@@ -52,6 +54,8 @@ pub(crate) struct Volume {
     pub(crate) bad_sectors: BadSectors,
     last_space: Mutex<Option<Space>>,
     inventory: Mutex<Inventory>,
+    /// The number of shards, which can be read without waiting for the disk.
+    pub(crate) shards: Arc<AtomicU64>,
     open: Mutex<OpenShards>,
     reports: Mutex<ReportQueue>,
     state: Mutex<DriveState>,
@@ -79,6 +83,7 @@ impl Volume {
         store: StoreId,
         reserve_bytes: Option<u64>,
         abandoned: AbandonedWrites,
+        inventory_entries_max: usize,
     ) -> Result<Self, ChunkError> {
         let identity = DriveIdentity::read(&*disk, dir)?;
         if identity.store != store {
@@ -104,10 +109,13 @@ impl Volume {
         })?;
         let boot = disk.boot_id().map_err(io("read boot id for"))?;
         let mark = StopMark::read(&*disk, dir, &boot).map_err(io("read stop mark of"))?;
-        let inventory =
-            list_shards(&*disk, dir, &identity, mark == StopMark::Clean).map_err(io("list shards of"))?;
+        let saved =
+            index_mark::take(&*disk, dir, &identity.leaf_dirs(dir)).map_err(io("read index mark of"))?;
         let quarantined = disk.list(&quarantine_dir(dir)).map_err(io("list quarantine of"))?.len();
         StopMark::write_in_use(&*disk, dir, &boot).map_err(io("write stop mark of"))?;
+        let place = Place { disk: disk.clone(), dir: dir.to_owned(), identity: identity.clone() };
+        let inventory = Inventory::open(place, saved, mark == StopMark::Clean, inventory_entries_max)
+            .map_err(io("list shards of"))?;
         Ok(Self {
             disk,
             dir: dir.to_owned(),
@@ -117,6 +125,7 @@ impl Volume {
             dir_syncs: DirSyncs::default(),
             bad_sectors: BadSectors::default(),
             last_space: Mutex::default(),
+            shards: inventory.shared_len(),
             inventory: Mutex::new(inventory),
             open: Mutex::default(),
             reports: Mutex::default(),
@@ -136,10 +145,7 @@ impl Volume {
         self.sweep();
         *self.state.lock().unwrap_or_else(PoisonError::into_inner) =
             DriveState::Failed { reason: "the drive was closed".to_owned() };
-        let certain = {
-            let inventory = self.inventory();
-            inventory.is_idle() && inventory.all_verified()
-        };
+        let certain = self.inventory().close();
         if certain {
             // Make removals durable first. Else an incomplete file that was
             // removed could be back after a power cut, and the clean mark would
@@ -159,6 +165,15 @@ impl Volume {
 
     pub(crate) fn inventory(&self) -> MutexGuard<'_, Inventory> {
         self.inventory.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Uses the inventory. If that fails, the drive is taken out of service.
+    pub(crate) fn with_inventory<T>(
+        &self,
+        work: impl FnOnce(&mut Inventory) -> io::Result<T>,
+    ) -> Result<T, ChunkError> {
+        let result = work(&mut self.inventory());
+        result.map_err(|error| self.disk_error("list shards", error))
     }
 
     pub(crate) fn open_shards(&self) -> MutexGuard<'_, OpenShards> {
@@ -362,12 +377,13 @@ impl Volume {
         // Another task has claimed the name: it is removing the shard, or found
         // the same damage. Otherwise a later read finds it again.
         let Ok(_claim) = self.claim(shard) else { return corrupt };
-        {
-            let mut inventory = self.inventory();
-            if inventory.get(shard).is_none_or(|entry| entry.stamp != stamp) {
-                return corrupt;
-            }
-            inventory.remove(shard);
+        let removed = self.with_inventory(|inventory| {
+            Ok(inventory.get(shard)?.is_some_and(|entry| entry.stamp == stamp) && inventory.remove(shard)?)
+        });
+        match removed {
+            Ok(true) => {}
+            Ok(false) => return corrupt,
+            Err(error) => return error,
         }
         self.open_shards().remove(shard);
         tracing::warn!(drive = %self.identity.drive, %shard, what, "corrupt shard moved to quarantine; it will be repaired");
@@ -418,24 +434,4 @@ impl Drop for Claim<'_> {
             self.volume.inventory().release(self.shard);
         }
     }
-}
-
-fn list_shards(
-    disk: &dyn Disk,
-    dir: &Path,
-    identity: &DriveIdentity,
-    verified: bool,
-) -> io::Result<Inventory> {
-    let mut inventory = Inventory::default();
-    for leaf in identity.leaf_dirs(dir) {
-        for entry in disk.list(&leaf)?.into_iter().filter(|entry| !entry.is_dir) {
-            match entry.name.parse() {
-                Ok(shard) if identity.leaf_dir(dir, shard) == leaf => drop(inventory.insert(shard, verified)),
-                _ => {
-                    tracing::warn!(dir = %leaf.display(), name = entry.name, "ignoring a file whose name is not that of a shard")
-                }
-            }
-        }
-    }
-    Ok(inventory)
 }

@@ -408,6 +408,7 @@ async fn concurrent_writers_and_readers_do_not_disturb_each_other() {
         pool: BufferPool::new(16 << 20),
         reserve_bytes: Some(0),
         abandoned: AbandonedWrites::default(),
+        inventory_entries_max: 2,
     };
     let drive = Drive::open(&runtime, dir.path(), identity.store, options).await.unwrap();
     let tasks: Vec<_> = (0..12)

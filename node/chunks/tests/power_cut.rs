@@ -226,8 +226,18 @@ async fn compare(drive: &Drive, expected: &mut BTreeMap<u64, Expected>) -> Resul
 /// Runs the steps once for each operation of the disk, with a power cut at that
 /// operation and another one soon after.
 async fn cut_everywhere(seed: u64, steps: &[Step], first: Unsynced, second: Unsynced) {
+    cut_everywhere_on(Machine::new, seed, steps, first, second).await;
+}
+
+async fn cut_everywhere_on(
+    new_machine: impl AsyncFn(u64) -> Machine,
+    seed: u64,
+    steps: &[Step],
+    first: Unsynced,
+    second: Unsynced,
+) {
     for at in 1.. {
-        let machine = Machine::new(seed.wrapping_add(at)).await;
+        let machine = new_machine(seed.wrapping_add(at)).await;
         let mut expected = BTreeMap::new();
         machine.sim.disk.crash_at(at, first);
         let result = Box::pin(run(&machine, steps, &mut expected)).await;
@@ -327,6 +337,15 @@ fn what_is_torn_given_up_or_rotten_is_never_taken_for_a_shard() {
     }
 }
 
+#[test]
+fn an_index_never_hides_a_shard_or_lists_a_torn_one() {
+    use Step::{Begin, Compare, Kill, Remove, Restart, Write};
+    let steps = [Write(1), Write(2), Restart, Remove(1), Write(3), Begin(1), Kill, Compare, Restart, Compare];
+    for first in [Unsynced::Lost, Unsynced::Partly] {
+        block_on(cut_everywhere_on(Machine::with_index, 7, &steps, first, Unsynced::Partly));
+    }
+}
+
 /// The system writes unsynced data in any order, so after a power cut the
 /// trailer may be there without the cells.
 #[test]
@@ -377,6 +396,7 @@ fn a_power_cut_during_formatting_leaves_a_drive_or_none() {
                 pool: mucura_chunks::BufferPool::new(1 << 20),
                 reserve_bytes: Some(0),
                 abandoned: mucura_chunks::AbandonedWrites::default(),
+                inventory_entries_max: mucura_chunks::INVENTORY_ENTRIES_MAX,
             };
             Drive::open(&sim.runtime, Path::new(DIR), store, options).await.unwrap();
             if finished {

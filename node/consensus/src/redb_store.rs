@@ -1,6 +1,5 @@
 //! A state store on disk, in redb. Unlike sled, it needs the same memory and the same time to open at any size.
 
-use std::fmt;
 use std::io;
 use std::ops::Bound;
 use std::path::Path;
@@ -9,10 +8,10 @@ use std::sync::{Arc, PoisonError, RwLock};
 use bytes::Bytes;
 use crc_fast::{CrcAlgorithm, Digest};
 use mucura_metadata::WriteSet;
-use mucura_runtime::{Disk, File, OpenMode, read_exact_at};
+use mucura_runtime::{Disk, File, OpenMode, RedbFile};
 use redb::{
-    BackendError, Builder, Database, ReadOnlyTable, ReadableDatabase as _, ReadableTable as _,
-    StorageBackend, TableDefinition, WriteTransaction,
+    Builder, Database, ReadOnlyTable, ReadableDatabase as _, ReadableTable as _, TableDefinition,
+    WriteTransaction,
 };
 
 use crate::state_store::{Load, StateStore, StoreError, Visit, check_value, guard, open_when_unlocked};
@@ -42,8 +41,8 @@ struct Open {
 impl RedbStore {
     /// Opens the store in `dir`, or creates it.
     pub(crate) fn open(disk: &dyn Disk, dir: &Path, cache_bytes: u64) -> Result<Self, StoreError> {
-        let backend = guard(|| Backend::open(disk, dir))?;
-        let store = Self { file: backend.file.clone(), open: RwLock::new(None) };
+        let (file, backend) = guard(|| open_file(disk, dir))?;
+        let store = Self { file, open: RwLock::new(None) };
         let cache_bytes = usize::try_from(cache_bytes).unwrap_or(usize::MAX);
         let db = guard(|| Builder::new().set_cache_size(cache_bytes).create_with_backend(backend))?;
         store.commit(Arc::new(db), |change| {
@@ -201,51 +200,17 @@ fn verified<'a>(key: &[u8], stored: &'a [u8]) -> Result<&'a [u8], StoreError> {
     }
 }
 
-/// The file of the database, which is never synced while it is in use. It is consistent as long as the machine runs, and
-/// after a power cut the store is rebuilt.
-struct Backend {
-    file: Arc<dyn File>,
-    /// A store that has failed may still be in use by a read when it is opened again.
-    _lock: Box<dyn Send + Sync>,
-}
-
-impl Backend {
-    fn open(disk: &dyn Disk, dir: &Path) -> io::Result<Self> {
-        disk.create_dir_all(dir)?;
-        let path = dir.join("db");
-        let is_locked = |error: &io::Error| error.kind() == io::ErrorKind::WouldBlock;
-        let lock = open_when_unlocked(|| disk.lock(&dir.join("lock")), is_locked, mucura_runtime::block_for)?;
-        let mode = if disk.exists(&path)? { OpenMode::ReadWrite } else { OpenMode::CreateNew };
-        Ok(Self { file: disk.open(&path, mode)?, _lock: lock })
-    }
-}
-
-impl fmt::Debug for Backend {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Backend")
-    }
-}
-
-impl StorageBackend for Backend {
-    fn len(&self) -> Result<u64, BackendError> {
-        Ok(self.file.len()?)
-    }
-
-    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
-        Ok(read_exact_at(&*self.file, out, offset)?)
-    }
-
-    fn set_len(&self, len: u64) -> Result<(), BackendError> {
-        Ok(self.file.set_len(len)?)
-    }
-
-    fn sync_data(&self) -> Result<(), BackendError> {
-        Ok(())
-    }
-
-    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
-        Ok(self.file.write_at(data, offset)?)
-    }
+/// Opens or creates the file of the database. It is never synced while it is in use: after a power cut the store is
+/// rebuilt.
+fn open_file(disk: &dyn Disk, dir: &Path) -> io::Result<(Arc<dyn File>, RedbFile)> {
+    disk.create_dir_all(dir)?;
+    let path = dir.join("db");
+    // A store that has failed may still be in use by a read when it is opened again.
+    let is_locked = |error: &io::Error| error.kind() == io::ErrorKind::WouldBlock;
+    let lock = open_when_unlocked(|| disk.lock(&dir.join("lock")), is_locked, mucura_runtime::block_for)?;
+    let mode = if disk.exists(&path)? { OpenMode::ReadWrite } else { OpenMode::CreateNew };
+    let file = disk.open(&path, mode)?;
+    Ok((file.clone(), RedbFile::new(file, Some(lock))))
 }
 
 #[cfg(test)]

@@ -3,12 +3,11 @@
 
 use std::fmt::Display;
 use std::ops::ControlFlow;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
 use bytes::Bytes;
 use mucura_metadata::WriteSet;
-use mucura_runtime::panic_text;
+use mucura_runtime::call_engine;
 
 /// The largest value, in bytes. sled puts larger ones into files that it does
 /// not sync.
@@ -88,10 +87,7 @@ pub(crate) fn open_when_unlocked<T, E>(
 
 /// Runs a call into a storage engine, and turns its errors and panics into [`StoreError::Bad`].
 pub(crate) fn guard<T, E: Display>(call: impl FnOnce() -> Result<T, E>) -> Result<T, StoreError> {
-    match catch_unwind(AssertUnwindSafe(call)) {
-        Ok(result) => result.map_err(|error| StoreError::Bad(error.to_string())),
-        Err(panic) => Err(StoreError::Bad(format!("panicked: {}", panic_text(&*panic)))),
-    }
+    call_engine(call).map_err(StoreError::Bad)
 }
 
 /// Visits the rows that `scan` finds, with newer or older values laid over them:

@@ -8,7 +8,7 @@ use mucura_runtime::Clock;
 use quinn::crypto::rustls::{QuicClientConfig, QuicServerConfig};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{Resumption, WebPkiServerVerifier, verify_server_cert_signed_by_trust_anchor};
-use rustls::crypto::ring::cipher_suite::{
+use rustls::crypto::aws_lc_rs::cipher_suite::{
     TLS13_AES_128_GCM_SHA256, TLS13_AES_256_GCM_SHA384, TLS13_CHACHA20_POLY1305_SHA256,
 };
 use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms};
@@ -133,8 +133,8 @@ pub(crate) fn anonymous(ca_fingerprint: [u8; 32], clock: Arc<dyn Clock>) -> Arc<
     Arc::new(QuicClientConfig::try_from(config).unwrap())
 }
 
-/// Uses ring, and prefers the cipher that is cheapest on processors with AES
-/// instructions.
+/// Prefers the cipher that is cheapest on processors with AES instructions. The ciphers come from AWS-LC, which unlike
+/// ring uses AVX-512.
 fn provider() -> Arc<CryptoProvider> {
     let cipher_suites =
         vec![TLS13_AES_128_GCM_SHA256, TLS13_AES_256_GCM_SHA384, TLS13_CHACHA20_POLY1305_SHA256];

@@ -169,7 +169,7 @@ fn ended(error: tokio::task::JoinError) -> BlockingError {
 }
 
 /// The message of a panic that was caught.
-pub fn panic_text(panic: &(dyn std::any::Any + Send)) -> String {
+pub(crate) fn panic_text(panic: &(dyn std::any::Any + Send)) -> String {
     panic
         .downcast_ref::<&str>()
         .map(|s| (*s).to_owned())

@@ -1,6 +1,7 @@
 //! Files and directories as a trait, with exact promises of what survives a
 //! power cut.
 
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -21,7 +22,7 @@ pub enum OpenMode {
 }
 
 /// A file or subdirectory that [`Disk::list`] found.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct DirEntry {
     /// The last component of its path.
     pub name: String,
@@ -78,6 +79,13 @@ pub trait Disk: Send + Sync + 'static {
     /// # Errors
     /// The operating system's.
     fn list(&self, dir: &Path) -> io::Result<Vec<DirEntry>>;
+    /// A value that changes when a name in `dir` is created, renamed or removed. It may also change for other reasons.
+    ///
+    /// # Errors
+    /// The operating system's.
+    fn list_version(&self, dir: &Path) -> io::Result<u128> {
+        Ok(BuildHasherDefault::<DefaultHasher>::default().hash_one(self.list(dir)?).into())
+    }
     /// Creates a directory and its missing parents. It is no error if it
     /// exists.
     ///

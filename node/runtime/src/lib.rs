@@ -16,13 +16,14 @@ mod disk;
 mod entropy;
 mod patient_disk;
 mod real_disk;
+mod redb_file;
 mod simulated;
 mod timings;
 mod watched;
 
 use std::sync::Arc;
 
-pub use blocking::{Blocking, BlockingError, Pace, block_for, panic_text};
+pub use blocking::{Blocking, BlockingError, Pace, block_for};
 pub use boxed::{AnyResult, BoxFuture, Typed};
 pub use clock::{Clock, SystemClock};
 pub use disk::{
@@ -31,6 +32,7 @@ pub use disk::{
 pub use entropy::{Entropy, OsEntropy};
 pub use patient_disk::{LongWaits, PatientDisk};
 pub use real_disk::RealDisk;
+pub use redb_file::{DetachOnDrop, RedbFile, call_engine};
 pub use simulated::{DiskImage, SimClock, SimDisk, SimEntropy, SimFault, Simulated, Unsynced};
 pub use timings::{Timing, Timings};
 pub use watched::{WatchedEntry, list_watched};

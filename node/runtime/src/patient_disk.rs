@@ -92,6 +92,10 @@ impl Disk for PatientDisk {
         self.waits.wait_while(is_shortage, || self.disk.list(dir))
     }
 
+    fn list_version(&self, dir: &Path) -> io::Result<u128> {
+        self.disk.list_version(dir)
+    }
+
     fn create_dir_all(&self, dir: &Path) -> io::Result<()> {
         self.waits.wait_while(is_shortage, || self.disk.create_dir_all(dir))
     }

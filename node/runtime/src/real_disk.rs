@@ -3,6 +3,7 @@
 use std::fs;
 use std::io;
 use std::os::unix::fs::FileExt;
+use std::os::unix::fs::MetadataExt as _;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 use std::sync::Arc;
@@ -43,6 +44,12 @@ impl Disk for RealDisk {
         }
         entries.sort();
         Ok(entries)
+    }
+
+    fn list_version(&self, dir: &Path) -> io::Result<u128> {
+        // Unlike the modification time, no program can set the change time.
+        let found = fs::metadata(dir)?;
+        Ok(u128::from(found.ctime().cast_unsigned()) << 64 | u128::from(found.ctime_nsec().cast_unsigned()))
     }
 
     fn create_dir_all(&self, dir: &Path) -> io::Result<()> {
@@ -178,6 +185,20 @@ mod tests {
                 assert!(read_file(&RealDisk, &path, 1 << 20).unwrap() == expected, "{skip}, {offset}, {len}");
             }
         }
+    }
+
+    #[test]
+    fn the_version_of_a_listing_changes_with_its_names_and_not_with_reads() {
+        let dir = tempfile::tempdir().unwrap();
+        let version = || RealDisk.list_version(dir.path()).unwrap();
+        let before = version();
+        RealDisk.list(dir.path()).unwrap();
+        assert_eq!(version(), before);
+        // The clock of a file system may advance only every few milliseconds.
+        assert!((0..100_000).any(|name| {
+            RealDisk.open(&dir.path().join(name.to_string()), OpenMode::CreateNew).unwrap();
+            version() != before
+        }));
     }
 
     #[test]

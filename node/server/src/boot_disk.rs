@@ -36,6 +36,10 @@ impl Disk for BootDisk {
         self.disk.list(dir)
     }
 
+    fn list_version(&self, dir: &Path) -> io::Result<u128> {
+        self.disk.list_version(dir)
+    }
+
     fn create_dir_all(&self, dir: &Path) -> io::Result<()> {
         self.disk.create_dir_all(dir)
     }

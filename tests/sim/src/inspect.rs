@@ -45,6 +45,7 @@ impl Inspection<'_> {
                 pool: BufferPool::new(MEMORY),
                 reserve_bytes: Some(0),
                 abandoned: AbandonedWrites::default(),
+                inventory_entries_max: usize::MAX,
             };
             let drive = Drive::open(&runtime, known.path.as_ref(), known.store, options).await;
             self.drives.insert(known.id, drive.map_err(|e| format!("{}: {e}", self.place(known.id)))?);

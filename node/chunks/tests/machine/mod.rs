@@ -18,6 +18,7 @@ pub struct Machine {
     pub sim: Simulated,
     pub pool: BufferPool,
     pub store: StoreId,
+    pub inventory_entries_max: usize,
 }
 
 impl Machine {
@@ -26,7 +27,12 @@ impl Machine {
     pub async fn new(seed: u64) -> Self {
         let sim = Runtime::simulated(seed, 1_700_000_000_000);
         let identity = Drive::format(&sim.runtime, Path::new(DIR), SiteId(2), DriveId(4), 0).await.unwrap();
-        Self { sim, pool: BufferPool::new(4 << 20), store: identity.store }
+        Self { sim, pool: BufferPool::new(4 << 20), store: identity.store, inventory_entries_max: usize::MAX }
+    }
+
+    /// The same, but the drive has an index as soon as it has two shards.
+    pub async fn with_index(seed: u64) -> Self {
+        Self { inventory_entries_max: 1, ..Self::new(seed).await }
     }
 
     pub fn options(&self) -> DriveOptions {
@@ -34,6 +40,7 @@ impl Machine {
             pool: self.pool.clone(),
             reserve_bytes: Some(0),
             abandoned: AbandonedWrites::default(),
+            inventory_entries_max: self.inventory_entries_max,
         }
     }
 

@@ -17,6 +17,8 @@ use crate::harness::{OWNER, Site, bytes, deadline, deletion, wait_for};
 
 /// More uploads than may write a chunk at once, and far more than there is memory for.
 const MANY: usize = 80;
+/// What the connections of a node of these tests may hold together, instead of copies.
+const LENT_BYTES: usize = 3 * MIB;
 
 /// The body of a client that sends all but its last bytes, and those only when it is told to.
 struct PausedBody {
@@ -84,7 +86,7 @@ async fn clients_that_pause_in_their_uploads_do_not_keep_others_from_uploading()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_client_that_pauses_in_its_download_holds_no_memory_that_others_need() {
+async fn clients_that_pause_in_their_downloads_hold_only_a_fixed_part_of_the_memory() {
     let site = Site::start(3, 1).await;
     let bucket = site.bucket("data").await;
     let body = bytes(1, 9 * MIB + 5);
@@ -93,13 +95,17 @@ async fn a_client_that_pauses_in_its_download_holds_no_memory_that_others_need()
     let info = fresh.object(bucket, "k", None).await.unwrap().unwrap();
     let reader = fresh.reader(bucket, "k", &info, None).unwrap();
     let (from, to) = (100_000, body.len() - 7);
+    let mut stalled = Vec::new();
+    for _ in 0..3 {
+        stalled.push(reader.open_for_client(0..body.len() as u64).await.unwrap());
+    }
     let mut stream = reader.open_for_client(from as u64..to as u64).await.unwrap();
     let mut read = Vec::new();
     while let Some(piece) = stream.next().await {
         read.extend_from_slice(&piece.unwrap());
         if (MIB..2 * MIB).contains(&read.len()) {
-            let no_memory = || async { site.store(0).buffers().0 == 0 };
-            wait_for("what was read ahead is given back", Duration::from_secs(10), no_memory).await;
+            let little_memory = || async { site.store(0).buffers().0 <= LENT_BYTES };
+            wait_for("what was read ahead is given back", Duration::from_secs(10), little_memory).await;
         }
     }
     assert!(read == body[from..to]);
@@ -117,8 +123,8 @@ async fn a_download_outlasts_a_shortage_of_memory() {
     let reader = fresh.reader(bucket, "k", &info, None).unwrap();
     let mut download = reader.open_for_client(0..body.len() as u64).await.unwrap();
     let mut read = download.next().await.unwrap().unwrap().to_vec();
-    let no_memory = || async { site.store(0).buffers().0 == 0 };
-    wait_for("what was read ahead is given back", Duration::from_secs(10), no_memory).await;
+    let little_memory = || async { site.store(0).buffers().0 <= LENT_BYTES };
+    wait_for("what was read ahead is given back", Duration::from_secs(10), little_memory).await;
     // Readers that take nothing hold all memory, until there is none for another.
     let mut idle = Vec::new();
     while let Ok(stream) = reader.open(0..60_000).await {

@@ -216,7 +216,9 @@ fn provider() -> CryptoProvider {
         TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,
         TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
     ];
-    let mut provider = crypto::ring::default_provider();
+    // Unlike ring, AWS-LC encrypts with AVX-512.
+    let cipher_suites = crypto::aws_lc_rs::DEFAULT_CIPHER_SUITES.to_vec();
+    let mut provider = CryptoProvider { cipher_suites, ..crypto::ring::default_provider() };
     // Most clients ask for AES-256 first, which takes more processor time on both sides.
     provider.cipher_suites.sort_by_key(|suite| !cheapest.contains(&suite.suite()));
     provider

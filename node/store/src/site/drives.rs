@@ -426,7 +426,12 @@ impl LocalDrives {
         abandoned: AbandonedWrites,
     ) -> Result<Drive, StoreError> {
         let (pool, reserve_bytes) = (self.keeper.pool().clone(), self.reserve_bytes);
-        let options = DriveOptions { pool, reserve_bytes, abandoned };
+        let options = DriveOptions {
+            pool,
+            reserve_bytes,
+            abandoned,
+            inventory_entries_max: mucura_chunks::INVENTORY_ENTRIES_MAX,
+        };
         Drive::open(&self.runtime, dir, identity.store, options).await.map_err(StoreError::unavailable)
     }
 
