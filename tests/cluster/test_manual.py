@@ -109,14 +109,6 @@ def test_the_admin_api_with_curl(new_demo, folder):
     assert json.loads((folder / "openapi.json").read_text())["openapi"] == "3.1.0"
 
 
-def test_the_benchmarks_of_the_performance_page(new_demo, folder):
-    demo = new_demo()
-    pids = ",".join(str(demo.pid(node)) for node in range(3))
-    # Smaller objects keep the data of this test within the memory of the machine.
-    terminal = Terminal("docs/PERFORMANCE.md", folder, {"PID,PID,PID": pids, "64MiB": "2MiB"}).connect(demo)
-    assert len([json.loads(line) for line in terminal.run_all(timeout_s=600).splitlines()]) == 9
-
-
 @pytest.mark.needs("rclone", "curl")
 def test_the_commands_that_check_a_node(new_demo, folder):
     demo = new_demo(nodes=1)

@@ -20,6 +20,8 @@ NOT_RUN = {
     "apt install ": "It needs a package repository. The package is installed with dpkg.",
     "dnf install ": "It needs AlmaLinux. The package is installed with rpm.",
     "cargo ": "A release build takes minutes. runner/test_release_build.py checks what it would build.",
+    "python -m speed.": "They take up to an hour. speed/test_scripts.py runs them on little data.",
+    "export RCLONE_S3_": "speed/distance.py reads them from the page, and speed/test_scripts.py runs it.",
     "tests/run": "These commands run the tests themselves.",
 }
 _FENCED = re.compile(r"^ *```(\w*)\n(.*?)^ *```$", re.M | re.S)

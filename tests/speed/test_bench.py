@@ -1,11 +1,13 @@
 """`mucuractl bench`: its workloads, and the comparison with another store. No test measures speed."""
 
+import os
 import statistics
 
 import pytest
 
 from harness.clients import boto3_client
 from harness.demo import Demo
+from harness.manual import Terminal
 
 
 @pytest.fixture(scope="module")
@@ -106,3 +108,24 @@ def test_arguments_that_cannot_work_are_rejected(shared_demo, arguments, cause):
     done = shared_demo.ctl().attempt("bench", *arguments.split(), "--count=1")
     assert done.returncode == 1
     assert cause in done.stderr
+
+
+def test_the_comparison_of_the_performance_page(shared_demo, other, folder):
+    values = {
+        "ACCESS_KEY=…": f"ACCESS_KEY={other.keys.access_key}",
+        "SECRET_KEY=…": f"SECRET_KEY={other.keys.secret_key}",
+        "https://other.example.org": f"{other.endpoints[0]} --ca-file {other.site().ca_certificate}",
+        "256MiB": "1MiB",
+    }
+    table = Terminal("docs/PERFORMANCE.md", folder, values).connect(shared_demo).run_all()
+    assert "ratio" in table.lower()
+
+
+def test_aws_cli_accepts_the_settings_for_distant_clients(shared_demo, folder):
+    terminal = Terminal("docs/users/clients.md", folder).connect(shared_demo)
+    terminal.environment["AWS_CONFIG_FILE"] = str(folder / "aws-config")
+    terminal.run("aws configure set default.s3.max_concurrent_requests")
+    (folder / "file").write_bytes(os.urandom(20 << 20))
+    terminal.shell(
+        "aws s3 mb s3://far && aws s3 cp file s3://far && aws s3 cp s3://far/file copy && cmp file copy"
+    )

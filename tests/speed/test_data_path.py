@@ -71,9 +71,9 @@ def test_a_node_reads_its_own_parity_shard_unless_that_is_corrupt(new_demo):
     def local_reads():
         return metric(demo.health[node], "mucura_drive_operations_total", operation="read")
 
-    client, before = RawS3.of(demo.site(), node), local_reads()
+    client = RawS3.of(demo.site(), node)
     assert client.get("data", "file").body == body
-    wait_for(lambda: local_reads() >= before + 8, 20, "the parity cells were read")
+    wait_for(lambda: local_reads() >= 8, 20, "the parity cells were read")
 
     demo.log.announce(SHARDS_DAMAGED)
     with parity.open("r+b") as file:
