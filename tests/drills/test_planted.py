@@ -36,6 +36,7 @@ CAUGHT = {
 }
 LEFT_TO_THE_SIMULATION = {
     "VoteNotSynced": "a voter must lose power within milliseconds of its vote, and be back within the same election",
+    "ReadIndexWithoutMajority": "a read must reach a deposed leader in the moment before it notices",
     "EarlyRemovalForgotten": "a removal must overtake its version, which takes three sites",
     "QuotaCheckedBeforeWrite": "the buckets of drills have no quota",
     "RemovedBytesFreedAtOnce": "a read must still be running when the garbage is collected",

@@ -19,6 +19,8 @@ use crate::harness::{OWNER, Site, bytes, deadline, deletion, wait_for};
 const MANY: usize = 80;
 /// What the connections of a node of these tests may hold together, instead of copies.
 const LENT_BYTES: usize = 3 * MIB;
+/// The size of the pieces that a slow client gets.
+const COPY_BYTES: usize = 128 << 10;
 
 /// The body of a client that sends all but its last bytes, and those only when it is told to.
 struct PausedBody {
@@ -122,9 +124,20 @@ async fn a_download_outlasts_a_shortage_of_memory() {
     let info = fresh.object(bucket, "k", None).await.unwrap().unwrap();
     let reader = fresh.reader(bucket, "k", &info, None).unwrap();
     let mut download = reader.open_for_client(0..body.len() as u64).await.unwrap();
-    let mut read = download.next().await.unwrap().unwrap().to_vec();
-    let little_memory = || async { site.store(0).buffers().0 <= LENT_BYTES };
-    wait_for("what was read ahead is given back", Duration::from_secs(10), little_memory).await;
+    // The client pauses until it gets copies instead of cells. Otherwise it would end the shortage by freeing its cells.
+    let mut read = Vec::new();
+    loop {
+        let piece = download.next().await.unwrap().unwrap();
+        read.extend_from_slice(&piece);
+        if piece.len() <= COPY_BYTES {
+            break;
+        }
+        drop(piece);
+        let little_memory = || async { site.store(0).buffers().0 <= LENT_BYTES };
+        wait_for("what was read ahead is given back", Duration::from_secs(10), little_memory).await;
+    }
+    let no_memory = || async { site.store(0).buffers().0 == 0 };
+    wait_for("the download holds no memory", Duration::from_secs(10), no_memory).await;
     // Readers that take nothing hold all memory, until there is none for another.
     let mut idle = Vec::new();
     while let Ok(stream) = reader.open(0..60_000).await {
