@@ -18,7 +18,7 @@ use crate::judge::Promise;
 use crate::plan::{DrillPlan, Step};
 use crate::report::{Report, Sample, SiteSummary};
 use crate::request::{Phase, Request};
-use crate::testbed::{PATIENCE, Testbed, Ticks, insist, shards};
+use crate::testbed::{PATIENCE, Testbed, Ticks, insist, shards, stored};
 use crate::timing::{Clock, Overdue, wait_until};
 use crate::workload::Workload;
 
@@ -249,7 +249,7 @@ impl Run<'_> {
             machines
                 .iter()
                 .flat_map(|machine| &machine.drives)
-                .flat_map(|drive| shards::paths(drive))
+                .flat_map(|drive| stored::on(drive))
                 .collect::<Vec<_>>()
         };
         let count = files().len();
@@ -264,7 +264,7 @@ impl Run<'_> {
                 .iter()
                 .cloned()
                 .find_map(shards::ShardFile::read)
-                .map(|shard| format!("{} of {}", shard.path.display(), shard.key));
+                .map(|shard| format!("{} of {}", shard.stored, shard.key));
             ensure!(
                 left.is_empty(),
                 "{} shards are left, such as {}",

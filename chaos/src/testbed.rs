@@ -6,6 +6,7 @@
 mod processors;
 mod sandbox;
 pub(crate) mod shards;
+pub(crate) mod stored;
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};

@@ -80,7 +80,7 @@ def test_existing_objects_are_counted_without_a_failed_request(folder, objects):
                 machine.program = binary("mucura")
                 machine.start()
             wait_for(
-                lambda: fleet.ctl().verdict("upgrade", "check")["level"] == 5, 60, "the format version is 5"
+                lambda: fleet.ctl().verdict("upgrade", "check")["level"] >= 5, 60, "the site counts usage"
             )
             assert not status()["counted"]
             clients, start = [pool.submit(churn, fleet, node, counted) for node in range(3)], time.monotonic()

@@ -7,20 +7,24 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from .segments import PackedShard
 
-def flip_bytes(path: Path, count: int, seed: int, start: float = 0.0, end: float = 1.0) -> list[int]:
+
+def flip_bytes(path: Path | PackedShard, count: int, seed: int, start: float = 0.0, end: float = 1.0) -> list[int]:
     """Inverts `count` bytes between two fractions of a file. Gives their offsets."""
     chance = random.Random(seed)
-    size = path.stat().st_size
+    contents = bytearray(path.read_bytes())
+    size = len(contents)
     places = sorted(
         chance.randrange(int(size * start), max(int(size * end), int(size * start) + 1)) for _ in range(count)
     )
-    with path.open("r+b") as file:
-        for place in places:
-            file.seek(place)
-            byte = file.read(1)[0]
-            file.seek(place)
-            file.write(bytes([byte ^ 0xFF]))
+    for place in places:
+        contents[place] ^= 0xFF
+    if isinstance(path, PackedShard):
+        path.write_bytes(contents)
+    else:
+        with path.open("r+b") as file:
+            file.write(contents)
     return places
 
 

@@ -2,6 +2,8 @@
 
 from pathlib import Path
 
+from .segments import PackedShard, packed_shards
+
 FIRST_NODE = 1
 
 
@@ -21,8 +23,9 @@ def _files(folder: Path) -> list[Path]:
     return sorted(path for path in folder.rglob("*") if path.is_file())
 
 
-def shards(drive: Path) -> list[Path]:
-    return _files(drive / "shards")
+def shards(drive: Path) -> list[Path | PackedShard]:
+    segments = drive / "shards" / "segments"
+    return [path for path in _files(drive / "shards") if path.parent != segments] + packed_shards(segments)
 
 
 def snapshots(node: Path) -> list[Path]:

@@ -32,7 +32,7 @@ BODY = bytes(range(256)) * 40
 
 
 @pytest.mark.parametrize("source", ["rows", "log", "copy"])
-@pytest.mark.parametrize("version", ["v1", "v2", "v3", "v4", "v5"])
+@pytest.mark.parametrize("version", ["v1", "v2", "v3", "v4", "v5", "v6"])
 def test_a_recorded_site_is_served_and_repaired(folder: Path, version: str, source: str) -> None:
     with tarfile.open(RECORDED / version / "site.tar.xz") as archive:
         # Python 3.11.2 has no filters yet.
@@ -45,14 +45,15 @@ def test_a_recorded_site_is_served_and_repaired(folder: Path, version: str, sour
         (machine,) = fleet.machines
         machine.environment |= {f"MUCURA_{kind.upper()}_LISTEN": address for kind, address in machine.addresses.items()}
         machine.environment["MUCURA_STORAGE_DRIVES"] = ",".join(map(str, machine.drives))
-        lost = {shard: shard.read_bytes() for drive in machine.drives[:2] for shard in layout.shards(drive)}
-        for shard in lost:
-            shard.unlink()
+        lost = shards_of(machine.drives[:2])
+        for drive in machine.drives[:2]:
+            for shard in layout.shards(drive):
+                shard.unlink()
         if source == "copy":
             shutil.rmtree(machine.folder)
             machine.make_node("rebuild-metadata", "--kept", fleet.kept)
         machine.start()
-        wait_for(lambda: all(shard.read_bytes() == was for shard, was in lost.items()), 60, "repair writes the same shards")
+        wait_for(lambda: lost.items() <= shards_of(machine.drives[:2]).items(), 60, "repair writes the same shards")
         assert answers(boto3_client(fleet.site(), keys=Keys(*recorded["keys"]))) == recorded["answers"]
         if "accounts" in recorded:
             assert accounts(fleet, recorded["scoped_key"]) == recorded["accounts"]
@@ -64,7 +65,11 @@ def test_a_recorded_site_is_served_and_repaired(folder: Path, version: str, sour
         assert checked["counter"] == checked["recount"]
         fleet.assert_holds(fleet.fill(2))
         stamp = machine.folder / "format"
-        wait_for(lambda: stamp.read_text() == "mucura node directory, format version 5\n", 30, "the directory is stamped")
+        wait_for(lambda: stamp.read_text() == "mucura node directory, format version 6\n", 30, "the directory is stamped")
+
+
+def shards_of(drives: list[Path]) -> dict[tuple[Path, str], bytes]:
+    return {(drive, shard.name): shard.read_bytes() for drive in drives for shard in layout.shards(drive)}
 
 
 def answers(s3: Any) -> dict[str, Any]:

@@ -19,7 +19,9 @@ from harness.fleet import Fleet
 from harness.waiting import wait_for
 from harness.wire import get
 
-BUCKET, OBJECT_BYTES, ROUNDS = "mucura-bench", 64, 3
+BUCKET, OBJECT_BYTES, ROUNDS = "mucura-bench", 64, 5
+# So many objects are certain to exceed the 64 MiB that a node verifies before it serves.
+VERIFIED_LATER_OBJECTS = 500_000
 DEADLINE_S = 3600
 # Each workload with its requests in one round.
 WORKLOADS = {"put": 4000, "get": 8000, "head": 8000, "list": 200}
@@ -28,6 +30,7 @@ WORKLOADS = {"put": 4000, "get": 8000, "head": 8000, "list": 200}
 class GrownSite:
     def __init__(self, fleet, engine, objects):
         self.fleet, self.engine, self.objects, self.node = fleet, engine, objects, fleet.machines[0]
+        self.log, self.log_start = fleet.root / f"{self.node.name}.log", 0
 
     def load(self):
         self.fleet.found(1)
@@ -51,6 +54,16 @@ class GrownSite:
             return copies and all(copy["current_ms"] > now_ms for copy in copies)
 
         wait_for(are_current, DEADLINE_S, "the drives have current copies of the metadata", poll_s=1)
+
+    def wait_for_verification(self):
+        """A node verifies a large store in the background after its start, which would count as cost of requests."""
+        if self.objects >= VERIFIED_LATER_OBJECTS:
+            wait_for(
+                lambda: "verified all metadata records" in self.log.read_text()[self.log_start :],
+                DEADLINE_S,
+                "the node has verified its records",
+                poll_s=1,
+            )
 
     def cpu_us(self, workload, requests):
         command = [
@@ -97,9 +110,12 @@ def measure_restart(site):
         site.wait_for_copies()
     with site.step("orderly stop and start"):
         site.node.stop()
+        site.log_start = len(site.log.read_text())
         site.start(site.node)
     with site.step("copy of the metadata to a drive"):
         site.wait_for_copies()
+    with site.step("rest of the verification in the background"):
+        site.wait_for_verification()
     print(f"{site.objects:,} objects, bytes on disk for each: {site.bytes_per_object()}", flush=True)
 
 

@@ -5,7 +5,7 @@ use anyhow::{Context as _, ensure};
 use super::{Fault, Injection, Need, Radius, process};
 use crate::deployment::{Machine, Site};
 use crate::program::quoted;
-use crate::testbed::{PATIENCE, PROFILE, insist, options, shards, wait_until_laid_out};
+use crate::testbed::{PATIENCE, PROFILE, insist, options, stored, wait_until_laid_out};
 use crate::timing::wait_until;
 
 pub(super) const FAULTS: &[Fault] = &[
@@ -298,5 +298,5 @@ async fn node_id(site: &Site, machine: &Machine) -> anyhow::Result<u64> {
 }
 
 fn shard_count(machine: &Machine) -> usize {
-    machine.drives.iter().map(|drive| shards::paths(drive).len()).sum()
+    machine.drives.iter().map(|drive| stored::on(drive).len()).sum()
 }

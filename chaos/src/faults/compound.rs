@@ -1,11 +1,13 @@
 //! Two faults at once, which together stay within what a site promises to survive.
 
+use std::collections::BTreeSet;
+
 use anyhow::ensure;
 
 use super::rot::{Damage, Rot};
 use super::{Fault, Injection, Need, Radius, cluster, drive, network, process};
 use crate::request::Bucket;
-use crate::testbed::{PATIENCE, insist, pause_work, shards, wait_until_laid_out};
+use crate::testbed::{PATIENCE, insist, pause_work, stored, wait_until_laid_out};
 use crate::timing::wait_until;
 
 pub(super) const FAULTS: &[Fault] = &[
@@ -63,14 +65,15 @@ async fn partition_and_join(fault: &Injection<'_>) -> anyhow::Result<()> {
 
 async fn power_cut_in_repair(fault: &Injection<'_>) -> anyhow::Result<()> {
     let [machine] = fault.choose()?;
-    let lost: Vec<_> = machine.drives.iter().flat_map(|drive| shards::paths(drive)).collect();
+    let lost: Vec<_> = machine.drives.iter().flat_map(|drive| stored::on(drive)).collect();
     // At full speed, the little data of a drill would be repaired before the power is cut.
     insist(fault.site, "config set repair.percent 1").await?;
     let pulled = drive::pull(fault, machine).await?;
     pulled.replace(fault).await?;
     let is_under_way = async || {
-        let (back, missing): (Vec<_>, Vec<_>) =
-            lost.iter().filter(|path| path.starts_with(pulled.path)).partition(|path| path.exists());
+        let names: BTreeSet<_> = stored::on(pulled.path).into_iter().map(|shard| shard.name).collect();
+        let lost = lost.iter().filter(|shard| shard.path.starts_with(pulled.path));
+        let (back, missing): (Vec<_>, Vec<_>) = lost.partition(|shard| names.contains(&shard.name));
         ensure!(
             !back.is_empty() && !missing.is_empty(),
             "{} are rebuilt, {} are not",

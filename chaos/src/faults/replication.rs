@@ -1,13 +1,11 @@
 //! Brings two sites into the states in which replication can go wrong, and which clients would reach by chance only in hours.
 
-use std::io::Write as _;
-use std::path::Path;
-
 use anyhow::{Context as _, ensure};
 use futures_util::future::{join_all, try_join_all};
 
 use super::{Fault, Injection, Need, Radius, clock, network, process, rot};
 use crate::request::{Bucket, Phase, Request, Verb};
+use crate::testbed::stored::Stored;
 use crate::testbed::{PATIENCE, insist, pause_work, shards};
 use crate::timing::{wait_until, wall_time};
 use crate::workload::{Client, SHARDED_BYTES};
@@ -170,9 +168,9 @@ async fn wrong_bytes(fault: &Injection<'_>) -> anyhow::Result<()> {
     for (_, shard) in
         shards::of_site(fault.site).filter(|(_, shard)| shard.position == 0 && keys.contains(&&*shard.key))
     {
-        let right = std::fs::read(&shard.path).context("read a shard")?;
-        overwrite(&shard.path, &shards::forged(&right).context("a shard has an unknown format")?)?;
-        originals.push((shard.path, right));
+        let right = shard.stored.read().context("read a shard")?;
+        overwrite(&shard.stored, &shards::forged(&right).context("a shard has an unknown format")?)?;
+        originals.push((shard.stored, right));
     }
 
     insist(other, &format!("work resume {FETCHING}")).await?;
@@ -183,7 +181,7 @@ async fn wrong_bytes(fault: &Injection<'_>) -> anyhow::Result<()> {
     };
     fault.verify(&format!("{} logs that it received corrupt data", other.name), is_logged).await;
     fault.end();
-    originals.iter().try_for_each(|(path, right)| overwrite(path, right))
+    originals.iter().try_for_each(|(stored, right)| overwrite(stored, right))
 }
 
 async fn site_clock_behind(fault: &Injection<'_>) -> anyhow::Result<()> {
@@ -235,11 +233,6 @@ fn ensure_done(request: Request) -> anyhow::Result<Request> {
 }
 
 /// The file is synced, as a later power cut would otherwise bring the forged shard back.
-fn overwrite(path: &Path, bytes: &[u8]) -> anyhow::Result<()> {
-    let write = || {
-        let mut file = std::fs::File::options().write(true).open(path)?;
-        file.write_all(bytes)?;
-        file.sync_all()
-    };
-    write().with_context(|| format!("change {}", path.display()))
+fn overwrite(shard: &Stored, bytes: &[u8]) -> anyhow::Result<()> {
+    shard.write(bytes).with_context(|| format!("change {shard}"))
 }

@@ -10,8 +10,8 @@ use rand::seq::IteratorRandom as _;
 
 use super::{Fault, Injection, Need, Radius};
 use crate::deployment::Machine;
-use crate::testbed::insist;
-use crate::testbed::shards::{self, ShardFile};
+use crate::testbed::shards::ShardFile;
+use crate::testbed::{insist, stored};
 use crate::timing::wait_until;
 
 pub(super) const FAULTS: &[Fault] = &[
@@ -74,28 +74,30 @@ impl Rot {
     ) -> anyhow::Result<Self> {
         fault.logs.expect(SHARDS_DAMAGED);
         let archive = fault.workload.archive_keys(fault.site_number());
-        let files = fault
-            .shuffled(shards::paths(fault.hit_drive(machine, 2)?))
-            .into_iter()
-            .filter_map(ShardFile::read);
+        let files =
+            fault.shuffled(stored::on(fault.hit_drive(machine, 2)?)).into_iter().filter_map(ShardFile::read);
         let files = files.filter(|shard| shard.parity_shards > 1 && archive.contains(&shard.key));
         let shards: Vec<_> = files
-            .filter_map(|shard| std::fs::read(&shard.path).ok().map(|bytes| (shard, bytes)))
+            .filter_map(|shard| shard.stored.read().ok().map(|bytes| (shard, bytes)))
             .take(SHARDS_MAX)
             .collect();
         let mut changed = 0;
         for ((shard, bytes), (_, next)) in shards.iter().zip(shards.iter().cycle().skip(1)) {
             let done = match damage {
-                Damage::Flip => flip_bits(fault, &shard.path, 1),
-                Damage::Truncate => std::fs::write(
-                    &shard.path,
-                    &bytes[..fault.random.borrow_mut().random_range(0..bytes.len().max(1))],
-                ),
-                Damage::Swap => std::fs::write(&shard.path, next),
-                Damage::Delete => std::fs::remove_file(&shard.path),
+                Damage::Flip => {
+                    let (mut flipped, random) = (bytes.clone(), &mut *fault.random.borrow_mut());
+                    if let Some(byte) = flipped.iter_mut().choose(random) {
+                        *byte ^= 1u8 << random.random_range(0..8);
+                    }
+                    shard.stored.write(&flipped)
+                }
+                Damage::Truncate => shard
+                    .stored
+                    .write(&bytes[..fault.random.borrow_mut().random_range(0..bytes.len().max(1))]),
+                Damage::Swap => shard.stored.write(next),
+                Damage::Delete => shard.stored.delete(),
             };
-            changed +=
-                usize::from(done.is_ok() && !std::fs::read(&shard.path).is_ok_and(|now| now == *bytes));
+            changed += usize::from(done.is_ok() && !shard.stored.read().is_ok_and(|now| now == *bytes));
         }
         fault.record.borrow_mut().damaged_shards = shards.len();
         let sign = format!("{changed} shard files are corrupt or missing");
@@ -113,15 +115,15 @@ impl Rot {
 
     pub(super) async fn wait_until_mended(&self, fault: &Injection<'_>) -> anyhow::Result<()> {
         insist(fault.site, "scrub").await?;
-        let is_mended = |(shard, bytes): &&(ShardFile, Vec<u8>)| {
-            // A shard may be rebuilt on another drive, under the same name.
-            let name = shard.path.ancestors().nth(3).and_then(|drive| shard.path.strip_prefix(drive).ok());
-            let drives = fault.site.machines.iter().flat_map(|machine| &machine.drives);
-            let copies: Vec<Vec<u8>> =
-                drives.filter_map(|drive| std::fs::read(drive.join(name?)).ok()).collect();
-            !copies.is_empty() && copies.iter().all(|copy| copy == bytes)
-        };
         let are_mended = async || {
+            // A shard may be rebuilt on another drive, under the same name.
+            let drives = fault.site.machines.iter().flat_map(|machine| &machine.drives);
+            let all: Vec<_> = drives.flat_map(|drive| stored::on(drive)).collect();
+            let is_mended = |(shard, bytes): &&(ShardFile, Vec<u8>)| {
+                let copies = all.iter().filter(|other| other.name == shard.stored.name);
+                let copies: Vec<Vec<u8>> = copies.filter_map(|copy| copy.read().ok()).collect();
+                !copies.is_empty() && copies.iter().all(|copy| copy == bytes)
+            };
             let mended = self.0.iter().filter(is_mended).count();
             fault.record.borrow_mut().mended_shards = mended;
             ensure!(mended == self.0.len(), "{mended} of {} are repaired", self.0.len());
@@ -146,7 +148,7 @@ pub(super) fn flip_bits(fault: &Injection<'_>, path: &Path, count: usize) -> std
 
 /// Makes the next read of each shard go to the disk.
 pub(super) fn evict_from_cache(drive: &Path) {
-    for file in shards::paths(drive).into_iter().filter_map(|path| File::open(path).ok()) {
+    for file in stored::on(drive).into_iter().filter_map(|shard| File::open(shard.path).ok()) {
         // A shard that stays in the cache is merely read without an error.
         rustix::fs::fadvise(file, 0, None, rustix::fs::Advice::DontNeed).ok();
     }

@@ -1,19 +1,17 @@
-//! Reads and forges the shard files on drives, by `docs/formats/shard.md` and without any node.
+//! Reads and forges the shards on drives, by `docs/formats/shard.md` and without any node.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::File;
-use std::io::Read as _;
-use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
 
 use crate::deployment::Site;
+use crate::testbed::stored::{self, Stored};
 
 /// Enough for the header up to the end of any key that drills use.
 const HEADER_BYTES: u64 = 256;
 
 pub(crate) struct ShardFile {
-    pub(crate) path: PathBuf,
+    pub(crate) stored: Stored,
     /// The key of the object when it was written.
     pub(crate) key: String,
     pub(crate) parity_shards: u8,
@@ -30,25 +28,22 @@ pub(crate) struct Place {
 
 impl ShardFile {
     /// None if the file is gone or has no header.
-    pub(crate) fn read(path: PathBuf) -> Option<Self> {
-        let mut header = Vec::new();
-        File::open(&path).ok()?.take(HEADER_BYTES).read_to_end(&mut header).ok()?;
+    pub(crate) fn read(stored: Stored) -> Option<Self> {
+        let header = stored.read_up_to(HEADER_BYTES).ok()?;
         let (fixed, rest) =
             header.split_first_chunk::<68>().filter(|(fixed, _)| fixed.starts_with(b"MUCSHARD"))?;
         let key = String::from_utf8_lossy(rest.get(..u16::from_be_bytes([fixed[66], fixed[67]]).into())?)
             .into_owned();
         let chunk = fixed[14..34].to_vec();
-        Some(Self { path, key, chunk, position: fixed[34], data_shards: fixed[35], parity_shards: fixed[36] })
+        Some(Self {
+            stored,
+            key,
+            chunk,
+            position: fixed[34],
+            data_shards: fixed[35],
+            parity_shards: fixed[36],
+        })
     }
-}
-
-/// The shard files on a drive, sorted. The node may remove any of them at any time.
-pub(crate) fn paths(drive: &Path) -> Vec<PathBuf> {
-    let entries =
-        |folder: PathBuf| std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
-    let mut paths: Vec<PathBuf> = entries(drive.join("shards")).flat_map(entries).collect();
-    paths.sort();
-    paths
 }
 
 /// All shards of a site, each with the numbers of its machine and of its drive there.
@@ -57,7 +52,7 @@ pub(crate) fn of_site(site: &Site) -> impl Iterator<Item = (Place, ShardFile)> {
         machine.drives.iter().enumerate().map(move |(drive, path)| (Place { machine: number, drive }, path))
     });
     drives.flat_map(|(place, drive)| {
-        paths(drive).into_iter().filter_map(ShardFile::read).map(move |shard| (place, shard))
+        stored::on(drive).into_iter().filter_map(ShardFile::read).map(move |shard| (place, shard))
     })
 }
 
@@ -70,7 +65,7 @@ pub(crate) fn ensure_complete(site: &Site, is_live: impl Fn(&str) -> bool) -> an
     }
     for (first, shards) in chunks.values() {
         ensure_spread(shards, first.data_shards.into(), first.parity_shards.into())
-            .with_context(|| format!("{} with the shard {}", first.key, first.path.display()))?;
+            .with_context(|| format!("{} with the shard {}", first.key, first.stored))?;
     }
     Ok(chunks.len())
 }

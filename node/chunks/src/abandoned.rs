@@ -15,6 +15,10 @@ impl AbandonedWrites {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).push(shard);
     }
 
+    pub(crate) fn names(&self) -> Vec<ShardName> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
     pub(crate) fn take(&self) -> Vec<ShardName> {
         std::mem::take(&mut *self.0.lock().unwrap_or_else(PoisonError::into_inner))
     }

@@ -66,6 +66,6 @@ impl Volume {
     }
 }
 
-fn is_media_error(error: &io::Error) -> bool {
+pub(crate) fn is_media_error(error: &io::Error) -> bool {
     error.raw_os_error().is_some_and(|code| MEDIA_ERRORS.contains(&code))
 }

@@ -148,6 +148,21 @@ impl Drive {
         self.run(|volume| volume.close()).await
     }
 
+    /// Whether the drive packs new shards of up to [`crate::PACKED_BYTES_MAX`] into segments.
+    pub fn packs(&self) -> bool {
+        self.volume.packs()
+    }
+
+    /// Makes the drive pack small shards from now on, also after it was opened again. Programs older than
+    /// [`crate::PACKING_FORMAT`] then reject it.
+    ///
+    /// # Errors
+    /// `NoSpace`, `Failed`, `Busy`. The drive goes on writing files.
+    pub async fn begin_packing(&self) -> Result<(), ChunkError> {
+        self.timed("create", |volume| volume.begin_packing()).await
+    }
+
+    /// The id file as it was when the drive was opened.
     pub fn identity(&self) -> &DriveIdentity {
         &self.volume.identity
     }

@@ -46,8 +46,8 @@ pub enum ChunkError {
     WrongDrive { path: PathBuf, found: String },
     /// The drive was written by a release with another format version, and must not be touched.
     #[error(
-        "drive {} has format version {found}, but this program opens only drives of format version \
-         {DRIVE_FORMAT}. Nothing was changed. {}. To continue without this drive, unmount it or configure \
+        "drive {} has format version {found}, but this program opens only drives of format versions \
+         1 to {DRIVE_FORMAT}. Nothing was changed. {}. To continue without this drive, unmount it or configure \
          another directory",
         path.display(),
         way_forward(*found)

@@ -15,8 +15,12 @@ const ID_FILE: &str = "mucura-drive";
 const ID_FILE_BYTES_MAX: usize = 4096;
 /// The first line of the id file, up to the number. Later format versions must keep this line.
 const FORMAT_PREFIX: &str = "mucura drive, format ";
+/// The format version of a new drive. It has a file for each shard.
+const FIRST_FORMAT: u32 = 1;
+/// The format version from which drives pack small shards into segments.
+pub const PACKING_FORMAT: u32 = 6;
 /// The last format version that changed what drives hold.
-pub(crate) const DRIVE_FORMAT: u32 = 1;
+pub(crate) const DRIVE_FORMAT: u32 = PACKING_FORMAT;
 /// Drives of format version 0 also say "format 1". They all have this site number, which no later site has.
 const SITE_OF_FORMAT_0: SiteId = SiteId(1);
 /// The number of a drive that was formatted before the site assigned one.
@@ -37,6 +41,8 @@ pub struct DriveIdentity {
     pub store: StoreId,
     /// Levels of subdirectories under `shards`, with 256 in each.
     pub levels: u8,
+    /// The oldest format version whose programs can read all that the drive may hold.
+    pub format: u32,
 }
 
 impl DriveIdentity {
@@ -85,7 +91,7 @@ impl DriveIdentity {
         let mut store = [0; 16];
         let io = |op| move |source| ChunkError::Io { op, path: dir.to_owned(), source };
         runtime.entropy.fill(&mut store).map_err(io("create an ID for"))?;
-        let identity = Self { site, drive, store: StoreId(store), levels };
+        let identity = Self { site, drive, store: StoreId(store), levels, format: FIRST_FORMAT };
         let wrong =
             |found: &str| Err(ChunkError::WrongDrive { path: dir.to_owned(), found: found.to_owned() });
         match Self::read(disk, dir) {
@@ -113,6 +119,12 @@ impl DriveIdentity {
             if disk.list(leaf).map_err(io("list"))?.iter().any(|entry| !entry.is_dir) {
                 return wrong("it contains shards, but its ID file is missing");
             }
+        }
+        let segments = segments_dir(dir);
+        if disk.exists(&segments).map_err(io("access"))?
+            && !disk.list(&segments).map_err(io("list"))?.is_empty()
+        {
+            return wrong("it contains shards, but its ID file is missing");
         }
         disk.create_dir_all(&quarantine_dir(dir)).map_err(io("create directories in"))?;
         // A new name is durable once the directory that holds it is synced. So
@@ -148,6 +160,14 @@ impl DriveIdentity {
         Ok(identity)
     }
 
+    /// Prepares the drive for segments. Programs that do not know them reject the drive from then on.
+    pub(crate) fn raise_to_packing(&self, disk: &dyn Disk, dir: &Path) -> io::Result<()> {
+        disk.create_dir_all(&segments_dir(dir))?;
+        disk.sync_dir(&shards_dir(dir))?;
+        let raised = Self { format: PACKING_FORMAT, ..self.clone() };
+        replace_file(disk, &dir.join(ID_FILE), raised.text().as_bytes())
+    }
+
     /// The directory that holds the file of `shard`.
     pub(crate) fn leaf_dir(&self, dir: &Path, shard: ShardName) -> PathBuf {
         let mut leaf = shards_dir(dir);
@@ -164,17 +184,19 @@ impl DriveIdentity {
 
     fn text(&self) -> String {
         let body = format!(
-            "{FORMAT_PREFIX}{DRIVE_FORMAT}\nsite {}\ndrive {}\nstore {}\nlevels {}\n",
-            self.site, self.drive, self.store, self.levels
+            "{FORMAT_PREFIX}{}\nsite {}\ndrive {}\nstore {}\nlevels {}\n",
+            self.format, self.site, self.drive, self.store, self.levels
         );
         let check = blake3::hash(body.as_bytes()).to_hex();
         format!("{body}check {check}\n")
     }
 
     fn parse(text: &str) -> Option<Self> {
-        let mut lines = text.lines().skip(1);
+        let mut lines = text.lines();
+        let format = lines.next()?.strip_prefix(FORMAT_PREFIX)?.parse().ok();
         let mut field = |name: &str| lines.next()?.strip_prefix(name)?.strip_prefix(' ').map(str::to_owned);
         let identity = Self {
+            format: format.filter(|format| [FIRST_FORMAT, PACKING_FORMAT].contains(format))?,
             site: field("site")?.parse().ok()?,
             drive: field("drive")?.parse().ok()?,
             store: field("store")?.parse().ok()?,
@@ -189,6 +211,10 @@ impl DriveIdentity {
 /// The directory for damaged shards.
 pub(crate) fn quarantine_dir(dir: &Path) -> PathBuf {
     dir.join("quarantine")
+}
+
+pub(crate) fn segments_dir(dir: &Path) -> PathBuf {
+    shards_dir(dir).join("segments")
 }
 
 /// The bytes that name the directories of a shard, from the top.
@@ -277,7 +303,13 @@ mod tests {
 
     #[test]
     fn a_drive_of_another_format_version_is_neither_read_nor_formatted_nor_numbered() {
-        let old = DriveIdentity { site: SiteId(1), drive: UNNUMBERED, store: StoreId([7; 16]), levels: 0 };
+        let old = DriveIdentity {
+            site: SiteId(1),
+            drive: UNNUMBERED,
+            store: StoreId([7; 16]),
+            levels: 0,
+            format: 1,
+        };
         for (text, version) in [(old.text(), 0), ("mucura drive, format 12\nmore\n".to_owned(), 12)] {
             let dir = tempfile::tempdir().unwrap();
             let (dir, id_file) = (dir.path(), dir.path().join(ID_FILE));
@@ -293,17 +325,24 @@ mod tests {
 
     #[test]
     fn shards_without_an_id_file_are_not_formatted_over() {
-        let dir = tempfile::tempdir().unwrap();
-        format(dir.path(), 0).unwrap();
-        RealDisk.open(&dir.path().join("shards/1-1-0.0"), OpenMode::CreateNew).unwrap();
-        RealDisk.remove_file(&dir.path().join(ID_FILE)).unwrap();
-        assert!(matches!(format(dir.path(), 0), Err(ChunkError::WrongDrive { .. })));
+        for file in ["shards/1-1-0.0", "shards/segments/00000001"] {
+            let dir = tempfile::tempdir().unwrap();
+            format(dir.path(), 0).unwrap().raise_to_packing(&RealDisk, dir.path()).unwrap();
+            RealDisk.open(&dir.path().join(file), OpenMode::CreateNew).unwrap();
+            RealDisk.remove_file(&dir.path().join(ID_FILE)).unwrap();
+            assert!(matches!(format(dir.path(), 0), Err(ChunkError::WrongDrive { .. })), "{file}");
+        }
     }
 
     #[test]
     fn golden_id_file() {
-        let identity =
-            DriveIdentity { site: SiteId(3), drive: DriveId(12), store: StoreId([0xab; 16]), levels: 1 };
+        let identity = DriveIdentity {
+            site: SiteId(3),
+            drive: DriveId(12),
+            store: StoreId([0xab; 16]),
+            levels: 1,
+            format: 1,
+        };
         let text = identity.text();
         assert_eq!(
             text,

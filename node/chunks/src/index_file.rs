@@ -1,4 +1,4 @@
-//! The part of a drive's inventory that is on the disk, in redb. It can be rebuilt from the names of the shard files.
+//! The part of a drive's inventory that is on the disk, in redb. It can be rebuilt from the files and segments.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
@@ -15,6 +15,7 @@ use redb::{
 
 use crate::identity::directory_bytes;
 use crate::inventory::Entry;
+use crate::segment::Record;
 use crate::shard::ShardName;
 
 const FILE: &str = "index";
@@ -22,8 +23,8 @@ const CACHE_BYTES: usize = 4 << 20;
 
 /// The first directory of the shard, and its name. A listing of the directories thus fills the index from front to back.
 type Key = [u8; 22];
-/// The stamp, whether the file was verified, and a checksum of these and the key.
-type Value = [u8; 9];
+/// The stamp, whether the shard was verified, its record or zeros, and a checksum of these and the key.
+type Value = [u8; 21];
 
 const SHARDS: TableDefinition<'static, &Key, &Value> = TableDefinition::new("shards");
 
@@ -138,17 +139,27 @@ fn key_in(directory: u8, name: [u8; 21]) -> Key {
 }
 
 fn encode(key: &Key, entry: Entry) -> Value {
-    let mut value = [u8::from(entry.verified); 9];
+    let mut value = [0; 21];
     value[..4].copy_from_slice(&entry.stamp.to_be_bytes());
-    let checksum = blake3::Hasher::new().update(key).update(&value[..5]).finalize();
-    value[5..].copy_from_slice(&checksum.as_bytes()[..4]);
+    value[4] = entry.verified.into();
+    if let Some(Record { segment, slot, page, len }) = entry.record {
+        value[5..9].copy_from_slice(&segment.to_be_bytes());
+        value[9..11].copy_from_slice(&slot.to_be_bytes());
+        value[11..13].copy_from_slice(&page.to_be_bytes());
+        value[13..17].copy_from_slice(&len.to_be_bytes());
+    }
+    let checksum = blake3::Hasher::new().update(key).update(&value[..17]).finalize();
+    value[17..].copy_from_slice(&checksum.as_bytes()[..4]);
     value
 }
 
 /// redb verifies its own checksums only after a crash.
 fn decode(key: &Key, value: &Value) -> Result<(ShardName, Entry), redb::Error> {
-    let ([_, name @ ..], [a, b, c, d, verified, ..]) = (*key, *value);
-    let entry = Entry { verified: verified == 1, stamp: u32::from_be_bytes([a, b, c, d]) };
+    let [_, name @ ..] = *key;
+    let short = |at: usize| u16::from_be_bytes([value[at], value[at + 1]]);
+    let long = |at: usize| u32::from(short(at)) << 16 | u32::from(short(at + 2));
+    let record = Record { segment: long(5), slot: short(9), page: short(11), len: long(13) };
+    let entry = Entry { verified: value[4] == 1, stamp: long(0), record: (record.len > 0).then_some(record) };
     match encode(key, entry) == *value {
         true => Ok((ShardName::from_bytes(name), entry)),
         false => Err(redb::Error::Corrupted("an entry does not match its checksum".to_owned())),

@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::Bound;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use mucura_runtime::{Disk, OpenMode};
+use mucura_runtime::OpenMode;
 
-use crate::identity::DriveIdentity;
 use crate::index_file::IndexFile;
 use crate::index_mark;
+use crate::listing::Place;
+use crate::segment::Record;
 use crate::shard::ShardName;
 
 /// The usual value of [`crate::DriveOptions::inventory_entries_max`]. So many entries take about 1 MiB.
@@ -20,7 +20,8 @@ pub const INVENTORY_ENTRIES_MAX: usize = 1 << 14;
 /// The shards on a drive by name, and the names that a task is writing or removing. Recent changes are in memory, and
 /// all other entries are in an [`IndexFile`]. A drive with few shards has no such file.
 ///
-/// The names of the shard files are the authority. If the index fails, for example on a full disk, they are listed again
+/// The names of the shard files and the tables of the segments are the authority.
+/// If the index fails, for example on a full disk, they are listed again
 /// and kept in memory. So a method fails only if the directories cannot be listed, or after [`Inventory::close`].
 pub(crate) struct Inventory {
     place: Place,
@@ -31,13 +32,6 @@ pub(crate) struct Inventory {
     shared_len: Arc<AtomicU64>,
 }
 
-/// Where the shard files of a drive are.
-pub(crate) struct Place {
-    pub(crate) disk: Arc<dyn Disk>,
-    pub(crate) dir: PathBuf,
-    pub(crate) identity: DriveIdentity,
-}
-
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Entry {
     /// Whether the file is known to be a whole shard on stable storage. After
@@ -45,6 +39,8 @@ pub(crate) struct Entry {
     pub(crate) verified: bool,
     /// Distinguishes this file from an earlier one of the same name.
     pub(crate) stamp: u32,
+    /// Set if the shard is packed into a segment.
+    pub(crate) record: Option<Record>,
 }
 
 impl Inventory {
@@ -87,30 +83,24 @@ impl Inventory {
         Ok(())
     }
 
-    /// Replaces all entries by the names of the files. Claimed names are left to their tasks.
+    /// Replaces all entries by what is on the disk. Claimed names are left to their tasks.
     fn list(&mut self, verified: bool, entries_max: usize) -> io::Result<()> {
-        let Place { disk, dir, identity } = &self.place;
-        let mut entries = Entries::new(entries_max);
-        IndexFile::remove(&**disk, dir)?;
-        for leaf in identity.leaf_dirs(dir) {
-            for file in disk.list(&leaf)?.into_iter().filter(|file| !file.is_dir) {
-                let Some(shard) =
-                    file.name.parse().ok().filter(|shard| identity.leaf_dir(dir, *shard) == leaf)
-                else {
-                    tracing::warn!(dir = %leaf.display(), name = file.name, "ignoring a file whose name is not that of a shard");
-                    continue;
-                };
-                if !self.claimed.contains(&shard) {
-                    self.last_stamp = self.last_stamp.wrapping_add(1);
-                    entries.replace(
-                        &self.place,
-                        shard,
-                        None,
-                        Some(Entry { verified, stamp: self.last_stamp }),
-                    )?;
-                }
+        let (place, mut entries) = (&self.place, Entries::new(entries_max));
+        IndexFile::remove(&*place.disk, &place.dir)?;
+        place.for_each_shard(|shard, record| {
+            if self.claimed.contains(&shard) {
+                return Ok(());
             }
-        }
+            // Files come first, and their names are unique.
+            let older = if record.is_some() { entries.get(shard)? } else { None };
+            if let Some((older, newer)) = older.zip(record)
+                && !place.keep_one(shard, older.record, newer)?
+            {
+                return Ok(());
+            }
+            self.last_stamp = self.last_stamp.wrapping_add(1);
+            entries.replace(place, shard, older, Some(Entry { verified, stamp: self.last_stamp, record }))
+        })?;
         self.entries = entries;
         self.publish_len();
         Ok(())
@@ -139,9 +129,9 @@ impl Inventory {
     }
 
     /// Adds a verified shard, or replaces its entry, with a new stamp.
-    pub(crate) fn insert(&mut self, shard: ShardName) -> io::Result<()> {
+    pub(crate) fn insert(&mut self, shard: ShardName, record: Option<Record>) -> io::Result<()> {
         self.last_stamp = self.last_stamp.wrapping_add(1);
-        let entry = Entry { verified: true, stamp: self.last_stamp };
+        let entry = Entry { verified: true, stamp: self.last_stamp, record };
         self.run(|entries, place| entries.replace(place, shard, entries.get(shard)?, Some(entry)))
     }
 
@@ -149,7 +139,7 @@ impl Inventory {
     pub(crate) fn set_verified(&mut self, shard: ShardName, stamp: u32) -> io::Result<()> {
         self.run(|entries, place| match entries.get(shard)? {
             Some(old) if old.stamp == stamp => {
-                entries.replace(place, shard, Some(old), Some(Entry { verified: true, stamp }))
+                entries.replace(place, shard, Some(old), Some(Entry { verified: true, ..old }))
             }
             _ => Ok(()),
         })
@@ -159,13 +149,13 @@ impl Inventory {
         self.run(|entries, _| entries.get(shard))
     }
 
-    /// Removes a name, and returns whether it was there.
-    pub(crate) fn remove(&mut self, shard: ShardName) -> io::Result<bool> {
-        let was_there = self.get(shard)?.is_some();
-        if was_there {
+    /// Removes a name, and returns the entry that it had.
+    pub(crate) fn remove(&mut self, shard: ShardName) -> io::Result<Option<Entry>> {
+        let entry = self.get(shard)?;
+        if entry.is_some() {
             self.run(|entries, place| entries.replace(place, shard, entries.get(shard)?, None))?;
         }
-        Ok(was_there)
+        Ok(entry)
     }
 
     /// Returns up to `limit` entries after `after`, in order.
@@ -211,10 +201,10 @@ impl Inventory {
     }
 
     fn save(&self, mut index: IndexFile) -> io::Result<()> {
-        let Place { disk, dir, identity } = &self.place;
+        let Place { disk, dir, identity, .. } = &self.place;
         index.apply(&self.entries.recent)?;
         index.close()?;
-        index_mark::write(&**disk, dir, &identity.leaf_dirs(dir), self.last_stamp)
+        index_mark::write(&**disk, dir, identity, self.last_stamp)
     }
 }
 
@@ -298,6 +288,8 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::identity::DriveIdentity;
+    use crate::segments::Segments;
     use crate::shard::tests::name;
 
     /// The inventory of a drive with a file for each of `shards`, after an unclean stop.
@@ -308,7 +300,8 @@ mod tests {
             let path = identity.leaf_dir(dir, *shard).join(shard.to_string());
             runtime.disk.open(&path, OpenMode::CreateNew).unwrap();
         }
-        let place = Place { disk: runtime.disk, dir: dir.to_owned(), identity };
+        let segments = Arc::new(Segments::open(runtime.disk.clone(), dir).unwrap());
+        let place = Place { disk: runtime.disk, dir: dir.to_owned(), identity, segments };
         Inventory::open(place, None, false, entries_max).unwrap()
     }
 
@@ -328,10 +321,10 @@ mod tests {
                 let shard = shard(counter);
                 match step {
                     0 => {
-                        inventory.insert(shard).unwrap();
+                        inventory.insert(shard, None).unwrap();
                         model.insert(shard);
                     }
-                    1 => prop_assert_eq!(inventory.remove(shard).unwrap(), model.remove(&shard)),
+                    1 => prop_assert_eq!(inventory.remove(shard).unwrap().is_some(), model.remove(&shard)),
                     2 => prop_assert_eq!(inventory.get(shard).unwrap().is_some(), model.contains(&shard)),
                     _ => {
                         let page = inventory.page(Some(shard), 20).unwrap().into_iter().map(|(shard, _)| shard);

@@ -1,6 +1,7 @@
 //! Stores shards on the drives of one machine, and codes chunks into shards.
 //!
-//! A [`Drive`] is one directory that holds shards by name. A write either
+//! A [`Drive`] is one directory that holds shards by name: large ones in files of their own, and small ones
+//! packed into segments. A write either
 //! leaves a whole shard on stable storage or nothing. Every byte read is
 //! checked against the hash that was written with it; a shard that does not
 //! match goes into quarantine and is reported. [`ErasureCode`] computes parity
@@ -19,7 +20,6 @@ mod abandoned;
 mod bad_sectors;
 mod buffers;
 mod codec;
-mod dir_syncs;
 mod drive;
 mod error;
 mod identity;
@@ -27,14 +27,20 @@ mod index_file;
 mod index_mark;
 mod inventory;
 mod layout;
+mod listing;
 mod matrix;
+mod memory_file;
 mod open_shards;
+mod quarantine;
 mod reads;
 mod reports;
+mod segment;
+mod segments;
 mod shard;
 mod shard_file;
 mod shard_reader;
 mod shard_write;
+mod shared_syncs;
 mod stop_mark;
 mod trailer;
 mod volume;
@@ -46,11 +52,12 @@ pub use buffers::{Buffer, BufferPool, PoolExhausted};
 pub use codec::{ErasureCode, cpu_supported};
 pub use drive::{Drive, DriveOptions, DriveStats, READ_BYTES_MAX};
 pub use error::ChunkError;
-pub use identity::DriveIdentity;
+pub use identity::{DriveIdentity, PACKING_FORMAT};
 pub use inventory::INVENTORY_ENTRIES_MAX;
 pub use layout::{ChunkLayout, Piece};
 pub use reads::ShardPage;
 pub use reports::{Report, ReportKind, Reports};
+pub use segment::PACKED_BYTES_MAX;
 pub use shard::{KEY_BYTES_MAX, NOTE_BYTES_MAX, ShardHeader, ShardName};
 pub use shard_write::ShardWrite;
 pub use volume::{DriveState, default_reserve};

@@ -10,6 +10,7 @@ use crate::error::ChunkError;
 use crate::inventory::Entry;
 use crate::open_shards::OpenShard;
 use crate::reports::{Report, ReportKind};
+use crate::segment::Record;
 use crate::shard::ShardName;
 use crate::shard_reader::{ReadFault, ShardReader};
 use crate::volume::Volume;
@@ -80,7 +81,7 @@ impl Volume {
     }
 
     fn open_uncached(&self, shard: ShardName, entry: Entry) -> Result<OpenShard, ChunkError> {
-        let reader = self.open_file(shard, entry.verified);
+        let reader = self.open_file(shard, entry.record, entry.verified);
         let reader = reader.map_err(|fault| self.drop_unreadable(shard, entry, fault))?;
         if !entry.verified {
             self.with_inventory(|inventory| inventory.set_verified(shard, entry.stamp))?;
@@ -88,16 +89,26 @@ impl Volume {
         Ok(OpenShard { shard, stamp: entry.stamp, reader: Arc::new(reader) })
     }
 
-    /// Opens the file of a shard. If it was not yet `verified` to be a whole
-    /// shard on stable storage, this checks and syncs it.
-    pub(crate) fn open_file(&self, shard: ShardName, verified: bool) -> Result<ShardReader, ReadFault> {
-        let reader =
-            self.read_with_retry(shard, || ShardReader::open(&*self.disk, &self.path(shard), shard))?;
+    /// Opens the file or the record of a shard. If it was not yet `verified` to be a whole shard on stable storage, this
+    /// checks and syncs it.
+    pub(crate) fn open_file(
+        &self,
+        shard: ShardName,
+        record: Option<Record>,
+        verified: bool,
+    ) -> Result<ShardReader, ReadFault> {
+        let reader = self.read_with_retry(shard, || match record {
+            Some(record) => ShardReader::of_file(self.segments.open_record(record)?, shard),
+            None => ShardReader::open(&*self.disk, &self.path(shard), shard),
+        })?;
         if !verified {
             self.read_with_retry(shard, || reader.check_found_cells())?;
             if self.unsynced_start {
                 reader.sync()?;
-                self.sync_found_dir(self.leaf(shard))?;
+                // The name of a segment is synced before it gets its first record.
+                if record.is_none() {
+                    self.sync_found_dir(self.leaf(shard))?;
+                }
             }
         }
         Ok(reader)
@@ -138,10 +149,8 @@ impl Volume {
         let _claim = self.claim(shard)?;
         let known = self.with_inventory(|inventory| inventory.remove(shard))?;
         self.open_shards().remove(shard);
-        if !known {
-            return Err(ChunkError::NotFound { shard });
-        }
-        match self.unlink(shard) {
+        let entry = known.ok_or(ChunkError::NotFound { shard })?;
+        match self.unlink(shard, entry.record) {
             Ok(()) => Ok(()),
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
                 self.check_present()?;
@@ -168,13 +177,13 @@ impl Volume {
         // already.
         if let Ok(_claim) = self.claim(shard) {
             let removed = self.with_inventory(|inventory| {
-                Ok(inventory.get(shard)? == Some(entry) && inventory.remove(shard)?)
+                Ok(inventory.get(shard)? == Some(entry) && inventory.remove(shard)?.is_some())
             });
             match removed {
                 Err(error) => return error,
                 Ok(false) => {}
                 Ok(true) => {
-                    self.discard(shard);
+                    self.discard(shard, entry.record);
                     tracing::warn!(drive = %self.identity.drive, %shard, ?kind, "shard file missing or incomplete");
                     self.reports().push(Report { shard, kind });
                 }

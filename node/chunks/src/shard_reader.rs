@@ -48,7 +48,11 @@ impl From<io::Error> for ReadFault {
 impl ShardReader {
     /// Opens the file at `path`, whose header must name `shard`.
     pub(crate) fn open(disk: &dyn Disk, path: &Path, shard: ShardName) -> Result<Self, ReadFault> {
-        let file = disk.open(path, OpenMode::Read)?;
+        Self::of_file(disk.open(path, OpenMode::Read)?, shard)
+    }
+
+    /// As [`ShardReader::open`], for a file that is open already.
+    pub(crate) fn of_file(file: Arc<dyn File>, shard: ShardName) -> Result<Self, ReadFault> {
         let file_len = file.len()?;
         let mut head = vec![0; usize::try_from(file_len).unwrap_or(usize::MAX).min(HEADER_BYTES_MAX)];
         read_exact_at(&*file, &mut head, 0)?;

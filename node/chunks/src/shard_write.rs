@@ -4,9 +4,12 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use mucura_runtime::OpenMode;
+use mucura_runtime::{File, OpenMode};
 
 use crate::error::ChunkError;
+use crate::memory_file::MemoryFile;
+use crate::segment::{PACKED_BYTES_MAX, PAGE_BYTES};
+use crate::segments::ignore_missing;
 use crate::shard::{ShardHeader, ShardName};
 use crate::shard_file::{ShardFile, WriteFault};
 use crate::shard_reader::ReadFault;
@@ -38,8 +41,10 @@ impl ShardWrite {
         self.written_bytes += bytes.len();
         let writer =
             self.writer.take().ok_or(ChunkError::invalid("this write has already failed or finished"))?;
+        let is_in_memory = writer.packed.is_some();
+        let write = move || writer.change(|file| file.write(&bytes));
         self.writer =
-            Some(self.workers.timed("write", 1, move || writer.change(|file| file.write(&bytes))).await?);
+            Some(if is_in_memory { write()? } else { self.workers.timed("write", 1, write).await? });
         Ok(())
     }
 
@@ -96,6 +101,8 @@ pub(crate) struct ShardWriter {
     volume: Arc<Volume>,
     shard: ShardName,
     file: ShardFile,
+    /// What `file` writes to, if the shard will be packed.
+    packed: Option<Arc<MemoryFile>>,
     unfinished: Unfinished,
 }
 
@@ -115,8 +122,8 @@ impl Drop for Unfinished {
 }
 
 impl ShardWriter {
-    /// Creates the file under its final name. An incomplete file of that name
-    /// is replaced.
+    /// Creates the file under its final name, unless the shard will be packed. An incomplete shard of that name is
+    /// replaced.
     pub(crate) fn begin(volume: &Arc<Volume>, header: &ShardHeader) -> Result<Self, ChunkError> {
         volume.ready()?;
         volume.sweep();
@@ -130,22 +137,21 @@ impl ShardWriter {
         // fails, or sees the claim and does not mark the drive as cleanly
         // closed.
         volume.ready()?;
-        let create = || volume.disk.open(&volume.path(shard), OpenMode::CreateNew);
-        let created = match create() {
-            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
-                remove_incomplete(volume, header)?;
-                create()
-            }
-            other => other,
+        if volume.entry(shard)?.is_some() {
+            remove_incomplete(volume, header)?;
+        }
+        let packed = (volume.packs() && layout.shard_len <= PACKED_BYTES_MAX).then(|| {
+            let padded = layout.file_len().next_multiple_of(PAGE_BYTES.into());
+            Arc::new(MemoryFile::with_capacity(usize::try_from(padded).unwrap_or(0)))
+        });
+        let file = match &packed {
+            Some(memory) => memory.clone(),
+            None => create_file(volume, header)?,
         };
-        let file = created.map_err(|error| match volume.check_present() {
-            Ok(()) => volume.disk_error("create shard", error),
-            Err(gone) => gone,
-        })?;
         claim.leave_claimed();
         let unfinished = Unfinished { volume: volume.clone(), shard, armed: true };
         match ShardFile::begin(file, header, &encoded) {
-            Ok(file) => Ok(Self { volume: volume.clone(), shard, file, unfinished }),
+            Ok(file) => Ok(Self { volume: volume.clone(), shard, file, packed, unfinished }),
             Err(error) => {
                 drop(unfinished);
                 Err(fail_write(volume, "write shard", WriteFault::Disk(error)))
@@ -160,6 +166,8 @@ impl ShardWriter {
     ) -> Result<Self, ChunkError> {
         match self.volume.ready().map(|()| write(&mut self.file)) {
             Ok(Ok(())) => Ok(self),
+            // This does not run on a thread of the drive, so it leaves the name to the next sweep.
+            Ok(Err(WriteFault::Caller(error))) if self.packed.is_some() => Err(error),
             Ok(Err(fault)) => {
                 let volume = self.volume.clone();
                 drop(self);
@@ -170,21 +178,45 @@ impl ShardWriter {
     }
 
     fn finish(self) -> Result<(), ChunkError> {
-        let Self { volume, shard, file, mut unfinished } = self;
+        let Self { volume, shard, file, packed, mut unfinished } = self;
         volume.ready()?;
-        let sync_name =
-            || volume.dir_syncs.sync(&*volume.disk, &volume.leaf(shard)).map_err(WriteFault::Disk);
-        if let Err(fault) = file.seal().and_then(|()| sync_name()) {
-            drop(unfinished);
-            return Err(fail_write(&volume, "sync shard", fault));
-        }
+        let store = || match packed {
+            Some(memory) => volume.segments.append(shard, memory.take()).map(Some),
+            None => volume.dir_syncs.sync(&*volume.disk, &volume.leaf(shard)).map(|()| None),
+        };
+        let record = match file.seal().and_then(|()| store().map_err(WriteFault::Disk)) {
+            Ok(record) => record,
+            Err(fault) => {
+                drop(unfinished);
+                // This gives a disk that is no longer mounted as the reason.
+                if matches!(&fault, WriteFault::Disk(error) if error.kind() == io::ErrorKind::NotFound) {
+                    volume.check_present()?;
+                }
+                return Err(fail_write(&volume, "sync shard", fault));
+            }
+        };
         unfinished.armed = false;
         volume.with_inventory(|inventory| {
-            let inserted = inventory.insert(shard);
+            let inserted = inventory.insert(shard, record);
             inventory.release(shard);
             inserted
         })
     }
+}
+
+fn create_file(volume: &Volume, header: &ShardHeader) -> Result<Arc<dyn File>, ChunkError> {
+    let create = || volume.disk.open(&volume.path(header.shard), OpenMode::CreateNew);
+    let created = match create() {
+        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
+            remove_incomplete(volume, header)?;
+            create()
+        }
+        other => other,
+    };
+    created.map_err(|error| match volume.check_present() {
+        Ok(()) => volume.disk_error("create shard", error),
+        Err(gone) => gone,
+    })
 }
 
 /// Turns a failed write into an error for the caller, and removes its file. The
@@ -198,15 +230,16 @@ fn fail_write(volume: &Volume, op: &str, fault: WriteFault) -> ChunkError {
     error
 }
 
-/// Handles an existing file under a claimed name: removes it, unless it is a
+/// Handles an existing file or record under a claimed name: removes it, unless it is a
 /// whole shard.
 fn remove_incomplete(volume: &Volume, header: &ShardHeader) -> Result<(), ChunkError> {
     let shard = header.shard;
-    let verified = volume.entry(shard)?.is_some_and(|entry| entry.verified);
-    match volume.open_file(shard, verified) {
+    let (record, verified) =
+        volume.entry(shard)?.map_or((None, false), |entry| (entry.record, entry.verified));
+    match volume.open_file(shard, record, verified) {
         Ok(reader) if reader.header() == header => {
             if !verified {
-                volume.with_inventory(|inventory| inventory.insert(shard))?;
+                volume.with_inventory(|inventory| inventory.insert(shard, record))?;
             }
             Err(ChunkError::Exists { shard })
         }
@@ -215,12 +248,8 @@ fn remove_incomplete(volume: &Volume, header: &ShardHeader) -> Result<(), ChunkE
         Err(ReadFault::Missing | ReadFault::Corrupt(_)) => {
             volume.with_inventory(|inventory| inventory.remove(shard))?;
             volume.open_shards().remove(shard);
-            match volume.unlink(shard) {
-                Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                    Err(volume.disk_error("remove incomplete shard", error))
-                }
-                _ => Ok(()),
-            }
+            ignore_missing(volume.unlink(shard, record))
+                .map_err(|error| volume.disk_error("remove incomplete shard", error))
         }
     }
 }

@@ -1,9 +1,9 @@
-//! The files of an open drive: its state, its free space, and its quarantine.
+//! The files of an open drive: its state, its free space, and the names that tasks have claimed.
 
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use mucura_runtime::{Disk, Space};
@@ -11,19 +11,19 @@ use mucura_types::StoreId;
 
 use crate::abandoned::AbandonedWrites;
 use crate::bad_sectors::BadSectors;
-use crate::dir_syncs::DirSyncs;
 use crate::error::ChunkError;
-use crate::identity::{DriveIdentity, quarantine_dir};
+use crate::identity::{DriveIdentity, PACKING_FORMAT, quarantine_dir};
 use crate::index_mark;
-use crate::inventory::{Inventory, Place};
+use crate::inventory::{Entry, Inventory};
+use crate::listing::Place;
 use crate::open_shards::OpenShards;
-use crate::reports::{Report, ReportKind, ReportQueue};
+use crate::reports::ReportQueue;
+use crate::segment::Record;
+use crate::segments::{Segments, ignore_missing};
 use crate::shard::ShardName;
+use crate::shared_syncs::DirSyncs;
 use crate::stop_mark::StopMark;
 
-/// How many damaged shards stay in quarantine, for people to examine. When it
-/// is full, damaged shards are deleted instead.
-const QUARANTINE_MAX: usize = 256;
 /// The process that uses the drive holds a lock on this file. Its contents mean nothing.
 pub(crate) const LOCK_FILE: &str = "lock";
 
@@ -51,6 +51,11 @@ pub(crate) struct Volume {
     /// because the process was killed while the machine went on.
     pub(crate) unsynced_start: bool,
     pub(crate) dir_syncs: DirSyncs,
+    pub(crate) segments: Arc<Segments>,
+    /// Whether new small shards go into segments.
+    packs: AtomicBool,
+    /// Held while the id file is replaced.
+    raising: Mutex<()>,
     pub(crate) bad_sectors: BadSectors,
     last_space: Mutex<Option<Space>>,
     inventory: Mutex<Inventory>,
@@ -64,7 +69,7 @@ pub(crate) struct Volume {
     synced_dirs: Mutex<BTreeSet<PathBuf>>,
     /// Directories from which files were removed since their last sync.
     unsynced_removals: Mutex<BTreeSet<PathBuf>>,
-    quarantined: Mutex<usize>,
+    pub(crate) quarantined: Mutex<usize>,
     _lock: Box<dyn Send + Sync>,
 }
 
@@ -96,29 +101,39 @@ impl Volume {
             io::ErrorKind::WouldBlock => ChunkError::InUse { path: dir.to_owned() },
             _ => io("lock drive")(error),
         })?;
-        let unfinished = abandoned.take();
-        let removed = unfinished.iter().try_for_each(|shard| {
-            match disk.remove_file(&identity.leaf_dir(dir, *shard).join(shard.to_string())) {
-                Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-                _ => Ok(()),
-            }
-        });
-        removed.map_err(|error| {
-            unfinished.into_iter().for_each(|shard| abandoned.push(shard));
-            io("remove an unfinished shard from")(error)
-        })?;
+        let unfinished = abandoned.names();
+        for shard in &unfinished {
+            ignore_missing(disk.remove_file(&identity.leaf_dir(dir, *shard).join(shard.to_string())))
+                .map_err(io("remove an unfinished shard from"))?;
+        }
         let boot = disk.boot_id().map_err(io("read boot id for"))?;
         let mark = StopMark::read(&*disk, dir, &boot).map_err(io("read stop mark of"))?;
-        let saved =
-            index_mark::take(&*disk, dir, &identity.leaf_dirs(dir)).map_err(io("read index mark of"))?;
+        let saved = index_mark::take(&*disk, dir, &identity).map_err(io("read index mark of"))?;
         let quarantined = disk.list(&quarantine_dir(dir)).map_err(io("list quarantine of"))?.len();
         StopMark::write_in_use(&*disk, dir, &boot).map_err(io("write stop mark of"))?;
-        let place = Place { disk: disk.clone(), dir: dir.to_owned(), identity: identity.clone() };
-        let inventory = Inventory::open(place, saved, mark == StopMark::Clean, inventory_entries_max)
+        let segments = Arc::new(Segments::open(disk.clone(), dir).map_err(io("list segments of"))?);
+        let place = Place {
+            disk: disk.clone(),
+            dir: dir.to_owned(),
+            identity: identity.clone(),
+            segments: segments.clone(),
+        };
+        let mut inventory = Inventory::open(place, saved, mark == StopMark::Clean, inventory_entries_max)
             .map_err(io("list shards of"))?;
+        for shard in unfinished {
+            let removed = inventory.remove(shard).and_then(|entry| match entry {
+                Some(Entry { record: Some(record), .. }) => ignore_missing(segments.remove(shard, record)),
+                _ => Ok(()),
+            });
+            removed.map_err(io("remove an unfinished shard from"))?;
+        }
+        abandoned.take();
         Ok(Self {
             disk,
             dir: dir.to_owned(),
+            packs: (identity.format >= PACKING_FORMAT).into(),
+            raising: Mutex::default(),
+            segments,
             identity,
             reserve_bytes,
             unsynced_start: mark == StopMark::SameBoot,
@@ -160,7 +175,26 @@ impl Volume {
     fn sync_removals(&self) -> io::Result<()> {
         let dirs =
             std::mem::take(&mut *self.unsynced_removals.lock().unwrap_or_else(PoisonError::into_inner));
-        dirs.iter().try_for_each(|leaf| self.disk.sync_dir(leaf))
+        dirs.iter().try_for_each(|leaf| self.disk.sync_dir(leaf))?;
+        self.segments.sync_removals()
+    }
+
+    pub(crate) fn packs(&self) -> bool {
+        self.packs.load(Ordering::Acquire)
+    }
+
+    /// Raises the format version of the drive, and packs small shards from then on.
+    pub(crate) fn begin_packing(&self) -> Result<(), ChunkError> {
+        let Ok(_raising) = self.raising.try_lock() else {
+            return Err(ChunkError::Busy { what: "another task is writing the ID file" });
+        };
+        if !self.packs() {
+            self.check()?;
+            let raised = self.identity.raise_to_packing(&*self.disk, &self.dir);
+            raised.map_err(|error| self.disk_error("write drive id", error))?;
+            self.packs.store(true, Ordering::Release);
+        }
+        Ok(())
     }
 
     pub(crate) fn inventory(&self) -> MutexGuard<'_, Inventory> {
@@ -340,10 +374,10 @@ impl Volume {
         let has_failed = self.ready().is_err();
         for shard in self.abandoned.take() {
             if has_failed {
-                drop(self.unlink(shard));
+                drop(self.unlink(shard, None));
                 self.abandoned.push(shard);
             } else {
-                self.discard(shard);
+                self.discard(shard, None);
                 self.inventory().release(shard);
             }
         }
@@ -351,8 +385,8 @@ impl Volume {
 
     /// Removes a file, and only logs a failure: an incomplete file that stays
     /// does no harm.
-    pub(crate) fn discard(&self, shard: ShardName) {
-        match self.unlink(shard) {
+    pub(crate) fn discard(&self, shard: ShardName, record: Option<Record>) {
+        match self.unlink(shard, record) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => {
                 tracing::warn!(drive = %self.identity.drive, %shard, %error, "incomplete shard file could not be removed; this is harmless");
             }
@@ -360,56 +394,17 @@ impl Volume {
         }
     }
 
-    /// Removes the file of a shard. It may be back after a power cut.
-    pub(crate) fn unlink(&self, shard: ShardName) -> io::Result<()> {
+    /// Removes the record of a shard, or else its file. It may be back after a power cut.
+    pub(crate) fn unlink(&self, shard: ShardName, record: Option<Record>) -> io::Result<()> {
+        if let Some(record) = record {
+            return self.segments.remove(shard, record);
+        }
         self.note_removal(shard);
         self.disk.remove_file(&self.path(shard))
     }
 
-    fn note_removal(&self, shard: ShardName) {
+    pub(crate) fn note_removal(&self, shard: ShardName) {
         self.unsynced_removals.lock().unwrap_or_else(PoisonError::into_inner).insert(self.leaf(shard));
-    }
-
-    /// Moves a damaged shard into quarantine and reports it. Does nothing if
-    /// the file with this `stamp` was replaced meanwhile.
-    pub(crate) fn quarantine(&self, shard: ShardName, stamp: u32, what: &'static str) -> ChunkError {
-        let corrupt = ChunkError::Corrupt { shard, what };
-        // Another task has claimed the name: it is removing the shard, or found
-        // the same damage. Otherwise a later read finds it again.
-        let Ok(_claim) = self.claim(shard) else { return corrupt };
-        let removed = self.with_inventory(|inventory| {
-            Ok(inventory.get(shard)?.is_some_and(|entry| entry.stamp == stamp) && inventory.remove(shard)?)
-        });
-        match removed {
-            Ok(true) => {}
-            Ok(false) => return corrupt,
-            Err(error) => return error,
-        }
-        self.open_shards().remove(shard);
-        tracing::warn!(drive = %self.identity.drive, %shard, what, "corrupt shard moved to quarantine; it will be repaired");
-        self.reports().push(Report { shard, kind: ReportKind::Corrupt });
-        let mut count = self.quarantined.lock().unwrap_or_else(PoisonError::into_inner);
-        let moved = match *count < QUARANTINE_MAX {
-            true => {
-                self.note_removal(shard);
-                let target = quarantine_dir(&self.dir).join(shard.to_string());
-                self.disk.rename(&self.path(shard), &target)
-            }
-            false => self.unlink(shard),
-        };
-        match moved {
-            Ok(()) => *count = (*count + 1).min(QUARANTINE_MAX),
-            Err(error) => {
-                drop(count);
-                return self.disk_error("move shard into quarantine", error);
-            }
-        }
-        corrupt
-    }
-
-    /// The number of shards in quarantine.
-    pub(crate) fn quarantined(&self) -> usize {
-        *self.quarantined.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -141,9 +141,10 @@ async fn run(
             }
             Step::Compare => compare(&drive, expected).await?,
             Step::Damage(n) => {
-                if drive.contains(shard(n)).await? {
+                if drive.contains(shard(n)).await? && !machine.sim.disk.is_down() {
                     expected.insert(n, Expected::Damaged);
-                    machine.sim.disk.flip(&machine.path_of(shard(n)), 200, 1).unwrap();
+                    let (path, offset) = machine.place_of(shard(n));
+                    machine.sim.disk.flip(&path, offset + 200, 1).unwrap();
                     match drive.verify(shard(n)).await {
                         Err(ChunkError::Corrupt { .. }) => {}
                         Err(error) => return Err(error),
@@ -308,6 +309,7 @@ proptest! {
         let first = [Unsynced::Lost, Unsynced::Partly, Unsynced::Kept][first];
         let second = if partly { Unsynced::Partly } else { Unsynced::Lost };
         block_on(cut_everywhere(seed, &steps, first, second));
+        block_on(cut_everywhere_on(Machine::packing, seed, &steps, first, second));
     }
 }
 
@@ -333,6 +335,7 @@ fn what_is_torn_given_up_or_rotten_is_never_taken_for_a_shard() {
     for steps in histories {
         for first in [Unsynced::Partly, Unsynced::Kept] {
             block_on(cut_everywhere(7, steps, first, Unsynced::Lost));
+            block_on(cut_everywhere_on(Machine::packing, 7, steps, first, Unsynced::Lost));
         }
     }
 }
@@ -343,6 +346,23 @@ fn an_index_never_hides_a_shard_or_lists_a_torn_one() {
     let steps = [Write(1), Write(2), Restart, Remove(1), Write(3), Begin(1), Kill, Compare, Restart, Compare];
     for first in [Unsynced::Lost, Unsynced::Partly] {
         block_on(cut_everywhere_on(Machine::with_index, 7, &steps, first, Unsynced::Partly));
+        block_on(cut_everywhere_on(Machine::packing_with_index, 7, &steps, first, Unsynced::Partly));
+    }
+}
+
+/// A power cut can bring back a removed record, or only its entry, beside the record that has replaced it.
+#[test]
+fn a_removal_that_is_undone_never_costs_a_packed_shard() {
+    use Step::{Compare, Kill, Remove, Restart, Write};
+    let histories: [&[Step]; 3] = [
+        &[Write(1), Write(2), Restart, Remove(1), Write(1), Compare],
+        &[Write(1), Write(2), Remove(1), Kill, Write(1), Compare, Restart],
+        &[Write(1), Write(2), Write(3), Remove(1), Restart, Remove(2), Remove(3), Write(2)],
+    ];
+    for steps in histories {
+        for (seed, first) in [(1, Unsynced::Lost), (100, Unsynced::Partly), (200, Unsynced::Partly)] {
+            block_on(cut_everywhere_on(Machine::packing, seed, steps, first, Unsynced::Partly));
+        }
     }
 }
 

@@ -16,6 +16,9 @@ pub const MTU_MAX: u16 = 6500;
 const SEND_SEGMENTS_MAX: u32 = 10;
 const _: () = assert!(MTU_MAX as u32 * SEND_SEGMENTS_MAX < 65_507);
 
+/// The UDP payload between nodes that listen on loopback addresses. One such datagram costs less than ten short ones.
+pub(crate) const LOOPBACK_MTU: u16 = 65_000;
+
 /// The largest UDP payload that fits every Ethernet: 1,500 bytes less IPv6 and
 /// UDP headers.
 pub(crate) const ETHERNET_MTU: u16 = 1452;
@@ -79,7 +82,7 @@ pub struct Limits {
     /// The largest UDP payload that MTU discovery tries, at most [`MTU_MAX`].
     pub mtu: u16,
     /// Whether connections to loopback addresses use `mtu` from the start,
-    /// without discovery.
+    /// without discovery. A node that itself listens on such an address uses datagrams of 65,000 bytes.
     pub loopback_jumbo: bool,
     /// Flow-control window of one stream, receiving, in bytes.
     pub stream_window: u32,

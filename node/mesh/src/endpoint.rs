@@ -3,8 +3,10 @@
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use mucura_runtime::Entropy;
+use quinn::congestion::CubicConfig;
 use quinn::crypto::HandshakeTokenKey;
 use quinn::{
     AckFrequencyConfig, ConnectionId, ConnectionIdGenerator, EndpointConfig, IdleTimeout, MtuDiscoveryConfig,
@@ -12,7 +14,7 @@ use quinn::{
 };
 use ring::{hkdf, hmac};
 
-use crate::config::{ETHERNET_MTU, Limits, QUIC_MTU_MIN};
+use crate::config::{ETHERNET_MTU, LOOPBACK_MTU, Limits, QUIC_MTU_MIN};
 use crate::congestion::LongLines;
 use crate::error::StartError;
 use crate::tls::Tls;
@@ -33,6 +35,21 @@ impl Transports {
             loopback: Arc::new(transport(limits, simulated, jumbo)?),
             network: Arc::new(transport(limits, simulated, false)?),
         })
+    }
+
+    /// For a socket that can reach no other machine, and sends datagrams of [`LOOPBACK_MTU`].
+    pub(crate) fn on_large_loopback(limits: &Limits) -> Result<Self, StartError> {
+        let (mut config, mut congestion) = (transport(limits, false, true)?, CubicConfig::default());
+        // The default window is smaller than one datagram.
+        congestion.initial_window(10 * u64::from(LOOPBACK_MTU));
+        // quinn takes a series of losses for a smaller MTU, but here they come from a full socket buffer.
+        let mut discovery = MtuDiscoveryConfig::default();
+        discovery.upper_bound(LOOPBACK_MTU).black_hole_cooldown(Duration::from_secs(1));
+        // It also pads handshake packets to the lowest MTU, and these must be shorter than 16 KiB.
+        config.initial_mtu(LOOPBACK_MTU).min_mtu(limits.mtu).mtu_discovery_config(Some(discovery));
+        config.congestion_controller_factory(Arc::new(congestion));
+        let config = Arc::new(config);
+        Ok(Self { loopback: config.clone(), network: config })
     }
 
     pub(crate) fn towards(&self, peer: SocketAddr) -> Arc<TransportConfig> {

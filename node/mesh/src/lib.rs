@@ -27,6 +27,7 @@
 
 mod admission;
 mod authorities;
+mod batching;
 mod book;
 mod bulk;
 mod call;

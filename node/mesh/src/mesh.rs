@@ -14,9 +14,10 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::authorities::Authorities;
+use crate::batching::BatchingSocket;
 use crate::book::{AddressBook, PeerInfo, Strangers};
 use crate::bulk::{self, BulkRecv, BulkSend};
-use crate::config::MeshConfig;
+use crate::config::{LOOPBACK_MTU, MeshConfig};
 use crate::connections::{Connected, Connections, PeerState};
 use crate::endpoint::{Seeds, Transports};
 use crate::error::{CallError, IdentityError, Refused, StartError};
@@ -60,10 +61,14 @@ impl Mesh {
         let seeds = Seeds::draw(runtime.entropy.as_ref())?;
         let in_bind = |source| StartError::Socket { addr: listen, source };
         let socket = sockets.bind(listen, limits.socket_buffer).map_err(in_bind)?;
+        let (mtu, transports) = match limits.loopback_jumbo && sockets.is_on_large_loopback(listen) {
+            true => (LOOPBACK_MTU, Transports::on_large_loopback(&limits)?),
+            false => (limits.mtu, Transports::new(&limits, sockets.is_simulated())?),
+        };
         let endpoint = Endpoint::new_with_abstract_socket(
-            seeds.endpoint(limits.mtu, identity.key_pem.as_bytes())?,
+            seeds.endpoint(mtu, identity.key_pem.as_bytes())?,
             Some(seeds.server(&tls)),
-            socket,
+            Arc::new(BatchingSocket { socket, mtu }),
             Arc::new(quinn::TokioRuntime),
         )
         .map_err(in_bind)?;
@@ -76,7 +81,7 @@ impl Mesh {
             build,
             runtime: runtime.clone(),
             endpoint,
-            transports: Transports::new(&limits, sockets.is_simulated())?,
+            transports,
             seeds,
             tls: RwLock::new(Arc::new(tls)),
             book,

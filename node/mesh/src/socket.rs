@@ -8,11 +8,15 @@ use quinn::{AsyncUdpSocket, Runtime as _};
 use rustix::net::sockopt;
 use tracing::warn;
 
+use crate::config::LOOPBACK_MTU;
+
 /// The traits and types that a simulated socket implements and uses.
 pub mod datagrams {
     pub use quinn::udp::{RecvMeta, Transmit};
     pub use quinn::{AsyncUdpSocket, UdpPoller};
 }
+
+const IP_AND_UDP_HEADER_BYTES: u32 = 48;
 
 /// Creates a simulated socket that is bound to the address.
 type Make = dyn Fn(SocketAddr) -> io::Result<Arc<dyn AsyncUdpSocket>> + Send + Sync;
@@ -64,6 +68,19 @@ impl SocketFactory {
 
     pub(crate) fn is_simulated(&self) -> bool {
         matches!(self.0, Kind::Simulated(_))
+    }
+
+    /// Whether a socket at `addr` reaches only this machine, over a device that carries datagrams of [`LOOPBACK_MTU`].
+    pub(crate) fn is_on_large_loopback(&self, addr: SocketAddr) -> bool {
+        let device_mtu = || -> io::Result<u32> {
+            // Connecting a UDP socket only looks up the route.
+            let probe = UdpSocket::bind((addr.ip(), 0))?;
+            probe.connect(probe.local_addr()?)?;
+            Ok(if addr.is_ipv4() { sockopt::ip_mtu(&probe)? } else { sockopt::ipv6_mtu(&probe)? })
+        };
+        !self.is_simulated()
+            && addr.ip().is_loopback()
+            && device_mtu().is_ok_and(|mtu| mtu >= u32::from(LOOPBACK_MTU) + IP_AND_UDP_HEADER_BYTES)
     }
 
     pub(crate) fn bind(&self, addr: SocketAddr, buffer: usize) -> io::Result<Arc<dyn AsyncUdpSocket>> {

@@ -175,6 +175,22 @@ pub trait File: Send + Sync {
     /// # Errors
     /// The operating system's.
     fn set_len(&self, len: u64) -> io::Result<()>;
+    /// Replaces a range within the file by zeros, and frees its blocks if the file system can. Durability needs
+    /// [`File::sync`].
+    ///
+    /// # Errors
+    /// The operating system's. A part of the range may be zero.
+    fn punch_hole(&self, offset: u64, len: u64) -> io::Result<()> {
+        write_zeros(self, offset, len)
+    }
+}
+
+pub(crate) fn write_zeros(file: &(impl File + ?Sized), offset: u64, len: u64) -> io::Result<()> {
+    static ZEROS: [u8; 1 << 14] = [0; _];
+    let end = offset.saturating_add(len).min(file.len()?);
+    (offset..end).step_by(ZEROS.len()).try_for_each(|at| {
+        file.write_at(&ZEROS[..usize::try_from(end - at).unwrap_or(usize::MAX).min(ZEROS.len())], at)
+    })
 }
 
 /// Reads exactly `bytes.len()` bytes from `offset`.

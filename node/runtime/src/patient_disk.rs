@@ -154,6 +154,10 @@ impl File for PatientFile {
     fn set_len(&self, len: u64) -> io::Result<()> {
         self.waits.wait_while(is_shortage, || self.file.set_len(len))
     }
+
+    fn punch_hole(&self, offset: u64, len: u64) -> io::Result<()> {
+        self.file.punch_hole(offset, len)
+    }
 }
 
 #[cfg(test)]

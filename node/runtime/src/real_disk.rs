@@ -8,9 +8,10 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 use std::sync::Arc;
 
-use rustix::fs::{OFlags, fcntl_setfl};
+use rustix::fs::{FallocateFlags, OFlags, fallocate, fcntl_setfl};
+use rustix::io::Errno;
 
-use crate::disk::{DIRECT_IO_ALIGN, DirEntry, Disk, File, OpenMode, Space};
+use crate::disk::{DIRECT_IO_ALIGN, DirEntry, Disk, File, OpenMode, Space, write_zeros};
 
 /// The operating system's file systems.
 pub struct RealDisk;
@@ -147,6 +148,13 @@ impl File for RealFile {
 
     fn set_len(&self, len: u64) -> io::Result<()> {
         self.0.set_len(len)
+    }
+
+    fn punch_hole(&self, offset: u64, len: u64) -> io::Result<()> {
+        match fallocate(&self.0, FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE, offset, len) {
+            Err(Errno::OPNOTSUPP | Errno::NOSYS) => write_zeros(self, offset, len),
+            other => Ok(other?),
+        }
     }
 }
 

@@ -10,6 +10,7 @@ pub(crate) mod found_bodies;
 pub(crate) mod lifecycle;
 pub(crate) mod lost_drives;
 mod lost_versions;
+mod missing_window;
 pub(crate) mod pace;
 pub(crate) mod planner;
 pub(crate) mod poll;

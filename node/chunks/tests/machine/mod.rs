@@ -8,7 +8,7 @@ use bytes::Bytes;
 use mucura_chunks::{
     AbandonedWrites, BufferPool, ChunkError, ChunkLayout, Drive, DriveOptions, ShardHeader, ShardName,
 };
-use mucura_runtime::{Disk, Runtime, Simulated};
+use mucura_runtime::{Disk, Runtime, Simulated, read_file};
 use mucura_types::{BucketId, ChunkId, DriveId, Profile, SessionId, SiteId, StoreId, UserId, WriteId};
 use tokio::time::Instant;
 
@@ -33,6 +33,35 @@ impl Machine {
     /// The same, but the drive has an index as soon as it has two shards.
     pub async fn with_index(seed: u64) -> Self {
         Self { inventory_entries_max: 1, ..Self::new(seed).await }
+    }
+
+    /// The same, but the drive packs small shards into segments.
+    pub async fn packing(seed: u64) -> Self {
+        let machine = Self::new(seed).await;
+        let drive = machine.open().await;
+        drive.begin_packing().await.unwrap();
+        drive.close().await.unwrap();
+        machine
+    }
+
+    pub async fn packing_with_index(seed: u64) -> Self {
+        Self { inventory_entries_max: 1, ..Self::packing(seed).await }
+    }
+
+    pub fn segments(&self) -> Vec<PathBuf> {
+        let dir = Path::new(DIR).join("shards/segments");
+        self.sim.disk.list(&dir).unwrap_or_default().iter().map(|file| dir.join(&file.name)).collect()
+    }
+
+    /// The file that holds a shard, and the offset of the shard in it, as `docs/formats/drive.md` describes them.
+    pub fn place_of(&self, shard: ShardName) -> (PathBuf, u64) {
+        let name = [&shard.chunk.to_bytes()[..], &[shard.position]].concat();
+        let in_segment = |path: PathBuf| {
+            let bytes = read_file(&self.sim.disk, &path, 1 << 26).ok()?;
+            let entry = bytes.chunks(32).take(512).find(|entry| entry.starts_with(&name))?;
+            Some((path, u64::from(u16::from_be_bytes([entry[21], entry[22]])) * 4096))
+        };
+        self.segments().into_iter().rev().find_map(in_segment).unwrap_or((self.path_of(shard), 0))
     }
 
     pub fn options(&self) -> DriveOptions {

@@ -202,7 +202,7 @@ async fn a_read_goes_on_while_its_shards_are_brought_home() {
 async fn what_a_gateway_left_behind_goes_when_its_session_ends() {
     let mut site = Site::start_as(short_sessions()).await;
     let bucket = site.bucket("data").await;
-    let body = bytes(1, 100_000);
+    let body = bytes(1, 200_000);
     site.put(0, bucket, "k", &body).await.unwrap();
     let stored = site.shard_paths();
     // Puts a shard on a drive as if another write of the same session had left it there without a commit. The

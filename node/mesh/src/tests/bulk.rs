@@ -34,6 +34,15 @@ async fn bulk_bytes_arrive_whole_in_both_directions_at_once() {
 }
 
 #[tokio::test]
+async fn only_a_node_that_listens_on_loopback_sends_the_longest_datagrams() {
+    let site = Site::new(1);
+    let (a, _b, _) = site.pair();
+    echo(&a, 2).await.unwrap();
+    assert_eq!(a.peers().iter().find(|peer| peer.node == TWO).unwrap().mtu, Some(config::LOOPBACK_MTU));
+    assert!(!SocketFactory::udp().is_on_large_loopback("0.0.0.0:0".parse().unwrap()));
+}
+
+#[tokio::test]
 async fn bulk_has_connections_of_its_own() {
     let site = Site::new(1);
     let (a, _b, _) = site.pair();

@@ -8,8 +8,8 @@ use super::{fine, warning};
 use crate::serve::Node;
 
 const SUBJECT: &str = "metadata engine";
-/// The memory and the start time of sled grow with its size. docs/operators/capacity.md has the measurements.
-const SLED_BYTES_MAX: u64 = 1024 * MIB as u64;
+/// The memory of sled grows with its size, and nears 600 MiB here. docs/operators/capacity.md has the measurements.
+const SLED_BYTES_MAX: u64 = 320 * MIB as u64;
 
 pub(super) async fn examine(node: &Node) -> Option<Finding> {
     let status = node.consensus.status().await;
@@ -22,7 +22,7 @@ fn judge(store: StoreKind, bytes: u64) -> Option<Finding> {
         StoreKind::Sled { .. } if bytes > SLED_BYTES_MAX => Some(warning(
             SUBJECT,
             format!(
-                "sled holds {mib} MiB, and needs more memory and a longer start as it grows. Set metadata.engine to \
+                "sled holds {mib} MiB, and needs more memory as it grows. Set metadata.engine to \
                  \"redb\" and restart this node: see docs/operators/capacity.md"
             ),
         )),

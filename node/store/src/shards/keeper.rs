@@ -70,6 +70,10 @@ pub(crate) struct DriveAudit {
     pub(crate) due: bool,
     /// Shards that should be on the drive and are missing or damaged, or are suspected to be.
     pub(crate) missing: BTreeSet<ShardRef>,
+    /// How many further shards the last comparison found missing.
+    pub(crate) unlisted: u64,
+    /// The next comparison lists missing shards that come after this one.
+    pub(crate) list_after: Option<ShardRef>,
     /// Shards on the drive that other drives have taken over, and that are to be removed.
     pub(crate) moved: BTreeSet<ShardRef>,
 }
@@ -312,8 +316,9 @@ impl Keeper {
         // Disks that hang must not hold back the report on the others.
         let stats = join_all(drives.iter().map(|drive| timeout(STATS_TIMEOUT, drive.stats()))).await;
         for (drive, stats) in drives.iter().zip(stats) {
-            let audit =
-                self.with_audit(drive.identity().drive, |audit| (audit.missing.len(), audit.complete));
+            let audit = self.with_audit(drive.identity().drive, |audit| {
+                (audit.missing.len() as u64 + audit.unlisted, audit.complete)
+            });
             let (Ok(stats), Some((missing, audited))) = (stats, audit) else { continue };
             all.push(DriveHealth {
                 drive: drive.identity().drive,
@@ -326,7 +331,7 @@ impl Keeper {
                 shards: stats.shards,
                 bytes_total: stats.space_total_bytes,
                 bytes_free: stats.space_free_bytes,
-                missing: missing as u64,
+                missing,
                 audited,
                 latency: drive.latency(),
             });

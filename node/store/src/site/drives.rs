@@ -6,9 +6,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use mucura_chunks::{AbandonedWrites, ChunkError, Drive, DriveIdentity, DriveOptions};
+use mucura_chunks::{
+    AbandonedWrites, ChunkError, Drive, DriveIdentity, DriveOptions, DriveState, PACKING_FORMAT,
+};
 use mucura_mesh::{CallError, Mesh};
-use mucura_metadata::{AddDrive, AdoptDrive, DriveRecord, Rejection, ReplaceDrive, WeighDrive, rebuild};
+use mucura_metadata::{
+    AddDrive, AdoptDrive, DriveRecord, Rejection, ReplaceDrive, WeighDrive, format_version, rebuild,
+};
 use mucura_runtime::Runtime;
 use mucura_types::{DriveId, NodeId, SiteId};
 use serde::{Deserialize, Serialize};
@@ -236,6 +240,7 @@ impl Work for ServeDrives {
         }
         self.drives.let_go_of_removed().await?;
         let failed = self.take_back(run).await;
+        self.drives.begin_packing(self.drives.keeper.drives()).await?;
         let left = (self.waiting.len() + self.drives.keeper.failed_drives().len()) as u64;
         let served = self.drives.keeper.drives().len() as u64;
         run.begin("drives", served, Some(served + left));
@@ -432,7 +437,25 @@ impl LocalDrives {
             abandoned,
             inventory_entries_max: mucura_chunks::INVENTORY_ENTRIES_MAX,
         };
-        Drive::open(&self.runtime, dir, identity.store, options).await.map_err(StoreError::unavailable)
+        let drive = Drive::open(&self.runtime, dir, identity.store, options)
+            .await
+            .map_err(StoreError::unavailable)?;
+        self.begin_packing(vec![drive.clone()]).await?;
+        Ok(drive)
+    }
+
+    /// Makes drives pack small shards once no node of the site can go back to a program that would not find them.
+    async fn begin_packing(&self, mut drives: Vec<Drive>) -> Result<(), StoreError> {
+        drives.retain(|drive| !drive.packs() && !drive.is_hung() && drive.state() == DriveState::Online);
+        if drives.is_empty() || self.metadata.look_up(format_version).await? < PACKING_FORMAT {
+            return Ok(());
+        }
+        for drive in drives {
+            if let Ok(Err(error)) = tokio::time::timeout(READ_TIMEOUT, drive.begin_packing()).await {
+                tracing::debug!(drive = %drive.identity().drive, %error, "the drive does not pack small shards yet");
+            }
+        }
+        Ok(())
     }
 
     pub(crate) fn replace_own_drive(&self, request: ReplaceRequest) -> BoxFuture<'_, Result<(), StoreError>> {

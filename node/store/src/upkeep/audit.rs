@@ -7,8 +7,8 @@ use mucura_metadata::{chunk, rebuild, session};
 use mucura_types::{PlantedBug, is_planted};
 
 use crate::error::StoreError;
-use crate::shards::ShardRef;
 use crate::site::chunk_records::{PAGE, expected_on};
+use crate::upkeep::missing_window::{LISTED_MAX, MissingWindow};
 use crate::upkeep::repair::Repairer;
 
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
@@ -34,6 +34,8 @@ impl Repairer {
         let id = drive.identity().drive;
         self.metadata.consensus.linearize(READ_TIMEOUT).await.map_err(StoreError::unavailable)?;
         let (mut after, mut count) = (None, 0);
+        let start = self.keeper.with_audit(id, |audit| audit.list_after).flatten();
+        let mut window = MissingWindow::new(start, LISTED_MAX);
         loop {
             let rows = self.metadata.chunk_rows(after).await?;
             let expected =
@@ -43,12 +45,20 @@ impl Repairer {
                 .await
                 .map_err(StoreError::unavailable)?;
             count += lacking.len();
-            self.keeper.with_audit(id, |audit| audit.missing.extend(lacking.into_iter().map(ShardRef::from)));
+            self.keeper.with_audit(id, |audit| {
+                for shard in lacking {
+                    window.add(shard.into(), &mut audit.missing);
+                }
+            });
             match rows.chunks.last() {
                 Some((chunk, _)) if rows.chunks.len() == PAGE => after = Some(*chunk),
-                _ => return Ok(count),
+                _ => break,
             }
         }
+        self.keeper.with_audit(id, |audit| {
+            (audit.unlisted, audit.list_after) = (window.unlisted, window.next_start())
+        });
+        Ok(count)
     }
 
     async fn remove_leftovers(&self, drive: &Drive) -> Result<usize, StoreError> {

@@ -174,7 +174,8 @@ impl Repairer {
 
     async fn audit_if_due(self: &Arc<Self>, drive: &Drive) -> Result<(), StoreError> {
         let id = drive.identity().drive;
-        let due = |audit: &mut DriveAudit| std::mem::take(&mut audit.due) || !audit.complete;
+        let due =
+            |audit: &mut DriveAudit| std::mem::take(&mut audit.due) || !audit.complete || audit.unlisted > 0;
         if !self.keeper.with_audit(id, due).unwrap_or(false) {
             return Ok(());
         }

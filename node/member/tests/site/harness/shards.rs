@@ -1,5 +1,7 @@
 //! Finds the shard files of a site, and damages them.
 
+use std::fs::File;
+use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use mucura_types::{ChunkId, DriveId, WriteId};
@@ -34,7 +36,7 @@ impl Site {
         nodes.iter().map(|node| self.shard_paths_of(*node).len()).sum()
     }
 
-    /// All shard files of the site, sorted.
+    /// All shard files of the site, sorted. A packed shard appears as if it were a file in the directory of its segment.
     pub(crate) fn shard_paths(&self) -> Vec<PathBuf> {
         let mut files: Vec<_> = (0..self.plan.nodes).flat_map(|node| self.shard_paths_of(node)).collect();
         files.sort();
@@ -66,9 +68,22 @@ fn walk(dir: &Path, files: &mut Vec<PathBuf>) {
     for entry in std::fs::read_dir(dir).into_iter().flatten().flatten() {
         match entry.file_type().unwrap().is_dir() {
             true => walk(&entry.path(), files),
+            false if dir.ends_with("segments") => {
+                files.extend(packed_names(&entry.path()).map(|name| dir.join(name)))
+            }
             false => files.push(entry.path()),
         }
     }
+}
+
+fn packed_names(segment: &Path) -> impl Iterator<Item = String> + use<> {
+    let mut table = Vec::new();
+    // The node may have deleted the segment.
+    File::open(segment).and_then(|file| file.take(512 * 32).read_to_end(&mut table)).ok();
+    let used = table.as_chunks::<32>().0.iter().filter(|entry| **entry != [0; 32]);
+    let name =
+        |entry: &[u8; 32]| format!("{}.{}", ChunkId::from_bytes(*entry.first_chunk().unwrap()), entry[20]);
+    used.map(name).collect::<Vec<_>>().into_iter()
 }
 
 /// The path at which the drive would keep a shard of another write of the same session.
