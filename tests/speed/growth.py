@@ -56,7 +56,7 @@ class GrownSite:
         wait_for(are_current, DEADLINE_S, "the drives have current copies of the metadata", poll_s=1)
 
     def wait_for_verification(self):
-        """A node verifies a large store in the background after its start, which would count as cost of requests."""
+        """After its start, a node verifies a large store. That must not count as cost of requests."""
         if self.objects >= VERIFIED_LATER_OBJECTS:
             wait_for(
                 lambda: "verified all metadata records" in self.log.read_text()[self.log_start :],
