@@ -1,6 +1,8 @@
 """The previous release and this program work together: in one site, and in two linked sites."""
 
 import os
+import re
+import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from http.client import HTTPException
@@ -30,6 +32,11 @@ def old() -> Path:
     return old_programs() / "mucura"
 
 
+def current_format() -> int:
+    version = subprocess.check_output([binary("mucura"), "--version"], text=True)
+    return int(re.search(r"format version (\d+)", version)[1])
+
+
 def test_a_site_is_upgraded_and_taken_back_under_load(folder: Path, seed: int, old: Path) -> None:
     page, ends = Pages("upgrade"), threading.Event()
     with Fleet(folder, 3, 2) as fleet, ThreadPoolExecutor() as pool:
@@ -46,13 +53,16 @@ def test_a_site_is_upgraded_and_taken_back_under_load(folder: Path, seed: int, o
             with Workload(fleet.site(), seed) as load:
                 # The way back stays open until the last node runs the new program.
                 new = binary("mucura")
-                for program, machines, level in ((new, 2, 1), (old, 2, 1), (new, 3, 5)):
+                for program, machines, level in ((new, 2, 1), (old, 2, 1), (new, 3, current_format())):
                     replace_programs(fleet, fleet.machines[:machines], program, page, load)
                     wait_for(
                         lambda n=level: page.run(fleet, "upgrade check")["level"] == n,
                         30,
                         f"the format version is {level}",
                     )
+                    if level == 1:
+                        bodies |= fleet.fill(5, prefix=f"mixed-{len(bodies)}")
+                        assert not [drive for drive in fleet.drives() if (drive / "shards/segments").exists()]
         finally:
             ends.set()
         bodies |= written.result()

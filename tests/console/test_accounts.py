@@ -5,7 +5,7 @@ from functools import partial
 import pytest
 from playwright.sync_api import expect
 
-from harness.console import accept_invitation, copied, key_in, perform, press, store
+from harness.console import accept_invitation, copied, forget_session, key_in, perform, press, store
 from harness.console_operator import Operator
 from harness.identity_provider import IdentityProvider
 from harness.researcher import client, unique, works
@@ -17,7 +17,7 @@ def root(demo_of_module, new_page):
 
 
 def sign_in_at_provider(page, demo, name):
-    page.context.clear_cookies()
+    forget_session(page)
     page.goto(demo.described["console"][0])
     page.get_by_role("link", name="Sign in with iam").click()
     page.locator("[name=login]").fill(name)

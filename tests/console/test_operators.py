@@ -6,7 +6,7 @@ import subprocess
 
 from playwright.sync_api import expect
 
-from harness.console import WEB, confirm, press, sign_in_with_key
+from harness.console import WEB, confirm, forget_session, press, sign_in_with_key
 from harness.demo import binary
 from harness.researcher import unique
 
@@ -67,7 +67,7 @@ def test_links_that_are_forged_or_come_from_other_networks_do_not_sign_in(demo_o
 def test_an_operator_can_sign_in_and_see_why_when_the_site_has_no_quorum(new_demo, new_page):
     demo, page = new_demo(), new_page()
     page.goto(demo.described["console_url"])
-    page.context.clear_cookies()
+    forget_session(page)
     demo.kill(2)
     demo.kill(1)
     sign_in_with_key(page, demo)

@@ -110,6 +110,12 @@ def sign_in_with_key(page, demo, key=None):
     press(page, "Sign in")
 
 
+def forget_session(page):
+    """Leaves the console first: a view that is still loading would begin a sign-in of its own."""
+    page.goto("about:blank")
+    page.context.clear_cookies()
+
+
 def open_folder(person, path=""):
     person.page.goto(f"{person.console}/files/{person.bucket}/{path}")
 

@@ -200,6 +200,8 @@ auth_cluster_required = none
 auth_service_required = none
 auth_client_required = none
 ms_bind_msgr1 = false
+# The gateway would ask for the secure mode, which needs authentication.
+ms_mon_client_mode = crc
 run_dir = {self.folder}
 admin_socket =
 log_file = /dev/null

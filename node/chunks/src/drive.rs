@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
-use mucura_runtime::{BoxFuture, Runtime, Space, Timing};
+use mucura_runtime::{BoxFuture, DIRECT_IO_ALIGN, Runtime, Space, Timing};
 use mucura_types::{CHUNK_BYTES_MAX, DriveId, HASH_GROUP_BYTES, MIB, SiteId, StoreId};
 use tokio::time::Instant;
 
@@ -319,14 +319,16 @@ impl Drive {
                     volume.reopen_shard(shard)
                 })
                 .await?;
-            let mut memory = vec![0; VERIFY_BYTES];
+            // With aligned memory the read bypasses the page cache, so it checks the disk and evicts nothing.
+            let mut memory = vec![0; VERIFY_BYTES + DIRECT_IO_ALIGN];
+            let aligned = memory.as_ptr().addr().wrapping_neg() % DIRECT_IO_ALIGN;
             for start in (0..open.reader.shard_len()).step_by(VERIFY_BYTES) {
                 let range = start..open.reader.shard_len().min(start + VERIFY_BYTES as u64);
                 let open = open.clone();
                 memory = self
                     .timed("read", move |volume| {
                         volume.ready()?;
-                        volume.read_checked(&open, &range, &mut memory).map(|_| memory)
+                        volume.read_checked(&open, &range, &mut memory[aligned..]).map(|_| memory)
                     })
                     .await?;
             }

@@ -94,7 +94,7 @@ impl Segments {
         let shards: Vec<_> = table.used_slots().filter_map(|slot| table.get(slot)).collect();
         let corrupt = table.used_slots().count() - shards.len();
         if corrupt > 0 {
-            tracing::warn!(path = %path.display(), corrupt, "segment has corrupt entries; their shards will be repaired");
+            tracing::warn!(path = %path.display(), corrupt, "segment has corrupt entries; their shards will be repaired, but this file will not be deleted automatically");
         } else if shards.is_empty() {
             // A writer may have created it just now.
             let mut tail = self.tail();
@@ -128,8 +128,11 @@ impl Segments {
             .and_then(|()| active.file.write_at(&record.encode_entry(shard), record.entry_offset()));
         drop(tail);
         written.and_then(|()| active.sync()).map(|()| record).inspect_err(|_| {
-            // If this fails too, so has the drive. It removes the record when it is opened again.
-            drop(self.remove(shard, record));
+            // A failed drive removes the record when it is opened again. After any other error, such as a full disk,
+            // the next listing finds the record, and it is handled like one that a power cut has left.
+            if let Err(error) = self.remove(shard, record) {
+                tracing::debug!(%shard, %error, "the record of a failed write could not be removed");
+            }
         })
     }
 

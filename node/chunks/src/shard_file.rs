@@ -7,6 +7,7 @@ use mucura_runtime::File;
 use mucura_types::{HASH_GROUP_BYTES, PlantedBug, is_planted};
 
 use crate::error::ChunkError;
+use crate::hashing::hash_group;
 use crate::layout::ChunkLayout;
 use crate::shard::{HASH_BYTES, ShardHeader, UNCACHED_BYTES_MIN};
 use crate::trailer::FileLayout;
@@ -107,7 +108,11 @@ impl ShardFile {
             let missing = HASH_GROUP_BYTES as u64 - self.group.count();
             let take = usize::try_from(missing).unwrap_or(usize::MAX).min(bytes.len());
             let (now, rest) = bytes.split_at(take);
-            self.group.update(now);
+            if take == HASH_GROUP_BYTES {
+                self.table.push(*hash_group(now).as_bytes());
+            } else {
+                self.group.update(now);
+            }
             if self.group.count() == HASH_GROUP_BYTES as u64 {
                 self.end_group();
             }

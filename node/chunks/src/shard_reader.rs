@@ -8,6 +8,8 @@ use std::sync::Arc;
 use mucura_runtime::{Disk, File, OpenMode, read_exact_at};
 use mucura_types::{HASH_GROUP_BYTES, PlantedBug, is_planted};
 
+use crate::direct_reads::DirectReads;
+use crate::hashing::hash_group;
 use crate::shard::{HASH_BYTES, HEADER_BYTES_MAX, ShardHeader, ShardName};
 use crate::shard_file::SINGLE_SYNC_BYTES_MAX;
 use crate::trailer::FileLayout;
@@ -23,6 +25,7 @@ pub(crate) struct ShardReader {
     header: ShardHeader,
     layout: FileLayout,
     table: Vec<[u8; HASH_BYTES]>,
+    direct: DirectReads,
 }
 
 /// Why a shard cannot be read.
@@ -69,7 +72,7 @@ impl ShardReader {
         let mut tail = vec![0; layout.tail_len()];
         read_exact_at(&*file, &mut tail, layout.table_offset())?;
         let table = layout.decode_tail(&header_hash, &tail).map_err(ReadFault::Corrupt)?;
-        Ok(Self { file, header, layout, table })
+        Ok(Self { file, header, layout, table, direct: DirectReads::default() })
     }
 
     pub(crate) fn header(&self) -> &ShardHeader {
@@ -105,13 +108,17 @@ impl ShardReader {
         let touched = touched(range, self.layout.shard_len);
         let start = index(range.start - touched.start);
         let memory = &mut memory[..index(touched.end - touched.start)];
+        let is_filled =
+            self.direct.try_read(&*self.file, memory, self.layout.cells_offset() + touched.start)?;
         for (offset, step) in (touched.start..).step_by(STEP_BYTES).zip(memory.chunks_mut(STEP_BYTES)) {
-            read_exact_at(&*self.file, step, self.layout.cells_offset() + offset)?;
+            if !is_filled {
+                read_exact_at(&*self.file, step, self.layout.cells_offset() + offset)?;
+            }
             if is_planted(PlantedBug::UncheckedCells) {
                 continue;
             }
             let hashes = &self.table[index(offset / GROUP)..];
-            let differs = |(group, hash): (&[u8], &[u8; HASH_BYTES])| blake3::hash(group).as_bytes() != hash;
+            let differs = |(group, hash): (&[u8], &[u8; HASH_BYTES])| hash_group(group).as_bytes() != hash;
             if step.chunks(HASH_GROUP_BYTES).zip(hashes).any(differs) {
                 return Err(ReadFault::Corrupt("a cell does not match its hash"));
             }
@@ -232,6 +239,25 @@ pub(crate) mod tests {
         for wrong in [name(1, 1), name(2, 0)] {
             assert!(matches!(ShardReader::open(&RealDisk, &path, wrong), Err(ReadFault::Corrupt(_))));
         }
+    }
+
+    #[test]
+    fn a_whole_cell_in_aligned_memory_is_verified_like_any_other_read() {
+        const CELL: u64 = mucura_types::CELL_BYTES as u64;
+        let dir = tempfile::tempdir().unwrap();
+        let path = sealed(&dir, name(1, 0), 6 * CELL);
+        let reader = ShardReader::open(&RealDisk, &path, name(1, 0)).unwrap();
+        let mut memory = vec![0; 2 * CELL as usize];
+        let start = memory.as_ptr().align_offset(mucura_runtime::DIRECT_IO_ALIGN);
+        let mut second_cell =
+            || reader.read(&(CELL..2 * CELL), &mut memory[start..]).map(|at| memory[start..][at].to_vec());
+        assert!(second_cell().unwrap() == cells(2 * CELL)[CELL as usize..]);
+        let file = RealDisk.open(&path, OpenMode::ReadWrite).unwrap();
+        let last = reader.layout.cells_offset() + 2 * CELL - 1;
+        file.write_at(&[0xff], last).unwrap();
+        assert!(matches!(second_cell(), Err(ReadFault::Corrupt("a cell does not match its hash"))));
+        file.set_len(last).unwrap();
+        assert!(matches!(second_cell(), Err(ReadFault::Corrupt("the file is truncated"))));
     }
 
     #[test]

@@ -47,3 +47,32 @@ impl DirSyncs {
         shared.run(|| disk.sync_dir(dir))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::thread;
+
+    use super::*;
+
+    #[test]
+    fn callers_that_arrive_during_a_sync_share_the_next_one() {
+        let (shared, syncs) = (SharedSync::default(), AtomicU64::new(0));
+        let count = || {
+            syncs.fetch_add(1, Ordering::SeqCst);
+            Ok(())
+        };
+        thread::scope(|scope| {
+            let first = || {
+                for _ in 0..5 {
+                    scope.spawn(|| shared.run(count).unwrap());
+                }
+                while shared.callers.load(Ordering::SeqCst) < 6 {
+                    thread::yield_now();
+                }
+                count()
+            };
+            shared.run(first).unwrap();
+        });
+        assert_eq!(syncs.into_inner(), 2);
+    }
+}

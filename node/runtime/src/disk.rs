@@ -143,6 +143,14 @@ pub trait File: Send + Sync {
     /// # Errors
     /// The operating system's.
     fn read_at(&self, bytes: &mut [u8], offset: u64) -> io::Result<usize>;
+    /// Fills `bytes` from the device, bypassing the page cache. Returns `false` if that is not possible, for example
+    /// because `bytes` or `offset` is not aligned to [`DIRECT_IO_ALIGN`]. The caller then uses [`File::read_at`].
+    ///
+    /// # Errors
+    /// `UnexpectedEof` if the file ends first; else the operating system's.
+    fn try_read_direct(&self, _bytes: &mut [u8], _offset: u64) -> io::Result<bool> {
+        Ok(false)
+    }
     /// Writes all of `bytes`.
     ///
     /// # Errors

@@ -2,13 +2,14 @@
 
 use std::fs;
 use std::io;
+use std::os::fd::AsRawFd as _;
 use std::os::unix::fs::FileExt;
 use std::os::unix::fs::MetadataExt as _;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 use std::sync::Arc;
 
-use rustix::fs::{FallocateFlags, OFlags, fallocate, fcntl_setfl};
+use rustix::fs::{FallocateFlags, Mode, OFlags, fallocate, fcntl_setfl};
 use rustix::io::Errno;
 
 use crate::disk::{DIRECT_IO_ALIGN, DirEntry, Disk, File, OpenMode, Space, write_zeros};
@@ -114,6 +115,10 @@ impl RealFile {
     }
 }
 
+fn is_aligned(bytes: &[u8], offset: u64) -> bool {
+    bytes.as_ptr().addr().is_multiple_of(DIRECT_IO_ALIGN) && offset.is_multiple_of(DIRECT_IO_ALIGN as u64)
+}
+
 impl File for RealFile {
     fn read_at(&self, bytes: &mut [u8], offset: u64) -> io::Result<usize> {
         loop {
@@ -124,15 +129,31 @@ impl File for RealFile {
         }
     }
 
+    fn try_read_direct(&self, bytes: &mut [u8], offset: u64) -> io::Result<bool> {
+        if !is_aligned(bytes, offset) || !bytes.len().is_multiple_of(DIRECT_IO_ALIGN) {
+            return Ok(false);
+        }
+        // Other threads share this descriptor and its flags, so the read needs its own. The file's name may belong
+        // to another file by now.
+        let path = format!("/proc/self/fd/{}", self.0.as_raw_fd());
+        let Ok(direct) =
+            rustix::fs::open(path, OFlags::RDONLY | OFlags::DIRECT | OFlags::CLOEXEC, Mode::empty())
+        else {
+            return Ok(false);
+        };
+        match fs::File::from(direct).read_exact_at(bytes, offset) {
+            Err(error) if error.kind() == io::ErrorKind::InvalidInput => Ok(false),
+            read => read.map(|()| true),
+        }
+    }
+
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
         self.0.write_all_at(bytes, offset)
     }
 
     fn write_uncached_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
         let (pages, rest) = bytes.split_at(bytes.len() - bytes.len() % DIRECT_IO_ALIGN);
-        let is_aligned = bytes.as_ptr().addr().is_multiple_of(DIRECT_IO_ALIGN)
-            && offset.is_multiple_of(DIRECT_IO_ALIGN as u64);
-        if is_aligned && !pages.is_empty() && self.try_write_direct(pages, offset)? {
+        if is_aligned(bytes, offset) && !pages.is_empty() && self.try_write_direct(pages, offset)? {
             return self.write_at(rest, offset + pages.len() as u64);
         }
         self.write_at(bytes, offset)
@@ -193,6 +214,32 @@ mod tests {
                 assert!(read_file(&RealDisk, &path, 1 << 20).unwrap() == expected, "{skip}, {offset}, {len}");
             }
         }
+    }
+
+    #[test]
+    fn a_direct_read_returns_the_bytes_of_the_open_file_or_declines() {
+        const PAGE: usize = DIRECT_IO_ALIGN;
+        let contents: Vec<u8> = (0..=250).cycle().take(3 * PAGE + 7).collect();
+        let mut memory = vec![0; 4 * PAGE];
+        let start = memory.as_ptr().align_offset(PAGE);
+        let memory = &mut memory[start..];
+        // The temporary directory may be in memory, where older kernels have no direct I/O.
+        let dir = tempfile::tempdir_in(std::env::current_exe().unwrap().parent().unwrap()).unwrap();
+        let path = dir.path().join("file");
+        let file = RealDisk.open(&path, OpenMode::CreateNew).unwrap();
+        file.write_at(&contents, 0).unwrap();
+        replace_file(&RealDisk, &path, &[9; 4 * PAGE]).unwrap();
+
+        let has_direct_io = RealFile(fs::File::create(dir.path().join("probe")).unwrap())
+            .try_write_direct(&memory[..PAGE], 0)
+            .unwrap();
+        assert_eq!(file.try_read_direct(&mut memory[..2 * PAGE], PAGE as u64).unwrap(), has_direct_io);
+        assert!(!has_direct_io || memory[..2 * PAGE] == contents[PAGE..3 * PAGE]);
+        for (range, offset) in [(1..PAGE + 1, 0), (0..PAGE + 1, 0), (0..PAGE, 64)] {
+            assert!(!file.try_read_direct(&mut memory[range], offset).unwrap());
+        }
+        let past_the_end = file.try_read_direct(&mut memory[..PAGE], 3 * PAGE as u64);
+        assert!(matches!(past_the_end.map_err(|e| e.kind()), Ok(false) | Err(io::ErrorKind::UnexpectedEof)));
     }
 
     #[test]

@@ -22,6 +22,7 @@ pub fn asking_for_certificates(server: &ServerConfig) -> Result<Arc<ServerConfig
         .with_client_cert_verifier(verifier)
         .with_cert_resolver(server.cert_resolver.clone());
     config.alpn_protocols.clone_from(&server.alpn_protocols);
+    config.ignore_client_order = server.ignore_client_order;
     Ok(Arc::new(config))
 }
 

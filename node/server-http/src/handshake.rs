@@ -17,6 +17,9 @@ const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The most that is still read from a client after it was refused, bytes. Closing a connection with unread
 /// bytes resets it, and the client could then lose the response that says why it was refused.
 const UNREAD_BYTES_MAX: u64 = 64 << 10;
+/// Bytes of a response that are encrypted and written at once. They fit into three of the 64 KiB packets that the kernel
+/// builds. The default of rustls is slightly more than one such packet, so each write would need two.
+const ENCRYPTED_BYTES_MAX: usize = 190 << 10;
 
 /// Does the handshakes of an endpoint with its present certificate. Clones share the certificate.
 #[derive(Clone)]
@@ -67,7 +70,9 @@ impl Tls {
             _ => {}
         }
         let config = self.0.read().unwrap_or_else(PoisonError::into_inner).clone();
-        TlsAcceptor::from(config).accept(wire).await.map_err(HandshakeError::Failed)
+        let accept = TlsAcceptor::from(config)
+            .accept_with(wire, |tls| tls.set_buffer_limit(Some(ENCRYPTED_BYTES_MAX)));
+        accept.await.map_err(HandshakeError::Failed)
     }
 }
 

@@ -17,6 +17,7 @@ pub mod notify;
 mod proxies;
 mod response_body;
 mod server;
+mod tls_records;
 mod transfer_client;
 mod wire;
 
@@ -27,4 +28,5 @@ pub use handshake::Tls;
 pub use mail::{SmtpMailer, SmtpSecurity, SmtpSettings};
 pub use proxies::TrustedProxies;
 pub use server::HttpServer;
+pub use tls_records::cipher_suites;
 pub use transfer_client::TransferClient;

@@ -8,7 +8,6 @@ use std::sync::Arc;
 use mucura_mesh::identity::Validity;
 use mucura_runtime::{Disk, read_file};
 use mucura_s3_wire::time::iso8601;
-use rustls::CipherSuite;
 use rustls::crypto::{self, CryptoProvider};
 use rustls::pki_types::pem::{self, PemObject as _};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -207,21 +206,7 @@ fn chain(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, Reason> {
 }
 
 fn provider() -> CryptoProvider {
-    use CipherSuite::{
-        TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256, TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
-        TLS13_AES_128_GCM_SHA256,
-    };
-    let cheapest = [
-        TLS13_AES_128_GCM_SHA256,
-        TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,
-        TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
-    ];
-    // Unlike ring, AWS-LC encrypts with AVX-512.
-    let cipher_suites = crypto::aws_lc_rs::DEFAULT_CIPHER_SUITES.to_vec();
-    let mut provider = CryptoProvider { cipher_suites, ..crypto::ring::default_provider() };
-    // Most clients ask for AES-256 first, which takes more processor time on both sides.
-    provider.cipher_suites.sort_by_key(|suite| !cheapest.contains(&suite.suite()));
-    provider
+    CryptoProvider { cipher_suites: mucura_server_http::cipher_suites(), ..crypto::ring::default_provider() }
 }
 
 fn signing_key(pem: &[u8], provider: &CryptoProvider) -> Result<Arc<dyn SigningKey>, Reason> {
