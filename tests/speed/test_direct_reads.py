@@ -16,6 +16,7 @@ def test_a_repeated_download_reads_the_drives_and_a_repeated_short_range_does_no
     with Fleet(folder, 1, 3) as fleet:
         fleet.found(1)
         client, body, pid = fleet.client(), os.urandom(32 * MIB), fleet.machines[0].process.pid
+        client.request("PUT", "/data")
         assert client.put("data", "large", body).status == 200
 
         def bytes_of_second_read(start, end):
