@@ -6,6 +6,7 @@ part of the metadata.
 """
 
 import argparse
+import os
 import statistics
 import subprocess
 import tempfile
@@ -143,6 +144,21 @@ def measure_recovery(site):
         site.start(second)
 
 
+def measure_rebuild(site):
+    """The site loses all its metadata, and the first node restores it from the copy on its drive."""
+    node, fleet = site.node, site.fleet
+    for machine in fleet.running():
+        machine.lose_metadata()
+    with site.step("rebuild of the metadata from a drive"):
+        command = [node.program, "rebuild-metadata", "--kept", fleet.kept, *node.options()]
+        with subprocess.Popen(command, env=node.environment, stdout=subprocess.DEVNULL) as rebuild:
+            _, status, usage = os.wait4(rebuild.pid, 0)
+        assert status == 0, "mucura rebuild-metadata has failed"
+        site.start(node)
+    print(f"    peak memory of mucura rebuild-metadata: {usage.ru_maxrss >> 10} MiB", flush=True)
+    assert fleet.client().get(BUCKET, f"loaded/{site.objects - 1:010}").body == bytes(OBJECT_BYTES)
+
+
 def main():
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
@@ -153,7 +169,9 @@ def main():
     parser.add_argument(
         "--scale", type=float, default=1, help="a factor for the number of requests in a round"
     )
-    parser.add_argument("--no-recovery", action="store_true", help="leave out the join and the power cut")
+    parser.add_argument(
+        "--no-recovery", action="store_true", help="leave out the join, the power cut and the rebuild"
+    )
     parser.add_argument("--dir", type=Path, help="a directory on the disk to use; 10^7 objects need 40 GB")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(dir=options.dir) as folder, ExitStack() as stack:
@@ -167,6 +185,7 @@ def main():
         compare_requests(*sites, options.scale)
         if not options.no_recovery:
             measure_recovery(sites[-1])
+            measure_rebuild(sites[-1])
 
 
 if __name__ == "__main__":

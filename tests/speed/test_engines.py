@@ -42,3 +42,25 @@ def test_a_node_changes_its_engine_and_back_without_losing_an_object(folder):
         )
         assert done.returncode != 0
         assert '"lmdb" is neither sled nor redb' in done.stderr
+
+
+def test_a_site_is_rebuilt_and_joined_in_the_chosen_engine(folder):
+    def stores(machine):
+        return [path.name for path in (machine.folder / "meta" / "state").iterdir() if path.is_dir()]
+
+    with Fleet(folder, 2, 1) as fleet:
+        fleet.found(1)
+        (first, second), bodies = fleet.machines, fleet.fill(20)
+        fleet.ctl().run("metadata", "backup", str(folder / "backup"))
+        first.lose_metadata()
+        first.make_node("rebuild-metadata", "--kept", fleet.kept, "--engine=redb")
+        assert stores(first) == ["redb-0"]
+        first.start()
+        fleet.assert_holds(bodies)
+
+        # The choice must outlast the variable.
+        second.environment["MUCURA_METADATA_ENGINE"] = "redb"
+        fleet.prepare_join(second)
+        del second.environment["MUCURA_METADATA_ENGINE"]
+        second.start()
+        assert stores(first) == stores(second) == ["redb-0"]

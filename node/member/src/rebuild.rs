@@ -6,7 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use mucura_consensus::{Consensus, ConsensusConfig, ConsensusError, FoundCopy, Transport, TransportError};
+use mucura_consensus::{
+    Consensus, ConsensusConfig, ConsensusError, FoundCopy, StoreKind, Transport, TransportError,
+};
 use mucura_mesh::identity::{self, SiteCa};
 use mucura_metadata::{
     Envelope, RebuildSite, SiteRecord, is_about_site, nodes, removed_nodes, site, site_clock,
@@ -111,9 +113,10 @@ impl SiteCopy {
         runtime: &Runtime,
         own: KnownNode,
         dir: &NodeDir,
+        engine: StoreKind,
         kept: &KeptFiles,
     ) -> Result<Papers, MemberError> {
-        let (papers, log) = self.restore(runtime, own, dir, kept).await?;
+        let (papers, log) = self.restore(runtime, own, dir, engine, kept).await?;
         log.shutdown(CLOSE).await?;
         Ok(papers)
     }
@@ -124,6 +127,7 @@ impl SiteCopy {
         runtime: &Runtime,
         own: KnownNode,
         dir: &NodeDir,
+        engine: StoreKind,
         kept: &KeptFiles,
     ) -> Result<(Papers, Consensus), MemberError> {
         let ca = SiteCa::parse(&kept.authority)?;
@@ -143,7 +147,7 @@ impl SiteCopy {
 
         let (disk, files) = (runtime.disk.clone(), dir.clone());
         runtime.blocking.run(move || files.create(&*disk)).await??;
-        let log = ConsensusConfig::new(node, dir.meta());
+        let log = ConsensusConfig { store: engine, ..ConsensusConfig::new(node, dir.meta()) };
         self.found.restore(&log, runtime, own.mesh.clone()).await.map_err(MemberError::OpenLog)?;
         let log = begin_anew(log, runtime, own.clone()).await?;
         let membership = Membership {

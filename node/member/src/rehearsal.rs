@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 use std::collections::{BTreeMap, VecDeque};
 use std::path::Path;
 
-use mucura_consensus::Consensus;
+use mucura_consensus::{Consensus, StoreKind};
 use mucura_metadata::{Entry, EntryKind, ExecuteError, bucket_name, entries};
 use mucura_runtime::Runtime;
 
@@ -12,6 +12,8 @@ use crate::error::MemberError;
 use crate::node_dir::NodeDir;
 use crate::rebuild::{CLOSE, KeptFiles, SiteCopy};
 
+/// A rehearsal runs beside a node, so it uses the engine whose memory does not grow with the number of records.
+const ENGINE: StoreKind = StoreKind::Redb { cache_bytes: 32 << 20 };
 const PAGE: usize = 1024;
 /// The most entries of one kind and fate that are named. All are counted.
 const NAMED_MAX: usize = 20;
@@ -48,10 +50,11 @@ impl SiteCopy {
     ) -> Result<Difference, MemberError> {
         let own = live.nodes().values().next().filter(|_| live.site() == self.site());
         let own = own.ok_or_else(|| MemberError::Rebuild("the copy belongs to another site".to_owned()))?;
-        let (_, old) = self.restore(runtime, own.clone(), &NodeDir::at(scratch.join("old")), kept).await?;
+        let (_, old) =
+            self.restore(runtime, own.clone(), &NodeDir::at(scratch.join("old")), ENGINE, kept).await?;
         let compared = async {
             let (_, new) =
-                live.restore(runtime, own.clone(), &NodeDir::at(scratch.join("new")), kept).await?;
+                live.restore(runtime, own.clone(), &NodeDir::at(scratch.join("new")), ENGINE, kept).await?;
             let compared = compare(&old, &new).await;
             new.shutdown(CLOSE).await?;
             compared

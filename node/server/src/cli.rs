@@ -110,6 +110,9 @@ pub struct NewNode {
     /// Directory for object data, one for each disk; may be given several times.
     #[arg(long = "drive", value_name = "PATH", required = true)]
     pub drives: Vec<PathBuf>,
+    /// The metadata engine of the node. Choose redb for a site with more than a million objects.
+    #[arg(long, env = "MUCURA_METADATA_ENGINE", default_value = "sled", value_parser = ["sled", "redb"])]
+    pub engine: String,
 }
 
 #[derive(Debug, Args)]

@@ -50,6 +50,7 @@ pub(crate) async fn plan(options: NewNode) -> anyhow::Result<NodePlan> {
     }
     settings.storage.drives =
         options.drives.iter().map(|drive| absolute(drive)).collect::<anyhow::Result<_>>()?;
+    settings.metadata.engine = options.engine;
     check_settings(&settings, &dir)?;
     check_distinct(&settings.storage.drives)?;
     for drive in settings.storage.drives.iter().filter(|drive| is_on_system_disk(drive)) {

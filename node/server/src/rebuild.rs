@@ -13,6 +13,7 @@ use tokio::time::timeout;
 use crate::config::{CONFIG_BYTES_MAX, Environment, RootKey};
 use crate::formats;
 use crate::found::{NodePlan, check_plan, drives_of, make_node, node_record};
+use crate::serve::state_store;
 
 /// How long a node that runs may take to accept a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -51,7 +52,8 @@ pub(crate) async fn rebuild(
     check_plan(runtime, plan).await?;
     refuse_if_alive(&copy).await?;
     let (kept, root) = kept_files(runtime, kept, environment).await?;
-    let papers = copy.rebuild(runtime, node_record(plan), &NodeDir::at(&plan.dir), &kept).await?;
+    let (dir, engine) = (NodeDir::at(&plan.dir), state_store(&plan.settings));
+    let papers = copy.rebuild(runtime, node_record(plan), &dir, engine, &kept).await?;
     let membership = papers.membership.clone();
     make_node(runtime, plan, &root, papers, &drives).await?;
     Ok((membership, copy))

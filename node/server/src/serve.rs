@@ -21,6 +21,7 @@ use mucura_types::text::error_chain;
 use tokio::time::sleep;
 
 pub(crate) use self::key_files::check_key_files;
+pub(crate) use self::member_config::state_store;
 use crate::config::{Environment, Settings};
 use crate::serve::listeners::Listeners;
 use crate::serve::loaded::Loaded;

@@ -43,7 +43,7 @@ pub(super) fn member_config(
     })
 }
 
-fn state_store(settings: &Settings) -> StoreKind {
+pub(crate) fn state_store(settings: &Settings) -> StoreKind {
     let cache_bytes = mebibytes(settings.metadata.cache_mib);
     match settings.metadata.engine.as_str() {
         "redb" => StoreKind::Redb { cache_bytes },
