@@ -1,18 +1,19 @@
 //! The cipher suites that encrypt the TLS records of an HTTPS endpoint.
 //!
 //! rustls copies the bytes of a response into a record and encrypts them there. For a large download that copy is
-//! costly, because its source is not in the processor's cache. The suite that nearly all clients get therefore
-//! encrypts straight from the response's buffer. Keys, nonces and decryption remain those of rustls.
+//! costly, because its source is not in the processor's cache. With AWS-LC, the suite that nearly all clients get
+//! therefore encrypts straight from the response's buffer. Keys, nonces and decryption remain those of rustls.
 
 use std::borrow::Cow;
 
 use aws_lc_rs::aead::{self, AES_128_GCM, Aad, TlsProtocolId, TlsRecordSealingKey};
-use rustls::crypto::CipherSuiteCommon;
+use mucura_runtime::CipherLibrary;
 use rustls::crypto::aws_lc_rs::{DEFAULT_CIPHER_SUITES, cipher_suite};
 use rustls::crypto::cipher::{
     AeadKey, Iv, MessageDecrypter, MessageEncrypter, Nonce, OutboundChunks, OutboundOpaqueMessage,
     OutboundPlainMessage, PrefixedPayload, Tls13AeadAlgorithm, UnsupportedOperationError, make_tls13_aad,
 };
+use rustls::crypto::{CipherSuiteCommon, ring};
 use rustls::{
     CipherSuite, ConnectionTrafficSecrets, ContentType, Error, ProtocolVersion, SupportedCipherSuite,
     Tls13CipherSuite,
@@ -31,9 +32,18 @@ static STANDARD: &Tls13CipherSuite = match cipher_suite::TLS13_AES_128_GCM_SHA25
 static WITHOUT_COPY: Tls13CipherSuite =
     Tls13CipherSuite { common: CipherSuiteCommon { ..STANDARD.common }, aead_alg: &Aes128Gcm, ..*STANDARD };
 
-/// The default suites of rustls, cheapest first. They use AWS-LC, which unlike ring encrypts with AVX-512.
+/// The default suites of rustls, cheapest first.
 pub fn cipher_suites() -> Vec<SupportedCipherSuite> {
-    let mut suites = DEFAULT_CIPHER_SUITES.to_vec();
+    suites_of(CipherLibrary::fastest())
+}
+
+fn suites_of(library: CipherLibrary) -> Vec<SupportedCipherSuite> {
+    let (cheapest, mut suites) = match library {
+        CipherLibrary::AwsLc => (SupportedCipherSuite::Tls13(&WITHOUT_COPY), DEFAULT_CIPHER_SUITES.to_vec()),
+        CipherLibrary::Ring => {
+            (ring::cipher_suite::TLS13_AES_128_GCM_SHA256, ring::DEFAULT_CIPHER_SUITES.to_vec())
+        }
+    };
     suites.retain(|suite| suite.suite() != STANDARD.common.suite);
     // Most clients ask for AES-256 first, which takes more processor time on both sides.
     let cheap = [
@@ -41,7 +51,7 @@ pub fn cipher_suites() -> Vec<SupportedCipherSuite> {
         CipherSuite::TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
     ];
     suites.sort_by_key(|suite| !cheap.contains(&suite.suite()));
-    suites.insert(0, SupportedCipherSuite::Tls13(&WITHOUT_COPY));
+    suites.insert(0, cheapest);
     suites
 }
 
@@ -125,7 +135,7 @@ mod tests {
     use std::sync::Arc;
 
     use proptest::prelude::*;
-    use rustls::crypto::{CryptoProvider, ring};
+    use rustls::crypto::CryptoProvider;
     use rustls::{ClientConfig, RootCertStore, ServerConfig};
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     use tokio_rustls::{TlsAcceptor, TlsConnector};
@@ -147,19 +157,23 @@ mod tests {
     }
 
     #[test]
-    fn every_default_suite_is_offered_once() {
+    fn every_default_suite_is_offered_once_and_aes_128_first() {
         let names = |suites: &[SupportedCipherSuite]| {
             let mut names: Vec<_> = suites.iter().map(|suite| u16::from(suite.suite())).collect();
             names.sort_unstable();
             names
         };
-        assert_eq!(names(&cipher_suites()), names(DEFAULT_CIPHER_SUITES));
+        for suites in [CipherLibrary::AwsLc, CipherLibrary::Ring].map(suites_of) {
+            assert_eq!(names(&suites), names(DEFAULT_CIPHER_SUITES));
+            assert_eq!(suites[0].suite(), CipherSuite::TLS13_AES_128_GCM_SHA256);
+        }
     }
 
     #[tokio::test]
     async fn a_client_with_another_crypto_library_reads_all_records_also_after_a_key_update() {
         let made = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
-        let provider = CryptoProvider { cipher_suites: cipher_suites(), ..ring::default_provider() };
+        let provider =
+            CryptoProvider { cipher_suites: suites_of(CipherLibrary::AwsLc), ..ring::default_provider() };
         let server =
             ServerConfig::builder_with_provider(provider.into()).with_safe_default_protocol_versions();
         let key = made.signing_key.serialize_der().try_into().unwrap();
