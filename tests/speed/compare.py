@@ -150,6 +150,11 @@ def parse_options():
     parser.add_argument(
         "--scale", type=float, default=1, help="a factor for the number of requests in a round"
     )
+    parser.add_argument(
+        "--mtu",
+        type=int,
+        help="the longest IP packet, such as 1500 for Ethernet; by default that of loopback",
+    )
     parser.add_argument("--dir", type=Path, help="a directory on the disk to use; it needs 20 GB")
     options = parser.parse_args()
     missing = [name for store in options.stores for name in PEERS[store][1].missing_programs()]
@@ -163,6 +168,8 @@ def parse_options():
 def main():
     options = parse_options()
     enter_private_network("speed.compare")
+    if options.mtu:
+        subprocess.run(["ip", "link", "set", "lo", "mtu", str(options.mtu)], check=True)
     peers = [(PEERS[name][0], PEERS[name][1], PEERS[name][1].has_tls) for name in options.stores]
     if options.build:
         peers.append(("Other build", functools.partial(Mucura, program=options.build), True))

@@ -38,12 +38,13 @@ def test_the_comparison_prints_a_table(peer, folder):
 
 @pytest.mark.full
 @pytest.mark.parametrize("engine", ["sled", "redb"])
-def test_the_growth_benchmark_loads_restarts_and_joins(engine, folder):
+def test_the_growth_benchmark_loads_restarts_joins_and_rebuilds(engine, folder):
     report = output_of(
         "growth", f"--engine={engine}", "--small=2000", "--large=20000", "--scale=0.05", f"--dir={folder}"
     )
     assert report.count("CPU time of a request") == 4
     assert "20,000 objects, start of the second node after a power cut" in report
+    assert "20,000 objects, rebuild of the metadata from a drive" in report
 
 
 @pytest.mark.root
@@ -51,3 +52,10 @@ def test_the_growth_benchmark_loads_restarts_and_joins(engine, folder):
 def test_the_distance_benchmark_runs_both_clients(folder):
     table = output_of("distance", "--round-trip-ms=10", "--size-mb=40", f"--dir={folder}")
     assert len(re.findall(r"^\| (aws-cli|rclone), .* \| \d+ \| \d+ \|$", table, re.M)) == 4, table
+
+
+@pytest.mark.root
+def test_the_comparison_runs_with_the_packets_of_ethernet(folder):
+    options = ["--mtu=1500", "--workloads=get-1m", "--rounds=1", "--scale=0.1", f"--dir={folder}"]
+    table = output_of("compare", "--stores", f"--build={binary('mucura')}", *options)
+    assert re.search(r"^\| GET 1 MiB, c8 \| [\d.]+ s/GB \| [\d.]+ / [\d.]+ \|$", table, re.M), table

@@ -29,8 +29,9 @@ pub(crate) struct Transports {
 }
 
 impl Transports {
-    pub(crate) fn new(limits: &Limits, simulated: bool) -> Result<Self, StartError> {
-        let jumbo = limits.loopback_jumbo && !simulated;
+    /// With `jumbo`, connections to loopback addresses use the longest datagrams from the start.
+    pub(crate) fn new(limits: &Limits, simulated: bool, jumbo: bool) -> Result<Self, StartError> {
+        let jumbo = jumbo && !simulated;
         Ok(Self {
             loopback: Arc::new(transport(limits, simulated, jumbo)?),
             network: Arc::new(transport(limits, simulated, false)?),

@@ -75,7 +75,7 @@ pub fn ask<'a>(
             Endpoint::new_with_abstract_socket(config, None, socket, Arc::new(quinn::TokioRuntime))
                 .map_err(in_bind)?;
         let crypto = tls::joiner(ca_fingerprint, runtime.clock.clone()).map_err(|e| unready(e.into()))?;
-        let transports = Transports::new(&limits, sockets.is_simulated()).map_err(unready)?;
+        let transports = Transports::new(&limits, sockets.is_simulated(), false).map_err(unready)?;
         let mut client = seeds.client(crypto);
         client.transport_config(transports.towards(contact));
 

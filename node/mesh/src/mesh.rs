@@ -61,9 +61,15 @@ impl Mesh {
         let seeds = Seeds::draw(runtime.entropy.as_ref())?;
         let in_bind = |source| StartError::Socket { addr: listen, source };
         let socket = sockets.bind(listen, limits.socket_buffer).map_err(in_bind)?;
-        let (mtu, transports) = match limits.loopback_jumbo && sockets.is_on_large_loopback(listen) {
-            true => (LOOPBACK_MTU, Transports::on_large_loopback(&limits)?),
-            false => (limits.mtu, Transports::new(&limits, sockets.is_simulated())?),
+        let (mtu, transports) = match sockets.loopback_payload(listen).filter(|_| limits.loopback_jumbo) {
+            Some(payload) if payload >= LOOPBACK_MTU.into() => {
+                (LOOPBACK_MTU, Transports::on_large_loopback(&limits)?)
+            }
+            payload => {
+                let jumbo =
+                    limits.loopback_jumbo && payload.is_none_or(|payload| payload >= limits.mtu.into());
+                (limits.mtu, Transports::new(&limits, sockets.is_simulated(), jumbo)?)
+            }
         };
         let endpoint = Endpoint::new_with_abstract_socket(
             seeds.endpoint(mtu, identity.key_pem.as_bytes())?,

@@ -8,8 +8,6 @@ use quinn::{AsyncUdpSocket, Runtime as _};
 use rustix::net::sockopt;
 use tracing::warn;
 
-use crate::config::LOOPBACK_MTU;
-
 /// The traits and types that a simulated socket implements and uses.
 pub mod datagrams {
     pub use quinn::udp::{RecvMeta, Transmit};
@@ -70,17 +68,18 @@ impl SocketFactory {
         matches!(self.0, Kind::Simulated(_))
     }
 
-    /// Whether a socket at `addr` reaches only this machine, over a device that carries datagrams of [`LOOPBACK_MTU`].
-    pub(crate) fn is_on_large_loopback(&self, addr: SocketAddr) -> bool {
+    /// The longest UDP payload that the loopback device carries, if a socket at `addr` can use no other device.
+    pub(crate) fn loopback_payload(&self, addr: SocketAddr) -> Option<u32> {
+        if self.is_simulated() || !addr.ip().is_loopback() {
+            return None;
+        }
         let device_mtu = || -> io::Result<u32> {
             // Connecting a UDP socket only looks up the route.
             let probe = UdpSocket::bind((addr.ip(), 0))?;
             probe.connect(probe.local_addr()?)?;
             Ok(if addr.is_ipv4() { sockopt::ip_mtu(&probe)? } else { sockopt::ipv6_mtu(&probe)? })
         };
-        !self.is_simulated()
-            && addr.ip().is_loopback()
-            && device_mtu().is_ok_and(|mtu| mtu >= u32::from(LOOPBACK_MTU) + IP_AND_UDP_HEADER_BYTES)
+        Some(device_mtu().ok()?.saturating_sub(IP_AND_UDP_HEADER_BYTES))
     }
 
     pub(crate) fn bind(&self, addr: SocketAddr, buffer: usize) -> io::Result<Arc<dyn AsyncUdpSocket>> {
