@@ -62,16 +62,18 @@ def main():
         fleet.client().request("PUT", "/distant")
         original, copy = Path(scratch) / "original", Path(scratch) / "copy"
         original.write_bytes(os.urandom(1_000_000) * options.size_mb)
+        print("A cell is the speed of the whole command / the median traffic on the link.\n")
         print("| Client | Upload, Mbit/s | Download, Mbit/s |\n|---|---|---|")
         for name, (command, remote, environment) in clients(fleet.site(), Path(scratch)).items():
             rates, stored = [], f"{remote}distant/file"
             for paths in ((str(original), stored), (stored, str(copy))):
                 began = time.monotonic()
                 programs.run(*link.at_client, *command, *paths, environment=environment, timeout_s=3600)
-                rates.append(options.size_mb * 8 / (time.monotonic() - began))
+                overall = options.size_mb * 8 / (time.monotonic() - began)
+                rates.append(f"{overall:.0f} / {link.median_mbit(began):.0f}")
             assert filecmp.cmp(original, copy, shallow=False)
             copy.unlink()
-            print(f"| {name} | {rates[0]:.0f} | {rates[1]:.0f} |", flush=True)
+            print(f"| {name} | {rates[0]} | {rates[1]} |", flush=True)
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@ import collections
 import fcntl
 import os
 import select
+import statistics
 import struct
 import subprocess
 import threading
@@ -29,6 +30,8 @@ class DistantLink:
 
     def __init__(self, round_trip_s, bits_per_s):
         self._round_trip_s, self._bytes_per_s, self._is_up = round_trip_s, bits_per_s / 8, True
+        # The bytes that were delivered in both directions, by the second of the monotonic clock.
+        self._delivered = collections.Counter()
 
     def __enter__(self):
         holder = ["unshare", "--net", "sh", "-c", "echo; exec cat"]
@@ -54,11 +57,18 @@ class DistantLink:
             thread.join()
         self._holder.communicate(timeout=30)
 
+    def median_mbit(self, since):
+        """The median traffic of the seconds since then, which the start of a client hardly affects."""
+        seconds = range(int(since), int(time.monotonic()) + 1)
+        return statistics.median(self._delivered[second] for second in seconds) * 8 / 1e6
+
     def _carry(self, source, destination):
         in_flight, free_at = collections.deque(), 0.0
         while self._is_up:
             while in_flight and in_flight[0][0] <= time.monotonic():
-                os.write(destination, in_flight.popleft()[1])
+                due, packet = in_flight.popleft()
+                self._delivered[int(due)] += len(packet)
+                os.write(destination, packet)
             wait_s = in_flight[0][0] - time.monotonic() if in_flight else 0.1
             if select.select([source], [], [], max(wait_s, 0))[0]:
                 packet, now = os.read(source, READ_BYTES), time.monotonic()

@@ -134,7 +134,7 @@ def compare_requests(small, large, scale):
 
 def measure_recovery(site):
     second = site.fleet.machines[1]
-    # The loader has purged the beginning of the log, unless the site is small.
+    # After the rebuild, the log begins with a snapshot, which the new node must receive.
     with site.step("join of a second node"):
         site.fleet.prepare_join(second)
         site.start(second)
@@ -145,10 +145,9 @@ def measure_recovery(site):
 
 
 def measure_rebuild(site):
-    """The site loses all its metadata, and the first node restores it from the copy on its drive."""
+    """The only node loses its metadata, and restores it from the copy on its drive."""
     node, fleet = site.node, site.fleet
-    for machine in fleet.running():
-        machine.lose_metadata()
+    node.lose_metadata()
     with site.step("rebuild of the metadata from a drive"):
         command = [node.program, "rebuild-metadata", "--kept", fleet.kept, *node.options()]
         with subprocess.Popen(command, env=node.environment, stdout=subprocess.DEVNULL) as rebuild:
@@ -170,7 +169,7 @@ def main():
         "--scale", type=float, default=1, help="a factor for the number of requests in a round"
     )
     parser.add_argument(
-        "--no-recovery", action="store_true", help="leave out the join, the power cut and the rebuild"
+        "--no-recovery", action="store_true", help="leave out the rebuild, the join and the power cut"
     )
     parser.add_argument("--dir", type=Path, help="a directory on the disk to use; 10^7 objects need 40 GB")
     options = parser.parse_args()
@@ -184,8 +183,8 @@ def main():
             measure_restart(sites[-1])
         compare_requests(*sites, options.scale)
         if not options.no_recovery:
-            measure_recovery(sites[-1])
             measure_rebuild(sites[-1])
+            measure_recovery(sites[-1])
 
 
 if __name__ == "__main__":

@@ -125,6 +125,7 @@ def test_aws_cli_accepts_the_settings_for_distant_clients(shared_demo, folder):
     terminal = Terminal("docs/users/clients.md", folder).connect(shared_demo)
     terminal.environment["AWS_CONFIG_FILE"] = str(folder / "aws-config")
     terminal.run("aws configure set default.s3.max_concurrent_requests")
+    terminal.run("aws configure set default.s3.multipart_chunksize")
     (folder / "file").write_bytes(os.urandom(20 << 20))
     terminal.shell(
         "aws s3 mb s3://far && aws s3 cp file s3://far && aws s3 cp s3://far/file copy && cmp file copy"

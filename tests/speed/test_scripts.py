@@ -51,7 +51,7 @@ def test_the_growth_benchmark_loads_restarts_joins_and_rebuilds(engine, folder):
 @pytest.mark.needs("rclone")
 def test_the_distance_benchmark_runs_both_clients(folder):
     table = output_of("distance", "--round-trip-ms=10", "--size-mb=40", f"--dir={folder}")
-    assert len(re.findall(r"^\| (aws-cli|rclone), .* \| \d+ \| \d+ \|$", table, re.M)) == 4, table
+    assert len(re.findall(r"^\| (aws-cli|rclone), .* \| \d+ / \d+ \| \d+ / \d+ \|$", table, re.M)) == 4, table
 
 
 @pytest.mark.root
