@@ -39,7 +39,7 @@ async fn only_a_node_that_listens_on_loopback_sends_the_longest_datagrams() {
     let (a, _b, _) = site.pair();
     echo(&a, 2).await.unwrap();
     assert_eq!(a.peers().iter().find(|peer| peer.node == TWO).unwrap().mtu, Some(config::LOOPBACK_MTU));
-    assert!(!SocketFactory::udp().is_on_large_loopback("0.0.0.0:0".parse().unwrap()));
+    assert_eq!(SocketFactory::udp().loopback_payload("0.0.0.0:0".parse().unwrap()), None);
 }
 
 #[tokio::test]
