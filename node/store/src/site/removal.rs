@@ -152,16 +152,26 @@ impl Nodes {
 impl Survey {
     /// Counts the chunks of which too few shards can be read on the other nodes now. Of a drive that is not compared
     /// with the metadata yet, or that lacks shards, it is not known which ones can be read.
+    ///
+    /// Deleted data whose grace period is over does not count. It is never repaired, and its records stay until the node
+    /// is removed, so it would block the removal for ever.
     async fn count_lost_without(&self, node: NodeId) -> Result<u64, StoreError> {
-        let mut lost = 0;
-        self.metadata
-            .each_chunk(|chunk, record, topology| {
-                let places = (0..record.profile.shards())
-                    .filter_map(|position| topology.location(chunk, record, position));
-                let left = places.filter(|target| target.node != node && self.health.is_whole(*target));
-                lost += u64::from(left.count() < record.profile.data());
-            })
-            .await?;
-        Ok(lost)
+        let (mut lost, mut after) = (0, None);
+        loop {
+            let rows = self.metadata.chunk_rows(after).await?;
+            for (chunk, record) in &rows.chunks {
+                let left = (0..record.profile.shards())
+                    .filter_map(|position| rows.topology.location(*chunk, record, position))
+                    .filter(|target| target.node != node && self.health.is_whole(*target))
+                    .count();
+                if left < record.profile.data() && self.metadata.wanted_chunk(*chunk).await?.is_some() {
+                    lost += 1;
+                }
+            }
+            after = rows.next();
+            if after.is_none() {
+                return Ok(lost);
+            }
+        }
     }
 }
