@@ -113,31 +113,32 @@ impl Clocks {
 
     /// By how much the clocks of the voters are ahead of this node's clock at this moment. What the answers may
     /// be wrong by counts in favour of the clocks. A node that is silent now keeps its last reading.
-    fn offsets(&self, own_ms: i64) -> BTreeMap<NodeId, Offset> {
-        let own_lead_ms = own_ms.saturating_sub(self.since_start(Instant::now()));
-        let known = self.known();
-        let mut offsets: BTreeMap<_, _> = known
-            .readings
-            .iter()
-            .map(|(node, reading)| {
-                let answers = reading.answered.elapsed() < SILENT;
+    fn each_offset(&self, known: &Known, own_ms: i64) -> impl Iterator<Item = (NodeId, Offset)> {
+        let now = Instant::now();
+        let own_lead_ms = own_ms.saturating_sub(self.since_start(now));
+        let others =
+            known.readings.iter().filter(|(node, _)| **node != self.own_node).map(move |(node, reading)| {
+                let answers = now.saturating_duration_since(reading.answered) < SILENT;
                 if is_planted(PlantedBug::ClockNotCompared) {
                     return (*node, Offset { ahead_ms: 0, answers });
                 }
                 let ahead_ms = reading.lead_ms.saturating_sub(own_lead_ms);
                 let ahead_ms = ahead_ms.signum() * (ahead_ms.saturating_abs() - reading.error_ms).max(0);
                 (*node, Offset { ahead_ms, answers })
-            })
-            .collect();
-        if known.voters.contains(&self.own_node) {
-            offsets.insert(self.own_node, Offset { ahead_ms: 0, answers: true });
-        }
-        offsets
+            });
+        let own = (self.own_node, Offset { ahead_ms: 0, answers: true });
+        others.chain(known.voters.contains(&self.own_node).then_some(own))
     }
 
+    fn offsets(&self, own_ms: i64) -> BTreeMap<NodeId, Offset> {
+        self.each_offset(&self.known(), own_ms).collect()
+    }
+
+    /// This runs several times for each request.
     fn judge(&self, own_ms: i64) -> Option<Judgement> {
-        let offsets: Vec<Offset> = self.offsets(own_ms).into_values().collect();
-        judge(&offsets, self.known().voters.len())
+        let known = self.known();
+        let offsets: Vec<Offset> = self.each_offset(&known, own_ms).map(|(_, offset)| offset).collect();
+        judge(&offsets, known.voters.len())
     }
 
     fn own_ms(&self) -> i64 {

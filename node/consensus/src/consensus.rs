@@ -217,7 +217,7 @@ impl Consensus {
                     Ok(None) => return Err(ConsensusError::Stopped),
                     Ok(Some(Ok(index))) => {
                         let running = self.shared.applied(index, deadline).await?;
-                        running.recovered.send_replace(true);
+                        running.recovered.send_if_modified(|recovered| !std::mem::replace(recovered, true));
                         return Ok(LogIndex(index));
                     }
                     Ok(Some(Err(ConsensusError::Stopped))) => return Err(ConsensusError::Stopped),

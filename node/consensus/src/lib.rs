@@ -32,6 +32,7 @@ mod inbound;
 mod incoming;
 mod inline_reads;
 mod leader_call;
+mod leadership;
 mod log_store;
 mod long_read;
 mod machine;

@@ -14,13 +14,14 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{FuturesUnordered, StreamExt};
-use mucura_types::{GroupId, NodeId, PlantedBug, is_planted};
+use mucura_types::{GroupId, NodeId};
 use openraft::errors::{LinearizableReadError, RaftError};
-use openraft::{Raft, RaftState, ReadPolicy, ServerState};
+use openraft::{Raft, ReadPolicy};
 use tokio::time::{Instant, timeout};
 
 use crate::encoding;
 use crate::leader_call::{Attempt, LeaderRequest};
+use crate::leadership::{Leadership, LeadershipCache};
 use crate::machine::Machine;
 use crate::message::{Method, ReadIndex, ReadIndexReply, ReadIndexWithVote, encode_call};
 use crate::raft_types::Types;
@@ -97,7 +98,7 @@ pub(crate) async fn read_index_with_vote(
     from: NodeId,
     request: ReadIndexWithVote,
 ) -> Result<ReadIndexReply, HandleError> {
-    match Leadership::of(&running.raft).await {
+    match running.leadership.current().await {
         Some(lead) if lead.is_confirmed_by(&[(from, request.vote)]) => {
             Ok(ReadIndexReply::At { index: lead.committed })
         }
@@ -128,47 +129,10 @@ pub(crate) enum LeaderRead {
     Stopped,
 }
 
-/// The state of a leader at one moment.
-struct Leadership {
-    node: NodeId,
-    vote: Ballot,
-    committed: u64,
-    /// One set, or two while the voters are being changed.
-    voters: Vec<BTreeSet<u64>>,
-}
-
-impl Leadership {
-    async fn of(raft: &Raft<Types, Machine>) -> Option<Self> {
-        raft.with_raft_state(Self::in_state).await.ok().flatten()
-    }
-
-    /// `None` unless this node leads and has committed an entry of its own term. Until then its commit index may be
-    /// behind that of the leader before it.
-    fn in_state(state: &RaftState<Types>) -> Option<Self> {
-        let (vote, committed) = (state.vote_ref(), state.local_committed()?);
-        let knows_all_commits = committed.leader_id == vote.leader_id;
-        (state.server_state == ServerState::Leader && vote.committed && knows_all_commits).then(|| Self {
-            node: NodeId(vote.leader_id.node_id),
-            vote: vote.into(),
-            committed: committed.index(),
-            voters: state.membership_state.effective().membership().get_joint_config().clone(),
-        })
-    }
-
-    /// Whether the leader, and those of `others` whose vote is for it, are a majority of each set of voters.
-    fn is_confirmed_by(&self, others: &[(NodeId, Ballot)]) -> bool {
-        let confirms =
-            |voter: &&u64| **voter == self.node.0 || others.contains(&(NodeId(**voter), self.vote));
-        if is_planted(PlantedBug::ReadIndexWithoutMajority) && !others.is_empty() {
-            return true;
-        }
-        self.voters.iter().all(|voters| voters.iter().filter(confirms).count() > voters.len() / 2)
-    }
-}
-
 /// Confirms that this node is still the leader, one round at a time.
 pub(crate) struct Confirmer {
     raft: Raft<Types, Machine>,
+    leadership: Arc<LeadershipCache>,
     group: GroupId,
     transport: Arc<dyn Transport>,
     /// The voters that completed a majority first when all were asked, and when that was.
@@ -176,9 +140,14 @@ pub(crate) struct Confirmer {
 }
 
 impl Confirmer {
-    pub(crate) fn new(raft: Raft<Types, Machine>, parts: &Parts) -> Arc<Self> {
+    pub(crate) fn new(
+        raft: Raft<Types, Machine>,
+        leadership: Arc<LeadershipCache>,
+        parts: &Parts,
+    ) -> Arc<Self> {
         Arc::new(Self {
             raft,
+            leadership,
             group: parts.config.group,
             transport: parts.transport.clone(),
             fastest: Mutex::default(),
@@ -186,7 +155,7 @@ impl Confirmer {
     }
 
     pub(crate) async fn round(self: Arc<Self>) -> LeaderRead {
-        if let Some(lead) = Leadership::of(&self.raft).await
+        if let Some(lead) = self.leadership.current().await
             && self.confirm(&lead).await
         {
             return LeaderRead::At(lead.committed);
@@ -237,33 +206,5 @@ impl Confirmer {
             votes.extend(calls.next().await?);
         }
         Some(votes.into_iter().map(|(voter, _)| voter).collect())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::raft_types::Vote;
-
-    #[test]
-    fn only_current_votes_of_a_majority_of_each_set_of_voters_confirm_a_leader() {
-        let ballot = |term, node| Ballot::from(&Vote::new(term, node));
-        let is_confirmed = |voters: &[&[u64]], others: &[(u64, Ballot)]| {
-            let voters = voters.iter().map(|set| set.iter().copied().collect()).collect();
-            let lead = Leadership { node: NodeId(1), vote: ballot(5, 1), committed: 0, voters };
-            lead.is_confirmed_by(
-                &others.iter().map(|(node, vote)| (NodeId(*node), *vote)).collect::<Vec<_>>(),
-            )
-        };
-        let ours = ballot(5, 1);
-        assert!(is_confirmed(&[&[1]], &[]));
-        assert!(is_confirmed(&[&[1, 2, 3]], &[(2, ours)]));
-        assert!(is_confirmed(&[&[1, 2, 3, 4, 5]], &[(2, ours), (5, ours)]));
-        assert!(!is_confirmed(&[&[1, 2, 3]], &[(2, ballot(6, 3))]), "a later term");
-        assert!(!is_confirmed(&[&[1, 2, 3]], &[(2, ballot(5, 3))]), "another candidate");
-        assert!(!is_confirmed(&[&[1, 2, 3]], &[(4, ours)]), "a learner");
-        assert!(!is_confirmed(&[&[1, 2, 3, 4]], &[(2, ours), (2, ours)]), "half of the voters");
-        assert!(!is_confirmed(&[&[1, 2, 3], &[1, 3, 4]], &[(2, ours)]), "only the old voters");
-        assert!(!is_confirmed(&[&[2, 3, 4]], &[(2, ours)]), "a leader that has lost its vote");
     }
 }

@@ -17,6 +17,7 @@ use crate::clocks::Clocks;
 use crate::config::ConsensusConfig;
 use crate::error::FatalError;
 use crate::inline_reads::InlineReads;
+use crate::leadership::LeadershipCache;
 use crate::log_store::LogStore;
 use crate::machine::Machine;
 use crate::network::Network;
@@ -67,6 +68,7 @@ pub(crate) struct Running {
     pub(crate) raft: Raft<Types, Machine>,
     pub(crate) state: Arc<State>,
     pub(crate) batcher: Batcher,
+    pub(crate) leadership: Arc<LeadershipCache>,
     pub(crate) leader_reads: Rounds<LeaderRead>,
     /// Whether the state has caught up with what was committed before this
     /// start. Until then no reads are answered.
@@ -119,12 +121,21 @@ impl Running {
         let mut tasks = JoinSet::new();
         let (batcher, batching) = Batcher::new(raft.clone(), parts.clocks.clone());
         tasks.spawn(batching);
-        let confirmer = Confirmer::new(raft.clone(), parts);
+        let leadership = LeadershipCache::new(raft.clone(), parts);
+        let confirmer = Confirmer::new(raft.clone(), leadership.clone(), parts);
         let (leader_reads, reading) = Rounds::new(move || confirmer.clone().round().boxed());
         tasks.spawn(reading);
         tasks.spawn(follow_group(raft.clone(), parts.leader.clone(), check_quorum));
         let recovered = watch::Sender::new(false);
-        let running = Self { raft, state, batcher, leader_reads, recovered, cannot_apply: cannot_apply_seen };
+        let running = Self {
+            raft,
+            state,
+            batcher,
+            leadership,
+            leader_reads,
+            recovered,
+            cannot_apply: cannot_apply_seen,
+        };
         Ok(Started { running: Arc::new(running), tasks })
     }
 
@@ -133,15 +144,12 @@ impl Running {
         let mut bad = self.state.watch_bad();
         let mut cannot_apply = self.cannot_apply.clone();
         let raft_stopped = async {
-            let mut metrics = self.raft.metrics();
-            loop {
-                let running = metrics.borrow_watched().running_state.clone();
-                if let Err(fatal) = running {
-                    return fatal.to_string();
-                }
-                if metrics.changed().await.is_err() {
-                    return "the Raft task has ended".to_owned();
-                }
+            // The full metrics change with every message. These seldom do, and their channel closes when the task ends.
+            let mut server = self.raft.server_metrics();
+            while server.changed().await.is_ok() {}
+            match &self.raft.metrics().borrow_watched().running_state {
+                Err(fatal) => fatal.to_string(),
+                Ok(()) => "the Raft task has ended".to_owned(),
             }
         };
         let task_ended = async {

@@ -1,10 +1,14 @@
 //! Linearizable reads: how many calls they take, and that a deposed leader serves none.
 
+use std::sync::Arc;
 use std::time::Duration;
+
+use openraft::raft::AppendEntriesRequest;
 
 use super::cluster::{Cluster, LONG};
 use crate::ConsensusError;
 use crate::message::Method;
+use crate::raft_types::Vote;
 
 const READS: u64 = 20;
 const METHODS: [Method; 3] = [Method::ReadIndexWithVote, Method::CurrentVote, Method::ReadIndex];
@@ -79,4 +83,24 @@ async fn reads_work_with_nodes_of_an_earlier_release() {
         cluster.put(node % 3 + 1, &name).await.1.unwrap();
         assert!(cluster.sees(node, &name).await);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_leader_reuses_its_state_until_its_log_gets_an_entry_or_another_vote() {
+    let cluster = settled(3, 75).await;
+    let (leader, rival) = (cluster.leader().await, cluster.follower().await);
+    let running = cluster.node(leader).shared.running().unwrap();
+    let first = running.leadership.current().await.unwrap();
+    assert!(Arc::ptr_eq(&first, &running.leadership.current().await.unwrap()));
+
+    let (index, _) = cluster.put(rival, "bucket").await;
+    assert_eq!(running.leadership.current().await.unwrap().committed, index.0);
+
+    // A heartbeat of a later term changes the vote, and adds no entry.
+    cluster.network.isolate(&[leader]);
+    let vote = Vote::new_committed(1000, rival);
+    let heartbeat =
+        AppendEntriesRequest { vote, prev_log_id: None, entries: Vec::new(), leader_commit: None };
+    running.raft.append_entries(heartbeat).await.unwrap();
+    assert!(running.leadership.current().await.is_none());
 }
