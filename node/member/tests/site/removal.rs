@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use mucura_mesh::{CallError, Refused};
-use mucura_metadata::Rejection;
+use mucura_metadata::{Origin, Rejection};
 use mucura_store::{DriveServiceState, Removal, RemovalError, StoreError};
-use mucura_types::NodeId;
+use mucura_types::{BucketId, NodeId};
 
-use crate::harness::{Site, bytes, deadline, wait_for};
+use crate::harness::{Site, bytes, deadline, deletion, wait_for};
 
 const MINUTE: Duration = Duration::from_secs(60);
 
@@ -85,8 +85,8 @@ async fn a_removed_node_that_comes_back_is_refused_by_all_others() {
     site.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_node_whose_loss_would_lose_data_is_removed_only_if_that_is_accepted() {
+/// A site whose node 3 is dead, and in which some of the objects `k0` to `k23` are unreadable without it.
+async fn site_with_unreadable_objects() -> (Site, BucketId) {
     let mut site = Site::start(3, 1).await;
     let bucket = site.bucket("data").await;
     for n in 0..24 {
@@ -101,6 +101,26 @@ async fn a_node_whose_loss_would_lose_data_is_removed_only_if_that_is_accepted()
         drives.iter().filter_map(|drive| drive.health.as_ref()).any(|h| h.state == DriveServiceState::Failed)
     })
     .await;
+    (site, bucket)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn deleted_data_does_not_block_the_removal_of_a_node() {
+    let (site, bucket) = site_with_unreadable_objects().await;
+    for n in 0..24 {
+        let delete = deletion(bucket, &format!("k{n}"));
+        site.store(0).delete_object(delete, Origin::default(), deadline()).await.unwrap();
+    }
+    wait_for("the node is removed without a loss", MINUTE, || async {
+        matches!(site.store(0).remove_node(removal(NodeId(3), false)).await, Ok(0))
+    })
+    .await;
+    site.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_whose_loss_would_lose_data_is_removed_only_if_that_is_accepted() {
+    let (site, _) = site_with_unreadable_objects().await;
     let refused = site.store(0).remove_node(removal(NodeId(3), false)).await;
     assert!(matches!(refused, Err(RemovalError::LosesData { chunks: 1..24 })), "{refused:?}");
     assert_eq!(site.store(0).status().await.unwrap().nodes.len(), 3, "nothing was removed");
