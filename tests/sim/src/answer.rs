@@ -245,6 +245,7 @@ impl Handler {
             Ask::TakeOver { of } => self.take_over(&of).await,
             Ask::MoveHome { to } => self.move_home(to).await,
             Ask::SettleCopy { removes } => self.settle_copy(removes).await,
+            Ask::CheckReplicated => self.check_replicated().await,
             Ask::DropChanges => self.drop_changes().await,
             Ask::Tenant(ask) => self.tenant(ask).await,
         }

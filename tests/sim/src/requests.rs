@@ -165,6 +165,8 @@ pub(crate) enum Ask {
     SettleCopy {
         removes: bool,
     },
+    /// Succeed only if the site has a copy of the bucket that is replicated.
+    CheckReplicated,
     /// Do something with quotas, shares or links.
     Tenant(TenantAsk),
 }

@@ -132,6 +132,13 @@ impl Handler {
         Ok(Reply::Done)
     }
 
+    pub(super) async fn check_replicated(&self) -> Result<Reply, Failure> {
+        match self.fresh().await?.bucket(BUCKET).await.map_err(nothing_done)? {
+            Some(copy) if !copy.is_detached() => Ok(Reply::Done),
+            _ => Err(Failure::Refused("the copy is missing or detached".into())),
+        }
+    }
+
     /// Returns false if the copy stays because a client has placed a legal hold on one of its versions.
     async fn remove_copy(&self) -> Result<bool, Failure> {
         match self.sites()?.remove_copy(BUCKET, false).await {

@@ -218,10 +218,9 @@ impl Workload {
         self.console.until("the copy of a site is detached", settle).await?;
         self.note_break(site);
         self.console.until("the bucket is shared again", || self.share(1..self.shape.sites())).await?;
-        self.console
-            .until("the site has the bucket again", || self.versions(self.first(site)))
-            .await
-            .map(drop)
+        // A listing would not do, because a detached copy can be read too.
+        let check = || self.console.ask(self.first(site), Ask::CheckReplicated);
+        self.console.until("the site has the bucket again", check).await.map(drop)
     }
 
     fn note_break(&self, site: usize) {
