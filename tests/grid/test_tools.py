@@ -2,6 +2,7 @@
 
 import os
 import shutil
+import signal
 import subprocess
 import sys
 
@@ -35,15 +36,24 @@ class Computer:
         signer = self.site.pki.save(self.site.pki.voms[server])
         files = ["-cert", self.certificate, "-key", self.certificate, "-hostcert", signer, "-hostkey", signer]
         attributes = ["-voms", "juno", "-uri", "localhost:15000", "-fqan", fqan, "-rfc", "-bits", "2048"]
-        self.run("voms-proxy-fake", *files, *attributes, "-certdir", str(self.site.ca_dir), *options)
+        command = ["voms-proxy-fake", *files, *attributes, "-certdir", str(self.site.ca_dir), *options]
+        # With -target, the tool of voms-clients 2.1 crashes in about one run of five.
+        for _ in range(20):
+            done = self.attempt(*command)
+            if done.returncode != -signal.SIGSEGV:
+                break
+        assert done.returncode == 0, done
         return self
 
     def run(self, *command):
         return programs.run(*map(str, command), environment=self.environment, timeout_s=300)
 
-    def fails(self, *command):
+    def attempt(self, *command):
         environment = programs.environment_for(self.environment)
-        done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=300)
+        return subprocess.run(command, env=environment, capture_output=True, text=True, timeout=300)
+
+    def fails(self, *command):
+        done = self.attempt(*command)
         assert done.returncode != 0, done.stdout
         return done.stdout + done.stderr
 
