@@ -10,6 +10,8 @@ import pytest
 from harness.demo import REPOSITORY
 
 MANIFEST = tomllib.loads((REPOSITORY / "Cargo.toml").read_text())
+OPTIMISED = "deploy/package/optimised.toml"
+PACKAGE_SETTINGS = tomllib.loads((REPOSITORY / OPTIMISED).read_text())
 
 
 @pytest.fixture(scope="module")
@@ -41,12 +43,21 @@ def test_profiles_name_only_packages_that_exist():
     locked = {
         package["name"] for package in tomllib.loads((REPOSITORY / "Cargo.lock").read_text())["package"]
     }
-    named = {name for profile in MANIFEST["profile"].values() for name in profile.get("package", {})}
+    profiles = [*MANIFEST["profile"].values(), *PACKAGE_SETTINGS["profile"].values()]
+    named = {name for profile in profiles for name in profile.get("package", {})}
     assert named - locked - {"*"} == set()
 
 
 def test_a_release_keeps_its_symbols_and_survives_a_panic():
     """Backtraces need the symbols. A panic in one request or background job must not end the node."""
-    release = MANIFEST["profile"]["release"]
+    release = MANIFEST["profile"]["release"] | PACKAGE_SETTINGS["profile"]["release"]
     assert release.get("strip", False) in (False, "none", "debuginfo")
     assert release.get("panic", "unwind") == "unwind"
+
+
+def test_the_installation_guide_builds_the_server_with_link_time_optimisation():
+    """The link-time optimisation runs at the level of the program's crate, which Cargo.toml sets to 0."""
+    guide = (REPOSITORY / "docs/operators/install.md").read_text()
+    assert re.findall(r"^    cargo build (.+)", guide, re.M) == [f"--release --config {OPTIMISED}"]
+    release = PACKAGE_SETTINGS["profile"]["release"]
+    assert (release["lto"], release["package"]["mucura-server"]["opt-level"]) == ("fat", 2)
