@@ -232,7 +232,7 @@ mod tests {
                 .await
         };
         tokio::select! {
-            () = run(waiting, |packed| propose(packed)) => unreachable!(),
+            () = run(waiting, propose) => unreachable!(),
             _ = futures_util::future::join_all(arrivals.iter().map(submit)) => {}
         }
         begun.into_inner().unwrap()
