@@ -5,8 +5,10 @@
 
 pub(crate) mod accounts;
 mod audit;
+mod backends;
 mod bench;
 mod buckets;
+mod classes;
 mod clock;
 mod config;
 mod copies;
@@ -17,13 +19,17 @@ mod encryption;
 pub(crate) mod enrolments;
 mod events;
 pub(crate) mod groups;
+mod imports;
 mod issuers;
 pub(crate) mod keys;
+mod keys_file;
 mod losses;
 mod metadata;
+mod moves;
 pub(crate) mod nodes;
 mod plans;
 mod policy;
+mod pools;
 pub(crate) mod quotas;
 mod roles;
 mod rotate;
@@ -71,6 +77,24 @@ pub(crate) enum Command {
     /// Shows the effect of a change without making it.
     #[command(subcommand, after_help = plans::EXAMPLES)]
     Plan(plans::PlanCommand),
+    /// Lists drive pools, and puts drives into them.
+    #[command(subcommand, after_help = pools::EXAMPLES)]
+    Pool(pools::PoolCommand),
+    /// Sets the pool, erasure code or back end of storage classes.
+    #[command(subcommand, after_help = classes::EXAMPLES)]
+    Class(classes::ClassCommand),
+    /// Lists, adds, drains and removes external back ends: shared directories, S3 stores and Swift.
+    #[command(subcommand, after_help = backends::EXAMPLES)]
+    Backend(backends::BackendCommand),
+    /// Gives stored data the erasure code that new data gets.
+    #[command(subcommand, after_help = moves::REENCODE_EXAMPLES)]
+    Reencode(moves::ReencodeCommand),
+    /// Shows how much is left to move between pools, erasure codes and back ends.
+    #[command(after_help = moves::EXAMPLES)]
+    Moves(moves::MovesArguments),
+    /// Imports buckets with their history, and users with their keys, from another S3 store.
+    #[command(subcommand, after_help = imports::EXAMPLES)]
+    Import(imports::ImportCommand),
     /// Links this site with other sites, and manages the links.
     #[command(name = "site", subcommand, after_help = sites::EXAMPLES)]
     Sites(sites::SitesCommand),
@@ -156,6 +180,12 @@ impl Command {
             Self::Node(command) => command.run(client, out).await,
             Self::Metadata(arguments) => arguments.run(client, out).await,
             Self::Plan(command) => command.run(client, out).await,
+            Self::Pool(command) => command.run(client, out).await,
+            Self::Class(command) => command.run(client, out).await,
+            Self::Backend(command) => command.run(client, out).await,
+            Self::Reencode(command) => command.run(client, out).await,
+            Self::Moves(command) => command.run(client, out).await,
+            Self::Import(command) => command.run(client, out).await,
             Self::Sites(command) => command.run(client, out).await,
             Self::Bucket(command) => command.run(client, out).await,
             Self::Conflicts(command) => command.run(client, out).await,

@@ -12,6 +12,7 @@ mod cli;
 mod clock;
 mod commands;
 mod output;
+mod progress;
 mod self_service;
 mod table;
 mod text_file;

@@ -115,7 +115,12 @@ pub(super) fn text(plan: &Plan) -> String {
                     .map(|spare| format!("at least {spare} for every chunk during the move")),
             ),
         ),
-        ("new data", format!("{now} now, {after} afterwards; existing data keeps its erasure code")),
+        (
+            "new data",
+            format!(
+                "{now} now, {after} afterwards; existing data keeps its erasure code until `mucuractl reencode start`"
+            ),
+        ),
         ("objections", if objections.is_empty() { "none".to_owned() } else { objections }),
     ];
     lines.map(|(name, value)| format!("{name:<12}  {value}\n")).concat() + &space(&plan.space)

@@ -7,7 +7,7 @@ use mucura_admin_api::calls::work::Work;
 use mucura_s3_wire::time::iso8601;
 
 use crate::commands::site::numbers;
-use crate::commands::{clock, drives, encryption, work};
+use crate::commands::{backends, clock, drives, encryption, work};
 use crate::table::{Table, or_dash};
 use crate::units::{bytes, counted};
 
@@ -83,6 +83,7 @@ pub(super) fn summary(status: &SiteStatus) -> String {
     warnings.extend((status.authority == Some(Vec::new())).then(|| NO_AUTHORITY.to_owned()));
     warnings.extend(encryption::disagreement(&status.nodes).map(ToString::to_string));
     warnings.extend(status.replication.iter().cloned());
+    warnings.extend(status.backends.iter().map(backends::status_line));
     warnings.extend((status.unreadable_stripes > 0).then(|| UNREADABLE.to_owned()));
     let warnings: String = warnings.into_iter().map(|warning| warning + "\n").collect();
     let node =

@@ -61,7 +61,8 @@ impl WebhookCommand {
             }
             Self::Add { name, url, secret_file, users } => {
                 let secret = secret_file.map(|path| read_secret(&path)).transpose()?;
-                let added = client.call(&AddWebhook { name, url, secret, users: Some(users) }).await?;
+                let added =
+                    client.call(&AddWebhook { name, url, secret, users: Some(users), created: None }).await?;
                 out.print(&added, |added| {
                     format!(
                         "Webhook {} is added. Notification configurations refer to it by its ARN:\n{}\n",

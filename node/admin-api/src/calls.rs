@@ -5,6 +5,7 @@
 
 pub mod accounts;
 pub mod activity;
+pub mod backends;
 pub mod buckets;
 pub mod clock;
 pub mod config;
@@ -15,12 +16,14 @@ pub mod encryption;
 pub mod events;
 pub mod groups;
 pub mod history;
+pub mod imports;
 pub mod issuers;
 pub mod keys;
 pub mod losses;
 pub mod metadata;
 pub mod nodes;
 pub mod nonces;
+pub mod placement;
 pub mod plans;
 pub mod policy;
 pub mod quotas;
@@ -39,7 +42,7 @@ pub mod work;
 use crate::call::Declaration;
 use crate::description::object;
 
-const GROUPS: [(&str, &[Declaration]); 32] = [
+const GROUPS: [(&str, &[Declaration]); 35] = [
     ("Nonces", nonces::CALLS),
     ("Site", site::CALLS),
     ("Settings", config::CALLS),
@@ -48,6 +51,9 @@ const GROUPS: [(&str, &[Declaration]); 32] = [
     ("Nodes", nodes::CALLS),
     ("Drives", drives::CALLS),
     ("Plans", plans::CALLS),
+    ("Pools and storage classes", placement::CALLS),
+    ("Back ends", backends::CALLS),
+    ("Imports", imports::CALLS),
     ("Metadata", metadata::CALLS),
     ("Linked sites", sites::CALLS),
     ("Replicated buckets", buckets::CALLS),

@@ -2,6 +2,7 @@
 
 use mucura_types::Profile;
 
+use crate::calls::backends::{Backend, BackendState};
 use crate::calls::drives::{Drive, DriveState, DriveUsage};
 use crate::calls::site::{Health, NodeState, SiteStatus, Summary};
 
@@ -40,6 +41,17 @@ impl SiteStatus {
             when(self.leader.is_some() && !is_any_ready, "no node is ready"),
             counted(self.unreadable_stripes, "chunk", "unreadable"),
             when(lacks_drives, "too few drives accept writes"),
+            counted(
+                self.count_backends(|backend| backend.state == BackendState::Down && backend.blobs > 0),
+                "back end",
+                "unreachable",
+            ),
+            counted(
+                self.count_backends(|backend| backend.state == BackendState::GivenUp && backend.blobs > 0),
+                "back end",
+                "lost with data",
+            ),
+            counted(self.backends.iter().map(|backend| backend.lost_blobs).sum(), "blob", "lost"),
         ]
         .into_iter()
         .flatten()
@@ -64,6 +76,24 @@ impl SiteStatus {
             when(self.counting, "degraded chunks are being counted"),
             counted(if self.counting { 0 } else { self.stripes_at_risk }, "chunk", "degraded"),
             when(!self.replication.is_empty(), "replication needs attention"),
+            counted(
+                self.count_backends(|backend| backend.state == BackendState::Down && backend.blobs == 0),
+                "empty back end",
+                "unreachable",
+            ),
+            counted(
+                self.count_backends(|backend| backend.state == BackendState::ReadOnly),
+                "back end",
+                "read-only",
+            ),
+            counted(
+                self.backends
+                    .iter()
+                    .map(|backend| backend.damaged_blobs.saturating_sub(backend.lost_blobs))
+                    .sum(),
+                "blob",
+                "damaged",
+            ),
             when(self.clock_jumped, "the time has jumped"),
             when(keys.iter().any(|other| *other != keys[0]), "the nodes have different encryption keys"),
             when(has_invalid_certificate, "a node certificate is invalid"),
@@ -72,6 +102,10 @@ impl SiteStatus {
         .into_iter()
         .flatten()
         .collect()
+    }
+
+    fn count_backends(&self, is_meant: fn(&Backend) -> bool) -> u64 {
+        self.backends.iter().filter(|backend| is_meant(backend)).count() as u64
     }
 
     fn usable(&self, raw_bytes: fn(&DriveUsage) -> u64) -> u64 {

@@ -73,7 +73,7 @@ fn permission_hint(error: &std::io::Error, path: &std::path::Path) -> String {
 
 fn way_forward(found: u32) -> &'static str {
     if found < DRIVE_FORMAT {
-        "Keep running the old program on it, and copy its objects over S3: see docs/operators/upgrade.md"
+        "Keep running the old program on it, and import its site into a new one: see docs/operators/migrate-format-0.md"
     } else {
         "Run the newer program that wrote it"
     }

@@ -63,7 +63,7 @@ pub fn state(denial: Option<Denial>) -> AccountState {
 pub fn user(accounts: &Accounts<'_>, id: UserId) -> Result<UserDetails, AccountError> {
     let standing = users::user(accounts, id)?;
     Ok(UserDetails {
-        id: id.to_string(),
+        id: id.canonical(accounts.site).to_string(),
         home: accounts.site_name(id.site())?,
         state: state(standing.denial(accounts.now)),
         expires: standing.account.expires.map(time),

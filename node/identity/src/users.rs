@@ -28,7 +28,11 @@ const DELETIONS_MAX: u64 = 10_000;
 
 /// Finds a user or group by name or by id.
 pub fn find(accounts: &Accounts<'_>, name: &str) -> Result<Option<Standing>, AccountError> {
-    let Some(id) = user_by_name(accounts.view, name)?.or_else(|| name.parse().ok()) else { return Ok(None) };
+    let Some(id) = user_by_name(accounts.view, name)?
+        .or_else(|| Some(name.parse::<UserId>().ok()?.internal(accounts.site)))
+    else {
+        return Ok(None);
+    };
     mucura_metadata::user(accounts.view, id)?.map(|record| Standing::read(accounts, id, record)).transpose()
 }
 

@@ -142,6 +142,11 @@ pub(crate) fn forget(own: SiteId, rows: &Overlay<'_>) {
     }
 }
 
+/// Keeps what a command has done to objects so far from causing events. No other site has an importing bucket.
+pub(crate) fn hide_from_notifications(rows: &Overlay<'_>) {
+    rows.changes.borrow_mut().objects.clear();
+}
+
 /// Users and access keys.
 impl Overlay<'_> {
     fn note(&self, item: DirectoryItem) {

@@ -8,9 +8,11 @@ mod buckets;
 mod copies;
 mod declaration;
 mod events;
+mod imports;
 mod maintenance;
 mod objects;
 mod peers;
+mod placement;
 mod rebuild;
 mod replication;
 mod sessions;
@@ -34,9 +36,11 @@ pub use copies::*;
 pub(crate) use declaration::Execution;
 pub use declaration::{Returning, TypedCommand};
 pub use events::*;
+pub use imports::*;
 pub use maintenance::*;
 pub use objects::*;
 pub use peers::*;
+pub use placement::*;
 pub use rebuild::*;
 pub use replication::*;
 pub use sessions::*;
@@ -68,6 +72,8 @@ domains! {
         Copy(CopyCommand),
         Account(AccountCommand),
         Usage(UsageCommand),
+Placement(PlacementCommand),
+Import(ImportCommand),
     }
 }
 

@@ -116,7 +116,7 @@ pub(crate) fn change_setting(name: &str, value: Option<u64>, rows: &Overlay<'_>)
     Ok(())
 }
 
-fn check_text(text: &str) -> Result<(), Rejection> {
+pub(crate) fn check_text(text: &str) -> Result<(), Rejection> {
     match text.len() {
         1..=TEXT_MAX => Ok(()),
         _ => Err(Rejection::Malformed(MalformedCommand::TextLength)),

@@ -9,7 +9,6 @@ use crate::batch::{Batch, Envelope, SEQUENCE_WINDOW};
 use crate::codec::{DecodeError, decode, encode};
 use crate::decide::{Refused, decide};
 use crate::format_version::FIRST_LEVEL;
-use crate::keys;
 use crate::overlay::Overlay;
 use crate::query;
 use crate::record::{ResultRecord, SiteRecord};
@@ -17,6 +16,7 @@ use crate::reply::{Outcome, Rejection};
 use crate::site_clock::Stamps;
 use crate::usage;
 use crate::view::{View, ViewError};
+use crate::{keys, placement};
 
 /// Physical writes by key; `None` deletes the row.
 pub type WriteSet = BTreeMap<Bytes, Option<Bytes>>;
@@ -107,8 +107,11 @@ fn carry_out(envelope: &Envelope, stamps: &mut Stamps, rows: &Overlay<'_>) -> Re
         return Ok(Err(Rejection::NotDue));
     }
     let (own, clock) = (rows.nested(), stamps.clock());
-    let decided = decide(envelope, stamps, &own)
-        .and_then(|reply| usage::account_for(&envelope.command, stamps.site(), rows, &own).map(|()| reply));
+    let decided = decide(envelope, stamps, &own).and_then(|reply| {
+        usage::account_for(&envelope.command, stamps.site(), rows, &own)?;
+        placement::queue_changed_versions(stamps, rows, &own)?;
+        Ok(reply)
+    });
     match decided {
         Ok(reply) => {
             let writes = own.into_writes();

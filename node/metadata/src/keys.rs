@@ -31,6 +31,7 @@ pub(crate) const NUMBER_GAPS: &[u8] = &[0x01, 6];
 pub(crate) const RECOVERY: &[u8] = &[0x01, 7];
 pub(crate) const REBUILD: &[u8] = &[0x01, 8];
 
+pub(crate) const PLACEMENT: &[u8] = &[0x01, 9];
 const SITE_TABLE: u8 = 0x01;
 const SESSION: u8 = 0x02;
 const RESULT: u8 = 0x03;
@@ -53,6 +54,11 @@ const REMOVED_NODE: u8 = 0x13;
 const MAINTENANCE: u8 = 0x14;
 pub(crate) const SETTING: u8 = 0x15;
 const NODE_LABELS: u8 = 0x16;
+pub(crate) const POOL_OF_DRIVE: u8 = 0x17;
+pub(crate) const POOL_OF_TABLE: u8 = 0x18;
+pub(crate) const CLASS: u8 = 0x19;
+pub(crate) const BACKEND: u8 = 0x1a;
+pub(crate) const BLOB_SUM: u8 = 0x1b;
 const USER: u8 = 0x20;
 pub(crate) const USER_NAME: u8 = 0x21;
 pub(crate) const ACCESS_KEY: u8 = 0x22;
@@ -82,8 +88,14 @@ pub(crate) const TRASH: u8 = 0x49;
 const LOST_VERSION: u8 = 0x4a;
 const CHUNK: u8 = 0x50;
 const CHUNK_AT_RISK: u8 = 0x51;
+pub(crate) const MOVED_BODY: u8 = 0x52;
+pub(crate) const BLOB: u8 = 0x53;
+pub(crate) const DAMAGED_BLOB: u8 = 0x54;
+pub(crate) const MOVE: u8 = 0x55;
+pub(crate) const MOVE_SUM: u8 = 0x56;
 const GARBAGE: u8 = 0x60;
 const GARBAGE_OF_WRITE: u8 = 0x61;
+pub(crate) const BLOB_GARBAGE: u8 = 0x62;
 const QUEUE: u8 = 0x70;
 const EVENT: u8 = 0x71;
 pub(crate) const WEBHOOK: u8 = 0x72;
@@ -95,6 +107,11 @@ pub(crate) const OWNER_USAGE: u8 = 0x81;
 pub(crate) const UPLOAD_USAGE: u8 = 0x82;
 pub(crate) const TRASH_BY_AGE: u8 = 0x83;
 pub(crate) const USAGE_HISTORY: u8 = 0x84;
+pub(crate) const IMPORT_SOURCE: u8 = 0x90;
+pub(crate) const IMPORT_PROGRESS: u8 = 0x91;
+pub(crate) const IMPORT_PROBLEM: u8 = 0x92;
+pub(crate) const FORMER_VERSION: u8 = 0x93;
+pub(crate) const FORMER_USER: u8 = 0x94;
 
 /// Whether a row is about the site itself, its nodes or its drives. There are few of these, however many objects there are.
 pub fn is_about_site(row: &[u8]) -> bool {
@@ -502,7 +519,7 @@ pub(crate) fn after(prefix: &[u8]) -> Vec<u8> {
 
 /// Encodes an object key so that more can follow it: 00 becomes 00 FF, so that the end mark 00 00 sorts
 /// before every longer key.
-fn escape(object: &[u8], into: &mut Vec<u8>) {
+pub(crate) fn escape(object: &[u8], into: &mut Vec<u8>) {
     for &byte in object {
         into.push(byte);
         if byte == 0 {
@@ -512,7 +529,7 @@ fn escape(object: &[u8], into: &mut Vec<u8>) {
 }
 
 /// Decodes an object key up to its end mark, and gives what follows the mark.
-fn unescape(bytes: &[u8]) -> Option<(Vec<u8>, &[u8])> {
+pub(crate) fn unescape(bytes: &[u8]) -> Option<(Vec<u8>, &[u8])> {
     let mut object = Vec::with_capacity(bytes.len());
     let mut rest = bytes;
     loop {

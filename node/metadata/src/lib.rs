@@ -23,9 +23,11 @@ mod command;
 mod decide;
 mod execute;
 mod format_version;
+pub mod imports;
 mod keys;
 pub mod merge;
 mod overlay;
+pub mod placement;
 mod query;
 mod record;
 mod reply;
@@ -59,8 +61,8 @@ pub use query::{
     parts_of_upload, parts_within, paused_works, peers, places, progress, queue, queues, rebuild,
     recallable_versions, recovery, refusal_of_write, removed_nodes, replaced_versions, replication_document,
     return_reports, scope, session, sessions, settings, shared_keys, shared_with, shortened, site,
-    site_clock, table, tables, target_users, upload, user, user_by_key, user_by_name, users, version,
-    version_at, version_modified, versions_from, visit_versions, was_set_back, webhook, webhooks,
+    site_clock, table, tables, target_users, trashed_at, upload, user, user_by_key, user_by_name, users,
+    version, version_at, version_modified, versions_from, visit_versions, was_set_back, webhook, webhooks,
     whole_through,
 };
 pub use record::{

@@ -68,8 +68,9 @@ pub use topology::{
     drives, format_version, maintenance, node, node_labels, nodes, removed_nodes, session, sessions,
     shared_keys, site, table, tables,
 };
+pub(crate) use trash::trashed;
+pub use trash::trashed_at;
 pub use trash::{ReplacedVersion, all_trash, hiding_markers, last_removed, list_trash, replaced_versions};
-pub(crate) use trash::{trashed, trashed_at};
 pub use uploads::{
     ListedPart, ListedUpload, PartPage, PartPlace, UploadPage, UploadQuery, completed_upload, list_parts,
     list_uploads, part, parts_of_upload, parts_within, upload,
@@ -106,6 +107,23 @@ pub(crate) fn each(
         }
     })?;
     result
+}
+
+/// Decodes up to `max` records of a range, each with what `parse` makes of its key.
+pub(crate) fn records<K, R: Record>(
+    view: &dyn View,
+    range: (Vec<u8>, Vec<u8>),
+    max: usize,
+    parse: impl Fn(&[u8]) -> Option<K>,
+) -> Found<Vec<(K, R)>> {
+    let mut found = Vec::new();
+    if max > 0 {
+        each(view, range, |key, value| {
+            found.push((parse(key).ok_or(ExecuteError::Key { what: R::NAME })?, decode(value)?));
+            Ok(if found.len() < max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
+        })?;
+    }
+    Ok(found)
 }
 
 /// Reads a big-endian number that follows the table byte of a key.

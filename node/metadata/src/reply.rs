@@ -3,6 +3,7 @@
 use mucura_types::{BucketId, DriveId, NodeId, Order, SessionId, TableId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
+use crate::placement::{BACKENDS_MAX, CLASSES_MAX};
 use crate::record::{Checksum, ETag, VersionId};
 use crate::usage::Excess;
 
@@ -258,6 +259,30 @@ pub enum Rejection {
     /// The write would pass a quota.
     #[error("{0}")]
     QuotaExceeded(Box<Excess>),
+    #[error("no such back end")]
+    NoSuchBackend,
+    #[error("a back end of that name already exists")]
+    BackendExists,
+    #[error("a site can have at most {} back ends and {} placed classes", BACKENDS_MAX, CLASSES_MAX)]
+    TooManyPlaces,
+    #[error("the storage class {class} still uses the back end: drain the back end first")]
+    BackendHasClass { class: String },
+    #[error("the back end still holds {blobs} blobs: drain it, and wait until deleted data has expired")]
+    BackendHasBlobs { blobs: u64 },
+    #[error("the back end was given up: claim it again first")]
+    BackendGivenUp,
+    #[error("the pool {pool} would have no drive for new data")]
+    EmptyPool { pool: String },
+    /// Clients can read such a bucket, but not change it.
+    #[error("the bucket is being imported, and is read-only until `mucuractl import finish`")]
+    Importing,
+    /// The import was finished or cancelled, or another pass has begun.
+    #[error("the bucket is not being imported, or another pass has begun")]
+    NotImporting,
+    #[error("the bucket is being imported from {url}: cancel that import first")]
+    OtherSource { url: String },
+    #[error("the import cannot be finished: its pass is still running, or a problem blocks it")]
+    ImportIncomplete,
 }
 
 /// How a command contradicts itself.

@@ -49,4 +49,4 @@ pub mod xml;
 pub use error::{ErrorCode, S3Error};
 pub use head::{RequestHead, without_empty_headers};
 pub use header_text::{to_header_text, to_metadata};
-pub use uri::{Query, encode_listed};
+pub use uri::{Query, encode as encode_uri, encode_listed};

@@ -17,7 +17,7 @@ pub(crate) fn encode_into(out: &mut String, bytes: &[u8], keep_slash: bool) {
 }
 
 /// `bytes` percent-encoded; see [`encode_into`].
-pub(crate) fn encode(bytes: &[u8], keep_slash: bool) -> String {
+pub fn encode(bytes: &[u8], keep_slash: bool) -> String {
     let mut out = String::with_capacity(bytes.len());
     encode_into(&mut out, bytes, keep_slash);
     out

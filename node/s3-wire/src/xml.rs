@@ -7,6 +7,7 @@ mod bucket;
 mod complete;
 mod delete;
 mod escape;
+pub mod foreign;
 mod listing;
 mod multipart;
 pub(crate) mod reader;

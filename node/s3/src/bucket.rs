@@ -68,7 +68,7 @@ impl Bucket {
     ) -> Result<Self, Failure> {
         let record = call.fresh.bucket(name).await?;
         let record = record.ok_or_else(|| S3Error::new(ErrorCode::NoSuchBucket).field("BucketName", name))?;
-        if expected_owner.is_some_and(|expected| expected != record.owner.to_string()) {
+        if expected_owner.is_some_and(|expected| expected != call.canonical(record.owner).to_string()) {
             return Err(ErrorCode::AccessDenied.into());
         }
         let policy = match call.fresh.policy(&record).await? {

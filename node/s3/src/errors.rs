@@ -283,6 +283,21 @@ fn rejected(rejection: &Rejection) -> S3Error {
             .field("MinSizeAllowed", (5_u64 << 20).to_string())
             .field("PartNumber", number.to_string()),
         Rejection::ObjectTooLarge => ErrorCode::EntityTooLarge.into(),
+        Rejection::Importing => S3Error::with_message(
+            ErrorCode::AccessDenied,
+            "The bucket is being imported, and is read-only until the import is finished.",
+        ),
+        // Only operators and background jobs send the commands that get these.
+        Rejection::NoSuchBackend
+        | Rejection::BackendExists
+        | Rejection::TooManyPlaces
+        | Rejection::BackendHasClass { .. }
+        | Rejection::BackendHasBlobs { .. }
+        | Rejection::BackendGivenUp
+        | Rejection::EmptyPool { .. }
+        | Rejection::NotImporting
+        | Rejection::OtherSource { .. }
+        | Rejection::ImportIncomplete => ErrorCode::InternalError.into(),
         Rejection::QuotaExceeded(excess) => {
             S3Error::with_message(ErrorCode::QuotaExceeded, format!("Quota exceeded: {excess}."))
         }

@@ -32,6 +32,7 @@ mod bucket;
 mod config;
 mod dav;
 mod errors;
+pub mod imported;
 mod object;
 mod operations;
 mod request;

@@ -19,7 +19,8 @@ use tracing::Instrument;
 use tracing::field::Empty;
 
 use crate::access::grant::Target;
-use crate::answer::Answer;
+use crate::answer::headers::VERSION_ID;
+use crate::answer::{Answer, set};
 use crate::body::payload::Payload;
 use crate::browse::Browse;
 use crate::bucket::cors;
@@ -249,7 +250,7 @@ async fn answer(
     call.admit(bucket.as_deref()).await?;
     payload.pace(incoming.sender.pacer());
     let cors = cors::headers_for(&call.fresh, &head, bucket.as_deref()).await?;
-    let target = Target {
+    let mut target = Target {
         bucket: bucket.unwrap_or_default(),
         key: key.unwrap_or_default(),
         version: request.version.take(),
@@ -261,11 +262,16 @@ async fn answer(
     {
         return Box::pin(browse.serve(&call, &target.bucket)).await;
     }
+    let former_id = call.translate_version(&target.bucket, &target.key, &mut target.version).await?;
     let result = match call.is_dav_client() {
         true => Box::pin(dav::perform(&call, request, target, payload)).await,
         false => perform(&call, request, target, payload).await,
     };
-    Ok(incoming.answer(result, cors))
+    let mut answer = incoming.answer(result, cors);
+    if let Some(id) = former_id.filter(|_| answer.headers.contains_key(VERSION_ID)) {
+        set(&mut answer.headers, VERSION_ID, &id);
+    }
+    Ok(answer)
 }
 
 /// Notes in metrics and log which operation is served.

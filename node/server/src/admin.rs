@@ -9,6 +9,7 @@
 mod accounts;
 mod activity;
 mod authority;
+mod backends;
 mod buckets;
 mod clock;
 mod config;
@@ -22,6 +23,7 @@ mod events;
 mod groups;
 mod handler;
 mod history;
+mod imports;
 mod issuers;
 mod keys;
 mod losses;
@@ -29,6 +31,7 @@ mod metadata;
 mod missing;
 mod nodes;
 mod nonces;
+mod placement;
 mod plans;
 mod policy;
 mod quotas;
@@ -55,7 +58,7 @@ pub(crate) use crate::admin::nonces::Nonces;
 use crate::serve::RunningNode;
 
 /// The handlers of all calls, by group.
-const GROUPS: [&[handler::Route]; 32] = [
+const GROUPS: [&[handler::Route]; 35] = [
     nonces::ROUTES,
     site::ROUTES,
     config::ROUTES,
@@ -64,6 +67,9 @@ const GROUPS: [&[handler::Route]; 32] = [
     nodes::ROUTES,
     drives::ROUTES,
     plans::ROUTES,
+    placement::ROUTES,
+    backends::ROUTES,
+    imports::ROUTES,
     metadata::ROUTES,
     sites::ROUTES,
     buckets::ROUTES,

@@ -131,15 +131,17 @@ impl Audit {
     }
 }
 
-/// Replaces the values of all fields whose name says that they are secret.
-fn without_secrets(mut request: Value) -> Value {
-    let fields = request.as_object_mut().into_iter().flatten();
-    for (name, value) in fields {
-        if name.contains("secret") || name.contains("token") {
-            *value = Value::from("(secret)");
-        }
+/// Replaces the values of all fields whose name says that they are secret, at any depth.
+fn without_secrets(request: Value) -> Value {
+    let field = |(name, value): (String, Value)| match name.contains("secret") || name.contains("token") {
+        true => (name, Value::from("(secret)")),
+        false => (name, without_secrets(value)),
+    };
+    match request {
+        Value::Object(fields) => fields.into_iter().map(field).collect(),
+        Value::Array(items) => items.into_iter().map(without_secrets).collect(),
+        other => other,
     }
-    request
 }
 
 #[cfg(test)]

@@ -38,6 +38,9 @@ pub enum Command {
     MetadataCopies(MetadataCopies),
     /// Rebuilds a site from a metadata copy, after all its nodes have lost their metadata.
     RebuildMetadata(RebuildMetadata),
+    /// Writes the users and keys of a site of format version 0 to a file, for `mucuractl import users`.
+    #[command(after_help = "Example:\n  mucura export-users --dir /srv/old-mucura --out users.json")]
+    ExportUsers(ExportUsers),
     /// Renews the certificate of a stopped node. Running nodes renew their certificates automatically.
     #[command(
         after_help = "Example:\n  mucura renew-certificate --config /srv/mucura/mucura.toml --recovery recovery.pem"
@@ -268,6 +271,16 @@ pub struct DemoNode {
     /// Return as soon as the node is started, without waiting until it is ready.
     #[arg(long)]
     pub no_wait: bool,
+}
+
+#[derive(Debug, clap::Args)]
+pub struct ExportUsers {
+    /// Directory of a node that was stopped normally. It is only read.
+    #[arg(long)]
+    pub dir: PathBuf,
+    /// New file, which will contain all secret keys. A temporary copy of the node's metadata is made beside it.
+    #[arg(long, value_name = "FILE")]
+    pub out: PathBuf,
 }
 
 #[cfg(test)]

@@ -16,11 +16,12 @@ use crate::admin_client::admin_client;
 use crate::boot_disk::machine;
 use crate::check_config::check_config;
 use crate::cli::{
-    Arguments, Command, Demo, DemoNode, Fingerprint, Init, Join, JoinToken, MetadataCopies, RebuildMetadata,
-    RenewCertificate, Serve,
+    Arguments, Command, Demo, DemoNode, ExportUsers, Fingerprint, Init, Join, JoinToken, MetadataCopies,
+    RebuildMetadata, RenewCertificate, Serve,
 };
 use crate::config::{CONFIG_BYTES_MAX, Environment, RootKey, Settings, example};
 use crate::demo::{self, DemoOptions};
+use crate::export_users::export_users;
 use crate::found::found_site;
 use crate::new_node::{absolute, plan, start_command};
 use crate::{formats, join, rebuild, rehearsal, serve};
@@ -56,6 +57,16 @@ pub async fn run(arguments: Arguments) -> anyhow::Result<()> {
         Command::Join(arguments) => join_site(arguments).await,
         Command::MetadataCopies(arguments) => metadata_copies(arguments, &environment).await,
         Command::RebuildMetadata(arguments) => rebuild_metadata(arguments, &environment).await,
+        Command::ExportUsers(ExportUsers { dir, out }) => {
+            let runtime = machine(THREADS, &environment);
+            let (disk, file) = (runtime.disk.clone(), out.clone());
+            let users = runtime.blocking.run(move || export_users(&*disk, &dir, &file)).await??;
+            say!(
+                "Wrote {users} users to {}. The file contains their secret keys: delete it after the import.",
+                out.display()
+            );
+            Ok(())
+        }
         Command::RenewCertificate(arguments) => renew_certificate(arguments, &environment).await,
         Command::Demo(arguments) => run_demo(arguments).await,
         Command::DemoNode(DemoNode { node, action, dir, no_wait }) => {

@@ -21,6 +21,7 @@ mod commands;
 pub mod config;
 pub mod demo;
 mod doctor;
+mod export_users;
 mod formats;
 pub mod found;
 mod grid;

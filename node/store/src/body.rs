@@ -2,6 +2,7 @@
 
 pub(crate) mod client_stream;
 pub(crate) mod digest;
+pub(crate) mod moving;
 pub(crate) mod note;
 pub(crate) mod read;
 pub(crate) mod reader;

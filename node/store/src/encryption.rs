@@ -4,6 +4,7 @@
 //!
 //! Invariant: no byte of plaintext leaves this module before it was authenticated.
 
+pub(crate) mod blob_key;
 pub(crate) mod encrypted;
 mod key_file;
 pub(crate) mod key_keeper;

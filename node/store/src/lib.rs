@@ -16,6 +16,7 @@
 
 mod accounts;
 mod activity;
+mod backends;
 mod body;
 mod chunk_io;
 pub mod encryption;
@@ -32,6 +33,7 @@ mod upkeep;
 mod work;
 
 pub use activity::{Activity, NotableRequest, Party, SLOW_REQUEST, Tally};
+pub use backends::handle::BackendState;
 pub use body::client_stream::SHORT_RANGE_BYTES;
 pub use body::digest::checksum_record;
 pub use body::request_body::{Body, BodyFailed, BodySize};
@@ -51,12 +53,18 @@ pub use encryption::sealed::{SITE_KEYS_FROM, SiteKey, SiteKeyRing};
 pub use mucura_identity::{ANONYMOUS_USER, ROOT_NAME, ROOT_USER};
 pub use mucura_s3_wire::checksum::{BodyBytes, BodyPlan, Digests};
 pub use objects::copies::Copies;
+pub use objects::imports::{ImportPass, ImportSecrets, KeyToImport, NewVersion, UserToImport};
 pub use objects::object::{CopySource, DELETES_MAX, ObjectInfo, ObjectStream, PutObjectRequest, Stored};
 pub use objects::replicas::{OtherSites, ReplicationStatus, SentBody, TakenVersion};
 pub use objects::undelete::{Undelete, UndeletePlace};
 pub use objects::uploads::{CompleteRequest, NewUpload, PART_BYTES_MIN, PartInfo, PutPartRequest};
 pub use objects::users::{KeyPair, NewUser};
 pub use shards::{DriveDetails, DriveHealth, DriveServiceState};
+pub use site::backends::BackendStatus;
+pub use site::classes::{
+    Apply, ClassStatus, MovePlan, MoveTarget, PlaceName, PlacementChange, PlacementError, PlacementStatus,
+    PoolStatus,
+};
 pub use site::clock::{NodeClock, SiteTime};
 pub use site::leaving::LeavingError;
 pub use site::plan::{Change, Growth, Plan};

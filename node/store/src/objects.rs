@@ -3,9 +3,11 @@
 //! Invariant: this part is built on chunk I/O, and knows nothing of maintenance.
 
 pub(crate) mod buckets;
+mod classes;
 pub(crate) mod commit;
 pub(crate) mod copies;
 pub(crate) mod events;
+pub(crate) mod imports;
 pub(crate) mod object;
 mod quota;
 pub(crate) mod replicas;
@@ -15,6 +17,7 @@ pub(crate) mod users;
 
 use std::sync::Arc;
 
+use crate::backends::Backends;
 use crate::body::remote::RemoteSources;
 use crate::chunk_io::ChunkIo;
 use crate::encryption::node_keys::NodeKeys;
@@ -26,6 +29,7 @@ pub(crate) struct Objects {
     pub(crate) metadata: Arc<SiteMetadata>,
     pub(crate) keys: Arc<NodeKeys>,
     pub(crate) chunks: Arc<ChunkIo>,
+    pub(crate) backends: Arc<Backends>,
     pub(crate) remote: RemoteSources,
     /// Wakes the garbage collection.
     pub(crate) garbage: Bell,

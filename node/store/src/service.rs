@@ -50,6 +50,11 @@ impl Service for Store {
                     self.rate_limits().heard(from, decode(&payload).map_err(|_| Refusal::Malformed)?);
                     Ok(Bytes::new())
                 }
+                Some(Method::Backends) => Ok(encode(&self.objects().backends.own_states()).into()),
+                Some(Method::TestBackend) => {
+                    let record = decode(&payload).map_err(|_| Refusal::Malformed)?;
+                    Ok(encode(&Box::pin(self.objects().backends.test(&record)).await).into())
+                }
                 Some(Method::Works) => Ok(encode(&self.own_works()).into()),
                 Some(Method::Hears) => {
                     let node = decode(&payload).map_err(|_| Refusal::Malformed)?;

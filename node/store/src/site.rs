@@ -1,6 +1,8 @@
 //! What a node knows of its site: drives, where they are, how they are, and the placement of chunks.
 
+pub(crate) mod backends;
 pub(crate) mod chunk_records;
+pub(crate) mod classes;
 pub(crate) mod clock;
 pub(crate) mod drives;
 pub(crate) mod fetches;
@@ -9,8 +11,10 @@ mod labels;
 pub(crate) mod leaving;
 pub(crate) mod load;
 pub(crate) mod metadata;
+pub(crate) mod misplaced;
 pub(crate) mod nodes;
 pub(crate) mod plan;
+mod pools;
 pub(crate) mod rebuilt;
 pub(crate) mod removal;
 pub(crate) mod room;

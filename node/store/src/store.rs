@@ -14,6 +14,7 @@ use mucura_types::{NodeId, SiteId};
 use tokio::time::{Instant, timeout_at};
 
 use crate::activity::Activity;
+use crate::backends::Backends;
 use crate::body::remote::RemoteSources;
 use crate::chunk_io::ChunkIo;
 use crate::chunk_io::md5_batches::Md5Batches;
@@ -34,12 +35,17 @@ use crate::site::room::MetadataRoom;
 use crate::site::settings::SiteSettings;
 use crate::site::survey::Survey;
 use crate::throttling::RateLimits;
+use crate::upkeep::backend_garbage::CollectBlobs;
+use crate::upkeep::backend_probe::ProbeBackends;
+use crate::upkeep::backend_scrub::ScrubBackends;
 use crate::upkeep::cleanup::RemoveGivenUp;
 use crate::upkeep::collect::CollectGarbage;
 use crate::upkeep::copies::{CopyMetadata, WholeCopies};
 use crate::upkeep::find_shards::{FindShards, ShardFinder};
 use crate::upkeep::lifecycle::{Lifecycle, RuleRunner};
 use crate::upkeep::lost_drives::GiveUpLostDrives;
+use crate::upkeep::move_scan::ScanForMoves;
+use crate::upkeep::mover::Mover;
 use crate::upkeep::pace::Throttle;
 use crate::upkeep::planner::PlanPlacement;
 use crate::upkeep::poll::PollDrives;
@@ -159,7 +165,15 @@ impl Store {
             cleanup,
             health_poll: works.waiter(PollDrives::KIND.name),
         });
+        let backends = Arc::new(Backends {
+            metadata: metadata.clone(),
+            keys: keys.clone(),
+            blocking: runtime.blocking.clone(),
+            connector: std::sync::OnceLock::new(),
+            handles: std::sync::Mutex::default(),
+        });
         let objects = Arc::new(Objects {
+            backends,
             metadata: metadata.clone(),
             keys: keys.clone(),
             chunks: chunks.clone(),
@@ -237,6 +251,10 @@ impl Store {
                 }
             }
         })
+    }
+
+    pub fn site(&self) -> SiteId {
+        self.0.config.site
     }
 
     pub fn rate_limits(&self) -> &RateLimits {
@@ -367,6 +385,14 @@ impl Parts {
         self.start(RuleRunner { metadata: metadata(), day, garbage: garbage() }, Lifecycle::new);
         self.start(RewrapKeys { metadata: metadata(), keys: self.keys.clone() }, identity);
         self.start((shards(), given_up), |(shards, given_up)| RemoveGivenUp::new(shards, given_up));
+        let backends = || self.objects.backends.clone();
+        self.start((self.objects.clone(), self.nodes.mesh.clone()), |(objects, mesh)| {
+            Mover::new(objects, mesh)
+        });
+        self.start(metadata(), ScanForMoves::new);
+        self.start(ProbeBackends(backends()), identity);
+        self.start(CollectBlobs(backends()), identity);
+        self.start(backends(), ScrubBackends::new);
     }
 
     /// Runs a job that `make` builds from `uses`, again each time that the runner restarts it. `make` is a

@@ -1,16 +1,22 @@
 //! What a node does by itself to keep its site whole: repair, scrub, collection of garbage, and the like.
 
 pub(crate) mod audit;
+pub(crate) mod backend_garbage;
+pub(crate) mod backend_probe;
+pub(crate) mod backend_scrub;
 pub(crate) mod cleanup;
 pub(crate) mod collect;
 pub(crate) mod copies;
 pub(crate) mod deliver;
 pub(crate) mod find_shards;
+mod found_blobs;
 pub(crate) mod found_bodies;
 pub(crate) mod lifecycle;
 pub(crate) mod lost_drives;
 mod lost_versions;
 mod missing_window;
+pub(crate) mod move_scan;
+pub(crate) mod mover;
 pub(crate) mod pace;
 pub(crate) mod planner;
 pub(crate) mod poll;

@@ -12,6 +12,7 @@
 //! needed for a scrape come with it, in a [`NodeSample`].
 
 mod audit;
+mod backends;
 mod define;
 mod logging;
 mod metrics;
@@ -21,6 +22,7 @@ mod s3;
 mod work;
 
 pub use audit::AuditLog;
+pub use backends::BackendSample;
 pub use logging::{LogFormat, LoggingError, check_filter, start_logging};
 pub use metrics::{Metrics, MetricsError};
 pub use node::{DiskSample, DriveSample, NodeSample, OtherSiteSample, RaftSample, SiteSample};

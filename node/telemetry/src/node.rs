@@ -4,6 +4,7 @@
 use prometheus::{IntGauge, IntGaugeVec, Registry};
 use std::collections::BTreeMap;
 
+use crate::backends::{BackendMetrics, BackendSample};
 use crate::define;
 use crate::operations::{OperationMetrics, OperationSample};
 use crate::work::{WorkMetrics, WorkSample};
@@ -44,6 +45,7 @@ pub struct NodeSample {
     /// Other sites, if this node leads.
     pub other_sites: Vec<OtherSiteSample>,
     pub works: Vec<WorkSample>,
+    pub backends: Vec<BackendSample>,
     /// Labelled by drive and operation.
     pub drive_operations: Vec<OperationSample>,
     /// Labelled by the number of the method.
@@ -162,6 +164,7 @@ pub(crate) struct NodeGauges {
     bytes_waiting: IntGaugeVec,
     slow_drives: IntGaugeVec,
     works: WorkMetrics,
+    backends: BackendMetrics,
     drive_operations: OperationMetrics,
     mesh_calls: OperationMetrics,
     admin_calls: OperationMetrics,
@@ -327,6 +330,7 @@ impl NodeGauges {
                 &[],
             )?,
             works: WorkMetrics::new(registry)?,
+            backends: BackendMetrics::new(registry)?,
             drive_operations: OperationMetrics::new(
                 registry,
                 "mucura_drive_operation",
@@ -432,6 +436,7 @@ impl NodeGauges {
             }
         }
         self.works.set(&now.works);
+        self.backends.set(&now.backends);
         self.drive_operations.set(&now.drive_operations);
         self.mesh_calls.set(&now.mesh_calls);
         self.admin_calls.set(&now.admin_calls);

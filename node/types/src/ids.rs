@@ -81,6 +81,14 @@ number_id!(
     TableId, u32, "a table number"
 );
 
+number_id!(
+    /// An external back end, from 1. Numbers are never reused.
+    BackendId, u32, "a back end number"
+);
+
+/// The ids that sites of format version 0 gave their users.
+const FORMAT_0_USERS: std::ops::Range<u64> = 1000..1 << 20;
+
 impl SiteId {
     /// The number of a new site, from 2 to 65,535, made of a random one. Number 0 marks ids that all sites
     /// share, such as that of the operator.
@@ -125,6 +133,20 @@ impl UserId {
     /// out who has an account.
     pub fn new(site: SiteId, random: u64) -> Self {
         Self(site.prefix(random))
+    }
+
+    /// The id that S3 clients of this site see. A user who was imported from a site of format version 0 keeps the id
+    /// from there. Such an id has no site number, so internally it gets that of the importing site.
+    #[must_use]
+    pub fn canonical(self, site: SiteId) -> Self {
+        let number = SiteId(0).prefix(self.0);
+        if self.site() == site && FORMAT_0_USERS.contains(&number) { Self(number) } else { self }
+    }
+
+    /// The inverse of [`UserId::canonical`].
+    #[must_use]
+    pub fn internal(self, site: SiteId) -> Self {
+        if FORMAT_0_USERS.contains(&self.0) { Self::new(site, self.0) } else { self }
     }
 
     /// The site that created the user; 0 for the users that every site has.

@@ -4,6 +4,7 @@
 //! Invariant: pure. No clock, no randomness, no I/O, no dependence on the iteration order of hash maps.
 //! `docs/formats/` describes how the types are stored as bytes.
 
+mod endpoint;
 mod ids;
 mod permissions;
 mod placement;
@@ -14,9 +15,10 @@ pub mod text;
 mod time;
 pub mod units;
 
+pub use endpoint::{Endpoint, S3Endpoint, SwiftEndpoint};
 pub use ids::{
-    BucketId, ChunkId, DriveId, GroupId, NodeId, ParseIdError, PublicKeyHash, SessionId, SiteId, StoreId,
-    TableId, UserId, WriteId,
+    BackendId, BucketId, ChunkId, DriveId, GroupId, NodeId, ParseIdError, PublicKeyHash, SessionId, SiteId,
+    StoreId, TableId, UserId, WriteId,
 };
 pub use permissions::{GroupRole, Membership, ScopePart};
 pub use placement::{DriveSeat, PLACEMENT_GROUPS, PlacementGroup, PlacementTable, plan_table};

@@ -67,10 +67,16 @@ pub enum PlantedBug {
     RemovedBytesFreedAtOnce,
     /// The leader and any one other node confirm a read, even if they are not a majority of the voters.
     ReadIndexWithoutMajority,
+    /// The scrub of a back end deletes the blobs of a move that is still running.
+    BlobsSweptInFlight,
+    /// A move does not notice that its back end was unmounted during the upload.
+    MarkerNotReadAgain,
+    /// A drive of another pool stands in for one that is down.
+    HandOffLeavesPool,
 }
 
 impl PlantedBug {
-    pub const ALL: [Self; 30] = [
+    pub const ALL: [Self; 33] = [
         Self::LogAckBeforeSync,
         Self::ShardAckBeforeSync,
         Self::VoteNotSynced,
@@ -101,6 +107,9 @@ impl PlantedBug {
         Self::QuotaCheckedBeforeWrite,
         Self::RemovedBytesFreedAtOnce,
         Self::ReadIndexWithoutMajority,
+        Self::BlobsSweptInFlight,
+        Self::MarkerNotReadAgain,
+        Self::HandOffLeavesPool,
     ];
 
     /// Those that the model test of `mucura-identity` catches, as the clients of the simulation have no credentials.
@@ -108,6 +117,10 @@ impl PlantedBug {
 
     /// Those that only a drill of `mucura-chaos` catches, as the simulation lacks the fault that shows them.
     pub const FOR_DRILLS: [Self; 1] = [Self::PeerBytesUnchecked];
+
+    /// Those that need pools or back ends.
+    pub const OF_MOVES: [Self; 3] =
+        [Self::BlobsSweptInFlight, Self::MarkerNotReadAgain, Self::HandOffLeavesPool];
 
     /// Those that only clients of linked sites can meet.
     pub const BETWEEN_SITES: [Self; 10] = [

@@ -6,12 +6,12 @@ use crate::tree::Tree;
 const LAYERS: [&[&str]; 9] = [
     &["mucura-types", "mucura-line", "mucura-manual", "mucura-recorded", "mucura-version"],
     &["mucura-s3-wire", "mucura-metadata", "mucura-runtime", "mucura-telemetry", "mucura-grid"],
-    &["mucura-access", "mucura-admin-api", "mucura-chunks", "mucura-mesh"],
+    &["mucura-access", "mucura-admin-api", "mucura-backends", "mucura-chunks", "mucura-mesh"],
     &["mucura-consensus", "mucura-identity"],
     &["mucura-store"],
     &["mucura-sites", "mucura-people"],
     &["mucura-s3", "mucura-member"],
-    &["mucura-server-http", "mucura-console"],
+    &["mucura-server-http", "mucura-console", "mucura-import"],
     &["mucura-server"],
 ];
 
@@ -41,6 +41,7 @@ const BESIDE: [(&str, &[&str]); 6] = [
             "mucura-types",
             "mucura-identity",
             "mucura-metadata",
+            "mucura-backends",
             "mucura-runtime",
             "mucura-chunks",
             "mucura-mesh",

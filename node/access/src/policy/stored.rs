@@ -96,6 +96,24 @@ pub fn for_bucket(stored: &str, bucket: &str) -> Result<String, S3Error> {
     Ok(if is_changed { json.to_string() } else { stored.to_owned() })
 }
 
+/// Replaces each canonical id, account and user name among the principals for which `rename` returns another. The
+/// policy must be in the form that clients send and read.
+pub fn rename_principals(
+    text: &str,
+    mut rename: impl FnMut(&str) -> Option<String>,
+) -> Result<String, S3Error> {
+    let text = change_principals_of(&["CanonicalUser"], text, |id| Ok(rename(id)))?;
+    change_principals(&text, |principal| {
+        let mut changed = principal.to_owned();
+        for reference in references(principal)?.iter().rev() {
+            if let Some(name) = rename(reference.text) {
+                changed.replace_range(reference.range.clone(), &name);
+            }
+        }
+        Ok(Some(changed))
+    })
+}
+
 fn references(principal: &str) -> Result<Vec<Reference<'_>>, S3Error> {
     if principal == "*" {
         return Ok(Vec::new());
@@ -107,14 +125,22 @@ fn references(principal: &str) -> Result<Vec<Reference<'_>>, S3Error> {
 /// the client wrote it, with its spaces and line breaks.
 fn change_principals(
     text: &str,
+    change: impl FnMut(&str) -> Result<Option<String>, S3Error>,
+) -> Result<String, S3Error> {
+    change_principals_of(&["AWS"], text, change)
+}
+
+fn change_principals_of(
+    kinds: &'static [&'static str],
+    text: &str,
     mut change: impl FnMut(&str) -> Result<Option<String>, S3Error>,
 ) -> Result<String, S3Error> {
     let mut json = Json::parse(text)?;
     let mut is_changed = false;
     let statements = json.members_named(&["Statement"]).flat_map(Json::one_or_many_mut);
     let principals = statements.flat_map(|statement| statement.members_named(&["Principal", "NotPrincipal"]));
-    let of_aws = principals.flat_map(|principal| principal.members_named(&["AWS"]));
-    for value in of_aws.flat_map(Json::one_or_many_mut) {
+    let of_kind = principals.flat_map(|principal| principal.members_named(kinds));
+    for value in of_kind.flat_map(Json::one_or_many_mut) {
         if let Json::Text(principal) = value
             && let Some(new) = change(principal)?
             && new != *principal

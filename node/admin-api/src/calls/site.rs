@@ -6,6 +6,7 @@ use http::Method;
 use mucura_types::{DriveId, NodeId};
 
 use crate::call::{Call, Declaration, Role};
+use crate::calls::backends::Backend;
 use crate::calls::drives::{self, Drive};
 use crate::calls::encryption::{KeyFingerprint, NodeKeys};
 use crate::calls::nodes::Vote;
@@ -63,6 +64,9 @@ object! {
         /// site that is out of sync.
         #[serde(default)]
         pub replication: Vec<String>,
+        /// The external back ends.
+        #[serde(default)]
+        pub backends: Vec<Backend>,
         /// All nodes of the site.
         pub nodes: Vec<Node>,
         /// All drives of the site.
@@ -269,6 +273,7 @@ impl Call for GetStatus {
             placement: Placement { profile: Some("4+2".to_owned()), epoch: 7, groups: 256, drives: 6 },
             events: EventTotals { waiting: 12, lost: 0 },
             replication: Vec::new(),
+            backends: Vec::new(),
             nodes: vec![node],
             drives: (1..=6).map(|id| drives::example_drive(DriveId(id))).collect(),
         };

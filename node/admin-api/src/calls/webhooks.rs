@@ -66,6 +66,9 @@ object! {
         /// The names or IDs of up to 100 users whose buckets may send events to the webhook, or `*` for all
         /// users. By default only the root user's buckets may.
         pub users: Option<Vec<String>>,
+        /// For a webhook that is imported, when it was created, in ISO 8601.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub created: Option<String>,
     }
 }
 
@@ -91,6 +94,7 @@ impl Call for AddWebhook {
             url: "http://10.0.0.9:8080/events".to_owned(),
             secret: Some("the-secret".to_owned()),
             users: Some(vec!["alice".to_owned()]),
+            created: None,
         };
         (request, WebhookAdded { name, arn: "arn:mucura:sns:us-east-1::audit".to_owned() })
     }

@@ -42,11 +42,15 @@ async fn a_drive_that_failed_is_let_go_of_and_comes_back_once_it_is_mended() {
     site.put(0, bucket, "meanwhile", &bodies[0]).await.unwrap();
     std::fs::rename(&away, &dir).unwrap();
     let id = state().await.0;
-    let expected = format!("the directory is drive {id}");
+    // The node may already have taken the drive back.
+    let expected = [format!("the directory is drive {id}"), format!("drive {id}, which is in service")];
     for refused in
         [site.store(1).add_drive(&dir).await.map(drop), site.store(0).replace_drive(id, None).await]
     {
-        assert!(refused.as_ref().is_err_and(|error| error.to_string().contains(&expected)), "{refused:?}");
+        assert!(
+            refused.as_ref().is_err_and(|error| expected.iter().any(|text| error.to_string().contains(text))),
+            "{refused:?}"
+        );
     }
     wait_for("the drive is back and all is safe", MINUTE, || async {
         state().await.1 == Some(DriveServiceState::Online) && site.at_risk().await == 0

@@ -83,7 +83,7 @@ async fn each_event_comes_at_least_once_and_in_order_for_each_key() {
         site.store(node).deliver_events(courier.clone());
     }
     let url = "http://127.0.0.1/";
-    site.store(0).add_webhook("hook", url, Some(b"s3cret"), OtherUsers::All, deadline()).await.unwrap();
+    site.store(0).add_webhook("hook", url, Some(b"s3cret"), OtherUsers::All, None, deadline()).await.unwrap();
     let rule = NotificationRule {
         id: "all".into(),
         target: EventTarget::Webhook("hook".into()),

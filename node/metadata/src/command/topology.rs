@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::declaration::commands;
 use crate::decide::topology;
+use crate::placement::DEFAULT_POOL;
 use crate::record::{NodeLabel, NodeRecord};
 
 commands! {
@@ -29,7 +30,7 @@ commands! {
         }
         SetTable {
             number: 5, since: 1, reply: TableId,
-            decide: |c, cx| topology::set_table(&c.table, c.replaces, c.for_new_chunks, cx.rows),
+            decide: |c, cx| topology::set_table(DEFAULT_POOL, &c.table, c.replaces, c.for_new_chunks, cx.rows),
         }
         RemoveNode {
             number: 31, since: 1, reply: (),

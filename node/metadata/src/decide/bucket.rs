@@ -8,7 +8,6 @@ use crate::decide::garbage::{discard, discard_upload};
 use crate::decide::{Decided, Refused, check_text, next_number};
 use crate::decide::{feed, notification};
 use crate::execute::ExecuteError;
-use crate::keys;
 use crate::overlay::Overlay;
 use crate::query::{self, UploadQuery};
 use crate::record::{
@@ -17,6 +16,7 @@ use crate::record::{
 };
 use crate::reply::{MalformedCommand, Rejection};
 use crate::site_clock::Stamps;
+use crate::{imports, keys};
 
 /// The most uploads under way that a deletion of their bucket aborts.
 const UPLOADS_ABORTED_MAX: usize = 1000;
@@ -73,6 +73,7 @@ pub(crate) fn delete(name: &str, id: BucketId, stamps: &mut Stamps, rows: &Overl
         return Err(Rejection::NoSuchBucket.into());
     };
     check_home(&bucket, stamps, rows)?;
+    check_not_importing(id, rows)?;
     if bucket
         .replication
         .as_ref()
@@ -97,7 +98,7 @@ pub(crate) fn delete(name: &str, id: BucketId, stamps: &mut Stamps, rows: &Overl
 }
 
 /// Removes a bucket with its settings. What other sites know of it is removed later, step by step.
-pub(super) fn remove(
+pub(crate) fn remove(
     name: &str,
     bucket: &BucketRecord,
     stamps: &mut Stamps,
@@ -108,6 +109,7 @@ pub(super) fn remove(
         rows.put_document(bucket.id, *document, None)?;
     }
     rows.remove_bucket(name, bucket);
+    let was_imported = imports::forget(bucket.id, rows)?;
     if bucket.replication.is_some() {
         let record = ScopeRecord { is_leftover: true, ..ScopeRecord::default() };
         rows.put(keys::scope(Scope::Bucket(bucket.id)), &record);
@@ -115,8 +117,14 @@ pub(super) fn remove(
     } else if !query::list_trash(rows, bucket.id, &[], None, 1)?.is_empty() {
         // Until then the trash counts for the owner, so deleting buckets is no way around its ceiling.
         discard(GarbageClass::AfterGrace, Garbage::Bucket(bucket.id), stamps, rows);
+    } else if was_imported {
+        discard(GarbageClass::AtOnce, Garbage::Bucket(bucket.id), stamps, rows);
     }
     Ok(())
+}
+
+fn check_not_importing(bucket: BucketId, rows: &Overlay<'_>) -> Decided {
+    if imports::is_importing(rows, bucket)? { Err(Rejection::Importing.into()) } else { Ok(()) }
 }
 
 /// The settings of a bucket are changed at its home, which tells the other sites.
@@ -130,7 +138,19 @@ fn check_home(bucket: &BucketRecord, stamps: &Stamps, rows: &Overlay<'_>) -> Res
     }
 }
 
+/// Changes a setting for a client.
 pub(crate) fn change(
+    id: BucketId,
+    change: &BucketChange,
+    origin: &Origin,
+    stamps: &mut Stamps,
+    rows: &Overlay<'_>,
+) -> Decided {
+    check_not_importing(id, rows)?;
+    apply_change(id, change, origin, stamps, rows)
+}
+
+pub(crate) fn apply_change(
     id: BucketId,
     change: &BucketChange,
     origin: &Origin,

@@ -30,7 +30,7 @@ const STEP: u64 = 1000;
 /// A command adds one event to a queue at most, and each such command takes a number of its own for its change.
 /// A new queue begins to count at the number of the next change. So the numbers of a queue stay below that of
 /// the next change, and a later queue of the same name does not use them again.
-pub(super) fn append(target: &EventTarget, event: &Event, rows: &Overlay<'_>) -> Result<(), ExecuteError> {
+pub(crate) fn append(target: &EventTarget, event: &Event, rows: &Overlay<'_>) -> Result<(), ExecuteError> {
     let Some(mut queue) = query::queue(rows, target)? else { return Ok(()) };
     let bucket = event.bucket();
     if queue.waiting() >= EVENTS_MAX && !make_room(target, bucket, &mut queue, rows)? {
@@ -128,7 +128,7 @@ pub(super) fn leave(target: &EventTarget, rows: &Overlay<'_>) -> Result<(), Exec
 }
 
 /// Writes an empty queue, which counts from the number of the present change.
-pub(super) fn new_queue(
+pub(crate) fn new_queue(
     target: &EventTarget,
     users: &TargetUsers,
     stamps: &mut Stamps,

@@ -6,7 +6,6 @@ use mucura_types::{BucketId, HybridTime, WriteId};
 
 use crate::decide::{Decided, directory, missing};
 use crate::execute::ExecuteError;
-use crate::keys;
 use crate::overlay::Overlay;
 use crate::query::{self, UploadQuery};
 use crate::record::{Body, Garbage, GarbageClass, GarbageItem, Scope, TrashedVersion};
@@ -14,6 +13,7 @@ use crate::reply_type::Completion;
 use crate::site_clock::Stamps;
 use crate::usage;
 use crate::view::View;
+use crate::{imports, keys, placement};
 
 /// The most parts of an upload that one command forgets.
 const STEP: usize = 256;
@@ -50,12 +50,12 @@ pub(super) fn discard_upload(upload: WriteId, stamps: &mut Stamps, rows: &Overla
     discard(GarbageClass::AtOnce, Garbage::Upload(upload), stamps, rows);
 }
 
-pub(super) fn discard(class: GarbageClass, garbage: Garbage, stamps: &mut Stamps, rows: &Overlay<'_>) {
+pub(crate) fn discard(class: GarbageClass, garbage: Garbage, stamps: &mut Stamps, rows: &Overlay<'_>) {
     list(GarbageItem { class, since: stamps.time(), garbage }, rows);
 }
 
 fn list(item: GarbageItem, rows: &Overlay<'_>) {
-    if let Garbage::Write(write) = item.garbage {
+    if let Some(write) = item.garbage.chunks() {
         rows.put(keys::garbage_of_write(write), &item);
     }
     rows.put(keys::garbage(item.class, item.since, item.garbage.id()), &item);
@@ -78,7 +78,10 @@ pub(crate) fn forget(item: GarbageItem, stamps: &mut Stamps, rows: &Overlay<'_>)
         return Ok(Completion::Done);
     }
     match item.garbage {
-        Garbage::Write(write) => {
+        Garbage::Write(write) | Garbage::Copy(write) => {
+            if item.garbage == Garbage::Write(write) {
+                placement::forget_moved_body(write, stamps, rows)?;
+            }
             rows.delete(keys::garbage_of_write(write));
             for (chunk, record) in query::chunks_of_write(rows, write)? {
                 rows.delete(keys::chunk(chunk));
@@ -135,7 +138,8 @@ fn forget_bucket(bucket: BucketId, stamps: &mut Stamps, rows: &Overlay<'_>) -> R
         gone += 1;
     }
     let others = [keys::lost_versions_of(bucket), keys::replication_document(bucket)];
-    let prefixes = keys::ids_of_versions(bucket).into_iter().chain(others);
+    let prefixes =
+        keys::ids_of_versions(bucket).into_iter().chain(others).chain(imports::prefixes_of(bucket));
     for prefix in prefixes.chain(keys::exchange_of(Scope::Bucket(bucket))) {
         let (first, end) = keys::all(&prefix);
         let mut found = Vec::new();

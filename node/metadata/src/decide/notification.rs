@@ -8,6 +8,7 @@ use crate::changes::ObjectChange;
 use crate::decide::event_queue::{append, join, leave};
 use crate::decide::{Refused, TEXT_MAX};
 use crate::execute::ExecuteError;
+use crate::imports::is_importing;
 use crate::keys;
 use crate::overlay::Overlay;
 use crate::query;
@@ -55,12 +56,12 @@ pub(crate) fn notify(
             change: number,
             rule: rule.id,
             bucket: name.clone(),
-            bucket_owner: bucket.owner,
+            bucket_owner: bucket.owner.canonical(stamps.site()),
             key: change.key.clone(),
             size: change.size,
             etag: change.etag,
             version: (bucket.versioning != Versioning::Never).then_some(change.version),
-            user: origin.user,
+            user: origin.user.map(|user| user.canonical(stamps.site())),
             source: origin.source,
             request: origin.request.clone(),
         };
@@ -98,6 +99,9 @@ pub(super) fn set_rules(
     check_targets(&after, owner, rows)?;
     for target in after.difference(&before) {
         join(target, owner, stamps, rows)?;
+        if is_importing(rows, bucket)? {
+            continue;
+        }
         let (bucket, at) = (name.to_owned(), stamps.time().timestamp());
         append(target, &Event::Test { bucket, at, request: origin.request.clone() }, rows)?;
     }

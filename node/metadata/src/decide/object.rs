@@ -43,7 +43,7 @@ const PAIR_BYTES: usize = 4;
 const SEAL_BYTES_MAX: usize = 96;
 
 /// Checks the lengths of a key and of the attributes that a client gave, so that a row stays under 32 KiB.
-pub(super) fn check_attributes(key: &[u8], attributes: &Attributes) -> Result<(), Rejection> {
+pub(crate) fn check_attributes(key: &[u8], attributes: &Attributes) -> Result<(), Rejection> {
     let len = |pairs: &[(String, String)]| {
         pairs.iter().map(|(name, value)| name.len() + value.len() + PAIR_BYTES).sum::<usize>()
     };
@@ -346,7 +346,7 @@ fn check_key(key: &[u8]) -> Result<(), Rejection> {
 }
 
 /// Checks a stored body and writes the rows of its chunks.
-pub(super) fn store_body(
+pub(crate) fn store_body(
     body: &Written,
     size: u64,
     seal: Option<Seal>,

@@ -7,12 +7,12 @@ use mucura_types::{DriveId, NodeId, PlacementTable, StoreId, TableId, Timestamp}
 use crate::command::SiteSeed;
 use crate::decide::{Decided, TEXT_MAX, check_text, next_number, rebuild, session};
 use crate::execute::ExecuteError;
-use crate::keys;
 use crate::overlay::Overlay;
 use crate::query;
 use crate::record::{DriveRecord, MaintenanceEnd, NodeLabel, NodeRecord, SiteRecord};
 use crate::reply::{MalformedCommand, Rejection};
 use crate::site_clock::Stamps;
+use crate::{keys, placement};
 
 /// The most bytes of a site's certificate and secrets together, so that their row stays well under 32 KiB.
 pub(super) const SECRETS_MAX: usize = 16 << 10;
@@ -190,8 +190,9 @@ pub(crate) fn replace_drive(
     Ok(id)
 }
 
-/// Adds a table, which must have been made for the drives that take new data, after the last other table.
+/// Adds a table, which must have been made for the drives of `pool` that take new data, after the last other table.
 pub(crate) fn set_table(
+    pool: &str,
     table: &PlacementTable,
     replaces: Option<TableId>,
     for_new_chunks: bool,
@@ -208,25 +209,25 @@ pub(crate) fn set_table(
     if last != replaces || table.id != TableId(last.map_or(1, |last| last.0 + 1)) {
         return Err(Rejection::StaleEpoch { current: site.epoch }.into());
     }
-    let mut drives = query::drives(rows)?;
-    drives.retain(|_, drive| !drive.leaves);
+    let drives = placement::active_drives(rows, pool)?;
     // Only old chunks may have several shards on one drive, if there are not enough drives.
     let distinct = match for_new_chunks {
         true => table.profile.shards(),
         false => table.profile.shards().min(drives.len()),
     };
     let sound = table.profile.data > 0
-        && drives.keys().eq(&table.made_for)
+        && drives.iter().eq(&table.made_for)
         && table.groups.len() == usize::from(mucura_types::PLACEMENT_GROUPS)
         && table.groups.iter().all(|group| {
             group.len() == table.profile.shards()
                 && group.iter().collect::<BTreeSet<_>>().len() >= distinct
-                && group.iter().all(|drive| drives.contains_key(drive))
+                && group.iter().all(|drive| drives.contains(drive))
         });
     if !sound {
         return Err(Rejection::Malformed(MalformedCommand::TableDrives).into());
     }
     rows.put(keys::table(table.id), table);
+    placement::note_pool_of_table(table.id, pool, rows);
     let current = if for_new_chunks { Some(table.id) } else { site.table };
     rows.put(keys::SITE, &SiteRecord { table: current, epoch: site.epoch + 1, ..site });
     Ok(table.id)
@@ -250,7 +251,7 @@ pub(crate) fn set_leaving(which: &[DriveId], leaves: bool, rows: &Overlay<'_>) -
     for (id, drive) in changed {
         rows.put(keys::drive(id), &DriveRecord { leaves, given_up: false, ..drive });
     }
-    Ok(())
+    if leaves { placement::check_pools_of(which, rows) } else { Ok(()) }
 }
 
 /// Has drives emptied that do not answer, or takes that back. What an operator has emptied stays as it is.
@@ -368,6 +369,7 @@ pub(crate) fn remove_drives(which: &[DriveId], rows: &Overlay<'_>) -> Decided {
     for (id, _) in known {
         rebuild::note_removed(id, rows)?;
         rows.delete(keys::drive(id));
+        placement::forget_drive(id, rows)?;
     }
     Ok(())
 }
@@ -392,6 +394,7 @@ pub(crate) fn remove_node(id: NodeId, rows: &Overlay<'_>) -> Decided {
     for (drive, _) in query::drives(rows)?.into_iter().filter(|(_, drive)| drive.node == id) {
         rebuild::note_removed(drive, rows)?;
         rows.delete(keys::drive(drive));
+        placement::forget_drive(drive, rows)?;
     }
     rows.delete(keys::node(id));
     rows.delete(keys::maintenance(id));
@@ -403,7 +406,7 @@ pub(crate) fn remove_node(id: NodeId, rows: &Overlay<'_>) -> Decided {
 }
 
 /// Moves the site to the next epoch; none if there is no site.
-pub(super) fn next_epoch(rows: &Overlay<'_>) -> Result<Option<u64>, ExecuteError> {
+pub(crate) fn next_epoch(rows: &Overlay<'_>) -> Result<Option<u64>, ExecuteError> {
     let Some(mut site) = query::site(rows)? else {
         return Ok(None);
     };

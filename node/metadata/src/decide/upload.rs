@@ -15,8 +15,8 @@ use crate::keys;
 use crate::overlay::Overlay;
 use crate::query;
 use crate::record::{
-    Attributes, Body, CompletedRecord, Garbage, GarbageClass, Lock, ObjectAction, PartRecord, UploadRecord,
-    VersionRecord, VersionSummary,
+    Attributes, Body, BucketRecord, CompletedRecord, Garbage, GarbageClass, Lock, ObjectAction, PartRecord,
+    UploadRecord, VersionRecord, VersionSummary,
 };
 use crate::reply::{MalformedCommand, Rejection};
 use crate::reply_type::CompletedUpload;
@@ -29,7 +29,16 @@ const OBJECT_BYTES_MAX: u64 = 50 << 40;
 
 pub(crate) fn create(create: &CreateUpload, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
     check_attributes(&create.key, &create.attributes)?;
-    let bucket = writable_bucket(create.bucket, false, rows)?;
+    begin(&writable_bucket(create.bucket, false, rows)?, create, stamps, rows)
+}
+
+/// Begins an upload whose attributes were checked.
+pub(crate) fn begin(
+    bucket: &BucketRecord,
+    create: &CreateUpload,
+    stamps: &Stamps,
+    rows: &Overlay<'_>,
+) -> Decided {
     if bucket.lock.is_none() && create.attributes.lock != Lock::default() {
         return Err(Rejection::NoObjectLock.into());
     }

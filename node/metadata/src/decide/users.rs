@@ -12,7 +12,7 @@ use crate::record::{AccessKeyRecord, UserRecord};
 use crate::reply::{MalformedCommand, Rejection};
 use crate::site_clock::Stamps;
 
-fn check_key(key: &NewKey) -> Result<(), Rejection> {
+pub(crate) fn check_key(key: &NewKey) -> Result<(), Rejection> {
     check_text(&key.access_key)?;
     match key.sealed_secret.len() <= TEXT_MAX {
         true => Ok(()),
@@ -101,7 +101,7 @@ pub(super) fn remove(id: UserId, user: &UserRecord, rows: &Overlay<'_>) -> Resul
 }
 
 /// Users and their access keys are changed at the site that made them, which tells the others.
-fn check_home(user: UserId, stamps: &Stamps, rows: &Overlay<'_>) -> Result<(), Refused> {
+pub(crate) fn check_home(user: UserId, stamps: &Stamps, rows: &Overlay<'_>) -> Result<(), Refused> {
     let home = user.site();
     if home == SiteId(0) || home == stamps.site() || query::lost_sites(rows)?.contains_key(&home) {
         return Ok(());

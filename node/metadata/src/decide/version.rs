@@ -29,13 +29,13 @@ use crate::site_clock::Stamps;
 use crate::usage;
 
 /// A key of a bucket with its newest version.
-pub(super) struct Slot<'a> {
+pub(crate) struct Slot<'a> {
     object: ObjectKey<'a>,
     newest: Option<(Order, VersionRecord)>,
 }
 
 impl<'a> Slot<'a> {
-    pub(super) fn open(
+    pub(crate) fn open(
         bucket: &'a BucketRecord,
         key: &'a Bytes,
         rows: &Overlay<'_>,
@@ -57,7 +57,7 @@ impl<'a> Slot<'a> {
     }
 
     /// The order of the newest version. That of the next version must be above it.
-    pub(super) fn newest_order(&self) -> Option<Order> {
+    pub(crate) fn newest_order(&self) -> Option<Order> {
         self.newest.as_ref().map(|(order, _)| *order)
     }
 
@@ -163,7 +163,7 @@ impl<'a> Slot<'a> {
 
     /// Moves the newest version to the table of other versions, because a newer one comes. A delete marker is
     /// there already.
-    pub(super) fn retire_newest(&self, rows: &Overlay<'_>) -> Result<(), ExecuteError> {
+    pub(crate) fn retire_newest(&self, rows: &Overlay<'_>) -> Result<(), ExecuteError> {
         let Some((order, version)) = &self.newest else { return Ok(()) };
         if version.summary.null {
             rows.put(keys::null_version(self.object.bucket.id, self.object.key), &NullVersion(*order));
@@ -173,7 +173,7 @@ impl<'a> Slot<'a> {
 
     /// If the version that was removed was the newest, moves the next one to the table of current versions,
     /// unless it is a delete marker. Gives the version that was moved.
-    pub(super) fn promote_after(
+    pub(crate) fn promote_after(
         &self,
         removed: Order,
         rows: &Overlay<'_>,
@@ -246,7 +246,7 @@ impl<'a> Slot<'a> {
     }
 
     /// Finds a version by its id.
-    pub(super) fn find(
+    pub(crate) fn find(
         &self,
         id: VersionId,
         rows: &Overlay<'_>,
@@ -274,7 +274,7 @@ impl<'a> Slot<'a> {
     }
 
     /// Removes a version. It goes to the trash, or its bytes become garbage.
-    pub(super) fn remove(
+    pub(crate) fn remove(
         &self,
         (order, version): (Order, &VersionRecord),
         stamps: &mut Stamps,
@@ -350,7 +350,7 @@ impl<'a> Slot<'a> {
 
     /// Writes a version. `action` tells the notifications what was done, and `ended` are the dots that it took from
     /// the version.
-    pub(super) fn put(
+    pub(crate) fn put(
         &self,
         order: Order,
         version: &VersionRecord,
@@ -362,7 +362,7 @@ impl<'a> Slot<'a> {
     }
 
     /// Writes a version after a change that concerns this site alone.
-    pub(super) fn restate(&self, (order, version): (Order, &VersionRecord), rows: &Overlay<'_>) {
+    pub(crate) fn restate(&self, (order, version): (Order, &VersionRecord), rows: &Overlay<'_>) {
         rows.restate_version(self.table_of(order, version), self.object, (order, version));
     }
 

@@ -9,6 +9,7 @@ use super::version_rows::each_version;
 use super::{Found, each};
 use crate::codec::decode;
 use crate::execute::ExecuteError;
+use crate::imports::is_importing;
 use crate::keys::{self, VersionTable};
 use crate::merge::Dot;
 use crate::record::{BucketRecord, Replication, Scope, VersionId, VersionPlace, VersionRecord, WritingSites};
@@ -111,7 +112,9 @@ pub fn refusal_of_write(
     bucket: &BucketRecord,
     is_conditional: bool,
 ) -> Found<Option<Rejection>> {
-    let Some(Replication { home, writes, .. }) = bucket.replication else { return Ok(None) };
+    let Some(Replication { home, writes, .. }) = bucket.replication else {
+        return Ok(is_importing(view, bucket.id)?.then_some(Rejection::Importing));
+    };
     if bucket.is_detached() {
         return Ok(Some(Rejection::Detached));
     }

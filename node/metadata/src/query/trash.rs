@@ -179,7 +179,7 @@ pub(crate) fn trashed(
 }
 
 /// The removed version of this order, wherever it is in the trash.
-pub(crate) fn trashed_at(
+pub fn trashed_at(
     view: &dyn View,
     bucket: BucketId,
     key: &Bytes,

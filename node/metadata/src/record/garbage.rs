@@ -14,12 +14,14 @@ pub enum GarbageClass {
     /// The record of a completed upload: it may go after the time in which a repeated Complete must get the
     /// same answer.
     Tombstone = 2,
+    /// The old copy of a body that was moved: it may go after some minutes. From format version 7.
+    Moved = 3,
 }
 
 /// What is to be removed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Garbage {
-    /// The chunks of one write.
+    /// The body of one write, wherever it is stored.
     Write(WriteId),
     /// The parts of an upload, each with its chunks.
     Upload(WriteId),
@@ -29,16 +31,26 @@ pub enum Garbage {
     Bucket(BucketId),
     /// The users, access keys and buckets of a site that is linked no more.
     Site(SiteId),
+    /// The chunks of a write whose body is stored elsewhere now. From format version 7.
+    Copy(WriteId),
 }
 
 impl Garbage {
+    /// The write whose shards are removed with this item.
+    pub fn chunks(self) -> Option<WriteId> {
+        match self {
+            Self::Write(write) | Self::Copy(write) => Some(write),
+            Self::Upload(_) | Self::Completed(_) | Self::Bucket(_) | Self::Site(_) => None,
+        }
+    }
+
     /// The id of the write or the upload. That of a bucket or a site is one that no write has.
     pub fn id(self) -> WriteId {
         match self {
             // The number of a site is less than that of any bucket.
             Self::Site(site) => WriteId { session: SessionId(0), counter: site.0.into() },
             Self::Bucket(bucket) => WriteId { session: SessionId(0), counter: bucket.0 },
-            Self::Write(id) | Self::Upload(id) | Self::Completed(id) => id,
+            Self::Write(id) | Self::Copy(id) | Self::Upload(id) | Self::Completed(id) => id,
         }
     }
 }

@@ -5,6 +5,11 @@ use mucura_types::PlacementTable;
 use super::*;
 use crate::accounts::{EntryCursor, StoredEntry};
 use crate::codec::{Record, Version};
+use crate::imports::{FormerUser, FormerVersion, ImportProblem, ImportProgress, ImportSource};
+use crate::placement::{
+    BackendRecord, BlobDamage, BlobRecord, BlobSum, ClassTarget, MoveSum, MovedBody, PlacementRecord,
+    PoolName, QueuedMove,
+};
 use crate::site_clock::SiteClock;
 use crate::usage::{BucketUsage, PeriodUsage, TrashAge, UploadUsage, Usage};
 
@@ -29,10 +34,15 @@ records! {
     StoredEntry, "account entry": [Version::current(1)];
     EntryCursor, "account cursor": [Version::current(1)];
     Acknowledged, "acknowledgement": [Version::current(1)];
+    BackendRecord, "back end": [Version::current(1)];
+    BlobDamage, "blob damage": [Version::current(1)];
+    BlobRecord, "blob": [Version::current(1)];
+    BlobSum, "blob sum": [Version::current(1)];
     BucketRecord, "bucket": [Version::current(1)];
     BucketUsage, "bucket usage": [Version::current(1)];
     ChangeRecord, "change": [Version::current(1)];
     ChunkRecord, "chunk": [Version::current(1)];
+    ClassTarget, "storage class": [Version::current(1)];
     CompletedRecord, "completed upload": [Version::current(1)];
     CopyNote, "copy note": [Version::current(1)];
     CounterRecord, "counters": [Version::current(1)];
@@ -41,7 +51,12 @@ records! {
     Event, "event": [Version::current(1)];
     ExchangeRecord, "exchange": [Version::current(1)];
     FollowedDirectory, "followed directory": [Version::current(1)];
+    FormerUser, "former user": [Version::current(1)];
+    FormerVersion, "former version": [Version::current(1)];
     GarbageItem, "garbage": [Version::current(1)];
+    ImportProblem, "import problem": [Version::current(1)];
+    ImportProgress, "import progress": [Version::current(1)];
+    ImportSource, "import source": [Version::current(1)];
     IncomingBucket, "incoming bucket": [Version::current(1)];
     Invitation, "invitation": [Version::current(1)];
     LastDirectoryChange, "last directory change": [Version::current(1)];
@@ -51,6 +66,8 @@ records! {
     MaintenanceEnd, "maintenance": [Version::current(1)];
     MissingBody, "missing body": [Version::current(1)];
     MissingSum, "missing sum": [Version::current(1)];
+    MovedBody, "moved body": [Version::current(1)];
+    MoveSum, "move sum": [Version::current(1)];
     NodeLabels, "node labels": [Version::current(1)];
     NodeRecord, "node": [Version::current(1)];
     NotificationRule, "notification rule": [Version::current(1)];
@@ -59,7 +76,10 @@ records! {
     PartRecord, "part": [Version::current(1)];
     PeerRecord, "peer": [Version::current(1)];
     PeriodUsage, "period usage": [Version::current(1)];
+    PlacementRecord, "placement": [Version::current(1)];
     PlacementTable, "placement table": [Version::current(1)];
+    PoolName, "pool name": [Version::current(1)];
+    QueuedMove, "queued move": [Version::current(1)];
     QueueOfUser, "queue of user": [Version::current(1)];
     QueueRecord, "queue": [Version::current(1)];
     RebuildRecord, "rebuild": [Version::current(1)];

@@ -35,6 +35,7 @@ pub fn waste(class: GarbageClass, garbage: Garbage) -> Waste {
         Garbage::Completed(_) => 2,
         Garbage::Bucket(_) => 3,
         Garbage::Site(_) => 4,
+        Garbage::Copy(_) => 5,
     };
     (class, kind, garbage.id())
 }
@@ -366,6 +367,7 @@ impl Model {
         match item.garbage {
             Garbage::Write(write) => self.chunks.retain(|chunk, _| chunk.write != write),
             Garbage::Completed(upload) => drop(self.completed.remove(&upload)),
+            Garbage::Copy(_) => panic!("no history moves a body"),
             Garbage::Bucket(_) | Garbage::Site(_) => panic!("no history has other sites"),
             Garbage::Upload(upload) => {
                 let step: Vec<u16> = self.parts_of(upload).map(|(number, _)| number).take(STEP).collect();

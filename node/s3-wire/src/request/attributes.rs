@@ -27,7 +27,8 @@ pub struct ObjectAttributes {
 }
 
 impl ObjectAttributes {
-    pub(crate) fn from_head(head: &RequestHead<'_>) -> Result<Self, S3Error> {
+    /// Reads them from the headers of a request, or from those of another store's response.
+    pub fn from_head(head: &RequestHead<'_>) -> Result<Self, S3Error> {
         let text = |name: &str| text(head, name);
         Ok(Self {
             content_type: text("content-type")?,

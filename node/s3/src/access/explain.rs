@@ -16,7 +16,6 @@ use mucura_types::{Grant, Ownership, PublicAccessBlock};
 use tokio::time::Instant;
 
 use crate::access::rights::ignores_object;
-use crate::answer::owners::owner_by_name;
 use crate::bucket::Bucket;
 use crate::errors::Failure;
 use crate::request::call::Call;
@@ -151,8 +150,8 @@ async fn explain(call: &Call<'_>, question: &AccessQuestion) -> Result<AccessAns
     let (decision, part, object) = decide(call, &bucket, action, key).await?;
     Ok(AccessAnswer {
         decision,
-        user: owner_by_name(&call.fresh, call.user).await?,
-        bucket_owner: owner_by_name(&call.fresh, bucket.record.owner).await?,
+        user: call.named_owner(call.user).await?,
+        bucket_owner: call.named_owner(bucket.record.owner).await?,
         ownership: bucket.ownership(),
         block: bucket.block(),
         object: part,
@@ -179,7 +178,7 @@ async fn decide(
         return Ok((call.decide_on_missing(bucket, action, key, None)?, ObjectPart::Missing, None));
     };
     let decision = call.decide_on_key(bucket, action, key, None, Some(&object))?;
-    let owner = owner_by_name(&call.fresh, object.record.summary.owner).await?;
+    let owner = call.named_owner(object.record.summary.owner).await?;
     Ok((decision, ObjectPart::OwnedBy(owner), Some(object)))
 }
 

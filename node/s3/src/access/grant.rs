@@ -251,6 +251,10 @@ pub(crate) struct KeysToCheck {
 }
 
 impl KeysToCheck {
+    pub(crate) fn bucket_name(&self) -> &str {
+        &self.bucket.name
+    }
+
     /// Refuses a caller without a signature who may do nothing with any key, before the body is read for them.
     pub(crate) fn refuse_strangers(&self, call: &Call<'_>) -> Result<(), Failure> {
         if call.signer.is_some() {

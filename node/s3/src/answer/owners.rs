@@ -44,9 +44,19 @@ impl Call<'_> {
             || is_no_person
             || self.may_know_users()
         {
-            return Ok(owner_by_name(&self.fresh, user).await?);
+            return self.named_owner(user).await;
         }
-        Ok(Owner { id: user.to_string(), display_name: String::new() })
+        Ok(Owner { id: self.canonical(user).to_string(), display_name: String::new() })
+    }
+
+    /// The owner with the name, whoever asks.
+    pub(crate) async fn named_owner(&self, user: UserId) -> Result<Owner, Failure> {
+        Ok(Owner { id: self.canonical(user).to_string(), ..owner_by_name(&self.fresh, user).await? })
+    }
+
+    /// The id by which S3 clients know a user.
+    pub(crate) fn canonical(&self, user: UserId) -> UserId {
+        user.canonical(self.store().site())
     }
 
     /// Looks up each of the users once.
@@ -65,7 +75,10 @@ impl Call<'_> {
             _ => None,
         });
         let users = self.owners(users).await?;
-        let name_of = |user| Some(users.of(user).display_name).filter(|name| !name.is_empty());
-        Ok(access_control_policy(&self.owner(owner).await?, acl, name_of))
+        let site = self.store().site();
+        let name_of =
+            |user: UserId| Some(users.of(user.internal(site)).display_name).filter(|name| !name.is_empty());
+        let shown = acl.clone().with_users(|user| user.canonical(site));
+        Ok(access_control_policy(&self.owner(owner).await?, &shown, name_of))
     }
 }

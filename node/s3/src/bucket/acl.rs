@@ -52,7 +52,7 @@ pub(crate) async fn replacement(
         }
         AclRequest::None => {
             let document = parse_acl(body)?;
-            if document.owner != owner.to_string() {
+            if document.owner != call.canonical(owner).to_string() {
                 return Err(ErrorCode::AccessDenied.into());
             }
             of_grants(call, &document.grants).await?
@@ -81,8 +81,9 @@ pub(crate) async fn of_grants(call: &Call<'_>, grants: &[GrantRequest]) -> Resul
         matches!(grantee, GranteeRef::Email(_) | GranteeRef::Named(Grantee::User(_)))
     };
     let users = if grants.iter().any(names_users) { call.fresh.users().await? } else { Vec::new() };
-    let grantees = Grantees::of(users.into_iter().map(|(id, user)| (id, user.email)));
-    Ok(resolve(grants, |grantee| grantees.ids_of(grantee))?)
+    let grantees = Grantees::of(users.into_iter().map(|(id, user)| (call.canonical(id), user.email)));
+    Ok(resolve(grants, |grantee| grantees.ids_of(grantee))?
+        .with_users(|user| user.internal(call.store().site())))
 }
 
 /// All users, as grants name them: by an id of their own, or by an address that

@@ -33,18 +33,28 @@ impl Call<'_> {
 
 /// The change of the bucket that a notification document asks for.
 pub(crate) async fn requested(call: &Call<'_>, body: &[u8]) -> Result<BucketChange, Failure> {
-    let mut configuration = NotificationConfiguration::parse(body)?;
+    let configuration = NotificationConfiguration::parse(body)?;
+    let webhooks = call.fresh.webhooks().await?;
+    Ok(change(configuration, call.incoming.request_id, |name| {
+        webhooks.iter().any(|(webhook, _)| webhook == name)
+    })?)
+}
+
+/// Rules without an id get one that begins with `id_prefix`.
+pub(crate) fn change(
+    mut configuration: NotificationConfiguration,
+    id_prefix: &str,
+    is_webhook: impl Fn(&str) -> bool,
+) -> Result<BucketChange, S3Error> {
     if configuration.rules.is_empty() {
         return Ok(BucketChange::Notification(None));
     }
     let mut number = 0;
     configuration.fill_ids(|| {
         number += 1;
-        format!("{}-{number}", call.incoming.request_id)
+        format!("{id_prefix}-{number}")
     });
-    let webhooks = call.fresh.webhooks().await?;
-    let is_webhook = |name: &str| webhooks.iter().any(|(webhook, _)| webhook == name);
-    let rules = configuration.rules.iter().map(|rule| rule_record(rule, is_webhook));
+    let rules = configuration.rules.iter().map(|rule| rule_record(rule, &is_webhook));
     let rules = rules.collect::<Result<Vec<_>, S3Error>>()?;
     let text: Bytes = configuration.to_xml().into();
     if text.len() > TEXT_BYTES_MAX {

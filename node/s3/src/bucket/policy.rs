@@ -2,9 +2,12 @@
 
 use bytes::Bytes;
 use http::{HeaderValue, header};
-use mucura_access::policy::{Policy, for_bucket, names_of_users, users_by_name, with_ids, with_names};
+use mucura_access::policy::{
+    Policy, for_bucket, names_of_users, rename_principals, users_by_name, with_ids, with_names,
+};
 use mucura_metadata::{BucketChange, BucketDocument};
 use mucura_s3_wire::{ErrorCode, S3Error};
+use mucura_types::UserId;
 
 use crate::answer::Answer;
 use crate::bucket::Bucket;
@@ -13,12 +16,13 @@ use crate::request::call::Call;
 
 /// The change of the bucket that a new policy asks for.
 pub(crate) async fn requested(call: &Call<'_>, bucket: Bucket, text: Bytes) -> Result<BucketChange, Failure> {
+    let site = call.store().site();
     let checked = move || {
         let not_text =
             |_| S3Error::with_message(ErrorCode::MalformedPolicy, "The policy is not valid UTF-8.");
         let text = std::str::from_utf8(&text).map_err(not_text)?.trim_start_matches('\u{feff}');
         bucket.check_new_policy(&Policy::parse_new(text, &bucket.name)?)?;
-        Ok::<_, S3Error>((text.to_owned(), names_of_users(text)?))
+        Ok::<_, S3Error>((with_users(text, |user| user.internal(site))?, names_of_users(text)?))
     };
     let (text, names) = call.shared.compute(checked).await??;
     let ids = call.fresh.user_ids(names).await?;
@@ -26,12 +30,20 @@ pub(crate) async fn requested(call: &Call<'_>, bucket: Bucket, text: Bytes) -> R
     Ok(BucketChange::Document { document: BucketDocument::Policy, text: Some(text.into()) })
 }
 
+/// The policy with the id that `map` gives for each user that it names by id.
+fn with_users(text: &str, map: impl Fn(UserId) -> UserId) -> Result<String, S3Error> {
+    rename_principals(text, |name| {
+        name.parse().ok().filter(|user| map(*user) != *user).map(|user| map(user).to_string())
+    })
+}
+
 /// The answer to a request for the policy.
 pub(crate) async fn answer(call: &Call<'_>, bucket: &Bucket, stored: &[u8]) -> Result<Answer, Failure> {
     let stored = std::str::from_utf8(stored).map_err(|_| ErrorCode::InternalError)?;
     let stored = &for_bucket(stored, &bucket.name)?;
     let names = call.fresh.user_names(users_by_name(stored)?).await?;
-    let mut answer = Answer::document(with_names(stored, &names)?.into());
+    let text = with_users(&with_names(stored, &names)?, |user| call.canonical(user))?;
+    let mut answer = Answer::document(text.into());
     answer.headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
     Ok(answer)
 }

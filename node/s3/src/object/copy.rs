@@ -140,7 +140,9 @@ impl Source {
 /// Finds the object to copy, if the caller may read it and the conditions of
 /// the request hold for it.
 async fn find_source(call: &Call<'_>, source: &wire::CopySource) -> Result<Source, Failure> {
-    let version = parse_version(source.version.as_deref())?;
+    let mut version = source.version.clone();
+    call.translate_version(&source.bucket, &source.key, &mut version).await?;
+    let version = parse_version(version.as_deref())?;
     let bucket = Bucket::find(call, &source.bucket, source.expected_bucket_owner.as_deref()).await?;
     let object = call.grant_object(&Arc::new(bucket), READ, source.key.clone(), version).await;
     let object = object.map_err(|failure| match failure {

@@ -106,9 +106,10 @@ async fn check_listed(
         None => DeleteCondition::default(),
         Some(etag) => conditions::of_delete(&WriteCondition::matches(EtagMatch::parse(etag)))?,
     };
+    let mut version = listed.version.clone();
+    call.translate_version(keys.bucket_name(), &listed.key, &mut version).await?;
     // In a list, S3 treats a malformed version id as one that does not exist.
-    let version =
-        parse_version(listed.version.as_deref()).map_err(|_| S3Error::new(ErrorCode::NoSuchVersion))?;
+    let version = parse_version(version.as_deref()).map_err(|_| S3Error::new(ErrorCode::NoSuchVersion))?;
     let key = keys.grant(call, listed.key.clone(), version)?;
     checked_delete(call, &key, bypass, condition).await
 }

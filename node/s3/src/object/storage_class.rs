@@ -1,4 +1,4 @@
-//! Storage classes: labels of versions, which are all stored alike. Those of AWS
+//! Storage classes: labels of versions, by which the store chooses where to place them. Those of AWS
 //! are known, and the operator can name others.
 
 use std::borrow::Cow;

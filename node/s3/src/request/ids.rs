@@ -2,7 +2,10 @@
 
 use mucura_metadata::VersionId;
 use mucura_s3_wire::{ErrorCode, S3Error};
+use mucura_store::StoreError;
 use mucura_types::WriteId;
+
+use crate::request::call::Call;
 
 /// The version that a request names, if it names one.
 pub(crate) fn parse_version(version: Option<&str>) -> Result<Option<VersionId>, S3Error> {
@@ -10,6 +13,23 @@ pub(crate) fn parse_version(version: Option<&str>) -> Result<Option<VersionId>, 
         text.parse().map_err(|_| S3Error::invalid_argument("Invalid version id specified", "versionId", text))
     };
     version.map(parse).transpose()
+}
+
+impl Call<'_> {
+    /// Replaces the id that an imported version had at its source by the one that it has here, and returns the former.
+    pub(crate) async fn translate_version(
+        &self,
+        bucket: &str,
+        key: &str,
+        version: &mut Option<String>,
+    ) -> Result<Option<String>, StoreError> {
+        let Some(id) = version else { return Ok(None) };
+        Ok(self
+            .fresh
+            .imported_version_id(bucket, key, id)
+            .await?
+            .map(|current| std::mem::replace(id, current)))
+    }
 }
 
 pub(crate) fn parse_upload_id(id: &str) -> Result<WriteId, ErrorCode> {

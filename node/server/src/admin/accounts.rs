@@ -64,7 +64,7 @@ async fn send_invitation(
     let url = node.accounts.invitation_url(invitation).unwrap_or_default();
     let mailed = node.accounts.mail_invitation(email, &name, &url).await;
     UserInvited {
-        id: id.to_string(),
+        id: id.canonical(node.store.site()).to_string(),
         name,
         bucket: None,
         url,

@@ -4,11 +4,12 @@ use axum::response::{IntoResponse, Response};
 use mucura_admin_api::{ErrorCode, Refusal};
 use mucura_consensus::ConsensusError;
 use mucura_identity::AccountError;
+use mucura_import::ImportError;
 use mucura_member::MemberError;
 use mucura_metadata::Rejection;
 use mucura_people::ServiceError;
 use mucura_sites::SitesError;
-use mucura_store::{LeavingError, RemovalError, SettingError, StoreError, WorkError};
+use mucura_store::{LeavingError, PlacementError, RemovalError, SettingError, StoreError, WorkError};
 
 use crate::admin::handler::json;
 use crate::admin::missing::{self, Item};
@@ -169,6 +170,28 @@ impl From<LeavingError> for AdminError {
             LeavingError::Store(error) => return error.into(),
         };
         Self::new(code, error.to_string())
+    }
+}
+
+impl From<PlacementError> for AdminError {
+    fn from(error: PlacementError) -> Self {
+        let code = match error {
+            PlacementError::NoSuchBackend(_) | PlacementError::NoSuchPool(_) => ErrorCode::NotFound,
+            PlacementError::Unsafe(_) => ErrorCode::Unsafe,
+            PlacementError::Unsuitable { .. } | PlacementError::Unusable { .. } => ErrorCode::Conflict,
+            PlacementError::Store(error) => return error.into(),
+        };
+        Self::new(code, error.to_string())
+    }
+}
+
+impl From<ImportError> for AdminError {
+    fn from(error: ImportError) -> Self {
+        match error {
+            ImportError::Store(error) => error.into(),
+            // Another node would fail in the same way, and a client must not take it for unavailable.
+            ImportError::Refused { .. } | ImportError::Source { .. } => Self::invalid(error.to_string()),
+        }
     }
 }
 

@@ -44,7 +44,7 @@ impl Handler for CreateKey {
             Err(ServiceError::Account(AccountError::NotEnabled)) if is_plain => {
                 let new = node.store.create_key(id, deadline).await?;
                 Ok(KeyCreated {
-                    id: id.to_string(),
+                    id: id.canonical(node.store.site()).to_string(),
                     access_key: new.access_key,
                     secret_key: new.secret_key,
                     expires: None,

@@ -10,6 +10,7 @@ use mucura_metadata::VotePreference;
 use mucura_store::{KeyStatus, KeysStatus, NodeStatus, RaftStatus};
 use tokio::time::Instant;
 
+use crate::admin::backends::backend_answer;
 use crate::admin::drives;
 use crate::admin::error::AdminError;
 use crate::admin::handler::{Handler, Route};
@@ -25,7 +26,8 @@ pub(super) const ROUTES: &[Route] = &[
 
 impl Handler for GetStatus {
     async fn handle(self, node: &Node, _deadline: Instant) -> Result<SiteStatus, AdminError> {
-        let (status, authority) = tokio::join!(node.store.status(), node.member.authority_holders());
+        let (status, authority, backends) =
+            tokio::join!(node.store.status(), node.member.authority_holders(), node.store.backends(true));
         let status = status?;
         Ok(SiteStatus {
             site: status.site,
@@ -56,6 +58,7 @@ impl Handler for GetStatus {
                 .into_iter()
                 .map(|problem| problem.text)
                 .collect(),
+            backends: backends?.into_iter().map(backend_answer).collect(),
             nodes: status.nodes.into_iter().map(node_answer).collect(),
             drives: status.drives.into_iter().map(drives::drive_answer).collect(),
         }

@@ -27,7 +27,7 @@ impl Handler for ListUsers {
         let overview = node.store.read_accounts(users::overview).await??;
         users.retain(|(id, _)| !overview.groups.contains(id));
         let user = |(id, user): (UserId, mucura_metadata::UserRecord)| User {
-            id: id.to_string(),
+            id: id.canonical(node.store.site()).to_string(),
             name: user.name,
             email: user.email,
             created: iso8601(user.created.0),
@@ -58,7 +58,7 @@ impl Handler for RenameUser {
         check_name(&self.name)?;
         let id = find_user(node, &self.user).await?;
         node.store.rename_user(id, &self.name, deadline).await?;
-        Ok(UserRenamed { id: id.to_string(), name: self.name })
+        Ok(UserRenamed { id: id.canonical(node.store.site()).to_string(), name: self.name })
     }
 }
 
@@ -66,7 +66,7 @@ impl Handler for DeleteUser {
     async fn handle(self, node: &Node, deadline: Instant) -> Result<Deleted, AdminError> {
         let id = find_user(node, &self.user).await?;
         node.store.delete_user(id, deadline).await?;
-        Ok(Deleted { deleted: id.to_string() })
+        Ok(Deleted { deleted: id.canonical(node.store.site()).to_string() })
     }
 }
 

@@ -12,6 +12,7 @@ use tokio::time::Instant;
 use crate::admin::error::AdminError;
 use crate::admin::events::other_users;
 use crate::admin::handler::{Handler, Route};
+use crate::admin::imports;
 use crate::serve::Node;
 
 pub(super) const ROUTES: &[Route] =
@@ -44,7 +45,9 @@ impl Handler for AddWebhook {
         }
         let others = other_users(node, self.users.as_deref().unwrap_or_default()).await?;
         let secret = secret.map(str::as_bytes);
-        node.store.add_webhook(&self.name, &self.url, secret, others, deadline).await?;
+        node.store
+            .add_webhook(&self.name, &self.url, secret, others, imports::time(self.created)?, deadline)
+            .await?;
         let arn = format!("arn:mucura:sns:{}::{}", node.region, self.name);
         Ok(WebhookAdded { name: self.name, arn })
     }

@@ -8,9 +8,10 @@ use http::{StatusCode, header};
 use mucura_consensus::Role;
 use mucura_runtime::Timing;
 use mucura_sites::PeerStatus;
-use mucura_store::{DriveServiceState, WorkStatus};
+use mucura_store::{BackendState, BackendStatus, DriveServiceState, WorkStatus};
 use mucura_telemetry::{
-    DiskSample, DriveSample, Metrics, NodeSample, OperationSample, OtherSiteSample, RaftSample, WorkSample,
+    BackendSample, DiskSample, DriveSample, Metrics, NodeSample, OperationSample, OtherSiteSample,
+    RaftSample, WorkSample,
 };
 use mucura_types::Timestamp;
 
@@ -87,6 +88,14 @@ async fn sample(node: &Node) -> NodeSample {
             .collect(),
         mesh_calls: sample_operations(node.store.call_timings(), |method| vec![format!("{method:#06x}")]),
         admin_calls: sample_operations(node.admin_calls.all(), |call| vec![call.to_owned()]),
+        backends: node
+            .store
+            .backends(false)
+            .await
+            .unwrap_or_default()
+            .into_iter()
+            .map(sample_backend)
+            .collect(),
         works: node.store.own_works().into_iter().map(|work| sample_work(work, now_ms)).collect(),
     }
 }
@@ -120,6 +129,21 @@ fn sample_operations<K>(
         time,
     };
     timings.into_iter().map(sample).collect()
+}
+
+fn sample_backend(backend: BackendStatus) -> BackendSample {
+    let (name, state) = (backend.record.name, backend.states.into_values().next());
+    BackendSample {
+        up: !backend.record.is_given_up
+            && !matches!(state, Some(BackendState::Down { .. } | BackendState::Unmarked)),
+        writable: matches!(state, Some(BackendState::Up | BackendState::Unknown)),
+        stored_bytes: backend.stored.bytes,
+        backlog_bytes: backend.queued.backlog_bytes,
+        damaged_blobs: backend.stored.damaged,
+        lost_blobs: backend.stored.lost,
+        requests: sample_operations(backend.timings, |operation| vec![name.clone(), operation.to_owned()]),
+        name,
+    }
 }
 
 fn sample_work(work: WorkStatus, now_ms: u64) -> WorkSample {

@@ -7,8 +7,10 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use mucura_access::policy::Network;
+use mucura_backends::Drivers;
 use mucura_consensus::Consensus;
 use mucura_console::{Console, ConsoleConfig};
+use mucura_import::Importer;
 use mucura_member::{LockedDir, Member, Membership};
 use mucura_mesh::SocketFactory;
 use mucura_mesh::identity::Validity;
@@ -50,6 +52,7 @@ pub(crate) struct Node {
     pub(crate) consensus: Consensus,
     pub(crate) store: Store,
     pub(crate) accounts: AccountService,
+    pub(crate) importer: Importer,
     pub(crate) s3: S3,
     pub(crate) metrics: Arc<Metrics>,
     /// None if the operator wants no audit log.
@@ -93,6 +96,14 @@ impl Node {
         let (membership, store) = (member.membership.clone(), member.store.clone());
         let authorities = runtime.blocking.run(trusted_authorities).await?;
         store.deliver_events(Arc::new(HttpCourier::new(settings.s3.region.clone(), authorities.clone())?));
+        let drivers = Drivers {
+            runtime: Runtime { clock: member.consensus.clock(), ..runtime.clone() },
+            authorities: authorities.clone(),
+        };
+        store.use_backends(Arc::new(drivers.clone()));
+        let importer =
+            Importer { store: store.clone(), drivers, storage_classes: settings.s3.storage_classes.clone() };
+        importer.run_job();
         let metrics = Arc::new(Metrics::new(&operation_names())?);
         // Requests are judged by the right time, even if the clock of this machine is wrong.
         let runtime = Runtime { clock: member.consensus.clock(), ..runtime.clone() };
@@ -115,6 +126,7 @@ impl Node {
             member,
             membership,
             store,
+            importer,
             accounts,
             s3,
             metrics,

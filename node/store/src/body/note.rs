@@ -33,6 +33,24 @@ pub(crate) enum BodyOf {
     },
     /// Another site has the object, and can send it again.
     OtherSite,
+    /// A copy that the mover made. `begun` is the modification time of its version.
+    Moved {
+        /// The write by which the metadata names the body.
+        body: WriteId,
+        /// `None` for a part, and for an object of another site.
+        attributes: Option<Attributes>,
+    },
+}
+
+impl BodyOf {
+    /// The attributes with which a body that the metadata lacks becomes an object again.
+    pub(crate) fn attributes(&self) -> Option<&Attributes> {
+        match self {
+            Self::Object(attributes) => Some(attributes),
+            Self::Moved { attributes, .. } => attributes.as_ref(),
+            Self::Part { .. } | Self::OtherSite => None,
+        }
+    }
 }
 
 impl BodyNote {
@@ -40,11 +58,15 @@ impl BodyNote {
     /// attributes.
     pub(crate) fn encode(&self) -> Bytes {
         let whole = encode_single_version(self);
-        let encoded = match &self.of {
-            BodyOf::Object(attributes) if whole.len() > NOTE_BYTES_MAX => {
+        let encoded = match self.of.attributes() {
+            Some(attributes) if whole.len() > NOTE_BYTES_MAX => {
                 let Attributes { encryption, lock, .. } = attributes.clone();
                 let short = Attributes { encryption, lock, ..Attributes::default() };
-                encode_single_version(&Self { of: BodyOf::Object(short), ..self.clone() })
+                let of = match self.of {
+                    BodyOf::Moved { body, .. } => BodyOf::Moved { body, attributes: Some(short) },
+                    _ => BodyOf::Object(short),
+                };
+                encode_single_version(&Self { of, ..self.clone() })
             }
             _ => whole,
         };

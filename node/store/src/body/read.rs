@@ -7,9 +7,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, Stream, StreamExt, TryStreamExt};
+use mucura_metadata::placement::{BlobRecord, BodyCopy, blob, current_copy};
 use mucura_metadata::{Body, ExecuteError, PartPlace, View, chunk, chunk_at, parts_within};
-use mucura_types::{CHUNK_BYTES_MAX, ChunkId, WriteId};
+use mucura_types::{BackendId, CHUNK_BYTES_MAX, ChunkId, WriteId};
 
+use crate::backends::blobs::read_steps;
 use crate::body::remote::{Location, RemoteBody};
 use crate::body::write::BODY_PURPOSE;
 use crate::chunk_io::rebuild::ChunkPlace;
@@ -19,8 +21,6 @@ use crate::site::topology::Topology;
 
 /// Stripes that are read ahead of the client.
 const READ_AHEAD: usize = 2;
-/// A remote body is read in ranges that do not cross a multiple of this many bytes.
-const REMOTE_STEP_BYTES: u64 = 4 << 20;
 
 /// The bytes of an object, in order. Every item was verified before it is given.
 pub type ObjectStream = Pin<Box<dyn Stream<Item = Result<Bytes, StoreError>> + Send>>;
@@ -32,14 +32,24 @@ enum Extent {
     Inline { sealed: Bytes, range: Range<u64> },
     /// The bytes are in a chunk, on drives.
     Chunk { place: Arc<ChunkPlace>, range: Range<u64> },
-    /// The bytes are not on the drives of this site.
+    /// The bytes are in a blob of a back end.
+    Blob { place: BlobPlace, range: Range<u64> },
+    /// The bytes are at another site.
     Remote { body: Arc<dyn RemoteBody>, range: Range<u64> },
 }
 
-/// What is read in one go: a range of one stripe, of an inline body or of a remote body.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct BlobPlace {
+    pub(crate) backend: BackendId,
+    pub(crate) id: ChunkId,
+    pub(crate) record: BlobRecord,
+}
+
+/// What is read in one go: a range of one stripe, of one blob, of an inline body or of a remote body.
 enum Step {
     Inline { sealed: Bytes, range: Range<u64> },
     Stripe { place: Arc<ChunkPlace>, range: Range<u64> },
+    Blob { place: BlobPlace, range: Range<u64> },
     Remote { body: Arc<dyn RemoteBody>, range: Range<u64> },
 }
 
@@ -101,6 +111,15 @@ impl Objects {
         self.open_extents(places.into_iter().map(extent).collect()).await
     }
 
+    /// Like [`Objects::open_chunks`], for blobs.
+    pub(crate) async fn open_blobs(
+        self: &Arc<Self>,
+        places: &[BlobPlace],
+    ) -> Result<ObjectStream, StoreError> {
+        let extent = |place: &BlobPlace| Extent::Blob { place: *place, range: 0..place.record.len.into() };
+        self.open_extents(places.iter().map(extent).collect()).await
+    }
+
     async fn open_extents(self: &Arc<Self>, extents: Vec<Extent>) -> Result<ObjectStream, StoreError> {
         let objects = self.clone();
         let stream = stream::iter(extents.into_iter().flat_map(steps))
@@ -132,6 +151,9 @@ impl Objects {
                 }
             }
             Step::Stripe { place, range } => self.chunks.read_range(&place, range).await,
+            Step::Blob { place, range } => {
+                Box::pin(self.backends.get(place.backend)?.read_blob(place.id, &place.record, range)).await
+            }
             Step::Remote { body, range } => Ok(vec![body.read_stored(&self.remote, range).await?]),
         }
     }
@@ -148,7 +170,15 @@ fn lay_out(
 ) -> Result<(), LayoutFault> {
     match Location::of(body) {
         Location::Inline(sealed) => extents.push(Extent::Inline { sealed: sealed.clone(), range }),
-        Location::Chunks(write) => lay_out_chunks(view, topology, write, range, extents)?,
+        Location::Chunks(write) if !topology.has_placement => {
+            lay_out_chunks(view, topology, write, range, extents)?
+        }
+        Location::Chunks(body) => match current_copy(view, body)? {
+            BodyCopy { write, backend: None } => lay_out_chunks(view, topology, write, range, extents)?,
+            BodyCopy { write, backend: Some(backend) } => {
+                lay_out_blobs(view, backend, write, range, extents)?
+            }
+        },
         Location::Remote(body) => extents.push(Extent::Remote { body, range }),
         Location::Parts(upload) => {
             let (parts, from) = parts_within(view, upload, range, *place)?;
@@ -184,6 +214,33 @@ fn lay_out_chunks(
     Ok(())
 }
 
+fn lay_out_blobs(
+    view: &dyn View,
+    backend: BackendId,
+    write: WriteId,
+    range: Range<u64>,
+    extents: &mut Vec<Extent>,
+) -> Result<(), LayoutFault> {
+    // All blobs of a write but the last are as long as its first.
+    let first =
+        blob(view, backend, ChunkId { write, number: 0 })?.map_or(1, |first| u64::from(first.len).max(1));
+    let mut at = range.start;
+    while at < range.end {
+        let id = ChunkId { write, number: u32::try_from(at / first).unwrap_or(u32::MAX) };
+        let holds = |record: &BlobRecord| (record.start..record.start + u64::from(record.len)).contains(&at);
+        let Some(record) = blob(view, backend, id)?.filter(holds) else {
+            return Err(LayoutFault::Damage(format!("no blob of the write {write} holds the byte {at}")));
+        };
+        let end = range.end.min(record.start + u64::from(record.len));
+        extents.push(Extent::Blob {
+            place: BlobPlace { backend, id, record },
+            range: at - record.start..end - record.start,
+        });
+        at = end;
+    }
+    Ok(())
+}
+
 /// Cuts an extent into the ranges that are read in one go.
 fn steps(extent: Extent) -> impl Iterator<Item = Step> + Send {
     let steps: Box<dyn Iterator<Item = Step> + Send> = match extent {
@@ -193,20 +250,14 @@ fn steps(extent: Extent) -> impl Iterator<Item = Step> + Send {
             let within = range.start.max(stripe.start)..range.end.min(stripe.end);
             (within.start < within.end).then(|| Step::Stripe { place: place.clone(), range: within })
         })),
+        Extent::Blob { place, range } => {
+            Box::new(read_steps(range).map(move |range| Step::Blob { place, range }))
+        }
         Extent::Remote { body, range } => {
-            Box::new(remote_ranges(range).map(move |range| Step::Remote { body: body.clone(), range }))
+            Box::new(read_steps(range).map(move |range| Step::Remote { body: body.clone(), range }))
         }
     };
     steps
-}
-
-fn remote_ranges(mut left: Range<u64>) -> impl Iterator<Item = Range<u64>> + Send {
-    std::iter::from_fn(move || {
-        let boundary = (left.start - left.start % REMOTE_STEP_BYTES).saturating_add(REMOTE_STEP_BYTES);
-        let range = left.start..left.end.min(boundary);
-        left.start = range.end;
-        (range.start < range.end).then_some(range)
-    })
 }
 
 #[cfg(test)]
@@ -215,8 +266,8 @@ mod tests {
 
     #[test]
     fn a_remote_body_is_read_in_bounded_ranges_without_gaps() {
-        const STEP: u64 = REMOTE_STEP_BYTES;
-        let ranges = |range| remote_ranges(range).map(|range| (range.start, range.end)).collect::<Vec<_>>();
+        const STEP: u64 = crate::backends::blobs::READ_BYTES;
+        let ranges = |range| read_steps(range).map(|range| (range.start, range.end)).collect::<Vec<_>>();
         assert_eq!(ranges(7..7), []);
         assert_eq!(ranges(0..STEP), [(0, STEP)]);
         assert_eq!(ranges(7..2 * STEP + 1), [(7, STEP), (STEP, 2 * STEP), (2 * STEP, 2 * STEP + 1)]);

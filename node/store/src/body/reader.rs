@@ -186,7 +186,7 @@ where
 }
 
 /// Ends a stream after `len` bytes.
-fn first_bytes(bytes: ObjectStream, len: u64) -> ObjectStream {
+pub(crate) fn first_bytes(bytes: ObjectStream, len: u64) -> ObjectStream {
     Box::pin(stream::try_unfold((bytes, len), |(mut bytes, left)| async move {
         if left == 0 {
             return Ok(None);

@@ -1,6 +1,6 @@
-//! Bodies that are neither in the metadata nor on the drives of this site.
+//! Bodies that this site does not store itself, neither on its drives nor on its back ends.
 //!
-//! To add a kind, such as an external back end: implement [`RemoteBody`] for it, return it from
+//! To add a kind: implement [`RemoteBody`] for it, return it from
 //! [`Location::of`], and add the client that it reads through to [`RemoteSources`].
 //!
 //! Invariant: no other file of the store or of a layer above it names such a variant of [`Body`].
@@ -25,7 +25,7 @@ pub(crate) const NOT_SENT: Body = Body::Elsewhere;
 pub(crate) enum Location<'a> {
     /// In the metadata, encrypted with the site key.
     Inline(&'a Bytes),
-    /// In the chunks of this write, on the drives of this site.
+    /// In the chunks of this write, or wherever at this site they were moved to.
     Chunks(WriteId),
     /// In the parts of this upload, each of which has a location of its own.
     Parts(WriteId),

@@ -46,14 +46,15 @@ impl<'a> OpenChunk<'a> {
         label: &'a Label,
         shards: &mut WrittenShards,
     ) -> Result<Self, StoreError> {
-        let table = table_of(&topology)?;
+        let table = table_of(&topology, label)?;
         let (profile, mapped) = (table.profile, table.drives(chunk));
-        let mut chosen = io.health.choose(&topology, mapped);
+        let pool = topology.planned_for(table.id);
+        let mut chosen = io.health.choose(&topology, pool, mapped);
         if count_drives(&chosen) < profile.write_quorum() {
             // Reports of drives are up to a second old, and drives may have come back since. So ask them
             // again.
             io.news_of_drives().await;
-            chosen = io.health.choose(&topology, mapped);
+            chosen = io.health.choose(&topology, pool, mapped);
         }
         if count_drives(&chosen) < profile.write_quorum() {
             io.health.add_hung(&topology, mapped, &mut chosen);
@@ -85,7 +86,7 @@ impl<'a> OpenChunk<'a> {
         });
         join_all(pushes).await;
         self.len += data as u64;
-        let profile = table_of(&self.topology)?.profile;
+        let profile = table_of(&self.topology, self.label)?.profile;
         let alive = self.lanes.iter().flatten().filter(|lane| lane.is_alive()).count();
         if alive < profile.data() {
             return Err(StoreError::NotEnoughDrives { stored: alive, needed: profile.write_quorum() });
@@ -101,7 +102,7 @@ impl<'a> OpenChunk<'a> {
         shards: &mut WrittenShards,
     ) -> Result<ChunkRecord, StoreError> {
         let Self { io, chunk, label, topology, lanes, len } = self;
-        let table = table_of(&topology)?;
+        let table = table_of(&topology, label)?;
         let (profile, mapped) = (table.profile, table.drives(chunk));
         let layout = ChunkLayout::new(len, profile).map_err(StoreError::internal)?;
         let mut durable = finish_lanes(io, lanes, len, profile).await;
@@ -162,6 +163,7 @@ async fn complete_chunk(
     shards: &mut WrittenShards,
 ) -> Result<(), StoreError> {
     let quorum = place.layout.profile().write_quorum();
+    let pool = topology.planned_for(table_of(topology, label)?.id);
     for position in 0..durable.len() {
         let number = u8::try_from(position).map_err(StoreError::internal)?;
         for _ in 0..SUBSTITUTES_MAX {
@@ -170,7 +172,7 @@ async fn complete_chunk(
             }
             let own = mapped.get(position).and_then(|drive| topology.target(*drive));
             let own = own.filter(|target| io.health.writable(*target));
-            let Some(target) = own.or_else(|| io.health.substitute(topology, mapped, durable)) else {
+            let Some(target) = own.or_else(|| io.health.substitute(topology, pool, mapped, durable)) else {
                 break;
             };
             shards.began(target, place.chunk, number);
@@ -209,8 +211,10 @@ fn count_drives(chosen: &[Option<Target>]) -> usize {
     chosen.iter().flatten().count()
 }
 
-pub(crate) fn table_of(topology: &Topology) -> Result<&PlacementTable, StoreError> {
-    topology.table().ok_or_else(|| StoreError::unavailable("the site has no drives yet"))
+pub(crate) fn table_of<'t>(topology: &'t Topology, label: &Label) -> Result<&'t PlacementTable, StoreError> {
+    topology
+        .table_for(label.class.as_deref())
+        .ok_or_else(|| StoreError::unavailable("the site has no drives yet"))
 }
 
 fn record(

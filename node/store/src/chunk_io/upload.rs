@@ -144,7 +144,7 @@ impl<'a> Upload<'a> {
 
     /// How many bytes of the body a stripe holds.
     fn stripe_bytes(&self) -> Result<usize, StoreError> {
-        Ok(CELL_BYTES * table_of(&self.topology)?.profile.data())
+        Ok(CELL_BYTES * table_of(&self.topology, self.label)?.profile.data())
     }
 
     fn stripe_time(&self) -> Duration {
@@ -192,7 +192,7 @@ impl<'a> Upload<'a> {
             let turn = timeout(TURN_TIMEOUT, pools.open_chunks.acquire()).await;
             self.turn = Some(turn.map_err(|_| StoreError::Busy)?.map_err(StoreError::internal)?);
         }
-        let len = cell * table_of(&self.topology)?.profile.shards();
+        let len = cell * table_of(&self.topology, self.label)?.profile.shards();
         self.io.clients.seen();
         let memory = pools.uploads.acquire(len, Instant::now() + MEMORY_TIMEOUT).await;
         memory.map_err(|_| StoreError::Busy)
@@ -205,7 +205,7 @@ impl<'a> Upload<'a> {
         if self.open.is_none() {
             self.refresh_topology().await?;
         }
-        let profile = table_of(&self.topology)?.profile;
+        let profile = table_of(&self.topology, self.label)?.profile;
         let layout = ChunkLayout::new(len as u64, profile).map_err(StoreError::internal)?;
         let cell = layout.cell_bytes();
         if let Received::Growing { .. } = self.received {
@@ -263,7 +263,7 @@ impl<'a> Upload<'a> {
     /// for a stripe of the old profile, so a new profile counts only from the next body on.
     async fn refresh_topology(&mut self) -> Result<(), StoreError> {
         let topology = self.io.metadata.topology().await?;
-        if table_of(&topology)?.profile == table_of(&self.topology)?.profile {
+        if table_of(&topology, self.label)?.profile == table_of(&self.topology, self.label)?.profile {
             self.topology = topology;
         }
         Ok(())

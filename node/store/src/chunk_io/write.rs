@@ -30,6 +30,8 @@ pub(crate) struct Label {
     pub(crate) owner: UserId,
     pub(crate) key: String,
     pub(crate) note: BodyNote,
+    /// The storage class, which chooses the pool and the erasure code.
+    pub(crate) class: Option<String>,
 }
 
 /// A body that is on stable storage, but not committed yet. If it is dropped without a call of

@@ -210,7 +210,7 @@ mod tests {
                 );
             }
             let seats: Vec<_> = drives.iter().copied().map(seat).collect();
-            let last = topology.newest_table(Profile::new(1, 1));
+            let last = topology.newest_table("default", Profile::new(1, 1));
             let table = plan_table(TableId(table), Profile::new(1, 1), &seats, last).unwrap();
             topology.tables.insert(table.id, table);
             topology.clone()

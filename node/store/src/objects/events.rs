@@ -3,8 +3,8 @@
 use mucura_identity::ROOT_USER;
 use mucura_metadata as metadata;
 use mucura_metadata::{
-    AddWebhook, Completion, DropEvents, Event, EventTarget, NewWebhook, OtherUsers, RemoveWebhook,
-    SetTargetUsers, TargetUsers, WebhookRecord,
+    AddWebhook, Completion, DropEvents, Event, EventTarget, ImportWebhook, NewWebhook, OtherUsers,
+    RemoveWebhook, SetTargetUsers, TargetUsers, WebhookRecord,
 };
 use mucura_types::Timestamp;
 use tokio::time::Instant;
@@ -40,6 +40,7 @@ impl Store {
         url: &str,
         secret: Option<&[u8]>,
         others: OtherUsers,
+        created: Option<Timestamp>,
         deadline: Instant,
     ) -> Result<(), StoreError> {
         let seal = |secret| {
@@ -48,7 +49,12 @@ impl Store {
         let sealed_secret = secret.map(seal).transpose()?.map(Into::into);
         let users = TargetUsers { owner: ROOT_USER, others };
         let new = NewWebhook { name: name.to_owned(), url: url.to_owned(), sealed_secret, users };
-        self.metadata().gateway.once(AddWebhook(new), deadline).await
+        match created {
+            None => self.metadata().gateway.once(AddWebhook(new), deadline).await,
+            Some(created) => {
+                self.metadata().gateway.once(ImportWebhook { webhook: new, created }, deadline).await
+            }
+        }
     }
 
     /// Replaces the list of users besides the owner whose buckets may send events to a queue or a webhook.

@@ -105,6 +105,7 @@ impl Store {
     ) -> BoxFuture<'a, Result<Stored, StoreError>> {
         Box::pin(async move {
             self.objects().check_quota((request.bucket, &request.key), None, request.size).await?;
+            self.objects().check_backlog(request.attributes.storage_class.as_deref(), request.size).await?;
             self.objects().store_object(request, None, body).await
         })
     }
@@ -173,8 +174,13 @@ impl Objects {
                 }
             };
             let note = self.body_note(request.size, BodyOf::Object(attributes.clone()));
-            let label =
-                Label { bucket: request.bucket, owner: request.owner, key: request.key.clone(), note };
+            let label = Label {
+                bucket: request.bucket,
+                owner: request.owner,
+                key: request.key.clone(),
+                note,
+                class: attributes.storage_class.clone(),
+            };
             let (stored, seal, digests) =
                 self.store_body(body, request.size, data_key.as_ref(), label).await?;
             let Sums { md5, sums, checksum } = Sums::of(&digests, body.check(&digests)?)?;

@@ -1,5 +1,6 @@
 //! Rejects large writes over a quota before their bodies are read, and reads what a bucket's users may know of usage.
 
+use mucura_metadata::imports::is_importing;
 use mucura_metadata::usage::{Allowance, check_early};
 use mucura_metadata::{BucketRecord, Rejection, View, part};
 use mucura_types::{BucketId, UserId, WriteId};
@@ -13,7 +14,7 @@ use crate::objects::Objects;
 const CHECKED_BYTES_MIN: u64 = 1 << 20;
 
 impl Objects {
-    /// Fails if an object, or this part of an upload, would exceed a quota now. The commit decides again.
+    /// Fails if an object, or this part of an upload, would exceed a quota now, or if the bucket is importing. The commit decides again.
     pub(crate) async fn check_quota(
         &self,
         (bucket, key): (BucketId, &str),
@@ -23,17 +24,20 @@ impl Objects {
         let BodySize::Exact(bytes @ CHECKED_BYTES_MIN..) = size else { return Ok(()) };
         let (site, key) = (self.metadata.site, key.to_owned());
         let check = move |view: &dyn View| {
+            if is_importing(view, bucket)? {
+                return Ok(Some(Rejection::Importing));
+            }
             let replaced = of_upload.map(|(upload, number)| part(view, upload, number)).transpose()?;
-            check_early(
+            let excess = check_early(
                 view,
                 site,
                 (bucket, key.as_bytes()),
                 bytes,
                 replaced.map(|old| old.map_or(0, |old| old.size)),
-            )
+            )?;
+            Ok(excess.map(|excess| Rejection::QuotaExceeded(Box::new(excess))))
         };
-        let excess = self.metadata.look_up(check).await?;
-        excess.map_or(Ok(()), |excess| Err(Rejection::QuotaExceeded(Box::new(excess)).into()))
+        self.metadata.look_up(check).await?.map_or(Ok(()), |rejection| Err(rejection.into()))
     }
 }
 

@@ -411,7 +411,12 @@ impl Store {
             let TakenVersion { bucket, key, order, owner } = version.clone();
             let size = BodySize::Exact(sent.stored);
             let note = self.objects().body_note(size, BodyOf::OtherSite);
-            let label = Label { bucket, owner, key: text(&key)?.to_owned(), note };
+            let name = key.clone();
+            let class_of = move |view: &dyn View| {
+                Ok(version_at(view, bucket, &name, order)?.and_then(|version| version.summary.storage_class))
+            };
+            let class = self.objects().placed_class(class_of).await?;
+            let label = Label { bucket, owner, key: text(&key)?.to_owned(), note, class };
             let stored = self.objects().write_body(bytes, size, label).await?;
             bytes.check(&stored.digests)?;
             let part = match &sent.part {

@@ -5,7 +5,8 @@ use futures_util::future::BoxFuture;
 use mucura_metadata as metadata;
 use mucura_metadata::{
     AbortUpload, Attributes, Checksum, CompleteUpload, CompletedUpload, CreateUpload, ETag, Encryption,
-    Origin, PartPage, PartRecord, PutPart, UploadPage, UploadQuery, UploadRecord, WriteCondition, Written,
+    Origin, PartPage, PartRecord, PutPart, UploadPage, UploadQuery, UploadRecord, View, WriteCondition,
+    Written,
 };
 use mucura_types::{BucketId, ChecksumAlgorithm, ChecksumType, UserId, WriteId};
 use tokio::time::{Duration, Instant};
@@ -123,8 +124,14 @@ impl Store {
             let note = self
                 .objects()
                 .body_note(request.size, BodyOf::Part { upload: request.upload, number: request.number });
-            let label =
-                Label { bucket: request.bucket, owner: request.owner, key: request.key.clone(), note };
+            let (bucket, key, id) = (request.bucket, request.key.clone(), request.upload);
+            let class_of = move |view: &dyn View| {
+                Ok(metadata::upload(view, bucket, key.as_bytes(), id)?
+                    .and_then(|upload| upload.attributes.storage_class))
+            };
+            let class = self.objects().placed_class(class_of).await?;
+            self.objects().check_backlog(class.as_deref(), request.size).await?;
+            let label = Label { bucket, owner: request.owner, key: request.key.clone(), note, class };
             let unwrap = |encryption| {
                 self.node_keys().data_key(
                     encryption,

@@ -46,6 +46,10 @@ pub(crate) enum Method {
     Missing = 0x0221,
     /// Call: tells the node's demand under the limits on traffic.
     Demand = 0x0222,
+    /// Call: reports what the node last saw of each back end.
+    Backends = 0x0223,
+    /// Call: runs the conformance suite against a back end.
+    TestBackend = 0x0224,
 }
 
 impl Method {
@@ -66,6 +70,8 @@ impl Method {
             Self::Release,
             Self::Missing,
             Self::Demand,
+            Self::Backends,
+            Self::TestBackend,
         ]
         .into_iter()
         .find(|method| *method as u16 == number)

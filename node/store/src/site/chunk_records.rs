@@ -20,6 +20,10 @@ pub(crate) const PAGE: usize = 1024;
 /// gets the same answer.
 const TOMBSTONE: Duration = Duration::from_secs(24 * 3600);
 
+/// How long the old copy of a moved body is kept at most. Longer downloads look the body up again. Together with the
+/// pace of the mover, this limits the space that old copies take.
+const MOVED_GRACE: Duration = Duration::from_secs(600);
+
 impl SiteMetadata {
     pub(crate) async fn chunk_rows(
         self: &Arc<Self>,
@@ -141,6 +145,7 @@ pub(crate) fn due_before(class: GarbageClass, settled: Timestamp, settings: &Sit
         GarbageClass::AtOnce => return HybridTime(u64::MAX),
         GarbageClass::AfterGrace => settings.seconds(&GC_GRACE_S),
         GarbageClass::Tombstone => TOMBSTONE,
+        GarbageClass::Moved => settings.seconds(&GC_GRACE_S).min(MOVED_GRACE),
     };
     let age_ms = u64::try_from(age.as_millis()).unwrap_or(u64::MAX);
     HybridTime::default().next(Timestamp(settled.0.saturating_sub(age_ms)))

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use mucura_types::{DriveId, NodeId};
+use mucura_types::{DriveId, NodeId, PlantedBug, is_planted};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -174,14 +174,14 @@ impl HealthBoard {
     /// Chooses a drive for each shard of a new chunk: the one that the placement table maps it to, or, if
     /// that cannot take it, another drive that holds no shard of the chunk yet, on the node with the fewest
     /// of its shards. None: no drive can take the shard now.
-    pub(crate) fn choose(&self, topology: &Topology, mapped: &[DriveId]) -> Vec<Option<Target>> {
+    pub(crate) fn choose(&self, topology: &Topology, pool: &str, mapped: &[DriveId]) -> Vec<Option<Target>> {
         let mut chosen: Vec<Option<Target>> = mapped
             .iter()
             .map(|drive| topology.target(*drive).filter(|target| self.writable(*target)))
             .collect();
         for position in 0..chosen.len() {
             if chosen[position].is_none() {
-                chosen[position] = self.substitute(topology, mapped, &chosen);
+                chosen[position] = self.substitute(topology, pool, mapped, &chosen);
             }
         }
         chosen
@@ -195,16 +195,23 @@ impl HealthBoard {
         }
     }
 
-    /// Chooses a drive that takes a shard in place of one of `mapped`, and is not among those already chosen.
+    /// Chooses a drive of the pool that takes a shard in place of one of `mapped`, and is not among those already chosen.
     pub(crate) fn substitute(
         &self,
         topology: &Topology,
+        pool: &str,
         mapped: &[DriveId],
         chosen: &[Option<Target>],
     ) -> Option<Target> {
         let taken = |target: &Target| chosen.iter().flatten().any(|other| other.drive == target.drive);
         topology
             .targets()
+            .filter(|target| {
+                if is_planted(PlantedBug::HandOffLeavesPool) {
+                    return true;
+                }
+                topology.pool_of_drive(target.drive) == pool
+            })
             // A mapped drive that is down now gets its own shard once it is back.
             .filter(|target| !mapped.contains(&target.drive) && !taken(target) && self.writable(*target))
             .min_by_key(|target| {
@@ -272,14 +279,14 @@ mod tests {
     async fn a_drive_that_is_down_is_stood_in_for_by_one_on_another_node() {
         let (topology, board) = site();
         let mapped = [DriveId(1), DriveId(3), DriveId(5)];
-        assert_eq!(drives(&board.choose(&topology, &mapped)), [Some(1), Some(3), Some(5)]);
+        assert_eq!(drives(&board.choose(&topology, "default", &mapped)), [Some(1), Some(3), Some(5)]);
         board.lost(NodeId(3));
-        let chosen = drives(&board.choose(&topology, &mapped));
+        let chosen = drives(&board.choose(&topology, "default", &mapped));
         assert!(chosen == [Some(1), Some(3), Some(2)] || chosen == [Some(1), Some(3), Some(4)], "{chosen:?}");
         board.suspect(DriveId(1));
-        assert_ne!(drives(&board.choose(&topology, &mapped))[0], Some(1));
+        assert_ne!(drives(&board.choose(&topology, "default", &mapped))[0], Some(1));
         tokio::time::advance(SUSPECT).await;
-        assert_eq!(drives(&board.choose(&topology, &mapped))[0], Some(1));
+        assert_eq!(drives(&board.choose(&topology, "default", &mapped))[0], Some(1));
     }
 
     #[tokio::test(start_paused = true)]
@@ -354,9 +361,9 @@ mod tests {
         };
         let mapped = [DriveId(1), DriveId(3), DriveId(5)];
         hang(5, true);
-        assert_eq!(drives(&board.choose(&topology, &mapped)), [Some(1), Some(3), Some(6)]);
+        assert_eq!(drives(&board.choose(&topology, "default", &mapped)), [Some(1), Some(3), Some(6)]);
         (1..=6).for_each(|drive| hang(drive, true));
-        let mut chosen = board.choose(&topology, &mapped);
+        let mut chosen = board.choose(&topology, "default", &mapped);
         assert_eq!(drives(&chosen), [None; 3]);
         board.add_hung(&topology, &mapped, &mut chosen);
         assert_eq!(drives(&chosen), [Some(1), Some(3), Some(5)]);
@@ -368,6 +375,6 @@ mod tests {
     async fn a_node_that_falls_silent_gets_no_shards() {
         let (topology, board) = site();
         tokio::time::advance(STALE).await;
-        assert_eq!(drives(&board.choose(&topology, &[DriveId(1), DriveId(3)])), [None, None]);
+        assert_eq!(drives(&board.choose(&topology, "default", &[DriveId(1), DriveId(3)])), [None, None]);
     }
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use mucura_chunks::default_reserve;
+use mucura_metadata::placement::DEFAULT_POOL;
 use mucura_metadata::{ChunkRecord, DriveRecord, Rejection, nodes};
 use mucura_types::{ChunkId, DriveId, NodeId, Profile, StoreId};
 use tokio::time::Instant;
@@ -33,6 +34,8 @@ pub enum Change {
     Add { node: Option<NodeId>, rack: Option<String>, drives: u8, drive_bytes: u64 },
     /// New data gets this profile; none: the site chooses.
     Profile(Option<Profile>),
+    /// Drives go into this pool.
+    Pool { drives: BTreeSet<DriveId>, pool: String },
 }
 
 /// What a [`Change`] means for a site. Moves that are due already are part of it.
@@ -133,8 +136,7 @@ impl Survey {
             };
             let serves = |drive| before.target(drive).is_none_or(|target| self.health.readable(target));
             let profile = profile_for(&after, wanted, serves).ok_or(Rejection::LastDrive)?;
-            let tables = due_tables(&self.blocking, after.clone(), profile).await?;
-            after.tables.extend(tables.into_iter().map(|table| (table.id, table)));
+            self.add_due_tables(&mut after, profile).await?;
             let plan = Plan {
                 profiles: [before.table().map(|table| table.profile), Some(profile)],
                 unsuitable: wanted.filter(|wanted| *wanted != profile),
@@ -155,6 +157,20 @@ impl Survey {
             }
             Ok(plan)
         })
+    }
+
+    /// Gives a planned topology the tables that the site would make for it.
+    pub(crate) async fn add_due_tables(
+        &self,
+        topology: &mut Topology,
+        new: Profile,
+    ) -> Result<(), StoreError> {
+        for (pool, table) in due_tables(&self.blocking, topology.clone(), new).await? {
+            topology.table_pools.extend((pool != DEFAULT_POOL).then_some((table.id, pool)));
+            topology.tables.insert(table.id, table);
+        }
+        topology.find_class_tables();
+        Ok(())
     }
 
     fn room_on(&self, drive: DriveId, before: &Topology, change: &Change) -> Option<u64> {
@@ -196,6 +212,13 @@ impl Change {
                 after
                     .drives
                     .extend((1..=u32::from(*drives)).map(|new| (DriveId(last + new), record.clone())));
+            }
+            Self::Pool { drives, pool } => {
+                for drive in drives {
+                    before.target(*drive).ok_or(Rejection::NoSuchDrive)?;
+                    after.drive_pools.remove(drive);
+                    after.drive_pools.extend((pool != DEFAULT_POOL).then(|| (*drive, pool.clone())));
+                }
             }
             Self::Profile(_) => {}
         }

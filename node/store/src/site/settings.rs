@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use mucura_metadata::placement::DEFAULT_POOL;
 use mucura_metadata::{ChangeSetting, ExecuteError, View, settings};
 use mucura_types::Profile;
 use mucura_types::units::{parse_duration_in, parse_switch};
@@ -72,7 +73,7 @@ const PROFILE: Setting = Setting {
     values: Values::Profile,
     default: 0,
     about: "The erasure code of new data: k data shards and m parity shards. With auto, or when too few \
-            drives are left, the site chooses. Existing data keeps its erasure code.",
+            drives are left, the site chooses. Existing data keeps its erasure code until `mucuractl reencode start`.",
 };
 pub(crate) const ENCRYPT_ALL: Setting = Setting {
     name: "storage.encrypt",
@@ -109,8 +110,44 @@ const APPROVE_INCOMING: Setting = Setting {
     about: "Whether a bucket that another site starts to replicate to this one waits for `mucuractl bucket approve`.",
 };
 
+pub(crate) const MOVE_MIB_PER_S: Setting = Setting {
+    name: "move.mib_per_s",
+    values: Values::Number { min: 1, max: 100_000 },
+    default: 100,
+    about: "The MiB per second that each node moves at most between pools, erasure codes and back ends.",
+};
+
+pub(crate) const BACKLOG_MIB: Setting = Setting {
+    name: "backend.backlog_mib",
+    values: Values::Number { min: 1, max: 1 << 40 },
+    default: 1 << 20,
+    about: "The MiB of new objects that may wait on the drives for one back end. Beyond that, uploads to its \
+            classes get SlowDown.",
+};
+
+pub(crate) const SCRUB_GIB: Setting = Setting {
+    name: "backend.scrub_gib",
+    values: Values::Number { min: 0, max: 1 << 20 },
+    default: 100,
+    about: "The GiB that the scrub reads from each back end per day. With 0 it only compares listings.",
+};
+
+pub(crate) const BLOB_LOST_AFTER_S: Setting = Setting {
+    name: "backend.lost_after_s",
+    values: Values::Number { min: 1, max: 365 * DAY_S },
+    default: 3600,
+    about: "Seconds for which a blob must stay missing or corrupt before it counts as lost.",
+};
+
+pub(crate) const ORPHAN_DAYS: Setting = Setting {
+    name: "backend.orphan_days",
+    values: Values::Number { min: 0, max: 3650 },
+    default: 7,
+    about: "Days after which the scrub deletes a blob that an interrupted move has left on a back end.",
+};
+
 /// All settings, in the order in which operators see them.
-pub const SETTINGS: [Setting; 11] = [
+pub const SETTINGS: [Setting; 16] = [
     ENCRYPT_ALL,
     PROFILE,
     GC_GRACE_S,
@@ -122,6 +159,11 @@ pub const SETTINGS: [Setting; 11] = [
     LOOKS_PER_S,
     CHANGES_PER_S,
     APPROVE_INCOMING,
+    MOVE_MIB_PER_S,
+    BACKLOG_MIB,
+    SCRUB_GIB,
+    BLOB_LOST_AFTER_S,
+    ORPHAN_DAYS,
 ];
 
 /// Why a setting is not changed.
@@ -271,7 +313,7 @@ impl Store {
             let setting = setting.ok_or_else(|| SettingError::NotFound(name.to_owned()))?;
             let number = value.map(|text| setting.read(text)).transpose()?;
             if let Some(profile) = number.filter(|_| *setting == PROFILE).and_then(as_profile)
-                && !profile.suits(&self.metadata().topology().await?.seats())
+                && !profile.suits(&self.metadata().topology().await?.seats_of(DEFAULT_POOL))
             {
                 return Err(SettingError::Unsuitable(profile));
             }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use mucura_metadata::placement::DEFAULT_POOL;
 use mucura_runtime::Blocking;
 
 use crate::error::StoreError;
@@ -24,11 +25,11 @@ pub(crate) struct Survey {
 }
 
 impl Store {
-    /// About how many bytes of objects fit into the free space of the drives, with the erasure code of new data.
+    /// About how many bytes of objects fit into the free space of the default pool, with the erasure code of new data.
     pub async fn free_bytes(&self) -> Result<u64, StoreError> {
         let (topology, health) = (self.metadata().topology().await?, &self.survey().health);
-        let free: u64 =
-            topology.targets().filter_map(|target| health.health(target)).map(|drive| drive.bytes_free).sum();
+        let drives = topology.targets().filter(|target| topology.pool_of_drive(target.drive) == DEFAULT_POOL);
+        let free: u64 = drives.filter_map(|target| health.health(target)).map(|drive| drive.bytes_free).sum();
         let table = topology.current.and_then(|id| topology.tables.get(&id));
         Ok(table.map_or(0, |table| free / table.profile.shards() as u64 * table.profile.data() as u64))
     }

@@ -1,11 +1,14 @@
 //! Where the drives of a site are, and on which of them the shards of a chunk belong.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use mucura_metadata::{ChunkRecord, DriveRecord, ExecuteError, View, drives, node_labels, site, tables};
+use mucura_metadata::placement::{self, BackendRecord, ClassTarget};
+use mucura_metadata::{
+    ChunkRecord, DriveRecord, ExecuteError, View, drives, node_labels, rebuild, site, tables,
+};
 use mucura_types::{
-    ChunkId, DriveId, DriveSeat, NodeId, PlacementTable, Profile, StoreId, TableId, plan_table,
+    BackendId, ChunkId, DriveId, DriveSeat, NodeId, PlacementTable, Profile, StoreId, TableId, Timestamp,
 };
 use serde::{Deserialize, Serialize};
 
@@ -20,6 +23,19 @@ pub(crate) struct Topology {
     pub(crate) drives: BTreeMap<DriveId, DriveRecord>,
     /// The rack of each node that an operator has put into one.
     pub(crate) racks: BTreeMap<NodeId, String>,
+    /// The pool of each drive and of each table, unless it is the default pool.
+    pub(crate) drive_pools: BTreeMap<DriveId, String>,
+    pub(crate) table_pools: BTreeMap<TableId, String>,
+    pub(crate) classes: BTreeMap<String, ClassTarget>,
+    /// The table for new chunks of each class on drives, as far as there is one.
+    pub(crate) class_tables: BTreeMap<String, TableId>,
+    pub(crate) backends: BTreeMap<BackendId, BackendRecord>,
+    /// Whether an operator has ever used a pool, a class, a back end or re-encoding.
+    pub(crate) has_placement: bool,
+    pub(crate) reencoding: Option<Profile>,
+    /// When the site was created, and when it was last rebuilt. Both identify it to its back ends.
+    pub(crate) created: Timestamp,
+    pub(crate) rebuilt: Option<Timestamp>,
 }
 
 /// The nodes that may fail together.
@@ -77,7 +93,7 @@ impl Topology {
         self.drives.iter().map(|(&drive, record)| Target { drive, node: record.node, store: record.store })
     }
 
-    /// The drives that take new data.
+    /// The drives that take new data, of all pools.
     pub(crate) fn seats(&self) -> Vec<DriveSeat> {
         let numbers: BTreeMap<&String, u64> = self.racks.values().zip(0..).collect();
         let seat = |(&drive, record): (&DriveId, &DriveRecord)| {
@@ -98,39 +114,16 @@ impl Topology {
         racks.iter().any(|rack| racks.iter().filter(|other| *other == rack).count() > profile.parity())
     }
 
-    /// Plans the tables that the drives call for and the site does not have yet, with the next ids: for the profiles of old
-    /// chunks, and last for new chunks of the profile `new`. This computes for up to seconds.
-    pub(crate) fn due_tables(&self, new: Profile) -> Vec<PlacementTable> {
-        let seats = self.seats();
-        let is_for_seats =
-            |table: &&PlacementTable| table.made_for.iter().eq(seats.iter().map(|seat| &seat.drive));
-        let old: BTreeSet<Profile> = self.tables.values().map(|table| table.profile).collect();
-        let (mut due, mut last_id) = (Vec::new(), self.tables.keys().next_back().map_or(0, |id| id.0));
-        for profile in old.into_iter().filter(|old| *old != new).chain([new]) {
-            // When a drain is cancelled, the table from before it comes back, so that nothing moves that has not moved yet.
-            let earlier = self.tables.values().filter(is_for_seats).rfind(|table| table.profile == profile);
-            let newest = self.newest_table(profile);
-            let Some(table) = plan_table(TableId(last_id + 1), profile, &seats, earlier.or(newest)) else {
-                continue;
-            };
-            let in_force = if profile == new { self.table().filter(is_for_seats) } else { newest };
-            let has_same_places =
-                |known: &PlacementTable| known.profile == profile && known.groups == table.groups;
-            if !(in_force.is_some_and(has_same_places) && newest.is_some_and(has_same_places)) {
-                last_id += 1;
-                due.push(table);
-            }
-        }
-        due
-    }
-
     pub(crate) fn table(&self) -> Option<&PlacementTable> {
         self.current.and_then(|id| self.tables.get(&id))
     }
 
-    /// The newest table of a profile, by which chunks of that profile should be placed.
-    pub(crate) fn newest_table(&self, profile: Profile) -> Option<&PlacementTable> {
-        self.tables.values().rev().find(|table| table.profile == profile)
+    /// The newest table of a pool and a profile, by which such chunks should be placed.
+    pub(crate) fn newest_table(&self, pool: &str, profile: Profile) -> Option<&PlacementTable> {
+        self.tables
+            .values()
+            .rev()
+            .find(|table| table.profile == profile && self.planned_for(table.id) == pool)
     }
 
     /// Returns what is wrong with these drives as the places of a chunk's shards, by position.
@@ -156,7 +149,8 @@ impl Topology {
     /// Whether chunks can be placed by tables that give other drives than the newest of their profile.
     pub(crate) fn has_old_places(&self) -> bool {
         let is_old = |table: &PlacementTable| {
-            self.newest_table(table.profile).is_some_and(|newest| newest.groups != table.groups)
+            self.newest_table(self.pool_of_table(table.id), table.profile)
+                .is_some_and(|newest| newest.groups != table.groups)
         };
         self.tables.values().any(is_old)
     }
@@ -168,12 +162,13 @@ impl Topology {
         chunk: ChunkId,
         record: &ChunkRecord,
     ) -> Option<(Reason, &PlacementTable)> {
-        let table = self.newest_table(record.profile).filter(|table| table.id != record.table)?;
+        let pool = self.pool_of_table(record.table);
+        let table = self.newest_table(pool, record.profile).filter(|table| table.id > record.table)?;
         let (places, others) = (self.mapped(chunk, record), table.drives(chunk));
         if places.is_empty() || places == others {
             return None;
         }
-        let (own, new) = (self.weakness(places), self.weakness(others));
+        let (own, new) = (self.weakness_in(pool, places), self.weakness_in(pool, others));
         let reason = match own {
             _ if own.is_serious(record.profile) => Reason::Endangered,
             _ if own.leaving > 0 => Reason::Emptied,
@@ -222,7 +217,8 @@ impl TopologyCache {
         if last.epoch == site.epoch {
             return Ok(last);
         }
-        let topology = Arc::new(Topology {
+        let placement = placement::placement(view)?;
+        let mut topology = Topology {
             epoch: site.epoch,
             current: site.table,
             tables: tables(view)?,
@@ -231,7 +227,18 @@ impl TopologyCache {
                 .into_iter()
                 .filter_map(|(node, labels)| Some((node, labels.rack?)))
                 .collect(),
-        });
+            drive_pools: placement::pools_of_drives(view)?,
+            table_pools: placement::pools_of_tables(view)?,
+            classes: placement::classes(view)?,
+            class_tables: BTreeMap::new(),
+            backends: placement::backends(view)?,
+            has_placement: placement.is_some(),
+            reencoding: placement.and_then(|placement| placement.reencoding),
+            created: site.created,
+            rebuilt: rebuild(view)?.map(|rebuild| rebuild.begun),
+        };
+        topology.find_class_tables();
+        let topology = Arc::new(topology);
         let mut last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if last.epoch < topology.epoch {
             *last = topology.clone();

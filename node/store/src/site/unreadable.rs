@@ -6,13 +6,15 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
+use mucura_metadata::placement::{BodyCopy, blob_damage, current_copy};
 use mucura_metadata::{
     Body, BucketRecord, ChunkRecord, ExecuteError, ListedUpload, ListedVersion, VersionRecord, View,
     parts_of_upload,
 };
-use mucura_types::{ChunkId, DriveId, Timestamp, WriteId};
+use mucura_types::{BackendId, ChunkId, DriveId, Timestamp, WriteId};
 use tokio::time::Instant;
 
+use crate::backends::handle::BackendState;
 use crate::body::remote::Location;
 use crate::error::StoreError;
 use crate::shards::{DriveServiceState, ShardRef};
@@ -72,16 +74,30 @@ impl Store {
     pub fn unreadable_objects(&self) -> BoxFuture<'_, Result<(u64, Vec<UnreadableObject>), StoreError>> {
         Box::pin(async move {
             let writes = Arc::new(self.survey().unreadable_writes().await?);
+            let backends = self.backends(false).await?;
+            let has_damage = !writes.is_empty() || backends.iter().any(|backend| backend.stored.damaged > 0);
+            let is_down = |(id, state): (BackendId, BackendState)| {
+                let is_given_up = self
+                    .metadata()
+                    .topology
+                    .last()
+                    .backends
+                    .get(&id)
+                    .is_some_and(|record| record.is_given_up);
+                (is_given_up || matches!(state, BackendState::Down { .. })).then_some(id)
+            };
+            let down: BTreeSet<BackendId> =
+                self.objects().backends.own_states().into_iter().filter_map(is_down).collect();
             let (mut count, mut named, mut place) =
-                (0, Vec::new(), (!writes.is_empty()).then(Place::default));
+                (0, Vec::new(), (has_damage || !down.is_empty()).then(Place::default));
             while let Some(from) = place {
-                let writes = writes.clone();
+                let (writes, down) = (writes.clone(), down.clone());
                 let read = move |view: &dyn View| {
                     let mut found = Collector::default();
                     let next = page(view, from, PAGE, &mut found)?.next;
                     let mut unreadable = Vec::new();
                     for (object, body) in found.versions {
-                        if is_unreadable(view, &body, &writes)? {
+                        if is_unreadable(view, &body, &writes, &down)? {
                             unreadable.push(object);
                         }
                     }
@@ -140,12 +156,25 @@ impl Survey {
     }
 }
 
-fn is_unreadable(view: &dyn View, body: &Body, writes: &BTreeSet<WriteId>) -> Result<bool, ExecuteError> {
+/// Whether a body has a chunk among `writes`, or a blob that is damaged or on a back end that is `down`.
+fn is_unreadable(
+    view: &dyn View,
+    body: &Body,
+    writes: &BTreeSet<WriteId>,
+    down: &BTreeSet<BackendId>,
+) -> Result<bool, ExecuteError> {
     Ok(match Location::of(body) {
-        Location::Chunks(write) => writes.contains(&write),
+        Location::Chunks(body) => match current_copy(view, body)? {
+            BodyCopy { write, backend: None } => writes.contains(&write),
+            BodyCopy { write, backend: Some(backend) } => {
+                down.contains(&backend) || !blob_damage(view, backend, write)?.is_empty()
+            }
+        },
         Location::Parts(upload) => {
-            let parts = parts_of_upload(view, upload, 0, usize::MAX)?;
-            parts.iter().any(|(_, part)| matches!(&part.body, Body::Chunks(write) if writes.contains(write)))
+            let mut parts = parts_of_upload(view, upload, 0, usize::MAX)?.into_iter();
+            parts.try_fold(false, |found, (_, part)| {
+                Ok::<_, ExecuteError>(found || is_unreadable(view, &part.body, writes, down)?)
+            })?
         }
         Location::Inline(_) | Location::Remote(_) => false,
     })

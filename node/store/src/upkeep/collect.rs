@@ -55,7 +55,10 @@ impl Work for CollectGarbage {
     async fn step(&mut self, run: &WorkRun) -> Result<Next, StepFailed> {
         let (mut left, mut failure) = (0, None);
         run.begin("items", 0, Some(0));
-        for class in [GarbageClass::AtOnce, GarbageClass::AfterGrace, GarbageClass::Tombstone] {
+        let moved = self.metadata.topology.last().has_placement.then_some(GarbageClass::Moved);
+        for class in
+            [GarbageClass::AtOnce, GarbageClass::AfterGrace, GarbageClass::Tombstone].into_iter().chain(moved)
+        {
             // An item that fails again and again must not keep the garbage of the other classes.
             match self.collect_class(class, run).await {
                 Ok(count) => left += count,
@@ -81,7 +84,7 @@ impl CollectGarbage {
     async fn collect_class(&self, class: GarbageClass, run: &WorkRun) -> Result<u32, StoreError> {
         let settled = match class {
             GarbageClass::AtOnce => Timestamp::default(),
-            GarbageClass::AfterGrace | GarbageClass::Tombstone => {
+            GarbageClass::AfterGrace | GarbageClass::Tombstone | GarbageClass::Moved => {
                 let time = self.metadata.site_time().await?;
                 self.redate_future(class, time.now).await?;
                 time.settled
@@ -164,7 +167,7 @@ impl CollectGarbage {
 
     /// Removes the shards of an item from every drive that answers. Returns whether all of them are gone.
     async fn remove_shards(&self, item: GarbageItem) -> Result<bool, StoreError> {
-        let Garbage::Write(write) = item.garbage else {
+        let Some(write) = item.garbage.chunks() else {
             return Ok(true);
         };
         let cache = self.metadata.topology.clone();

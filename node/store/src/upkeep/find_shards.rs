@@ -12,7 +12,7 @@ use mucura_metadata::{
     PlaceShards, RebuildRecord, SearchStage, ShardException, View, chunks_from, garbage_of_write, rebuild,
     recovery,
 };
-use mucura_types::{ChunkId, DriveId, SessionId, Timestamp, WriteId};
+use mucura_types::{BackendId, ChunkId, DriveId, SessionId, Timestamp, WriteId};
 use tokio::time::Instant;
 
 use crate::error::StoreError;
@@ -69,11 +69,14 @@ struct Search {
     more_from: Option<WriteId>,
     /// Whether chunks are compared a second time, to find these.
     is_again: bool,
+    /// The back end and the folder that are searched next; none once all were.
+    next_folder: Option<(BackendId, u8)>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stage {
     Compares,
+    SearchesBackends,
     BringsBack,
     Done,
 }
@@ -101,6 +104,7 @@ impl FindShards {
             later: Vec::new(),
             more_from: None,
             is_again: false,
+            next_folder: Some((BackendId(0), 0)),
         })
     }
 }
@@ -164,6 +168,7 @@ impl ShardFinder {
     ) -> Result<Next, StepFailed> {
         match search.stage {
             Stage::Compares => self.compare(search, state, topology, run).await?,
+            Stage::SearchesBackends => self.search_next_folder(search, state, topology).await?,
             Stage::BringsBack => self.bring_next_back(search, state).await?,
             Stage::Done => {
                 // Shards that nothing knows are removed later. Until then, a drive may come that was forgotten.
@@ -277,14 +282,54 @@ impl ShardFinder {
         (search.total, search.after) = (total, Some(before(end)));
         if end == first_new {
             self.note_found(Vec::new(), &[], total, SearchStage::Compared).await?;
-            search.bodies.sort_by_key(|body| std::cmp::Reverse(body.begun()));
-            search.stage = Stage::BringsBack;
+            search.stage = Stage::SearchesBackends;
             tracing::info!(
                 moved = total.moved,
                 lost = total.lost,
                 "all drives were compared with the metadata copy"
             );
         }
+        Ok(())
+    }
+
+    /// Searches the next folder of the back ends, or goes on to bring back what was found.
+    async fn search_next_folder(
+        &self,
+        search: &mut Search,
+        state: &RebuildRecord,
+        topology: &Topology,
+    ) -> Result<(), StepFailed> {
+        let in_use = |(from, folder): (BackendId, u8)| {
+            let (id, _) = topology.backends.range(from..).find(|(_, record)| !record.is_given_up)?;
+            Some((*id, folder))
+        };
+        search.next_folder = search.next_folder.and_then(in_use);
+        let Some((backend, folder)) = search.next_folder.filter(|_| search.bodies.len() < BODIES_MAX) else {
+            search.bodies.sort_by_key(FoundBody::origin);
+            search.bodies.dedup_by_key(|body| body.origin());
+            search.bodies.sort_by_key(|body| std::cmp::Reverse(body.begun()));
+            search.stage = Stage::BringsBack;
+            return Ok(());
+        };
+        for stray in self.search_folder(backend, folder, state).await? {
+            match stray {
+                Stray::Body(body) => search.bodies.push(*body),
+                Stray::Unknown(object) if search.unknown.contains(&object) => {}
+                Stray::Unknown(object) => {
+                    search.total.unknown += 1;
+                    self.note_found(
+                        Vec::new(),
+                        std::slice::from_ref(&object),
+                        search.total,
+                        SearchStage::GoesOn,
+                    )
+                    .await?;
+                    search.unknown.extend((search.unknown.len() < BODIES_MAX).then_some(object));
+                }
+            }
+        }
+        search.next_folder =
+            Some(folder.checked_add(1).map_or((BackendId(backend.0 + 1), 0), |next| (backend, next)));
         Ok(())
     }
 
@@ -297,6 +342,10 @@ impl ShardFinder {
                     "some objects cannot be recovered yet: drives are full, or other sites have not \
                      reported which changes this site has lost",
                 ));
+            }
+            if search.next_folder.is_some() {
+                search.stage = Stage::SearchesBackends;
+                return Ok(());
             }
             if let Some(write) = search.more_from.take() {
                 let from = before(ChunkId { write, number: 0 });

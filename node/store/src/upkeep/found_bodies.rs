@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mucura_chunks::ShardHeader;
 use mucura_metadata::{
     Attributes, EncryptionMethod, FoundObject, FoundWhat, Origin, RebuildRecord, Rejection, VersionRecord,
     Versioning, View, WriteCondition, bucket_by_id, is_incomplete, missing_body, newest_version,
@@ -13,15 +12,17 @@ use mucura_types::{ChunkId, Order, Timestamp, WriteId};
 use tokio::time::Instant;
 
 use crate::body::note::{BodyNote, BodyOf};
+use crate::body::read::BlobPlace;
 use crate::body::request_body::BodySize;
 use crate::chunk_io::rebuild::ChunkPlace;
+use crate::chunk_io::write::Label;
 use crate::encryption::encrypted::SealWith;
 use crate::encryption::{BodyKey, BodySalt, SealedLayout, open_sealed};
 use crate::error::StoreError;
 use crate::objects::object::{CopySource, ObjectStream, PutObjectRequest};
 use crate::shards::ShardRef;
 use crate::site::topology::Topology;
-use crate::upkeep::find_shards::{Holders, ShardFinder, object};
+use crate::upkeep::find_shards::{Holders, ShardFinder};
 use crate::work::StepFailed;
 
 /// How often an object is tried that cannot be brought back now, as when drives are full, before others get their turn.
@@ -41,10 +42,15 @@ pub(crate) enum Stray {
 
 /// A whole body that the metadata does not know.
 pub(crate) struct FoundBody {
-    header: ShardHeader,
-    note: BodyNote,
-    chunks: Vec<ChunkPlace>,
-    tries: u32,
+    pub(super) write: WriteId,
+    pub(super) label: Label,
+    pub(super) places: FoundPlaces,
+    pub(super) tries: u32,
+}
+
+pub(super) enum FoundPlaces {
+    Chunks(Vec<ChunkPlace>),
+    Blobs(Vec<BlobPlace>),
 }
 
 /// What became of an object that was to be brought back.
@@ -89,24 +95,40 @@ impl Strays {
 
 impl FoundBody {
     pub(crate) fn begun(&self) -> Timestamp {
-        self.note.begun
+        self.label.note.begun
     }
 
     pub(crate) fn write(&self) -> WriteId {
-        self.header.shard.chunk.write
+        self.write
+    }
+
+    /// The write that first stored the body. The original and a moved copy of it may both be found.
+    pub(crate) fn origin(&self) -> WriteId {
+        match self.label.note.of {
+            BodyOf::Moved { body, .. } => body,
+            _ => self.write,
+        }
     }
 
     pub(crate) fn object(&self, what: FoundWhat) -> FoundObject {
-        object(&self.header, what)
+        FoundObject { what, bucket: self.label.bucket, key: self.label.key.clone().into() }
+    }
+
+    pub(super) fn stored_bytes(&self) -> u64 {
+        match &self.places {
+            FoundPlaces::Chunks(places) => places.iter().map(|place| place.layout.len()).sum(),
+            FoundPlaces::Blobs(places) => places.iter().map(|place| u64::from(place.record.len)).sum(),
+        }
     }
 
     /// Whether all of it is there. It is not if the upload broke off.
-    fn is_whole(&self) -> bool {
-        let stored = match self.note.salt {
-            None => self.note.size,
-            Some(_) => self.note.size.and_then(SealedLayout::of_plain).map(SealedLayout::sealed_len),
+    pub(super) fn is_whole(&self) -> bool {
+        let note = &self.label.note;
+        let stored = match note.salt {
+            None => note.size,
+            Some(_) => note.size.and_then(SealedLayout::of_plain).map(SealedLayout::sealed_len),
         };
-        stored == Some(self.chunks.iter().map(|place| place.layout.len()).sum())
+        stored == Some(self.stored_bytes())
     }
 }
 
@@ -122,9 +144,10 @@ impl ShardFinder {
         let mut found = Vec::new();
         for (write, chunks) in strays.0.into_iter().filter(|(write, _)| state.may_lack(write.session)) {
             let Some(body) = self.read_stray(write, chunks, topology).await? else { continue };
-            match body.note.of {
+            match body.label.note.of {
+                BodyOf::Moved { .. } => found.extend(self.take_moved(body, state).await?),
                 BodyOf::Object(_) if body.is_whole() => found.push(Stray::Body(Box::new(body))),
-                BodyOf::Object(_) if body.note.size.is_none() => {
+                BodyOf::Object(_) if body.label.note.size.is_none() => {
                     found.push(Stray::Unknown(body.object(FoundWhat::Unknown)));
                 }
                 BodyOf::Part { .. } => found.push(Stray::Unknown(body.object(FoundWhat::Unknown))),
@@ -158,7 +181,8 @@ impl ShardFinder {
         }
         let Some(header) = first else { return Ok(None) };
         let Ok(note) = BodyNote::decode(&header.note) else { return Ok(None) };
-        Ok(Some(FoundBody { header, note, chunks: places, tries: 0 }))
+        let label = Label { bucket: header.bucket, owner: header.owner, key: header.key, note, class: None };
+        Ok(Some(FoundBody { write, label, places: FoundPlaces::Chunks(places), tries: 0 }))
     }
 
     /// Stores a body anew as the object that it was, unless its key has a newer version.
@@ -170,7 +194,7 @@ impl ShardFinder {
         body: &mut FoundBody,
         state: &RebuildRecord,
     ) -> Result<Brought, StepFailed> {
-        let (bucket, key) = (body.header.bucket, body.header.key.clone());
+        let (bucket, key) = (body.label.bucket, body.label.key.clone());
         let read = move |view: &dyn View| {
             let Some(record) = bucket_by_id(view, bucket)? else { return Ok(None) };
             let newest = newest_version(view, bucket, key.as_bytes())?;
@@ -189,7 +213,7 @@ impl ShardFinder {
             return Ok(Brought::Later);
         }
         let is_newer = |(order, version): (Order, VersionRecord)| {
-            state.is_newer(order, version.summary.modified, body.note.begun)
+            state.is_newer(order, version.summary.modified, body.begun())
         };
         if newest.is_some_and(is_newer) {
             if record.versioning == Versioning::Never {
@@ -199,7 +223,7 @@ impl ShardFinder {
             return Ok(Brought::Replaced);
         }
         body.tries += 1;
-        let (bucket, key) = (body.header.bucket, body.header.key.clone());
+        let (bucket, key) = (body.label.bucket, body.label.key.clone());
         match self.store_again(body).await {
             Ok(()) => {
                 self.remove_found(body).await;
@@ -220,7 +244,9 @@ impl ShardFinder {
 
     /// Removes the shards of a body that is stored anew. Those on drives that do not answer are garbage later.
     async fn remove_found(&self, body: &FoundBody) {
-        for ChunkPlace { chunk, targets, .. } in &body.chunks {
+        // A rebuilt site deletes no blobs: they are swept after an operator has claimed their back end.
+        let FoundPlaces::Chunks(chunks) = &body.places else { return };
+        for ChunkPlace { chunk, targets, .. } in chunks {
             for (position, target) in (0u8..).zip(targets) {
                 let Some(target) = target else { continue };
                 let shard = ShardRef { chunk: *chunk, position };
@@ -237,12 +263,19 @@ impl ShardFinder {
         }
     }
 
+    pub(super) async fn open_stored(&self, body: &FoundBody) -> Result<ObjectStream, StoreError> {
+        match &body.places {
+            FoundPlaces::Chunks(places) => self.objects.open_chunks(places.clone()).await,
+            FoundPlaces::Blobs(places) => self.objects.open_blobs(places).await,
+        }
+    }
+
     async fn store_again(&self, body: &FoundBody) -> Result<(), StoreError> {
-        let FoundBody { header, note, chunks, .. } = body;
-        let (BodyOf::Object(attributes), Some(size)) = (&note.of, note.size) else {
+        let (header, note) = (&body.label, &body.label.note);
+        let (Some(attributes), Some(size)) = (note.of.attributes(), note.size) else {
             return Err(StoreError::internal("the note of a shard is inconsistent"));
         };
-        let stored = self.objects.open_chunks(chunks.clone()).await?;
+        let stored = self.open_stored(body).await?;
         let (stream, seal) = self.open_found(stored, header, note.salt, size, attributes).await?;
         let request = PutObjectRequest {
             bucket: header.bucket,
@@ -263,7 +296,7 @@ impl ShardFinder {
     async fn open_found(
         &self,
         stored: ObjectStream,
-        header: &ShardHeader,
+        header: &Label,
         salt: Option<[u8; 16]>,
         size: u64,
         attributes: &Attributes,

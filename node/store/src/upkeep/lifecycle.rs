@@ -13,6 +13,7 @@
 mod due_action;
 mod page;
 mod place;
+mod preview;
 mod walk;
 
 use std::sync::Arc;

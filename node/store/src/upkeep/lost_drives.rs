@@ -106,6 +106,11 @@ impl GiveUpLostDrives {
         let silent = topology.targets().filter(is_silent).map(|target| target.drive).collect();
         let mut overdue = self.answers.overdue(&topology.drives.keys().copied().collect(), &silent, patience);
         overdue.retain(|drive| topology.drives.get(drive).is_some_and(|record| !record.leaves));
+        // A pool that is silent as a whole has no drive to rebuild on, and must not hold up the others.
+        let left = topology.seats().into_iter().filter(|seat| !overdue.contains(&seat.drive));
+        let pools: BTreeSet<&str> = left.map(|seat| topology.pool_of_drive(seat.drive)).collect();
+        overdue
+            .retain(|drive| topology.drive_pools.get(drive).is_none_or(|pool| pools.contains(pool.as_str())));
         Ok(overdue)
     }
 }

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mucura_metadata::SetTable;
+use mucura_metadata::placement::DEFAULT_POOL;
+use mucura_metadata::{Returning, SetPoolTable, SetTable};
 use mucura_runtime::Blocking;
 use mucura_types::{DriveId, DriveSeat, PlacementTable, Profile, choose_profile};
 use tokio::time::Instant;
@@ -45,9 +46,13 @@ impl PlanPlacement {
     /// joined, and away from those that left or are being emptied.
     async fn lay_out(&self, topology: &Topology, profile: Profile) -> Result<(), StoreError> {
         let mut replaces = topology.tables.keys().next_back().copied();
-        for table in due_tables(&self.blocking, topology.clone(), profile).await? {
-            let (id, drives, for_new_chunks) = (table.id, table.made_for.len(), table.profile == profile);
-            let command = SetTable { table, replaces, for_new_chunks };
+        for (pool, table) in due_tables(&self.blocking, topology.clone(), profile).await? {
+            let (id, drives) = (table.id, table.made_for.len());
+            let for_new_chunks = pool == DEFAULT_POOL && table.profile == profile;
+            let command = match pool == DEFAULT_POOL {
+                true => Returning::new(SetTable { table, replaces, for_new_chunks }),
+                false => Returning::new(SetPoolTable { pool, table, replaces }),
+            };
             self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
             replaces = Some(id);
             match profile.parity {
@@ -65,7 +70,7 @@ pub(crate) async fn due_tables(
     blocking: &Blocking,
     topology: Topology,
     new: Profile,
-) -> Result<Vec<PlacementTable>, StoreError> {
+) -> Result<Vec<(String, PlacementTable)>, StoreError> {
     blocking.run(move || topology.due_tables(new)).await.map_err(StoreError::internal)
 }
 
@@ -76,7 +81,7 @@ pub(crate) fn profile_for(
     wanted: Option<Profile>,
     serves: impl Fn(DriveId) -> bool,
 ) -> Option<Profile> {
-    let seats = topology.seats();
+    let seats = topology.seats_of(DEFAULT_POOL);
     let drives = || seats.iter().map(|seat| &seat.drive);
     let stays =
         |table: &&PlacementTable| table.made_for.iter().eq(drives()) && !drives().all(|drive| serves(*drive));

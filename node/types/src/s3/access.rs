@@ -141,6 +141,17 @@ impl Acl {
         Self { grants: vec![Grant { grantee, permission: Permission::FullControl }] }
     }
 
+    /// The same grants, each to the user that `map` gives for its own.
+    #[must_use]
+    pub fn with_users(mut self, map: impl Fn(UserId) -> UserId) -> Self {
+        for grant in &mut self.grants {
+            if let Grantee::User(user) = &mut grant.grantee {
+                *user = map(*user);
+            }
+        }
+        self
+    }
+
     /// Whether the list grants something to all users, or to all authenticated users.
     pub fn is_public(&self) -> bool {
         self.grants.iter().any(|grant| grant.grantee.is_public())

@@ -18,14 +18,15 @@ const STORED_LEN_MAX: usize = 240 << 10;
 const COMPRESSED: u8 = 0;
 const COMPRESSION_LEVEL: u8 = 6;
 
-/// The value of [`MINIMUM_SIZE_HEADER`]. It has no effect, because all storage classes are stored alike.
+/// The value of [`MINIMUM_SIZE_HEADER`]. It has no effect: transitions relabel objects of every size.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MinimumSize(&'static str);
 
 impl MinimumSize {
     const ALL: [Self; 2] = [Self("all_storage_classes_128K"), Self("varies_by_storage_class")];
 
-    pub(crate) fn parse(text: &str) -> Result<Self, S3Error> {
+    /// Reads the value of the header.
+    pub fn parse(text: &str) -> Result<Self, S3Error> {
         Self::ALL.into_iter().find(|size| size.0 == text).ok_or_else(|| {
             let message = "The value must be all_storage_classes_128K or varies_by_storage_class.";
             S3Error::invalid_argument(message, MINIMUM_SIZE_HEADER, text)

@@ -1,5 +1,6 @@
 //! Reads a page of versions or uploads, and decides which actions of lifecycle rules are due.
 
+use mucura_metadata::imports::is_importing;
 use mucura_metadata::{
     BucketDocument, BucketRecord, ExecuteError, ListedUpload, ListedVersion, VersionRecord, View,
     bucket_document, places, site, version_modified,
@@ -58,7 +59,13 @@ pub(super) struct RuledBucket {
 /// Reads the page that begins at a place, and decides by the rules as they are now. All rows come from the
 /// same state of the metadata.
 pub(super) fn read(view: &dyn View, place: Place, look: Look) -> Found<Page> {
+    read_for(view, place, look, None)
+}
+
+/// Like [`read`]. Of the buckets that are importing, only `preview` is judged.
+pub(super) fn read_for(view: &dyn View, place: Place, look: Look, preview: Option<BucketId>) -> Found<Page> {
     let mut judge = Judge {
+        preview,
         look,
         newer: place.newer,
         walk: Walk::new(look, None),
@@ -80,6 +87,7 @@ pub(super) fn read(view: &dyn View, place: Place, look: Look) -> Found<Page> {
 /// Decides what is due for the versions and uploads of a page.
 struct Judge {
     look: Look,
+    preview: Option<BucketId>,
     /// What the last page noted of the key that it ended in.
     newer: Option<NewerVersions>,
     walk: Walk,
@@ -96,6 +104,9 @@ impl Visitor for Judge {
         after: Option<&VersionPlace>,
     ) -> Found<Wanted> {
         let Some(rules) = rules_of(view, name, bucket)? else { return Ok(Wanted::default()) };
+        if self.preview != Some(bucket.id) && is_importing(view, bucket.id)? {
+            return Ok(Wanted::default());
+        }
         if let (Some((key, last)), Some(newer)) = (after, self.newer) {
             let walked = WalkedKey { key: key.clone(), last: *last, newer };
             self.walk = Walk::new(self.look, still_walked(view, bucket.id, walked, self.look)?);

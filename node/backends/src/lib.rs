@@ -1,0 +1,24 @@
+//! External back ends: a shared directory, another S3 store and OpenStack Swift, behind one small interface.
+//!
+//! The crate also has the client through which imports read other S3 stores.
+//!
+//! Invariants:
+//! - The crate knows nothing of objects, keys or the metadata. A blob is a name and bytes.
+//! - It calls only the addresses that it is given, or that Swift's login names. It follows no redirects, and looks
+//!   for no credentials in the environment.
+//! - It does not retry and has no time limits, except for connecting. Both are the caller's.
+
+mod backend;
+mod conformance;
+mod directory;
+mod drivers;
+mod http_client;
+mod s3;
+mod s3_client;
+mod swift;
+
+pub use backend::{Backend, BackendError, Connector, NamePage};
+pub use conformance::check_conformance;
+pub use drivers::Drivers;
+pub use http_client::{Reply, ResponseBody, parse_bucket_url};
+pub use s3_client::{S3Client, S3Request};

@@ -1,0 +1,167 @@
+//! Starts imports, and runs their passes as a background job of the leader.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use mucura_backends::Drivers;
+use mucura_metadata::imports::ImportState;
+use mucura_metadata::{Rejection, user_by_key};
+
+use mucura_store::{
+    ImportPass, ImportSecrets, Next, Pausing, ROOT_USER, RunsOn, StepFailed, Store, StoreError, Work,
+    WorkKind, WorkRun,
+};
+use mucura_types::{BucketId, S3Endpoint, UserId};
+use tokio::sync::Semaphore;
+use tokio::task::{AbortHandle, JoinSet};
+use tokio::time::{Instant, sleep, timeout};
+
+use crate::error::ImportError;
+use crate::pass::Pass;
+use crate::source::Source;
+use crate::users::find_user;
+
+pub const IMPORT_JOB: &str = "import";
+
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+const BUCKETS_AT_ONCE: usize = 4;
+/// Objects and parts in transfer, for all buckets together.
+const TRANSFERS_MAX: usize = 12;
+/// The pause before an interrupted pass is resumed.
+const RETRY_DELAY: Duration = Duration::from_secs(5);
+pub(crate) const READ_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long the source may take when an operator starts an import.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// What passes need of their node.
+#[derive(Clone)]
+pub struct Importer {
+    pub store: Store,
+    pub drivers: Drivers,
+    /// The storage classes that the node's configuration names.
+    pub storage_classes: Vec<String>,
+}
+
+pub struct ImportRequest {
+    pub bucket: String,
+    pub endpoint: S3Endpoint,
+    pub secrets: ImportSecrets,
+    /// By default the owner at the source if that user was imported, else the holder of the access key, else root.
+    pub owner: Option<UserId>,
+    pub users: BTreeMap<String, UserId>,
+    pub skips_policy: bool,
+}
+
+impl Importer {
+    pub fn run_job(&self) {
+        let importer = self.clone();
+        self.store.run(move || ImportJob {
+            importer: importer.clone(),
+            transfers: Arc::new(Semaphore::new(TRANSFERS_MAX)),
+            tasks: JoinSet::new(),
+            running: BTreeMap::new(),
+            last_started: BucketId::default(),
+        });
+    }
+
+    /// Checks that the source can be listed, and begins a pass. Nothing is created if the check fails.
+    pub async fn start(&self, request: ImportRequest) -> Result<(), ImportError> {
+        let source = Source::new(
+            self.drivers
+                .s3_client(&request.endpoint, &request.secrets.secret_key)
+                .map_err(ImportError::refused)?,
+        );
+        let check = async {
+            source.list("", None, 1).await?;
+            self.owner(&source, &request).await
+        };
+        let owner = timeout(CHECK_TIMEOUT, check)
+            .await
+            .map_err(|_| ImportError::of_source("it does not respond"))??;
+        let ImportRequest { bucket, endpoint, secrets, users, skips_policy, .. } = request;
+        tracing::info!(bucket, source = %endpoint, "an operator starts a pass of an import");
+        self.store.start_import((&bucket, owner), endpoint, &secrets, users, skips_policy).await?;
+        // The leader also looks by itself.
+        self.store.run_work(IMPORT_JOB, Instant::now() + POLL_INTERVAL).await.ok();
+        Ok(())
+    }
+
+    async fn owner(&self, source: &Source, request: &ImportRequest) -> Result<UserId, ImportError> {
+        if let Some(owner) = request.owner {
+            return Ok(owner);
+        }
+        let fresh = self.store.fresh(Instant::now() + READ_TIMEOUT).await?;
+        if let Some(id) = source.owner().await?
+            && let Some(owner) = find_user(&fresh, &request.users, &id).await?
+        {
+            return Ok(owner);
+        }
+        let access_key = request.endpoint.access_key.clone();
+        Ok(fresh.scan(move |view| user_by_key(view, &access_key)).await?.map_or(ROOT_USER, |key| key.user))
+    }
+}
+
+struct ImportJob {
+    importer: Importer,
+    transfers: Arc<Semaphore>,
+    tasks: JoinSet<()>,
+    running: BTreeMap<BucketId, (u32, AbortHandle)>,
+    last_started: BucketId,
+}
+
+impl ImportJob {
+    fn spawn(&mut self, id: ImportPass, run: &WorkRun) {
+        let (importer, transfers, run) = (self.importer.clone(), self.transfers.clone(), run.clone());
+        let task = self.tasks.spawn(async move {
+            match Box::pin(Pass::run(importer, transfers, id, &run)).await {
+                Ok(())
+                | Err(ImportError::Store(StoreError::Rejected(
+                    Rejection::NotImporting | Rejection::NoSuchBucket,
+                ))) => {}
+                Err(error) => {
+                    run.note_failure(error);
+                    sleep(RETRY_DELAY).await;
+                }
+            }
+        });
+        self.running.insert(id.bucket, (id.pass, task));
+    }
+}
+
+impl Work for ImportJob {
+    const KIND: WorkKind = WorkKind {
+        name: IMPORT_JOB,
+        runs_on: RunsOn::Leader,
+        pausing: Pausing::Allowed,
+        rest_max: RETRY_DELAY,
+    };
+
+    async fn step(&mut self, run: &WorkRun) -> Result<Next, StepFailed> {
+        while let Some(ended) = self.tasks.try_join_next() {
+            ended.err().filter(tokio::task::JoinError::is_panic).map_or(Ok(()), Err)?;
+        }
+        let mut imports = self.importer.store.imports().await?;
+        imports.retain(|(_, progress)| {
+            matches!(progress.state, ImportState::Settings | ImportState::Objects { .. })
+        });
+        self.running.retain(|bucket, (pass, task)| {
+            let goes_on = !task.is_finished()
+                && imports.iter().any(|(id, progress)| id == bucket && progress.pass == *pass);
+            if !goes_on {
+                task.abort();
+            }
+            goes_on
+        });
+        // A bucket whose source keeps failing must not keep its place for ever, so the buckets take turns.
+        let first = imports.iter().position(|(id, _)| *id > self.last_started).unwrap_or(0);
+        imports.rotate_left(first);
+        for (bucket, progress) in imports {
+            if self.running.len() < BUCKETS_AT_ONCE && !self.running.contains_key(&bucket) {
+                self.spawn(ImportPass { bucket, pass: progress.pass }, run);
+                self.last_started = bucket;
+            }
+        }
+        Ok(Next::after(POLL_INTERVAL))
+    }
+}

@@ -1,0 +1,200 @@
+//! Moves the bodies of one version to where they belong now.
+
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use mucura_metadata::placement::{Destination, MoveKey, is_live};
+use mucura_metadata::{Attributes, Rejection, VersionRecord, View, trashed_at, version_at};
+use mucura_runtime::BoxFuture;
+use mucura_types::Timestamp;
+use tokio::time::{Instant, sleep_until};
+
+use crate::body::moving::BodyToMove;
+use crate::body::note::{BodyNote, BodyOf};
+use crate::body::reader::first_bytes;
+use crate::chunk_io::write::Label;
+use crate::error::StoreError;
+use crate::objects::Objects;
+use crate::objects::replicas::TakenVersion;
+use crate::site::misplaced::{Rules, StoredPiece};
+use crate::site::settings::MOVE_MIB_PER_S;
+
+/// A body from another site goes to the drives first, and the class may change during a move.
+const ROUNDS_MAX: usize = 4;
+/// Moves leave a twentieth of each drive to clients, but no more than this.
+const HEADROOM_BYTES_MAX: u64 = 20 << 30;
+const READ_TIMEOUT: Duration = Duration::from_secs(10);
+
+pub(super) struct VersionMover {
+    pub(super) objects: Arc<Objects>,
+    /// When the pace of this node allows the next body to begin.
+    next_start: Mutex<Instant>,
+}
+
+impl VersionMover {
+    pub(super) fn new(objects: Arc<Objects>) -> Self {
+        Self { objects, next_start: Mutex::new(Instant::now()) }
+    }
+
+    /// Fails at once for a back end that is known to be down.
+    pub(super) fn check_destination(&self, destination: Destination) -> Result<(), StoreError> {
+        let topology = self.objects.metadata.topology.last();
+        match destination {
+            // The queue of a back end that no class uses any more is still worked off.
+            Destination::Backend(id)
+                if topology.classes.values().any(|target| target.destination() == destination) =>
+            {
+                let backend = self.objects.backends.get(id)?;
+                backend.check_reachable().map_err(|error| backend.error(error))
+            }
+            Destination::Backend(_) | Destination::Drives => Ok(()),
+        }
+    }
+
+    /// Returns once nothing of the version is left to move.
+    pub(super) fn move_version<'a>(&'a self, item: &'a MoveKey) -> BoxFuture<'a, Result<(), StoreError>> {
+        Box::pin(async move {
+            for _ in 0..ROUNDS_MAX {
+                let Some((version, destination, pieces)) = self.misplaced(item).await? else { return Ok(()) };
+                for piece in pieces {
+                    self.wait_for_turn(piece.stored_bytes()).await?;
+                    match self.move_piece(item, &version, destination, &piece).await {
+                        Ok(()) => {}
+                        Err(StoreError::Rejected(
+                            Rejection::PreconditionFailed | Rejection::NoSuchBackend,
+                        )) => break,
+                        Err(_)
+                            if !self.objects.metadata.read(move |view| is_live(view, piece.body)).await? =>
+                        {
+                            break;
+                        }
+                        Err(error) => return Err(error),
+                    }
+                }
+            }
+            Err(StoreError::unavailable("a version keeps changing while it is moved"))
+        })
+    }
+
+    async fn misplaced(
+        &self,
+        item: &MoveKey,
+    ) -> Result<Option<(VersionRecord, Destination, Vec<StoredPiece>)>, StoreError> {
+        let metadata = &self.objects.metadata;
+        metadata.consensus.linearize(READ_TIMEOUT).await.map_err(StoreError::unavailable)?;
+        let (MoveKey { bucket, key, order, .. }, cache) = (item.clone(), metadata.topology.clone());
+        let now = Timestamp(metadata.consensus.clock().now_ms());
+        let read = move |view: &dyn View| {
+            let (version, is_trashed) = match version_at(view, bucket, &key, order)? {
+                Some(version) => (version, false),
+                None => match trashed_at(view, bucket, &key, order)? {
+                    Some((_, trashed)) => (trashed.version, true),
+                    None => return Ok(None),
+                },
+            };
+            let (destination, pieces) =
+                Rules { view, topology: &*cache.of(view)?, now }.misplaced(bucket, &version, is_trashed)?;
+            Ok((!pieces.is_empty()).then_some((version, destination, pieces)))
+        };
+        metadata.scan(read).await
+    }
+
+    async fn wait_for_turn(&self, bytes: u64) -> Result<(), StoreError> {
+        let rate = self.objects.metadata.settings().await?.get(&MOVE_MIB_PER_S).max(1);
+        let start = {
+            let mut next = self.next_start.lock().unwrap_or_else(PoisonError::into_inner);
+            let start = Instant::now().max(*next);
+            *next = start + Duration::from_micros((bytes.saturating_mul(1_000_000) >> 20) / rate);
+            start
+        };
+        sleep_until(start).await;
+        Ok(())
+    }
+
+    async fn move_piece(
+        &self,
+        item: &MoveKey,
+        version: &VersionRecord,
+        destination: Destination,
+        piece: &StoredPiece,
+    ) -> Result<(), StoreError> {
+        let (objects, size) = (&self.objects, piece.stored_bytes());
+        let body = BodyToMove {
+            body: piece.body,
+            from: piece.copy.write,
+            size,
+            label: self.label(item, version, piece),
+        };
+        if let (Destination::Backend(backend), false) = (destination, piece.is_lost) {
+            return objects.move_to_backend(&body, backend).await;
+        }
+        self.check_drives(body.label.class.as_deref())?;
+        if !piece.is_lost {
+            return objects
+                .move_to_drives(&body, objects.open_stored(piece.body, 0..size).await?, None)
+                .await;
+        }
+        let sites = objects.remote.other_sites.get().ok_or(StoreError::Elsewhere)?;
+        let wanted = TakenVersion {
+            bucket: item.bucket,
+            key: item.key.clone(),
+            order: item.order,
+            owner: version.summary.owner,
+        };
+        let (sent, bytes) =
+            sites.read_stored(wanted, piece.part.map_or(0, |number| number.saturating_sub(1)), 0).await?;
+        if sent.first().is_none_or(|sent| {
+            sent.stored != size || sent.part.as_ref().map(|(number, _)| *number) != piece.part
+        }) {
+            return Err(StoreError::unavailable("no other site has sent the data that a back end has lost"));
+        }
+        objects
+            .move_to_drives(&body, first_bytes(bytes, size), piece.seal.is_none().then_some(piece.md5))
+            .await?;
+        tracing::info!(bucket = %item.bucket, key = %body.label.key, "data that a back end had lost was fetched from another site");
+        Ok(())
+    }
+
+    fn label(&self, item: &MoveKey, version: &VersionRecord, piece: &StoredPiece) -> Label {
+        let class = version.summary.storage_class.clone();
+        let is_own_object = piece.part.is_none() && item.order.site == self.objects.metadata.site;
+        let attributes =
+            is_own_object.then(|| Attributes { storage_class: class.clone(), ..version.attributes.clone() });
+        let note = BodyNote {
+            begun: version.summary.modified,
+            size: Some(piece.size),
+            salt: piece.seal.map(|seal| seal.salt),
+            of: BodyOf::Moved { body: piece.body, attributes },
+        };
+        let key = String::from_utf8_lossy(&item.key).into_owned();
+        Label { bucket: item.bucket, owner: version.summary.owner, key, note, class }
+    }
+
+    /// Fails unless the drives of a class can take all shards of a copy, and keep some space for clients.
+    fn check_drives(&self, class: Option<&str>) -> Result<(), StoreError> {
+        let (topology, health) = (self.objects.metadata.topology.last(), &self.objects.chunks.health);
+        let Some(table) = topology.table_for(class) else { return Ok(()) };
+        let pool = topology.planned_for(table.id);
+        for drive in &table.made_for {
+            let report = topology
+                .target(*drive)
+                .filter(|target| health.writable(*target))
+                .and_then(|target| health.health(target));
+            match report {
+                Some(report) if report.bytes_free >= (report.bytes_total / 20).min(HEADROOM_BYTES_MAX) => {}
+                Some(_) => {
+                    return Err(StoreError::unavailable(format_args!(
+                        "moves to the pool {pool} wait: drive {drive} is nearly full"
+                    )));
+                }
+                // Its shards would be missing, or crowd on other nodes.
+                None => {
+                    return Err(StoreError::unavailable(format_args!(
+                        "moves to the pool {pool} wait: drive {drive} accepts no data"
+                    )));
+                }
+            }
+        }
+        Ok(())
+    }
+}
