@@ -100,6 +100,29 @@ groups:
         annotations:
           summary: "the S3 certificate of {{ $labels.instance }} has expired, or expires within two weeks"
           runbook: docs/runbooks/expired-certificates.md
+      - alert: MucuraBackendDown
+        expr: min by (site, backend) (mucura_backend_up) == 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "a node of {{ $labels.site }} cannot read from the back end {{ $labels.backend }}"
+          runbook: docs/runbooks/backend.md
+      - alert: MucuraBackendBacklog
+        # The backlog has not been empty for six hours, and is growing.
+        expr: |
+          max by (site, backend) (min_over_time(mucura_backend_backlog_bytes[6h])) > 0
+            and max by (site, backend) (delta(mucura_backend_backlog_bytes[6h])) > 0
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "objects for the back end {{ $labels.backend }} pile up on the drives of {{ $labels.site }}"
+          runbook: docs/runbooks/backend.md
+      - alert: MucuraBackendLostBlobs
+        expr: max by (site, backend) (mucura_backend_lost_blobs) > 0
+        labels: {severity: page}
+        annotations:
+          summary: "the back end {{ $labels.backend }} has lost data of {{ $labels.site }}"
+          runbook: docs/runbooks/backend.md
       - alert: MucuraServerErrors
         # A client that exceeds its rate limit gets 503, which is not a fault of the site.
         expr: |

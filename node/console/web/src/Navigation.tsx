@@ -113,6 +113,7 @@ function OperatorItems({ path }: { path: string }): ReactNode {
         items={[
           ["/operate", "pulse", t("Overview")],
           ["/operate/nodes", "nodes", t("Nodes and drives"), faults],
+          ["/operate/storage", "table", t("Storage classes")],
           ["/operate/jobs", "clock", t("Background jobs")],
           ["/operate/sites", "sites", t("Linked sites")],
           ["/operate/buckets", "folder", t("Buckets")],

@@ -15,11 +15,13 @@ import { Overview } from "./Overview";
 import { Settings } from "./Settings";
 import { SiteKeys } from "./SiteKeys";
 import { Sites } from "./Sites";
+import { Storage } from "./Storage";
 import { Usage } from "./Usage";
 
 const SCREENS: Record<string, () => ReactNode> = {
   "/operate": Overview,
   "/operate/nodes": Nodes,
+  "/operate/storage": Storage,
   "/operate/jobs": Jobs,
   "/operate/sites": Sites,
   "/operate/buckets": Buckets,
