@@ -1,5 +1,6 @@
 //! The catalogue of faults. Each is one function that installs the fault, verifies that it is in force, holds it, and undoes it.
 
+mod backend;
 mod clock;
 mod cluster;
 mod compound;
@@ -16,12 +17,13 @@ use futures_util::future::LocalBoxFuture;
 pub(crate) use injection::{DRIVE_HANGS, FaultRecord, Injection, POWER_CUT, REQUESTS_FAIL};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-pub const FAULT_GROUPS: [(&str, &[Fault]); 10] = [
+pub const FAULT_GROUPS: [(&str, &[Fault]); 11] = [
     ("network", network::FAULTS),
     ("line", line::FAULTS),
     ("process", process::FAULTS),
     ("drive", drive::FAULTS),
     ("rot", rot::FAULTS),
+    ("backend", backend::FAULTS),
     ("metadata", metadata::FAULTS),
     ("clock", clock::FAULTS),
     ("cluster", cluster::FAULTS),

@@ -1,6 +1,7 @@
 //! Carries out the clients' requests on a node's store. In `mucura serve` the S3 front end does this.
 
 mod archive;
+mod moves;
 mod sites;
 mod tenants;
 
@@ -26,6 +27,7 @@ use tokio::time::Instant;
 use crate::inventory;
 use crate::node::Machine;
 use crate::requests::{Ask, Failure, Got, Reply, SiteState, failure_of};
+pub(crate) use moves::MoveAsk;
 pub(crate) use tenants::TenantAsk;
 
 /// The bucket that all clients use.
@@ -248,6 +250,7 @@ impl Handler {
             Ask::CheckReplicated => self.check_replicated().await,
             Ask::DropChanges => self.drop_changes().await,
             Ask::Tenant(ask) => self.tenant(ask).await,
+            Ask::Move(ask) => self.placement(ask).await,
         }
     }
 
@@ -289,6 +292,7 @@ impl Handler {
             status.drives.iter().filter_map(|drive| Some((drive.id, drive.health.as_ref()?.shards)));
         Ok(Reply::Status(SiteState {
             placed_drives: usize::try_from(status.placed_drives).unwrap(),
+            pooled_drives: self.pooled_drives().await?,
             at_risk: status.stripes_at_risk,
             leader: status.leader.map(|node| node.0),
             drives: serving.collect(),

@@ -1,16 +1,17 @@
-//! Checks the usage counters, the quota and the trash in the metadata of every node, throughout a run.
+//! Checks the usage counters, the quota, the trash and the pools in the metadata of every node, throughout a run.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use mucura_consensus::Consensus;
 use mucura_metadata::merge::Dot;
+use mucura_metadata::placement::{moved_body, pools_of_drives, pools_of_tables};
 use mucura_metadata::usage::{Usage, bucket_usage, owner_usages, quota_of_bucket, recount};
 use mucura_metadata::{
-    Body, ExecuteError, Garbage, GarbageClass, View, buckets_from, chunks_of_write, garbage, parts_of_upload,
-    site_clock, versions_from,
+    Body, ETag, ExecuteError, Garbage, GarbageClass, VersionSummary, View, buckets_from, chunks_from,
+    chunks_of_write, drives, garbage, parts_of_upload, site_clock, tables, versions_from,
 };
-use mucura_types::{BucketId, HybridTime, SiteId, UserId, WriteId};
+use mucura_types::{BucketId, HybridTime, Order, SiteId, Timestamp, UserId, WriteId};
 use tokio::time::sleep;
 
 use crate::monitor::Monitor;
@@ -25,6 +26,8 @@ struct Audit {
     owners: BTreeMap<BucketId, UserId>,
     /// The bytes of each version, with its bucket and the site's time when the version was last seen there.
     bodies: BTreeMap<WriteId, (BucketId, u64)>,
+    /// What listings showed of each version when it was first seen.
+    summaries: BTreeMap<(BucketId, Order), (ETag, Timestamp, u64)>,
     wrong: Vec<String>,
 }
 
@@ -55,11 +58,31 @@ impl Audit {
             Vec::from_iter(buckets_from(view, "", usize::MAX)?.into_iter().map(|(_, bucket)| bucket));
         self.owners.extend(buckets.iter().map(|bucket| (bucket.id, bucket.owner)));
         self.check_counters(view)?;
+        self.check_pools(view)?;
         for bucket in &buckets {
             self.check_quota_and_note_bodies(view, site, bucket.id)?;
         }
         self.bodies.retain(|_, (id, _)| trusts_clocks && buckets.iter().any(|bucket| bucket.id == *id));
         self.check_grace(view)
+    }
+
+    fn check_pools(&mut self, view: &dyn View) -> Result<(), ExecuteError> {
+        let pools = pools_of_drives(view)?;
+        if pools.is_empty() {
+            return Ok(());
+        }
+        let (tables, table_pools, known) = (tables(view)?, pools_of_tables(view)?, drives(view)?);
+        for (id, record) in chunks_from(view, None, usize::MAX)? {
+            let mapped = tables[&record.table].drives(id);
+            let places =
+                (0..record.profile.shards()).filter_map(|position| record.location(position, mapped));
+            for drive in places.filter(|drive| known.contains_key(drive)) {
+                if pools.get(&drive) != table_pools.get(&record.table) {
+                    self.wrong.push(format!("chunk {id} has a shard on drive {drive}, outside its pool"));
+                }
+            }
+        }
+        Ok(())
     }
 
     fn check_counters(&mut self, view: &dyn View) -> Result<(), ExecuteError> {
@@ -97,6 +120,12 @@ impl Audit {
             if let Body::Chunks(write) | Body::Parts(write) = listed.version.body {
                 self.bodies.insert(write, (bucket, now_ms));
             }
+            let VersionSummary { etag, modified, size, .. } = listed.version.summary;
+            if *self.summaries.entry((bucket, listed.order)).or_insert((etag, modified, size))
+                != (etag, modified, size)
+            {
+                self.wrong.push(format!("version {} has changed its ETag, date or size", listed.order));
+            }
             // A deleted version comes back, under another dot, if another site has locked it meanwhile.
             let dots = listed.version.merge_state(listed.order).dots;
             if listed.order.site == site && dots.iter().any(|(dot, _)| dot == Dot::of(listed.order)) {
@@ -114,7 +143,10 @@ impl Audit {
         let now_ms = true_time_ms();
         self.bodies.retain(|_, (_, seen_ms)| now_ms < *seen_ms + GRACE_S * 1000);
         for (write, (_, seen_ms)) in &self.bodies {
-            if chunks_of_write(view, *write)?.is_empty() && parts_of_upload(view, *write, 0, 1)?.is_empty() {
+            if moved_body(view, *write)?.is_none()
+                && chunks_of_write(view, *write)?.is_empty()
+                && parts_of_upload(view, *write, 0, 1)?.is_empty()
+            {
                 let after_ms = now_ms.saturating_sub(*seen_ms);
                 self.wrong.push(format!(
                     "the bytes of {write:?} are gone at most {after_ms} ms after their removal"

@@ -50,8 +50,13 @@ impl Console {
         drives: usize,
     ) -> Result<(), String> {
         for node in nodes {
-            let SiteState { placed_drives, at_risk, leader, drives: serving } = self.status(node).await?;
-            if placed_drives != drives || serving.len() != drives || at_risk != 0 || leader.is_none() {
+            let SiteState { placed_drives, pooled_drives, at_risk, leader, drives: serving } =
+                self.status(node).await?;
+            if placed_drives + pooled_drives != drives
+                || serving.len() != drives
+                || at_risk != 0
+                || leader.is_none()
+            {
                 return Err(format!(
                     "node{} says {} of {drives} drives serve, {at_risk} chunks are at risk, leader {leader:?}",
                     node + 1,

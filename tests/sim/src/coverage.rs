@@ -55,6 +55,9 @@ const PATHS_BETWEEN_SITES: [(&str, &str); 5] = [
     ("the data of an object could not be sent to another site", "bytes on their way when a line was cut"),
 ];
 
+/// The same for moves.
+const PATHS_OF_MOVES: [(&str, &str); 1] = [("orphaned blob deleted", "orphan swept")];
+
 /// Operations and their outcomes that a run must have met.
 const OPERATIONS: [&str; 23] = [
     "put",
@@ -156,8 +159,11 @@ impl<S: tracing::Subscriber> Layer<S> for Paths {
     fn on_event(&self, event: &tracing::Event<'_>, _: Context<'_, S>) {
         let mut fields = LogFields::default();
         event.record(&mut fields);
-        if let Some((_, name)) =
-            PATHS.iter().chain(&PATHS_BETWEEN_SITES).find(|(text, _)| *text == fields.message)
+        if let Some((_, name)) = PATHS
+            .iter()
+            .chain(&PATHS_BETWEEN_SITES)
+            .chain(&PATHS_OF_MOVES)
+            .find(|(text, _)| *text == fields.message)
         {
             match name.is_empty() {
                 false => self.0.count(name),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use mucura_metadata::placement::current_copy;
 use mucura_metadata::{
     Body, ChunkRecord, ExecuteError, GarbageClass, ListedVersion, UploadQuery, View, all_trash, bucket_by_id,
     chunks_from, chunks_of_write, drives, garbage, list_uploads, parts_of_upload, tables, versions_from,
@@ -92,7 +93,7 @@ pub(crate) fn take(view: &dyn View, bucket: BucketId) -> Result<Inventory, Execu
         let mucura_metadata::DriveRecord { node, store, path, .. } = record;
         inventory.drives.push(KnownDrive { id, node, store, path });
     }
-    for class in [GarbageClass::AtOnce, GarbageClass::AfterGrace] {
+    for class in [GarbageClass::AtOnce, GarbageClass::AfterGrace, GarbageClass::Moved] {
         inventory.garbage += garbage(view, class, None, HybridTime(u64::MAX), usize::MAX)?.len();
     }
     Ok(inventory)
@@ -101,7 +102,9 @@ pub(crate) fn take(view: &dyn View, bucket: BucketId) -> Result<Inventory, Execu
 fn chunks_of(view: &dyn View, body: &Body, to: &mut Vec<ChunkId>) -> Result<(), ExecuteError> {
     match body {
         Body::Inline(_) | Body::Elsewhere => {}
-        Body::Chunks(write) => to.extend(chunks_of_write(view, *write)?.into_iter().map(|(id, _)| id)),
+        Body::Chunks(body) => {
+            to.extend(chunks_of_write(view, current_copy(view, *body)?.write)?.into_iter().map(|(id, _)| id))
+        }
         Body::Parts(upload) => {
             for (_, part) in parts_of_upload(view, *upload, 0, usize::MAX)? {
                 chunks_of(view, &part.body, to)?;

@@ -13,6 +13,7 @@
 mod answer;
 mod archive;
 mod audit;
+mod backends;
 mod choices;
 mod client;
 mod console;
@@ -22,6 +23,7 @@ mod history;
 mod inspect;
 mod inventory;
 mod monitor;
+mod moves;
 mod node;
 mod page;
 mod planted;
@@ -57,6 +59,9 @@ struct Arguments {
     /// Simulates two or three sites that share a bucket.
     #[arg(long)]
     sites: bool,
+    /// Simulates a site whose objects move between pools, erasure codes and back ends.
+    #[arg(long, conflicts_with = "sites")]
+    moves: bool,
     /// Replays one seed, and logs what happens.
     #[arg(long)]
     seed: Option<u64>,
@@ -85,10 +90,11 @@ struct Arguments {
 const SEEDS_FOR_A_BUG: std::ops::Range<u64> = 1..301;
 
 fn main() -> ExitCode {
-    let Arguments { sites, seed, seeds, coverage, twice, quiet, bug, bugs } = Arguments::parse();
+    let Arguments { sites, moves, seed, seeds, coverage, twice, quiet, bug, bugs } = Arguments::parse();
     let bug = bug.as_deref();
     let scenario = match bug {
         None if sites => Scenario::LinkedSites,
+        None if moves => Scenario::Moves,
         None => Scenario::OneSite,
         Some(bug) => planted::scenario_of(bug),
     };
@@ -107,7 +113,7 @@ fn main() -> ExitCode {
         None if bugs || bug.is_some() => {
             let is_wanted = |name: &String| match bug {
                 Some(bug) => name == bug,
-                None => !sites || planted::scenario_of(name) == scenario,
+                None => !(sites || moves) || planted::scenario_of(name) == scenario,
             };
             let wanted = planted::names().into_iter().filter(is_wanted).collect();
             report::planted_bugs(wanted, &seeds.unwrap_or(SEEDS_FOR_A_BUG))

@@ -15,6 +15,7 @@ use mucura_runtime::{Clock, Disk, Runtime, SimDisk, Simulated};
 use mucura_store::{SiteSettings, Store, StoreConfig};
 use mucura_types::{NodeId, SiteId};
 
+use crate::backends::SimBackends;
 use crate::choices::Choices;
 use crate::monitor::Monitor;
 use crate::shape::{Pace, Shape};
@@ -65,6 +66,7 @@ pub(crate) struct Machine {
     pub(crate) added: Arc<Mutex<Vec<PathBuf>>>,
     /// The name and the addresses by which the site knows the machine's node.
     pub(crate) record: KnownNode,
+    pub(crate) backends: Option<SimBackends>,
 }
 
 /// The wall clock of a machine: the true time plus an error that faults can set.
@@ -116,7 +118,20 @@ impl Machine {
         let runtime = Runtime { clock: clock.clone(), blocking, ..runtime };
         let plug = Plug::new(trace.clone(), Choices::new(seed, &format!("loss at {}", name(number))));
         let added = Arc::default();
-        Self { number, place, runtime, disk, shape, pace, clock, plug, monitor, added, record }
+        Self {
+            number,
+            place,
+            runtime,
+            disk,
+            shape,
+            pace,
+            clock,
+            plug,
+            monitor,
+            added,
+            record,
+            backends: None,
+        }
     }
 
     fn drives(&self) -> Vec<PathBuf> {
@@ -145,7 +160,12 @@ impl Machine {
         self.format_drives(&**disk).await?;
         self.plug.pull();
         let dir = LockedDir::open(&self.runtime, dir).await.map_err(text)?;
-        Member::start(self.config(&dir), dir, &self.runtime, &self.plug.sockets()).await.map_err(text)
+        let member =
+            Member::start(self.config(&dir), dir, &self.runtime, &self.plug.sockets()).await.map_err(text)?;
+        if let Some(backends) = &self.backends {
+            member.store.use_backends(backends.for_node(self.number));
+        }
+        Ok(member)
     }
 
     async fn join(&self, dir: &NodeDir, token: &str) -> Result<Papers, MemberError> {
@@ -211,7 +231,7 @@ impl Machine {
 /// The settings of a simulated site, where little time passes.
 fn settings() -> SiteSettings {
     let settings = SiteSettings::default().with("storage.gc_grace_s", GRACE_S);
-    settings.with("storage.scrub_days", 1).with("storage.lost_after_s", 86_400)
+    settings.with("storage.scrub_days", 1).with("storage.lost_after_s", 86_400).with("backend.orphan_days", 0)
 }
 
 /// Lets the monitor watch the metadata log of a node.

@@ -18,8 +18,12 @@ pub(crate) fn names() -> Vec<String> {
 
 /// The scenario that can show a bug.
 pub(crate) fn scenario_of(name: &str) -> Scenario {
-    let is_between_sites = PlantedBug::BETWEEN_SITES.iter().any(|bug| format!("{bug:?}") == name);
-    if is_between_sites { Scenario::LinkedSites } else { Scenario::OneSite }
+    let is_among = |bugs: &[PlantedBug]| bugs.iter().any(|bug| format!("{bug:?}") == name);
+    match (is_among(&PlantedBug::BETWEEN_SITES), is_among(&PlantedBug::OF_MOVES)) {
+        (true, _) => Scenario::LinkedSites,
+        (_, true) => Scenario::Moves,
+        _ => Scenario::OneSite,
+    }
 }
 
 /// Plants a bug in this process.

@@ -16,7 +16,7 @@ use mucura_types::{DriveId, NodeId, Order, Timestamp, WriteId};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep};
 
-use crate::answer::{Handler, TenantAsk};
+use crate::answer::{Handler, MoveAsk, TenantAsk};
 use crate::inventory::Inventory;
 use crate::node::Machine;
 
@@ -169,6 +169,8 @@ pub(crate) enum Ask {
     CheckReplicated,
     /// Do something with quotas, shares or links.
     Tenant(TenantAsk),
+    /// Do something with pools, storage classes or back ends.
+    Move(MoveAsk),
 }
 
 #[derive(Clone, Debug)]
@@ -221,6 +223,7 @@ pub(crate) struct Got {
 #[derive(Clone, Debug)]
 pub(crate) struct SiteState {
     pub(crate) placed_drives: usize,
+    pub(crate) pooled_drives: usize,
     pub(crate) at_risk: u64,
     pub(crate) leader: Option<u64>,
     /// The drives that serve, with the number of shards on each.

@@ -16,12 +16,14 @@ pub(crate) enum Scenario {
     OneSite,
     /// Two or three sites that share a bucket, while the lines between them are cut.
     LinkedSites,
+    /// One site whose objects keep moving, through the same faults and through those of its back ends.
+    Moves,
 }
 
 impl Scenario {
     pub(crate) fn simulate(self, seed: u64, trace: &Trace, coverage: &Coverage) -> Outcome {
         match self {
-            Self::OneSite => site::simulate(seed, trace, coverage),
+            Self::OneSite | Self::Moves => site::simulate(seed, self == Self::Moves, trace, coverage),
             Self::LinkedSites => sites::simulate(seed, trace, coverage),
         }
     }
@@ -31,6 +33,7 @@ impl Scenario {
         match self {
             Self::OneSite => "",
             Self::LinkedSites => "--sites ",
+            Self::Moves => "--moves ",
         }
     }
 
@@ -39,6 +42,7 @@ impl Scenario {
         match self {
             Self::OneSite => 1..31,
             Self::LinkedSites => 1..11,
+            Self::Moves => 1..7,
         }
     }
 
@@ -48,6 +52,7 @@ impl Scenario {
             Self::OneSite => 1..251,
             // Some of it takes two rare choices, such as a hold and then the deletion of the same version.
             Self::LinkedSites => 1..201,
+            Self::Moves => 1..41,
         }
     }
 
@@ -56,6 +61,7 @@ impl Scenario {
         match self {
             Self::OneSite => coverage::of_one_site(),
             Self::LinkedSites => coverage::of_linked_sites(),
+            Self::Moves => crate::moves::to_meet(),
         }
     }
 }

@@ -8,12 +8,14 @@ use std::time::Duration;
 use mucura_member::new_site;
 use turmoil::Sim;
 
+use crate::backends::SimBackends;
 use crate::choices::Choices;
 use crate::console::Console;
 use crate::coverage::Coverage;
 use crate::faults::{Fault, plan};
 use crate::history::History;
 use crate::monitor::Monitor;
+use crate::moves::Moves;
 use crate::node::{CERTIFICATE_LIFE, MESH_PORT, Machine, Place, SITE, name, node_id, record};
 use crate::scenario::Outcome;
 use crate::shape::Shape;
@@ -25,13 +27,15 @@ use crate::world::{World, add_host, empty_simulation};
 const TICK: Duration = Duration::from_millis(1);
 
 /// Runs a whole site through the faults of a seed.
-pub(crate) fn simulate(seed: u64, trace: &Trace, coverage: &Coverage) -> Outcome {
+pub(crate) fn simulate(seed: u64, has_moves: bool, trace: &Trace, coverage: &Coverage) -> Outcome {
     let mut sim = empty_simulation(seed, TICK);
     let shape = Shape::of(seed);
     let history = History::new(trace.clone(), coverage.clone());
     let plan = plan(seed, shape);
     let has_names = plan.faults.iter().any(|planned| planned.fault == Fault::ResolverAway);
-    let machines = machines(&sim, seed, shape, has_names, &history);
+    let mut machines = machines(&sim, seed, shape, has_names, &history);
+    let backends = has_moves.then(|| SimBackends::new(seed, history.clone()));
+    machines.iter_mut().for_each(|machine| machine.backends.clone_from(&backends));
     let shared = SharedState::new(shape.nodes, machines[0].monitor.clone());
     let first = machines[0].record.clone();
     let mut founding =
@@ -42,11 +46,14 @@ pub(crate) fn simulate(seed: u64, trace: &Trace, coverage: &Coverage) -> Outcome
     let added = machines.iter().map(|machine| machine.added.clone()).collect();
     let console = Console { shared: shared.clone(), history: history.clone(), patience: SETTLE };
     let clocks_drift = matches!(plan.weather, Some(Fault::Drift { .. }));
-    let workload = Workload { seed, shape, console, added, clocks_drift };
+    let has_pool = shape.drives == 2 && seed.is_multiple_of(2);
+    let moves = backends.clone().map(|backends| Moves { seed, console: console.clone(), backends, has_pool });
+    let workload = Workload { seed, shape, console, added, clocks_drift, moves };
     sim.client("clients", async move { workload.run().await.map_err(Into::into) });
     let choices = Choices::new(seed, "damage");
     let mut world = World { sim, machines, shared, history: history.clone(), choices, snapshot: None };
-    match world.live(&plan) {
+    let disturbed = backends.map_or(Ok(()), |backends| world.disturb_moves(&backends));
+    match disturbed.and_then(|()| world.live(&plan)) {
         Ok(()) => world.inspect(std::iter::once(0..shape.nodes)),
         Err(error) => history.wrong(error),
     }

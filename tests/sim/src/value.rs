@@ -13,7 +13,7 @@ use mucura_types::INLINE_BYTES_MAX;
 pub(crate) struct ValueId(pub(crate) u32);
 
 /// The bytes of a value. They follow from its number, and no two values have a stretch of bytes in common.
-fn bytes_of(value: ValueId, size: usize) -> Bytes {
+pub(crate) fn bytes_of(value: ValueId, size: usize) -> Bytes {
     let mut bytes = vec![0; size];
     blake3::Hasher::new().update(&value.0.to_le_bytes()).finalize_xof().fill(&mut bytes);
     bytes.into()

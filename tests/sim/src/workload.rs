@@ -14,6 +14,7 @@ use crate::archive::{ARCHIVE, Archivist};
 use crate::choices::Choices;
 use crate::client::Client;
 use crate::console::{Console, LOOK};
+use crate::moves::Moves;
 use crate::node::{drive_dir, node_id};
 use crate::requests::{Ask, Reply};
 use crate::shape::Shape;
@@ -40,6 +41,8 @@ pub(crate) struct Workload {
     /// The drives that were added to each machine. Its node serves them from its next start on.
     pub(crate) added: Vec<Arc<Mutex<Vec<PathBuf>>>>,
     pub(crate) clocks_drift: bool,
+    /// Only in the scenario `--moves`.
+    pub(crate) moves: Option<Moves>,
 }
 
 impl Workload {
@@ -55,12 +58,16 @@ impl Workload {
         let clients = (0..CLIENTS).map(|number| tokio::spawn(self.clone().client(number)));
         let clients: Vec<_> = clients.collect();
         let operator = tokio::spawn(self.clone().operator());
+        let mover = self.moves.clone().map(|moves| tokio::spawn(moves.work()));
         let mut archivist = Archivist::new(self.somebody("archivist"));
         archivist.work().await;
         for client in clients {
             client.await.map_err(|error| format!("a client broke: {error}"))?;
         }
         self.console.history.event("all faults are over");
+        if let Some(mover) = mover {
+            mover.await.map_err(|error| format!("the operator broke: {error}"))?;
+        }
         let tenants = tenants.finish().await?;
         let recovered = self.recover().await;
         operator.abort();
@@ -70,10 +77,16 @@ impl Workload {
         recovered?;
         tenants.check().await?;
         self.clear_archive(archivist).await?;
-        self.agree().await?;
         // While the site cannot tell which clock is right, it dates garbage by the later one, and collects it later.
         let patience = if self.clocks_drift { 4 * SETTLE } else { SETTLE };
-        self.console.shared.leave(Console { patience, ..self.console.clone() }.settle(0).await?);
+        // An upload to a back end that hangs keeps its session open for two minutes, and with it the leftovers of that session.
+        let patience = patience + if self.moves.is_some() { 2 * SETTLE } else { Duration::ZERO };
+        let console = Console { patience, ..self.console.clone() };
+        if let Some(moves) = &self.moves {
+            Moves { console: console.clone(), ..moves.clone() }.finish().await?;
+        }
+        self.agree().await?;
+        self.console.shared.leave(console.settle(0).await?);
         Ok(())
     }
 
@@ -90,7 +103,10 @@ impl Workload {
         let mut client = self.somebody(&format!("client{}", number + 1));
         let mut seen = BTreeMap::new();
         while !self.console.shared.is_healed() {
-            let pause = client.choices.millis(0..200);
+            // Objects that are to move must stay for longer, and be large enough for a back end.
+            let (pause_ms, more_bytes) = if self.moves.is_some() { (1000, 100_000) } else { (200, 0) };
+            let size = |choices: &mut Choices| size(choices) + more_bytes;
+            let pause = client.choices.millis(0..pause_ms);
             sleep(pause).await;
             let choices = &mut client.choices;
             let node = choices.below(self.shape.nodes);
@@ -133,7 +149,7 @@ impl Workload {
                     client.list(node, max).await;
                 }
                 _ => {
-                    let sizes = [1000 + choices.below(120_000), 1 + choices.below(60_000)];
+                    let sizes = [1000 + more_bytes + choices.below(120_000), 1 + choices.below(60_000)];
                     client.put_parts(key, &sizes).await;
                 }
             }
@@ -153,7 +169,10 @@ impl Workload {
         ] {
             first.ask(bucket, SETTLE).await.map_err(|failure| format!("make a bucket: {failure:?}"))?;
         }
-        Ok(())
+        match &self.moves {
+            Some(moves) => moves.set_up().await,
+            None => Ok(()),
+        }
     }
 
     /// Checks that all drives that are left serve, and no chunk is at risk.

@@ -3,6 +3,7 @@
 mod drives;
 mod inflict;
 mod links;
+mod moves;
 
 use std::ops::Range;
 use std::sync::Arc;

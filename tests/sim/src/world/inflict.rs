@@ -186,7 +186,7 @@ impl World<'_> {
         self.sim.crash(name(node));
     }
 
-    fn restart(&mut self, node: usize) {
+    pub(super) fn restart(&mut self, node: usize) {
         self.machines[node].disk.restart();
         self.shared.excuse(node, false);
         self.sim.bounce(name(node));
@@ -222,7 +222,7 @@ impl World<'_> {
         Ok(())
     }
 
-    fn cut_power(&mut self, node: usize, unsynced: Unsynced) {
+    pub(super) fn cut_power(&mut self, node: usize, unsynced: Unsynced) {
         if !self.machines[node].disk.is_down() {
             self.machines[node].disk.crash(unsynced);
         }
