@@ -45,6 +45,7 @@ OF_USERS = [
 ]
 OF_OPERATORS = [
     "nodes",
+    "storage",
     "jobs",
     "sites",
     "buckets",

@@ -6,9 +6,11 @@ import subprocess
 
 from playwright.sync_api import expect
 
+from harness.clients import boto3_client
 from harness.console import WEB, confirm, forget_session, press, sign_in_with_key
 from harness.demo import binary
 from harness.researcher import unique
+from harness.tiering import BACKEND_FAILS, DirectoryBackend, settle
 
 
 def test_a_change_shows_its_plan_and_command_and_is_in_the_audit_log(demo_of_module, new_page):
@@ -75,6 +77,30 @@ def test_an_operator_can_sign_in_and_see_why_when_the_site_has_no_quorum(new_dem
     expect(page.get_by_role("region", name="Needs your attention")).to_contain_text("node2 is down")
 
 
+def test_a_class_is_placed_on_a_back_end_whose_outage_needs_attention(new_demo, new_page, folder):
+    demo, page, backend = new_demo(nodes=1), new_page(), DirectoryBackend(folder / "lustre")
+    demo.ctl().run("backend", "add", "lustre", *backend.options)
+    s3 = boto3_client(demo.site())
+    s3.create_bucket(Bucket="runs")
+    s3.put_object(Bucket="runs", Key="a", Body=bytes(300_000), StorageClass="GLACIER")
+    sign_in_with_key(page, demo)
+    page.get_by_role("link", name="Storage classes").click()
+    press(page, "Place a class")
+    page.get_by_label("Stored in").select_option("backend lustre")
+    press(page, "Show the plan")
+    expect(page.get_by_role("region", name="Plan")).to_contain_text("300 kB")
+    command = "mucuractl class set GLACIER --backend lustre"
+    expect(page.get_by_role("dialog").locator("code")).to_have_text(command)
+    confirm(page, "Place a class")
+    settle(demo)
+    assert len(backend.files()) == 1
+    demo.log.announce(BACKEND_FAILS)
+    backend.path.rename(folder / "away")
+    expect(page.get_by_role("table", name="Back ends")).to_contain_text("does not exist", timeout=60_000)
+    page.get_by_role("link", name="Overview").click()
+    expect(page.get_by_role("region", name="Needs your attention")).to_contain_text("back end lustre")
+
+
 # The calls of the admin API that the console does not make, and why.
 WITHOUT_SCREEN = {
     "programs make them": "GetNonce ReadEvents DropEvents GetStorageReport",
@@ -83,6 +109,9 @@ WITHOUT_SCREEN = {
     "they are set up once": "SetIssuer RemoveIssuer SetVo RemoveVo ListVos SetGroupMapping",
     "runbooks use them": "GetMetadata ReadMetadataCopy RejoinSites ListLosses ListReturns",
     "they run for long, or follow a stream": "AuditBucket RecountBucket ListNotableRequests",
+    "they take files of another store": "AddBackend UpdateBackend StartImport ImportUser ImportEvents",
+    "they belong to a procedure at the command line": "SetPool GetImport FinishImport CancelImport",
+    "the runbook for back ends uses them": "ClaimBackend GiveUpBackend SweepBackend",
     "they are rare corrections": "RenameUser LinkIdentity UnlinkIdentity ShareTarget",
 }
 

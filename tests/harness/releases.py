@@ -22,14 +22,19 @@ def old_programs() -> Path:
         missing = [name for name in PROGRAMS if not (Path(ready) / name).is_file()]
         assert not missing, f"MUCURA_OLD_PROGRAMS names {ready}, which lacks {missing}"
         return Path(ready).resolve()
-    commit = _resolve(os.environ.get("MUCURA_OLD_COMMIT", PREVIOUS_RELEASE))
+    return programs_of(os.environ.get("MUCURA_OLD_COMMIT", PREVIOUS_RELEASE))
+
+
+def programs_of(name: str, profile: str = "checked") -> Path:
+    """The directory with the programs of a commit, which are built the first time."""
+    commit = _resolve(name)
     cache = Path(os.environ.get("CARGO_TARGET_DIR", REPOSITORY / "target")).resolve() / "releases"
     cache.mkdir(parents=True, exist_ok=True)
     # Several workers of pytest may ask at the same time.
     with (cache / "lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not (cache / commit).exists():
-            _build(commit, cache)
+            _build(commit, cache, profile)
     return cache / commit
 
 
@@ -43,7 +48,7 @@ def _resolve(name: str) -> str:
     return found.stdout.strip()
 
 
-def _build(commit: str, cache: Path) -> None:
+def _build(commit: str, cache: Path, profile: str) -> None:
     source, programs = cache / "source", cache / "incomplete"
     for directory in (source, programs):
         shutil.rmtree(directory, ignore_errors=True)
@@ -51,12 +56,12 @@ def _build(commit: str, cache: Path) -> None:
     archive = subprocess.check_output(["git", "archive", commit], cwd=REPOSITORY)
     # With the dates of the commit, Cargo would take the files for those of an earlier build.
     subprocess.run(["tar", "--extract", "--touch"], input=archive, cwd=source, check=True)
-    options = ["--locked", "--profile=checked", "--workspace", f"--target-dir={cache / 'build'}"]
+    options = ["--locked", f"--profile={profile}", "--workspace", f"--target-dir={cache / 'build'}"]
     subprocess.run(
         ["cargo", "build", *options, *(f"--bin={name}" for name in PROGRAMS)], cwd=source, check=True
     )
     for name in PROGRAMS:
-        shutil.copy(cache / "build" / "checked" / name, programs)
+        shutil.copy(cache / "build" / ("debug" if profile == "dev" else profile) / name, programs)
     programs.rename(cache / commit)
     shutil.rmtree(source)
     shutil.rmtree(cache / "build")

@@ -15,14 +15,17 @@ from .demo import Demo, binary
 from .provoked import LINK_BEGUN
 from .raw import RawS3
 from .site import Keys
+from .tiering import DirectoryBackend, keys_file
 from .waiting import wait_for
 from .wire import get
 
 PROGRAMS = ("mucura", "mucuractl", "mucura-chaos")
 # Commands of `mucuractl` that change nothing in a site which `populate` has filled.
 QUERIES = (
+    "backend list",
     "bucket copies",
     "bucket list",
+    "class list",
     "clock",
     "config",
     "config get storage.scrub_days",
@@ -32,8 +35,11 @@ QUERIES = (
     "encryption status",
     "events",
     "events --queue uploads --no-ack",
+    "import status",
+    "import status imported",
     "key list ada",
     "metadata",
+    "moves",
     "plan add --drives 2 --size 1TiB",
     "plan drain --drive 1",
     "plan profile 2+1",
@@ -130,6 +136,10 @@ def populate(site: Demo, other: Demo) -> set[str]:
     # Applying this change is an action of a background job, which has metrics of its own.
     assert replica.put("runs", "b", b"").status == 200
     wait_for(lambda: s3.get("runs", "b").status == 200, 60, "an object is replicated the other way")
+    run(site, "backend add", "archive", *DirectoryBackend(site.root / "archive").options)
+    run(site, "class set", "GLACIER", "--backend=archive")
+    source = (f"--from={site.endpoints[0]}/runs", f"--keys-file={keys_file(site.root, s3.keys)}")
+    run(site, "import start", "imported", *source, "--wait")
     # The metrics about stored chunks would otherwise wait half a minute for the next count.
     run(site, "work run", "site-count")
     return names | set(_fields("json mucura demo $", site.described))

@@ -6,6 +6,7 @@ and adds its admin port to `RECORDED_PORTS` in harness/ports.py.
 """
 
 import json
+import os
 import shutil
 import sys
 import tarfile
@@ -23,6 +24,7 @@ from harness.fleet import Fleet
 from harness.provoked import CERTIFICATES_EXPIRED, OFF_FOR_LONG, POWER_CUT
 from harness.researcher import client
 from harness.site import Keys
+from harness.tiering import keys_file
 from harness.waiting import wait_for
 
 RECORDED = REPOSITORY / "tests" / "recorded"
@@ -32,8 +34,8 @@ BODY = bytes(range(256)) * 40
 
 
 @pytest.mark.parametrize("source", ["rows", "log", "copy"])
-@pytest.mark.parametrize("version", ["v1", "v2", "v3", "v4", "v5", "v6"])
-def test_a_recorded_site_is_served_and_repaired(folder: Path, version: str, source: str) -> None:
+@pytest.mark.parametrize("version", ["v1", "v2", "v3", "v4", "v5", "v6", "v7"])
+def test_a_recorded_site_is_served_and_repaired(folder: Path, version: str, source: str, monkeypatch: pytest.MonkeyPatch) -> None:
     with tarfile.open(RECORDED / version / "site.tar.xz") as archive:
         # Python 3.11.2 has no filters yet.
         archive.extraction_filter = getattr(tarfile, "data_filter", None)
@@ -52,6 +54,9 @@ def test_a_recorded_site_is_served_and_repaired(folder: Path, version: str, sour
         if source == "copy":
             shutil.rmtree(machine.folder)
             machine.make_node("rebuild-metadata", "--kept", fleet.kept)
+        if "classes" in recorded:
+            # The back end is in the working directory of the node, so the record has no path of the machine that made it.
+            monkeypatch.chdir(folder)
         machine.start()
         wait_for(lambda: lost.items() <= shards_of(machine.drives[:2]).items(), 60, "repair writes the same shards")
         assert answers(boto3_client(fleet.site(), keys=Keys(*recorded["keys"]))) == recorded["answers"]
@@ -61,11 +66,13 @@ def test_a_recorded_site_is_served_and_repaired(folder: Path, version: str, sour
             assert fleet.ctl().json("vo", "list")["vos"] == recorded["vos"]
         if "quota" in recorded:
             assert quota(fleet) == recorded["quota"]
+        if "classes" in recorded:
+            assert classes_and_imports(fleet) == recorded["classes"]
         checked = wait_for(lambda: recount(fleet), 30, "the bucket is counted")
         assert checked["counter"] == checked["recount"]
         fleet.assert_holds(fleet.fill(2))
         stamp = machine.folder / "format"
-        wait_for(lambda: stamp.read_text() == "mucura node directory, format version 6\n", 30, "the directory is stamped")
+        wait_for(lambda: stamp.read_text() == "mucura node directory, format version 7\n", 30, "the directory is stamped")
 
 
 def shards_of(drives: list[Path]) -> dict[tuple[Path, str], bytes]:
@@ -121,6 +128,27 @@ def quota(fleet: Fleet) -> list[Any]:
     return [user["limits"], user["usage"]["total"], bucket["trash_days"], first_day["stored_bytes"]]
 
 
+def classes_and_imports(fleet: Fleet) -> list[Any]:
+    """From format version 7 on, the site has a back end, a re-encoded class, and a bucket that is being imported."""
+    ctl, s3 = fleet.ctl(), boto3_client(fleet.site())
+    (backend,), (imported,) = ctl.json("backend", "list")["backends"], ctl.json("import", "status")["imports"]
+    versions = boto3_client(fleet.site()).list_object_versions(Bucket="recorded", Prefix="in-log/small")["Versions"]
+    copies = [s3.get_object(Bucket="imported", Key=version["Key"], VersionId=version["VersionId"])["ETag"] for version in versions]
+    return [ctl.json("class", "list")["classes"], backend["blobs"], backend["bytes"], imported, copies]
+
+
+def place_and_import(fleet: Fleet, s3: Any) -> None:
+    ctl = fleet.ctl()
+    Path("blobs").mkdir()
+    s3.put_object(Bucket="recorded", Key="on-back-end", Body=BODY * 13, StorageClass="GLACIER")
+    s3.put_object(Bucket="recorded", Key="re-encoded", Body=BODY, StorageClass="STANDARD_IA")
+    ctl.run("backend", "add", "archive", "--directory", "/proc/self/cwd/blobs")
+    ctl.run("class", "set", "GLACIER", "--backend", "archive")
+    ctl.run("class", "set", "STANDARD_IA", "--code", "2+2", "--wait")
+    keys = keys_file(fleet.root, fleet.site().keys)
+    ctl.run("import", "start", "imported", "--from", f"{fleet.site().endpoints[0]}/recorded", "--keys-file", keys, "--wait")
+
+
 def recount(fleet: Fleet) -> dict[str, Any] | None:
     checked = fleet.ctl().json("quota", "check", "recorded")
     return checked if checked["counter"] else None
@@ -159,6 +187,7 @@ def record(folder: Path, to: Path) -> None:
         rules = [{"ID": str(n), "Status": "Enabled", "Filter": {"Prefix": "x" * 300}, "Expiration": {"Days": 1}} for n in range(1000)]
         size = {"TransitionDefaultMinimumObjectSize": "varies_by_storage_class"}
         s3.put_bucket_lifecycle_configuration(Bucket="recorded", LifecycleConfiguration={"Rules": rules}, **size)
+        place_and_import(fleet, s3)
         scoped_key = fleet.ctl().json("key", "create", "ada", "--read", "recorded/in-log/")
         fleet.ctl().create_user("bob")
         fleet.ctl().run("user", "suspend", "bob", "--reason", "left")
@@ -171,14 +200,17 @@ def record(folder: Path, to: Path) -> None:
         fleet.ctl().run("quota", "set", "--bucket", "recorded", "--trash", "30d")
         fleet.ctl().run("work", "run", "traffic")
         recorded["quota"] = wait_for(lambda: quota(fleet), 30, "the history has the bucket")
+        recorded["classes"] = classes_and_imports(fleet)
         (folder / "answers.json").write_text(json.dumps(recorded))
         # A back-up waits until the copies on the drives have everything.
         fleet.ctl().run("metadata", "backup", str(folder / "backup"))
     with tarfile.open(to, "x:xz") as archive:
-        for name in ("answers.json", "kept", "node1"):
+        for name in ("answers.json", "kept", "node1", "blobs"):
             archive.add(folder / name, name)
 
 
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory() as scratch:
-        record(Path(scratch), Path(sys.argv[1]))
+        archive = Path(sys.argv[1]).resolve()
+        os.chdir(scratch)
+        record(Path(scratch), archive)

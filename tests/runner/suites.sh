@@ -30,7 +30,7 @@ suite_sites() {
 
 suite_sim() {
     build || return 1
-    if (($#)); then simulate "$@"; else simulate && simulate --sites; fi
+    if (($#)); then simulate "$@"; else simulate && simulate --sites && simulate --moves; fi
 }
 
 suite_lint() {
@@ -84,7 +84,7 @@ fetch_advisories() {
 }
 
 suite_seeds() {
-    build && simulate --coverage && simulate --sites --seeds 1..61
+    build && simulate --coverage && simulate --sites --seeds 1..61 && simulate --moves --coverage
 }
 
 suite_bugs() {
@@ -158,6 +158,7 @@ suite_console() { pytest_folder console "$@"; }
 suite_operate() { pytest_folder operate "$@"; }
 suite_power_cut() { pytest_folder power_cut "$@"; }
 suite_speed() { pytest_folder speed "$@"; }
+suite_storage() { pytest_folder storage "$@"; }
 
 pytest_folder() {
     local together=0 alone=0
@@ -185,6 +186,7 @@ start_clippy() {
 }
 
 prepare_full_tier() {
+    PATH+=:$OTHER_STORES/bin
     install_python && install_python tests/requirements-full.txt && install_js && install_provider &&
         install_web_tools && build
 }

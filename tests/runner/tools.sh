@@ -7,6 +7,8 @@ WEB=node/console/web
 VENV=${MUCURA_VENV:-.venv}
 PYTHON=$(realpath -m "$VENV")/bin/python
 
+OTHER_STORES=${XDG_CACHE_HOME:-$HOME/.cache}/mucura/other-stores
+
 # Programs or files, each with the Debian package that has it.
 DEFAULT_TIER_PROGRAMS=(git:git rclone:rclone curl:curl node:nodejs npm:npm chromium:chromium)
 FULL_TIER_PROGRAMS=(
@@ -47,6 +49,7 @@ install_packages() {
         [[ " ${DEFAULT_TIER[*]} " == *" $suite "* ]] ||
             programs=("${DEFAULT_TIER_PROGRAMS[@]}" "${FULL_TIER_PROGRAMS[@]}")
     done
+    ((${#programs[@]} == ${#DEFAULT_TIER_PROGRAMS[@]})) || install_other_stores
     for program in "${programs[@]}"; do
         command -v "${program%:*}" >/dev/null || [[ $program == /* && -e ${program%:*} ]] ||
             missing+=("${program#*:}")
@@ -56,6 +59,13 @@ install_packages() {
     echo "installing ${missing[*]}"
     apt-get update >/dev/null
     DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends "${missing[@]}" >/dev/null
+}
+
+# Installs MinIO and Garage into the user's cache, where `prepare_full_tier` finds them.
+install_other_stores() {
+    command -v micromamba >/dev/null || return 0
+    [[ -x $OTHER_STORES/bin/minio && -x $OTHER_STORES/bin/garage ]] ||
+        micromamba create --yes --quiet --prefix "$OTHER_STORES" --override-channels --channel conda-forge minio-server garage
 }
 
 can_make_venv() {

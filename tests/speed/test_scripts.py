@@ -59,3 +59,10 @@ def test_the_comparison_runs_with_the_packets_of_ethernet(folder):
     options = ["--mtu=1500", "--workloads=get-1m", "--rounds=1", "--scale=0.1", f"--dir={folder}"]
     table = output_of("compare", "--stores", f"--build={binary('mucura')}", *options)
     assert re.search(r"^\| GET 1 MiB, c8 \| [\d.]+ s/GB \| [\d.]+ / [\d.]+ \|$", table, re.M), table
+
+
+@pytest.mark.full
+@pytest.mark.needs("minio", "rclone")
+def test_the_import_benchmark_runs_both_tools(folder):
+    report = output_of("imports", "--objects=2", "--size-mb=5", "--rounds=1", f"--dir={folder}")
+    assert re.search(r"The import takes [\d.]+ of the time of rclone", report)
