@@ -40,6 +40,9 @@ LEFT_TO_THE_SIMULATION = {
     "EarlyRemovalForgotten": "a removal must overtake its version, which takes three sites",
     "QuotaCheckedBeforeWrite": "the buckets of drills have no quota",
     "RemovedBytesFreedAtOnce": "a read must still be running when the garbage is collected",
+    "BlobsSweptInFlight": "a scrub must list a blob in the milliseconds between its upload and its swap",
+    "MarkerNotReadAgain": "a back end must be unmounted in the milliseconds before an upload",
+    "HandOffLeavesPool": "the sites of drills have no pools",
 }
 # The model in node/identity/tests catches these. The clients of drills use no tokens and revoke nothing.
 LEFT_TO_THE_MODEL = ["TokenWithoutScope", "PeerRevocationIgnored"]
