@@ -28,7 +28,10 @@ def test_the_page_on_tiering(new_demo, folder):
     s3.create_bucket(Bucket="runs")
     for name in ("STANDARD", "STANDARD_IA", "GLACIER"):
         s3.put_object(Bucket="runs", Key=name, Body=noise(name, 300_000), StorageClass=name)
+    # The drives are numbered in the order in which their nodes register them.
+    one_of_each_node = {drive["node"]: drive["id"] for drive in demo.ctl().json("drive", "list")["drives"]}
     values = {
+        "2 4 6": " ".join(map(str, one_of_each_node.values())),
         "/lustre/mucura": str(DirectoryBackend(folder / "lustre").path),
         "https://s3.example.org": other.endpoints[0],
         "4+2": "1+2",
