@@ -25,6 +25,7 @@ from harness.tiering import (
     keys_file,
     settle,
     state_of,
+    stored_shards,
     use_backend,
     wait_until_drives_hold,
 )
@@ -264,6 +265,34 @@ def test_unsuitable_back_ends_are_rejected_with_their_cause(new_demo, folder):
     shown = ctl.run("backend", "add", "archive", *S3Backend(other.site(), folder).options, "--json")
     shown += ctl.run("status", "--json") + ctl.run("audit", "--json")
     assert "AddBackend" in shown and other.keys.secret_key not in shown
+
+
+@pytest.mark.full
+def test_a_linked_site_gives_up_nothing_while_a_back_end_hangs(linked_demos, new_demo, folder):
+    (lyon, beijing), other = linked_demos, new_demo(nodes=1)
+    bucket = ReplicatedBucket(lyon, beijing)
+    bucket.put("cold", BODY, StorageClass="DEEP_ARCHIVE")
+    use_backend(lyon, S3Backend(other.site(), folder), "DEEP_ARCHIVE", "hanging")
+    for site in (lyon, beijing, other):
+        site.log.announce(BACKEND_FAILS)
+    stopped = other.pid(0)
+    os.kill(stopped, signal.SIGSTOP)
+    try:
+        lyon.ctl().run("bucket", "replicate", bucket.name, "--to", "beijing")
+        bucket.put("warm", BODY)
+        wait_for(
+            lambda: "warm" in {shard.key for shard in stored_shards(beijing)}, MOVED_S, "other data arrives"
+        )
+        wait_for(lambda: state_of(lyon, "hanging")["state"] == "down", MOVED_S, "the back end is down")
+        with refused("ServiceUnavailable", 503):
+            bucket.read(bucket.copy, "cold")
+        assert bucket.keys(bucket.copy) == ["cold", "warm"]
+    finally:
+        os.kill(stopped, signal.SIGCONT)
+    bucket.wait_until_completed("cold")
+    assert read(bucket.copy, bucket.name, "cold") == BODY
+    lyon.ctl().run("backend", "drain", "hanging", "--wait", timeout_s=MOVED_S)
+    wait_for(lambda: lyon.ctl().json("backend", "remove", "hanging"), MOVED_S, "it can be removed", 1)
 
 
 @pytest.mark.parametrize("loss", ["blobs", "back end"])

@@ -8,6 +8,7 @@
 
 pub(crate) mod blob_name;
 pub(crate) mod blobs;
+pub(crate) mod breaker;
 pub(crate) mod handle;
 pub(crate) mod orphans;
 

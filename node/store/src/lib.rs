@@ -33,7 +33,7 @@ mod upkeep;
 mod work;
 
 pub use activity::{Activity, NotableRequest, Party, SLOW_REQUEST, Tally};
-pub use backends::handle::BackendState;
+pub use backends::breaker::BackendState;
 pub use body::client_stream::SHORT_RANGE_BYTES;
 pub use body::digest::checksum_record;
 pub use body::request_body::{Body, BodyFailed, BodySize};

@@ -10,11 +10,11 @@ use mucura_backends::{Backend, BackendError, NamePage, check_conformance};
 use mucura_metadata::placement::BackendRecord;
 use mucura_runtime::{Blocking, BoxFuture, Timings};
 use mucura_types::{BackendId, ChunkId};
-use serde::{Deserialize, Serialize};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout};
 
 use crate::backends::Backends;
+use crate::backends::breaker::{BackendState, Breaker};
 use crate::encryption::node_keys::NodeKeys;
 use crate::error::StoreError;
 
@@ -31,22 +31,6 @@ const LIST_PAGE: usize = 1000;
 /// Damaged blobs that a node remembers until it has reported them.
 const SUSPECTS_MAX: usize = 256;
 
-/// What a node last saw of a back end.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum BackendState {
-    /// It was not contacted yet.
-    Unknown,
-    Up,
-    /// It responds, but has no owner marker. A directory that is not mounted looks like this. It is only read.
-    Unmarked,
-    /// Its owner marker is from before the site was rebuilt, or from a later copy of the site. It is only read.
-    Unclaimed,
-    /// Requests fail at once until a probe succeeds. This is the open circuit breaker.
-    Down {
-        reason: String,
-    },
-}
-
 pub(crate) struct BackendHandle {
     pub(crate) id: BackendId,
     pub(crate) record: BackendRecord,
@@ -61,7 +45,7 @@ pub(crate) struct BackendHandle {
     /// The contents of the owner marker that this site writes.
     owner: Bytes,
     requests: Semaphore,
-    state: Mutex<BackendState>,
+    breaker: Mutex<Breaker>,
     suspects: Mutex<BTreeSet<ChunkId>>,
 }
 
@@ -92,17 +76,20 @@ impl BackendHandle {
             driver,
             owner: format!("rebuilt {}\n", topology.rebuilt.unwrap_or_default().0).into(),
             requests: Semaphore::new(REQUESTS_MAX),
-            state: Mutex::new(BackendState::Unknown),
+            breaker: Mutex::new(Breaker::new()),
             suspects: Mutex::default(),
         }
     }
 
     pub(crate) fn state(&self) -> BackendState {
-        lock(&self.state).clone()
+        lock(&self.breaker).state().clone()
     }
 
-    fn set_state(&self, state: BackendState) {
-        let before = std::mem::replace(&mut *lock(&self.state), state.clone());
+    /// Records what a request that began at `begun` has shown.
+    fn set_state(&self, state: BackendState, begun: Instant) {
+        let before = lock(&self.breaker).record(state.clone(), begun, Instant::now());
+        // An operator who adds a back end gets its state in the response.
+        let Some(before) = before.filter(|_| self.id != BackendId(0)) else { return };
         let backend = &self.record.name;
         match (before, state) {
             (BackendState::Down { .. }, BackendState::Down { .. })
@@ -144,7 +131,7 @@ impl BackendHandle {
         self.check_reachable()?;
         let begun = Instant::now();
         let result = timeout(limit, request).await.unwrap_or_else(|_| {
-            self.set_state(BackendState::Down { reason: no_response(limit).to_string() });
+            self.set_state(BackendState::Down { reason: no_response(limit).to_string() }, begun);
             Err(no_response(limit))
         });
         self.timings.ended(operation, begun, result)
@@ -204,11 +191,7 @@ impl BackendHandle {
             Err(BackendError::NotFound) => BackendState::Unmarked,
             Err(BackendError::Failed { reason }) => BackendState::Down { reason },
         };
-        // An operator who adds a back end gets its state in the response.
-        match self.id {
-            BackendId(0) => *lock(&self.state) = state.clone(),
-            _ => self.set_state(state.clone()),
-        }
+        self.set_state(state.clone(), begun);
         state
     }
 

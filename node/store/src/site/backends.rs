@@ -14,7 +14,8 @@ use mucura_runtime::{BoxFuture, Timing};
 use mucura_types::{BackendId, Endpoint, NodeId, Timestamp};
 use tokio::time::Instant;
 
-use crate::backends::handle::{BackendHandle, BackendState};
+use crate::backends::breaker::BackendState;
+use crate::backends::handle::BackendHandle;
 use crate::backends::{Backends, secret_purpose};
 use crate::error::StoreError;
 use crate::shards::{Method, decode, encode};
@@ -183,8 +184,8 @@ impl Store {
                 backend.write_marker().await.map_err(unusable)?;
             }
             if let Err(error) = self.test_from_nodes(&record, true).await {
-                if is_new {
-                    backend.delete_marker().await.ok();
+                if is_new && let Err(error) = backend.delete_marker().await {
+                    tracing::warn!(folder = backend.root, %error, "the owner marker of a rejected back end could not be deleted");
                 }
                 return Err(error);
             }

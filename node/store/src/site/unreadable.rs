@@ -14,7 +14,7 @@ use mucura_metadata::{
 use mucura_types::{BackendId, ChunkId, DriveId, Timestamp, WriteId};
 use tokio::time::Instant;
 
-use crate::backends::handle::BackendState;
+use crate::backends::breaker::BackendState;
 use crate::body::remote::Location;
 use crate::error::StoreError;
 use crate::shards::{DriveServiceState, ShardRef};

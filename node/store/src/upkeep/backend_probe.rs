@@ -9,7 +9,7 @@ use mucura_types::BackendId;
 use tokio::time::Instant;
 
 use crate::backends::Backends;
-use crate::backends::handle::BackendState;
+use crate::backends::breaker::BackendState;
 use crate::error::StoreError;
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 

@@ -12,7 +12,8 @@ use mucura_types::{BackendId, WriteId};
 use tokio::time::Instant;
 
 use crate::backends::blob_name::BlobName;
-use crate::backends::handle::{BackendHandle, BackendState};
+use crate::backends::breaker::BackendState;
+use crate::backends::handle::BackendHandle;
 use crate::body::moving::BodyToMove;
 use crate::body::note::BodyNote;
 use crate::body::read::BlobPlace;
