@@ -1,6 +1,7 @@
 //! External back ends: a shared directory, another S3 store and OpenStack Swift, behind one small interface.
 //!
-//! The crate also has the client through which imports read other S3 stores.
+//! The crate also has the client through which imports read other S3 stores, and the connector that the clients for
+//! webhooks and identity providers share with it.
 //!
 //! Invariants:
 //! - The crate knows nothing of objects, keys or the metadata. A blob is a name and bytes.
@@ -13,6 +14,7 @@ mod conformance;
 mod directory;
 mod drivers;
 mod http_client;
+mod https;
 mod s3;
 mod s3_client;
 mod swift;
@@ -21,4 +23,5 @@ pub use backend::{Backend, BackendError, Connector, NamePage};
 pub use conformance::check_conformance;
 pub use drivers::Drivers;
 pub use http_client::{Reply, ResponseBody, parse_bucket_url};
+pub use https::https_connector;
 pub use s3_client::{S3Client, S3Request};

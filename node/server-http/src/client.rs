@@ -1,22 +1,20 @@
 //! The HTTP client of a node. It follows no redirects, so it calls only the URLs that it is given.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use http::{Method, Request, header};
 use http_body_util::{BodyExt as _, Full, Limited};
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
+use hyper_rustls::HttpsConnector;
 use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::TokioExecutor;
+use mucura_backends::https_connector;
 use mucura_people::{Web, WebRequest};
-use rustls::crypto::ring::default_provider;
-use rustls::{ClientConfig, RootCertStore};
+use rustls::RootCertStore;
 use tokio::time::timeout;
 
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long an unused connection stays open.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 /// An admin call that adds an issuer makes two requests within its ten seconds.
@@ -28,19 +26,7 @@ pub(crate) type HttpClient = Client<HttpsConnector<HttpConnector>, Full<Bytes>>;
 /// One of `authorities` must sign the certificate of an https server. At most `idle_max` connections to each
 /// host are kept for later requests.
 pub(crate) fn http_client(authorities: RootCertStore, idle_max: usize) -> Result<HttpClient, rustls::Error> {
-    let mut connector = HttpConnector::new();
-    connector.set_connect_timeout(Some(CONNECT_TIMEOUT));
-    connector.set_nodelay(true);
-    connector.enforce_http(false);
-    let tls = ClientConfig::builder_with_provider(Arc::new(default_provider()))
-        .with_safe_default_protocol_versions()?
-        .with_root_certificates(authorities)
-        .with_no_client_auth();
-    let connector = HttpsConnectorBuilder::new()
-        .with_tls_config(tls)
-        .https_or_http()
-        .enable_http1()
-        .wrap_connector(connector);
+    let connector = https_connector(authorities)?;
     let mut builder = Client::builder(TokioExecutor::new());
     Ok(builder.pool_idle_timeout(IDLE_TIMEOUT).pool_max_idle_per_host(idle_max).build(connector))
 }
