@@ -7,7 +7,7 @@ use clap::Args;
 use mucura_admin_api::calls::events::{
     DropEvents, EventNumber, ListQueues, Queue, QueueKind, ReadEvents, ShareTarget,
 };
-use mucura_admin_api::{Client, ClientError};
+use mucura_admin_api::{Client, ClientError, ErrorCode};
 use mucura_types::text::{escape, escape_json};
 use serde_json::Value;
 use tokio::time::sleep;
@@ -137,7 +137,15 @@ impl<'a> Reader<'a> {
         // until another one comes.
         self.acknowledge().await?;
         let request = ReadEvents { queue: self.queue.to_owned(), after: Some(self.after) };
-        let mut events = self.client.call(&request).await?.events;
+        let mut events = match self.client.call(&request).await {
+            // A queue that no bucket names disappears with its last event.
+            Err(ClientError::Refused(refusal))
+                if refusal.code == ErrorCode::NotFound && self.printed > 0 && !self.arguments.follow =>
+            {
+                Vec::new()
+            }
+            other => other?.events,
+        };
         let left = self.arguments.max.map_or(u64::MAX, |max| max - self.printed);
         events.truncate(usize::try_from(left).unwrap_or(usize::MAX));
         let Some(last) = events.last() else { return Ok(0) };
@@ -206,8 +214,8 @@ fn line(record: &Value, as_json: bool) -> String {
 
 #[cfg(test)]
 mod tests {
+    use mucura_admin_api::Refusal;
     use mucura_admin_api::fake_node::FakeNode;
-    use mucura_admin_api::{ErrorCode, Refusal};
     use mucura_s3_wire::sigv4::Credentials;
     use serde_json::json;
 

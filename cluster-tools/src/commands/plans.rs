@@ -11,7 +11,7 @@ use mucura_types::units::parse_size;
 use crate::commands::drain::{node_named, nodes_named, undrain};
 use crate::output::Output;
 use crate::table::{Table, or_dash};
-use crate::units::{bytes, time_span};
+use crate::units::{bytes, counted, time_span};
 
 pub(super) const EXAMPLES: &str = "Examples:
   mucuractl plan drain node4
@@ -103,7 +103,7 @@ pub(super) fn text(plan: &Plan) -> String {
     let [now, after] = [&plan.profile, &plan.profile_after].map(|profile| or_dash(profile.as_ref()));
     let objections = plan.objections.join("\n              ");
     let lines = [
-        ("to move", format!("{} in {} shards", bytes(plan.bytes), plan.shards)),
+        ("to move", format!("{} in {}", bytes(plan.bytes), counted(plan.shards, "shard"))),
         (
             "time",
             format!("about {time}, for {busiest} on one drive at {speed}/s or {SHARDS_PER_SECOND} shards/s"),

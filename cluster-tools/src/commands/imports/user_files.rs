@@ -100,7 +100,12 @@ impl Accounts {
     fn add_own(&mut self, document: &Value) -> anyhow::Result<()> {
         for entry in items(document, "users")? {
             let name = required(entry, "name")?;
-            let user = self.user(&optional(entry, "id").unwrap_or_else(|| name.clone()), &name);
+            let id = match &entry["id"] {
+                Value::Number(id) => Some(id.to_string()),
+                Value::String(_) | Value::Null => optional(entry, "id"),
+                _ => bail!("the id of {name:?} must be a string or a number"),
+            };
+            let user = self.user(id.as_ref().unwrap_or(&name), &name);
             (user.email, user.created) = (optional(entry, "email"), optional(entry, "created"));
             for key in items(entry, "keys")? {
                 let enabled = key
@@ -270,6 +275,14 @@ mod tests {
         assert_eq!(accounts.users["u2"].name, "u2");
         accounts.add(r#"{"users": [{"name": "ada"}]}"#).unwrap();
         assert!(accounts.check_names().unwrap_err().to_string().contains("would both be named"));
+    }
+
+    #[test]
+    fn an_id_may_be_written_as_a_number() {
+        let mut accounts = Accounts::default();
+        accounts.add(r#"{"users": [{"id": 1001, "name": "ada"}]}"#).unwrap();
+        assert_eq!(Vec::from_iter(accounts.users.keys()), ["1001"]);
+        assert!(accounts.add(r#"{"users": [{"id": [1], "name": "bo"}]}"#).is_err());
     }
 
     #[test]
