@@ -186,7 +186,8 @@ start_clippy() {
 }
 
 prepare_full_tier() {
-    PATH+=:$OTHER_STORES/bin
+    # These come first, because Debian's `mc` is Midnight Commander.
+    PATH=$OTHER_STORES/bin:$PATH
     install_python && install_python tests/requirements-full.txt && install_js && install_provider &&
         install_web_tools && build
 }

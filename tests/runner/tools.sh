@@ -21,6 +21,8 @@ FULL_TIER_PROGRAMS=(
     # What operators run beside a site, or run it with.
     prometheus:prometheus nginx:nginx haproxy:haproxy systemd-analyze:systemd dh:debhelper iptables:iptables
     podman:podman runc:runc /usr/lib/podman/netavark:netavark /usr/lib/podman/aardvark-dns:aardvark-dns
+    # Ceph as a back end and as the source of imports.
+    radosgw:radosgw ceph-mon:ceph-mon ceph-osd:ceph-osd
     # Packages, and the build for ARM64.
     rpmbuild:rpm man:man-db zsh:zsh qemu-aarch64:qemu-user aarch64-linux-gnu-gcc:gcc-aarch64-linux-gnu
     /usr/aarch64-linux-gnu/lib/libc.so:libc6-dev-arm64-cross
@@ -61,11 +63,12 @@ install_packages() {
     DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends "${missing[@]}" >/dev/null
 }
 
-# Installs MinIO and Garage into the user's cache, where `prepare_full_tier` finds them.
+# Installs MinIO, its client and Garage into the user's cache, where `prepare_full_tier` finds them.
 install_other_stores() {
     command -v micromamba >/dev/null || return 0
-    [[ -x $OTHER_STORES/bin/minio && -x $OTHER_STORES/bin/garage ]] ||
-        micromamba create --yes --quiet --prefix "$OTHER_STORES" --override-channels --channel conda-forge minio-server garage
+    [[ -x $OTHER_STORES/bin/minio && -x $OTHER_STORES/bin/mc && -x $OTHER_STORES/bin/garage ]] ||
+        micromamba create --yes --quiet --prefix "$OTHER_STORES" --override-channels --channel conda-forge \
+            minio-server minio-client garage
 }
 
 can_make_venv() {

@@ -13,6 +13,7 @@ from pathlib import Path
 
 import requests
 
+from harness import ceph
 from harness.site import Keys
 from harness.waiting import Final, wait_for
 
@@ -156,7 +157,7 @@ class Garage(Store):
 class Ceph(Store):
     """One monitor, one gateway, three OSDs with BlueStore on sparse files, and the erasure code 2+1."""
 
-    programs = ("ceph", "ceph-mon", "ceph-osd", "monmaptool", "radosgw", "radosgw-admin")
+    programs = ceph.PROGRAMS
 
     def start(self):
         cluster, config = str(uuid.uuid4()), ("--conf", self.folder / "ceph.conf")
@@ -192,29 +193,8 @@ class Ceph(Store):
         self.run("radosgw-admin", *config, "user", "create", "--uid=bench", "--display-name=bench", *keys)
 
     def _settings(self, cluster):
-        return f"""[global]
-fsid = {cluster}
-mon_host = [v2:{ADDRESSES[0]}:3300]
-public_addr = {ADDRESSES[0]}
-auth_cluster_required = none
-auth_service_required = none
-auth_client_required = none
-ms_bind_msgr1 = false
-# The gateway would ask for the secure mode, which needs authentication.
-ms_mon_client_mode = crc
-run_dir = {self.folder}
-admin_socket =
-log_file = /dev/null
-mon_cluster_log_file = /dev/null
-crash_dir = {self.folder}
-mon_data = {self.folder}/mon
-mon_data_avail_crit = 1
-osd_data = {self.folder}/osd$id
-osd_crush_chooseleaf_type = 0
-osd_pool_default_pg_num = 8
-osd_pool_default_pg_autoscale_mode = off
+        return f"""{ceph.common_settings(self.folder, cluster, ADDRESSES[0], 3300)}
 bluestore_block_create = true
 bluestore_block_size = {100 << 30}
-rgw_data = {self.folder}
 rgw_frontends = beast endpoint={ADDRESSES[0]}:7480 tcp_nodelay=1
 """

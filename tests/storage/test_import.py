@@ -210,7 +210,7 @@ def test_the_export_of_an_old_site_keeps_ids_webhooks_and_events(new_demo, folde
     for _ in range(2):
         ctl.run("import", "users", str(folder / "users.json"))
     assert ctl.json("webhook", "list")["webhooks"][0]["created"] == created
-    assert len(ctl.run("events", "--queue", "uploads", "--no-ack", "--json").splitlines()) == 12
+    assert len(ctl.run("events", "--queue", "uploads", "--json").splitlines()) == 12
     s3 = boto3_client(demo.site(), keys=Keys("OLDKEY", "secret"))
     assert s3.list_buckets()["Owner"]["ID"] == ctl.json("user", "show", old_id)["id"] == old_id
     s3.create_bucket(Bucket="runs", GrantFullControl=f"id={old_id}")
@@ -396,3 +396,43 @@ def test_wrong_bytes_are_not_stored_and_a_wrong_listing_deletes_nothing(new_demo
         )
         assert "listing" in failure and history(s3, "runs") == before
         assert "still running" in demo.ctl().attempt("import", "finish", "runs", "--yes").stderr
+
+
+def policy_for(resource, principal):
+    statement = {"Effect": "Allow", "Principal": {"AWS": principal}, "Action": "s3:GetObject"}
+    return {"Version": "2012-10-17", "Statement": [statement | {"Resource": f"arn:aws:s3:::{resource}"}]}
+
+
+class LenientStore(BareStore):
+    """An empty bucket that behaves as in Ceph: it has any policy, and lists itself for unknown queries."""
+
+    policy = None
+
+    def do_GET(self):
+        listing = "<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>"
+        self.respond(200, (json.dumps(self.policy) if "?policy" in self.path else listing).encode())
+
+
+def test_a_foreign_policy_is_never_applied_to_another_bucket_or_user(demo_of_module, folder, monkeypatch):
+    demo, bucket = demo_of_module, unique("runs")
+    ann, other = (demo.ctl().create_user(unique("ann")) for _ in range(2))
+    with serving(LenientStore) as url:
+        source = Site((f"{url}/lab:old",), Keys("any", "any"), "us-east-1")
+
+        def problems(policy, *options):
+            monkeypatch.setattr(LenientStore, "policy", policy)
+            found = run_import(demo, source, bucket, folder, *options)["problems"]
+            return [f"{problem['kind']} {problem['reason'].partition('.')[0]}" for problem in found]
+
+        for name in ("public", bucket):
+            assert problems(policy_for(f"{name}/*", "*")) == [
+                "blocking policy: it names a bucket other than old"
+            ]
+        of_tenant = policy_for("old/*", "arn:aws:iam::lab:user/ann")
+        assert problems(of_tenant, f"--map=lab={other['name']}", f"--map=ann={ann['name']}") == [
+            "blocking policy: it names unknown users: lab$ann"
+        ]
+        for ids in (["lab$ann"], ["lab", "ann"]):
+            assert problems(of_tenant, *(f"--map={former}={ann['name']}" for former in ids)) == []
+            stored = boto3_client(demo.site()).get_bucket_policy(Bucket=bucket)["Policy"]
+            assert json.loads(stored) == policy_for(f"{bucket}/*", f"arn:aws:iam:::user/{ann['id']}")

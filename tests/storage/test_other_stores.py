@@ -3,6 +3,7 @@
 import json
 import os
 import signal
+import zipfile
 
 import pytest
 
@@ -144,6 +145,42 @@ def test_locks_settings_and_foreign_etags_come_from_minio(new_demo, folder):
         version = source.head_object(Bucket="runs", Key="COMPLIANCE")["VersionId"]
         with refused("AccessDenied"):
             s3.delete_object(Bucket="runs", Key="COMPLIANCE", VersionId=version)
+
+
+@pytest.mark.needs("minio", "mc")
+def test_users_and_service_accounts_come_from_minio(new_demo, folder):
+    demo = new_demo(nodes=1)
+    statement = {"Effect": "Allow", "Action": ["s3:GetObject"], "Resource": ["arn:aws:s3:::*"]}
+    (folder / "read.json").write_text(json.dumps({"Version": "2012-10-17", "Statement": [statement]}))
+    terminal = Terminal("docs/operators/import.md", folder, {"ALIAS": "old"})
+    with other_stores.minio(folder / "minio") as minio:
+        url = minio.endpoints[0].replace("//", f"//{minio.keys.access_key}:{minio.keys.secret_key}@")
+        terminal.environment |= {"MC_HOST_old": url, "MC_CONFIG_DIR": str(folder / "mc")}
+        for user in ("ann", "bob"):
+            terminal.shell(f"mc admin user add old {user} secret-of-{user}")
+        for user, key, options in (
+            ("ann", "FULL", ""),
+            ("ann", "READER", "--policy read.json"),
+            ("ann", "EXPIRING", "--expiry $(date -d '30 days' +%F)"),
+            ("bob", "OFBOB", ""),
+        ):
+            keys = f"--access-key {key} --secret-key secret-of-{key}"
+            terminal.shell(f"mc admin user svcacct add old {user} {keys} {options}")
+        terminal.shell("mc admin user disable old bob")
+        terminal.run("mc admin cluster iam export")
+    with zipfile.ZipFile(folder / "old-iam-info.zip") as archive:
+        files = [archive.extract(f"iam-assets/{name}.json", folder) for name in ("users", "svcaccts")]
+    users = demo.ctl().json("import", "users", *files)["users"]
+    assert [(user["name"], user["keys"]) for user in users] == [("ann", 4), ("bob", 2)]
+
+    def holder(key):
+        s3 = boto3_client(demo.site(), keys=Keys(key, f"secret-of-{key}"))
+        return s3.list_buckets()["Owner"]["DisplayName"]
+
+    assert holder("ann") == holder("FULL") == "ann"
+    for key in ("READER", "EXPIRING", "bob", "OFBOB"):
+        with refused("InvalidAccessKeyId"):
+            holder(key)
 
 
 @pytest.mark.needs("garage")

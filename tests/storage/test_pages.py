@@ -80,7 +80,7 @@ def test_the_page_on_imports(new_demo, folder):
         "https://minio.example.org:9000": old.endpoints[0],
     }
     terminal = Terminal(page, folder, values).connect(new)
-    but = "garage |mucuractl import (finish|cancel)"
+    but = "mc |radosgw-admin |garage |mucuractl import (finish|cancel)"
     terminal.run_all(but=but)
     terminal.run("mucuractl import cancel", typed="cancel runs\n")
     terminal.run_all(but=but)

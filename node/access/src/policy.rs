@@ -38,7 +38,10 @@ pub(crate) use key::ever_set;
 pub use network::Network;
 pub use requester::Requester;
 pub use resource::Resource;
-pub use stored::{for_bucket, names_of_users, rename_principals, users_by_name, with_ids, with_names};
+pub use stored::{
+    for_bucket, names_of_users, rename_foreign_principals, rename_principals, users_by_name, with_ids,
+    with_names,
+};
 pub use verdict::{MatchedStatement, PolicyQuestion, PrincipalMatch, Verdict};
 
 #[cfg(test)]

@@ -4,9 +4,10 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use http::StatusCode;
 use mucura_backends::S3Request;
 use mucura_s3_wire::xml::foreign::parse_parts;
+use tokio::time::timeout;
 
 use crate::error::ImportError;
-use crate::source::Source;
+use crate::source::{Source, TIMEOUT, timed_out};
 
 const MIB: u64 = 1 << 20;
 /// The part sizes of common clients, the likeliest first.
@@ -59,7 +60,7 @@ impl Source {
             // A store that does not know the call sends the object instead.
             let body = match self.open(request).await {
                 Ok(reply) if reply.header("etag").is_none() || reply.header("accept-ranges").is_none() => {
-                    reply.collect().await.ok()
+                    timeout(TIMEOUT, reply.collect()).await.map_err(|_| timed_out())?.ok()
                 }
                 Ok(_) | Err(ImportError::Refused { .. }) => None,
                 Err(error) => return Err(error),

@@ -17,6 +17,7 @@ mod history;
 mod job;
 mod layout;
 mod pass;
+mod policy;
 mod settings;
 mod source;
 mod transfer;

@@ -211,7 +211,8 @@ impl Pass {
             if marker.is_some() && open.is_none() {
                 continue;
             }
-            for entry in listing.entries {
+            // When a pass resumes, Ceph lists the versions of the marker's own key again.
+            for entry in listing.entries.into_iter().filter(|entry| entry.key != done) {
                 let history = histories.entry(entry.key.clone()).or_default();
                 history.extend((history.len() <= VERSIONS_MAX).then_some(entry));
             }

@@ -1,8 +1,5 @@
 //! Makes the settings of the bucket equal to those at the source, and reports those that cannot be copied.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use mucura_access::policy::{Policy, for_bucket, rename_principals};
 use mucura_backends::{Reply, S3Request};
 use mucura_metadata::imports::Severity;
 use mucura_metadata::{BucketChange, BucketDocument, ImportStep, ObjectLock, Ownership};
@@ -18,7 +15,7 @@ use mucura_s3_wire::xml::foreign::{
 use crate::error::ImportError;
 use crate::pass::Pass;
 use crate::source::{Source, malformed};
-use crate::users::{find_user, map_acl};
+use crate::users::map_acl;
 
 /// The settings that are stored as documents, with the name of their subresource.
 const DOCUMENTS: [(&str, BucketSetting, BucketDocument); 5] = [
@@ -224,36 +221,6 @@ impl Pass {
             self.apply(BucketChange::Document { document: BucketDocument::Policy, text }).await?;
         }
         stored.map(drop)
-    }
-
-    /// The policy as it is stored here. A principal that is unknown would silently drop out of a `Deny`, so that fails.
-    async fn convert_policy(&self, text: &str) -> Result<String, ImportError> {
-        let mut principals = BTreeSet::new();
-        let collect = |name: &str| {
-            principals.insert(name.to_owned());
-            None
-        };
-        rename_principals(text, collect).map_err(rejected)?;
-        let (fresh, mut users, mut unknown) = (self.fresh().await?, BTreeMap::new(), Vec::new());
-        for name in principals {
-            match find_user(&fresh, &self.config.users, &name).await? {
-                Some(user) => drop(users.insert(name, user)),
-                None => unknown.push(name),
-            }
-        }
-        if !unknown.is_empty() {
-            let names = unknown.join(", ");
-            return Err(ImportError::refused(format_args!(
-                "it names unknown users: {names}. Import them, or use --map or --skip-policy"
-            )));
-        }
-        let text =
-            rename_principals(text, |name| users.get(name).map(ToString::to_string)).map_err(rejected)?;
-        let text = for_bucket(&text, &self.name).map_err(rejected)?;
-        Policy::parse_new(&text, &self.name).map_err(|error| {
-            ImportError::refused(format_args!("{}. Correct it, or use --skip-policy", error.message))
-        })?;
-        Ok(text)
     }
 
     /// Reports what is never copied: open multipart uploads, replication and logging.

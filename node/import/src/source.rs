@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use http::{Method, StatusCode};
 use mucura_backends::{Reply, ResponseBody, S3Client, S3Request};
-use mucura_s3_wire::xml::foreign::{ListedEntry, Listing, parse_acl, parse_listing};
+use mucura_s3_wire::xml::foreign::{ListedEntry, Listing, is_object_listing, parse_acl, parse_listing};
 use tokio::time::{sleep, timeout};
 
 use crate::error::ImportError;
@@ -90,6 +90,10 @@ impl Source {
         let code = reply.code().unwrap_or_default();
         match reply.status {
             StatusCode::NO_CONTENT => Ok(None),
+            // Ceph ignores a subresource that it does not know, and lists the bucket instead.
+            StatusCode::OK if !is_for_object && name != "versions" && is_object_listing(&reply.body) => {
+                Ok(None)
+            }
             status if status.is_success() => Ok(Some(reply)),
             // MinIO has no ACLs. It ignores the version, and fails if the newest one is a delete marker.
             _ if name == "acl" && is_for_object && ["NoSuchKey", "MethodNotAllowed"].contains(&&*code) => {

@@ -38,6 +38,7 @@ fn md5(bytes: &[u8]) -> [u8; 16] {
 }
 
 /// A version at the source, as its `HEAD` has shown it.
+#[derive(Clone)]
 struct SourceObject<'a> {
     entry: &'a ListedEntry,
     get: S3Request,
@@ -290,9 +291,10 @@ impl Pass {
                 .await?
                 .ok_or_else(|| ImportError::refused(MISMATCH));
         }
-        // Only the ETag can confirm a guess.
-        for layout in if object.is_encrypted { Vec::new() } else { guesses(count, size) } {
-            if let Some(etag) = self.copy_parts(object, new, &layout).await? {
+        // Only the ETag can confirm a guess, so it must match even if the object is encrypted. In Ceph it does.
+        let strict = SourceObject { is_encrypted: false, ..object.clone() };
+        for layout in guesses(count, size) {
+            if let Some(etag) = self.copy_parts(&strict, new, &layout).await? {
                 return Ok(etag);
             }
         }

@@ -103,15 +103,34 @@ pub fn rename_principals(
     mut rename: impl FnMut(&str) -> Option<String>,
 ) -> Result<String, S3Error> {
     let text = change_principals_of(&["CanonicalUser"], text, |id| Ok(rename(id)))?;
-    change_principals(&text, |principal| {
-        let mut changed = principal.to_owned();
-        for reference in references(principal)?.iter().rev() {
-            if let Some(name) = rename(reference.text) {
-                changed.replace_range(reference.range.clone(), &name);
-            }
-        }
-        Ok(Some(changed))
+    change_principals(&text, |principal| rename_references(principal, &mut rename).map(Some))
+}
+
+/// Like [`rename_principals`], for the policy of another store. There, `arn:aws:iam::lab:user/ann` is one user of the
+/// tenant `lab`, who is not the user `ann`. `rename` gets such a user as `lab$ann`, which is the id that Ceph uses.
+pub fn rename_foreign_principals(
+    text: &str,
+    mut rename: impl FnMut(&str) -> Option<String>,
+) -> Result<String, S3Error> {
+    let text = change_principals_of(&["CanonicalUser"], text, |id| Ok(rename(id)))?;
+    change_principals(&text, |principal| match &references(principal)?[..] {
+        [tenant, user] if tenant.text != user.text => Ok(rename(&format!("{}${}", tenant.text, user.text))
+            .map(|name| format!("arn:aws:iam:::user/{name}"))),
+        _ => rename_references(principal, &mut rename).map(Some),
     })
+}
+
+fn rename_references(
+    principal: &str,
+    mut rename: impl FnMut(&str) -> Option<String>,
+) -> Result<String, S3Error> {
+    let mut changed = principal.to_owned();
+    for reference in references(principal)?.iter().rev() {
+        if let Some(name) = rename(reference.text) {
+            changed.replace_range(reference.range.clone(), &name);
+        }
+    }
+    Ok(changed)
 }
 
 fn references(principal: &str) -> Result<Vec<Reference<'_>>, S3Error> {

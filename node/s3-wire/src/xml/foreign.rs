@@ -97,10 +97,29 @@ pub fn parse_listing(body: &[u8]) -> Result<Listing, S3Error> {
     if !root.is_truncated()? {
         return Ok(Listing { entries, next: None });
     }
-    let marker =
-        root.text_at(&["NextKeyMarker"]).or(root.text_at(&["NextMarker"])).map(decode).transpose()?;
-    let key = marker.or_else(|| Some(entries.last()?.key.clone())).ok_or_else(malformed)?;
-    Ok(Listing { entries, next: Some((key, root.text_at(&["NextVersionIdMarker"]).map(str::to_owned))) })
+    let marker = root.text_at(&["NextKeyMarker"]).or(root.text_at(&["NextMarker"]));
+    let version = root.text_at(&["NextVersionIdMarker"]).map(str::to_owned);
+    let key = marker.and_then(|sent| {
+        let key = decode(sent).ok()?;
+        (key == sent || entries.last().is_none_or(|last| is_marker_of(&key, &last.key))).then_some(key)
+    });
+    let next = match (key, entries.last()) {
+        (Some(key), _) => (key, version),
+        // Ceph encodes the keys but not the marker, and decoding that would skip or repeat keys.
+        (None, Some(last)) => (last.key.clone(), version.map(|_| last.version.clone())),
+        (None, None) => return Err(malformed()),
+    };
+    Ok(Listing { entries, next: Some(next) })
+}
+
+/// Whether a marker names this key. MinIO appends the id of its cached listing.
+fn is_marker_of(marker: &str, key: &str) -> bool {
+    marker.strip_prefix(key).is_some_and(|rest| rest.is_empty() || rest.starts_with("[minio_cache:"))
+}
+
+/// Whether this is a response to `ListObjects`.
+pub fn is_object_listing(body: &[u8]) -> bool {
+    document(body, &["ListBucketResult"]).is_ok()
 }
 
 /// Whether a response to `GetBucketVersioning` says that the bucket has or had versioning.
@@ -204,6 +223,27 @@ mod tests {
             ("a+b c", Timestamp(1_577_836_800_250))
         );
         assert_eq!(listing.next, Some(("a+b c".to_owned(), Some("1".to_owned()))));
+    }
+
+    #[test]
+    fn a_listing_continues_after_its_last_key_whether_or_not_the_marker_is_encoded() {
+        for (last, marker, expected) in [
+            ("a%2Bb", "a%2Bb", "a+b"),
+            ("a%2Bb", "a+b", "a+b"),
+            ("a%257A", "a%7A", "a%7A"),
+            ("100%25", "100%", "100%"),
+            ("a", "a%7A", "a"),
+            ("a", "hidden", "hidden"),
+            ("a+b", "a+b%5Bminio_cache%3Av2%5D", "a b[minio_cache:v2]"),
+        ] {
+            let text = format!(
+                "<ListVersionsResult><EncodingType>url</EncodingType><IsTruncated>true</IsTruncated>\
+                 <NextKeyMarker>{marker}</NextKeyMarker><NextVersionIdMarker>1</NextVersionIdMarker>\
+                 <DeleteMarker><Key>{last}</Key><VersionId>1</VersionId>{DATE}</DeleteMarker></ListVersionsResult>"
+            );
+            let next = parse_listing(text.as_bytes()).unwrap().next;
+            assert_eq!(next, Some((expected.to_owned(), Some("1".to_owned()))), "{marker}");
+        }
     }
 
     #[test]
