@@ -428,11 +428,11 @@ def test_a_foreign_policy_is_never_applied_to_another_bucket_or_user(demo_of_mod
             assert problems(policy_for(f"{name}/*", "*")) == [
                 "blocking policy: it names a bucket other than old"
             ]
-        of_tenant = policy_for("old/*", "arn:aws:iam::lab:user/ann")
+        of_tenant = policy_for("old*", "arn:aws:iam::lab:user/ann")
         assert problems(of_tenant, f"--map=lab={other['name']}", f"--map=ann={ann['name']}") == [
             "blocking policy: it names unknown users: lab$ann"
         ]
         for ids in (["lab$ann"], ["lab", "ann"]):
             assert problems(of_tenant, *(f"--map={former}={ann['name']}" for former in ids)) == []
             stored = boto3_client(demo.site()).get_bucket_policy(Bucket=bucket)["Policy"]
-            assert json.loads(stored) == policy_for(f"{bucket}/*", f"arn:aws:iam:::user/{ann['id']}")
+            assert json.loads(stored) == policy_for(f"{bucket}*", f"arn:aws:iam:::user/{ann['id']}")

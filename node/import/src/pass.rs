@@ -131,6 +131,12 @@ impl Pass {
             .ok_or(Rejection::NoSuchBucket)?)
     }
 
+    /// The name of the source bucket in listings and policies. In a URL, Ceph puts `TENANT:` before it.
+    pub(crate) fn source_bucket(&self) -> &str {
+        let name = &self.config.endpoint.bucket;
+        name.split_once(':').map_or(name, |(_, bucket)| bucket)
+    }
+
     pub(crate) fn is_versioned(&self) -> bool {
         self.bucket.versioning != Versioning::Never
     }

@@ -19,8 +19,7 @@ impl Pass {
     pub(crate) async fn convert_policy(&self, text: &str) -> Result<String, ImportError> {
         let text = self.with_local_users(text).await?;
         // Ceph accepts statements about other buckets, and ignores them. Renaming their bucket would put them in force.
-        let source = &self.config.endpoint.bucket;
-        let source = source.split_once(':').map_or(source.as_str(), |(_tenant, bucket)| bucket);
+        let source = self.source_bucket();
         if for_bucket(&text, source).map_err(|error| unusable(error.message))? != text {
             return Err(unusable(format_args!("it names a bucket other than {source}")));
         }

@@ -190,7 +190,7 @@ impl Pass {
 
     async fn creation_time(&self, source: &Source) -> Result<Option<mucura_types::Timestamp>, ImportError> {
         let reply = source.exchange(S3Request::list_buckets()).await?;
-        Ok(parse_creation_time(&reply.body, &self.config.endpoint.bucket).ok().flatten())
+        Ok(parse_creation_time(&reply.body, self.source_bucket()).ok().flatten())
     }
 
     async fn copy_notification(&self) -> Result<(), ImportError> {

@@ -100,7 +100,9 @@ fn matches_bucket(pattern: &str, bucket: &str) -> bool {
 pub(super) fn with_bucket(arn: &str, bucket: &str) -> Option<String> {
     let (service, path) = arn.split_once(":::")?;
     let (head, key) = path.split_at(path.find('/').unwrap_or(path.len()));
-    (!matches_bucket(head, bucket)).then(|| format!("{service}:::{bucket}{key}"))
+    // `photos*` also matches the objects of the bucket, and a `Deny` must still do so under the new name.
+    let wildcard = if head.ends_with('*') { "*" } else { "" };
+    (!matches_bucket(head, bucket)).then(|| format!("{service}:::{bucket}{wildcard}{key}"))
 }
 
 #[cfg(test)]

@@ -268,6 +268,7 @@ mod tests {
             ("photos/photos/*", "photos--7/photos/*"),
             ("photo?/a", "photos--7/a"),
             ("pho*", "pho*"),
+            ("old*", "photos--7*"),
             ("*tos*", "*tos*"),
         ] {
             let renamed = for_bucket(&stored.replace("photos/*", arn), "photos--7").unwrap();
