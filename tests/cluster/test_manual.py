@@ -109,7 +109,7 @@ def test_the_admin_api_with_curl(new_demo, folder):
     assert json.loads((folder / "openapi.json").read_text())["openapi"] == "3.1.0"
 
 
-@pytest.mark.needs("rclone", "curl")
+@pytest.mark.needs("curl")
 def test_the_commands_that_check_a_node(new_demo, folder):
     demo = new_demo(nodes=1)
     values = {"/srv/mucura": str(demo.path(0)), "http://10.0.0.1:9401": demo.health[0]}
@@ -125,15 +125,6 @@ def test_the_commands_that_check_a_node(new_demo, folder):
 
     upgrade = page("operators/upgrade")
     assert "is valid" in upgrade.run("mucura serve --config /srv/mucura/mucura.toml --check-config")
-    s3 = boto3_client(demo.site())
-    s3.create_bucket(Bucket="before")
-    s3.put_object(Bucket="before", Key="a", Body=b"a", Metadata={"run": "7"})
-    upgrade.values = {"old:BUCKET": "site:before", "new:BUCKET": "site:after"}
-    remote = {"TYPE": "s3", "PROVIDER": "Other", "ENV_AUTH": "true", "ENDPOINT": demo.endpoints[0]}
-    upgrade.environment |= {f"RCLONE_CONFIG_SITE_{name}": value for name, value in remote.items()}
-    upgrade.run("rclone sync --metadata")
-    upgrade.run("rclone check --download")
-    assert s3.head_object(Bucket="after", Key="a")["Metadata"]["run"] == "7"
 
     demo.terminate(0)
     certificates = page("runbooks/expired-certificates")

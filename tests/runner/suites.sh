@@ -131,20 +131,21 @@ suite_arm() {
 }
 
 suite_extended() {
-    prepare_full_tier && pytest_side_by_side --ignore compat -m "full and not alone and not drill" "$@"
+    prepare_full_tier && pytest_side_by_side --ignore-glob 'compat/*' -m "full and not alone and not drill" "$@"
 }
 
 # These tests compile the last release, which would starve the nodes of a test beside them.
+# The other suites exclude them with a glob, because --ignore has no effect on a folder in `testpaths`.
 suite_upgrade() {
     install_python && build && pytest compat -m full "$@"
 }
 
 suite_alone() {
-    prepare_full_tier && pytest --ignore compat -m "alone and not drill" "$@"
+    prepare_full_tier && pytest --ignore-glob 'compat/*' -m "alone and not drill" "$@"
 }
 
 suite_drills() {
-    prepare_full_tier && pytest --ignore compat -m drill "$@"
+    prepare_full_tier && pytest --ignore-glob 'compat/*' -m drill "$@"
 }
 
 # Folders of Python tests.
