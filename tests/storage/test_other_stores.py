@@ -225,7 +225,9 @@ def test_the_memory_of_an_import_does_not_grow_with_the_bucket(folder):
                 environment=rclone_environment(minio),
                 timeout_s=600,
             )
-            demo = Demo(folder / f"site-{bucket}", 1, environment={"MUCURA_METADATA_ENGINE": "redb"})
+            # A larger cache would fill with the new metadata, and look like growth.
+            settings = {"MUCURA_METADATA_ENGINE": "redb", "MUCURA_METADATA_CACHE_MIB": "8"}
+            demo = Demo(folder / f"site-{bucket}", 1, environment=settings)
             try:
                 assert writes_of(run_import(demo.start(), minio, bucket, folder))[0] == count
                 peaks.append(processes.peak_rss_bytes(demo.pid(0)))
