@@ -15,7 +15,6 @@ mod clock;
 mod disk;
 mod entropy;
 mod patient_disk;
-mod processor;
 mod real_disk;
 mod redb_file;
 mod simulated;
@@ -32,7 +31,6 @@ pub use disk::{
 };
 pub use entropy::{Entropy, OsEntropy};
 pub use patient_disk::{LongWaits, PatientDisk};
-pub use processor::CipherLibrary;
 pub use real_disk::RealDisk;
 pub use redb_file::{DetachOnDrop, RedbFile, call_engine};
 pub use simulated::{DiskImage, SimClock, SimDisk, SimEntropy, SimFault, Simulated, Unsynced};

@@ -10,6 +10,7 @@
 mod client;
 mod client_certificates;
 mod connections;
+mod crypto_provider;
 mod gate;
 mod handshake;
 mod mail;
@@ -17,16 +18,15 @@ pub mod notify;
 mod proxies;
 mod response_body;
 mod server;
-mod tls_records;
 mod transfer_client;
 mod wire;
 
 pub use client::WebClient;
 pub use client_certificates::asking_for_certificates;
+pub use crypto_provider::crypto_provider;
 pub use gate::Gate;
 pub use handshake::Tls;
 pub use mail::{SmtpMailer, SmtpSecurity, SmtpSettings};
 pub use proxies::TrustedProxies;
 pub use server::HttpServer;
-pub use tls_records::cipher_suites;
 pub use transfer_client::TransferClient;

@@ -8,7 +8,8 @@ use std::sync::Arc;
 use mucura_mesh::identity::Validity;
 use mucura_runtime::{Disk, read_file};
 use mucura_s3_wire::time::iso8601;
-use rustls::crypto::{self, CryptoProvider};
+use mucura_server_http::crypto_provider;
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::{self, PemObject as _};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::ParsedCertificate;
@@ -115,7 +116,7 @@ impl CertificateFiles {
 
     /// Checks that the files hold a certificate and its key, and configures a TLS server with them.
     pub(crate) fn server_config(&self, contents: &Contents) -> Result<Served, CertificateError> {
-        let provider = Arc::new(provider());
+        let provider = Arc::new(crypto_provider());
         let chain = chain(&contents.certificate).map_err(|reason| self.fault(PemFile::Certificate, reason));
         let key = signing_key(&contents.key, &provider).map_err(|reason| self.fault(PemFile::Key, reason));
         let (chain, key) = both(chain, key)?;
@@ -205,10 +206,6 @@ fn chain(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, Reason> {
     Ok(chain)
 }
 
-fn provider() -> CryptoProvider {
-    CryptoProvider { cipher_suites: mucura_server_http::cipher_suites(), ..crypto::ring::default_provider() }
-}
-
 fn signing_key(pem: &[u8], provider: &CryptoProvider) -> Result<Arc<dyn SigningKey>, Reason> {
     let key = PrivateKeyDer::from_pem_slice(&tidied(pem)).map_err(|error| match error {
         pem::Error::NoItemsFound => Reason::NoKey,
@@ -272,7 +269,7 @@ mod tests {
     #[test]
     fn a_chain_is_read_whole_however_it_was_put_together() {
         let Papers { certificate: leaf, ca, key } = Papers::issue();
-        let provider = crypto::ring::default_provider();
+        let provider = rustls::crypto::ring::default_provider();
         let read = |text: String| {
             let key = signing_key(format!("\u{feff}{key}").as_bytes(), &provider).unwrap();
             leaf_first(chain(text.as_bytes()).unwrap(), key).unwrap().cert
