@@ -1,5 +1,6 @@
 //! Answers other sites that ask what has changed here.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -51,7 +52,7 @@ impl AsRef<[u8]> for Piece {
     }
 }
 
-pub(crate) struct ServeSites(pub(crate) Sites);
+pub(crate) struct ServeSites(pub(crate) Arc<Sites>);
 
 impl ServeSites {
     async fn directory_2(&self, peer: SiteId, request: &[u8]) -> Result<Bytes, SitesError> {

@@ -93,13 +93,15 @@ impl Sites {
             pace: Pace::default(),
             under_way: Mutex::default(),
         }));
-        sites.0.mesh.serve(Arc::new(ServeSites(sites.clone())));
+        // The mesh holds this until it shuts down.
+        let served = Arc::new(sites.clone());
+        sites.0.store.read_through(&served);
+        sites.0.mesh.serve(Arc::new(ServeSites(served)));
         sites.0.mesh.serve_joins(Arc::new(LinkHandler(sites.clone())));
         let keeper = KeepAddresses { sites: sites.clone(), told: None, rounds: 0 };
         sites.0.store.run(move || keeper.clone());
         let follower = sites.clone();
         sites.0.store.run(move || FollowSites::new(follower.clone()));
-        sites.0.store.read_through(Arc::new(sites.clone()));
         let fetcher = sites.clone();
         sites.0.store.run(move || FetchBodies::new(fetcher.clone()));
         let limiter = sites.clone();

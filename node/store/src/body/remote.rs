@@ -7,7 +7,7 @@
 
 use std::fmt::Debug;
 use std::ops::Range;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
@@ -54,8 +54,15 @@ impl<'a> Location<'a> {
 /// The clients through which remote bodies are read.
 #[derive(Default)]
 pub(crate) struct RemoteSources {
-    /// Not set if the node takes no part in replication between sites.
-    pub(crate) other_sites: OnceLock<Arc<dyn OtherSites>>,
+    /// Not set if the node takes no part in replication between sites. The reference is weak, because the
+    /// replication holds the store, and a closed store must release its drives.
+    pub(crate) other_sites: OnceLock<Weak<dyn OtherSites>>,
+}
+
+impl RemoteSources {
+    pub(crate) fn other_sites(&self) -> Result<Arc<dyn OtherSites>, StoreError> {
+        self.other_sites.get().and_then(Weak::upgrade).ok_or(StoreError::Elsewhere)
+    }
 }
 
 /// Reads one remote body.
@@ -115,7 +122,7 @@ impl RemoteBody for AtOtherSite {
         range: Range<u64>,
     ) -> Option<BoxFuture<'a, Result<ObjectStream, StoreError>>> {
         Some(Box::pin(async move {
-            let sites = sources.other_sites.get().ok_or(StoreError::Elsewhere)?;
+            let sites = sources.other_sites()?;
             sites.read(version.clone(), range).await
         }))
     }
@@ -128,7 +135,7 @@ impl RemoteBody for AtOtherSite {
         start: u64,
     ) -> BoxFuture<'a, Result<(Vec<SentBody>, ObjectStream), StoreError>> {
         Box::pin(async move {
-            let sites = sources.other_sites.get().ok_or(StoreError::Elsewhere)?;
+            let sites = sources.other_sites()?;
             sites.read_stored(version.clone(), after, start).await
         })
     }

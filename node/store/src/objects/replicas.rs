@@ -294,15 +294,17 @@ impl Store {
         sites: Vec<String>,
         document: Option<Bytes>,
     ) -> Result<(), StoreError> {
-        match self.objects().remote.other_sites.get() {
-            Some(others) => others.share(bucket.to_owned(), sites, document).await,
+        let remote = &self.objects().remote;
+        match remote.other_sites.get() {
+            Some(_) => remote.other_sites()?.share(bucket.to_owned(), sites, document).await,
             None if sites.is_empty() => Ok(()),
             None => Err(Rejection::NoSuchPeer.into()),
         }
     }
 
-    /// Asks other sites from now on for what clients want of them.
-    pub fn read_through(&self, sites: Arc<dyn OtherSites>) {
+    /// Asks other sites for what clients want of them, for as long as the caller holds `sites`.
+    pub fn read_through(&self, sites: &Arc<impl OtherSites + 'static>) {
+        let sites = Arc::downgrade(sites);
         // An error means that it was set before, to the same.
         self.objects().remote.other_sites.set(sites).ok();
     }

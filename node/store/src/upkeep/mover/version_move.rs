@@ -134,7 +134,7 @@ impl VersionMover {
                 .move_to_drives(&body, objects.open_stored(piece.body, 0..size).await?, None)
                 .await;
         }
-        let sites = objects.remote.other_sites.get().ok_or(StoreError::Elsewhere)?;
+        let sites = objects.remote.other_sites()?;
         let wanted = TakenVersion {
             bucket: item.bucket,
             key: item.key.clone(),
