@@ -14,15 +14,14 @@ use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
 use hyper_rustls::HttpsConnector;
 use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::TokioExecutor;
 use mucura_s3_wire::xml::foreign::{RESPONSE_BYTES_MAX, parse_error};
-use rustls::RootCertStore;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 
 use crate::backend::BackendError;
-use crate::https::https_connector;
+use crate::dialer::Dialer;
+use crate::https::Outbound;
 
 /// Shorter than the time after which common servers close an idle connection.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
@@ -51,19 +50,20 @@ pub fn parse_bucket_url(text: &str) -> Result<(String, Option<String>), BackendE
 }
 
 #[derive(Clone)]
-pub(crate) struct HttpClient(Client<HttpsConnector<HttpConnector>, Pieces>);
+pub(crate) struct HttpClient(Client<HttpsConnector<Dialer>, Pieces>);
 
 impl HttpClient {
-    pub(crate) fn new(mut authorities: RootCertStore, more: Option<&str>) -> Result<Self, BackendError> {
+    pub(crate) fn new(mut outbound: Outbound, more: Option<&str>) -> Result<Self, BackendError> {
         if let Some(pem) = more
-            && authorities
+            && outbound
+                .authorities
                 .add_parsable_certificates(CertificateDer::pem_slice_iter(pem.as_bytes()).flatten())
                 .0
                 == 0
         {
             return Err(BackendError::failed("the CA file contains no certificate in PEM"));
         }
-        let connector = https_connector(authorities).map_err(BackendError::failed)?;
+        let connector = outbound.connector().map_err(BackendError::failed)?;
         let mut builder = Client::builder(TokioExecutor::new());
         Ok(Self(
             builder

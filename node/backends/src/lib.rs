@@ -11,6 +11,7 @@
 
 mod backend;
 mod conformance;
+mod dialer;
 mod directory;
 mod drivers;
 mod http_client;
@@ -21,7 +22,8 @@ mod swift;
 
 pub use backend::{Backend, BackendError, Connector, NamePage};
 pub use conformance::check_conformance;
+pub use dialer::{ByteStream, Dialer};
 pub use drivers::Drivers;
 pub use http_client::{Reply, ResponseBody, parse_bucket_url};
-pub use https::https_connector;
+pub use https::Outbound;
 pub use s3_client::{S3Client, S3Request};

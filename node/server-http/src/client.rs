@@ -8,11 +8,9 @@ use http::{Method, Request, header};
 use http_body_util::{BodyExt as _, Full, Limited};
 use hyper_rustls::HttpsConnector;
 use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::TokioExecutor;
-use mucura_backends::https_connector;
+use mucura_backends::{Dialer, Outbound};
 use mucura_people::{Web, WebRequest};
-use rustls::RootCertStore;
 use tokio::time::timeout;
 
 /// How long an unused connection stays open.
@@ -21,12 +19,11 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 const PROVIDER_TIMEOUT: Duration = Duration::from_secs(5);
 const PROVIDER_BYTES_MAX: usize = 256 << 10;
 
-pub(crate) type HttpClient = Client<HttpsConnector<HttpConnector>, Full<Bytes>>;
+pub(crate) type HttpClient = Client<HttpsConnector<Dialer>, Full<Bytes>>;
 
-/// One of `authorities` must sign the certificate of an https server. At most `idle_max` connections to each
-/// host are kept for later requests.
-pub(crate) fn http_client(authorities: RootCertStore, idle_max: usize) -> Result<HttpClient, rustls::Error> {
-    let connector = https_connector(authorities)?;
+/// At most `idle_max` connections to each host are kept for later requests.
+pub(crate) fn http_client(outbound: Outbound, idle_max: usize) -> Result<HttpClient, rustls::Error> {
+    let connector = outbound.connector()?;
     let mut builder = Client::builder(TokioExecutor::new());
     Ok(builder.pool_idle_timeout(IDLE_TIMEOUT).pool_max_idle_per_host(idle_max).build(connector))
 }
@@ -36,9 +33,9 @@ pub struct WebClient(HttpClient);
 
 impl WebClient {
     /// Fails only if TLS cannot be set up, which is a bug.
-    pub fn new(authorities: RootCertStore) -> Result<Self, rustls::Error> {
+    pub fn new(outbound: Outbound) -> Result<Self, rustls::Error> {
         // A code can be redeemed only once, so its request must not meet a connection that is being closed.
-        http_client(authorities, 0).map(Self)
+        http_client(outbound, 0).map(Self)
     }
 
     async fn exchange(&self, request: WebRequest) -> anyhow::Result<(u16, Bytes)> {

@@ -2,10 +2,12 @@
 
 mod accounts;
 mod buffer_memory;
+mod embedded;
 mod key_files;
 mod listeners;
 mod loaded;
 mod member_config;
+mod network;
 mod node;
 mod root_key_file;
 mod site_count;
@@ -20,8 +22,10 @@ use mucura_runtime::Runtime;
 use mucura_types::text::error_chain;
 use tokio::time::sleep;
 
+pub use self::embedded::EmbeddedNode;
 pub(crate) use self::key_files::check_key_files;
 pub(crate) use self::member_config::state_store;
+pub use self::network::Network;
 use crate::config::{Environment, Settings};
 use crate::serve::listeners::Listeners;
 use crate::serve::loaded::Loaded;
@@ -47,22 +51,16 @@ pub async fn serve(
         );
     }
     let mut signals = Signals::listen()?;
-    let Loaded { dir, root, certificate, files } = tokio::select! {
+    let loaded = tokio::select! {
         loaded = Loaded::read(&settings, &runtime, environment) => loaded?,
         () = stop_requested(&mut signals, until_stdin_ends) => return Ok(()),
     };
-    let listeners = Listeners::start(&settings, &files, certificate.tls).await?;
-    let grid = crate::grid::config(&settings, files.grid.as_ref());
+    let listeners = Listeners::start(&settings, &loaded.files, loaded.certificate.tls.clone()).await?;
+    let network = Network::of_machine();
     let node = tokio::select! {
-        node = Node::start(&settings, &runtime, dir, &root, certificate.fingerprint, grid) => Arc::new(node?),
+        node = start_node(&settings, &runtime, &network, loaded) => node?,
         () = stop_requested(&mut signals, until_stdin_ends) => return Ok(()),
     };
-    node.follow_files(files)?;
-    let (store, path) = (node.store.clone(), settings.root.key_file.clone());
-    let key_file = KeepRootKeyFile { runtime: runtime.clone(), store, path, written: root };
-    node.store.run(move || key_file.clone());
-    let counted = node.clone();
-    node.store.run(move || CountSite::new(counted.clone()));
     listeners.open(&node, &settings);
     tracing::info!(
         node = %node.membership.node,
@@ -95,6 +93,26 @@ pub async fn serve(
     node.close().await;
     listeners.stop_admin().await;
     failed.map_or(Ok(()), |error| Err(error.into()))
+}
+
+/// Starts all layers of a node below its listeners, and the background jobs of this crate.
+async fn start_node(
+    settings: &Settings,
+    runtime: &Runtime,
+    network: &Network,
+    loaded: Loaded,
+) -> anyhow::Result<Arc<Node>> {
+    let Loaded { dir, root, certificate, files } = loaded;
+    let grid = crate::grid::config(settings, files.grid.as_ref());
+    let node =
+        Arc::new(Node::start(settings, runtime, network, dir, &root, certificate.fingerprint, grid).await?);
+    node.follow_files(files)?;
+    let (store, path) = (node.store.clone(), settings.root.key_file.clone());
+    let key_file = KeepRootKeyFile { runtime: runtime.clone(), store, path, written: root };
+    node.store.run(move || key_file.clone());
+    let counted = node.clone();
+    node.store.run(move || CountSite::new(counted.clone()));
+    Ok(node)
 }
 
 /// Returns when the process gets a signal to stop, or, if `until_stdin_ends`, when its standard input ends.

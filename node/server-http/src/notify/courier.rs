@@ -7,6 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use http::{HeaderName, Request, Uri, header, uri::Scheme};
 use http_body_util::{BodyExt as _, Full, Limited};
+use mucura_backends::Outbound;
 use mucura_metadata::Event;
 use mucura_store::{Courier, NotDelivered, Webhook};
 use ring::hmac;
@@ -45,12 +46,12 @@ pub fn trusted_authorities() -> RootCertStore {
 }
 
 impl HttpCourier {
-    /// Every record names `region`. One of `authorities` must sign the certificate of an https webhook.
+    /// Every record names `region`.
     ///
     /// # Errors
     /// TLS cannot be set up, which is a bug.
-    pub fn new(region: String, authorities: RootCertStore) -> Result<Self, rustls::Error> {
-        Ok(Self { region, http: http_client(authorities, usize::MAX)? })
+    pub fn new(region: String, outbound: Outbound) -> Result<Self, rustls::Error> {
+        Ok(Self { region, http: http_client(outbound, usize::MAX)? })
     }
 
     async fn post(&self, to: &Webhook, events: &[Event]) -> Result<(), NotDelivered> {

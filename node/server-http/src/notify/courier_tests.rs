@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::*;
+use mucura_backends::{Dialer, Outbound};
 use mucura_metadata::RequestIds;
 use mucura_types::Timestamp;
 use rcgen::{CertifiedKey, KeyPair};
@@ -38,7 +39,8 @@ async fn call(secret: Option<&str>, answer: &'static str) -> (Result<(), NotDeli
 async fn deliver(authorities: RootCertStore, url: &str, secret: Option<&str>) -> Result<(), NotDelivered> {
     let to = Webhook { name: "hook".into(), url: url.to_owned(), secret: secret.map(Into::into) };
     let event = Event::Test { bucket: "b".into(), at: Timestamp(0), request: RequestIds::default() };
-    HttpCourier::new("lyon".into(), authorities).unwrap().deliver(&to, &[event]).await
+    let outbound = Outbound { authorities, dialer: Dialer::tcp() };
+    HttpCourier::new("lyon".into(), outbound).unwrap().deliver(&to, &[event]).await
 }
 
 /// Calls an https webhook that presents one certificate, while the caller trusts only the other.

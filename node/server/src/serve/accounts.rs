@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use anyhow::Context as _;
+use mucura_backends::Outbound;
 use mucura_people::{AccountService, GridConfig, Mailer, ServiceConfig};
 use mucura_runtime::{Disk, Runtime, read_file};
 use mucura_server_http::{SmtpMailer, SmtpSettings, WebClient};
 use mucura_store::Store;
 use mucura_types::text;
-use rustls::RootCertStore;
 
 use crate::config::Settings;
 
@@ -34,14 +34,14 @@ pub(super) fn mailer(settings: &Settings, disk: &dyn Disk) -> anyhow::Result<Opt
 pub(super) fn start(
     settings: &Settings,
     site_name: &str,
-    (authorities, mailer, grid): (RootCertStore, Option<Arc<dyn Mailer>>, GridConfig),
+    (outbound, mailer, grid): (Outbound, Option<Arc<dyn Mailer>>, GridConfig),
     store: &Store,
     runtime: &Runtime,
 ) -> anyhow::Result<AccountService> {
     let config = ServiceConfig {
         site_name: site_name.to_owned(),
         console_url: (!settings.console.listen.is_empty()).then(|| settings.console.url.clone()),
-        web: Arc::new(WebClient::new(authorities)?),
+        web: Arc::new(WebClient::new(outbound)?),
         mailer,
         grid,
     };

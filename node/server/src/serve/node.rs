@@ -6,13 +6,12 @@ use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 use std::time::Duration;
 
 use anyhow::Context as _;
-use mucura_access::policy::Network;
-use mucura_backends::Drivers;
+use mucura_access::policy;
+use mucura_backends::{Drivers, Outbound};
 use mucura_consensus::Consensus;
 use mucura_console::{Console, ConsoleConfig};
 use mucura_import::Importer;
 use mucura_member::{LockedDir, Member, Membership};
-use mucura_mesh::SocketFactory;
 use mucura_mesh::identity::Validity;
 use mucura_people::{AccountService, GridConfig};
 use mucura_runtime::{Runtime, Timings};
@@ -31,6 +30,7 @@ use crate::grid::GridKeeper;
 use crate::serve::accounts;
 use crate::serve::loaded::LoadedFiles;
 use crate::serve::member_config::member_config;
+use crate::serve::network::Network;
 use crate::serve::traffic_history::RecentTraffic;
 use crate::site_keys::ReloadKeys;
 use crate::tls::CertificateKeeper;
@@ -77,6 +77,7 @@ impl Node {
     pub(super) async fn start(
         settings: &Settings,
         runtime: &Runtime,
+        network: &Network,
         dir: LockedDir,
         root: &RootKey,
         certificate: String,
@@ -88,17 +89,18 @@ impl Node {
         let (for_mail, disk) = (settings.clone(), runtime.disk.clone());
         let mailer = runtime.blocking.run(move || accounts::mailer(&for_mail, &*disk)).await??;
         let node_dir = dir.dir().path().to_owned();
-        let member = Member::start(config, dir, runtime, &SocketFactory::udp()).await?;
+        let member = Member::start(config, dir, runtime, &network.datagrams).await?;
         if let Some(sites) = &member.sites {
             // The settings were checked when they were read.
             sites.limit(settings.sites.limits.iter().filter_map(|limit| limit.parse().ok()).collect());
         }
         let (membership, store) = (member.membership.clone(), member.store.clone());
         let authorities = runtime.blocking.run(trusted_authorities).await?;
-        store.deliver_events(Arc::new(HttpCourier::new(settings.s3.region.clone(), authorities.clone())?));
+        let outbound = Outbound { authorities: authorities.clone(), dialer: network.streams.clone() };
+        store.deliver_events(Arc::new(HttpCourier::new(settings.s3.region.clone(), outbound.clone())?));
         let drivers = Drivers {
             runtime: Runtime { clock: member.consensus.clock(), ..runtime.clone() },
-            authorities: authorities.clone(),
+            outbound: outbound.clone(),
         };
         store.use_backends(Arc::new(drivers.clone()));
         let importer =
@@ -108,12 +110,13 @@ impl Node {
         // Requests are judged by the right time, even if the clock of this machine is wrong.
         let runtime = Runtime { clock: member.consensus.clock(), ..runtime.clone() };
         let requests = audit.as_ref().map(|audit| audit.requests.clone());
-        let allowed = settings.grid.allowed_networks.iter().filter_map(|text| Network::parse(text)).collect();
-        let remote = Arc::new(TransferClient::new(allowed, authorities.clone(), grid.trust.clone()));
+        let allowed =
+            settings.grid.allowed_networks.iter().filter_map(|text| policy::Network::parse(text)).collect();
+        let remote = Arc::new(TransferClient::new(allowed, authorities, grid.trust.clone()));
         let s3_config =
             S3Config { audit: requests, remote: Some(remote), ..s3_config(settings, &membership) };
         let accounts =
-            accounts::start(settings, &membership.site_name, (authorities, mailer, grid), &store, &runtime)?;
+            accounts::start(settings, &membership.site_name, (outbound, mailer, grid), &store, &runtime)?;
         let s3 = S3::new(s3_config, store.clone(), accounts.clone(), runtime.clone(), metrics.clone())
             .context("start the S3 front end")?;
         let traffic = RecentTraffic::default();
@@ -161,7 +164,7 @@ impl Node {
                 .console
                 .operator_networks
                 .iter()
-                .filter_map(|text| Network::parse(text))
+                .filter_map(|text| policy::Network::parse(text))
                 .collect(),
             audit: self.audit.as_ref().map(|audit| audit.requests.log.clone()),
         };

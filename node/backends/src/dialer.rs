@@ -1,0 +1,83 @@
+//! Opens the byte streams over which a node speaks HTTP to other servers.
+
+use std::io;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use http::Uri;
+use hyper_util::client::legacy::connect::{Connected, Connection, HttpConnector};
+use hyper_util::rt::TokioIo;
+use mucura_runtime::BoxFuture;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tower_service::Service;
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+
+type BoxError = Box<dyn std::error::Error + Send + Sync>;
+type Open = dyn Fn(&Uri) -> io::Result<Box<dyn ByteStream>> + Send + Sync;
+
+/// A connection to a server, below TLS.
+pub trait ByteStream: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> ByteStream for T {}
+
+impl Connection for Box<dyn ByteStream> {
+    fn connected(&self) -> Connected {
+        Connected::new()
+    }
+}
+
+/// Connects to the host of a URL: over TCP, or within this process in tests.
+#[derive(Clone)]
+pub struct Dialer(Kind);
+
+#[derive(Clone)]
+enum Kind {
+    Tcp(HttpConnector),
+    Simulated(Arc<Open>),
+}
+
+impl Dialer {
+    pub fn tcp() -> Self {
+        let mut connector = HttpConnector::new();
+        connector.set_connect_timeout(Some(CONNECT_TIMEOUT));
+        connector.set_nodelay(true);
+        connector.enforce_http(false);
+        Self(Kind::Tcp(connector))
+    }
+
+    /// Gets every connection from `open`, and never uses the network of the operating system.
+    pub fn simulated(open: impl Fn(&Uri) -> io::Result<Box<dyn ByteStream>> + Send + Sync + 'static) -> Self {
+        Self(Kind::Simulated(Arc::new(open)))
+    }
+}
+
+impl Service<Uri> for Dialer {
+    type Response = TokioIo<Box<dyn ByteStream>>;
+    type Error = BoxError;
+    type Future = BoxFuture<'static, Result<Self::Response, BoxError>>;
+
+    fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), BoxError>> {
+        match &mut self.0 {
+            Kind::Tcp(connector) => connector.poll_ready(context).map_err(Into::into),
+            Kind::Simulated(_) => Poll::Ready(Ok(())),
+        }
+    }
+
+    fn call(&mut self, url: Uri) -> Self::Future {
+        match &mut self.0 {
+            Kind::Tcp(connector) => {
+                let connecting = connector.call(url);
+                Box::pin(async move {
+                    let stream: Box<dyn ByteStream> = Box::new(connecting.await?.into_inner());
+                    Ok(TokioIo::new(stream))
+                })
+            }
+            Kind::Simulated(open) => {
+                let opened = open(&url);
+                Box::pin(async move { Ok(TokioIo::new(opened?)) })
+            }
+        }
+    }
+}

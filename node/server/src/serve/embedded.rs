@@ -1,0 +1,46 @@
+//! Runs a node inside another program, which passes requests to its routers. The node listens on no TCP port.
+
+use std::sync::Arc;
+
+use axum::Router;
+use mucura_runtime::Runtime;
+
+use crate::config::{Environment, Settings};
+use crate::serve::loaded::Loaded;
+use crate::serve::network::Network;
+use crate::serve::node::{Node, RunningNode};
+use crate::{admin, health};
+
+/// A node that was started as `mucura serve` starts it, without its listeners.
+pub struct EmbeddedNode {
+    /// Serves S3, WebDAV and STS.
+    pub s3: Router,
+    /// Serves the web console, links and the self-service API.
+    pub console: Router,
+    pub admin: Router,
+    pub health: Router,
+    node: Arc<Node>,
+}
+
+impl EmbeddedNode {
+    /// # Errors
+    /// The node's directory, keys or drives cannot be used.
+    pub async fn start(settings: &Settings, runtime: &Runtime, network: &Network) -> anyhow::Result<Self> {
+        let loaded = Loaded::read(settings, runtime, &Environment::default()).await?;
+        let node = super::start_node(settings, runtime, network, loaded).await?;
+        let running = RunningNode::new(node.clone().into());
+        Ok(Self {
+            s3: node.s3.router(),
+            console: node.console(settings),
+            admin: admin::router(running.clone()),
+            health: health::router(running),
+            node,
+        })
+    }
+
+    /// Stops the node in order. Its directory stays locked until all clones of the routers are dropped.
+    pub async fn close(self) {
+        self.node.set_ending();
+        self.node.close().await;
+    }
+}
