@@ -1,0 +1,14 @@
+//! Whole sites in one process, with S3, WebDAV, the console's APIs, the admin API, back ends and imports.
+//!
+//! The nodes are those of `mucura serve`, with real drives and logs in a temporary directory. They have no sockets:
+//! requests go straight to their routers, and their own traffic passes through a network in memory.
+
+#![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
+
+mod backends;
+mod harness;
+mod imports;
+mod isolation;
+mod s3;
+mod self_service;
+mod webdav;
