@@ -7,9 +7,17 @@ from pathlib import Path
 
 LISTEN = "0A"
 
+# For each port, the descriptor that last listened on it, and its socket. A search reads all descriptors of the machine.
+_listeners: dict[int, tuple[Path, str]] = {}
+
 
 def listener(port: int) -> int | None:
     """The id of the process that listens on this TCP port; none if none does."""
+    if port in _listeners:
+        descriptor, socket = _listeners[port]
+        with suppress(OSError):
+            if os.readlink(descriptor) == socket:
+                return int(descriptor.parts[2])
     inodes = set()
     for table in ("/proc/net/tcp", "/proc/net/tcp6"):
         for line in Path(table).read_text().splitlines()[1:]:
@@ -19,18 +27,20 @@ def listener(port: int) -> int | None:
     if not inodes:
         return None
     for process in Path("/proc").iterdir():
-        if process.name.isdigit() and not inodes.isdisjoint(_open_files(process)):
+        files = _open_files(process) if process.name.isdigit() else {}
+        for socket in inodes & files.keys():
+            _listeners[port] = files[socket], socket
             return int(process.name)
     return None
 
 
-def _open_files(process: Path) -> set[str]:
+def _open_files(process: Path) -> dict[str, Path]:
     """What the descriptors of a process lead to. A busy process closes some of them while they are read."""
-    found = set()
+    found = {}
     try:
         for descriptor in (process / "fd").iterdir():
             with suppress(FileNotFoundError):
-                found.add(os.readlink(descriptor))
+                found[os.readlink(descriptor)] = descriptor
     except OSError:
         pass  # The process has ended.
     return found
