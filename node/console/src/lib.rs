@@ -7,8 +7,6 @@
 //! - A call of an API or a change in S3 that rests on a cookie also needs the header `x-mucura-request`.
 //! - Only the embedded assets may be read by another origin, and only they run as scripts.
 //! - Stored content is a download, a raster image, a video or a PDF. Only the sandboxed viewer interprets more.
-//!
-//! This crate is compiled without optimisation. It passes the bodies of S3 on, and never walks through their bytes.
 
 mod api;
 mod app;
