@@ -1,5 +1,6 @@
 """People enrol, and operators manage accounts, groups, quotas and settings in Chromium."""
 
+import re
 from functools import partial
 
 import pytest
@@ -9,11 +10,17 @@ from harness.console import accept_invitation, copied, forget_session, key_in, p
 from harness.console_operator import Operator
 from harness.identity_provider import IdentityProvider
 from harness.researcher import client, unique, works
+from harness.waiting import wait_for
+
+
+@pytest.fixture(scope="module")
+def demo(demo_of_module):
+    return demo_of_module
 
 
 @pytest.fixture
-def root(demo_of_module, new_page):
-    return Operator(new_page(), demo_of_module)
+def root(demo, new_page):
+    return Operator(new_page(), demo)
 
 
 def sign_in_at_provider(page, demo, name):
@@ -117,11 +124,28 @@ def test_quotas_are_set_usage_is_shown_and_access_is_explained(root, ada):
         "Set limits", {"Quota": "1,5 To"}, within=root.card("Default limits").get_by_role("row", name="Guest")
     )
     expect(root.card("Default limits")).to_contain_text("1.5\xa0TB")
+    ada.client.get_object(Bucket=ada.bucket, Key="a", Range="bytes=1-200000")["Body"].read()
+
+    def is_recorded():
+        root.demo.ctl().run("jobs", "run", "traffic")
+        lines = ada.json("account", "report")["lines"]
+        return sum(line["downloaded_bytes"] for line in lines) >= 200_000 and lines[-1]["stored_bytes"]
+
+    wait_for(is_recorded, 60, "the usage is recorded")
     page.get_by_role("link", name="Last 30 days").click()
-    expect(root.card("Last 30 days").locator(".none, table")).to_be_visible()
+    cells = root.card("Last 30 days").get_by_role("row", name=ada.name).get_by_role("cell")
+    expect(cells).to_have_text([ada.name, "950\xa0kB", re.compile(r"^[1-9]\d*$"), "950\xa0kB", "200\xa0kB"])
     root.check_command(root.card("Last 30 days").locator("code").inner_text())
     page.get_by_role("link", name="Busiest now").click()
-    expect(root.card("Busiest now").locator(".none, table")).to_be_visible()
+
+    def is_shown_as_busy():
+        ada.client.get_object(Bucket=ada.bucket, Key="a")["Body"].read()
+        cells = (
+            root.card("Busiest now").get_by_role("row", name=ada.name).get_by_role("cell").all_inner_texts()
+        )
+        return cells and float(cells[1]) > 0 and re.search("[kM]B", cells[2])
+
+    wait_for(is_shown_as_busy, 60, "her downloads are shown")
     root.open("Buckets").do("Set limits", {"Requests per second": "50"}, on=ada.bucket)
 
     root.open("Explain access")

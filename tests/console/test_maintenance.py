@@ -3,6 +3,7 @@
 import os
 import re
 import shutil
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -59,11 +60,23 @@ def test_a_failed_drive_is_noticed_and_replaced_and_another_is_drained_and_remov
 
 def test_jobs_settings_and_webhooks_are_changed(root):
     demo, ctl = root.demo, root.demo.ctl()
+    s3 = client("s3", demo, demo.described)
+    s3.create_bucket(Bucket="drill-reports")
+    for number in range(3):
+        s3.put_object(Bucket="drill-reports", Key=f"data/{number}", Body=os.urandom(100_000))
     root.open("Background jobs").do("Pause", on="scrub")
     expect(root.line("scrub")).to_contain_text("Paused")
     root.do("Continue", on="scrub")
     expect(root.line("scrub")).not_to_contain_text("Paused")
+
+    def scrubs_completed():
+        jobs = ctl.json("jobs", "--all")["works"]
+        return [job.get("completed_ms") or 0 for job in jobs if job["name"] == "scrub"]
+
+    # Left to itself, a node with few shards verifies one a minute.
+    asked_ms = time.time() * 1000
     root.do("Run now", on="scrub")
+    wait_for(lambda: min(scrubs_completed()) > asked_ms, 30, "all nodes have scrubbed")
 
     setting = root.open("Settings").page.get_by_role("row", name="trash.max_days")
     root.do("Change", {"Value": "12"}, within=setting)
@@ -77,8 +90,6 @@ def test_jobs_settings_and_webhooks_are_changed(root):
     root.do("Remove", within=root.line("catalogue"))
     assert "catalogue" not in ctl.run("webhook", "list")
 
-    s3 = client("s3", demo, demo.described)
-    s3.create_bucket(Bucket="drill-reports")
     s3.put_object(Bucket="drill-reports", Key="a/report.json", Body=b'{"schema_version": 1}')
     expect(root.open("Drills").card("Reports")).to_contain_text("This is not a report of a drill")
 
