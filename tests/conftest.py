@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 
-from harness import tiers
+from harness import exercised, tiers
 from harness.demo import REPOSITORY, STEADY_LEADER, Demo
 from harness.drills import KEPT_REPORTS, Drill, hold
 from harness.provoked import LINK_BEGUN
@@ -39,6 +39,10 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     tiers.select(config, items)
 
 
+def pytest_runtest_logstart() -> None:
+    exercised.discard()
+
+
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_call(item: pytest.Item):
     """Fails a test during which a site warned of something that the test did not announce."""
@@ -50,6 +54,7 @@ def pytest_runtest_call(item: pytest.Item):
             check_all_sites()
         raise
     check_all_sites()
+    exercised.save()
     return result
 
 

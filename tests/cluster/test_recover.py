@@ -16,9 +16,9 @@ pytestmark = pytest.mark.full
 
 needs_root = pytest.mark.skipif(not can_have_machines(), reason="needs root")
 PAGE = Page("recover")
-JOIN = PAGE.shown("runuser -u mucura -- mucura join")
-REBUILD = PAGE.shown("runuser -u mucura -- mucura rebuild-metadata")
-STATE = PAGE.shown("mucuractl metadata")
+JOIN = "runuser -u mucura -- mucura join"
+REBUILD = "runuser -u mucura -- mucura rebuild-metadata"
+STATE = "mucuractl metadata"
 
 
 @pytest.mark.root
@@ -33,7 +33,7 @@ def test_a_site_is_back_after_its_machines_lost_their_metadata(folder: Path) -> 
 
         # One machine lost its metadata.
         lose_metadata(site, 3)
-        site.join(3, JOIN)
+        site.join(3, PAGE.shown(JOIN))
         wait_for(lambda: drives_of(site, 4) == 2, 30, "its disks belong to the new node")
         site.ctl(PAGE.shown("mucuractl node remove"))
         wait_for(lambda: site.status()["stripes_at_risk"] == 0, 60, "nothing is at risk")
@@ -46,12 +46,12 @@ def test_a_site_is_back_after_its_machines_lost_their_metadata(folder: Path) -> 
         site.client("put", "fourth")
         lose_metadata(site, 1, 2, 3)
         assert "lyon" in machines.run(1, PAGE.shown("mucura metadata-copies /mnt/disk1/mucura"))
-        machines.run(1, REBUILD)
+        machines.run(1, PAGE.shown(REBUILD))
         site.start(1)
         wait_for(lambda: site.ready() >= 1, 60, "the first machine serves")
-        assert "still has its metadata" in machines.run(2, f"{REBUILD} 2>&1 || true")
+        assert "still has its metadata" in machines.run(2, f"{PAGE.shown(REBUILD)} 2>&1 || true")
         join_others(site)
-        assert site.ctl(STATE)["rebuilt"]["lost_chunks"] == 0
+        assert site.ctl(PAGE.shown(STATE))["rebuilt"]["lost_chunks"] == 0
         for prefix in ("first", "second", "third"):
             assert site.client("check", prefix, machine=2) == names(prefix)
         assert set(site.client("check", "fourth")) >= set(names("fourth")) - {"fourth-100"}
@@ -76,11 +76,11 @@ def test_what_is_newer_than_a_backup_is_found_on_the_disks(folder: Path) -> None
         wait_for(lambda: shards_of(site, 3) == 0, 60, "a disk is empty")
 
         lose_metadata(site, 1, 2, 3)
-        machines.run(1, f"{REBUILD} --copy {backup.split()[-1]}")
+        machines.run(1, f"{PAGE.shown(REBUILD)} --copy {backup.split()[-1]}")
         site.start(1)
         wait_for(lambda: site.ready() >= 1, 60, "the first machine serves")
         join_others(site)
-        found = site.ctl(STATE)["rebuilt"]
+        found = site.ctl(PAGE.shown(STATE))["rebuilt"]
         assert found["moved_chunks"] > 0 and found["lost_chunks"] == 0
         assert site.client("check", "first") == names("first")
         # Small objects are in the metadata alone.
@@ -106,8 +106,8 @@ def lose_metadata(site: InstalledSite, *machines: int) -> None:
 def join_others(site: InstalledSite) -> None:
     """Joins the second and the third machine, and waits until the site knows where all is."""
     for machine in (2, 3):
-        site.join(machine, JOIN.replace("10.0.0.3", f"10.0.0.{machine}"))
-    wait_for(lambda: site.ctl(STATE)["rebuilt"]["searched_ms"], 60, "all disks were compared with the copy")
+        site.join(machine, PAGE.shown(JOIN).replace("10.0.0.3", f"10.0.0.{machine}"))
+    wait_for(lambda: site.ctl(PAGE.shown(STATE))["rebuilt"]["searched_ms"], 60, "all disks were compared with the copy")
     wait_for(lambda: site.status()["stripes_at_risk"] == 0, 60, "nothing is at risk")
 
 
@@ -116,7 +116,7 @@ def names(prefix: str) -> list[str]:
 
 
 def copies_of(site: InstalledSite) -> list[dict[str, Any]]:
-    return list(site.ctl(STATE)["copies"])
+    return list(site.ctl(PAGE.shown(STATE))["copies"])
 
 
 def shards_of(site: InstalledSite, drive: int) -> int:

@@ -1,4 +1,4 @@
-"""Every command in the manual exists, and a test runs each one that a page shows in a code block."""
+"""Every command in the manual exists, and a test names each one that a page shows in a code block."""
 
 import ast
 import re
@@ -26,7 +26,8 @@ def strings_of_page_tests():
     return strings, whole_pages
 
 
-def test_every_command_in_a_code_block_is_run_by_a_test():
+def test_every_command_in_a_code_block_is_named_by_a_test():
+    """An early warning. The suite `coverage` checks that the tests really run these commands."""
     strings, whole_pages = strings_of_page_tests()
     beginnings = tuple(f"{string} " for string in strings if re.search(r" .* | .*-", string))
     left = [
@@ -38,7 +39,7 @@ def test_every_command_in_a_code_block_is_run_by_a_test():
         and not {command, command.removeprefix("mucuractl ")} & strings
         and not command.startswith(beginnings)
     ]
-    assert not left, "\n".join(["no test runs these commands:", *left])
+    assert not left, "\n".join(["no test names these commands:", *left])
 
 
 def test_every_exception_is_still_needed():

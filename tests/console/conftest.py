@@ -1,10 +1,12 @@
 """A real Chromium, and people who are signed in in it."""
 
+import re
 import shutil
 
 import pytest
 from playwright.sync_api import expect, sync_playwright
 
+from harness import exercised
 from harness.researcher import PASSWORD, Researcher
 
 expect.set_options(timeout=30_000)
@@ -21,6 +23,11 @@ def chromium():
         yield playwright.chromium.launch(executable_path=program, args=options)
 
 
+def note_admin_call(response):
+    if response.ok and (call := re.search(r"/api/admin/(\w+)", response.url)):
+        exercised.note(exercised.ADMIN_CALL, call[1])
+
+
 @pytest.fixture
 def new_page(chromium):
     """Opens browsers that share no cookies. An uncaught error in a page fails the test."""
@@ -30,6 +37,7 @@ def new_page(chromium):
         contexts.append(chromium.new_context(**{"viewport": {"width": 1440, "height": 900}, **options}))
         page = contexts[-1].new_page()
         page.on("pageerror", lambda error: errors.append(error))
+        page.on("response", note_admin_call)
         page.on("dialog", lambda dialog: dialog.accept())
         return page
 
@@ -39,12 +47,18 @@ def new_page(chromium):
     assert errors == []
 
 
+@pytest.fixture(scope="module")
+def demo(shared_demo):
+    """A file whose tests change the site, or look at all its users, overrides this with `demo_of_module`."""
+    return shared_demo
+
+
 @pytest.fixture
-def new_user(demo_of_module, folder, new_page):
+def new_user(demo, folder, new_page):
     """Invites a user, who signs in. The person has the attributes `page` and `client` of S3."""
 
     def make(name):
-        person = Researcher.invited(demo_of_module, folder, name)
+        person = Researcher.invited(demo, folder, name)
         person.page, person.client = new_page(), person.s3()
         person.page.goto(f"{person.console}/files/{person.bucket}/")
         person.page.get_by_label("User name").fill(person.name)

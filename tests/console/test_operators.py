@@ -1,14 +1,12 @@
 """Root, operators and auditors use their screens in Chromium."""
 
-import json
 import re
-import subprocess
 
 from playwright.sync_api import expect
 
 from harness.clients import boto3_client
 from harness.console import WEB, confirm, forget_session, press, sign_in_with_key
-from harness.demo import binary
+from harness.console_calls import admin_calls, calls_without_screen
 from harness.researcher import unique
 from harness.tiering import BACKEND_FAILS, DirectoryBackend, settle
 
@@ -101,24 +99,7 @@ def test_a_class_is_placed_on_a_back_end_whose_outage_needs_attention(new_demo, 
     expect(page.get_by_role("region", name="Needs your attention")).to_contain_text("back end lustre")
 
 
-# The calls of the admin API that the console does not make, and why.
-WITHOUT_SCREEN = {
-    "programs make them": "GetNonce ReadEvents DropEvents GetStorageReport",
-    "a screen has the same from another call": "GetQuota GetTraffic ListDrives ListTrash Undelete",
-    "the console invites users, and runs a scrub as a job": "CreateUser StartScrub",
-    "they are set up once": "SetIssuer RemoveIssuer SetVo RemoveVo ListVos SetGroupMapping",
-    "runbooks use them": "GetMetadata ReadMetadataCopy RejoinSites ListLosses ListReturns",
-    "they run for long, or follow a stream": "AuditBucket RecountBucket ListNotableRequests",
-    "they take files of another store": "AddBackend UpdateBackend StartImport ImportUser ImportEvents",
-    "they belong to a procedure at the command line": "SetPool GetImport FinishImport CancelImport",
-    "the runbook for back ends uses them": "ClaimBackend GiveUpBackend SweepBackend",
-    "they are rare corrections": "RenameUser LinkIdentity UnlinkIdentity ShareTarget",
-}
-
-
-def test_every_admin_call_has_a_screen_or_a_reason():
-    document = json.loads(subprocess.check_output([binary("mucuractl"), "openapi"]))
-    calls = {path.rpartition("/")[2] for path in document["paths"] if path.startswith("/admin/")}
+def test_every_admin_call_is_named_by_a_screen_or_has_a_reason():
+    """An early warning. The suite `coverage` checks that the screens really make these calls."""
     sources = "".join(path.read_text() for path in WEB.glob("src/*/*.tsx"))
-    excused = {call for names in WITHOUT_SCREEN.values() for call in names.split()}
-    assert {call for call in calls if f'"{call}"' not in sources} == excused
+    assert {call for call in admin_calls() if f'"{call}"' not in sources} == calls_without_screen()

@@ -9,6 +9,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
+from . import exercised
 from .demo import REPOSITORY, binary
 from .machines import Machines
 from .waiting import wait_for
@@ -38,6 +39,7 @@ class Page:
         """The one command of the page that is this, or begins so."""
         whole = {command for command in self.commands if command == beginning}
         (command,) = whole or {command for command in self.commands if command.startswith(beginning)}
+        exercised.note(exercised.COMMAND, command)
         for ours, theirs in USER.items():
             command = command.replace(ours, theirs)
         return command

@@ -9,6 +9,7 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
+from . import exercised
 from .demo import REPOSITORY, Demo, binary
 from .programs import environment_for
 from .waiting import WAIT_MAX_S, wait_for
@@ -19,7 +20,7 @@ NOT_RUN = {
     "sysctl --system": "It would change the kernel settings of this machine.",
     "apt install ": "It needs a package repository. The package is installed with dpkg.",
     "dnf install ": "It needs AlmaLinux. The package is installed with rpm.",
-    "cargo ": "A release build takes minutes. runner/test_release_build.py checks what it would build.",
+    "cargo ": "The suite `packages` runs the guide's build. runner/test_release_build.py checks the others.",
     "python -m speed.": "They take up to an hour. speed/test_scripts.py runs them on little data.",
     "export RCLONE_S3_": "speed/distance.py reads them from the page, and speed/test_scripts.py runs it.",
     "tests/run": "These commands run the tests themselves.",
@@ -103,6 +104,8 @@ class Terminal:
         script = "".join(
             f"{self._with_values(line)}\ncase $? in 0|3) ;; *) exit 1;; esac\n" for line in chosen
         )
+        for line in chosen:
+            exercised.note(exercised.COMMAND, line)
         return self.shell(script, timeout_s=timeout_s)
 
     def shell(self, script: str, status: int = 0, typed: str = "", timeout_s: float = WAIT_MAX_S) -> str:
@@ -148,7 +151,9 @@ class Terminal:
         shown = set(commands(self.page))
         matching = {beginning} & shown or {command for command in shown if command.startswith(beginning)}
         assert len(matching) == 1, f"{self.page} shows {sorted(matching)} for {beginning}"
-        return self._with_values(matching.pop())
+        command = matching.pop()
+        exercised.note(exercised.COMMAND, command)
+        return self._with_values(command)
 
     def _with_values(self, command: str) -> str:
         for example, value in self.values.items():

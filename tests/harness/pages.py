@@ -3,6 +3,7 @@
 import re
 from typing import Any
 
+from . import exercised
 from .demo import REPOSITORY, Demo
 from .fleet import Fleet
 
@@ -17,14 +18,13 @@ class Pages:
 
     def run(self, demo: Demo | Fleet, command: str, *more: str, **values: str) -> Any:
         """Runs a command as a page shows it, but with these values in place of words in it."""
-        assert command in self._shown, f"no page shows {command}"
-        self._left.discard(command)
-        return demo.ctl().verdict(*(values.get(word, word) for word in command.split()), *more)
+        return demo.ctl().verdict(*(values.get(word, word) for word in self.shown(command).split()), *more)
 
     def shown(self, command: str) -> str:
         """A command that cannot answer with JSON, which the caller runs."""
         assert command in self._shown, f"no page shows {command}"
         self._left.discard(command)
+        exercised.note(exercised.COMMAND, f"mucuractl {command}")
         return command
 
     def check(self, *elsewhere: str) -> None:

@@ -1,0 +1,33 @@
+"""Says which calls of the admin API the web console must make."""
+
+import json
+import subprocess
+
+from .demo import binary
+
+# The calls of the admin API that the console does not make, and why.
+WITHOUT_SCREEN = {
+    "programs make them": "GetNonce ReadEvents DropEvents GetStorageReport",
+    "a screen has the same from another call": "GetQuota GetTraffic ListDrives ListTrash Undelete",
+    "the console invites users, and runs a scrub as a job": "CreateUser StartScrub",
+    "they are set up once": "SetIssuer RemoveIssuer SetVo RemoveVo ListVos SetGroupMapping",
+    "runbooks use them": "GetMetadata ReadMetadataCopy RejoinSites ListLosses ListReturns",
+    "they run for long, or follow a stream": "AuditBucket RecountBucket ListNotableRequests",
+    "they take files of another store": "AddBackend UpdateBackend StartImport ImportUser ImportEvents",
+    "they belong to a procedure at the command line": "SetPool GetImport FinishImport CancelImport",
+    "the runbook for back ends uses them": "ClaimBackend GiveUpBackend SweepBackend",
+    "they are rare corrections": "RenameUser LinkIdentity UnlinkIdentity ShareTarget",
+}
+
+
+def admin_calls() -> set[str]:
+    document = json.loads(subprocess.check_output([binary("mucuractl"), "openapi"]))
+    return {path.rpartition("/")[2] for path in document["paths"] if path.startswith("/admin/")}
+
+
+def calls_without_screen() -> set[str]:
+    return {call for names in WITHOUT_SCREEN.values() for call in names.split()}
+
+
+def calls_with_screen() -> set[str]:
+    return admin_calls() - calls_without_screen()
