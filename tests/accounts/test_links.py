@@ -20,6 +20,11 @@ FILES = {"plots/mass.pdf": b"mass", f"plots/old/{ODD_NAME}": b"odd", "plots-priv
 PASSWORD = "correct horse battery"
 
 
+@pytest.fixture(scope="module")
+def demo(shared_demo):
+    return shared_demo
+
+
 @pytest.fixture
 def ada(invite):
     person = invite("ada")

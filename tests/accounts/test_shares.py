@@ -17,6 +17,11 @@ from harness.waiting import wait_for
 KEYS = ["private", "runs/2026/a", "runs/2026/deep/b", "runs/2026-secret/c", "runs/2027/d", "other/e"]
 
 
+@pytest.fixture(scope="module")
+def demo(shared_demo):
+    return shared_demo
+
+
 @pytest.fixture
 def ada(invite):
     person = invite("ada")

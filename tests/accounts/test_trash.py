@@ -3,10 +3,17 @@
 import os
 from datetime import UTC, datetime
 
+import pytest
+
 from harness import layout
 from harness.errors import refused
 from harness.researcher import Researcher, client, unique
 from harness.waiting import wait_for
+
+
+@pytest.fixture(scope="module")
+def demo(shared_demo):
+    return shared_demo
 
 
 def contents(s3, bucket):

@@ -28,17 +28,17 @@ def test_over_https_no_other_host_or_path_can_set_the_cookies(new_demo, new_page
     assert sorted(cookies) == [("__Host-mucura-operator", True, True), ("__Host-mucura-session", True, True)]
 
 
-def test_another_origin_of_the_host_can_neither_read_nor_change(ada, demo_of_module):
+def test_another_origin_of_the_host_can_neither_read_nor_change(ada, demo):
     store(ada, {"secret": b"kept"})
     rule = {"AllowedOrigins": ["*"], "AllowedMethods": ["GET", "DELETE"], "AllowedHeaders": ["*"]}
     ada.client.put_bucket_cors(Bucket=ada.bucket, CORSConfiguration={"CORSRules": [rule]})
     url, page = f"{ada.console}/s3/{ada.bucket}/secret", ada.page
-    page.goto(f"{demo_of_module.health[0]}/health/ready")
+    page.goto(f"{demo.health[0]}/health/ready")
     attempt = (
         "([url, method]) => fetch(url, {method, credentials: 'include'}).then(() => 'read', () => 'blocked')"
     )
     assert [page.evaluate(attempt, [url, method]) for method in ("GET", "DELETE")] == ["blocked"] * 2
-    for headers in ({"origin": ada.console}, {"origin": demo_of_module.health[0], "x-mucura-request": "1"}):
+    for headers in ({"origin": ada.console}, {"origin": demo.health[0], "x-mucura-request": "1"}):
         assert page.request.delete(url, headers=headers).status == 403
     assert stored(ada) == {"secret": b"kept"}
 

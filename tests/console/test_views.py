@@ -32,12 +32,14 @@ OF_OPERATORS = [
 ]
 
 
-@pytest.fixture
-def views(ada):
-    """The URLs of all views that show data. Ada has signed in as root too."""
+@pytest.fixture(params=["two", pytest.param("all", marks=pytest.mark.full)])
+def views(request, ada):
+    """The URLs of the views that show data, or of the two most used. Ada has signed in as root too."""
     store(ada, {"notes.txt": b"text"})
     sign_in_with_key(ada.page, ada.demo)
     expect(ada.page.get_by_role("region", name="Health")).to_be_visible()
+    if request.param == "two":
+        return [f"{ada.console}/files/{ada.bucket}/", f"{ada.console}/operate"]
     of_users = ["files", f"files/{ada.bucket}/", f"files/{ada.bucket}/?file=notes.txt", f"trash/{ada.bucket}"]
     of_users += ["sharing/given", "sharing/received", "account", "account/keys"]
     explain = f"operate/explain?user={ada.name}&action=s3:GetObject&resource={ada.bucket}/a"
@@ -46,7 +48,6 @@ def views(ada):
     ]
 
 
-@pytest.mark.timeout(400)
 def test_every_view_is_accessible_in_the_light_theme_on_a_phone_and_in_the_dark_one_on_a_desk(ada, views):
     page = ada.page
     for url in [
@@ -100,11 +101,11 @@ def test_every_view_says_that_it_is_loading_refused_or_offline_and_recovers(ada,
         ("operate/buckets", "ListSharedBuckets"),
     ],
 )
-def test_a_view_says_when_a_part_of_it_is_missing(demo_of_module, new_page, view, request_part):
+def test_a_view_says_when_a_part_of_it_is_missing(demo, new_page, view, request_part):
     page = new_page()
-    page.goto(demo_of_module.described["console_url"])
+    page.goto(demo.described["console_url"])
     page.route(re.compile(request_part), lambda route: route.abort())
-    page.goto(f"{demo_of_module.described['console'][0]}/{view.replace('trash', 'trash/any')}")
+    page.goto(f"{demo.described['console'][0]}/{view.replace('trash', 'trash/any')}")
     expect(page.get_by_text("The site cannot be reached").first).to_be_visible()
 
 
@@ -160,9 +161,9 @@ def test_the_menu_of_a_phone_opens_and_the_theme_is_remembered(ada):
     expect(page.locator("body")).to_have_css("background-color", "rgb(23, 25, 28)")
 
 
-def test_the_first_page_is_under_300_kb_and_speaks_french_and_chinese(ada, new_page, demo_of_module):
+def test_the_first_page_is_under_300_kb_and_speaks_french_and_chinese(ada, new_page, demo):
     page = new_page(locale="fr-FR")
-    page.goto(demo_of_module.described["console_url"])
+    page.goto(demo.described["console_url"])
     expect(page.get_by_role("heading", name="Tous les espaces")).to_be_visible()
     expect(page.get_by_role("main").get_by_role("link", name=ada.bucket)).to_be_visible()
     sizes = page.evaluate("performance.getEntries().map(entry => entry.encodedBodySize ?? 0)")

@@ -31,10 +31,16 @@ RECORDED = REPOSITORY / "tests" / "recorded"
 DRIVES = 6
 # Bytes that repeat keep the archive small.
 BODY = bytes(range(256)) * 40
+# Every version is started from its own disks in the default tier. The other ways are tried there with the first and the last.
+VERSIONS = ["v1", "v2", "v3", "v4", "v5", "v6", "v7"]
+CASES = [
+    pytest.param(version, source, marks=[] if source == "rows" or version in (VERSIONS[0], VERSIONS[-1]) else pytest.mark.full)
+    for version in VERSIONS
+    for source in ("rows", "log", "copy")
+]
 
 
-@pytest.mark.parametrize("source", ["rows", "log", "copy"])
-@pytest.mark.parametrize("version", ["v1", "v2", "v3", "v4", "v5", "v6", "v7"])
+@pytest.mark.parametrize(("version", "source"), CASES)
 def test_a_recorded_site_is_served_and_repaired(folder: Path, version: str, source: str, monkeypatch: pytest.MonkeyPatch) -> None:
     with tarfile.open(RECORDED / version / "site.tar.xz") as archive:
         # Python 3.11.2 has no filters yet.

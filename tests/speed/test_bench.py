@@ -47,6 +47,7 @@ def test_both_stores_get_the_same_work_and_the_medians_are_compared(shared_demo,
     assert cpu["ratio"] == pytest.approx(cpu["site"] / cpu["other"])
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("workload", ["get", "range", "head", "list", "mixed"])
 def test_a_comparison_prints_a_table_and_leaves_no_objects(shared_demo, other, against, workload):
     work = ["bench", workload, "--size=300KiB", "--range-size=70001", "--objects=3", "--count=10", "--verify"]

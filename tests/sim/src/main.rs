@@ -53,7 +53,7 @@ use crate::seeds::Run;
 
 /// Replays a simulated site from a seed, or runs many seeds.
 ///
-/// Without arguments it runs the seeds that once failed, and as many others as take about a minute.
+/// Without arguments it runs the seeds that once failed, and a few others.
 #[derive(Parser)]
 struct Arguments {
     /// Simulates two or three sites that share a bucket.
