@@ -93,7 +93,9 @@ def test_a_space_is_mounted(ada, folder):
 
 
 @pytest.mark.full
-def test_two_computers_synchronise_and_keep_both_files_of_a_conflict(ada, folder):
+def test_two_computers_synchronise_and_keep_both_files_of_a_conflict(ada, folder, monkeypatch):
+    if recent := os.environ.get("MUCURA_RECENT_RCLONE"):
+        monkeypatch.setenv("PATH", recent, prepend=os.pathsep)
     version = re.search(r"v(\d+)\.(\d+)", subprocess.check_output(["rclone", "version"], text=True))
     if (int(version[1]), int(version[2])) < (1, 66):
         pytest.skip("the recipe needs rclone 1.66 or later")

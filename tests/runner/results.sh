@@ -1,29 +1,72 @@
-# Part of tests/run: counts the results of the suites and prints the summary.
+# Part of tests/run: runs the suites, counts their results and prints the summary.
+#
+# Each suite runs in a subshell and has its own folder, $work. It leaves its totals there.
 
 # So many lines about failed and skipped tests are repeated in the summary.
 REASONS_MAX=25
 
-passed=0
-failed=0
-skipped=0
-failed_suites=()
-suites_not_run=()
-suite_times=()
-
-run_suite() {
-    local suite=$1 start=$SECONDS result=passed failed_before=$failed
+# Runs a suite, and leaves its totals and its line of the summary in its folder.
+run_suite() (
+    suite=$1 work=$scratch/$1 start=$SECONDS result=passed
+    passed=0 failed=0 skipped=0 preparation_s=0
     shift
+    mkdir -p "$work"
     echo "=== $suite"
+    forget_pass "$suite"
     "suite_${suite//-/_}" "$@" || result=failed
-    if [[ $result == failed ]] || ((failed > failed_before)); then
+    if [[ $result == failed ]] || ((failed)); then
         result=failed
-        failed_suites+=("$suite")
         # A suite that did not build, or found nothing to run, has counted no failure yet.
-        ((failed > failed_before)) || failed=$((failed + 1))
+        ((failed)) || failed=1
+        echo "$suite" >>"$scratch/failed"
+    elif ((skipped)); then
+        result="passed, but skipped $skipped"
+    elif ! record_pass "$suite" "$passed"; then
+        result="passed, but is not recorded: its inputs changed meanwhile, or git cannot list them"
     fi
-    local seconds=$((SECONDS - start))
-    echo "=== $suite $result in $seconds s"
-    suite_times+=("$(printf '%-10s %3d:%02d  %s' "$suite" $((seconds / 60)) $((seconds % 60)) $result)")
+    seconds=$((SECONDS - start - preparation_s))
+    echo "=== $suite took $seconds s: $result"
+    note_time "$suite" $seconds "$result"
+    echo "$passed $failed $skipped" >>"$scratch/totals"
+)
+
+# Runs suites at the same time. Every line of output begins with the name of its suite.
+run_side_by_side() {
+    local suite background=()
+    side_by_side=true
+    for suite in "$@"; do
+        (
+            # Bash makes background commands ignore Ctrl-C, and the programs under test would inherit that.
+            trap - INT QUIT
+            run_suite "$suite" 2>&1 | sed --unbuffered "s/^/$(printf '%-6s' "$suite")| /"
+        ) &
+        background+=($!)
+    done
+    wait "${background[@]}"
+    side_by_side=false
+}
+
+# Runs a preparation that suites share, such as the build, unless another suite has run it or is running it.
+# Its time has a line of its own in the summary, and does not count as that of the suite.
+once() {
+    local name=$1 start=$SECONDS lock status=0 result=done
+    shift
+    exec {lock}>"$scratch/$name.lock"
+    flock "$lock"
+    if [[ ! -e $scratch/$name.status ]]; then
+        local began=$SECONDS
+        "$@" || { status=$? result=failed; }
+        echo $status >"$scratch/$name.status"
+        note_time "$name" $((SECONDS - began)) $result
+    fi
+    flock --unlock "$lock"
+    exec {lock}>&-
+    preparation_s=$((preparation_s + SECONDS - start))
+    return "$(<"$scratch/$name.status")"
+}
+
+note_time() {
+    printf '%-12s %3d:%02d  %s\n' "$1" $(($2 / 60)) $(($2 % 60)) "${3:-}" >>"$scratch/times"
 }
 
 # Runs a command that passes or fails as a whole.
@@ -49,7 +92,7 @@ add_skipped() {
 
 # Runs a test runner and adds up the totals in its closing lines. Returns the runner's exit status.
 count() {
-    local output=$scratch/output status=0
+    local output=$work/output status=0
     "$@" 2>&1 | tee "$output" || status=$?
     passed=$((passed + $(total_of passed "$output")))
     failed=$((failed + $(total_of '(failed|errors?)' "$output")))
@@ -66,13 +109,24 @@ total_of() {
         { grep -oE "[0-9]+ $1\b" || true; } | awk '{ sum += $1 } END { print sum + 0 }'
 }
 
+has_failed() {
+    [[ -s $scratch/failed ]]
+}
+
 print_summary() {
-    printf '%s\n' "${suite_times[@]}"
+    local passed failed skipped
+    note_time total $SECONDS
+    cat "$scratch/times"
     if [[ -s $scratch/reasons ]]; then
         awk '!seen[$0]++' "$scratch/reasons" | cut -c1-300 | tail -n $REASONS_MAX
     fi
-    ((${#failed_suites[@]} == 0)) || echo "failed: ${failed_suites[*]}"
+    ((${#suites_unchanged[@]} == 0)) ||
+        echo "skipped, because they have passed with the same inputs: ${suites_unchanged[*]} (--rerun runs them)"
+    ! has_failed || echo "failed: $(paste --serial --delimiters ' ' "$scratch/failed")"
     ((${#suites_not_run[@]} == 0)) || echo "not run: ${suites_not_run[*]} (--keep-going runs them)"
+    touch "$scratch/totals"
+    read -r passed failed skipped < <(awk '{ p += $1; f += $2; s += $3 } END { print p + 0, f + 0, s + 0 }' \
+        "$scratch/totals")
     local totals="$passed passed, $failed failed"
     ((skipped == 0)) || totals+=", $skipped skipped"
     echo "$totals"

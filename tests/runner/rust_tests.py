@@ -30,7 +30,7 @@ class Program:
 
 
 def programs_in(messages: Path) -> list[Program]:
-    """Returns the test programs, the largest first, because those tend to run longest."""
+    """Returns the test programs, those that tend to run longest first: integration tests, and large ones."""
     artifacts = (json.loads(line) for line in messages.read_text().splitlines())
     programs = []
     for artifact in artifacts:
@@ -39,7 +39,7 @@ def programs_in(messages: Path) -> list[Program]:
             programs.append(
                 Program(name, Path(artifact["executable"]), Path(artifact["manifest_path"]).parent)
             )
-    return sorted(programs, key=lambda program: program.executable.stat().st_size, reverse=True)
+    return sorted(programs, key=lambda program: ("/src/" in program.name, -program.executable.stat().st_size))
 
 
 def run(program: Program, arguments: list[str], limit_s: float = TIME_LIMIT_S) -> tuple[bool, str]:

@@ -2,12 +2,18 @@
 # their status. A failure that `check` or `count` has counted fails the suite whatever it returns.
 
 # All suites share this one build, so that nothing is compiled twice.
-BUILD=(--locked --profile checked --workspace --features planted-bugs --all-targets)
+BUILD=(env RUSTC_WORKSPACE_WRAPPER="$PWD/tests/runner/rustc-wrapper"
+    cargo build --locked --profile checked --workspace --features planted-bugs)
 # Without the planted bugs, like the code that is shipped.
 CLIPPY=(cargo clippy --locked --profile checked --workspace --all-targets -- -D warnings)
-TARGET=$(realpath -m "${CARGO_TARGET_DIR:-target}")
-# How many test programs, or files of Python tests, run at a time.
-WORKERS=${MUCURA_WORKERS:-2}
+# How many files of Python tests run at a time. They spend most of their time waiting.
+WORKERS=${MUCURA_WORKERS:-4}
+# Each program of Rust tests has several threads of its own.
+RUST_WORKERS=$(((WORKERS + 1) / 2))
+# The suites whose tests run commands of the manual, or use the console.
+PYTHON_SUITES=(sites extended upgrade alone drills)
+# What runs against the packaged programs: all clients, the sites of earlier formats, and the installation.
+PACKAGE_TESTS=(operate/test_recorded_site.py cluster/test_package.py console/test_builds.py clients)
 SIMULATION_LIMIT_S=1800
 # The status of pytest when it has found no test to run.
 NO_TESTS=5
@@ -19,22 +25,23 @@ FUZZER_FLAGS="-Cpasses=sancov-module -Cllvm-args=-sanitizer-coverage-level=4 \
 # The default tier.
 
 suite_unit() {
-    build || return 1
-    PROPTEST_RNG_SEED=${MUCURA_SEED:-1} RUST_BACKTRACE=0 TMPDIR=$scratch \
-        count python3 tests/runner/rust_tests.py "$WORKERS" "$scratch/build.json" "$@"
+    build && once build-tests build_tests || return 1
+    PROPTEST_RNG_SEED=${MUCURA_SEED:-1} RUST_BACKTRACE=0 TMPDIR=$work \
+        count python3 tests/runner/rust_tests.py "$RUST_WORKERS" "$scratch/build.json" "$@"
 }
 
 suite_sites() {
-    install_python && install_provider && install_web_tools && build && pytest_side_by_side -m "not full" "$@"
+    once install install_tools && install_provider && build && pytest_side_by_side -m "not full" "$@"
 }
 
 suite_sim() {
     build || return 1
+    yield_processor
     if (($#)); then simulate "$@"; else simulate && simulate --sites && simulate --moves; fi
 }
 
 suite_lint() {
-    install_python || return 1
+    once install install_tools || return 1
     check "$PYTHON" -m ruff check --config tests/ruff.toml --no-cache .
     check "$PYTHON" -m ruff format --config tests/ruff.toml --no-cache --diff .
     lint_web || return 1
@@ -43,8 +50,9 @@ suite_lint() {
         return
     fi
     check cargo fmt --all --check
-    # If clippy was started in the background, cargo now only has to check the crates that failed there.
-    wait
+    # Cargo runs one command at a time in a directory, and `unit` must not have to wait for clippy.
+    if [[ " ${suites[*]} " == *" unit "* ]]; then build && once build-tests build_tests; fi
+    yield_processor
     check "${CLIPPY[@]}"
 }
 
@@ -54,7 +62,7 @@ lint_web() {
         skip "tsc and biome: npm is missing"
         return
     fi
-    install_web_tools && build && npm --prefix "$WEB" run --silent api-types -- "$TARGET/checked/mucuractl" || return 1
+    build && npm --prefix "$WEB" run --silent api-types -- "$TARGET/checked/mucuractl" || return 1
     check env --chdir "$WEB" node_modules/.bin/tsc
     check env --chdir "$WEB" node_modules/.bin/biome ci --error-on-warnings
 }
@@ -134,10 +142,33 @@ suite_extended() {
     prepare_full_tier && pytest_side_by_side --ignore-glob 'compat/*' -m "full and not alone and not drill" "$@"
 }
 
+# Both packages must contain exactly the programs that were built, so one run of the tests covers both.
+suite_packages() {
+    local program command
+    for program in npm dh rpmbuild rpm2archive; do
+        if ! command -v $program >/dev/null; then
+            skip "packages: $program is missing (tests/run packages --install)"
+            return
+        fi
+    done
+    command=$(sed -n 's/^    \(cargo build .*\)/\1/p' docs/operators/install.md)
+    once build-release bash -xc "${command:?the installation guide shows no build}" || return 1
+    check deploy/debian/build "$TARGET/release" "$work" && check deploy/rpm/build "$TARGET/release" "$work" || return 1
+    mkdir "$work"/{deb,rpm}
+    dpkg --extract "$work"/mucura_*.deb "$work/deb" &&
+        rpm2archive - <"$work"/mucura-*.rpm | tar --extract --gzip --directory "$work/rpm" || return 1
+    for program in "$work"/{deb,rpm}/usr/bin/{mucura,mucuractl,mucura-chaos}; do
+        check cmp "$TARGET/release/${program##*/}" "$program"
+    done
+    install_full_tier || return 1
+    local -x MUCURA_BIN_DIR=$work/deb/usr/bin
+    pytest_side_by_side -m "not alone and not drill" "${PACKAGE_TESTS[@]}" "$@"
+}
+
 # These tests compile the last release, which would starve the nodes of a test beside them.
 # The other suites exclude them with a glob, because --ignore has no effect on a folder in `testpaths`.
 suite_upgrade() {
-    install_python && build && pytest compat -m full "$@"
+    once install install_tools && build && pytest compat -m full "$@"
 }
 
 suite_alone() {
@@ -146,6 +177,20 @@ suite_alone() {
 
 suite_drills() {
     prepare_full_tier && pytest --ignore-glob 'compat/*' -m drill "$@"
+}
+
+suite_coverage() {
+    local other missing=() records=()
+    for other in "${PYTHON_SUITES[@]}"; do
+        inputs[$other]=$(hash_inputs "$other")
+        has_passed "$other" || missing+=("$other")
+        [[ ! -e $RECORDS/$other.exercised ]] || records+=("$RECORDS/$other.exercised")
+    done
+    if ((${#missing[@]})); then
+        skip "coverage: these suites must first pass with the same inputs and no skipped test: ${missing[*]}"
+        return
+    fi
+    once install install_tools && build && check env --chdir tests "$PYTHON" -m runner.coverage "${records[@]}"
 }
 
 # Folders of Python tests.
@@ -171,26 +216,36 @@ pytest_folder() {
 
 # What the suites share.
 
-# Cargo's messages name the test programs, which `unit` runs.
+# Builds the programs, so that the tests which only need these can start while the Rust tests are compiled.
+# With one test among its targets, Cargo gives the libraries the same features as in `build_tests`.
 build() {
-    [[ -e $scratch/built ]] && return
-    cargo build "${BUILD[@]}" --message-format json-render-diagnostics >"$scratch/build.json" &&
-        touch "$scratch/built" && start_clippy
+    once build "${BUILD[@]}" --bins --test tidy
 }
 
-# Tests spend much of their time waiting. If `lint` is among the suites, clippy uses the idle processors
-# meanwhile, at a low priority.
-start_clippy() {
-    if [[ " ${suites[*]} " == *" lint "* ]] && has_pinned_rust; then
-        nice -n 10 "${CLIPPY[@]}" &>/dev/null &
-    fi
+# Cargo's messages name the test programs, which `unit` runs.
+build_tests() {
+    nice "${BUILD[@]}" --all-targets --message-format json-render-diagnostics >"$scratch/build.json"
+}
+
+# Leaves the processors to the suites that run beside this one. Their nodes have timeouts, and this suite has none.
+yield_processor() {
+    local shell=$BASHPID
+    if $side_by_side; then renice --priority 19 --pid $shell >/dev/null; fi
+}
+
+install_tools() {
+    install_python && install_web_tools
+}
+
+install_full_tier() {
+    # These come first, because Debian's `mc` is Midnight Commander.
+    PATH=$OTHER_STORES/bin:$PATH
+    export MUCURA_RECENT_RCLONE=$RECENT_RCLONE/bin
+    once install install_tools && install_python tests/requirements-full.txt && install_js && install_provider
 }
 
 prepare_full_tier() {
-    # These come first, because Debian's `mc` is Midnight Commander.
-    PATH=$OTHER_STORES/bin:$PATH
-    install_python && install_python tests/requirements-full.txt && install_js && install_provider &&
-        install_web_tools && build
+    install_full_tier && build
 }
 
 simulate() {
@@ -206,5 +261,5 @@ pytest_side_by_side() {
 pytest() {
     # Without cached bytecode, every call of aws-cli takes several times as long.
     count env --chdir tests --unset PYTHONDONTWRITEBYTECODE MUCURA_TEST_DIR="$scratch" \
-        "$PYTHON" -m pytest --basetemp "$scratch/pytest" "$@"
+        MUCURA_EXERCISED="$work/exercised" "$PYTHON" -m pytest --basetemp "$scratch/pytest" "$@"
 }

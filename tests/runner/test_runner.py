@@ -1,8 +1,6 @@
 """Tests `tests/run` itself, with stand-ins for its suites, and the time limits of tests."""
 
 import re
-import shutil
-import subprocess
 from pathlib import Path
 
 import pytest
@@ -25,7 +23,7 @@ suite_lacks_tool() { skip 'no such tool'; }
 @pytest.mark.parametrize(
     ("arguments", "status", "last_line"),
     [
-        ("good good", 0, "4 passed, 0 failed"),
+        ("good skips", 0, "3 passed, 0 failed, 2 skipped"),
         ("bad good", 1, "1 passed, 1 failed"),
         ("bad good --keep-going", 1, "3 passed, 1 failed"),
         ("unbuilt", 1, "0 passed, 1 failed"),
@@ -36,13 +34,44 @@ suite_lacks_tool() { skip 'no such tool'; }
     ],
 )
 def test_the_last_line_and_the_status_say_what_happened(
-    tmp_path: Path, arguments: str, status: int, last_line: str
+    new_checkout, arguments: str, status: int, last_line: str
 ) -> None:
-    shutil.copytree(TESTS / "runner", tmp_path / "tests" / "runner")
-    (tmp_path / "tests" / "runner" / "suites.sh").write_text(SUITES)
-    command = [shutil.copy(TESTS / "run", tmp_path / "tests"), *arguments.split()]
-    done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
-    assert (done.returncode, done.stdout.splitlines()[-1]) == (status, last_line)
+    found, lines = new_checkout(SUITES).run(arguments)
+    assert (found, lines[-1]) == (status, last_line)
+
+
+# `unit` and `sites` each wait for the other, so they pass only side by side.
+DEFAULT_TIER = """
+mkfifo ignored/meeting
+prepare() { once build bash -c 'echo >>ignored/builds; exit ${BUILD_STATUS:-0}'; }
+suite_unit() { prepare && check timeout 60 tee ignored/meeting <<<hello; }
+suite_sites() { prepare && check timeout 60 cat ignored/meeting; }
+# The programs of a suite must not inherit an ignored SIGINT.
+suite_sim() { check test -z "$(bash -c 'trap -p INT')"; }
+suite_lint() { check "${LINT:-true}"; }
+suite_seeds() { check true; }
+"""
+
+
+def test_the_default_tier_runs_side_by_side_on_one_build_and_prints_all_times(new_checkout) -> None:
+    checkout = new_checkout(DEFAULT_TIER)
+    status, lines = checkout.run("")
+    assert (status, lines[-1]) == (0, "4 passed, 0 failed")
+    assert "sites | hello" in lines
+    assert (checkout.path / "ignored" / "builds").read_text() == "\n"
+    timed = [line.split()[0] for line in lines if re.match(r"\w+ +\d+:\d\d", line)]
+    assert sorted(timed) == ["build", "lint", "sim", "sites", "total", "unit"]
+
+
+@pytest.mark.parametrize(
+    ("variables", "last_line"),
+    [({"LINT": "false"}, "3 passed, 1 failed"), ({"BUILD_STATUS": "1"}, "2 passed, 2 failed")],
+)
+def test_a_failure_side_by_side_fails_the_run_and_stops_later_suites(
+    new_checkout, variables, last_line
+) -> None:
+    status, lines = new_checkout(DEFAULT_TIER).run("default seeds", **variables)
+    assert (status, lines[-2:]) == (1, ["not run: seeds (--keep-going runs them)", last_line])
 
 
 def test_a_rust_test_program_that_hangs_is_killed_with_its_children(tmp_path: Path) -> None:

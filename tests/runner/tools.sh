@@ -8,6 +8,8 @@ VENV=${MUCURA_VENV:-.venv}
 PYTHON=$(realpath -m "$VENV")/bin/python
 
 OTHER_STORES=${XDG_CACHE_HOME:-$HOME/.cache}/mucura/other-stores
+# Debian's rclone is too old for the recipe that synchronises a folder. All other tests use Debian's.
+RECENT_RCLONE=${XDG_CACHE_HOME:-$HOME/.cache}/mucura/rclone
 
 # Programs or files, each with the Debian package that has it.
 DEFAULT_TIER_PROGRAMS=(git:git rclone:rclone curl:curl node:nodejs npm:npm chromium:chromium)
@@ -63,12 +65,14 @@ install_packages() {
     DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends "${missing[@]}" >/dev/null
 }
 
-# Installs MinIO, its client and Garage into the user's cache, where `prepare_full_tier` finds them.
+# Installs MinIO, its client, Garage and a recent rclone into the user's cache, where `install_full_tier` finds them.
 install_other_stores() {
     command -v micromamba >/dev/null || return 0
     [[ -x $OTHER_STORES/bin/minio && -x $OTHER_STORES/bin/mc && -x $OTHER_STORES/bin/garage ]] ||
         micromamba create --yes --quiet --prefix "$OTHER_STORES" --override-channels --channel conda-forge \
             minio-server minio-client garage
+    [[ -x $RECENT_RCLONE/bin/rclone ]] ||
+        micromamba create --yes --quiet --prefix "$RECENT_RCLONE" --override-channels --channel conda-forge rclone
 }
 
 can_make_venv() {
