@@ -37,6 +37,9 @@ def pytest_configure() -> None:
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     """Runs before pytest selects tests by their markers."""
     tiers.select(config, items)
+    # The shared site runs until the end, and costs CPU time even while it is idle. So its files come last.
+    sharing = {item.path for item in items if "shared_demo" in getattr(item, "fixturenames", ()) or item.path.parent.name == "clients"}
+    items.sort(key=lambda item: item.path in sharing)
 
 
 def pytest_runtest_logstart() -> None:

@@ -1,5 +1,6 @@
 """A real Chromium, and people who are signed in in it."""
 
+import os
 import re
 import shutil
 
@@ -14,7 +15,11 @@ expect.set_options(timeout=30_000)
 
 @pytest.fixture(scope="module")
 def chromium():
-    program = shutil.which("chromium") or shutil.which("chromium-browser")
+    names = ["chromium", "chromium-browser"]
+    # The headless shell is Chromium without its windows, and needs a third of the CPU time.
+    if not os.environ.get("MUCURA_WHOLE_BROWSER"):
+        names.insert(0, "chromium-headless-shell")
+    program = next(filter(None, map(shutil.which, names)), None)
     if not program or not shutil.which("npm"):
         pytest.skip("the tests of the web console need chromium and npm")
     with sync_playwright() as playwright:

@@ -1,9 +1,10 @@
 """Runs the test programs of a cargo build side by side, each with a time limit.
 
-Usage: rust_tests.py WORKERS MESSAGES [ARGUMENT...]
+Usage: rust_tests.py WORKERS MESSAGES [--only SOURCE] [ARGUMENT...]
 
-MESSAGES is a file with the output of `cargo build --all-targets --message-format json`. The arguments go to
-every program. `cargo test` would run the programs one after another, and wait for ever for a test that hangs.
+MESSAGES is a file with the output of `cargo build --all-targets --message-format json`. `--only` selects
+one program by its main source file. The other arguments go to every program. `cargo test` would run the
+programs one after another, and wait for ever for a test that hangs.
 """
 
 import json
@@ -78,8 +79,12 @@ def kill_with_descendants(pid: int) -> None:
 
 def main(workers: str, messages: str, *arguments: str) -> int:
     results = []
+    programs = programs_in(Path(messages))
+    if arguments[:1] == ("--only",):
+        programs = [program for program in programs if program.name in arguments[1:2]]
+        arguments = arguments[2:]
     with ThreadPoolExecutor(int(workers)) as pool:
-        runs = [pool.submit(run, program, list(arguments)) for program in programs_in(Path(messages))]
+        runs = [pool.submit(run, program, list(arguments)) for program in programs]
         try:
             for finished in as_completed(runs):
                 has_passed, output = finished.result()

@@ -25,9 +25,7 @@ FUZZER_FLAGS="-Cpasses=sancov-module -Cllvm-args=-sanitizer-coverage-level=4 \
 # The default tier.
 
 suite_unit() {
-    build && once build-tests build_tests || return 1
-    PROPTEST_RNG_SEED=${MUCURA_SEED:-1} RUST_BACKTRACE=0 TMPDIR=$work \
-        count python3 tests/runner/rust_tests.py "$RUST_WORKERS" "$scratch/build.json" "$@"
+    run_rust_tests "$@"
 }
 
 suite_sites() {
@@ -44,15 +42,15 @@ suite_lint() {
     once install install_tools || return 1
     check "$PYTHON" -m ruff check --config tests/ruff.toml --no-cache .
     check "$PYTHON" -m ruff format --config tests/ruff.toml --no-cache --diff .
+    # `unit` must not wait for clippy, which would hold Cargo's lock, nor rebuild the server for the console's types.
+    if [[ " ${suites[*]} " == *" unit "* ]]; then build && once build-tests build_tests; fi
+    yield_processor
     lint_web || return 1
     if ! has_pinned_rust; then
         skip "rustfmt and clippy: they need Rust $RUST_VERSION (rustup toolchain install $RUST_VERSION)"
         return
     fi
     check cargo fmt --all --check
-    # Cargo runs one command at a time in a directory, and `unit` must not have to wait for clippy.
-    if [[ " ${suites[*]} " == *" unit "* ]]; then build && once build-tests build_tests; fi
-    yield_processor
     check "${CLIPPY[@]}"
 }
 
@@ -92,7 +90,8 @@ fetch_advisories() {
 }
 
 suite_seeds() {
-    build && simulate --coverage && simulate --sites --seeds 1..61 && simulate --moves --coverage
+    MUCURA_ALL_CASES=1 run_rust_tests --only node/metadata/tests/model/main.rs &&
+        simulate --coverage && simulate --sites --seeds 1..61 && simulate --moves --coverage
 }
 
 suite_bugs() {
@@ -227,6 +226,12 @@ build_tests() {
     nice "${BUILD[@]}" --all-targets --message-format json-render-diagnostics >"$scratch/build.json"
 }
 
+run_rust_tests() {
+    build && once build-tests build_tests || return 1
+    PROPTEST_RNG_SEED=${MUCURA_SEED:-1} RUST_BACKTRACE=0 TMPDIR=$work \
+        count python3 tests/runner/rust_tests.py "$RUST_WORKERS" "$scratch/build.json" "$@"
+}
+
 # Leaves the processors to the suites that run beside this one. Their nodes have timeouts, and this suite has none.
 yield_processor() {
     local shell=$BASHPID
@@ -240,7 +245,7 @@ install_tools() {
 install_full_tier() {
     # These come first, because Debian's `mc` is Midnight Commander.
     PATH=$OTHER_STORES/bin:$PATH
-    export MUCURA_RECENT_RCLONE=$RECENT_RCLONE/bin
+    export MUCURA_WHOLE_BROWSER=1 MUCURA_RECENT_RCLONE=$RECENT_RCLONE/bin
     once install install_tools && install_python tests/requirements-full.txt && install_js && install_provider
 }
 

@@ -2,7 +2,7 @@
 // Usage: npm run api-types -- PATH-OF-MUCURACTL
 
 import { execFileSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 
 interface Schema {
   $ref?: string;
@@ -73,4 +73,7 @@ const lines = [
   `export interface AdminCalls ${callsOf(admin)}`,
   `export interface OwnCalls ${callsOf(own)}`,
 ];
-writeFileSync("src/api/generated.ts", `${lines.join("\n")}\n`);
+const path = "src/api/generated.ts";
+const text = `${lines.join("\n")}\n`;
+// Cargo builds the server again whenever a file in `src` has been written.
+if (!existsSync(path) || readFileSync(path, "utf8") !== text) writeFileSync(path, text);

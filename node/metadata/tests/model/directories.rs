@@ -163,7 +163,7 @@ fn close(site: &mut Site, other: SiteId) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(3000) })]
+    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(crate::cases(3000)) })]
 
     #[test]
     fn each_site_has_what_the_other_decides_over(steps in proptest::collection::vec(step(), 0..60)) {

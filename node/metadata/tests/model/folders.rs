@@ -9,7 +9,7 @@ use proptest::prelude::*;
 use crate::rows::{Node, put, site};
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(3000) })]
+    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(crate::cases(3000)) })]
 
     #[test]
     fn pages_show_the_shared_keys_and_the_folders_that_lead_to_them_and_nothing_else(

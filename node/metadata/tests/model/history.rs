@@ -136,7 +136,7 @@ fn follow(batches: &[Vec<Step>]) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(100) })]
+    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(crate::cases(100)) })]
 
     #[test]
     fn every_answer_and_every_row_is_as_in_the_model(batches in history()) {

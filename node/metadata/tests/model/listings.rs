@@ -218,7 +218,7 @@ impl<T: Ord + Clone + std::fmt::Debug> Steady<T> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(300) })]
+    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(crate::cases(300)) })]
 
     #[test]
     fn a_page_of_versions_behind_any_marker_is_as_by_brute_force(

@@ -31,3 +31,8 @@ mod usage;
 mod usage_history;
 mod versions;
 mod world;
+
+/// How many of `all` random cases a property tries. The suite `seeds` tries all, and other runs a quarter.
+fn cases(all: u32) -> u32 {
+    if std::env::var_os("MUCURA_ALL_CASES").is_some() { all } else { all / 4 }
+}

@@ -509,7 +509,7 @@ fn check_leftovers(site: &Site, bucket: BucketId) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(3000) })]
+    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(crate::cases(3000)) })]
 
     #[test]
     fn sites_hold_just_what_nobody_removed_who_had_seen_it(

@@ -357,7 +357,7 @@ impl Site {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(1500) })]
+    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(crate::cases(1500)) })]
 
     #[test]
     fn counters_are_exact_no_write_passes_a_quota_and_removed_bytes_keep_their_grace(steps in steps(0..3)) {
@@ -368,7 +368,7 @@ proptest! {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(100) })]
+    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(crate::cases(100)) })]
 
     /// The first step of the count ends at the thousandth record.
     #[test]
