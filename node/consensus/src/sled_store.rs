@@ -42,7 +42,7 @@ impl SledStore {
                 .flush_every_ms(None)
                 .use_compression(false)
                 .print_profile_on_drop(false);
-            let db = open_when_unlocked(|| config.open(), is_locked, block_for)?;
+            let db = open_when_unlocked(|| config.open(), is_locked, block_for).map_err(without_lock_code)?;
             let name = match db.get(pointer(group))? {
                 Some(name) => name,
                 None => {
@@ -66,6 +66,15 @@ impl SledStore {
 /// sled reports a lock only in the text of an I/O error.
 fn is_locked(error: &sled::Error) -> bool {
     matches!(error, sled::Error::Io(error) if error.to_string().contains("could not acquire lock"))
+}
+
+/// After an I/O error, sled can keep its lock for as long as the process lives. The error code of a lock is also that of
+/// a shortage of threads, so the node would wait for ever instead of rebuilding the store.
+fn without_lock_code(error: sled::Error) -> sled::Error {
+    match is_locked(&error) {
+        true => std::io::Error::other("an earlier instance of the store still holds its lock").into(),
+        false => error,
+    }
 }
 
 impl StateStore for SledStore {

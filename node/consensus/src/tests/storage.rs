@@ -47,6 +47,20 @@ async fn a_store_of_an_unclean_end_under_another_boot_is_rebuilt() {
 }
 
 #[tokio::test]
+async fn a_store_that_stays_locked_is_rebuilt() {
+    let mut cluster = Cluster::real(1);
+    cluster.begin().await;
+    cluster.put(1, "a").await.1.unwrap();
+    cluster.shut_down(1).await;
+    let Machine::Real(dir) = &cluster.nodes[&1].machine else { panic!() };
+    let (disk, db) = (mucura_runtime::Runtime::real(1).disk, dir.path().join("state/sled-0/db"));
+    let _lock = super::cluster::until(|| disk.lock(&db).ok()).await;
+    cluster.start(1).await;
+    assert_eq!(stores(&cluster, 1), ["sled-1"]);
+    assert!(cluster.sees(1, "a").await);
+}
+
+#[tokio::test]
 async fn a_rotten_store_is_rebuilt_and_never_served() {
     let mut cluster = Cluster::real(1);
     cluster.begin().await;
