@@ -38,9 +38,8 @@ def test_from_an_empty_site_to_a_first_upload_a_job_and_a_group(new_demo, folder
         assert "user-guest" in operator.run_all(but="mucuractl (issuer set|user hand-over)")
         (folder / "token").write_text(provider.token("alice", groups=["/juno"]))
 
-    newcomer = terminal_of(alice, "docs/users/sign-in.md")
-    login, *_ = manual.commands(newcomer.page)
-    command = shlex.split(login.replace("https://console.example.org", alice.console))
+    newcomer = terminal_of(alice, "docs/users/sign-in.md", {"https://console.example.org": alice.console})
+    command = shlex.split(newcomer.command("mucuractl login https://console.example.org"))
     alice.log_in([manual.binary(command[0]), *command[1:]])
     assert "signed out" in newcomer.run("mucuractl logout")
     alice.log_in()

@@ -101,10 +101,15 @@ def test_the_rpm_installs_a_node(folder):
 
 @installs
 def test_the_programs_can_be_installed_without_a_package(folder):
+    terminal = Terminal(PAGE, folder)
     beginnings = ("install -m 755", "install -m 644", "useradd --system")
-    steps = [command for command in commands(PAGE) if command.startswith(beginnings)]
+    steps = [terminal.command(command) for command in commands(PAGE) if command.startswith(beginnings)]
     checks = ("runuser -u mucura -- /usr/bin/mucura --version", "systemd-analyze verify mucura.service")
-    run_in_layer(Terminal(PAGE, folder), *steps, *checks)
+    # These pages make directories for the user that the installation has created.
+    for page in ("operators/machines-and-disks", "operators/recover", "runbooks/failed-drive"):
+        command = Terminal(f"docs/{page}.md", folder).command("install -d")
+        steps += [command, f"runuser -u mucura -- touch {command.split()[-1]}/file"]
+    run_in_layer(terminal, *steps, *checks)
 
 
 @pytest.mark.needs("cc", "readelf")

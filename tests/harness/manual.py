@@ -94,7 +94,7 @@ class Terminal:
 
     def run(self, beginning: str, status: int = 0, typed: str = "", timeout_s: float = WAIT_MAX_S) -> str:
         """Runs the command of the page that is this, or begins so. Returns its output."""
-        return self.shell(self._command(beginning), status, typed, timeout_s)
+        return self.shell(self.command(beginning), status, typed, timeout_s)
 
     def run_all(self, *, but: str = "$^", timeout_s: float = WAIT_MAX_S) -> str:
         """Runs the commands of the page in one shell, except those that match `but`. The exit code 3 of a
@@ -128,7 +128,7 @@ class Terminal:
         log = self.folder / "terminal.log"
         with log.open("w") as output:
             process = subprocess.Popen(
-                ["bash", "-c", f"exec {self._command(beginning)}"],
+                ["bash", "-c", f"exec {self.command(beginning)}"],
                 cwd=self.folder,
                 env=environment_for(self.environment),
                 stdin=subprocess.PIPE,
@@ -147,7 +147,8 @@ class Terminal:
                 finally:
                     process.kill()
 
-    def _command(self, beginning: str) -> str:
+    def command(self, beginning: str) -> str:
+        """The command of the page that is this, or begins so. The caller must run it."""
         shown = set(commands(self.page))
         matching = {beginning} & shown or {command for command in shown if command.startswith(beginning)}
         assert len(matching) == 1, f"{self.page} shows {sorted(matching)} for {beginning}"

@@ -13,12 +13,14 @@ from harness.console_calls import calls_with_screen
 
 
 def commands_not_run(notes: list[Path]) -> list[str]:
+    """Tests that need root run as root, and have the programs on their PATH."""
     run = exercised.read(notes, exercised.COMMAND)
     return [
         f"{page}: {command}"
         for page in manual.pages()
         for command in manual.commands(page)
-        if command not in run and not manual.is_not_run(command)
+        if run.isdisjoint({command, command.removeprefix("sudo target/release/")})
+        and not manual.is_not_run(command)
     ]
 
 

@@ -109,6 +109,7 @@ function backendActions({ name, classes, blobs }: Backend): Array<Action | false
         title: name,
         call: "RemoveBackend",
         isDangerous: true,
+        plan: async () => t("The back end holds no objects. Files that this site has left there are deleted."),
         command: () => ctl("backend remove", name),
         run: () => admin("RemoveBackend", { name }),
       },

@@ -224,6 +224,10 @@ export const forOperators = {
   "Storage class": ["Classe de stockage", "存储类别"],
   "Storage classes": ["Classes de stockage", "存储类别"],
   "Stored in": ["Stockée dans", "存放位置"],
+  "The back end holds no objects. Files that this site has left there are deleted.": [
+    "Le stockage externe ne contient aucun objet. Les fichiers que ce site y a laissés seront supprimés.",
+    "该后端中没有对象。本站点遗留在其中的文件将被删除。",
+  ],
   "The back end {name} has a problem": ["Le stockage externe {name} a un problème", "后端 {name} 出现问题"],
   "of {total}": ["sur {total}", "/ {total}"],
   "Old encryption keys": ["Anciennes clés de chiffrement", "旧加密密钥"],
