@@ -66,7 +66,7 @@ once() {
 }
 
 note_time() {
-    printf '%-12s %3d:%02d  %s\n' "$1" $(($2 / 60)) $(($2 % 60)) "${3:-}" >>"$scratch/times"
+    printf '%-14s %3d:%02d  %s\n' "$1" $(($2 / 60)) $(($2 % 60)) "${3:-}" >>"$scratch/times"
 }
 
 # Runs a command that passes or fails as a whole.
