@@ -12,11 +12,11 @@ OTHER_STORES=${XDG_CACHE_HOME:-$HOME/.cache}/mucura/other-stores
 RECENT_RCLONE=${XDG_CACHE_HOME:-$HOME/.cache}/mucura/rclone
 
 # Programs or files, each with the Debian package that has it.
-DEFAULT_TIER_PROGRAMS=(git:git rclone:rclone curl:curl node:nodejs npm:npm
+DEFAULT_TIER_PROGRAMS=(git:git rclone:rclone curl:curl node:nodejs npm:npm chromium:chromium
     chromium-headless-shell:chromium-headless-shell)
 FULL_TIER_PROGRAMS=(
     # Clients.
-    chromium:chromium fusermount3:fuse3 s3fs:s3fs restic:restic davix-get:davix jq:jq aria2c:aria2
+    fusermount3:fuse3 s3fs:s3fs restic:restic davix-get:davix jq:jq aria2c:aria2
     # The tools of the grid.
     voms-proxy-fake:voms-clients grid-proxy-init:globus-proxy-utils xrootd:xrootd-server
     gfal-copy:gfal2-util-scripts /usr/lib/python3/dist-packages/gfal2_util:python3-gfal2-util
