@@ -12,6 +12,8 @@ from harness.manual import Terminal
 from harness.researcher import PASSWORD, Researcher
 from harness.waiting import wait_for
 
+pytestmark = pytest.mark.full
+
 EXAMPLE_TIME = "2027-03-01 14:30"
 EXAMPLE_LINK = "https://console.example.org/link/SECRET/"
 

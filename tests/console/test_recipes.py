@@ -13,7 +13,7 @@ from harness.console import perform, store, stored
 from harness.manual import Terminal
 from harness.waiting import wait_for
 
-pytestmark = pytest.mark.needs("rclone")
+pytestmark = [pytest.mark.full, pytest.mark.needs("rclone")]
 
 PAGE = "docs/users/mount.md"
 
@@ -92,7 +92,6 @@ def test_a_space_is_mounted(ada, folder):
         terminal.run("fusermount3 -u")
 
 
-@pytest.mark.full
 def test_two_computers_synchronise_and_keep_both_files_of_a_conflict(ada, folder, monkeypatch):
     if recent := os.environ.get("MUCURA_RECENT_RCLONE"):
         monkeypatch.setenv("PATH", recent, prepend=os.pathsep)

@@ -69,6 +69,7 @@ def test_after_a_reload_only_the_missing_and_the_changed_parts_are_sent(ada, thr
     assert sorted(sent) == ["1", "3"]
 
 
+@pytest.mark.full
 def test_a_paused_upload_continues_and_survives_the_loss_of_its_last_response(ada, three_parts):
     page = ada.page
     upload_two_parts(page, three_parts)
@@ -91,6 +92,7 @@ def test_a_paused_upload_continues_and_survives_the_loss_of_its_last_response(ad
     assert stored(ada)["big.bin"] == three_parts.read_bytes()
 
 
+@pytest.mark.full
 def test_an_upload_waits_while_the_computer_is_offline(ada, three_parts):
     page = ada.page
     upload_two_parts(page, three_parts)
@@ -113,6 +115,7 @@ def test_a_cancelled_upload_leaves_nothing(ada, three_parts):
     assert page.evaluate("localStorage.length") == 0
 
 
+@pytest.mark.full
 def test_an_upload_beyond_the_quota_says_so_and_continues_when_there_is_space(ada, three_parts):
     page, ctl = ada.page, ada.demo.ctl()
     ctl.run("quota", "set", "--user", ada.name, "--bytes", "10MB")
@@ -124,6 +127,7 @@ def test_an_upload_beyond_the_quota_says_so_and_continues_when_there_is_space(ad
     expect(page.get_by_role("navigation")).to_contain_text("35\xa0MB of 100\xa0MB used")
 
 
+@pytest.mark.full
 def test_the_visitor_of_a_drop_box_can_pause_a_large_upload(ada, new_page, three_parts):
     visitor, inbox = new_page(), f"{ada.name}-inbox"
     ada.page.get_by_role("link", name="Shared by me").click()

@@ -93,12 +93,12 @@ def test_every_view_says_that_it_is_loading_refused_or_offline_and_recovers(ada,
     ("view", "request_part"),
     [
         ("trash", "versions="),
-        ("trash", "list=conflicts"),
+        pytest.param("trash", "list=conflicts", marks=pytest.mark.full),
         ("operate", "ListEnrolments"),
-        ("operate", "GetTrafficHistory"),
-        ("operate/sites", "ListCopies"),
-        ("operate/keys", "GetRewrap"),
-        ("operate/buckets", "ListSharedBuckets"),
+        pytest.param("operate", "GetTrafficHistory", marks=pytest.mark.full),
+        pytest.param("operate/sites", "ListCopies", marks=pytest.mark.full),
+        pytest.param("operate/keys", "GetRewrap", marks=pytest.mark.full),
+        pytest.param("operate/buckets", "ListSharedBuckets", marks=pytest.mark.full),
     ],
 )
 def test_a_view_says_when_a_part_of_it_is_missing(demo, new_page, view, request_part):

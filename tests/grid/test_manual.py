@@ -13,6 +13,8 @@ from harness.manual import Terminal
 from harness.researcher import Researcher
 from harness.xrootd import Xrootd
 
+pytestmark = pytest.mark.full
+
 GFAL = "gfal-|cp -r /etc/gfal2.d|mucuractl client-config gfal"
 
 
@@ -73,7 +75,6 @@ def test_from_a_proxy_to_a_bucket_a_job_and_uproot(site, issuer, folder):
     assert "--path" in administrator.shell("mucuractl client-config dirac 2>&1", status=1)
 
 
-@pytest.mark.full
 @pytest.mark.needs("gfal-copy", "xrootd", "curl")
 def test_the_commands_of_gfal2(site, issuer, folder):
     values, variables = computer_of(site, home := folder / "home")

@@ -9,6 +9,8 @@ from harness.clients import boto3_client
 from harness.demo import Demo
 from harness.manual import Terminal
 
+pytestmark = pytest.mark.full
+
 
 @pytest.fixture(scope="module")
 def other(module_folder):
@@ -47,7 +49,6 @@ def test_both_stores_get_the_same_work_and_the_medians_are_compared(shared_demo,
     assert cpu["ratio"] == pytest.approx(cpu["site"] / cpu["other"])
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("workload", ["get", "range", "head", "list", "mixed"])
 def test_a_comparison_prints_a_table_and_leaves_no_objects(shared_demo, other, against, workload):
     work = ["bench", workload, "--size=300KiB", "--range-size=70001", "--objects=3", "--count=10", "--verify"]

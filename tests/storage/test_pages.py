@@ -3,6 +3,8 @@
 import os
 import shutil
 
+import pytest
+
 from harness import manual
 from harness.clients import boto3_client
 from harness.histories import history, noise, read
@@ -18,6 +20,8 @@ from harness.tiering import (
     use_backend,
 )
 from harness.waiting import wait_for
+
+pytestmark = pytest.mark.full
 
 
 def test_the_page_on_tiering(new_demo, folder):

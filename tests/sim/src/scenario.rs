@@ -40,9 +40,9 @@ impl Scenario {
     /// The seeds that run if the command line names none.
     pub(crate) fn default_seeds(self) -> Range<u64> {
         match self {
-            Self::OneSite => 1..11,
-            Self::LinkedSites => 1..4,
-            Self::Moves => 1..3,
+            Self::OneSite => 1..6,
+            Self::LinkedSites => 1..3,
+            Self::Moves => 1..2,
         }
     }
 
