@@ -15,8 +15,9 @@ class Checkout:
         self.path = path
         (path / "tests" / "runner").mkdir(parents=True)
         shutil.copy(REPOSITORY / "tests" / "run", path / "tests")
-        for script in (REPOSITORY / "tests" / "runner").glob("*.sh"):
-            shutil.copy(script, path / "tests" / "runner")
+        for pattern in ("*.sh", "*-wrapper"):
+            for script in (REPOSITORY / "tests" / "runner").glob(pattern):
+                shutil.copy(script, path / "tests" / "runner")
         self.write("tests/runner/suites.sh", suites)
         self.write(".gitignore", "/target\n/ignored\n")
         (path / "ignored").mkdir()

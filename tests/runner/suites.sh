@@ -1,11 +1,6 @@
 # Part of tests/run: one function for each suite. `set -e` has no effect in them, because their caller tests
 # their status. A failure that `check` or `count` has counted fails the suite whatever it returns.
 
-# All suites share this one build, so that nothing is compiled twice.
-BUILD=(env RUSTC_WORKSPACE_WRAPPER="$PWD/tests/runner/rustc-wrapper"
-    cargo build --locked --profile checked --workspace --features planted-bugs)
-# Without the planted bugs, like the code that is shipped.
-CLIPPY=(cargo clippy --locked --profile checked --workspace --all-targets -- -D warnings)
 # How many files of Python tests run at a time. They spend most of their time waiting.
 WORKERS=${MUCURA_WORKERS:-4}
 # Each program of Rust tests has several threads of its own.
@@ -42,16 +37,28 @@ suite_lint() {
     once install install_tools || return 1
     check "$PYTHON" -m ruff check --config tests/ruff.toml --no-cache .
     check "$PYTHON" -m ruff format --config tests/ruff.toml --no-cache --diff .
-    # `unit` must not wait for clippy, which would hold Cargo's lock, nor rebuild the server for the console's types.
-    if [[ " ${suites[*]} " == *" unit "* ]]; then build && once build-tests build_tests; fi
+    # The console's types are written last, because Cargo would rebuild the server for them.
+    build && once build-tests build_tests || return 1
     yield_processor
-    lint_web || return 1
-    if ! has_pinned_rust; then
+    lint_rust
+    lint_web
+}
+
+lint_rust() {
+    if ! has_pinned_clippy; then
         skip "rustfmt and clippy: they need Rust $RUST_VERSION (rustup toolchain install $RUST_VERSION)"
         return
     fi
     check cargo fmt --all --check
-    check "${CLIPPY[@]}"
+    check clippy_has_no_warnings
+}
+
+# Clippy runs within the build, and Cargo repeats its warnings when there is nothing to compile.
+clippy_has_no_warnings() {
+    local warnings
+    warnings=$(cargo_build --all-targets --quiet 2>&1) && [[ -z $warnings ]] && return
+    echo "$warnings"
+    return 1
 }
 
 # The types of the APIs come from the OpenAPI documents that mucuractl prints.
@@ -60,7 +67,7 @@ lint_web() {
         skip "tsc and biome: npm is missing"
         return
     fi
-    build && npm --prefix "$WEB" run --silent api-types -- "$TARGET/checked/mucuractl" || return 1
+    npm --prefix "$WEB" run --silent api-types -- "$TARGET/checked/mucuractl" || return 1
     check env --chdir "$WEB" node_modules/.bin/tsc
     check env --chdir "$WEB" node_modules/.bin/biome ci --error-on-warnings
 }
@@ -215,15 +222,23 @@ pytest_folder() {
 
 # What the suites share.
 
+# All suites share this one build, so that nothing is compiled twice.
+cargo_build() {
+    local wrapper=rustc-wrapper
+    if has_pinned_clippy; then wrapper=clippy-wrapper; fi
+    RUSTC_WORKSPACE_WRAPPER=$PWD/tests/runner/$wrapper nice --adjustment "${niceness:-0}" \
+        cargo build --locked --profile checked --workspace --features planted-bugs "$@"
+}
+
 # Builds the programs, so that the tests which only need these can start while the Rust tests are compiled.
 # With one test among its targets, Cargo gives the libraries the same features as in `build_tests`.
 build() {
-    once build "${BUILD[@]}" --bins --test tidy
+    once build cargo_build --bins --test tidy
 }
 
 # Cargo's messages name the test programs, which `unit` runs.
 build_tests() {
-    nice "${BUILD[@]}" --all-targets --message-format json-render-diagnostics >"$scratch/build.json"
+    niceness=10 cargo_build --all-targets --message-format json-render-diagnostics >"$scratch/build.json"
 }
 
 run_rust_tests() {

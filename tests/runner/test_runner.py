@@ -74,6 +74,41 @@ def test_a_failure_side_by_side_fails_the_run_and_stops_later_suites(
     assert (status, lines[-2:]) == (1, ["not run: seeds (--keep-going runs them)", last_line])
 
 
+CRATE = """
+[package]
+name = "sample"
+version = "0.1.0"
+edition = "2024"
+[workspace]
+[features]
+planted-bugs = []
+[profile.checked]
+inherits = "dev"
+"""
+CLIPPY_SUITES = """
+suite_compile() { check cargo_build --all-targets; }
+suite_clippy() { lint_rust; }
+"""
+
+
+def test_a_lint_lets_the_build_pass_and_fails_the_linter_even_if_nothing_is_compiled(new_checkout) -> None:
+    checkout = new_checkout((TESTS / "runner" / "suites.sh").read_text() + CLIPPY_SUITES)
+    checkout.write("Cargo.toml", CRATE)
+    checkout.write("Cargo.lock", 'version = 4\n\n[[package]]\nname = "sample"\nversion = "0.1.0"\n')
+    checkout.write("src/lib.rs", "pub const ONE: u8 = 1;\n")
+    status, lines = checkout.run("compile clippy")
+    if lines[-1].endswith("skipped"):
+        pytest.skip("Clippy of the pinned Rust version is missing")
+    assert (status, lines[-1]) == (0, "3 passed, 0 failed")
+
+    # Clippy denies this comparison by default, and the compiler accepts it.
+    checkout.write("tests/sample.rs", "pub fn is_same(a: u8) -> bool {\n    a == a\n}\n")
+    status, lines = checkout.run("compile clippy")
+    assert (status, lines[-1]) == (1, "2 passed, 1 failed")
+    assert "FAILED clippy_has_no_warnings" in lines
+    assert " --> tests/sample.rs:2:5" in lines[lines.index("=== clippy") :]
+
+
 def test_a_rust_test_program_that_hangs_is_killed_with_its_children(tmp_path: Path) -> None:
     program = rust_tests.Program("hangs", Path("/bin/sh"), tmp_path)
     has_passed, output = rust_tests.run(program, ["-c", "sleep 600 & echo child $!; wait"], limit_s=2)

@@ -47,6 +47,10 @@ has_pinned_rust() {
     [[ $(rustc --version) == "rustc $RUST_VERSION "* ]]
 }
 
+has_pinned_clippy() {
+    has_pinned_rust && clippy-driver --version &>/dev/null
+}
+
 # Installs the Debian packages that these suites use and this machine lacks.
 install_packages() {
     local programs=("${DEFAULT_TIER_PROGRAMS[@]}") missing=() suite program
