@@ -207,12 +207,13 @@ def test_a_user_and_a_bucket_come_from_garage(new_demo, folder):
 
 @pytest.mark.alone
 @pytest.mark.needs("minio")
-def test_the_memory_of_an_import_does_not_grow_with_the_bucket(folder):
-    with other_stores.minio(folder / "minio") as minio:
+def test_the_memory_of_an_import_does_not_grow_with_the_bucket(folder, tmp_path):
+    # The source is kept in memory, because its many small files can take minutes to delete from a disk.
+    with other_stores.minio(tmp_path / "minio") as minio:
         source, peaks = boto3_client(minio), []
         for bucket, count in (("few", 4000), ("many", 24_000)):
             source.create_bucket(Bucket=bucket)
-            files = folder / bucket
+            files = tmp_path / bucket
             files.mkdir()
             for number in range(count):
                 (files / f"{number:0200}").write_bytes(b"x")
@@ -227,6 +228,8 @@ def test_the_memory_of_an_import_does_not_grow_with_the_bucket(folder):
             )
             # A larger cache would fill with the new metadata, and look like growth.
             settings = {"MUCURA_METADATA_ENGINE": "redb", "MUCURA_METADATA_CACHE_MIB": "8"}
+            # Partly used huge pages would add to the resident memory, by an amount that varies between runs.
+            settings["MIMALLOC_ALLOW_THP"] = "0"
             demo = Demo(folder / f"site-{bucket}", 1, environment=settings)
             try:
                 assert writes_of(run_import(demo.start(), minio, bucket, folder))[0] == count
