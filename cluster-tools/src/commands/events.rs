@@ -8,6 +8,7 @@ use mucura_admin_api::calls::events::{
     DropEvents, EventNumber, ListQueues, Queue, QueueKind, ReadEvents, ShareTarget,
 };
 use mucura_admin_api::{Client, ClientError, ErrorCode};
+use mucura_types::Backoff;
 use mucura_types::text::{escape, escape_json};
 use serde_json::Value;
 use tokio::time::sleep;
@@ -109,17 +110,16 @@ impl<'a> Reader<'a> {
     }
 
     async fn run(mut self, out: &Output) -> anyhow::Result<()> {
-        let mut wait = POLL_PERIOD;
+        let mut backoff = Backoff::new(POLL_PERIOD, RETRY_WAIT_MAX);
         while self.wants_more() {
             match self.step(out).await {
                 Ok(0) if !self.arguments.follow => break,
                 Ok(0) => sleep(POLL_PERIOD).await,
-                Ok(_) => wait = POLL_PERIOD,
+                Ok(_) => backoff.reset(),
                 // `--follow` goes on until the operator stops it, even while the site does not answer.
                 Err(error) if self.arguments.follow && !is_final(&error) => {
                     eprintln!("mucuractl: {error:#}; trying again");
-                    sleep(wait).await;
-                    wait = wait.saturating_mul(2).min(RETRY_WAIT_MAX);
+                    sleep(backoff.after_failure()).await;
                 }
                 Err(error) => return Err(error),
             }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use mucura_types::NodeId;
+use mucura_types::{Backoff, NodeId};
 use quinn::Connection;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -176,7 +176,7 @@ fn check(
 /// time do not all dial it at the same time.
 fn backoff(shared: &Shared, failures: u32) -> Duration {
     let limits = &shared.limits;
-    let full = limits.backoff_min.saturating_mul(1 << failures.min(16)).min(limits.backoff_max);
+    let full = Backoff::new(limits.backoff_min, limits.backoff_max).delay(failures);
     let share = shared.runtime.entropy.number().unwrap_or(0) % 512;
     let share = u32::try_from(share).unwrap_or(0);
     full / 2 + full / 1024 * share

@@ -4,6 +4,7 @@
 //! Invariant: pure. No clock, no randomness, no I/O, no dependence on the iteration order of hash maps.
 //! `docs/formats/` describes how the types are stored as bytes.
 
+mod backoff;
 mod endpoint;
 mod ids;
 mod permissions;
@@ -15,6 +16,7 @@ pub mod text;
 mod time;
 pub mod units;
 
+pub use backoff::Backoff;
 pub use endpoint::{Endpoint, S3Endpoint, SwiftEndpoint};
 pub use ids::{
     BackendId, BucketId, ChunkId, DriveId, GroupId, NodeId, ParseIdError, PublicKeyHash, SessionId, SiteId,

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mucura_metadata::{Event, EventTarget, QueueRecord, events, queue, queues, webhook};
+use mucura_types::Backoff;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -29,9 +30,8 @@ const MESSAGE_EVENTS_MAX: usize = 10;
 const DELIVER_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long one read or change of the metadata may take.
 const METADATA_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long a webhook is left alone after the first message that failed. The time doubles with each further
-/// failure, up to `REST_MAX`.
-const FIRST_REST: Duration = Duration::from_millis(500);
+/// How long a webhook is left alone after a message has failed.
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(500), REST_MAX);
 const REST_MAX: Duration = Duration::from_secs(30);
 /// Time between two warnings about lost events of the same queue.
 const WARN_PERIOD: Duration = Duration::from_secs(60);
@@ -153,18 +153,17 @@ impl Deliverer {
     /// Delivers messages to a webhook until its queue is empty, and returns the webhook's name.
     async fn deliver_all(self: Arc<Self>, name: String, courier: Arc<dyn Courier>, run: WorkRun) -> String {
         let target = EventTarget::Webhook(name.clone());
-        let mut rest = FIRST_REST;
+        let mut backoff = BACKOFF;
         loop {
             match self.deliver_next(&target, &*courier).await {
                 Ok(Delivery::QueueEmpty) => return name,
                 Ok(Delivery::Done) => {
                     run.count("deliver_message");
-                    rest = FIRST_REST;
+                    backoff.reset();
                 }
                 Err(reason) => {
                     run.note_failure(format_args!("webhook {name}: {reason}"));
-                    sleep(rest).await;
-                    rest = rest.saturating_mul(2).min(REST_MAX);
+                    sleep(backoff.after_failure()).await;
                 }
             }
         }

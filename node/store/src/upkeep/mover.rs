@@ -13,6 +13,7 @@ use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use mucura_mesh::Mesh;
 use mucura_metadata::FinishMoves;
 use mucura_metadata::placement::{Destination, MoveKey, QueuedMove, move_sums, queued_moves};
+use mucura_types::Backoff;
 use tokio::time::{Instant, timeout};
 use tokio_util::task::AbortOnDropHandle;
 
@@ -25,8 +26,8 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Versions that a node moves to one destination at once. Each may hold a blob in memory.
 const AT_ONCE: usize = 3;
 const PAGE: usize = 256;
-/// The pause before a queue is read again after a move has failed. It doubles up to `RETRY_DELAY_MAX`.
-const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// The pause before a queue is read again after a move has failed.
+const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), RETRY_DELAY_MAX);
 const RETRY_DELAY_MAX: Duration = Duration::from_secs(30);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -48,15 +49,18 @@ struct Lane {
     /// The last item that was read in this round.
     last: Option<MoveKey>,
     has_failed: bool,
-    delay: Duration,
+    failed_rounds: u32,
     next_round: Option<Instant>,
 }
 
 impl Lane {
     fn end_round(&mut self) {
-        let doubled = (self.delay * 2).clamp(RETRY_DELAY, RETRY_DELAY_MAX);
-        self.delay = if std::mem::take(&mut self.has_failed) { doubled } else { Duration::ZERO };
-        (self.last, self.next_round) = (None, Some(Instant::now() + self.delay));
+        let delay;
+        (delay, self.failed_rounds) = match std::mem::take(&mut self.has_failed) {
+            true => (BACKOFF.delay(self.failed_rounds), self.failed_rounds.saturating_add(1)),
+            false => (Duration::ZERO, 0),
+        };
+        (self.last, self.next_round) = (None, Some(Instant::now() + delay));
     }
 }
 

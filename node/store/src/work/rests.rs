@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use mucura_types::Backoff;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
@@ -11,26 +12,23 @@ const FIRST_REST: Duration = Duration::from_secs(2);
 
 /// Rests between steps that fail. They grow until a step succeeds or a drive returns.
 pub(super) struct Rests {
-    most: Duration,
-    next: Duration,
+    backoff: Backoff,
     returns: watch::Receiver<u64>,
 }
 
 impl Rests {
     /// `returns` changes whenever a drive can be read again.
     pub(super) fn new(most: Duration, returns: watch::Receiver<u64>) -> Self {
-        Self { most, next: FIRST_REST, returns }
+        Self { backoff: Backoff::new(FIRST_REST, most), returns }
     }
 
     pub(super) fn went_well(&mut self) {
-        self.next = FIRST_REST;
+        self.backoff.reset();
     }
 
     pub(super) async fn rest(&mut self) {
-        let rest = self.next.min(self.most);
-        self.next = rest.saturating_mul(2);
-        if timeout(rest, change(&mut self.returns)).await.is_ok() {
-            self.next = FIRST_REST;
+        if timeout(self.backoff.after_failure(), change(&mut self.returns)).await.is_ok() {
+            self.backoff.reset();
         }
     }
 }
