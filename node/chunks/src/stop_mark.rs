@@ -1,10 +1,12 @@
 //! Records on the drive how it was last used, so that the next start knows
 //! which files to check.
 
-use std::io;
+use std::io::{self, ErrorKind};
 use std::path::Path;
 
 use mucura_runtime::{Disk, read_file, replace_file};
+
+use crate::segments::ignore_missing;
 
 const FILE: &str = "stop-mark";
 
@@ -30,17 +32,29 @@ impl StopMark {
             }
             // A missing or unreadable mark counts as the worst case.
             Ok(_) => Ok(Self::SameBoot),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Self::SameBoot),
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(Self::SameBoot),
             Err(error) => Err(error),
         }
     }
 
     pub(crate) fn write_in_use(disk: &dyn Disk, dir: &Path, boot: &str) -> io::Result<()> {
-        replace_file(disk, &dir.join(FILE), in_use_text(boot).as_bytes())
+        write(disk, dir, in_use_text(boot).as_bytes())
     }
 
     pub(crate) fn write_clean(disk: &dyn Disk, dir: &Path) -> io::Result<()> {
-        replace_file(disk, &dir.join(FILE), b"clean\n")
+        write(disk, dir, b"clean\n")
+    }
+}
+
+/// A drive without a free block must still open and close. Its mark is removed instead, which needs no space and makes the
+/// next start check all files.
+fn write(disk: &dyn Disk, dir: &Path, text: &[u8]) -> io::Result<()> {
+    match replace_file(disk, &dir.join(FILE), text) {
+        Err(error) if matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded) => {
+            ignore_missing(disk.remove_file(&dir.join(FILE)))?;
+            disk.sync_dir(dir)
+        }
+        other => other,
     }
 }
 

@@ -209,6 +209,28 @@ async fn a_full_drive_takes_no_shards_but_reads_and_removes() {
 }
 
 #[tokio::test]
+async fn a_drive_without_a_free_byte_opens_for_reads_and_removals_and_is_not_taken_for_clean() {
+    for machine in [Machine::new(21).await, Machine::packing_with_index(22).await] {
+        let drive = machine.open().await;
+        for (counter, len) in [(1, LEN), (2, 20_000), (3, LEN)] {
+            machine.write(&drive, name(counter, 0), len).await.unwrap();
+        }
+        drive.close().await.unwrap();
+        drop(drive);
+        machine.sim.disk.set_capacity(1);
+
+        let drive = machine.open().await;
+        assert!(!machine.sim.disk.exists(&Path::new(DIR).join("stop-mark")).unwrap());
+        assert!(matches!(machine.write(&drive, name(4, 0), LEN).await, Err(ChunkError::NoSpace { .. })));
+        drive.remove(name(3, 0)).await.unwrap();
+        for counter in [1, 2] {
+            drive.verify(name(counter, 0)).await.unwrap();
+        }
+        drive.close().await.unwrap();
+    }
+}
+
+#[tokio::test]
 async fn no_shard_goes_into_the_reserve() {
     let machine = Machine::new(20).await;
     let used = |space: Space| space.total - space.free;
