@@ -106,17 +106,29 @@ fn parse_rule(rule: &Element) -> Result<ReplicationRule, S3Error> {
                 _ => return Err(not_implemented("Filter")),
             },
             // All of the bucket is always sent, with its deletions.
-            "DeleteMarkerReplication" | "ExistingObjectReplication" => match child.elements()? {
-                [status] if status.name == "Status" && parse_status(status)? => {}
-                _ => return Err(not_implemented(&child.name)),
-            },
+            "DeleteMarkerReplication" | "ExistingObjectReplication" => check_enabled(child)?,
             "Destination" => set(&mut destination, parse_destination(child)?)?,
-            "SourceSelectionCriteria" => return Err(not_implemented(&child.name)),
+            "SourceSelectionCriteria" => child.elements()?.iter().try_for_each(check_criterion)?,
             _ => return Err(malformed()),
         }
     }
     status.ok_or_else(malformed)?;
     Ok(ReplicationRule { id, priority, destination: destination.ok_or_else(malformed)? })
+}
+
+/// Changes to replicas and encrypted objects are always replicated.
+fn check_criterion(criterion: &Element) -> Result<(), S3Error> {
+    match criterion.name.as_str() {
+        "ReplicaModifications" | "SseKmsEncryptedObjects" => check_enabled(criterion),
+        _ => Err(malformed()),
+    }
+}
+
+fn check_enabled(option: &Element) -> Result<(), S3Error> {
+    match option.elements()? {
+        [status] if status.name == "Status" && parse_status(status)? => Ok(()),
+        _ => Err(not_implemented(&option.name)),
+    }
 }
 
 fn whole_bucket(prefix: &Element) -> Result<(), S3Error> {
@@ -165,6 +177,8 @@ mod tests {
         for more in [
             "",
             "<Prefix></Prefix>",
+            "<SourceSelectionCriteria><ReplicaModifications><Status>Enabled</Status></ReplicaModifications>\
+             <SseKmsEncryptedObjects><Status>Enabled</Status></SseKmsEncryptedObjects></SourceSelectionCriteria>",
             "<ID>a</ID><Priority>1</Priority><Filter/>",
             "<Filter><Prefix/></Filter><DeleteMarkerReplication><Status>Enabled</Status></DeleteMarkerReplication>",
         ] {
@@ -178,6 +192,8 @@ mod tests {
     fn a_part_of_a_bucket_is_not_sent_and_deletions_are_not_left_out() {
         for rule in [
             "<Prefix>logs/</Prefix>",
+            "<SourceSelectionCriteria><ReplicaModifications><Status>Disabled</Status></ReplicaModifications>\
+             </SourceSelectionCriteria>",
             "<Filter><Prefix>logs/</Prefix></Filter>",
             "<Filter><Tag><Key>a</Key><Value>b</Value></Tag></Filter>",
             "<DeleteMarkerReplication><Status>Disabled</Status></DeleteMarkerReplication>",
