@@ -2,7 +2,7 @@
 
 use mucura_types::{Acl, GRANTS_MAX, Grantee, UserId};
 
-use crate::acl::request::{by_email, by_id, by_uri};
+use crate::acl::request::{by_email, by_id, by_uri, too_many_grants};
 use crate::acl::{GrantRequest, GranteeRef};
 use crate::error::{ErrorCode, S3Error};
 use crate::xml::reader::{Element, parse};
@@ -47,7 +47,7 @@ pub fn parse_acl(body: &[u8]) -> Result<AclDocument, S3Error> {
 
 fn read_grants(list: &Element) -> Result<Vec<GrantRequest>, S3Error> {
     if list.children.len() > GRANTS_MAX {
-        return Err(malformed());
+        return Err(S3Error::with_message(ErrorCode::MalformedAcl, too_many_grants()));
     }
     list.children.iter().map(read_grant).collect()
 }

@@ -83,6 +83,8 @@ fn what_is_no_list_is_refused() {
     ] {
         assert_eq!(parse_acl(body.as_bytes()).unwrap_err().code, ErrorCode::MalformedAcl, "{body}");
     }
+    let many = with_grants(&grant(id, "READ").repeat(GRANTS_MAX + 1));
+    assert!(parse_acl(many.as_bytes()).unwrap_err().message.contains("at most 100 grants"));
     let group = with_grants(&grant("<URI>http://example.org</URI>", "READ"));
     assert_eq!(parse_acl(group.as_bytes()).unwrap_err().code, ErrorCode::InvalidArgument);
 }

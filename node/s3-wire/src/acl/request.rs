@@ -69,6 +69,10 @@ impl AclRequest {
     }
 }
 
+pub(super) fn too_many_grants() -> String {
+    format!("An access control list can have at most {GRANTS_MAX} grants.")
+}
+
 /// Reads `id="...", uri="...", emailAddress="..."`, the quotes being optional.
 fn read_grantees(
     name: &'static str,
@@ -81,7 +85,10 @@ fn read_grantees(
         let (kind, grantee) = pair.split_once('=').ok_or_else(|| unknown_format(name, value))?;
         let grantee = grantee.trim();
         let grantee = grantee.strip_prefix('"').and_then(|open| open.strip_suffix('"')).unwrap_or(grantee);
-        if grantee.contains('"') || grants.len() == GRANTS_MAX {
+        if grants.len() == GRANTS_MAX {
+            return Err(S3Error::invalid_argument(too_many_grants(), name, value));
+        }
+        if grantee.contains('"') {
             return Err(unknown_format(name, value));
         }
         let kind = kind.trim();
@@ -193,6 +200,7 @@ mod tests {
         }
         let many = "id=0000000000000001,".repeat(GRANTS_MAX + 1);
         assert_eq!(code(read(&[("x-amz-grant-write", &many)])), ErrorCode::InvalidArgument);
+        assert!(read(&[("x-amz-grant-write", &many)]).unwrap_err().message.contains("at most 100 grants"));
     }
 
     proptest! {

@@ -99,7 +99,8 @@ impl CompleteMultipartUpload {
             .header("x-amz-mp-object-size")?
             .map(|text| {
                 text.parse().map_err(|_| {
-                    S3Error::invalid_argument("The size is not a number", "x-amz-mp-object-size", text)
+                    let message = "The value of the header x-amz-mp-object-size is not a size in bytes.";
+                    S3Error::with_message(ErrorCode::InvalidRequest, message)
                 })
             })
             .transpose()?;

@@ -284,6 +284,8 @@ fn multipart_uploads_are_read() {
     );
     assert!(complete.checksum.is_some() && complete.body.checksum.is_none());
     assert_eq!(complete.object_len, Some(9));
+    let no_size = [("content-length", "10"), ("x-amz-mp-object-size", "size")];
+    refused("POST", "/photos/a?uploadId=u", &no_size, ErrorCode::InvalidRequest);
     assert_eq!(parsed!(AbortMultipartUpload, "DELETE", "/photos/a?uploadId=u", &[]).upload_id, "u");
 
     for number in ["0", "10001", "-1", "+1", "x", ""] {

@@ -74,6 +74,10 @@ enum Reason {
     BadCertificate,
     #[error("contains no private key that can be read without a password")]
     NoKey,
+    #[error(
+        "contains no private key that can be read without a password: it is encrypted. Decrypt it with `openssl pkey`"
+    )]
+    EncryptedKey,
     #[error("contains a private key that is corrupt or of an unsupported type")]
     BadKey,
     #[error("is not the key of the certificate in {}", .0.display())]
@@ -207,7 +211,10 @@ fn chain(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, Reason> {
 }
 
 fn signing_key(pem: &[u8], provider: &CryptoProvider) -> Result<Arc<dyn SigningKey>, Reason> {
-    let key = PrivateKeyDer::from_pem_slice(&tidied(pem)).map_err(|error| match error {
+    let pem = tidied(pem);
+    let key = PrivateKeyDer::from_pem_slice(&pem).map_err(|error| match error {
+        // PKCS #8 has this word in its label, and PKCS #1 in the header `Proc-Type`.
+        _ if String::from_utf8_lossy(&pem).contains("ENCRYPTED") => Reason::EncryptedKey,
         pem::Error::NoItemsFound => Reason::NoKey,
         error => Reason::NotPem(error),
     })?;
@@ -305,6 +312,17 @@ mod tests {
                 &one.certificate,
                 "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n",
                 "s3.key contains a private key that is corrupt",
+            ),
+            (
+                &one.certificate,
+                "-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\nDEK-Info: AES-128-CBC,00\n\nAAAA\n\
+                 -----END RSA PRIVATE KEY-----\n",
+                "it is encrypted",
+            ),
+            (
+                &one.certificate,
+                "-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n-----END ENCRYPTED PRIVATE KEY-----\n",
+                "it is encrypted",
             ),
         ] {
             let text = error_text(certificate, key);
