@@ -53,9 +53,7 @@ pub(crate) async fn plan(options: NewNode) -> anyhow::Result<NodePlan> {
     settings.metadata.engine = options.engine;
     check_settings(&settings, &dir)?;
     check_distinct(&settings.storage.drives)?;
-    for drive in settings.storage.drives.iter().filter(|drive| is_on_system_disk(drive)) {
-        note(&format!("{} is on the system disk. Is its own disk mounted?", drive.display()));
-    }
+    shared_disks(&settings.storage.drives, device_of).iter().for_each(|text| note(text));
     Ok(NodePlan { name, dir, settings })
 }
 
@@ -125,11 +123,48 @@ fn check_distinct(drives: &[PathBuf]) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn is_on_system_disk(path: &Path) -> bool {
-    let device = |path: &Path| rustix::fs::stat(path).ok().map(|stat| stat.st_dev);
-    path.ancestors().find_map(device) == device(Path::new("/"))
+/// The device of the file system that has a directory, or would have it.
+fn device_of(path: &Path) -> Option<u64> {
+    path.ancestors().find_map(|path| rustix::fs::stat(path).ok().map(|stat| stat.st_dev))
+}
+
+/// One sentence for each drive that is on the system disk, or on the file system of another drive.
+fn shared_disks(drives: &[PathBuf], device_of: fn(&Path) -> Option<u64>) -> Vec<String> {
+    let (system, mut seen) = (device_of(Path::new("/")), BTreeMap::new());
+    let describe = |drive: &PathBuf| {
+        let (device, drive) = (device_of(drive)?, drive.display().to_string());
+        if Some(device) == system {
+            return Some(format!("{drive} is on the system disk. Is its own disk mounted?"));
+        }
+        let other = seen.insert(device, drive.clone())?;
+        Some(format!(
+            "{drive} is on the same file system as {other}, so one disk failure would destroy both."
+        ))
+    };
+    drives.iter().filter_map(describe).collect()
 }
 
 fn note(text: &str) {
     writeln!(std::io::stderr(), "Note: {text}").ok();
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn drives_that_share_a_file_system_are_named() {
+        let drives = ["/a/1", "/bb/1", "/a/2"].map(PathBuf::from);
+        let notes = shared_disks(&drives, |path| {
+            Some(path.parent().map_or(0, |mount| mount.as_os_str().len() as u64))
+        });
+        assert_eq!(
+            notes,
+            ["/a/2 is on the same file system as /a/1, so one disk failure would destroy both."]
+        );
+        assert_eq!(
+            shared_disks(&drives[..1], |_| Some(0)),
+            ["/a/1 is on the system disk. Is its own disk mounted?"]
+        );
+    }
 }
