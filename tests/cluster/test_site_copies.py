@@ -38,6 +38,29 @@ def test_an_option_alone_leaves_the_sites_as_they_are(bucket):
     bucket.wait_until_completed("later")
 
 
+def test_a_version_is_pending_again_while_a_change_of_it_is_unsent(linked_demos):
+    bucket = ReplicatedBucket(*linked_demos, ObjectLockEnabledForBucket=True).replicate()
+    for key in ("held", "tagged"):
+        bucket.put(key, b"data")
+        bucket.wait_until_completed(key)
+    ctl = bucket.beijing.ctl()
+
+    def states():
+        return {job["state"] for job in ctl.json("jobs")["works"] if job["name"] == "sites"}
+
+    ctl.run("jobs", "pause", "sites")
+    try:
+        wait_for(lambda: states() == {"paused"}, ARRIVES_S, "beijing applies no changes")
+        bucket.home.put_object_legal_hold(Bucket=bucket.name, Key="held", LegalHold={"Status": "ON"})
+        tags = {"TagSet": [{"Key": "run", "Value": "7"}]}
+        bucket.home.put_object_tagging(Bucket=bucket.name, Key="tagged", Tagging=tags)
+        assert [bucket.status(key) for key in ("held", "tagged", "first")] == ["PENDING", "PENDING", "COMPLETED"]
+    finally:
+        ctl.run("jobs", "resume", "sites")
+    bucket.wait_until_completed("held")
+    assert bucket.copy.head_object(Bucket=bucket.name, Key="held")["ObjectLockLegalHoldStatus"] == "ON"
+
+
 def test_an_ended_replication_leaves_a_readable_copy_until_its_operator_removes_it(bucket):
     bucket.replicate().put("overwritten", LARGE)
     bucket.wait_until_completed("overwritten")

@@ -136,7 +136,9 @@ pub(crate) async fn show(
     };
     attributes::show(&object.record.attributes, &mut headers);
     storage_class::show(summary.storage_class.as_deref(), &mut headers);
-    if let Some(status) = call.fresh.replication_status(&bucket.record, object.order).await? {
+    if let Some(status) =
+        call.fresh.replication_status(&bucket.record, object.order, object.record.merge.as_deref()).await?
+    {
         let status = match status {
             ReplicationStatus::Pending => "PENDING",
             ReplicationStatus::Completed => "COMPLETED",

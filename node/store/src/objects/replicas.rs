@@ -11,10 +11,11 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
+use mucura_metadata::merge::Dot;
 use mucura_metadata::{
-    Body, BucketRecord, COUNTED_CHANGES_MAX, Encryption, EncryptionMethod, Lag, Origin, PartRecord,
-    Rejection, Replication, Scope, Seal, SentItem, SentVersion, TakeBody, TakenPart, TypedCommand,
-    VersionRecord, View, acknowledged, exchange, is_incomplete, lag, parts_of_upload, peers,
+    Body, BucketRecord, COUNTED_CHANGES_MAX, Encryption, EncryptionMethod, Lag, MergeState, Origin,
+    PartRecord, Rejection, Replication, Scope, Seal, SentItem, SentVersion, TakeBody, TakenPart,
+    TypedCommand, VersionRecord, View, acknowledged, exchange, is_incomplete, lag, parts_of_upload, peers,
     refusal_of_write, replication_document, scope, version_at,
 };
 use mucura_types::{BucketId, Order, SiteId, Timestamp, UserId};
@@ -253,7 +254,8 @@ impl Fresh {
         .await
     }
 
-    /// Whether the other sites have a version; none if no other site has the bucket.
+    /// Whether the other sites have a version, with the changes of its lock, tags and ACL that this site has made; none if no
+    /// other site has the bucket.
     ///
     /// # Errors
     /// `Unavailable`, `Internal`.
@@ -261,6 +263,7 @@ impl Fresh {
         &self,
         bucket: &BucketRecord,
         order: Order,
+        changes: Option<&MergeState>,
     ) -> Result<Option<ReplicationStatus>, StoreError> {
         let own = self.store.config().site;
         let Some(replication) = bucket.replication.clone().filter(Replication::has_peers) else {
@@ -270,10 +273,14 @@ impl Fresh {
             return Ok(Some(ReplicationStatus::Replica));
         }
         let scope = Scope::Bucket(bucket.id);
+        let dots = changes.into_iter().flat_map(|changes| {
+            changes.dots.iter().map(|(dot, _)| dot).chain([changes.tags, changes.acl].map(Dot::of))
+        });
+        let last_change = dots.filter(|dot| dot.site == own).map(|dot| dot.sequence).max().unwrap_or(0);
         self.read(move |view| {
             for peer in replication.sites.into_iter().filter(|site| *site != own) {
                 let known = acknowledged(view, scope, peer)?;
-                if known.context.last(own).min(known.whole) < order.sequence {
+                if known.context.last(own) < order.sequence.max(last_change) || known.whole < order.sequence {
                     return Ok(Some(ReplicationStatus::Pending));
                 }
             }

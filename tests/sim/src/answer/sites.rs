@@ -71,7 +71,7 @@ impl Handler {
         let query = VersionQuery { max: PAGE, ..VersionQuery::default() };
         let (mut pending, mut own) = (0, Vec::new());
         for listed in fresh.list_versions(bucket.id, query).await.map_err(nothing_done)?.versions {
-            let status = fresh.replication_status(&bucket, listed.order).await.map_err(nothing_done)?;
+            let status = fresh.replication_status(&bucket, listed.order, None).await.map_err(nothing_done)?;
             pending += usize::from(status == Some(ReplicationStatus::Pending));
             own.extend((status != Some(ReplicationStatus::Replica)).then_some(listed.order));
         }
