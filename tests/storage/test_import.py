@@ -177,7 +177,8 @@ def test_users_keep_their_keys_grants_and_denials(migration, folder):
     source.put_bucket_policy(Bucket=bucket, Policy=json.dumps(policy))
 
     def import_user(user):
-        entry = {"id": user["id"], "name": user["name"], "keys": [user]}
+        key = {field: user[field] for field in ("access_key", "secret_key")}
+        entry = {"id": user["id"], "name": user["name"], "keys": [key]}
         (folder / "users.json").write_text(json.dumps({"users": [entry]}))
         return ctl.verdict("import", "users", str(folder / "users.json"))["users"][0]["error"]
 

@@ -36,6 +36,18 @@ fn items<'a>(value: &'a Value, field: &str) -> anyhow::Result<&'a [Value]> {
     }
 }
 
+/// Fails unless `value` is an object that has only these fields, and whose `texts` are strings.
+fn check_fields(value: &Value, texts: &[&str], others: &[&str]) -> anyhow::Result<()> {
+    for (name, value) in value.as_object().context("it must be a JSON object")? {
+        if texts.contains(&name.as_str()) {
+            ensure!(value.is_string() || value.is_null(), "{name} must be a string");
+        } else if !others.contains(&name.as_str()) {
+            bail!("the field {name:?} is unknown; the fields are {}", [texts, others].concat().join(", "));
+        }
+    }
+    Ok(())
+}
+
 /// The nearest name that Mucura allows.
 fn user_name(text: &str) -> String {
     let allowed = |char: char| {
@@ -97,31 +109,16 @@ impl Accounts {
         }
     }
 
+    /// People write this format by hand, so nothing in it is ignored.
     fn add_own(&mut self, document: &Value) -> anyhow::Result<()> {
-        for entry in items(document, "users")? {
-            let name = required(entry, "name")?;
-            let id = match &entry["id"] {
-                Value::Number(id) => Some(id.to_string()),
-                Value::String(_) | Value::Null => optional(entry, "id"),
-                _ => bail!("the id of {name:?} must be a string or a number"),
-            };
-            let user = self.user(id.as_ref().unwrap_or(&name), &name);
-            (user.email, user.created) = (optional(entry, "email"), optional(entry, "created"));
-            for key in items(entry, "keys")? {
-                let enabled = key
-                    .get("enabled")
-                    .map_or(Some(true), Value::as_bool)
-                    .context("enabled must be true or false")?;
-                let (access_key, secret_key) = (required(key, "access_key")?, required(key, "secret_key")?);
-                user.keys.push(ImportedKey {
-                    access_key,
-                    secret_key,
-                    enabled,
-                    created: optional(key, "created"),
-                });
-            }
+        check_fields(document, &[], &["users", "webhooks", "queues"])?;
+        for (number, entry) in (1..).zip(items(document, "users")?) {
+            let named = optional(entry, "name")
+                .map_or_else(|| format!("number {number}"), |name| format!("{name:?}"));
+            self.add_own_user(entry).with_context(|| format!("user {named}"))?;
         }
         for entry in items(document, "webhooks")? {
+            check_fields(entry, &["name", "url", "secret", "created"], &[]).context("a webhook")?;
             // In format version 0, every bucket could use every webhook.
             let (secret, users) = (optional(entry, "secret"), Some(vec!["*".to_owned()]));
             self.webhooks.push(AddWebhook {
@@ -134,6 +131,44 @@ impl Accounts {
         }
         if let Some(queues) = document.get("queues") {
             self.queues = serde_json::from_value(queues.clone()).context("read the queues")?;
+        }
+        Ok(())
+    }
+
+    fn add_own_user(&mut self, entry: &Value) -> anyhow::Result<()> {
+        check_fields(entry, &["name", "email", "created"], &["id", "keys"])?;
+        let name = required(entry, "name")?;
+        let id = match &entry["id"] {
+            Value::Number(id) => id.to_string(),
+            Value::String(_) | Value::Null => optional(entry, "id").unwrap_or_else(|| name.clone()),
+            _ => bail!("the id must be a string or a number"),
+        };
+        ensure!(id.trim() == id, "the id {id:?} has a space before or after it");
+        if let Some(other) = self.users.get(&id) {
+            bail!(
+                "the id {id:?} is also that of the user {:?}: give each user one entry with its own id",
+                other.name
+            );
+        }
+        let user = self.user(&id, &name);
+        (user.email, user.created) = (optional(entry, "email"), optional(entry, "created"));
+        for key in items(entry, "keys")? {
+            check_fields(key, &["access_key", "secret_key", "created"], &["enabled"]).context("a key")?;
+            let enabled = key
+                .get("enabled")
+                .map_or(Some(true), Value::as_bool)
+                .context("enabled must be true or false")?;
+            let (access_key, secret_key) = (required(key, "access_key")?, required(key, "secret_key")?);
+            ensure!(
+                secret_key.trim() == secret_key,
+                "the secret of the key {access_key:?} has a space before or after it"
+            );
+            user.keys.push(ImportedKey {
+                access_key,
+                secret_key,
+                enabled,
+                created: optional(key, "created"),
+            });
         }
         Ok(())
     }
@@ -283,6 +318,29 @@ mod tests {
         accounts.add(r#"{"users": [{"id": 1001, "name": "ada"}]}"#).unwrap();
         assert_eq!(Vec::from_iter(accounts.users.keys()), ["1001"]);
         assert!(accounts.add(r#"{"users": [{"id": [1], "name": "bo"}]}"#).is_err());
+    }
+
+    #[test]
+    fn a_mistake_in_our_own_format_is_refused_with_the_name_of_its_entry() {
+        for (fields, cause) in [
+            (r#""id": "1001""#, r#"the id "1001" is also that of the user "carol""#),
+            (r#""id": 1001"#, r#"the id "1001" is also that of the user "carol""#),
+            (r#""id": "1001 ""#, "has a space"),
+            (r#""enabled": false"#, r#"the field "enabled" is unknown"#),
+            (r#""email": ["a@example.org"]"#, "email must be a string"),
+            (
+                r#""keys": [{"access_key": "A", "secret_key": "s3cret", "status": "Inactive"}]"#,
+                r#""status" is unknown"#,
+            ),
+            (r#""keys": [{"access_key": "A", "secret_key": "s3cret "}]"#, "has a space"),
+            (r#""keys": [{"access_key": "A", "secret_key": "\u00a0s3cret"}]"#, "has a space"),
+        ] {
+            let file =
+                format!(r#"{{"users": [{{"id": "1001", "name": "carol"}}, {{"name": "dave", {fields}}}]}}"#);
+            let message = format!("{:#}", Accounts::default().add(&file).unwrap_err());
+            assert!(message.starts_with(r#"user "dave": "#) && message.contains(cause), "{message}");
+            assert!(!message.contains("s3cret"), "{message}");
+        }
     }
 
     #[test]
