@@ -95,12 +95,13 @@ impl Location {
         let Self { name, directory, s3, swift, container, project, domain, access } = self;
         let (access_key, secret_key) =
             directory.is_none().then(|| access.keys("MUCURA_BACKEND")).transpose()?.unzip();
+        let s3_url = s3.map(|url| access.bucket_url(&url));
         let (ca_certificates, region) = (access.ca_certificates()?, access.region);
         Ok((
             name,
             BackendAddress {
                 directory,
-                s3_url: s3,
+                s3_url,
                 swift_auth_url: swift,
                 container,
                 project,

@@ -129,7 +129,7 @@ impl StartArguments {
         };
         let request = StartImport {
             bucket: self.bucket.clone(),
-            from: self.from,
+            from: self.access.bucket_url(&self.from),
             access_key,
             secret_key,
             secret_customer_keys: self.sse_c_keys.as_deref().map(keys_file::read).transpose()?.map(lines),

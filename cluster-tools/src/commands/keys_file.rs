@@ -18,6 +18,9 @@ pub(crate) struct StoreAccess {
     /// File with the certificate of the CA of the other store, if the nodes do not trust it already.
     #[arg(long, value_name = "FILE")]
     ca_file: Option<PathBuf>,
+    /// Use virtual-hosted addressing: requests go to BUCKET.HOST. Give the URL as https://HOST/BUCKET all the same.
+    #[arg(long)]
+    virtual_hosted: bool,
 }
 
 impl StoreAccess {
@@ -34,6 +37,14 @@ impl StoreAccess {
         };
         let keys = variable("ACCESS_KEY").zip(variable("SECRET_KEY"));
         keys.with_context(|| format!("set {prefix}_ACCESS_KEY and {prefix}_SECRET_KEY to the keys of the other store, or use --keys-file"))
+    }
+
+    /// The URL of a bucket as the admin API takes it, where `*.` before the host selects virtual-hosted addressing.
+    pub(super) fn bucket_url(&self, url: &str) -> String {
+        match self.virtual_hosted && !url.contains("://*.") {
+            true => url.replacen("://", "://*.", 1),
+            false => url.to_owned(),
+        }
     }
 
     pub(super) fn ca_certificates(&self) -> anyhow::Result<Option<String>> {
@@ -59,6 +70,11 @@ fn parse(text: &str) -> anyhow::Result<(String, String)> {
         let Some((name, value)) = line.split_once(['=', ':']) else { continue };
         let name = name.trim().to_ascii_lowercase().replace(['-', ' '], "_");
         let value = bare(value.trim());
+        if ["session_token", "security_token"].iter().any(|end| name.ends_with(end)) && !value.is_empty() {
+            bail!(
+                "it has a session token. Temporary credentials would expire while the site needs them: use a permanent key"
+            );
+        }
         if name.contains("secret") || name.ends_with("password") {
             secret_keys.push(value.to_owned());
         } else if ["access_key", "key_id", "user", "username"].iter().any(|end| name.ends_with(end)) {
@@ -99,5 +115,7 @@ mod tests {
         ] {
             assert!(parse(text).is_err(), "{text}");
         }
+        let temporary = "aws_access_key_id = A\naws_secret_access_key = s\naws_session_token = t";
+        assert!(parse(temporary).unwrap_err().to_string().contains("session token"));
     }
 }

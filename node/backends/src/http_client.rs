@@ -28,6 +28,8 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 const IDLE_CONNECTIONS_MAX: usize = 32;
 /// How much of another server's message is shown.
 const MESSAGE_CHARS_MAX: usize = 200;
+/// The errors with which Huawei OBS and Alibaba OSS refuse a bucket in the path.
+const VIRTUAL_HOST_CODES: [&str; 2] = ["VirtualHostDomainRequired", "SecondLevelDomainForbidden"];
 
 /// Splits `https://host:port/bucket` into the URL of the store and the bucket, which may be missing.
 pub fn parse_bucket_url(text: &str) -> Result<(String, Option<String>), BackendError> {
@@ -37,6 +39,11 @@ pub fn parse_bucket_url(text: &str) -> Result<(String, Option<String>), BackendE
     let (Some(scheme @ ("http" | "https")), Some(authority)) = (uri.scheme_str(), uri.authority()) else {
         return Err(invalid());
     };
+    if let Some(domain) = authority.host().strip_prefix("*.")
+        && domain.parse::<std::net::Ipv4Addr>().is_ok()
+    {
+        return Err(BackendError::failed("virtual-hosted addressing needs a host name, not an IP address"));
+    }
     let bucket = uri.path().trim_matches('/');
     let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.:".contains(&byte);
     if authority.as_str().contains('@')
@@ -165,15 +172,25 @@ impl Reply {
     /// Describes a response that was not expected.
     pub fn to_error(&self) -> BackendError {
         let short = |text: String| text.chars().take(MESSAGE_CHARS_MAX).collect::<String>();
-        match parse_error(&self.body) {
-            Some((code, message)) => BackendError::failed(format_args!(
-                "{} {}: {}",
-                self.status.as_u16(),
-                short(code),
-                short(message)
-            )),
-            None => BackendError::failed(self.status),
-        }
+        let text = match parse_error(&self.body) {
+            Some((code, message)) => format!("{} {}: {}", self.status.as_u16(), short(code), short(message)),
+            None => self.status.to_string(),
+        };
+        let may_be_region = self.status.is_redirection() || self.status == StatusCode::BAD_REQUEST;
+        let hint = match self.header("x-amz-bucket-region").filter(|_| may_be_region) {
+            Some(region) => format!(" (the bucket is in the region {})", short(region.to_owned())),
+            None if self.code().is_some_and(|code| VIRTUAL_HOST_CODES.contains(&&*code)) => {
+                " (use --virtual-hosted)".to_owned()
+            }
+            None => String::new(),
+        };
+        BackendError::failed(text + &hint)
+    }
+
+    /// Whether the same request may succeed later.
+    pub fn is_transient_failure(&self) -> bool {
+        (self.status.is_server_error() && self.status != StatusCode::NOT_IMPLEMENTED)
+            || matches!(self.status, StatusCode::REQUEST_TIMEOUT | StatusCode::TOO_MANY_REQUESTS)
     }
 
     pub(crate) fn success(self) -> Result<Self, BackendError> {
@@ -215,6 +232,7 @@ mod tests {
             "http://key:secret@host/runs",
             "http://host/runs/folder",
             "http://host/a?b",
+            "http://*.10.0.0.1/runs",
             "",
         ] {
             assert!(!parse_bucket_url(text).unwrap_err().to_string().contains("secret"), "{text}");

@@ -1,4 +1,4 @@
-//! Sends signed requests to one bucket of another S3 store, addressed by path.
+//! Sends signed requests to one bucket of another S3 store.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -99,12 +99,14 @@ impl S3Client {
 
     /// Returns as soon as the headers of the response have arrived, whatever its status.
     pub async fn send(&self, request: S3Request) -> Result<Reply<ResponseBody>, BackendError> {
-        let S3Endpoint { url, bucket, region, .. } = &self.endpoint;
-        let mut uri = match request.key.as_deref() {
-            None => format!("{url}/"),
-            Some("") => format!("{url}/{}", encode_uri(bucket.as_bytes(), false)),
-            Some(key) => {
-                format!("{url}/{}/{}", encode_uri(bucket.as_bytes(), false), encode_uri(key.as_bytes(), true))
+        let (endpoint, region) = (&self.endpoint, &self.endpoint.region);
+        let mut uri = match (request.key.as_deref(), endpoint.virtual_host_url()) {
+            (None, _) => format!("{}/", endpoint.service_url()),
+            (Some(key), Some(url)) => format!("{url}/{}", encode_uri(key.as_bytes(), true)),
+            (Some(key), None) => {
+                let bucket = encode_uri(endpoint.bucket.as_bytes(), false);
+                let slash = if key.is_empty() { "" } else { "/" };
+                format!("{}/{bucket}{slash}{}", endpoint.url, encode_uri(key.as_bytes(), true))
             }
         };
         if !request.query.is_empty() {

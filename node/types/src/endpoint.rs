@@ -18,7 +18,7 @@ pub enum Endpoint {
 /// A bucket of another S3 store.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct S3Endpoint {
-    /// Scheme, host and port, without a path.
+    /// Scheme, host and port, without a path. If the host begins with `*.`, the name of the bucket takes the place of the `*`.
     pub url: String,
     pub bucket: String,
     pub region: String,
@@ -44,7 +44,35 @@ pub struct SwiftEndpoint {
     pub ca_certificates: Option<String>,
 }
 
+impl S3Endpoint {
+    /// The URL of the bucket with virtual-hosted addressing; `None` if the bucket goes into the path.
+    pub fn virtual_host_url(&self) -> Option<String> {
+        let (scheme, host) = self.url.split_once("://*.")?;
+        Some(format!("{scheme}://{}.{host}", self.bucket))
+    }
+
+    /// The URL for requests that concern no bucket.
+    pub fn service_url(&self) -> String {
+        self.url.replacen("://*.", "://", 1)
+    }
+}
+
 impl Endpoint {
+    /// Whether both name the same directory, bucket or container, with whatever credentials.
+    pub fn is_same_location(&self, other: &Self) -> bool {
+        match (self, other) {
+            (Self::S3(one), Self::S3(other)) => (&one.url, &one.bucket) == (&other.url, &other.bucket),
+            (Self::Swift(one), Self::Swift(other)) => {
+                // Without a project, the user determines the account.
+                let account =
+                    |swift: &SwiftEndpoint| swift.project.clone().unwrap_or_else(|| swift.user.clone());
+                (&one.auth_url, &one.container, &one.domain, &one.region, account(one))
+                    == (&other.auth_url, &other.container, &other.domain, &other.region, account(other))
+            }
+            _ => self == other,
+        }
+    }
+
     pub fn kind(&self) -> &'static str {
         match self {
             Self::Directory { .. } => "directory",

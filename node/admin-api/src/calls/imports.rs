@@ -193,7 +193,8 @@ object! {
     pub struct StartImport {
         /// The name of the bucket at this site.
         pub bucket: String,
-        /// The URL of the source bucket. Without a path, the source bucket has the same name.
+        /// The URL of the source bucket. Without a path, the source bucket has the same name. `*.` before the host selects
+        /// virtual-hosted addressing.
         pub from: String,
         /// The region for which requests to the source are signed; by default `us-east-1`.
         pub region: Option<String>,
