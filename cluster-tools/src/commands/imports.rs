@@ -11,7 +11,7 @@ use clap::Subcommand;
 use mucura_admin_api::Client;
 use mucura_admin_api::calls::imports::{
     CancelImport, FinishImport, GetImport, Import, ImportReport, ImportState, Imports, ListImports,
-    StartImport,
+    ProblemKind, StartImport,
 };
 
 use crate::commands::keys_file::{self, StoreAccess};
@@ -78,7 +78,7 @@ pub(crate) struct StartArguments {
     /// Leave out the bucket policy.
     #[arg(long)]
     skip_policy: bool,
-    /// Show the progress until the pass has ended.
+    /// Show the progress until the pass has ended, and exit with 3 if something was not copied.
     #[arg(long)]
     wait: bool,
     #[command(flatten)]
@@ -153,9 +153,15 @@ impl StartArguments {
             });
         }
         let report = wait(&self.bucket, client).await?;
-        out.verdict(report.import.blocking == 0);
+        out.verdict(is_all_copied(&report));
         out.print(&report, text_with_hint)
     }
+}
+
+/// Whether everything is known to be copied. The report does not have the kinds of the problems that it only counts.
+fn is_all_copied(report: &ImportReport) -> bool {
+    let differences = report.problems.iter().filter(|problem| problem.kind == ProblemKind::Differs);
+    differences.count() as u64 == report.import.problems
 }
 
 async fn wait(bucket: &str, client: &Client) -> anyhow::Result<ImportReport> {

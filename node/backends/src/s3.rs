@@ -6,7 +6,7 @@ use bytes::Bytes;
 use http::{Method, StatusCode};
 use mucura_runtime::BoxFuture;
 
-use mucura_s3_wire::xml::foreign::{parse_has_versioning, parse_listing};
+use mucura_s3_wire::xml::foreign::{parse_listing, parse_versioning};
 
 use crate::backend::{Backend, BackendError, NamePage};
 use crate::http_client::Reply;
@@ -65,7 +65,7 @@ impl Backend for S3Client {
             if reply.status == StatusCode::NOT_IMPLEMENTED {
                 return Ok(());
             }
-            match parse_has_versioning(&reply.success()?.body) {
+            match parse_versioning(&reply.success()?.body).map(|found| found.is_enabled.is_some()) {
                 Ok(false) => Ok(()),
                 Ok(true) => Err(BackendError::failed(
                     "the bucket has versioning, so deletions would free no space: use a bucket that never had it",

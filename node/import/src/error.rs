@@ -8,9 +8,14 @@ pub enum ImportError {
     /// The source denies it, or sends something that cannot be stored. Another attempt would end the same way.
     #[error("{reason}")]
     Refused { reason: String },
-    /// The source is unreachable or overloaded.
+    /// The source is unreachable or fails.
     #[error("the source failed: {reason}")]
     Source { reason: String },
+    /// The source asks for fewer requests.
+    #[error("the source is overloaded: {reason}")]
+    Throttled { reason: String },
+    #[error("its bytes do not match the ETag or checksum that the source lists")]
+    Mismatch,
     #[error(transparent)]
     Store(#[from] StoreError),
 }
@@ -27,8 +32,8 @@ impl ImportError {
     /// Whether it concerns only the object or setting at hand. Any other error interrupts the pass, which is then resumed.
     pub(crate) fn is_permanent(&self) -> bool {
         match self {
-            Self::Refused { .. } => true,
-            Self::Source { .. } => false,
+            Self::Refused { .. } | Self::Mismatch => true,
+            Self::Source { .. } | Self::Throttled { .. } => false,
             Self::Store(error) => matches!(
                 error,
                 StoreError::Rejected(

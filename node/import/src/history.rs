@@ -1,7 +1,6 @@
 //! Makes the versions of one key equal to those at the source.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::ControlFlow;
 
 use bytes::Bytes;
 use mucura_metadata::imports::{Severity, former_versions};
@@ -13,6 +12,9 @@ use mucura_types::{BucketId, Order, Timestamp};
 
 use crate::error::ImportError;
 use crate::pass::Pass;
+
+/// The former version ID of the delete marker that stands in for a current version which could not be copied.
+const STAND_IN_ID: &str = "not-copied";
 
 /// What makes a version here the same as one at the source. The id alone does not: `null` is used again.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -76,6 +78,8 @@ impl Pass {
         let (bucket, key) = (self.id.bucket, Bytes::from(key.to_owned()));
         let name = key.clone();
         let local = self.fresh().await?.scan(move |view| local_history(view, bucket, &name)).await?;
+        let current = source.last();
+        let source = &self.without_lasting_gaps(source, &local).await?;
         let (kept, removed) =
             split(local, |version| &version.identity, &Vec::from_iter(source.iter().map(Identity::of)));
         for LocalVersion { order, identity, .. } in removed {
@@ -94,11 +98,51 @@ impl Pass {
                 other => other?,
             }
         }
-        for (index, entry) in source.iter().enumerate().skip(kept.len()) {
-            if self.add_version(&key, entry, source.len() - index - 1).await?.is_break() {
-                break;
+        let mut newest = kept.len().checked_sub(1).and_then(|index| source.get(index));
+        for entry in source.iter().skip(kept.len()) {
+            if self.add_version(&key, entry).await? {
+                newest = Some(entry);
             }
         }
+        match (newest, current) {
+            (Some(newest), Some(current)) if newest != current && !newest.is_delete_marker => {
+                self.hide_outdated(&key, current).await
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Leaves out the versions that an earlier pass could not copy, and that still cannot be read. Each pass would otherwise copy
+    /// the newer versions again, to put these below them.
+    async fn without_lasting_gaps(
+        &self,
+        source: &[ListedEntry],
+        local: &[LocalVersion],
+    ) -> Result<Vec<ListedEntry>, ImportError> {
+        let here: BTreeSet<&Identity> = local.iter().map(|version| &version.identity).collect();
+        let is_here = |entry: &ListedEntry| here.contains(&Identity::of(entry));
+        let (newest_here, mut wanted) = (source.iter().rposition(is_here).unwrap_or(0), Vec::new());
+        for (index, entry) in source.iter().enumerate() {
+            let is_gap = index < newest_here && !entry.is_delete_marker && !is_here(entry);
+            if !is_gap || self.report_failure(entry, Box::pin(self.check_readable(entry)).await).await? {
+                wanted.push(entry.clone());
+            }
+        }
+        Ok(wanted)
+    }
+
+    /// Adds a delete marker in place of the `current` version, so that the key does not serve an older one. The next pass removes
+    /// it, because the source does not have it.
+    async fn hide_outdated(&self, key: &Bytes, current: &ListedEntry) -> Result<(), ImportError> {
+        let marker = ListedEntry {
+            version: STAND_IN_ID.to_owned(),
+            is_delete_marker: true,
+            size: 0,
+            storage_class: None,
+            ..current.clone()
+        };
+        Box::pin(self.transfer(&marker, self.newest_order(key).await?)).await?;
+        self.report(Severity::Differs, Some(current), "a delete marker hides the older versions of its key");
         Ok(())
     }
 
@@ -128,31 +172,34 @@ impl Pass {
         Ok(())
     }
 
-    /// Breaks if the version cannot be copied, which holds back the `newer` ones.
-    async fn add_version(
-        &self,
-        key: &Bytes,
-        entry: &ListedEntry,
-        newer: usize,
-    ) -> Result<ControlFlow<()>, ImportError> {
+    async fn newest_order(&self, key: &Bytes) -> Result<Option<Order>, ImportError> {
         let (bucket, name) = (self.id.bucket, key.clone());
-        let above = self.fresh().await?.scan(move |view| places(view, bucket, &name, None, 1)).await?.pop();
-        let error = match Box::pin(self.transfer(entry, above)).await {
-            Ok(()) => return Ok(ControlFlow::Continue(())),
+        Ok(self.fresh().await?.scan(move |view| places(view, bucket, &name, None, 1)).await?.pop())
+    }
+
+    /// Returns whether the version could be copied.
+    async fn add_version(&self, key: &Bytes, entry: &ListedEntry) -> Result<bool, ImportError> {
+        let above = self.newest_order(key).await?;
+        self.report_failure(entry, Box::pin(self.transfer(entry, above)).await).await
+    }
+
+    /// Returns whether `result` is a success. An error that concerns this version alone is reported, and any other returned.
+    async fn report_failure(
+        &self,
+        entry: &ListedEntry,
+        result: Result<(), ImportError>,
+    ) -> Result<bool, ImportError> {
+        let error = match result {
+            Ok(()) => return Ok(true),
             Err(error) if error.is_permanent() => error,
             // The source fails for this object alone if it can still be listed.
-            Err(error @ ImportError::Source { .. }) => self.source.list("", None, 1).await.map(|_| error)?,
+            Err(error @ (ImportError::Source { .. } | ImportError::Throttled { .. })) => {
+                self.source.list("", None, 1).await.map(|_| error)?
+            }
             Err(error) => return Err(error),
         };
-        match newer {
-            0 => self.report(Severity::NotCopied, Some(entry), error),
-            _ => self.report(
-                Severity::NotCopied,
-                Some(entry),
-                format_args!("{error}; this holds back {newer} newer versions"),
-            ),
-        }
-        Ok(ControlFlow::Break(()))
+        self.report(Severity::NotCopied, Some(entry), error);
+        Ok(false)
     }
 }
 

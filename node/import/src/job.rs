@@ -78,7 +78,7 @@ impl Importer {
         };
         let owner = timeout(CHECK_TIMEOUT, check)
             .await
-            .map_err(|_| ImportError::of_source("it does not respond"))??;
+            .map_err(|_| ImportError::of_source("it does not respond, or is overloaded"))??;
         let ImportRequest { bucket, endpoint, secrets, users, skips_policy, .. } = request;
         tracing::info!(bucket, source = %endpoint, "an operator starts a pass of an import");
         self.store.start_import((&bucket, owner), endpoint, &secrets, users, skips_policy).await?;

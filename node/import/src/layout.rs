@@ -58,7 +58,7 @@ impl Source {
                 .header("x-amz-max-parts", "1000")
                 .header("x-amz-part-number-marker", after.to_string());
             // A store that does not know the call sends the object instead.
-            let body = match self.open(request).await {
+            let body = match self.with_retries(|| self.open(request.clone())).await {
                 Ok(reply) if reply.header("etag").is_none() || reply.header("accept-ranges").is_none() => {
                     timeout(TIMEOUT, reply.collect()).await.map_err(|_| timed_out())?.ok()
                 }

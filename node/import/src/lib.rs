@@ -5,7 +5,7 @@
 //!
 //! Invariants:
 //! - The source is only read.
-//! - The versions of a key are added oldest first. One that cannot be copied holds back the newer ones.
+//! - The versions of a key are added oldest first. After a pass, no key serves a version that is outdated at the source.
 //! - Every byte is requested for one version or ETag, and only an ETag that the bytes give is stored.
 //! - A key is removed only after a listing of that very key has shown that the source lacks it.
 //! - A pass over a source that has not changed writes nothing but its own progress.
@@ -16,6 +16,7 @@ mod error;
 mod history;
 mod job;
 mod layout;
+mod order;
 mod pass;
 mod policy;
 mod settings;

@@ -18,6 +18,7 @@ use tokio::time::Instant;
 
 use crate::error::ImportError;
 use crate::job::{Importer, READ_TIMEOUT};
+use crate::order::sort_history;
 use crate::source::{Marker, Source};
 
 const PAGE: usize = 1000;
@@ -58,7 +59,9 @@ impl Pass {
             ImportState::Copied(_) | ImportState::Finished(_) => return Ok(()),
             ImportState::Objects { after } => String::from_utf8_lossy(&after).into_owned(),
             ImportState::Settings => {
-                pass.copy_settings().await?;
+                if pass.copy_settings().await?.is_break() {
+                    return Ok(pass.checkpoint("", None, (0, 0)).await?);
+                }
                 pass.checkpoint("", Some(""), (0, 0)).await?;
                 pass.bucket = pass.read_bucket().await?;
                 String::new()
@@ -210,9 +213,11 @@ impl Pass {
         let mut histories: BTreeMap<String, Vec<ListedEntry>> = BTreeMap::new();
         loop {
             let listing = self.source.list("", marker.as_ref(), PAGE).await?;
-            // The history of the last key may continue on the next page.
-            let open =
-                listing.entries.last().filter(|_| listing.next.is_some()).map(|entry| entry.key.clone());
+            // The history of the marker's key may continue on the next page. Its entries need not be the last of this one.
+            let open = listing.next.as_ref().and_then(|(next, _)| {
+                let named = listing.entries.iter().find(|entry| entry.key == *next);
+                named.or(listing.entries.last()).map(|entry| entry.key.clone())
+            });
             marker = listing.next;
             if marker.is_some() && open.is_none() {
                 continue;
@@ -254,7 +259,9 @@ impl Pass {
             );
             return Ok(());
         }
-        history.reverse();
+        if let Some(doubt) = sort_history(&mut history) {
+            self.report(Severity::Differs, history.last(), doubt);
+        }
         Box::pin(self.copy_history(&key, &history)).await?;
         run.count("compare_key");
         Ok(())

@@ -1,15 +1,17 @@
 //! Makes the settings of the bucket equal to those at the source, and reports those that cannot be copied.
 
+use std::ops::ControlFlow;
+
 use mucura_backends::{Reply, S3Request};
 use mucura_metadata::imports::Severity;
-use mucura_metadata::{BucketChange, BucketDocument, ImportStep, ObjectLock, Ownership};
-use mucura_s3::imported::{bucket_change, notification_change};
-use mucura_s3_wire::S3Error;
+use mucura_metadata::{BucketChange, BucketDocument, ImportStep, ObjectLock, Ownership, Versioning};
+use mucura_s3::imported::{bucket_change, known_classes, notification_change};
 use mucura_s3_wire::config::lifecycle::{MINIMUM_SIZE_HEADER, MinimumSize};
+use mucura_s3_wire::{ErrorCode, S3Error};
 
 use mucura_s3_wire::request::BucketSetting;
 use mucura_s3_wire::xml::foreign::{
-    count_elements, parse_acl, parse_creation_time, parse_has_versioning, parse_uploads,
+    count_elements, parse_acl, parse_creation_time, parse_lifecycle, parse_uploads, parse_versioning,
 };
 
 use crate::error::ImportError;
@@ -28,13 +30,22 @@ const DOCUMENTS: [(&str, BucketSetting, BucketDocument); 5] = [
 const UPLOADS_LISTED_MAX: usize = 50;
 
 fn rejected(error: S3Error) -> ImportError {
-    ImportError::refused(error.message)
+    match error.code {
+        // The usual message of this error would blame the operator.
+        ErrorCode::MalformedXml => {
+            ImportError::refused("it has elements or values that Mucura does not support")
+        }
+        _ => ImportError::refused(error.message),
+    }
 }
 
 impl Pass {
-    pub(crate) async fn copy_settings(&self) -> Result<(), ImportError> {
+    /// Breaks if it is unknown whether the source has versioning, because no object can then be read as it was listed.
+    pub(crate) async fn copy_settings(&self) -> Result<ControlFlow<()>, ImportError> {
         // Without these two, the versions could not be stored as they are.
-        self.attempt("versioning", Severity::Blocking, self.copy_versioning().await)?;
+        if let Err(error) = self.copy_versioning().await {
+            return self.attempt("versioning", Severity::Blocking, Err(error)).map(ControlFlow::Break);
+        }
         self.attempt("Object Lock configuration", Severity::Blocking, self.copy_lock().await)?;
         self.attempt("ACL", Severity::NotCopied, self.copy_access().await)?;
         for (name, setting, document) in DOCUMENTS {
@@ -58,6 +69,7 @@ impl Pass {
         let severity = if self.config.skips_policy { Severity::NotCopied } else { Severity::Blocking };
         self.attempt("policy", severity, self.copy_policy().await)?;
         self.attempt("list of multipart uploads", Severity::NotCopied, self.report_leftovers().await)
+            .map(ControlFlow::Continue)
     }
 
     fn attempt(
@@ -117,17 +129,42 @@ impl Pass {
         setting: BucketSetting,
         removal: BucketChange,
     ) -> Result<(), ImportError> {
-        self.apply(self.change_for(setting, self.setting(name).await?)?.unwrap_or(removal)).await
+        let mut reply = self.setting(name).await?;
+        if setting == BucketSetting::Lifecycle {
+            reply = reply.map(|reply| self.usable_rules(reply)).transpose()?.flatten();
+        }
+        self.apply(self.change_for(setting, reply)?.unwrap_or(removal)).await
+    }
+
+    /// Reports the lifecycle rules that cannot be applied here, and returns the others; `None` if there are none.
+    fn usable_rules(&self, reply: Reply) -> Result<Option<Reply>, ImportError> {
+        let (kept, left_out) =
+            parse_lifecycle(&reply.body, &known_classes(&self.importer.storage_classes)).map_err(rejected)?;
+        for (id, error) in left_out {
+            self.report(
+                Severity::NotCopied,
+                None,
+                format_args!("lifecycle rule {id:?}: {}", rejected(error)),
+            );
+        }
+        Ok((!kept.rules.is_empty()).then(|| Reply { body: kept.to_xml().into(), ..reply }))
     }
 
     async fn copy_versioning(&self) -> Result<(), ImportError> {
         let Some(reply) = self.setting("versioning").await? else { return Ok(()) };
-        if parse_has_versioning(&reply.body).map_err(rejected)?
-            && let Some(change) = self.change_for(BucketSetting::Versioning, Some(reply))?
-        {
-            self.apply(change).await?;
+        let versioning = parse_versioning(&reply.body).map_err(|_| malformed("a document"))?;
+        for name in versioning.extensions {
+            self.report(
+                Severity::NotCopied,
+                None,
+                format_args!("versioning: Mucura does not support its option {name}"),
+            );
         }
-        Ok(())
+        match versioning.is_enabled {
+            Some(true) => self.apply(BucketChange::Versioning(Versioning::Enabled)).await,
+            Some(false) => self.apply(BucketChange::Versioning(Versioning::Suspended)).await,
+            None => Ok(()),
+        }
     }
 
     async fn copy_lock(&self) -> Result<(), ImportError> {

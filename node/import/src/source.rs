@@ -7,13 +7,18 @@ use std::time::Duration;
 use http::{Method, StatusCode};
 use mucura_backends::{Reply, ResponseBody, S3Client, S3Request};
 use mucura_s3_wire::xml::foreign::{ListedEntry, Listing, is_object_listing, parse_acl, parse_listing};
-use tokio::time::{sleep, timeout};
+use mucura_store::StoreError;
+use mucura_types::Backoff;
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::error::ImportError;
 
 /// How long the source may take for a document, or for the next bytes of an object.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
-pub(crate) const RETRY_DELAYS: [Duration; 2] = [Duration::from_millis(500), Duration::from_secs(2)];
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(30));
+/// A request that fails is repeated for 3.5 s, and one that is throttled for two minutes.
+const RETRIES: u32 = 3;
+const THROTTLED_RETRIES: u32 = 9;
 
 /// A key marker and a version marker.
 pub(crate) type Marker = (String, Option<String>);
@@ -22,14 +27,22 @@ pub(crate) struct Source {
     pub(crate) client: S3Client,
     /// The subresources to which the source has responded with `NotImplemented`.
     unsupported: Mutex<BTreeSet<&'static str>>,
+    /// No request is sent before this time, because the source has throttled one.
+    paused_until: Mutex<Instant>,
 }
 
 /// The error for a response that is no success.
 pub(crate) fn failure(reply: &Reply) -> ImportError {
-    let is_transient = reply.status.is_server_error() || matches!(reply.status.as_u16(), 408 | 429);
-    match is_transient && reply.status != StatusCode::NOT_IMPLEMENTED {
-        true => ImportError::of_source(reply.to_error()),
-        false => ImportError::refused(format_args!("the source responds with {}", reply.to_error())),
+    let reason = reply.to_error().to_string();
+    match (reply.status.as_u16(), reply.code().as_deref()) {
+        // This is MinIO's response for an object that it has lost.
+        (503, Some("SlowDownRead")) => ImportError::Source { reason },
+        (429 | 503, _) => ImportError::Throttled { reason },
+        _ if reply.is_transient_failure() => ImportError::Source { reason },
+        (_, Some("InvalidObjectState")) => {
+            ImportError::refused("it is archived: restore it at the source, and run another pass")
+        }
+        _ => ImportError::refused(format_args!("the source responds with {reason}")),
     }
 }
 
@@ -45,7 +58,36 @@ pub(crate) fn request_for(method: Method, entry: &ListedEntry, is_versioned: boo
 
 impl Source {
     pub(crate) fn new(client: S3Client) -> Self {
-        Self { client, unsupported: Mutex::default() }
+        Self { client, unsupported: Mutex::default(), paused_until: Mutex::new(Instant::now()) }
+    }
+
+    /// Repeats an attempt while the source fails or this site is busy. If the source throttles it, all other requests to the
+    /// source wait too.
+    pub(crate) async fn with_retries<T, F: Future<Output = Result<T, ImportError>>>(
+        &self,
+        attempt: impl Fn() -> F,
+    ) -> Result<T, ImportError> {
+        let (mut failed, mut throttled) = (BACKOFF.retries(RETRIES), BACKOFF.retries(THROTTLED_RETRIES));
+        loop {
+            match attempt().await {
+                Err(error @ ImportError::Throttled { .. }) => {
+                    let until = Instant::now() + throttled.next().ok_or(error)?;
+                    let mut paused = self.paused_until.lock().unwrap_or_else(PoisonError::into_inner);
+                    *paused = until.max(*paused);
+                }
+                Err(error @ (ImportError::Source { .. } | ImportError::Store(StoreError::Busy))) => {
+                    sleep(failed.next().ok_or(error)?).await;
+                }
+                done => return done,
+            }
+        }
+    }
+
+    async fn wait_for_turn(&self) {
+        let until = *self.paused_until.lock().unwrap_or_else(PoisonError::into_inner);
+        if until > Instant::now() {
+            sleep_until(until).await;
+        }
     }
 
     /// Sends a request once, and returns its response if that is a success.
@@ -57,23 +99,22 @@ impl Source {
                 false => Err(failure(&reply.collect().await.map_err(ImportError::of_source)?)),
             }
         };
+        self.wait_for_turn().await;
         timeout(TIMEOUT, open).await.map_err(|_| timed_out())?
     }
 
     /// Returns the whole response, whatever its status, unless the source keeps failing.
     pub(crate) async fn exchange(&self, request: S3Request) -> Result<Reply, ImportError> {
-        let mut delays = RETRY_DELAYS.into_iter();
-        loop {
-            let error = match timeout(TIMEOUT, self.client.exchange(request.clone())).await {
-                Ok(Ok(reply)) if reply.status.is_success() || failure(&reply).is_permanent() => {
-                    return Ok(reply);
-                }
-                Ok(Ok(reply)) => failure(&reply),
-                Ok(Err(error)) => ImportError::of_source(error),
-                Err(_) => timed_out(),
-            };
-            sleep(delays.next().ok_or(error)?).await;
-        }
+        let attempt = || async {
+            self.wait_for_turn().await;
+            let reply =
+                timeout(TIMEOUT, self.client.exchange(request.clone())).await.map_err(|_| timed_out())?;
+            match reply.map_err(ImportError::of_source)? {
+                reply if reply.is_transient_failure() => Err(failure(&reply)),
+                reply => Ok(reply),
+            }
+        };
+        self.with_retries(attempt).await
     }
 
     /// Reads a subresource such as `tagging`. `None` if it is not set, or if the source has no such feature.

@@ -1,6 +1,7 @@
 //! Copies one version, and verifies it against the ETag and checksum of the source.
 
 use std::ops::Range;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -20,16 +21,17 @@ use mucura_s3_wire::xml::foreign::ListedEntry;
 use mucura_store::encryption::CustomerKey;
 use mucura_store::{Body, BodyFailed, NewVersion, SealWith, StoreError, checksum_record};
 use mucura_types::{Adler32, ChecksumAlgorithm, ChecksumType, Order, UserId, WriteId};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, timeout};
 
 use crate::error::ImportError;
 use crate::job::READ_TIMEOUT;
 use crate::layout::{Layout, guesses};
 use crate::pass::Pass;
-use crate::source::{RETRY_DELAYS, TIMEOUT, failure, request_for, timed_out};
+use crate::source::{TIMEOUT, failure, request_for, timed_out};
 
 const PARTS_AT_ONCE: usize = 8;
-const MISMATCH: &str = "its bytes do not match the ETag or checksum that the source lists";
+/// How often a version is downloaded before its bytes count as wrong.
+const DOWNLOADS_MAX: usize = 3;
 
 fn md5(bytes: &[u8]) -> [u8; 16] {
     let mut hasher = BodyHasher::new(BodyPlan::default());
@@ -43,11 +45,31 @@ struct SourceObject<'a> {
     entry: &'a ListedEntry,
     get: S3Request,
     head: S3Request,
-    /// The ETag, if it has the form of one that the bytes give.
-    etag: Option<ETag>,
+    etag: ETagCheck,
+    checksum: Option<(Checksum, ChecksumType)>,
+}
+
+/// Decides by the ETag that a download gives whether its bytes are right.
+#[derive(Clone)]
+struct ETagCheck {
+    /// The ETag at the source, if it has the form of one that the bytes give.
+    listed: Option<ETag>,
     /// Stores that encrypt an object may give it an ETag that is no MD5.
     is_encrypted: bool,
-    checksum: Option<(Checksum, ChecksumType)>,
+    /// The ETags of the downloads that were rejected.
+    rejected: Arc<Mutex<Vec<ETag>>>,
+}
+
+impl ETagCheck {
+    /// If the listed ETag need not be that of the bytes, they need a matching checksum, or must have arrived twice.
+    fn accepts(&self, etag: ETag, has_checksum: bool) -> bool {
+        let may_differ = self.is_encrypted || self.listed.is_none_or(|listed| listed.parts != etag.parts);
+        let mut rejected = self.rejected.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_right =
+            Some(etag) == self.listed || (may_differ && (has_checksum || rejected.contains(&etag)));
+        rejected.extend((!is_right).then_some(etag));
+        is_right
+    }
 }
 
 /// The bytes of an object or part on their way from the source.
@@ -55,7 +77,8 @@ struct Download {
     /// `None` if there are no bytes.
     body: Option<ResponseBody>,
     algorithm: Option<ChecksumAlgorithm>,
-    md5: Option<[u8; 16]>,
+    /// `None` for a part, which is verified with all others.
+    etag: Option<ETagCheck>,
     checksum: Option<Checksum>,
     error: Option<ImportError>,
 }
@@ -91,10 +114,12 @@ impl Body for Download {
     }
 
     fn check(&mut self, digests: &Digests) -> Result<Option<ChecksumRecord>, BodyFailed> {
-        if (self.md5.is_some() && self.md5 != digests.md5)
-            || (self.checksum.is_some() && self.checksum != digests.checksum)
+        let (etag, has_checksum) =
+            (digests.md5.map(|md5| ETag { md5, parts: None }), self.checksum.is_some());
+        let is_accepted = |check: &ETagCheck| etag.is_some_and(|etag| check.accepts(etag, has_checksum));
+        if (has_checksum && self.checksum != digests.checksum) || !self.etag.as_ref().is_none_or(is_accepted)
         {
-            return Err(self.fail(ImportError::refused(MISMATCH)));
+            return Err(self.fail(ImportError::Mismatch));
         }
         Ok(digests.checksum.as_ref().map(checksum_record))
     }
@@ -110,17 +135,17 @@ fn checksum_in(reply: &Reply) -> Option<(Checksum, ChecksumType)> {
     })
 }
 
-/// Repeats a transfer that the source has interrupted.
-async fn with_retries<'a, T>(
-    attempt: impl Fn() -> BoxFuture<'a, Result<T, ImportError>>,
-) -> Result<T, ImportError> {
-    for delay in RETRY_DELAYS {
-        match attempt().await {
-            Err(ImportError::Source { .. } | ImportError::Store(StoreError::Busy)) => sleep(delay).await,
+/// Repeats a copy whose bytes could not be verified.
+async fn until_verified<F: Future<Output = Result<ETag, ImportError>>>(
+    copy: impl Fn() -> F,
+) -> Result<ETag, ImportError> {
+    for _ in 1..DOWNLOADS_MAX {
+        match copy().await {
+            Err(ImportError::Mismatch) => {}
             done => return done,
         }
     }
-    attempt().await
+    copy().await
 }
 
 fn imported(
@@ -171,14 +196,20 @@ impl Pass {
         let (owner, attributes) = self.changeable_attributes(entry, None).await?;
         let version = imported(entry, above, owner, Attributes { headers, user, ..attributes });
         let new = self.store().prepare_version(self.id, version, seal.as_ref())?;
-        let etag = match object.etag.and_then(|etag| etag.parts) {
+        let etag = match object.etag.listed.and_then(|etag| etag.parts) {
             Some(count @ 1..) => self.copy_multipart(&object, &new, count).await?,
             _ => self.copy_whole(&object, &new).await?,
         };
-        if Some(etag) != object.etag {
+        if Some(etag) != object.etag.listed {
             self.report_new_etag(entry, etag);
         }
         Ok(())
+    }
+
+    /// Fails as a transfer would if the source does not send the version, but downloads one byte at most.
+    pub(crate) async fn check_readable(&self, entry: &ListedEntry) -> Result<(), ImportError> {
+        let (object, ..) = self.inspect(entry).await?;
+        self.source.with_retries(|| self.download(&object, Some(0..entry.size.min(1)))).await.map(drop)
     }
 
     pub(crate) fn report_new_etag(&self, entry: &ListedEntry, etag: ETag) {
@@ -202,14 +233,11 @@ impl Pass {
             match reply.status.as_u16() {
                 200 => {
                     let declared = seal_of(&reply, key)?;
-                    let (etag, is_encrypted, checksum) =
-                        (entry.etag.parse().ok(), declared.is_some(), checksum_in(&reply));
+                    let (listed, is_encrypted) = (entry.etag.parse().ok(), declared.is_some());
+                    let (etag, checksum) =
+                        (ETagCheck { listed, is_encrypted, rejected: Arc::default() }, checksum_in(&reply));
                     let seal = declared.or(self.encrypts_all.then_some(SealWith::Site));
-                    return Ok((
-                        SourceObject { entry, get, head, etag, is_encrypted, checksum },
-                        reply,
-                        seal,
-                    ));
+                    return Ok((SourceObject { entry, get, head, etag, checksum }, reply, seal));
                 }
                 404 | 412 => {
                     return Err(ImportError::refused(
@@ -253,7 +281,7 @@ impl Pass {
             None => Some(self.source.open(object.get.clone()).await?.body),
         };
         let algorithm = object.checksum.map(|(checksum, _)| checksum.algorithm());
-        Ok(Download { body, algorithm, md5: None, checksum: None, error: None })
+        Ok(Download { body, algorithm, etag: None, checksum: None, error: None })
     }
 
     async fn copy_whole(&self, object: &SourceObject<'_>, new: &NewVersion) -> Result<ETag, ImportError> {
@@ -261,10 +289,7 @@ impl Pass {
             Box::pin(async {
                 let _turn = self.transfers.acquire().await;
                 let mut download = self.download(object, None).await?;
-                download.md5 = object
-                    .etag
-                    .filter(|etag| etag.parts.is_none() && !object.is_encrypted)
-                    .map(|etag| etag.md5);
+                download.etag = Some(object.etag.clone());
                 download.checksum = object
                     .checksum
                     .filter(|(_, kind)| *kind == ChecksumType::FullObject)
@@ -275,7 +300,7 @@ impl Pass {
                     .map_err(|error| download.explain(error))
             })
         };
-        with_retries(attempt).await
+        until_verified(|| self.source.with_retries(attempt)).await
     }
 
     async fn copy_multipart(
@@ -286,31 +311,30 @@ impl Pass {
     ) -> Result<ETag, ImportError> {
         let size = object.entry.size;
         if let Some(layout) = self.source.layout(&object.get, &object.head, count, size).await? {
-            return self
-                .copy_parts(object, new, &layout)
-                .await?
-                .ok_or_else(|| ImportError::refused(MISMATCH));
+            return until_verified(|| self.copy_parts(object, new, &layout)).await;
         }
         // Only the ETag can confirm a guess, so it must match even if the object is encrypted. In Ceph it does.
-        let strict = SourceObject { is_encrypted: false, ..object.clone() };
+        let strict =
+            SourceObject { etag: ETagCheck { is_encrypted: false, ..object.etag.clone() }, ..object.clone() };
         for layout in guesses(count, size) {
-            if let Some(etag) = self.copy_parts(&strict, new, &layout).await? {
-                return Ok(etag);
+            match self.copy_parts(&strict, new, &layout).await {
+                Err(ImportError::Mismatch) => {}
+                done => return done,
             }
         }
         self.copy_whole(object, new).await
     }
 
-    /// Returns `None`, and stores nothing, if these parts do not give the ETag and checksum of the source.
+    /// Fails with `Mismatch`, and stores nothing, if these parts do not give the ETag and checksum of the source.
     async fn copy_parts(
         &self,
         object: &SourceObject<'_>,
         new: &NewVersion,
         layout: &Layout,
-    ) -> Result<Option<ETag>, ImportError> {
+    ) -> Result<ETag, ImportError> {
         let upload = self.store().begin_import_upload(self.id, new).await?;
         let copied = self.fill_upload(object, new, upload, layout).await;
-        if !matches!(copied, Ok(Some(_))) {
+        if copied.is_err() {
             // If this fails too, the next pass aborts the upload.
             self.store()
                 .abort_upload(self.id.bucket, &object.entry.key, upload, Instant::now() + READ_TIMEOUT)
@@ -326,7 +350,7 @@ impl Pass {
         new: &NewVersion,
         upload: WriteId,
         layout: &Layout,
-    ) -> Result<Option<ETag>, ImportError> {
+    ) -> Result<ETag, ImportError> {
         let (mut transfers, mut start) = (Vec::new(), 0);
         for &(number, size) in layout {
             transfers.push(self.copy_part(object, new, (upload, number), start..start + size));
@@ -344,13 +368,12 @@ impl Pass {
                 .filter_map(|kind| checksum_of_parts(Some((wanted.algorithm(), kind)), &parts))
                 .find(|record| record.value == wanted.as_bytes()),
         };
-        if (object.checksum.is_some() && checksum.is_none())
-            || (Some(etag) != object.etag && !object.is_encrypted)
-        {
-            return Ok(None);
+        let has_checksum = object.checksum.is_some();
+        if (has_checksum && checksum.is_none()) || !object.etag.accepts(etag, has_checksum) {
+            return Err(ImportError::Mismatch);
         }
         self.store().import_parts(self.id, new, (upload, &parts), (etag, checksum)).await?;
-        Ok(Some(etag))
+        Ok(etag)
     }
 
     async fn copy_part(
@@ -371,7 +394,7 @@ impl Pass {
                     .map_err(|error| download.explain(error))
             })
         };
-        with_retries(attempt).await
+        self.source.with_retries(attempt).await
     }
 }
 

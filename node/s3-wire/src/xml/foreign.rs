@@ -1,10 +1,13 @@
 //! Reads the responses of other S3 stores, for back ends and imports. Unknown elements are ignored, because every
 //! store adds its own.
 
+use std::collections::BTreeSet;
+
 use mucura_types::{Permission, Retention, Timestamp};
 
 use super::reader::{Element, malformed, parse};
 use crate::config::date::parse_iso8601;
+use crate::config::lifecycle::{LifecycleConfiguration, LifecycleRule};
 use crate::error::S3Error;
 use crate::uri::decode_utf8;
 
@@ -56,6 +59,8 @@ pub struct ListedEntry {
     /// `null` in a listing of objects.
     pub version: String,
     pub is_delete_marker: bool,
+    /// Whether it is the current one of its key; `None` if the listing does not say.
+    pub is_latest: Option<bool>,
     pub modified: Timestamp,
     pub size: u64,
     /// Without quotes; empty for a delete marker.
@@ -87,6 +92,7 @@ pub fn parse_listing(body: &[u8]) -> Result<Listing, S3Error> {
             key: decode(entry.text_at(&["Key"]).ok_or_else(malformed)?)?,
             version: entry.text_at(&["VersionId"]).unwrap_or("null").to_owned(),
             is_delete_marker,
+            is_latest: entry.value("IsLatest").ok(),
             modified: entry.time("LastModified")?,
             size: if is_delete_marker { 0 } else { entry.value("Size")? },
             etag: etag.trim().trim_matches('"').to_owned(),
@@ -101,7 +107,10 @@ pub fn parse_listing(body: &[u8]) -> Result<Listing, S3Error> {
     let version = root.text_at(&["NextVersionIdMarker"]).map(str::to_owned);
     let key = marker.and_then(|sent| {
         let key = decode(sent).ok()?;
-        (key == sent || entries.last().is_none_or(|last| is_marker_of(&key, &last.key))).then_some(key)
+        // A store that lists its delete markers as a group may not end the page with the greatest key.
+        let ends = [entries.last(), entries.iter().max_by_key(|entry| &entry.key)];
+        (key == sent || ends.iter().any(|end| end.is_none_or(|end| is_marker_of(&key, &end.key))))
+            .then_some(key)
     });
     let next = match (key, entries.last()) {
         (Some(key), _) => (key, version),
@@ -122,9 +131,71 @@ pub fn is_object_listing(body: &[u8]) -> bool {
     document(body, &["ListBucketResult"]).is_ok()
 }
 
-/// Whether a response to `GetBucketVersioning` says that the bucket has or had versioning.
-pub fn parse_has_versioning(body: &[u8]) -> Result<bool, S3Error> {
-    Ok(document(body, &["VersioningConfiguration"])?.text_at(&["Status"]).is_some())
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ForeignVersioning {
+    /// `None` if the bucket has never had versioning, and `false` if it is suspended.
+    pub is_enabled: Option<bool>,
+    /// The names of further options that are switched on, such as `MfaDelete`.
+    pub extensions: BTreeSet<String>,
+}
+
+/// Reads a response to `GetBucketVersioning`.
+pub fn parse_versioning(body: &[u8]) -> Result<ForeignVersioning, S3Error> {
+    let root = document(body, &["VersioningConfiguration"])?;
+    let is_enabled = match root.text_at(&["Status"]).map(str::trim) {
+        None => None,
+        Some("Enabled") => Some(true),
+        Some("Suspended") => Some(false),
+        Some(_) => return Err(malformed()),
+    };
+    let is_on = |option: &&Element| {
+        !option.children.is_empty() || !["", "Disabled", "false"].contains(&option.text.trim())
+    };
+    let extensions = root.children.iter().filter(|child| child.name != "Status").filter(is_on);
+    Ok(ForeignVersioning { is_enabled, extensions: extensions.map(|option| option.name.clone()).collect() })
+}
+
+/// The ID of a lifecycle rule that deletes untagged objects below `prefix`, or moves them to a class that cannot be read
+/// without a restore. Any other document has no such rule.
+pub fn rule_that_removes(body: &[u8], prefix: &str) -> Option<String> {
+    let root = document(body, &["LifecycleConfiguration"]).ok()?;
+    let applies = |rule: &&Element| {
+        let paths: [&[&str]; 3] = [&["Prefix"], &["Filter", "Prefix"], &["Filter", "And", "Prefix"]];
+        let own = paths.into_iter().find_map(|path| rule.text_at(path)).unwrap_or_default();
+        let tag = rule.text_at(&["Filter", "Tag", "Key"]).or(rule.text_at(&["Filter", "And", "Tag", "Key"]));
+        rule.text_at(&["Status"]).is_some_and(|status| status.trim() == "Enabled")
+            && (prefix.starts_with(own) || own.starts_with(prefix))
+            && tag.is_none()
+    };
+    let removes = |rule: &&Element| {
+        let archives = |transition: &Element| {
+            matches!(transition.text_at(&["StorageClass"]), Some("GLACIER" | "DEEP_ARCHIVE"))
+        };
+        rule.text_at(&["Expiration", "Days"]).or(rule.text_at(&["Expiration", "Date"])).is_some()
+            || rule.all("Transition").any(archives)
+    };
+    root.all("Rule").filter(applies).find(removes).map(rule_id)
+}
+
+fn rule_id(rule: &Element) -> String {
+    rule.text_at(&["ID"]).unwrap_or_default().chars().take(100).collect()
+}
+
+/// The rules of a response to `GetBucketLifecycleConfiguration` that Mucura can apply as they are, and the ID of each other
+/// one with the reason. A rule is never kept in part, because it might then delete more.
+pub fn parse_lifecycle(
+    body: &[u8],
+    classes: &[&str],
+) -> Result<(LifecycleConfiguration, Vec<(String, S3Error)>), S3Error> {
+    let (mut rules, mut left_out) = (Vec::new(), Vec::new());
+    for element in document(body, &["LifecycleConfiguration"])?.all("Rule") {
+        let one = LifecycleRule::parse(element).map(|rule| LifecycleConfiguration { rules: vec![rule] });
+        match one.and_then(|one| one.check_storage_classes(classes).map(|()| one.rules)) {
+            Ok(one) => rules.extend(one),
+            Err(error) => left_out.push((rule_id(element), error)),
+        }
+    }
+    Ok((LifecycleConfiguration { rules }, left_out))
 }
 
 /// The creation time of one bucket in a response to `ListBuckets`.
@@ -258,6 +329,34 @@ mod tests {
             "<ListBucketResult><IsTruncated>false</IsTruncated>",
         ] {
             assert!(parse_listing(text.as_bytes()).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn only_a_rule_that_would_remove_blobs_is_found() {
+        let expires = "<Expiration><Days>30</Days></Expiration>";
+        let to =
+            |class| format!("<Transition><Days>1</Days><StorageClass>{class}</StorageClass></Transition>");
+        for (status, filter, action, removes) in [
+            ("Enabled", "<Filter/>", expires, true),
+            ("Enabled", "<Prefix>mucura</Prefix>", "<Expiration><Date>2030-01-01</Date></Expiration>", true),
+            ("Enabled", "<Filter><And><Prefix>mucura-1/a/0</Prefix></And></Filter>", expires, true),
+            ("Enabled", "", &to("DEEP_ARCHIVE"), true),
+            ("Enabled", "", &to("STANDARD_IA"), false),
+            ("Disabled", "<Filter/>", expires, false),
+            ("Enabled", "<Filter><Prefix>tmp/</Prefix></Filter>", expires, false),
+            ("Enabled", "<Filter><Tag><Key>a</Key><Value>b</Value></Tag></Filter>", expires, false),
+            (
+                "Enabled",
+                "",
+                "<Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration>",
+                false,
+            ),
+        ] {
+            let text = format!(
+                "<LifecycleConfiguration><Rule><ID>r</ID><Status>{status}</Status>{filter}{action}</Rule></LifecycleConfiguration>"
+            );
+            assert_eq!(rule_that_removes(text.as_bytes(), "mucura-1/a/").is_some(), removes, "{text}");
         }
     }
 }

@@ -190,7 +190,10 @@ impl From<ImportError> for AdminError {
         match error {
             ImportError::Store(error) => error.into(),
             // Another node would fail in the same way, and a client must not take it for unavailable.
-            ImportError::Refused { .. } | ImportError::Source { .. } => Self::invalid(error.to_string()),
+            ImportError::Refused { .. }
+            | ImportError::Source { .. }
+            | ImportError::Throttled { .. }
+            | ImportError::Mismatch => Self::invalid(error.to_string()),
         }
     }
 }

@@ -83,7 +83,7 @@ pub struct LifecycleRule {
 }
 
 impl LifecycleRule {
-    pub(super) fn parse(element: &Element) -> Result<Self, S3Error> {
+    pub(crate) fn parse(element: &Element) -> Result<Self, S3Error> {
         let (mut id, mut status, mut filter) = (None, None, None);
         let (mut expiration, mut noncurrent_expiration, mut abort_after_days) = (None, None, None);
         let (mut transitions, mut noncurrent_transitions) = (Vec::new(), Vec::new());
