@@ -29,8 +29,9 @@ pub trait Backend: Send + Sync {
         max: usize,
     ) -> BoxFuture<'a, Result<NamePage, BackendError>>;
 
-    /// Fails if the place does not exist, or keeps old versions, so that deleting would free no space.
-    fn check_suitable(&self) -> BoxFuture<'_, Result<(), BackendError>>;
+    /// Fails if the place does not exist, and with [`BackendError::Unsuitable`] if its settings would delete the blobs below
+    /// `folder`, or keep deleted ones.
+    fn check_suitable<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<(), BackendError>>;
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -45,6 +46,12 @@ pub enum BackendError {
     /// The back end works, and says that it has no such blob.
     #[error("the blob does not exist")]
     NotFound,
+    /// The request was not sent, so this says nothing about the blob.
+    #[error("too many requests are in progress")]
+    Busy,
+    /// The back end works, but a setting of it is harmful.
+    #[error("{reason}")]
+    Unsuitable { reason: String },
     /// The text is for operators, and contains no secret.
     #[error("{reason}")]
     Failed { reason: String },
@@ -53,6 +60,10 @@ pub enum BackendError {
 impl BackendError {
     pub fn failed(reason: impl std::fmt::Display) -> Self {
         Self::Failed { reason: reason.to_string() }
+    }
+
+    pub fn unsuitable(reason: impl std::fmt::Display) -> Self {
+        Self::Unsuitable { reason: reason.to_string() }
     }
 }
 

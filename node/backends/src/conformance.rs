@@ -1,12 +1,19 @@
 //! The conformance suite of back ends. Every node runs it before a back end is added.
 
+use std::time::Duration;
+
 use bytes::Bytes;
+use mucura_types::Backoff;
+use tokio::time::sleep;
 
 use crate::backend::{Backend, BackendError};
 
+/// A listing may lag behind the writes, as in Swift under load. It gets about 18 s to catch up.
+const LISTING_BACKOFF: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(3));
+const LISTING_RETRIES: u32 = 10;
+
 /// Tests all operations in an empty folder, and leaves it empty. The error names the test that failed.
 pub async fn check_conformance(backend: &dyn Backend, folder: &str) -> Result<(), BackendError> {
-    backend.check_suitable().await?;
     let names = ["a-1", "b_2", "c.3"].map(|name| format!("{folder}/{name}"));
     let tested = check_operations(backend, folder, &names).await;
     if tested.is_err() {
@@ -25,7 +32,7 @@ async fn check_operations(
     let [first, second, third] = names;
     let data: Bytes = (0..200_000_u32).map(|index| (index % 251).to_le_bytes()[0]).collect();
     expect("read a missing blob", backend.get(first, 0..1).await, Err(BackendError::NotFound))?;
-    expect("list an empty folder", list_all(backend, folder).await, Ok(Vec::new()))?;
+    expect_listing("list an empty folder", || list_all(backend, folder), &[]).await?;
     expect(
         "write a blob",
         backend.put(second, vec![data.slice(..70_000), data.slice(70_000..)]).await,
@@ -44,9 +51,9 @@ async fn check_operations(
         let read = backend.get(second, start as u64..end as u64).await;
         expect(test, read, Ok(data.slice(start..data.len().min(end))))?;
     }
-    expect("list in pages", list_all(backend, folder).await, Ok(names.to_vec()))?;
-    let rest = backend.list(folder, Some(second), 10).await.map(|page| page.names);
-    expect("list after a name", rest, Ok(vec![third.clone()]))?;
+    expect_listing("list in pages", || list_all(backend, folder), names).await?;
+    let rest = || async move { Ok(backend.list(folder, Some(second), 10).await?.names) };
+    expect_listing("list after a name", rest, &names[2..]).await?;
     for name in names {
         expect("delete a blob", backend.delete(name).await, Ok(()))?;
     }
@@ -64,6 +71,20 @@ async fn list_all(backend: &dyn Backend, folder: &str) -> Result<Vec<String>, Ba
         }
     }
     Err(BackendError::failed("the listing does not end"))
+}
+
+async fn expect_listing<F: Future<Output = Result<Vec<String>, BackendError>>>(
+    test: &str,
+    list: impl Fn() -> F,
+    wanted: &[String],
+) -> Result<(), BackendError> {
+    let mut delays = LISTING_BACKOFF.retries(LISTING_RETRIES);
+    loop {
+        match (list().await, delays.next()) {
+            (Ok(names), Some(delay)) if names != wanted => sleep(delay).await,
+            (listed, _) => return expect(test, listed, Ok(wanted.to_vec())),
+        }
+    }
 }
 
 fn expect<T: PartialEq>(

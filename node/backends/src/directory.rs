@@ -1,22 +1,41 @@
 //! The driver for a directory that all nodes have mounted.
 
+use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use bytes::Bytes;
 use mucura_runtime::{Blocking, BoxFuture, Disk, OpenMode, Runtime, read_exact_at};
+use tokio::time::Instant;
 
 use crate::backend::{Backend, BackendError, NamePage};
 
-/// A mount that hangs blocks only these threads.
-const THREADS: usize = 24;
+/// A mount that hangs blocks only these threads. They are far more than the requests in progress, because a thread that waits
+/// for one file stays blocked after its request has timed out.
+const THREADS: usize = 128;
+/// A file counts as hung while a read or deletion of it has been running for this long.
+const HUNG_AFTER: Duration = Duration::from_secs(8);
 
 pub(crate) struct Directory {
     root: PathBuf,
     disk: Arc<dyn Disk>,
     blocking: Blocking,
+    running: Arc<Mutex<Running>>,
+}
+
+/// The name and the start of each read and deletion that has not ended, by a number of its own.
+type Running = BTreeMap<u64, (String, Instant)>;
+
+/// Removes an operation from [`Running`] when its thread is done with it.
+struct Operation(u64, Arc<Mutex<Running>>);
+
+impl Drop for Operation {
+    fn drop(&mut self) {
+        self.1.lock().unwrap_or_else(PoisonError::into_inner).remove(&self.0);
+    }
 }
 
 impl Directory {
@@ -29,7 +48,32 @@ impl Directory {
             blocking: runtime.blocking.for_directory(&root, THREADS),
             root,
             disk: runtime.disk.clone(),
+            running: Arc::default(),
         })
+    }
+
+    fn begin(&self, name: &str) -> Result<Operation, BackendError> {
+        let mut running = self.running.lock().unwrap_or_else(PoisonError::into_inner);
+        if running.values().any(|(other, begun)| other == name && begun.elapsed() >= HUNG_AFTER) {
+            return Err(BackendError::failed(format_args!("{} hangs", self.root.join(name).display())));
+        }
+        let number = running.last_key_value().map_or(0, |(last, _)| last + 1);
+        running.insert(number, (name.to_owned(), Instant::now()));
+        Ok(Operation(number, self.running.clone()))
+    }
+
+    /// Like [`Self::run`], but fails at once for a file that hangs, instead of losing another thread to it.
+    async fn run_unless_hung<T: Send + 'static>(
+        &self,
+        name: &str,
+        work: impl FnOnce(&dyn Disk, &Path) -> io::Result<T> + Send + 'static,
+    ) -> Result<T, BackendError> {
+        let operation = self.begin(name)?;
+        let work = move |disk: &dyn Disk, _: &Path, path: &Path| {
+            let _operation = operation;
+            work(disk, path)
+        };
+        self.run(name, work).await
     }
 
     /// Runs `work` on the path of a name. If the root directory is missing, that says nothing about the blob.
@@ -86,12 +130,12 @@ impl Backend for Directory {
     }
 
     fn get<'a>(&'a self, name: &'a str, range: Range<u64>) -> BoxFuture<'a, Result<Bytes, BackendError>> {
-        Box::pin(self.run(name, move |disk, _, path| read(disk, path, range)))
+        Box::pin(self.run_unless_hung(name, move |disk, path| read(disk, path, range)))
     }
 
     fn delete<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<(), BackendError>> {
         Box::pin(async move {
-            match self.run(name, |disk, _, path| disk.remove_file(path)).await {
+            match self.run_unless_hung(name, |disk, path| disk.remove_file(path)).await {
                 Err(BackendError::NotFound) => Ok(()),
                 other => other,
             }
@@ -121,7 +165,7 @@ impl Backend for Directory {
         })
     }
 
-    fn check_suitable(&self) -> BoxFuture<'_, Result<(), BackendError>> {
+    fn check_suitable<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Result<(), BackendError>> {
         Box::pin(self.run("", |disk, root, _| disk.space(root).map(drop)))
     }
 }
@@ -148,12 +192,28 @@ mod tests {
             backend.get("a/b", 0..1).await.map(drop),
             backend.delete("a/b").await,
             backend.list("a", None, 10).await.map(drop),
-            backend.check_suitable().await,
+            backend.check_suitable("a").await,
         ];
         assert!(
             results.iter().all(|result| matches!(result, Err(BackendError::Failed { .. }))),
             "{results:?}"
         );
         assert!(!root.exists());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_file_that_hangs_gets_no_further_thread_until_it_returns() {
+        let dir = tempfile::tempdir().unwrap();
+        let backend = Directory::new(dir.path().to_str().unwrap(), &Runtime::real(2)).unwrap();
+        for name in ["a/hung", "a/other"] {
+            backend.put(name, vec![Bytes::from_static(b"x")]).await.unwrap();
+        }
+        let stuck = backend.begin("a/hung").unwrap();
+        assert_eq!(backend.get("a/hung", 0..1).await.unwrap(), "x");
+        tokio::time::advance(HUNG_AFTER).await;
+        assert!(backend.get("a/hung", 0..1).await.unwrap_err().to_string().ends_with("a/hung hangs"));
+        assert_eq!(backend.get("a/other", 0..1).await.unwrap(), "x");
+        drop(stuck);
+        assert_eq!(backend.get("a/hung", 0..1).await.unwrap(), "x");
     }
 }

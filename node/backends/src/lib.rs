@@ -7,7 +7,7 @@
 //! - The crate knows nothing of objects, keys or the metadata. A blob is a name and bytes.
 //! - It calls only the addresses that it is given, or that Swift's login names. It follows no redirects, and looks
 //!   for no credentials in the environment.
-//! - It does not retry and has no time limits, except for connecting. Both are the caller's.
+//! - It repeats no failed request and has no time limits, except for connecting. Both are the caller's.
 
 mod backend;
 mod conformance;

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use http::{Method, StatusCode};
 use mucura_runtime::BoxFuture;
 
-use mucura_s3_wire::xml::foreign::{parse_listing, parse_versioning};
+use mucura_s3_wire::xml::foreign::{parse_listing, parse_versioning, rule_that_removes};
 
 use crate::backend::{Backend, BackendError, NamePage};
 use crate::http_client::Reply;
@@ -59,19 +59,41 @@ impl Backend for S3Client {
         })
     }
 
-    fn check_suitable(&self) -> BoxFuture<'_, Result<(), BackendError>> {
+    fn check_suitable<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<(), BackendError>> {
         Box::pin(async move {
-            let reply = self.exchange(S3Request::get_bucket().query("versioning", "")).await?;
-            if reply.status == StatusCode::NOT_IMPLEMENTED {
-                return Ok(());
-            }
-            match parse_versioning(&reply.success()?.body).map(|found| found.is_enabled.is_some()) {
-                Ok(false) => Ok(()),
-                Ok(true) => Err(BackendError::failed(
-                    "the bucket has versioning, so deletions would free no space: use a bucket that never had it",
-                )),
-                Err(_) => Err(BackendError::failed("the server does not respond like an S3 store")),
-            }
+            self.check_versioning().await?;
+            self.check_lifecycle(folder).await
         })
+    }
+}
+
+impl S3Client {
+    async fn check_versioning(&self) -> Result<(), BackendError> {
+        let reply = self.exchange(S3Request::get_bucket().query("versioning", "")).await?;
+        if reply.status == StatusCode::NOT_IMPLEMENTED {
+            return Ok(());
+        }
+        match parse_versioning(&reply.success()?.body).map(|versioning| versioning.is_enabled) {
+            Ok(None) => Ok(()),
+            Ok(Some(_)) => Err(BackendError::unsuitable(
+                "the bucket has versioning, so deletions would free no space: use a bucket that never had it",
+            )),
+            Err(_) => Err(BackendError::failed("the server does not respond like an S3 store")),
+        }
+    }
+
+    /// Passes if the store has no lifecycle rules, or does not show them to this key.
+    async fn check_lifecycle(&self, folder: &str) -> Result<(), BackendError> {
+        let reply = self.exchange(S3Request::get_bucket().query("lifecycle", "")).await?;
+        if reply.is_transient_failure() {
+            return Err(reply.to_error());
+        }
+        match rule_that_removes(&reply.body, &format!("{folder}/")) {
+            None => Ok(()),
+            Some(rule) => Err(BackendError::unsuitable(format_args!(
+                "the bucket's lifecycle rule {rule:?} would expire or archive the blobs: remove the rule, or limit it to \
+                 another prefix"
+            ))),
+        }
     }
 }

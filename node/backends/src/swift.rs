@@ -2,22 +2,56 @@
 
 use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use bytes::Bytes;
 use http::{Method, Request, StatusCode};
 use mucura_runtime::BoxFuture;
 use mucura_s3_wire::encode_uri;
-use mucura_types::SwiftEndpoint;
+use mucura_types::{Backoff, SwiftEndpoint};
 use serde_json::{Value, json};
+use tokio::sync::Semaphore;
+use tokio::time::Instant;
 
 use crate::backend::{Backend, BackendError, NamePage};
 use crate::http_client::{HttpClient, Reply, range_header};
+
+/// The pause after a login has failed.
+const LOGIN_BACKOFF: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(10));
+/// The pause after the password was rejected. Keystone may lock an account after a few such attempts.
+const REJECTED_BACKOFF: Backoff = Backoff::new(Duration::from_secs(30), Duration::from_secs(900));
 
 pub(crate) struct Swift {
     http: HttpClient,
     endpoint: SwiftEndpoint,
     password: String,
-    login: Mutex<Option<Arc<Login>>>,
+    state: Mutex<LoginState>,
+    /// One request logs in at a time, and the others use its result.
+    login_turn: Semaphore,
+}
+
+#[derive(Default)]
+struct LoginState {
+    login: Option<Arc<Login>>,
+    failures: u32,
+    /// Why the last login failed, and when the next may be tried.
+    pause: Option<(BackendError, Instant)>,
+}
+
+struct LoginFailure {
+    error: BackendError,
+    is_rejected: bool,
+}
+
+impl From<BackendError> for LoginFailure {
+    fn from(error: BackendError) -> Self {
+        Self { error, is_rejected: false }
+    }
+}
+
+fn accepted(reply: Reply) -> Result<Reply, LoginFailure> {
+    let is_rejected = matches!(reply.status, StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN);
+    reply.success().map_err(|error| LoginFailure { error, is_rejected })
 }
 
 struct Login {
@@ -27,42 +61,81 @@ struct Login {
 
 impl Swift {
     pub(crate) fn new(http: HttpClient, endpoint: SwiftEndpoint, password: &str) -> Self {
-        Self { http, endpoint, password: password.to_owned(), login: Mutex::default() }
+        Self {
+            http,
+            endpoint,
+            password: password.to_owned(),
+            state: Mutex::default(),
+            login_turn: Semaphore::new(1),
+        }
     }
 
-    fn cached_login(&self) -> MutexGuard<'_, Option<Arc<Login>>> {
-        self.login.lock().unwrap_or_else(PoisonError::into_inner)
+    fn state(&self) -> MutexGuard<'_, LoginState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     async fn exchange(&self, request: http::Result<Request<Vec<Bytes>>>) -> Result<Reply, BackendError> {
         self.http.send(request.map_err(BackendError::failed)?).await?.collect().await
     }
 
-    async fn log_in(&self) -> Result<Arc<Login>, BackendError> {
-        let login = match &self.endpoint.project {
-            None => self.log_in_at_swift().await,
-            Some(project) => self.log_in_at_keystone(project).await,
-        };
-        let login = Arc::new(login.map_err(|error| BackendError::failed(format_args!("log in: {error}")))?);
-        if self.endpoint.auth_url.starts_with("https:") && !login.storage_url.starts_with("https:") {
-            return Err(BackendError::failed("the login uses HTTPS, but names a storage URL without it"));
+    /// Returns the current login, and logs in if there is none and the pause after the last failure is over.
+    async fn login(&self) -> Result<Arc<Login>, BackendError> {
+        let _turn = self.login_turn.acquire().await;
+        match &*self.state() {
+            LoginState { login: Some(login), .. } => return Ok(login.clone()),
+            LoginState { pause: Some((error, until)), .. } if Instant::now() < *until => {
+                return Err(error.clone());
+            }
+            _ => {}
         }
-        *self.cached_login() = Some(login.clone());
+        let result = self.log_in().await;
+        let mut state = self.state();
+        match result {
+            Ok(login) => {
+                let login = Arc::new(login);
+                *state = LoginState { login: Some(login.clone()), ..LoginState::default() };
+                Ok(login)
+            }
+            Err(LoginFailure { error, is_rejected }) => {
+                let error = BackendError::failed(format_args!("log in: {error}"));
+                let delay = if is_rejected { REJECTED_BACKOFF } else { LOGIN_BACKOFF }.delay(state.failures);
+                state.pause = Some((error.clone(), Instant::now() + delay));
+                state.failures = state.failures.saturating_add(1);
+                Err(error)
+            }
+        }
+    }
+
+    /// Forgets a login, unless another request has replaced it already.
+    fn forget(&self, login: &Arc<Login>) {
+        self.state().login.take_if(|current| Arc::ptr_eq(current, login));
+    }
+
+    async fn log_in(&self) -> Result<Login, LoginFailure> {
+        let login = match &self.endpoint.project {
+            None => self.log_in_at_swift().await?,
+            Some(project) => self.log_in_at_keystone(project).await?,
+        };
+        if self.endpoint.auth_url.starts_with("https:") && !login.storage_url.starts_with("https:") {
+            return Err(
+                BackendError::failed("the login uses HTTPS, but names a storage URL without it").into()
+            );
+        }
         Ok(login)
     }
 
-    async fn log_in_at_swift(&self) -> Result<Login, BackendError> {
+    async fn log_in_at_swift(&self) -> Result<Login, LoginFailure> {
         let request = Request::get(&self.endpoint.auth_url)
             .header("x-auth-user", &self.endpoint.user)
             .header("x-auth-key", &self.password);
-        let reply = self.exchange(request.body(Vec::new())).await?.success()?;
+        let reply = accepted(self.exchange(request.body(Vec::new())).await?)?;
         Ok(Login {
             token: required(&reply, "x-auth-token")?,
             storage_url: required(&reply, "x-storage-url")?,
         })
     }
 
-    async fn log_in_at_keystone(&self, project: &str) -> Result<Login, BackendError> {
+    async fn log_in_at_keystone(&self, project: &str) -> Result<Login, LoginFailure> {
         let SwiftEndpoint { auth_url, user, domain, region, .. } = &self.endpoint;
         let user = json!({ "name": user, "domain": { "name": domain }, "password": self.password });
         let body = json!({ "auth": {
@@ -72,7 +145,7 @@ impl Swift {
         let url = format!("{}/v3/auth/tokens", auth_url.trim_end_matches('/').trim_end_matches("/v3"));
         let request =
             Request::post(url).header("content-type", "application/json").body(vec![body.to_string().into()]);
-        let reply = self.exchange(request).await?.success()?;
+        let reply = accepted(self.exchange(request).await?)?;
         let document: Value = serde_json::from_slice(&reply.body).map_err(BackendError::failed)?;
         let storage_url = public_object_store(&document, region.as_deref());
         let storage_url =
@@ -98,19 +171,17 @@ impl Swift {
                 .fold(request, |request, range| request.header("range", range_header(range)));
             self.exchange(request.body(body.clone())).await
         };
-        let cached = self.cached_login().clone();
-        if let Some(login) = cached {
-            match send(login).await {
-                Ok(reply) if reply.status != StatusCode::UNAUTHORIZED => return Ok(reply),
-                Ok(_) => {}
-                // Swift may reject an upload by closing the connection before it has read the body.
-                Err(error) => {
-                    *self.cached_login() = None;
-                    return Err(error);
-                }
+        let login = self.login().await?;
+        match send(login.clone()).await {
+            Ok(reply) if reply.status != StatusCode::UNAUTHORIZED => return Ok(reply),
+            Ok(_) => self.forget(&login),
+            // Swift may reject an upload by closing the connection before it has read the body.
+            Err(error) => {
+                self.forget(&login);
+                return Err(error);
             }
         }
-        send(self.log_in().await?).await
+        send(self.login().await?).await
     }
 }
 
@@ -178,7 +249,7 @@ impl Backend for Swift {
         })
     }
 
-    fn check_suitable(&self) -> BoxFuture<'_, Result<(), BackendError>> {
+    fn check_suitable<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Result<(), BackendError>> {
         Box::pin(async move {
             let reply = self.call(Method::HEAD, "", None, Vec::new()).await?;
             if reply.status == StatusCode::NOT_FOUND {
@@ -188,11 +259,14 @@ impl Backend for Swift {
                 )));
             }
             let reply = reply.success()?;
-            match ["x-versions-location", "x-history-location", "x-versions-enabled"]
-                .iter()
-                .any(|name| reply.header(name).is_some())
+            let is_enabled =
+                reply.header("x-versions-enabled").is_some_and(|value| value.eq_ignore_ascii_case("true"));
+            match is_enabled
+                || ["x-versions-location", "x-history-location"]
+                    .iter()
+                    .any(|name| reply.header(name).is_some())
             {
-                true => Err(BackendError::failed(
+                true => Err(BackendError::unsuitable(
                     "the container has versioning, so deletions would free no space: use another one",
                 )),
                 false => Ok(()),

@@ -318,7 +318,7 @@ impl Backend for Driver {
         })
     }
 
-    fn check_suitable(&self) -> BoxFuture<'_, Result<(), BackendError>> {
+    fn check_suitable<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Result<(), BackendError>> {
         Box::pin(self.travel())
     }
 }

@@ -180,7 +180,7 @@ impl BackendHandle {
         let key = self.key_of(name).map_err(ReadFault::Failed)?;
         let sealed = self.get(&name.at(self), span.sealed()).await.map_err(|error| match error {
             BackendError::NotFound => ReadFault::Damaged("missing"),
-            BackendError::Failed { reason } => ReadFault::Failed(self.error(reason)),
+            error => ReadFault::Failed(self.error(error)),
         })?;
         let opened = self.blocking.compute(sealed.len(), move || key.open(&span, sealed.into())).await;
         opened

@@ -189,7 +189,7 @@ impl BackendHandle {
             Ok(owner) if owner == self.owner => BackendState::Up,
             Ok(_) => BackendState::Unclaimed,
             Err(BackendError::NotFound) => BackendState::Unmarked,
-            Err(BackendError::Failed { reason }) => BackendState::Down { reason },
+            Err(error) => BackendState::Down { reason: error.to_string() },
         };
         self.set_state(state.clone(), begun);
         state
@@ -219,7 +219,7 @@ impl BackendHandle {
     }
 
     pub(crate) async fn check_suitable(&self) -> Result<(), BackendError> {
-        self.call("test", TIMEOUT, self.driver.check_suitable()).await
+        self.call("test", TIMEOUT, self.driver.check_suitable(&self.root)).await
     }
 
     /// Runs the conformance suite in a folder of its own.
