@@ -252,6 +252,7 @@ def test_unsuitable_back_ends_are_rejected_with_their_cause(new_demo, folder):
             "without credentials",
         ),
         (("--s3", f"http://127.0.0.1:{demo.spare_port(0)}/a", "--keys-file", keys), "Connection refused"),
+        (("--s3", f"{url}/versioned", "--keys-file", keys, "--virtual-hosted"), "not an IP address"),
         (("--s3", f"{url}/versioned"), "MUCURA_BACKEND_ACCESS_KEY"),
         (("--directory", "relative"), "not an absolute path"),
         (("--directory", str(folder / "absent")), "does not exist"),
@@ -383,6 +384,31 @@ def test_a_rebuild_from_an_old_backup_finds_moved_objects_and_revives_none(folde
         ctl.run("jobs", "run", "move")
         settle(fleet)
         assert len(backend.files()) > len(blobs) and read(s3, "runs", "after-the-rebuild") == BODY
+
+
+def test_the_only_copy_survives_a_rebuild_from_a_backup_that_is_older_than_its_back_end(folder):
+    backend = DirectoryBackend(folder / "d")
+    with Fleet(folder, 1, 3) as fleet:
+        fleet.found(1)
+        fleet.log.announce(UPLOADS_LEFT, BACKEND_FAILS)
+        (machine,), s3, ctl = fleet.machines, with_bucket(fleet), fleet.ctl()
+        for setting in ("storage.gc_grace_s", "backend.orphan_days"):
+            ctl.run("config", "set", setting, "0")
+        put_cold(s3, "moved-later")
+        ctl.run("metadata", "backup", str(folder / "backup"))
+        use_backend(fleet, backend)
+        (blob,) = backend.files()
+        machine.lose_metadata()
+        machine.make_node("rebuild-metadata", "--kept", fleet.kept, "--copy", folder / "backup")
+        machine.start()
+        wait_for(lambda: {job["state"] for job in fleet.works("find-shards")} == {"finished"}, MOVED_S, "it ends")
+
+        ctl.run("backend", "add", "archive", *backend.options)
+        ctl.run("backend", "claim", "archive", "--yes")
+        ctl.run("jobs", "run", "backend-scrub")
+        wait_for(lambda: state_of(fleet)["orphans"] == 1, MOVED_S, "the scrub has left the blob")
+        assert ctl.json("backend", "sweep", "archive", "--yes") == {"orphans": 0, "kept": 1}
+        assert backend.files() == [blob]
 
 
 @pytest.mark.drill

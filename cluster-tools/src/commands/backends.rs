@@ -32,13 +32,13 @@ pub(crate) struct Location {
     /// Name of the back end.
     name: String,
     /// Absolute path of a directory that every node has mounted.
-    #[arg(long, value_name = "PATH", conflicts_with_all = ["keys_file", "region", "ca_file"])]
+    #[arg(long, value_name = "PATH", conflicts_with_all = ["keys_file", "region", "ca_file", "virtual_hosted"])]
     directory: Option<String>,
     /// URL of a bucket that has never had versioning.
     #[arg(long, value_name = "URL")]
     s3: Option<String>,
     /// URL of Keystone, or of Swift's own authentication.
-    #[arg(long, value_name = "URL", requires = "container")]
+    #[arg(long, value_name = "URL", requires = "container", conflicts_with = "virtual_hosted")]
     swift: Option<String>,
     /// Container of Swift.
     #[arg(long, conflicts_with_all = ["directory", "s3"])]
@@ -68,8 +68,14 @@ pub(crate) enum BackendCommand {
     List,
     /// Tests a back end from every node, and adds it.
     Add(Location),
-    /// Gives a back end other keys or another address. Its blobs must be at that address.
-    Update(Location),
+    /// Gives a back end other keys or another address. All its blobs must be at that address.
+    Update {
+        #[command(flatten)]
+        location: Location,
+        /// Accept an address that lacks some blobs. Their objects cannot be read there.
+        #[arg(long)]
+        accept_missing: bool,
+    },
     /// Returns all classes of a back end to the default pool, and moves its objects.
     Drain {
         /// Name of the back end.
@@ -144,9 +150,10 @@ impl BackendCommand {
                     format!("Back end {name} has passed its tests on all nodes, and is added. To use it:\n  mucuractl class set GLACIER --backend {name}\n")
                 })
             }
-            Self::Update(location) => {
+            Self::Update { location, accept_missing } => {
                 let (name, address) = location.into_parts()?;
-                out.print(&client.call(&UpdateBackend { name, address }).await?, |backend| {
+                let request = UpdateBackend { name, address, accept_missing: accept_missing.then_some(true) };
+                out.print(&client.call(&request).await?, |backend| {
                     format!("Back end {} is updated.\n", backend.name)
                 })
             }
@@ -174,7 +181,7 @@ impl BackendCommand {
             Self::Claim(arguments) => {
                 let warning = |backend: &Backend| {
                     format!(
-                        "This site will delete blobs in {} that it does not know. No other copy of the site may still be in use.",
+                        "This site will write and delete blobs in {}. No other copy of the site may still be in use.",
                         backend.address
                     )
                 };
@@ -213,7 +220,15 @@ async fn sweep(arguments: Confirmed, client: &Client, out: &Output) -> anyhow::R
         request.dry_run = None;
         swept = client.call(&request).await?;
     }
-    out.print(&swept, |swept| format!("Deleted {}.\n", counted(swept.orphans, "orphaned blob")))
+    out.print(&swept, |swept| {
+        let kept = (swept.kept > 0).then(|| {
+            format!(
+                "Kept {} that may be the only copy of some data: see docs/runbooks/backend.md.\n",
+                counted(swept.kept, "blob")
+            )
+        });
+        format!("Deleted {}.\n{}", counted(swept.orphans, "orphaned blob"), kept.unwrap_or_default())
+    })
 }
 
 /// What needs attention, if anything does.
@@ -232,7 +247,7 @@ fn trouble(backend: &Backend) -> Vec<String> {
     let orphans = (backend.orphans > 0).then(|| {
         format!("the last scrub left {} for `mucuractl backend sweep`", counted(backend.orphans, "orphan"))
     });
-    [first, damage, orphans].into_iter().flatten().collect()
+    first.into_iter().chain(backend.warnings.iter().cloned()).chain(damage).chain(orphans).collect()
 }
 
 /// The line of a back end in `mucuractl status`.

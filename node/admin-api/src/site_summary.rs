@@ -87,6 +87,13 @@ impl SiteStatus {
                 "read-only",
             ),
             counted(
+                self.count_backends(|backend| {
+                    backend.state == BackendState::Up && !backend.warnings.is_empty()
+                }),
+                "back end",
+                "unsuitable",
+            ),
+            counted(
                 self.backends
                     .iter()
                     .map(|backend| backend.damaged_blobs.saturating_sub(backend.lost_blobs))

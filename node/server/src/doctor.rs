@@ -1,6 +1,7 @@
 //! Examines the machine of a node for what makes a site slow or unsafe, before it does.
 
 mod accounts;
+mod backends;
 mod file_systems;
 mod grid;
 mod metadata;
@@ -44,8 +45,10 @@ pub(crate) async fn examine(node: &Node) -> Vec<Finding> {
         findings.push(buffers);
     }
     findings.extend(file_systems::examine(&node.runtime, &node.dir, &node.store.own_drive_dirs()).await);
-    let (network, replication) = tokio::join!(network::examine(node), replication_problems(node, true));
+    let (network, replication, backends) =
+        tokio::join!(network::examine(node), replication_problems(node, true), backends::examine(node));
     findings.extend(network);
+    findings.extend(backends);
     findings.extend(accounts::examine(node).await);
     for Problem { is_fault, text } in replication {
         findings.push(finding(

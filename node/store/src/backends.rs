@@ -10,6 +10,7 @@ pub(crate) mod blob_name;
 pub(crate) mod blobs;
 pub(crate) mod breaker;
 pub(crate) mod handle;
+pub(crate) mod location;
 pub(crate) mod orphans;
 
 use std::collections::BTreeMap;

@@ -34,6 +34,7 @@ mod work;
 
 pub use activity::{Activity, NotableRequest, Party, SLOW_REQUEST, Tally};
 pub use backends::breaker::BackendState;
+pub use backends::location::BackendWarnings;
 pub use body::client_stream::SHORT_RANGE_BYTES;
 pub use body::digest::checksum_record;
 pub use body::request_body::{Body, BodyFailed, BodySize};
@@ -60,7 +61,7 @@ pub use objects::undelete::{Undelete, UndeletePlace};
 pub use objects::uploads::{CompleteRequest, NewUpload, PART_BYTES_MIN, PartInfo, PutPartRequest};
 pub use objects::users::{KeyPair, NewUser};
 pub use shards::{DriveDetails, DriveHealth, DriveServiceState};
-pub use site::backends::BackendStatus;
+pub use site::backends::{BackendExamination, BackendStatus, Swept};
 pub use site::classes::{
     Apply, ClassStatus, MovePlan, MoveTarget, PlaceName, PlacementChange, PlacementError, PlacementStatus,
     PoolStatus,

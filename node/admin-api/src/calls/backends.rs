@@ -39,7 +39,7 @@ choice! {
     pub enum BackendState {
         /// It is read and written.
         Up = "up",
-        /// It lacks this site's owner marker, and is only read.
+        /// It lacks this site's owner marker, or rejects uploads.
         ReadOnly = "read-only",
         /// At least one node cannot reach it. Its objects get 503 there.
         Down = "down",
@@ -63,6 +63,9 @@ object! {
         pub state: BackendState,
         /// Why nodes cannot use it.
         pub faults: Vec<BackendFault>,
+        /// What is wrong with it although it responds, such as a lifecycle rule that would delete its blobs.
+        #[serde(default)]
+        pub warnings: Vec<String>,
         /// The storage classes that are stored there.
         pub classes: Vec<String>,
         /// The number of its blobs, including those of deleted objects that are still kept.
@@ -71,11 +74,11 @@ object! {
         pub bytes: u64,
         /// The bytes that are queued to go there.
         pub queued_bytes: u64,
-        /// Blobs that were missing or corrupt when they were last read.
+        /// Blobs that were missing, corrupt or unreadable when they were last read.
         pub damaged_blobs: u64,
         /// Those of the damaged blobs that count as lost.
         pub lost_blobs: u64,
-        /// Blobs without a record that the last scrub left for `SweepBackend`, because they were so many.
+        /// Blobs without a record that the last scrub left for `SweepBackend`, because they were so many or may hold data.
         pub orphans: u64,
         /// When the scrub last compared its listing with the metadata.
         pub compared: Option<String>,
@@ -103,6 +106,7 @@ impl Backend {
             folder: "mucura-4711-19b6a2c4f00/archive".to_owned(),
             state: BackendState::Up,
             faults: Vec::new(),
+            warnings: Vec::new(),
             classes: vec!["GLACIER".to_owned()],
             blobs: 9000,
             bytes: 250 << 30,
@@ -132,7 +136,8 @@ object! {
     pub struct BackendAddress {
         /// An absolute path at which every node has mounted the same directory.
         pub directory: Option<String>,
-        /// The URL of a bucket, such as `https://s3.example.org/mucura`.
+        /// The URL of a bucket, such as `https://s3.example.org/mucura`. `https://*.s3.example.org/mucura` selects
+        /// virtual-hosted addressing.
         pub s3_url: Option<String>,
         /// The URL of Keystone, or of Swift's own authentication.
         pub swift_auth_url: Option<String>,
@@ -200,6 +205,9 @@ object! {
         pub name: String,
         /// Where it is now.
         pub address: BackendAddress,
+        /// Whether a new address is accepted although it lacks some blobs, whose objects then cannot be read.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub accept_missing: Option<bool>,
     }
 }
 
@@ -207,10 +215,12 @@ impl Call for UpdateBackend {
     type Answer = Backend;
     const METHOD: Method = Method::POST;
     const ROLE: Role = Role::Root;
-    const PATIENCE: Duration = Duration::from_secs(300);
+    const PATIENCE: Duration = Duration::from_secs(4 * 3600);
 
     fn example() -> (Self, Backend) {
-        (Self { name: "archive".to_owned(), address: BackendAddress::example() }, Backend::example())
+        let request =
+            Self { name: "archive".to_owned(), address: BackendAddress::example(), accept_missing: None };
+        (request, Backend::example())
     }
 }
 
@@ -327,6 +337,9 @@ object! {
     pub struct BackendSwept {
         /// The number of blobs that were deleted, or would be.
         pub orphans: u64,
+        /// The number of blobs without a record that are kept, because they may be the only copy of some data.
+        #[serde(default)]
+        pub kept: u64,
     }
 }
 
@@ -337,6 +350,6 @@ impl Call for SweepBackend {
     const PATIENCE: Duration = Duration::from_secs(3600);
 
     fn example() -> (Self, BackendSwept) {
-        (Self { name: "archive".to_owned(), dry_run: Some(true) }, BackendSwept { orphans: 3 })
+        (Self { name: "archive".to_owned(), dry_run: Some(true) }, BackendSwept { orphans: 3, kept: 0 })
     }
 }

@@ -8,7 +8,7 @@ use mucura_admin_api::calls::placement::MovePlan;
 use mucura_backends::parse_bucket_url;
 use mucura_s3_wire::time::iso8601;
 use mucura_server_http::notify::check_url;
-use mucura_store::{BackendState as Seen, BackendStatus, PlacementChange, PlacementError};
+use mucura_store::{BackendState as Seen, BackendStatus, BackendWarnings, PlacementChange, PlacementError};
 use mucura_types::{Endpoint, NodeId, S3Endpoint, SwiftEndpoint};
 use tokio::time::Instant;
 
@@ -50,7 +50,9 @@ impl Handler for AddBackend {
 impl Handler for UpdateBackend {
     async fn handle(self, node: &Node, _: Instant) -> Result<Backend, AdminError> {
         let (endpoint, secret) = endpoint(self.address)?;
-        node.store.update_backend(self.name.clone(), endpoint, secret).await?;
+        node.store
+            .update_backend(self.name.clone(), endpoint, secret, self.accept_missing == Some(true))
+            .await?;
         find(node, &self.name).await
     }
 }
@@ -84,7 +86,8 @@ impl Handler for GiveUpBackend {
 
 impl Handler for SweepBackend {
     async fn handle(self, node: &Node, _: Instant) -> Result<BackendSwept, AdminError> {
-        Ok(BackendSwept { orphans: node.store.sweep_backend(&self.name, self.dry_run != Some(true)).await? })
+        let swept = node.store.sweep_backend(&self.name, self.dry_run != Some(true)).await?;
+        Ok(BackendSwept { orphans: swept.garbage, kept: swept.kept })
     }
 }
 
@@ -191,14 +194,16 @@ pub(super) fn backend_answer(status: BackendStatus) -> Backend {
         Some(BackendFault { node: *node, reason })
     };
     let faults: Vec<_> = status.states.iter().filter_map(fault).collect();
-    // Without its marker, a back end has most likely lost its blobs from sight too.
-    let state = match status.states.values().any(|seen| matches!(seen, Seen::Down { .. } | Seen::Unmarked)) {
+    let BackendWarnings { unsuitable, unwritable } = status.warnings;
+    let state = match status.states.values().any(Seen::is_unreadable) {
         _ if status.record.is_given_up => BackendState::GivenUp,
         true => BackendState::Down,
-        false if faults.is_empty() => BackendState::Up,
+        false if faults.is_empty() && unwritable.is_none() => BackendState::Up,
         false => BackendState::ReadOnly,
     };
+    let warnings = unsuitable.into_iter().chain(unwritable.map(|reason| format!("uploads fail: {reason}")));
     Backend {
+        warnings: warnings.filter(|_| state != BackendState::GivenUp).collect(),
         kind: status.record.endpoint.kind().to_owned(),
         address: status.record.endpoint.to_string(),
         name: status.record.name,

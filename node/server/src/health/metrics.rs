@@ -134,8 +134,7 @@ fn sample_operations<K>(
 fn sample_backend(backend: BackendStatus) -> BackendSample {
     let (name, state) = (backend.record.name, backend.states.into_values().next());
     BackendSample {
-        up: !backend.record.is_given_up
-            && !matches!(state, Some(BackendState::Down { .. } | BackendState::Unmarked)),
+        up: !backend.record.is_given_up && !state.as_ref().is_some_and(BackendState::is_unreadable),
         writable: matches!(state, Some(BackendState::Up | BackendState::Unknown)),
         stored_bytes: backend.stored.bytes,
         backlog_bytes: backend.queued.backlog_bytes,

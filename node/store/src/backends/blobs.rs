@@ -1,7 +1,6 @@
 //! Writes, reads and verifies blobs. The plaintext of a blob is the length of its header, the header, and a piece of a body.
 
 use std::ops::Range;
-use std::time::Duration;
 
 use bytes::Bytes;
 use mucura_backends::BackendError;
@@ -13,7 +12,8 @@ use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{sleep, timeout};
 
 use crate::backends::blob_name::BlobName;
-use crate::backends::handle::{BackendHandle, TIMEOUT};
+use crate::backends::breaker::BackendState;
+use crate::backends::handle::{BACKOFF, BackendHandle, RETRIES, TIMEOUT};
 use crate::encryption::SealedLayout;
 use crate::encryption::blob_key::BlobKey;
 use crate::error::StoreError;
@@ -22,8 +22,6 @@ use crate::error::StoreError;
 pub(crate) const BLOB_BYTES: u64 = 32 << 20;
 /// The most bytes that one request reads.
 pub(crate) const READ_BYTES: u64 = 4 << 20;
-/// The pauses before a read is repeated. A back end with eventual consistency may hide a blob for a moment.
-const RETRY_DELAYS: [Duration; 2] = [Duration::from_millis(100), Duration::from_millis(500)];
 
 /// What a rebuilt site needs to know of a blob that its metadata lacks.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,6 +55,10 @@ impl BlobHeader {
 enum ReadFault {
     /// The back end responds, but the blob is missing or corrupt.
     Damaged(&'static str),
+    /// The request has failed or timed out. If the owner marker can be read, the cause is this blob: a store with checksums
+    /// refuses to send corrupt data.
+    Unreadable(StoreError),
+    /// The cause is not the blob.
     Failed(StoreError),
 }
 
@@ -83,6 +85,11 @@ pub(crate) fn read_steps(mut left: Range<u64>) -> impl Iterator<Item = Range<u64
 }
 
 impl BackendHandle {
+    /// Whether the site has the key with which a blob was encrypted.
+    pub(super) fn has_key_of(&self, name: BlobName) -> bool {
+        self.key_of(name).is_ok()
+    }
+
     fn key_of(&self, name: BlobName) -> Result<BlobKey, StoreError> {
         BlobKey::derive(&self.keys.site_keys(), name.site_key, name.id, name.salt)
     }
@@ -122,6 +129,12 @@ impl BackendHandle {
         let mut memory = memory.map_err(|_| StoreError::Busy)?.map_err(StoreError::internal)?;
         let pieces = self.read_patiently(id, record, range).await.map_err(|fault| match fault {
             ReadFault::Failed(error) => error,
+            ReadFault::Unreadable(error) => {
+                if self.check_reachable().is_ok() {
+                    self.suspect(id);
+                }
+                error
+            }
             ReadFault::Damaged(how) => {
                 self.suspect(id);
                 self.error(format_args!("blob {id} is {how}"))
@@ -133,7 +146,7 @@ impl BackendHandle {
             .collect())
     }
 
-    /// Reads a range of a blob, and returns whether it is intact. Fails if the back end does not say.
+    /// Reads a range of a blob, and returns whether it is intact. Fails if the back end is down or busy.
     pub(crate) async fn is_intact(
         &self,
         id: ChunkId,
@@ -143,22 +156,28 @@ impl BackendHandle {
         for step in read_steps(range) {
             match self.read_patiently(id, record, step).await {
                 Ok(_) => {}
-                Err(ReadFault::Damaged(_)) => return Ok(false),
+                Err(ReadFault::Damaged(_) | ReadFault::Failed(StoreError::NoKey { .. })) => return Ok(false),
+                Err(ReadFault::Unreadable(error)) => {
+                    let is_down = self.check_reachable().is_err()
+                        || matches!(self.probe().await, BackendState::Down { .. });
+                    return if is_down { Err(error) } else { Ok(false) };
+                }
                 Err(ReadFault::Failed(error)) => return Err(error),
             }
         }
         Ok(true)
     }
 
+    /// A back end with eventual consistency may hide a blob for a moment.
     async fn read_patiently(
         &self,
         id: ChunkId,
         record: &BlobRecord,
         range: Range<u64>,
     ) -> Result<Vec<Vec<u8>>, ReadFault> {
-        for delay in RETRY_DELAYS {
+        for delay in BACKOFF.retries(RETRIES) {
             match self.read_once(id, record, range.clone()).await {
-                Err(_) if self.check_reachable().is_ok() => sleep(delay).await,
+                Err(ReadFault::Damaged(_)) => sleep(delay).await,
                 done => return done,
             }
         }
@@ -180,7 +199,8 @@ impl BackendHandle {
         let key = self.key_of(name).map_err(ReadFault::Failed)?;
         let sealed = self.get(&name.at(self), span.sealed()).await.map_err(|error| match error {
             BackendError::NotFound => ReadFault::Damaged("missing"),
-            error => ReadFault::Failed(self.error(error)),
+            BackendError::Busy => ReadFault::Failed(self.error(error)),
+            _ => ReadFault::Unreadable(self.error(error)),
         })?;
         let opened = self.blocking.compute(sealed.len(), move || key.open(&span, sealed.into())).await;
         opened

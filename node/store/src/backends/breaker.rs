@@ -19,6 +19,13 @@ pub enum BackendState {
     },
 }
 
+impl BackendState {
+    /// Whether no blob can be read. A back end without its marker has most likely lost its blobs from sight too.
+    pub fn is_unreadable(&self) -> bool {
+        matches!(self, Self::Down { .. } | Self::Unmarked)
+    }
+}
+
 pub(super) struct Breaker {
     state: BackendState,
     /// When the last outage ended.
@@ -36,7 +43,7 @@ impl Breaker {
 
     /// Records what a request that ran from `begun` to `now` has shown, and returns the previous state.
     ///
-    /// An upload may time out minutes after the outage that stalled it has ended. Such a failure says nothing about the
+    /// A probe may time out after the outage that stalled it has ended. Such a failure says nothing about the
     /// present, so it is ignored and `None` is returned.
     pub(super) fn record(
         &mut self,

@@ -1,17 +1,17 @@
 //! One back end: its limits, its circuit breaker and its owner marker.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
 use mucura_backends::{Backend, BackendError, NamePage, check_conformance};
 use mucura_metadata::placement::BackendRecord;
 use mucura_runtime::{Blocking, BoxFuture, Timings};
-use mucura_types::{BackendId, ChunkId};
+use mucura_types::{BackendId, Backoff, ChunkId};
 use tokio::sync::Semaphore;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::backends::Backends;
 use crate::backends::breaker::{BackendState, Breaker};
@@ -20,6 +20,13 @@ use crate::error::StoreError;
 
 /// Requests that a node has in progress at one back end.
 const REQUESTS_MAX: usize = 16;
+/// Those of them that may be for one blob, so that a blob that hangs leaves the others theirs.
+const BLOB_REQUESTS_MAX: usize = 4;
+/// A request that fails before its time limit is repeated for up to 0.7 s. Stores ask for that after a 500 or a 503.
+pub(super) const BACKOFF: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(1));
+pub(super) const RETRIES: u32 = 3;
+/// How long a failed upload is remembered if no other follows.
+const WRITE_FAILURE_TTL: Duration = Duration::from_secs(300);
 /// The memory for bytes from one back end that clients have not taken yet.
 const READ_MEMORY_BYTES: usize = 128 << 20;
 /// How long a read, a deletion or the wait for a free request may take. A read has at most 4 MiB.
@@ -45,6 +52,10 @@ pub(crate) struct BackendHandle {
     /// The contents of the owner marker that this site writes.
     owner: Bytes,
     requests: Semaphore,
+    /// The limit of each name that has requests in progress or waiting.
+    requests_by_name: Mutex<BTreeMap<String, Weak<Semaphore>>>,
+    /// Why the last upload failed although the back end was reachable, and when.
+    write_failure: Mutex<Option<(String, Instant)>>,
     breaker: Mutex<Breaker>,
     suspects: Mutex<BTreeSet<ChunkId>>,
 }
@@ -76,6 +87,8 @@ impl BackendHandle {
             driver,
             owner: format!("rebuilt {}\n", topology.rebuilt.unwrap_or_default().0).into(),
             requests: Semaphore::new(REQUESTS_MAX),
+            requests_by_name: Mutex::default(),
+            write_failure: Mutex::default(),
             breaker: Mutex::new(Breaker::new()),
             suspects: Mutex::default(),
         }
@@ -119,47 +132,79 @@ impl BackendHandle {
         }
     }
 
-    async fn call<T>(
+    fn limit_of(&self, name: &str) -> Arc<Semaphore> {
+        let mut limits = lock(&self.requests_by_name);
+        limits.get(name).and_then(Weak::upgrade).unwrap_or_else(|| {
+            let limit = Arc::new(Semaphore::new(BLOB_REQUESTS_MAX));
+            limits.retain(|_, limit| limit.strong_count() > 0);
+            limits.insert(name.to_owned(), Arc::downgrade(&limit));
+            limit
+        })
+    }
+
+    /// Sends a request for `name`, and repeats it if it fails early. Whatever happens to it concerns only that name: the
+    /// probe alone opens the circuit breaker.
+    async fn call<'a, T>(
         &self,
-        operation: &'static str,
+        (operation, name): (&'static str, &str),
         limit: Duration,
-        request: BoxFuture<'_, Result<T, BackendError>>,
+        request: impl Fn() -> BoxFuture<'a, Result<T, BackendError>>,
     ) -> Result<T, BackendError> {
-        self.check_reachable()?;
-        let busy = |_| BackendError::failed("too many requests are in progress");
-        let _permit = timeout(TIMEOUT, self.requests.acquire()).await.map_err(busy)?;
-        self.check_reachable()?;
-        let begun = Instant::now();
-        let result = timeout(limit, request).await.unwrap_or_else(|_| {
-            self.set_state(BackendState::Down { reason: no_response(limit).to_string() }, begun);
-            Err(no_response(limit))
-        });
-        self.timings.ended(operation, begun, result)
+        let (of_name, mut delays) = (self.limit_of(name), BACKOFF.retries(RETRIES));
+        loop {
+            self.check_reachable()?;
+            let turn = async { (of_name.acquire().await, self.requests.acquire().await) };
+            let permits = timeout(TIMEOUT, turn).await.map_err(|_| BackendError::Busy)?;
+            self.check_reachable()?;
+            let begun = Instant::now();
+            let Ok(result) = timeout(limit, request()).await else {
+                return self.timings.ended(operation, begun, Err(no_response(limit)));
+            };
+            drop(permits);
+            match (self.timings.ended(operation, begun, result), delays.next()) {
+                (Err(BackendError::Failed { .. }), Some(delay)) => sleep(delay).await,
+                (result, _) => return result,
+            }
+        }
     }
 
     pub(super) async fn put(&self, name: &str, blob: Bytes) -> Result<(), BackendError> {
-        self.call("put", LONG_TIMEOUT, self.driver.put(name, vec![blob])).await
+        let result =
+            self.call(("put", name), LONG_TIMEOUT, || self.driver.put(name, vec![blob.clone()])).await;
+        match &result {
+            Ok(()) => *lock(&self.write_failure) = None,
+            Err(BackendError::Failed { reason }) if self.check_reachable().is_ok() => {
+                *lock(&self.write_failure) = Some((reason.clone(), Instant::now()));
+            }
+            Err(_) => {}
+        }
+        result
+    }
+
+    /// Why this node's uploads fail, if its last one has.
+    pub(crate) fn write_failure(&self) -> Option<String> {
+        let (reason, at) = lock(&self.write_failure).clone()?;
+        (at.elapsed() < WRITE_FAILURE_TTL).then_some(reason)
     }
 
     pub(super) async fn get(&self, name: &str, range: Range<u64>) -> Result<Bytes, BackendError> {
-        self.call("get", TIMEOUT, self.driver.get(name, range)).await
+        self.call(("get", name), TIMEOUT, || self.driver.get(name, range.clone())).await
     }
 
     pub(crate) async fn delete(&self, name: &str) -> Result<(), StoreError> {
-        self.call("delete", TIMEOUT, self.driver.delete(name)).await.map_err(|error| self.error(error))
+        self.call(("delete", name), TIMEOUT, || self.driver.delete(name))
+            .await
+            .map_err(|error| self.error(error))
     }
 
     /// The names of all blobs in one of the 256 folders.
     pub(crate) async fn list(&self, folder: u8) -> Result<BTreeSet<String>, StoreError> {
         let (folder, mut all) = (self.folder(folder), BTreeSet::<String>::new());
         loop {
-            let page = self.call(
-                "list",
-                LONG_TIMEOUT,
-                self.driver.list(&folder, all.last().map(String::as_str), LIST_PAGE),
-            );
-            let NamePage { names, has_more } = page.await.map_err(|error| self.error(error))?;
             let last = all.last().cloned();
+            let list = || self.driver.list(&folder, last.as_deref(), LIST_PAGE);
+            let page = self.call(("list", &folder), LONG_TIMEOUT, list).await;
+            let NamePage { names, has_more } = page.map_err(|error| self.error(error))?;
             all.extend(names);
             match has_more {
                 false => return Ok(all),
@@ -179,27 +224,51 @@ impl BackendHandle {
 
     /// Reads the owner marker, also while the circuit breaker is open. The result opens or closes it.
     pub(crate) async fn probe(&self) -> BackendState {
-        let (name, begun) = (self.marker_name(), Instant::now());
-        let read = timeout(PROBE_TIMEOUT, self.driver.get(&name, 0..256)).await;
-        let state = match self.timings.ended(
-            "probe",
-            begun,
-            read.unwrap_or_else(|_| Err(no_response(PROBE_TIMEOUT))),
-        ) {
+        let begun = Instant::now();
+        let read = timeout(PROBE_TIMEOUT, self.read_marker()).await;
+        let read = read.unwrap_or_else(|_| Err(no_response(PROBE_TIMEOUT)));
+        let state = match self.timings.ended("probe", begun, read) {
             Ok(owner) if owner == self.owner => BackendState::Up,
             Ok(_) => BackendState::Unclaimed,
             Err(BackendError::NotFound) => BackendState::Unmarked,
-            Err(error) => BackendState::Down { reason: error.to_string() },
+            Err(error) => {
+                *lock(&self.write_failure) = None;
+                BackendState::Down { reason: error.to_string() }
+            }
         };
         self.set_state(state.clone(), begun);
         state
     }
 
+    /// One failed read must not open the circuit breaker, so it is repeated while that is closed.
+    async fn read_marker(&self) -> Result<Bytes, BackendError> {
+        let (name, mut delays) = (self.marker_name(), BACKOFF.retries(RETRIES));
+        loop {
+            match (self.driver.get(&name, 0..256).await, delays.next()) {
+                (Err(BackendError::Failed { .. }), Some(delay)) if self.check_reachable().is_ok() => {
+                    sleep(delay).await
+                }
+                (read, _) => return read,
+            }
+        }
+    }
+
+    /// Fails unless the back end has an owner marker now, whichever copy of the site it names. Only then does a blob that
+    /// cannot be read say something about that blob.
+    pub(crate) async fn check_mounted(&self) -> Result<(), StoreError> {
+        self.check_marker(true).await
+    }
+
     /// Fails unless the owner marker names this site now.
     pub(crate) async fn check_owner(&self) -> Result<(), StoreError> {
+        self.check_marker(false).await
+    }
+
+    async fn check_marker(&self, may_be_foreign: bool) -> Result<(), StoreError> {
         self.check_reachable().map_err(|error| self.error(error))?;
         match self.probe().await {
             BackendState::Up => Ok(()),
+            BackendState::Unclaimed if may_be_foreign => Ok(()),
             BackendState::Down { reason } => Err(self.error(reason)),
             BackendState::Unclaimed => {
                 Err(self.error("this site must not write to it until `mucuractl backend claim`"))
@@ -219,16 +288,17 @@ impl BackendHandle {
     }
 
     pub(crate) async fn check_suitable(&self) -> Result<(), BackendError> {
-        self.call("test", TIMEOUT, self.driver.check_suitable(&self.root)).await
+        self.call(("test", &self.root), TIMEOUT, || self.driver.check_suitable(&self.root)).await
     }
 
     /// Runs the conformance suite in a folder of its own.
     pub(crate) async fn test(&self, folder: &str) -> Result<(), BackendError> {
         let folder = format!("{}/{folder}", self.root);
-        self.call("test", LONG_TIMEOUT, Box::pin(check_conformance(&*self.driver, &folder))).await
+        let tested = timeout(LONG_TIMEOUT, Box::pin(check_conformance(&*self.driver, &folder))).await;
+        tested.unwrap_or_else(|_| Err(no_response(LONG_TIMEOUT)))
     }
 
-    /// Remembers a blob that a reader found missing or corrupt.
+    /// Remembers a blob that a reader could not read.
     pub(super) fn suspect(&self, blob: ChunkId) {
         let mut suspects = lock(&self.suspects);
         if suspects.len() < SUSPECTS_MAX {

@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mucura_metadata::placement::blob;
+use mucura_metadata::placement::{blob, current_copy, is_live};
 use mucura_metadata::{View, session};
 use mucura_types::{PlantedBug, is_planted};
 
 use crate::backends::Backends;
 use crate::backends::blob_name::BlobName;
 use crate::backends::handle::BackendHandle;
+use crate::body::note::{BodyNote, BodyOf};
 use crate::error::StoreError;
 
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
@@ -55,5 +56,31 @@ impl Backends {
             orphans.extend(self.metadata.read(read).await?);
         }
         Ok(orphans)
+    }
+
+    /// Whether an orphan is older than the site's last rebuild, whose metadata copy may simply not have known it.
+    pub(crate) fn predates_rebuild(&self, name: BlobName) -> bool {
+        self.metadata.topology.last().rebuilt.is_some_and(|rebuilt| name.written() < rebuilt)
+    }
+
+    /// Whether an orphan may be the only copy of some data, so that nobody may delete it: the site lacks its key, or it
+    /// belongs to a body that the rebuilt metadata expects on the drives.
+    pub(crate) async fn may_be_needed(
+        &self,
+        backend: &BackendHandle,
+        name: BlobName,
+    ) -> Result<bool, StoreError> {
+        if !backend.has_key_of(name) {
+            return Ok(true);
+        }
+        if !self.predates_rebuild(name) {
+            return Ok(false);
+        }
+        let note =
+            backend.read_header(name).await?.and_then(|(header, _)| BodyNote::decode(&header.note).ok());
+        let Some(BodyNote { of: BodyOf::Moved { body, .. }, .. }) = note else { return Ok(false) };
+        self.metadata
+            .read(move |view| Ok(is_live(view, body)? && current_copy(view, body)?.backend.is_none()))
+            .await
     }
 }

@@ -5,17 +5,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use mucura_backends::Connector;
+use mucura_backends::{BackendError, Connector};
 use mucura_metadata::placement::{
     self, BackendRecord, BlobSum, Destination, MoveSum, blob_sum, blobs_from, move_sum,
 };
 use mucura_metadata::{AddBackend, ChangeBackend, Rejection, RemoveBackend, format_version, nodes, rebuild};
 use mucura_runtime::{BoxFuture, Timing};
 use mucura_types::{BackendId, Endpoint, NodeId, Timestamp};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 use crate::backends::breaker::BackendState;
 use crate::backends::handle::BackendHandle;
+use crate::backends::location::BackendWarnings;
 use crate::backends::{Backends, secret_purpose};
 use crate::error::StoreError;
 use crate::shards::{Method, decode, encode};
@@ -42,8 +43,28 @@ pub struct BackendStatus {
     pub compared: Option<Timestamp>,
     pub verified: Option<Timestamp>,
     pub orphans_held: u64,
+    pub warnings: BackendWarnings,
     /// This node's requests.
     pub timings: BTreeMap<&'static str, Timing>,
+}
+
+/// What one node finds when it examines a back end.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BackendExamination {
+    pub status: BackendStatus,
+    pub state: BackendState,
+    /// [`BackendError::Unsuitable`] if the location cannot keep the blobs. Any other error means that this is unknown.
+    pub location: Result<(), BackendError>,
+    /// Why this node's uploads fail.
+    pub write_failure: Option<String>,
+}
+
+/// The orphans that a sweep has found.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Swept {
+    pub garbage: u64,
+    /// Those that may be the only copy of some data.
+    pub kept: u64,
 }
 
 impl Topology {
@@ -89,24 +110,29 @@ impl Backends {
                 Err("the owner marker is not there: all nodes must see the same files".to_owned())
             }
             _ => {
+                self.check_location(&backend).await.map_err(|error| error.to_string())?;
                 backend.test(&format!("test-{}", self.metadata.node)).await.map_err(|error| error.to_string())
             }
         }
     }
 
     /// Deletes the orphans of a back end whatever their age, or only counts them.
-    async fn sweep(&self, backend: &Arc<BackendHandle>, deletes: bool) -> Result<u64, StoreError> {
+    async fn sweep(&self, backend: &Arc<BackendHandle>, deletes: bool) -> Result<Swept, StoreError> {
         backend.check_owner().await?;
-        let mut count = 0;
+        let mut swept = Swept::default();
         for folder in 0..=u8::MAX {
-            for (name, _) in self.orphans(backend, &backend.list(folder).await?).await? {
-                if deletes {
-                    backend.delete(&name).await?;
+            for (text, name) in self.orphans(backend, &backend.list(folder).await?).await? {
+                if self.may_be_needed(backend, name).await? {
+                    swept.kept += 1;
+                    continue;
                 }
-                count += 1;
+                if deletes {
+                    backend.delete(&text).await?;
+                }
+                swept.garbage += 1;
             }
         }
-        Ok(count)
+        Ok(swept)
     }
 }
 
@@ -124,6 +150,12 @@ impl Store {
             if topology.backends.is_empty() {
                 return Ok(Vec::new());
             }
+            // A node that has just started, or has just learnt of a back end, must not call it up without having asked.
+            let handles = topology.backends.keys().filter_map(|id| backends.get(*id).ok());
+            let unknown = handles.filter(|handle| {
+                asks_others && !handle.record.is_given_up && handle.state() == BackendState::Unknown
+            });
+            join_all(Vec::from_iter(unknown).iter().map(|handle| handle.probe())).await;
             let others =
                 metadata.read(nodes).await?.into_keys().filter(|node| asks_others && *node != metadata.node);
             let asked = others.map(|node| async move {
@@ -140,7 +172,10 @@ impl Store {
                     .read(move |view| Ok((blob_sum(view, id)?, move_sum(view, Destination::Backend(id))?)))
                     .await?;
                 let (scrub, handle) = (scrubs.0.get(&id).copied().unwrap_or_default(), backends.get(id).ok());
+                let warnings =
+                    metadata.noted_or_anew(&BackendWarnings::note_name(id)).await?.unwrap_or_default();
                 all.push(BackendStatus {
+                    warnings,
                     record: record.clone(),
                     folder: handle.as_ref().map(|handle| handle.root.clone()).unwrap_or_default(),
                     classes: topology.classes_of(id).cloned().collect(),
@@ -157,6 +192,25 @@ impl Store {
                 });
             }
             Ok(all)
+        })
+    }
+
+    /// Examines from this node each back end that was not given up.
+    pub fn examine_backends(&self) -> BoxFuture<'_, Result<Vec<BackendExamination>, StoreError>> {
+        Box::pin(async move {
+            let backends = &self.objects().backends;
+            let examine = |status: BackendStatus| async move {
+                let (id, _) =
+                    self.find_backend(&status.record.name).await.map_err(StoreError::unavailable)?;
+                let backend = backends.get(id)?;
+                let state = backend.probe().await;
+                let location = timeout(TIMEOUT, backends.check_location(&backend)).await;
+                let location = location.unwrap_or_else(|_| Err(BackendError::failed("it does not respond")));
+                Ok(BackendExamination { status, state, location, write_failure: backend.write_failure() })
+            };
+            let mut all = self.backends(false).await?;
+            all.retain(|status| !status.record.is_given_up);
+            join_all(all.into_iter().map(examine)).await.into_iter().collect()
         })
     }
 
@@ -194,19 +248,31 @@ impl Store {
         })
     }
 
-    /// Gives a back end another address or other credentials. Its blobs must be there.
+    /// Gives a back end another address or other credentials. All its blobs must be there, or with `accepts_missing` some.
     pub fn update_backend(
         &self,
         name: String,
         endpoint: Endpoint,
         secret: String,
+        accepts_missing: bool,
     ) -> BoxFuture<'_, Result<(), PlacementError>> {
         Box::pin(async move {
-            let (id, _) = self.find_backend(&name).await?;
+            let ((id, known), backends) = (self.find_backend(&name).await?, &self.objects().backends);
             let record = self.backend_record(name, endpoint, &secret)?;
-            self.check_has_blobs(id, &self.objects().backends.open(BackendId(0), &record).map_err(unusable)?)
-                .await?;
+            let location = backends.open(BackendId(0), &record).map_err(unusable)?;
+            self.check_has_blobs(id, &location).await?;
             self.test_from_nodes(&record, false).await?;
+            // New keys for the same address need no comparison of millions of names.
+            if !accepts_missing
+                && !known.endpoint.is_same_location(&record.endpoint)
+                && let Some(name) = backends.find_missing(id, &location).await.map_err(unusable)?
+            {
+                return Err(unusable(format_args!(
+                    "the copy in {} is incomplete: {name} is missing. Run `mucuractl jobs pause move`, and copy the \
+                     blobs again. If the old location is lost, use --accept-missing",
+                    record.endpoint
+                )));
+            }
             self.replace_backend(id, record).await
         })
     }
@@ -239,7 +305,7 @@ impl Store {
         &'a self,
         name: &'a str,
         deletes: bool,
-    ) -> BoxFuture<'a, Result<u64, PlacementError>> {
+    ) -> BoxFuture<'a, Result<Swept, PlacementError>> {
         Box::pin(async move {
             let (id, _) = self.find_backend(name).await?;
             self.check_not_rebuilding().await?;
@@ -260,8 +326,12 @@ impl Store {
             self.metadata().gateway.once(RemoveBackend { backend: id }, Instant::now() + TIMEOUT).await?;
             tracing::info!(backend = name, "an operator removed a back end");
             let cleaned = async {
-                backends.sweep(&backend, true).await?;
-                backend.delete_marker().await
+                match backends.sweep(&backend, true).await?.kept {
+                    0 => backend.delete_marker().await,
+                    kept => {
+                        Err(backend.error(format_args!("{kept} blobs may be the only copy of some data")))
+                    }
+                }
             };
             Ok(cleaned
                 .await

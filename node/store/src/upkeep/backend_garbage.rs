@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use futures_util::{StreamExt as _, stream};
 use mucura_metadata::placement::{BlobGarbage, blob_garbage, blobs_of_write};
 use mucura_metadata::{ForgetBlobs, GarbageClass, View};
 use mucura_types::{BackendId, Timestamp};
@@ -48,8 +48,14 @@ impl CollectBlobs {
             backend.check_owner().await?;
         }
         let deletions = stream::iter(items).map(|item| self.delete(&backend, item)).buffer_unordered(AT_ONCE);
-        deletions.inspect_ok(|()| run.count("remove_garbage")).try_collect::<()>().await?;
-        Ok(has_more)
+        // A blob that cannot be deleted must not keep those behind it.
+        let (deleted, failed): (Vec<_>, Vec<_>) =
+            deletions.collect::<Vec<_>>().await.into_iter().partition(Result::is_ok);
+        deleted.iter().for_each(|_| run.count("remove_garbage"));
+        match has_more && !deleted.is_empty() {
+            true => Ok(true),
+            false => failed.into_iter().next().unwrap_or(Ok(())).map(|()| false),
+        }
     }
 
     /// The records go only after the back end has confirmed the deletion, unless it was given up.

@@ -25,9 +25,10 @@ impl ProbeBackends {
         if backend.record.is_given_up {
             return Ok(());
         }
-        let (state, suspects) = (backend.probe().await, backend.take_suspects());
-        // In a directory that is not mounted, every blob is missing.
-        for blob in suspects.into_iter().filter(|_| state == BackendState::Up) {
+        let states = [backend.state(), backend.probe().await];
+        // During an outage every read fails, and in a directory that is not mounted every blob is missing.
+        let is_mounted = !states.iter().any(BackendState::is_unreadable);
+        for blob in backend.take_suspects().into_iter().filter(|_| is_mounted) {
             let note = NoteBlob { backend: id, blob, state: BlobState::Damaged };
             self.0.metadata.gateway.repeatable(note, Instant::now() + PROPOSE_TIMEOUT).await?;
         }

@@ -3,30 +3,31 @@
 //! For each back end, it reads damaged blobs again, compares the listing with the records once a day, and reads all
 //! blobs in turn within a daily budget. A listing alone never marks a blob as damaged.
 
+mod inspection;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use mucura_metadata::placement::{BlobRecord, blob, blobs_from, blobs_in_folder, damaged_blobs};
+use mucura_metadata::placement::{BlobRecord, blob, blobs_from, damaged_blobs};
 use mucura_metadata::{BlobState, NoteBlob, Record, Version, rebuild};
-use mucura_types::{BackendId, ChunkId, Timestamp};
+use mucura_types::{BackendId, ChunkId, Endpoint, Timestamp};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use crate::backends::Backends;
-use crate::backends::blob_name::BlobName;
 use crate::backends::handle::BackendHandle;
 use crate::error::StoreError;
 use crate::site::settings::{BLOB_LOST_AFTER_S, ORPHAN_DAYS, SCRUB_GIB, SiteSettings};
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
+use inspection::Inspection;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const DAY_MS: u64 = 86_400_000;
 const RECHECK_INTERVAL: Duration = Duration::from_secs(60);
 const RETRY_DELAY: Duration = Duration::from_secs(30);
 const NOTE_INTERVAL: Duration = Duration::from_secs(600);
-const PAGE: usize = 1024;
 /// More orphans than this suggest that the metadata is outdated, so an operator must delete them.
 pub(crate) const ORPHANS_MAX: usize = 1000;
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -58,6 +59,9 @@ pub(crate) struct ScrubBackends {
 /// The scrub of one back end.
 struct Scrub {
     progress: Scrubbed,
+    inspection: Inspection,
+    /// Where the back end was at the last step.
+    endpoint: Option<Endpoint>,
     comparison: Option<Comparison>,
     /// The damaged blob after which the next is read again, and when.
     recheck: (Option<ChunkId>, Instant),
@@ -72,6 +76,10 @@ struct Comparison {
     next_folder: u8,
     orphans: Vec<String>,
     orphan_count: u64,
+    /// Orphans that only an operator may delete, if anybody.
+    held: u64,
+    /// When a folder that could not be listed is tried again.
+    retry_at: Option<Instant>,
 }
 
 /// What a step needs to scrub one back end.
@@ -87,7 +95,7 @@ impl Turn<'_> {
     /// Notes what a read has shown. Damage counts only while the owner marker can be read.
     async fn note(&self, blob: ChunkId, state: BlobState) -> Result<(), StoreError> {
         if state != BlobState::Intact {
-            self.backend.check_owner().await?;
+            self.backend.check_mounted().await?;
         }
         let note = NoteBlob { backend: self.backend.id, blob, state };
         self.backends.metadata.gateway.repeatable(note, Instant::now() + PROPOSE_TIMEOUT).await
@@ -128,24 +136,23 @@ impl Turn<'_> {
         let (backend, folder) = (self.backend.id, comparison.next_folder);
         let (listed, mut last): (BTreeSet<String>, _) = (self.backend.list(folder).await?, None);
         loop {
-            let page = self
-                .backends
-                .metadata
-                .read(move |view| blobs_in_folder(view, backend, folder, last, PAGE))
-                .await?;
-            for (id, record) in &page {
-                if !listed.contains(&BlobName::of(*id, record).at(&self.backend)) {
-                    self.verify(*id, record, 1).await?;
-                }
+            let unlisted;
+            (unlisted, last) =
+                self.backends.unlisted((backend, &self.backend), (folder, &listed), last).await?;
+            for (id, record) in &unlisted {
+                self.verify(*id, record, 1).await?;
             }
-            last = page.get(PAGE - 1).map(|(id, _)| *id);
             if last.is_none() {
                 break;
             }
         }
         let age_ms = self.settings.get(&ORPHAN_DAYS).saturating_mul(DAY_MS);
         for (text, name) in self.backends.orphans(&self.backend, &listed).await? {
-            if self.now.since_ms(name.written()) >= age_ms {
+            if self.backends.predates_rebuild(name)
+                || self.backends.may_be_needed(&self.backend, name).await?
+            {
+                comparison.held += 1;
+            } else if self.now.since_ms(name.written()) >= age_ms {
                 comparison.orphan_count += 1;
                 comparison.orphans.extend((comparison.orphans.len() <= ORPHANS_MAX).then_some(text));
             }
@@ -157,19 +164,24 @@ impl Turn<'_> {
     async fn sweep(&self, comparison: Comparison) -> Result<u64, StoreError> {
         let is_rebuilding =
             self.backends.metadata.read(rebuild).await?.is_some_and(|state| state.ended.is_none());
-        if is_rebuilding || comparison.orphans.is_empty() {
+        if is_rebuilding {
             return Ok(0);
         }
-        if comparison.orphans.len() > ORPHANS_MAX {
-            return Ok(comparison.orphan_count);
+        let mut left = comparison.held;
+        if comparison.orphans.is_empty() || comparison.orphans.len() > ORPHANS_MAX {
+            return Ok(left + comparison.orphan_count);
         }
         self.backend.check_owner().await?;
         for name in comparison.orphans {
-            self.backend.delete(&name).await?;
+            if let Err(error) = self.backend.delete(&name).await {
+                self.run.note_failure(error);
+                left += 1;
+                continue;
+            }
             tracing::debug!(backend = self.backend.record.name, name, "orphaned blob deleted");
             self.run.count("remove_orphan");
         }
-        Ok(0)
+        Ok(left)
     }
 }
 
@@ -178,6 +190,8 @@ impl Scrub {
         let now = Instant::now();
         Self {
             progress,
+            inspection: Inspection::default(),
+            endpoint: None,
             comparison: None,
             recheck: (None, now),
             next_read: now,
@@ -204,13 +218,23 @@ impl Scrub {
                     Instant::now() + RECHECK_INTERVAL.min(turn.settings.seconds(&BLOB_LOST_AFTER_S));
             }
         }
-        if self.comparison.is_none()
-            && self.progress.compared.is_none_or(|at| turn.now.0.abs_diff(at.0) >= DAY_MS)
-        {
+        // The new location may lack what was written while the blobs were copied there.
+        let endpoint = &turn.backend.record.endpoint;
+        let has_moved = self.endpoint.replace(endpoint.clone()).is_some_and(|before| before != *endpoint);
+        let is_due = self.progress.compared.is_none_or(|at| turn.now.0.abs_diff(at.0) >= DAY_MS);
+        if has_moved || (self.comparison.is_none() && is_due) {
             self.comparison = Some(Comparison::default());
         }
-        if let Some(comparison) = &mut self.comparison {
-            turn.compare(comparison).await?;
+        if let Some(comparison) = &mut self.comparison
+            && comparison.retry_at.is_none_or(|at| at <= Instant::now())
+        {
+            if let Err(error) = turn.compare(comparison).await {
+                // One folder must not keep the blobs from being read.
+                turn.backend.check_mounted().await?;
+                turn.run.note_failure(error);
+                comparison.retry_at = Some(Instant::now() + RETRY_DELAY);
+                return Ok(true);
+            }
             comparison.next_folder = comparison.next_folder.wrapping_add(1);
             if let Some(whole) = self.comparison.take_if(|comparison| comparison.next_folder == 0) {
                 self.progress.orphans_held = turn.sweep(whole).await?;
@@ -278,10 +302,11 @@ impl Work for ScrubBackends {
         }
         self.scrubs.retain(|id, _| topology.backends.get(id).is_some_and(|record| !record.is_given_up));
         let (now, settings) = (Timestamp(metadata.consensus.clock().now_ms()), &settings);
-        let due = self.scrubs.iter_mut().filter(|(_, scrub)| scrub.retry_at <= Instant::now());
-        let turns = due.map(|(id, scrub)| async move {
+        let turns = self.scrubs.iter_mut().map(|(id, scrub)| async move {
             let advanced = async {
-                scrub.advance(&Turn { backends, backend: backends.get(*id)?, settings, now, run }).await
+                let turn = Turn { backends, backend: backends.get(*id)?, settings, now, run };
+                scrub.inspection.update(backends, &turn.backend).await?;
+                Ok::<_, StoreError>(scrub.retry_at <= Instant::now() && scrub.advance(&turn).await?)
             }
             .await;
             advanced.unwrap_or_else(|error| {

@@ -88,10 +88,10 @@ function ofStatus(status: SiteStatus): Item[] {
       items.push({ title: t("Drive {id} in {name} is full", names), detail, runbook: "full-drives", href });
     else if (slow) items.push({ title: t("Drive {id} in {name} is slow", names), detail, runbook: "slow-drive", href });
   }
-  for (const { name, state, faults, damaged_blobs } of status.backends ?? []) {
-    if (state === "up" && damaged_blobs === 0) continue;
+  for (const { name, state, faults, warnings, damaged_blobs } of status.backends ?? []) {
+    if (state === "up" && damaged_blobs === 0 && !warnings?.length) continue;
     const title = t("The back end {name} has a problem", { name });
-    items.push({ title, detail: faults[0]?.reason, runbook: "backend", href: "/operate/storage" });
+    items.push({ title, detail: faults[0]?.reason ?? warnings?.[0], runbook: "backend", href: "/operate/storage" });
   }
   if (status.clock_jumped)
     items.push({ title: t("The time has jumped"), runbook: "wrong-clock", action: acceptClock() });

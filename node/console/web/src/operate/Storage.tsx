@@ -126,12 +126,13 @@ function MoveProgress({ moves: { settled, left_bytes, total_bytes } }: { moves: 
   );
 }
 
-function BackendState({ backend: { state, faults, damaged_blobs } }: { backend: Backend }): ReactNode {
+function BackendState({ backend: { state, faults, warnings, damaged_blobs } }: { backend: Backend }): ReactNode {
   const names = { up: t("Online"), down: t("Unreachable"), "read-only": t("Read-only"), "given up": t("Given up") };
+  const reason = faults[0]?.reason ?? warnings?.[0];
   return (
     <>
       <Status tone={state === "up" ? "good" : state === "read-only" ? "warn" : "bad"}>{names[state]}</Status>
-      {faults[0] && <small lang="en">{faults[0].reason.replaceAll("`", "")}</small>}
+      {reason && <small lang="en">{reason.replaceAll("`", "")}</small>}
       {damaged_blobs > 0 && <small>{t("Damaged blobs: {count, number}", { count: damaged_blobs })}</small>}
     </>
   );
