@@ -117,6 +117,7 @@ fn tolerance(status: &SiteStatus) -> String {
         .collect();
     let data = match (nodes, tolerated.join(" or ")) {
         _ if status.unreadable_stripes > 0 => "Some data is already unreadable".to_owned(),
+        (None, _) if status.counting => "It is not known yet which losses the data tolerates".to_owned(),
         (None, _) => "No chunks are stored yet".to_owned(),
         (_, losses) if losses.is_empty() => "The loss of any drive can make data unreadable".to_owned(),
         (Some(0), losses) => format!("Data tolerates the loss of {losses}, but not of a whole node"),

@@ -187,6 +187,7 @@ impl Store {
             blocking: runtime.blocking.clone(),
             drive_reserve_bytes: config.drive_reserve_bytes,
             counted: tokio::sync::Mutex::default(),
+            started: tokio::time::Instant::now(),
         });
         let drives = Arc::new(LocalDrives {
             problem: std::sync::Mutex::default(),

@@ -38,7 +38,8 @@ pub struct DataSafety {
     pub racks: Option<usize>,
     /// The bytes of all shards that are still to be rebuilt or moved.
     pub bytes_waiting: u64,
-    /// Whether drives have changed or shards were lost since the chunks were counted, and the new count is not finished.
+    /// Whether drives have changed or shards were lost since the chunks were counted, and the new count is not finished; or
+    /// whether it depends on unchecked drives if some chunks are readable.
     pub is_outdated: bool,
 }
 
@@ -117,7 +118,7 @@ impl Counts {
             }
         }
         let mut safety = self.last.as_ref().map(|last| last.safety.clone()).unwrap_or_default();
-        safety.is_outdated = !self.last.as_ref().is_some_and(|last| last.covers(epoch, damage));
+        safety.is_outdated |= !self.last.as_ref().is_some_and(|last| last.covers(epoch, damage));
         if safety.is_outdated {
             // Scripts wait for nothing to be at risk before they stop the next node, so an old count must not say that.
             let so_far = self.next.as_ref().map(|next| next.safety.clone()).unwrap_or_default();
@@ -136,12 +137,12 @@ pub(crate) fn shard_bytes(record: &ChunkRecord) -> u64 {
 impl DataSafety {
     fn add_page(&mut self, rows: &ChunkRows, damage: &Damage) {
         for (chunk, record) in &rows.chunks {
-            self.add(*chunk, record, &damage.places_of(*chunk, record, &rows.topology), &rows.topology);
+            self.add(*chunk, record, damage, &rows.topology);
         }
     }
 
-    /// Adds a chunk whose shards can be read on these drives.
-    fn add(&mut self, chunk: ChunkId, record: &ChunkRecord, places: &[DriveId], topology: &Topology) {
+    fn add(&mut self, chunk: ChunkId, record: &ChunkRecord, damage: &Damage, topology: &Topology) {
+        let places = &damage.places_of(chunk, record, topology)[..];
         let is_settled = |&(position, home): &(usize, &DriveId)| {
             record.location(position, topology.mapped(chunk, record)) == Some(*home)
                 && places.contains(home)
@@ -153,7 +154,10 @@ impl DataSafety {
         let is_at_risk = places.len() < profile.shards() || topology.weakness(places).is_serious(profile);
         self.at_risk += u64::from(is_at_risk);
         let Some(spare) = places.len().checked_sub(profile.data()) else {
-            self.unreadable += 1;
+            match damage.may_be_readable(chunk, record, places, topology) {
+                true => self.is_outdated = true,
+                false => self.unreadable += 1,
+            }
             return;
         };
         *self.by_spare.entry(u8::try_from(spare).unwrap_or(u8::MAX)).or_default() += 1;

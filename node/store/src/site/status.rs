@@ -148,6 +148,7 @@ impl Store {
     pub fn status(&self) -> BoxFuture<'_, Result<SiteStatus, StoreError>> {
         Box::pin(async move {
             let topology = self.metadata().topology().await?;
+            self.survey().wait_for_first_reports(&topology).await;
             let (record, known, queues): (_, BTreeMap<NodeId, NodeRecord>, _) =
                 self.metadata().read(|view| Ok((site(view)?, nodes(view)?, queues(view)?))).await?;
             let maintained = self.metadata().maintained().await?;

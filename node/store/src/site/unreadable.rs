@@ -12,19 +12,21 @@ use mucura_metadata::{
     parts_of_upload,
 };
 use mucura_types::{BackendId, ChunkId, DriveId, Timestamp, WriteId};
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use crate::backends::breaker::BackendState;
 use crate::body::remote::Location;
 use crate::error::StoreError;
 use crate::shards::{DriveServiceState, ShardRef};
 use crate::site::chunk_records::PAGE;
-use crate::site::survey::Survey;
+use crate::site::survey::{POLL_INTERVAL, Survey};
 use crate::site::topology::Topology;
 use crate::store::Store;
 use crate::work::walk::{Place, VersionPlace, Visitor, Wanted, page};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
+/// How long the list of unreadable objects waits for unchecked drives.
+const CHECK_WAIT: Duration = Duration::from_secs(12);
 /// The most objects that are named.
 const NAMED_MAX: usize = 1000;
 
@@ -44,11 +46,28 @@ pub struct UnreadableObject {
 pub(crate) struct Damage {
     /// Drives that are silent or out of service.
     pub(crate) drives: BTreeSet<DriveId>,
+    /// Those of `drives` that may well have all their shards: they are still comparing them with the metadata, or this node has
+    /// only just started and has not heard from them yet.
+    pub(crate) unchecked: BTreeSet<DriveId>,
     /// Shards that other drives should hold and do not.
     pub(crate) shards: BTreeSet<ShardRef>,
 }
 
 impl Damage {
+    /// Whether a chunk with too few `places` has enough if the unchecked drives have their shards.
+    pub(crate) fn may_be_readable(
+        &self,
+        chunk: ChunkId,
+        record: &ChunkRecord,
+        places: &[DriveId],
+        topology: &Topology,
+    ) -> bool {
+        let drives =
+            (0..record.profile.shards()).filter_map(|position| topology.location(chunk, record, position));
+        places.len() + drives.filter(|target| self.unchecked.contains(&target.drive)).count()
+            >= record.profile.data()
+    }
+
     /// The drives on which a chunk has shards that can be read.
     pub(crate) fn places_of(
         &self,
@@ -70,24 +89,19 @@ impl Store {
     /// and, if one cannot be read, at every version, which takes minutes on a large site.
     ///
     /// # Errors
-    /// `Unavailable`: this node's metadata cannot be read.
+    /// `Unavailable`: this node's metadata cannot be read, or the answer depends on drives that are not checked yet.
     pub fn unreadable_objects(&self) -> BoxFuture<'_, Result<(u64, Vec<UnreadableObject>), StoreError>> {
         Box::pin(async move {
             let writes = Arc::new(self.survey().unreadable_writes().await?);
-            let backends = self.backends(false).await?;
+            let (backends, topology) = (self.backends(true).await?, self.metadata().topology().await?);
             let has_damage = !writes.is_empty() || backends.iter().any(|backend| backend.stored.damaged > 0);
-            let is_down = |(id, state): (BackendId, BackendState)| {
-                let is_given_up = self
-                    .metadata()
-                    .topology
-                    .last()
-                    .backends
-                    .get(&id)
-                    .is_some_and(|record| record.is_given_up);
-                (is_given_up || matches!(state, BackendState::Down { .. })).then_some(id)
-            };
-            let down: BTreeSet<BackendId> =
-                self.objects().backends.own_states().into_iter().filter_map(is_down).collect();
+            let down: BTreeSet<BackendId> = backends
+                .iter()
+                .filter(|backend| {
+                    backend.record.is_given_up || backend.states.values().any(BackendState::is_unreadable)
+                })
+                .filter_map(|backend| Some(topology.backend_named(&backend.record.name).ok()?.0))
+                .collect();
             let (mut count, mut named, mut place) =
                 (0, Vec::new(), (has_damage || !down.is_empty()).then(Place::default));
             while let Some(from) = place {
@@ -121,6 +135,11 @@ impl Survey {
             let mut damage = Damage::default();
             for target in self.metadata.topology().await?.targets() {
                 let health = self.health.health(target);
+                let is_unchecked = match &health {
+                    Some(health) => health.state != DriveServiceState::Failed && !health.audited,
+                    None => self.is_starting(),
+                };
+                damage.unchecked.extend(is_unchecked.then_some(target.drive));
                 let health =
                     health.filter(|health| health.state != DriveServiceState::Failed && health.audited);
                 let Some(health) = health else {
@@ -143,15 +162,29 @@ impl Survey {
 
     /// The writes of which a chunk has too few shards that can be read.
     async fn unreadable_writes(&self) -> Result<BTreeSet<WriteId>, StoreError> {
-        let damage = self.damage().await?;
-        let mut writes = BTreeSet::new();
+        let (mut damage, until) = (self.damage().await?, Instant::now() + CHECK_WAIT);
+        while !damage.unchecked.is_empty() && Instant::now() < until {
+            sleep(POLL_INTERVAL).await;
+            damage = self.damage().await?;
+        }
+        let (mut writes, mut is_unknown) = (BTreeSet::new(), false);
         self.metadata
             .each_chunk(|chunk, record, topology| {
-                if damage.places_of(chunk, record, topology).len() < record.profile.data() {
+                let places = damage.places_of(chunk, record, topology);
+                if places.len() < record.profile.data() {
+                    is_unknown |= damage.may_be_readable(chunk, record, &places, topology);
                     writes.insert(chunk.write);
                 }
             })
             .await?;
+        if is_unknown {
+            let drives: Vec<String> = damage.unchecked.iter().map(DriveId::to_string).collect();
+            return Err(StoreError::unavailable(format_args!(
+                "it is unknown which objects are readable, because the drives {} are still being compared with the \
+                 metadata. `mucuractl jobs` shows the progress",
+                drives.join(", ")
+            )));
+        }
         Ok(writes)
     }
 }
