@@ -14,6 +14,7 @@ import pytest
 from harness.clients import boto3_client
 from harness.demo import STEADY_LEADER, Demo, binary
 from harness.errors import refused
+from harness.fleet import Fleet
 from harness.histories import (
     CUSTOMER_KEY,
     MIB,
@@ -28,7 +29,7 @@ from harness.histories import (
     set_versioning,
 )
 from harness.other_stores import serving
-from harness.provoked import Provoked
+from harness.provoked import UPLOADS_LEFT, Provoked
 from harness.researcher import unique
 from harness.site import Keys, Site
 from harness.tiering import keys_file, run_import, writes_of
@@ -227,7 +228,7 @@ def test_the_export_of_an_old_site_keeps_ids_webhooks_and_events(new_demo, folde
     assert "not the directory of a node of format version 0" in refusal.stderr
 
 
-def test_an_sse_c_version_without_its_key_holds_back_newer_ones(migration, folder):
+def test_an_sse_c_version_is_not_copied_without_its_key_and_the_command_exits_with_3(migration, folder):
     source, bucket = migration.source, migration.bucket
     source.create_bucket(Bucket=bucket)
     set_versioning(source, bucket)
@@ -239,11 +240,14 @@ def test_an_sse_c_version_without_its_key_holds_back_newer_ones(migration, folde
         ("not copied", "sse-c/a"),
         ("not copied", "sse-c/parts"),
     ]
-    assert "holds back 1 newer" in report["problems"][0]["reason"] and report["import"]["copied"] == 0
+    assert report["import"]["copied"] == 1, "only the delete marker"
+    site = migration.old.site()
+    start = ("import", "start", bucket, "--from", site.endpoints[0], "--keys-file", keys_file(folder, site.keys))
+    assert migration.new.ctl().attempt(*start, "--wait").returncode == 3
     (folder / "keys.txt").write_text(
         f"{'00' * 32}\r\n\r\n{base64.b64encode(CUSTOMER_KEY.encode()).decode()}\r\n"
     )
-    assert migration.run("--sse-c-keys", str(folder / "keys.txt"))["problems"] == []
+    migration.new.ctl().run(*start, "--wait", "--sse-c-keys", str(folder / "keys.txt"))
     migration.assert_equal()
     with refused("InvalidRequest", 400):
         read(migration.target, bucket, "sse-c/parts")
@@ -265,6 +269,25 @@ def test_lifecycle_waits_for_the_end_of_the_import_which_warns_of_it(old, new_de
     asked = migration.new.ctl().attempt("import", "finish", bucket, typed=f"finish {bucket}\n")
     assert asked.returncode == 0 and "will EXPIRE 1 version (5 B) at once" in asked.stderr
     wait_for(lambda: len(listed_versions(target, bucket)) == 1, 60, "the rule applies")
+
+
+def test_a_rebuild_recovers_later_writes_once_the_import_is_finished_again(old, folder):
+    with Fleet(folder, 1, 3) as fleet:
+        fleet.found(1)
+        fleet.log.announce(UPLOADS_LEFT)
+        (machine,), ctl, s3 = fleet.machines, fleet.ctl(), boto3_client(fleet.site())
+        bucket, body = unique("runs"), noise("new", 100_000)
+        boto3_client(old.site()).create_bucket(Bucket=bucket)
+        run_import(fleet, old.site(), bucket, folder)
+        ctl.run("metadata", "backup", str(folder / "backup"))
+        ctl.run("import", "finish", bucket, "--yes")
+        s3.put_object(Bucket=bucket, Key="new", Body=body)
+        machine.lose_metadata()
+        machine.make_node("rebuild-metadata", "--kept", fleet.kept, "--copy", folder / "backup")
+        machine.start()
+        wait_for(lambda: "import" in str(fleet.works("find-shards")), 60, "the search waits for the import")
+        ctl.run("import", "finish", bucket, "--yes")
+        wait_for(lambda: read(s3, bucket, "new") == body, 60, "the object is recovered")
 
 
 def test_a_pass_over_many_pages_resumes_after_a_crash(old, new_demo, folder):

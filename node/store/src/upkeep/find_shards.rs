@@ -339,8 +339,8 @@ impl ShardFinder {
             if !search.later.is_empty() {
                 search.bodies = search.later.drain(..).rev().collect();
                 return Err(StepFailed::new(
-                    "some objects cannot be recovered yet: drives are full, or other sites have not \
-                     reported which changes this site has lost",
+                    "some objects cannot be recovered yet: drives are full, the import of their bucket must be \
+                     finished again, or other sites have not reported which changes this site has lost",
                 ));
             }
             if search.next_folder.is_some() {

@@ -59,7 +59,7 @@ pub(crate) enum Brought {
     Back,
     /// Its key has a newer version, or the object itself.
     Replaced,
-    /// Another site may have it, or drives are full.
+    /// Another site may have it, drives are full, or its bucket is importing again.
     Later,
     Never,
 }
@@ -73,6 +73,7 @@ fn is_final(error: &StoreError) -> bool {
                 | Rejection::WriteSessionEnded
                 | Rejection::SequenceForgotten
                 | Rejection::BucketMoves
+                | Rejection::Importing
         ),
         StoreError::WrongKey | StoreError::Internal { .. } => true,
         _ => false,
