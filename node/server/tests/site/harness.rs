@@ -2,6 +2,7 @@
 
 mod client;
 mod datagrams;
+mod other_store;
 mod request;
 mod site;
 mod user;
@@ -12,6 +13,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 pub(crate) use client::Client;
+pub(crate) use other_store::{Call, OtherStore, Reply};
 pub(crate) use request::Request;
 pub(crate) use site::Site;
 pub(crate) use user::User;

@@ -5,10 +5,13 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
 
+mod backend_faults;
 mod backends;
 mod harness;
+mod import_faults;
 mod imports;
 mod isolation;
 mod s3;
 mod self_service;
+mod status;
 mod webdav;

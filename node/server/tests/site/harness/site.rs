@@ -97,7 +97,8 @@ impl Site {
         NodePlan { dir: self.dir.path().join(&name), name, settings }
     }
 
-    async fn launch(&mut self, node: usize) {
+    /// Starts a stopped node without waiting until it is ready.
+    pub(crate) async fn launch(&mut self, node: usize) {
         let runtime = Runtime::real(BLOCKING_THREADS);
         let network = self.world.network();
         let started = Box::pin(EmbeddedNode::start(&self.settings[node], &runtime, &network)).await;
