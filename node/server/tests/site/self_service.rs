@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::harness::{Site, User, noise};
+use crate::harness::{Site, User, noise, wait_for};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_deleted_key_stops_working_and_signing_out_ends_the_session() {
@@ -84,4 +84,34 @@ async fn a_browser_gets_stored_html_only_as_a_download_and_other_origins_cannot_
     assert_eq!(download.expect(200).text(), "<script></script>");
     assert_eq!(download.header("content-type"), "application/octet-stream");
     assert!(download.header("content-disposition").starts_with("attachment"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_version_that_lost_a_conflict_is_restored_from_the_trash_after_the_next_write() {
+    let lyon = Site::start().await;
+    let beijing = Site::start_in(&lyon.world, "beijing", 1, |_| {}).await;
+    lyon.link(&beijing).await;
+    let alice = User::invite(&lyon, "alice").await;
+    lyon.admin("ReplicateBucket", json!({ "bucket": "user-alice", "to": ["beijing"] })).await;
+    let key = &alice.client.key;
+    let there = beijing.client(&json!({ "access_key": key.access_key, "secret_key": key.secret_key }));
+    wait_for("beijing takes writes", async || there.s3("PUT", "/user-alice/first").await.status == 200).await;
+
+    beijing.admin("PauseWork", json!({ "name": "sites" })).await;
+    wait_for("beijing applies no changes", async || {
+        let jobs = beijing.admin("ListWorks", json!({})).await;
+        jobs["works"].as_array().unwrap().iter().any(|job| job["name"] == "sites" && job["state"] == "paused")
+    })
+    .await;
+    alice.client.put("/user-alice/k", "loser").await;
+    there.put("/user-alice/k", "winner").await;
+    beijing.admin("ResumeWork", json!({ "name": "sites" })).await;
+    let sizes = async || alice.client.s3("GET", "/user-alice?versions&prefix=k").await.elements("Size");
+    wait_for("the conflict is there", async || sizes().await == ["6", "5"]).await;
+    alice.client.put("/user-alice/k", "next save").await;
+
+    let trash = alice.call("ListOwnTrash", json!({ "bucket": "user-alice", "prefix": "k" })).await;
+    let loser = trash["versions"].as_array().unwrap().iter().find(|version| version["size"] == 5).unwrap();
+    alice.call("RestoreOwnVersion", json!({ "bucket": "user-alice", "key": "k", "id": loser["id"] })).await;
+    assert_eq!(alice.client.get("/user-alice/k").await, b"loser");
 }
