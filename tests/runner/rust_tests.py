@@ -21,6 +21,8 @@ from pathlib import Path
 TIME_LIMIT_S = 600
 # Many tests wait for timeouts and disks, so more of them run at a time than there are processors.
 THREADS = "4"
+# The tests of these programs mostly wait for elections and timeouts, and would keep a run going with idle processors.
+THREADS_BY_PROGRAM = {"node/member/tests/site/main.rs": "12", "node/server/tests/site/main.rs": "6"}
 
 
 @dataclass(frozen=True)
@@ -50,7 +52,7 @@ def run(program: Program, arguments: list[str], limit_s: float = TIME_LIMIT_S) -
         process = subprocess.Popen(
             [program.executable, *arguments],
             cwd=program.crate_folder,
-            env={"RUST_TEST_THREADS": THREADS, **os.environ},
+            env={"RUST_TEST_THREADS": THREADS_BY_PROGRAM.get(program.name, THREADS), **os.environ},
             stdin=subprocess.DEVNULL,
             stdout=output,
             stderr=output,
