@@ -54,7 +54,11 @@ def test_a_version_is_pending_again_while_a_change_of_it_is_unsent(linked_demos)
         bucket.home.put_object_legal_hold(Bucket=bucket.name, Key="held", LegalHold={"Status": "ON"})
         tags = {"TagSet": [{"Key": "run", "Value": "7"}]}
         bucket.home.put_object_tagging(Bucket=bucket.name, Key="tagged", Tagging=tags)
-        assert [bucket.status(key) for key in ("held", "tagged", "first")] == ["PENDING", "PENDING", "COMPLETED"]
+        assert [bucket.status(key) for key in ("held", "tagged", "first")] == [
+            "PENDING",
+            "PENDING",
+            "COMPLETED",
+        ]
     finally:
         ctl.run("jobs", "resume", "sites")
     bucket.wait_until_completed("held")

@@ -21,7 +21,7 @@ from pathlib import Path
 TIME_LIMIT_S = 600
 # Many tests wait for timeouts and disks, so more of them run at a time than there are processors.
 THREADS = "4"
-# The tests of these programs mostly wait for elections and timeouts, and would keep a run going with idle processors.
+# These programs mostly wait for elections and timeouts, and would end a run with idle processors.
 THREADS_BY_PROGRAM = {"node/member/tests/site/main.rs": "12", "node/server/tests/site/main.rs": "6"}
 
 

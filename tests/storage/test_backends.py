@@ -401,7 +401,9 @@ def test_the_only_copy_survives_a_rebuild_from_a_backup_that_is_older_than_its_b
         machine.lose_metadata()
         machine.make_node("rebuild-metadata", "--kept", fleet.kept, "--copy", folder / "backup")
         machine.start()
-        wait_for(lambda: {job["state"] for job in fleet.works("find-shards")} == {"finished"}, MOVED_S, "it ends")
+        wait_for(
+            lambda: {job["state"] for job in fleet.works("find-shards")} == {"finished"}, MOVED_S, "it ends"
+        )
 
         ctl.run("backend", "add", "archive", *backend.options)
         ctl.run("backend", "claim", "archive", "--yes")

@@ -242,7 +242,15 @@ def test_an_sse_c_version_is_not_copied_without_its_key_and_the_command_exits_wi
     ]
     assert report["import"]["copied"] == 1, "only the delete marker"
     site = migration.old.site()
-    start = ("import", "start", bucket, "--from", site.endpoints[0], "--keys-file", keys_file(folder, site.keys))
+    start = (
+        "import",
+        "start",
+        bucket,
+        "--from",
+        site.endpoints[0],
+        "--keys-file",
+        keys_file(folder, site.keys),
+    )
     assert migration.new.ctl().attempt(*start, "--wait").returncode == 3
     (folder / "keys.txt").write_text(
         f"{'00' * 32}\r\n\r\n{base64.b64encode(CUSTOMER_KEY.encode()).decode()}\r\n"
