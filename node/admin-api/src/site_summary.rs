@@ -52,6 +52,14 @@ impl SiteStatus {
                 "lost with data",
             ),
             counted(self.backends.iter().map(|backend| backend.lost_blobs).sum(), "blob", "lost"),
+            counted(
+                self.backends
+                    .iter()
+                    .map(|backend| backend.damaged_blobs.saturating_sub(backend.lost_blobs))
+                    .sum(),
+                "blob",
+                "damaged",
+            ),
         ]
         .into_iter()
         .flatten()
@@ -92,14 +100,6 @@ impl SiteStatus {
                 }),
                 "back end",
                 "unsuitable",
-            ),
-            counted(
-                self.backends
-                    .iter()
-                    .map(|backend| backend.damaged_blobs.saturating_sub(backend.lost_blobs))
-                    .sum(),
-                "blob",
-                "damaged",
             ),
             when(self.clock_jumped, "the time has jumped"),
             when(keys.iter().any(|other| *other != keys[0]), "the nodes have different encryption keys"),
@@ -146,6 +146,7 @@ mod tests {
 
     use super::*;
     use crate::Call as _;
+    use crate::calls::backends::ListBackends;
     use crate::calls::site::{GetStatus, Node};
 
     /// Two nodes and six drives of 600 bytes, half full, with the erasure code 4+2.
@@ -167,7 +168,7 @@ mod tests {
     #[test]
     fn the_health_is_that_of_the_worst_problem() {
         type Case = (fn(&mut SiteStatus), Health, &'static str);
-        let cases: [Case; 16] = [
+        let cases: [Case; 17] = [
             (|_| (), Health::Healthy, ""),
             (|site| site.drives[0].draining = true, Health::Healthy, ""),
             (|site| site.nodes[1].state = NodeState::Down, Health::Degraded, "1 node is down"),
@@ -187,6 +188,14 @@ mod tests {
                 |site| site.nodes[1].encryption.as_mut().unwrap().active = 7,
                 Health::Degraded,
                 "the nodes have different encryption keys",
+            ),
+            (
+                |site| {
+                    site.backends =
+                        vec![Backend { damaged_blobs: 2, ..ListBackends::example().1.backends.remove(0) }]
+                },
+                Health::Unavailable,
+                "2 blobs are damaged",
             ),
             (|site| site.leader = None, Health::Unavailable, "no leader"),
             (|site| site.unreadable_stripes = 1, Health::Unavailable, "1 chunk is unreadable"),
