@@ -139,7 +139,9 @@ def populate(site: Demo, other: Demo) -> set[str]:
     run(site, "backend add", "archive", *DirectoryBackend(site.root / "archive").options)
     run(site, "class set", "GLACIER", "--backend=archive")
     source = (f"--from={site.endpoints[0]}/runs", f"--keys-file={keys_file(site.root, s3.keys)}")
-    run(site, "import start", "imported", *source, "--wait")
+    # The command exits with 3, because the replication configuration is not copied.
+    report = site.ctl().verdict("import", "start", "imported", *source, "--wait")
+    names.update(_fields("json mucuractl import start $", report))
     # The metrics about stored chunks would otherwise wait half a minute for the next count.
     run(site, "work run", "site-count")
     return names | set(_fields("json mucura demo $", site.described))

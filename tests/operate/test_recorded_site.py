@@ -152,7 +152,7 @@ def place_and_import(fleet: Fleet, s3: Any) -> None:
     ctl.run("class", "set", "GLACIER", "--backend", "archive")
     ctl.run("class", "set", "STANDARD_IA", "--code", "2+2", "--wait")
     keys = keys_file(fleet.root, fleet.site().keys)
-    ctl.run("import", "start", "imported", "--from", f"{fleet.site().endpoints[0]}/recorded", "--keys-file", keys, "--wait")
+    ctl.verdict("import", "start", "imported", "--from", f"{fleet.site().endpoints[0]}/recorded", "--keys-file", keys, "--wait")
 
 
 def recount(fleet: Fleet) -> dict[str, Any] | None:
