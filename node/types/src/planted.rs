@@ -73,10 +73,20 @@ pub enum PlantedBug {
     MarkerNotReadAgain,
     /// A drive of another pool stands in for one that is down.
     HandOffLeavesPool,
+    /// A version that a rebuilt site finds becomes current, whatever was written to its key later.
+    FoundVersionOnTop,
+    /// A rebuilt site recovers versions that another site has received and removed.
+    PeerRemovalReverted,
+    /// A rebuilt site forgets the deletions that clients make while it searches.
+    DeletionDuringSearchForgotten,
+    /// The trash is emptied during a hold.
+    TrashNotHeld,
+    /// A stale copy of a site does not notice that the live site has advanced a back end's marker.
+    StaleMarkerAccepted,
 }
 
 impl PlantedBug {
-    pub const ALL: [Self; 33] = [
+    pub const ALL: [Self; 38] = [
         Self::LogAckBeforeSync,
         Self::ShardAckBeforeSync,
         Self::VoteNotSynced,
@@ -110,6 +120,20 @@ impl PlantedBug {
         Self::BlobsSweptInFlight,
         Self::MarkerNotReadAgain,
         Self::HandOffLeavesPool,
+        Self::FoundVersionOnTop,
+        Self::PeerRemovalReverted,
+        Self::DeletionDuringSearchForgotten,
+        Self::TrashNotHeld,
+        Self::StaleMarkerAccepted,
+    ];
+
+    /// Those that need a rebuild or a stale copy of a site.
+    pub const OF_RECOVERY: [Self; 5] = [
+        Self::FoundVersionOnTop,
+        Self::PeerRemovalReverted,
+        Self::DeletionDuringSearchForgotten,
+        Self::TrashNotHeld,
+        Self::StaleMarkerAccepted,
     ];
 
     /// Those that the model test of `mucura-identity` catches, as the clients of the simulation have no credentials.
