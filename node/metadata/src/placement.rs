@@ -14,6 +14,7 @@
 mod backends;
 mod classes;
 mod keys;
+mod marker;
 mod moves;
 mod query;
 mod queue;
@@ -21,10 +22,13 @@ mod record;
 
 pub(crate) use backends::{add_backend, change_backend, forget_blobs, note_damage, remove_backend};
 pub(crate) use classes::{
-    active_drives, check_pools_of, forget_drive, label_drives, note_pool_of_table, set_class, set_reencoding,
+    active_drives, check_pools_of, forget_drive, label_drives, note_change, note_pool_of_table, set_class,
+    set_reencoding,
 };
 pub use keys::folder_of;
-pub(crate) use moves::{forget_moved_body, swap_body};
+pub use marker::{MarkerRecord, MarkerStep, marker};
+pub(crate) use marker::{advance_marker, claim_marker, note_overtaken};
+pub(crate) use moves::{attach_body, forget_moved_body, swap_body};
 pub use query::{
     backend, backends, blob, blob_damage, blob_garbage, blob_sum, blobs_from, blobs_in_folder,
     blobs_of_write, classes, current_copy, damaged_blobs, is_live, is_queued, move_sum, move_sums,

@@ -1,8 +1,8 @@
 //! Holds messages and records to what version 1 wrote, so that nodes of two versions understand each other.
 //!
 //! Each line of a file in `v1/` has a type, bytes that version 1 encoded, and what they meant. Today's program must read the
-//! same from them, and write the same bytes. With `MUCURA_RECORD=1`, examples of new types and variants are appended. The bytes
-//! of a line never change; its meaning is edited by hand when a field is renamed.
+//! same from them, and write the same bytes. With `MUCURA_RECORD=1`, examples of new types and variants are appended. That takes
+//! many minutes, so the variable can also list the beginnings of names, with commas between them. The bytes of a line never change; its meaning is edited by hand when a field is renamed.
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "all of this is a test")]
 
@@ -46,7 +46,8 @@ pub fn replay_with<T: Serialize + DeserializeOwned + Debug>(
     encode: &dyn Fn(&T) -> Vec<u8>,
 ) {
     let path = format!("{}/v1/{file}.txt", env!("CARGO_MANIFEST_DIR"));
-    if std::env::var_os("MUCURA_RECORD").is_some() {
+    let wanted = std::env::var("MUCURA_RECORD").unwrap_or_default();
+    if wanted == "1" || wanted.split_terminator(',').any(|prefix| name.starts_with(prefix)) {
         record(&path, name, decode, encode);
     }
     let examples = examples(&path, name);

@@ -6,7 +6,9 @@ use serde::{Deserialize, Serialize};
 use super::Written;
 use super::declaration::commands;
 use crate::decide::topology;
-use crate::placement::{self, BackendRecord, BlobGarbage, BlobRecord, ClassTarget, MoveKey, QueuedMove};
+use crate::placement::{
+    self, BackendRecord, BlobGarbage, BlobRecord, ClassTarget, MarkerStep, MoveKey, QueuedMove,
+};
 
 commands! {
     pub enum PlacementCommand {
@@ -58,6 +60,18 @@ commands! {
         NoteBlob {
             number: 98, since: 7, reply: (),
             decide: |c, cx| placement::note_damage(c.backend, c.blob, c.state, cx.stamps, cx.rows),
+        }
+        AdvanceMarker {
+            number: 111, since: 8, reply: (),
+            decide: |c, cx| placement::advance_marker(c.backend, c.from, c.token, cx.rows),
+        }
+        NoteOvertaken {
+            number: 112, since: 8, reply: (),
+            decide: |c, cx| placement::note_overtaken(c.backend, c.own, cx.stamps, cx.rows),
+        }
+        ClaimMarker {
+            number: 113, since: 8, reply: (),
+            decide: |c, cx| placement::claim_marker(c.backend, (c.seen, c.token), cx.stamps, cx.rows),
         }
     }
 }
@@ -158,4 +172,28 @@ pub enum BlobState {
     Damaged,
     /// Damaged for a long time, while the back end responded.
     Lost,
+}
+
+/// Stores the next step of a back end's marker, if the site is still at the step `from`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct AdvanceMarker {
+    pub backend: BackendId,
+    pub from: MarkerStep,
+    pub token: u64,
+}
+
+/// Notes that another copy of the site has written a back end's marker, and starts a hold.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct NoteOvertaken {
+    pub backend: BackendId,
+    /// The step of this site with which the marker was compared.
+    pub own: MarkerStep,
+}
+
+/// Takes a back end's marker far past the counter that it shows, and starts a hold.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct ClaimMarker {
+    pub backend: BackendId,
+    pub seen: u64,
+    pub token: u64,
 }

@@ -1,13 +1,16 @@
 //! Commands that rebuild a site from a copy of its metadata.
 
-use mucura_types::{ChunkId, DriveId, NodeId, StoreId, Timestamp};
+use bytes::Bytes;
+use mucura_types::{BucketId, ChunkId, DriveId, NodeId, StoreId, Timestamp, WriteId};
 use serde::{Deserialize, Serialize};
 
-use super::PutObject;
 use super::declaration::commands;
+use super::{NewCopy, PutObject};
 use crate::decide::rebuild;
-use crate::record::{FoundObject, FoundShards, NodeRecord, ShardException};
-use crate::reply_type::StoredVersion;
+use crate::hold::{self, HoldCause};
+use crate::record::{Attributes, FoundObject, FoundShards, NodeRecord, Seal, ShardException, VersionSummary};
+use crate::reply_type::{Completion, StoredVersion};
+use crate::search::{self, Finding};
 
 commands! {
     pub enum RebuildCommand {
@@ -29,6 +32,28 @@ commands! {
             number: 67, since: 1, reply: StoredVersion,
             stores_data: true,
             decide: |c, cx| rebuild::bring_back(&c.put, c.written, cx.stamps, cx.rows),
+        }
+        RecoverVersion {
+            number: 106, since: 8, reply: (),
+            stores_data: true,
+            decide: |c, cx| search::recover(c, cx.stamps, cx.rows),
+        }
+        NoteFindings {
+            number: 107, since: 8, reply: (),
+            stores_data: true,
+            decide: |c, cx| search::note_findings(&c.findings, cx.rows),
+        }
+        ForgetSearchNotes {
+            number: 108, since: 8, reply: Completion,
+            decide: |_, cx| search::forget_notes(cx.rows),
+        }
+        StartHold {
+            number: 109, since: 8, reply: (),
+            decide: |_, cx| Ok(hold::start(HoldCause::Operator, cx.stamps, cx.rows)?),
+        }
+        EndHold {
+            number: 110, since: 8, reply: (),
+            decide: |c, cx| hold::end(c.since, cx.stamps, cx.rows),
         }
     }
 }
@@ -58,12 +83,49 @@ pub struct AdoptDrive {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PlaceShards(pub FoundPlaces);
 
-/// Adds an object that was written before the site was rebuilt, and that its metadata did not know.
+/// What releases before format version 8 sent instead of [`RecoverVersion`]. Their logs still hold it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct BringBack {
     pub put: PutObject,
     /// When it was written, by which it is older than what clients wrote since.
     pub written: Timestamp,
+}
+
+/// Stores a version that was written before the site was rebuilt, and that its metadata did not know.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct RecoverVersion {
+    pub bucket: BucketId,
+    pub key: Bytes,
+    /// The write that first stored the body. The command does nothing if the metadata knows it.
+    pub body: WriteId,
+    pub copy: NewCopy,
+    pub summary: VersionSummary,
+    pub seal: Option<Seal>,
+    pub attributes: Attributes,
+    /// When its upload began, but not before that of an earlier version of the key that was found too.
+    pub written: Timestamp,
+    /// The site's last change when the upload began. Data from before format version 8 does not say.
+    pub after: Option<u64>,
+}
+
+/// Adds to the report what was found and is not stored.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct NoteFindings {
+    pub findings: Vec<Finding>,
+}
+
+/// Deletes the findings that a new search replaces, or after the hold the evidence that the search used.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct ForgetSearchNotes;
+
+/// Starts a hold because an operator asks for it.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct StartHold;
+
+/// Ends the hold, unless it has got another cause since it had this date, or a search is running.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct EndHold {
+    pub since: Timestamp,
 }
 
 /// The places of shards that differ from what the copy of the metadata said.
@@ -88,7 +150,7 @@ pub enum SearchStage {
     Compared,
     /// All newer objects are back that can be. Other drives may still come.
     Whole,
-    /// No other drives will come.
+    /// No other drives will come. From format version 8, [`EndHold`] says so.
     Ends,
 }
 

@@ -15,7 +15,7 @@ use crate::reply::{MalformedCommand, Rejection};
 use crate::view::View as _;
 
 /// Notes that stored bodies may have to move, and changes the record of the site's placement.
-pub(super) fn note_change(rows: &Overlay<'_>, change: impl FnOnce(&mut PlacementRecord)) -> Found<()> {
+pub(crate) fn note_change(rows: &Overlay<'_>, change: impl FnOnce(&mut PlacementRecord)) -> Found<()> {
     let mut record = query::placement(rows)?.unwrap_or_default();
     record.changes += 1;
     change(&mut record);

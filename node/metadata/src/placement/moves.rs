@@ -8,10 +8,10 @@ use super::{keys, query};
 use crate::command::{NewCopy, SwapBody, Written};
 use crate::decide::Decided;
 use crate::decide::garbage::discard;
-use crate::decide::object::store_body;
+use crate::decide::object::{self, store_body};
 use crate::keys::BLOB;
 use crate::overlay::Overlay;
-use crate::query::{Found, chunks_of_write, rebuild, session};
+use crate::query::{Found, chunks_of_write, session, unended_rebuild};
 use crate::record::{Garbage, GarbageClass};
 use crate::reply::{MalformedCommand, Rejection};
 use crate::site_clock::Stamps;
@@ -31,6 +31,27 @@ pub(crate) fn swap_body(swap: &SwapBody, stamps: &mut Stamps, rows: &Overlay<'_>
     };
     rows.put(keys::moved_body(swap.body), &MovedBody { copy, size });
     discard_copy(old, GarbageClass::Moved, stamps, rows);
+    Ok(())
+}
+
+/// Whether a rebuilt site still searches for the data of this write.
+fn was_found(write: WriteId, rows: &Overlay<'_>) -> Found<bool> {
+    Ok(unended_rebuild(rows)?.is_some_and(|state| state.may_lack(write.session)))
+}
+
+/// Records the copy of a body that a rebuilt site has found, and that its metadata lacks.
+pub(crate) fn attach_body(body: WriteId, found: &NewCopy, size: u64, rows: &Overlay<'_>) -> Decided {
+    let copy = match found {
+        NewCopy::Drives(Written::Chunks { write, chunks, epoch }) if was_found(*write, rows)? => {
+            object::store_chunks((*write, chunks, *epoch), size, rows)?;
+            BodyCopy { write: *write, backend: None }
+        }
+        NewCopy::Drives(written) => store_chunks(written, size, rows)?,
+        NewCopy::Blobs { backend, write, blobs } => store_blobs(*backend, *write, blobs, size, rows)?,
+    };
+    if copy.write != body {
+        rows.put(keys::moved_body(body), &MovedBody { copy, size });
+    }
     Ok(())
 }
 
@@ -55,8 +76,7 @@ fn store_blobs(
 ) -> Decided<BodyCopy> {
     query::backend(rows, backend)?.ok_or(Rejection::NoSuchBackend)?;
     // Blobs without a record are swept once their session has ended, but not while a rebuilt site looks for them.
-    let was_found =
-        rebuild(rows)?.is_some_and(|state| state.ended.is_none() && state.may_lack(write.session));
+    let was_found = was_found(write, rows)?;
     if !was_found && session(rows, write.session)?.is_none() {
         return Err(Rejection::WriteSessionEnded.into());
     }

@@ -12,6 +12,7 @@ use super::record::{
 };
 use crate::codec::Record;
 use crate::execute::ExecuteError;
+use crate::hold::hold;
 use crate::keys::{
     BACKEND, BLOB, BLOB_GARBAGE, CLASS, DAMAGED_BLOB, MOVE_SUM, PLACEMENT, POOL_OF_DRIVE, POOL_OF_TABLE,
     after, all,
@@ -134,14 +135,15 @@ pub fn blob_damage(view: &dyn View, backend: BackendId, write: WriteId) -> Found
     records(view, all(&keys::blobs_of(DAMAGED_BLOB, backend, write)), usize::MAX, keys::parse_blob)
 }
 
-/// Up to `max` items of garbage of a back end, oldest first, that arose within `times`.
+/// Up to `max` items of garbage of a back end, oldest first, that arose within `times`. Those
+/// that a hold covers are left out.
 pub fn blob_garbage(
     view: &dyn View,
     backend: BackendId,
     times: RangeInclusive<Timestamp>,
     max: usize,
 ) -> Found<Vec<BlobGarbage>> {
-    let mut found = Vec::new();
+    let (mut found, hold) = (Vec::new(), hold(view)?);
     let first = keys::blob_garbage(BlobGarbage { backend, since: *times.start(), write: WriteId::default() });
     each(view, (first, all(&keys::of_backend(BLOB_GARBAGE, backend)).1), |key, _| {
         let item =
@@ -149,7 +151,7 @@ pub fn blob_garbage(
         if item.since > *times.end() || found.len() == max {
             return Ok(ControlFlow::Break(()));
         }
-        found.push(item);
+        found.extend(hold.as_ref().is_none_or(|hold| !hold.covers_write(item.write)).then_some(item));
         Ok(ControlFlow::Continue(()))
     })?;
     Ok(found)

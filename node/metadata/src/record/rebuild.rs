@@ -24,7 +24,7 @@ pub struct RebuildRecord {
     pub compared: Option<Timestamp>,
     /// When also all newer objects were back that could be; none: they are not yet.
     pub searched: Option<Timestamp>,
-    /// When the search for shards ended. From then on, those that the metadata does not know are garbage.
+    /// When an operator ended the hold. From then on, shards that the metadata does not know are garbage.
     pub ended: Option<Timestamp>,
     pub found: FoundShards,
 }
@@ -36,7 +36,7 @@ impl RebuildRecord {
     }
 
     /// Whether a version was written after a found object that was written then. What the copy had was not.
-    pub fn is_newer(&self, order: Order, modified: Timestamp, written: Timestamp) -> bool {
+    pub(crate) fn is_newer(&self, order: Order, modified: Timestamp, written: Timestamp) -> bool {
         let is_since = order.time.timestamp() >= self.begun || modified >= self.begun;
         is_since && modified >= written
     }

@@ -5,11 +5,13 @@ use mucura_types::PlacementTable;
 use super::*;
 use crate::accounts::{EntryCursor, StoredEntry};
 use crate::codec::{Record, Version};
+use crate::hold::{Hold, NewTrash};
 use crate::imports::{FormerUser, FormerVersion, ImportProblem, ImportProgress, ImportSource};
 use crate::placement::{
-    BackendRecord, BlobDamage, BlobRecord, BlobSum, ClassTarget, MoveSum, MovedBody, PlacementRecord,
-    PoolName, QueuedMove,
+    BackendRecord, BlobDamage, BlobRecord, BlobSum, ClassTarget, MarkerRecord, MoveSum, MovedBody,
+    PlacementRecord, PoolName, QueuedMove,
 };
+use crate::search::{Finding, FindingCounts, LastRemoval, ReachedPeer};
 use crate::site_clock::SiteClock;
 use crate::usage::{BucketUsage, PeriodUsage, TrashAge, UploadUsage, Usage};
 
@@ -50,24 +52,30 @@ records! {
     DriveRecord, "drive": [Version::current(1)];
     Event, "event": [Version::current(1)];
     ExchangeRecord, "exchange": [Version::current(1)];
+    Finding, "finding": [Version::current(1)];
+    FindingCounts, "finding counts": [Version::current(1)];
     FollowedDirectory, "followed directory": [Version::current(1)];
     FormerUser, "former user": [Version::current(1)];
     FormerVersion, "former version": [Version::current(1)];
     GarbageItem, "garbage": [Version::current(1)];
+    Hold, "hold": [Version::current(1)];
     ImportProblem, "import problem": [Version::current(1)];
     ImportProgress, "import progress": [Version::current(1)];
     ImportSource, "import source": [Version::current(1)];
     IncomingBucket, "incoming bucket": [Version::current(1)];
     Invitation, "invitation": [Version::current(1)];
     LastDirectoryChange, "last directory change": [Version::current(1)];
+    LastRemoval, "last removal": [Version::current(1)];
     LossRecord, "loss": [Version::current(1)];
     LostSites, "lost sites": [Version::current(1)];
     LostVersion, "lost version": [Version::current(1)];
     MaintenanceEnd, "maintenance": [Version::current(1)];
+    MarkerRecord, "marker": [Version::current(1)];
     MissingBody, "missing body": [Version::current(1)];
     MissingSum, "missing sum": [Version::current(1)];
     MovedBody, "moved body": [Version::current(1)];
     MoveSum, "move sum": [Version::current(1)];
+    NewTrash, "new trash": [Version::current(1)];
     NodeLabels, "node labels": [Version::current(1)];
     NodeRecord, "node": [Version::current(1)];
     NotificationRule, "notification rule": [Version::current(1)];
@@ -82,6 +90,7 @@ records! {
     QueuedMove, "queued move": [Version::current(1)];
     QueueOfUser, "queue of user": [Version::current(1)];
     QueueRecord, "queue": [Version::current(1)];
+    ReachedPeer, "reached peer": [Version::current(1)];
     RebuildRecord, "rebuild": [Version::current(1)];
     RecoveryRecord, "recovery": [Version::current(1)];
     ReplicationDocument, "replication document": [Version::current(1)];

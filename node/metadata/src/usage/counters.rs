@@ -11,7 +11,10 @@ use super::query::{bucket_usage, owner_usage};
 use super::record::{Amount, BucketUsage, Phase, UploadUsage, Usage};
 use super::trash_age;
 use crate::codec::decode;
-use crate::keys::{BUCKET, CURRENT_VERSION, OTHER_VERSION, PART, TRASH, UPLOAD, bucket_id, parse_upload};
+use crate::hold;
+use crate::keys::{
+    BUCKET, CURRENT_VERSION, OTHER_VERSION, PART, TRASH, UPLOAD, bucket_id, parse_trash, parse_upload,
+};
 use crate::overlay::Overlay;
 use crate::query::{Found, get};
 use crate::record::{BucketRecord, PartRecord, TrashedVersion, VersionSummary};
@@ -120,10 +123,12 @@ impl Counters<'_> {
         if let Some(counter) =
             self.of(bucket)?.as_mut().filter(|counter| counter.includes(Phase::Trash, rest))
         {
+            let (owner, (_, place)) = (counter.owner, parse_trash(&write.key).ok_or(BAD_KEY)?);
             replace(
                 &mut counter.usage.trash,
-                versions.map(|trashed| trashed.map(|it| it.version.summary.size)),
+                versions.each_ref().map(|trashed| trashed.as_ref().map(|it| it.version.summary.size)),
             );
+            hold::count_trash(owner, place.order, &versions, self.after)?;
         }
         Ok(())
     }

@@ -10,6 +10,7 @@ use super::query::{bucket_usage, owner_usage};
 use super::record::{Amount, Usage};
 use crate::accounts::{BucketSettings, Entry, EntryId, Kind, Value, entry, indexed, site_subject};
 use crate::decide::Decided;
+use crate::hold::unheld_trash;
 use crate::query::{self, Found};
 use crate::record::{BucketRecord, Versioning};
 use crate::reply::Rejection;
@@ -250,7 +251,11 @@ fn excess(
         }));
     }
     let Allowance { quota, usage } = Allowance::of_owner(after, own, owner)?;
-    let trash = quota.bytes.filter(|limit| usage.trash.bytes > limit.saturating_mul(TRASH_FACTOR));
+    let passed_by = |bytes: u64| quota.bytes.filter(|limit| bytes > limit.saturating_mul(TRASH_FACTOR));
+    let mut trash = passed_by(usage.trash.bytes);
+    if trash.is_some() {
+        trash = passed_by(unheld_trash(after, owner, usage.trash.bytes)?);
+    }
     let Some((measure, limit)) =
         passed(quota, change(usage.total())).or(trash.map(|limit| (Measure::Trash, limit)))
     else {
