@@ -23,6 +23,7 @@ mod command;
 mod decide;
 mod execute;
 mod format_version;
+pub mod hold;
 pub mod imports;
 mod keys;
 pub mod merge;
@@ -32,6 +33,7 @@ mod query;
 mod record;
 mod reply;
 mod reply_type;
+pub mod search;
 mod site_clock;
 pub mod usage;
 mod view;
@@ -54,16 +56,16 @@ pub use query::{
     copy_notes_for, copy_notes_from, current_version, directory_after, directory_of, directory_page, drives,
     entries, events, exchange, first_untaken, followed_directory, format_version, found_objects, garbage,
     garbage_of_write, has_conflict, has_objects, hiding_markers, incoming_buckets, is_accepted_by,
-    is_handed_over, is_incomplete, is_invited, is_shared, keys_of_user, lag, last_directory_change,
-    last_removed, last_start, list_folders, list_objects, list_parts, list_trash, list_uploads,
-    list_versions, losses, lost_sites, lost_versions, maintenance, missing_bodies, missing_body,
-    missing_bytes, newest_version, node, node_labels, nodes, notification_rules, overlong_feeds, page, part,
-    parts_of_upload, parts_within, paused_works, peers, places, progress, queue, queues, rebuild,
-    recallable_versions, recovery, refusal_of_write, removed_nodes, replaced_versions, replication_document,
-    return_reports, scope, session, sessions, settings, shared_keys, shared_with, shortened, site,
-    site_clock, table, tables, target_users, trashed_at, upload, user, user_by_key, user_by_name, users,
-    version, version_at, version_modified, versions_from, visit_versions, was_set_back, webhook, webhooks,
-    whole_through,
+    is_handed_over, is_incomplete, is_invited, is_searching, is_shared, keys_of_user, lag,
+    last_directory_change, last_removed, last_start, list_folders, list_objects, list_parts, list_trash,
+    list_uploads, list_versions, losses, lost_sites, lost_versions, maintenance, missing_bodies,
+    missing_body, missing_bytes, newest_version, node, node_labels, nodes, notification_rules,
+    overlong_feeds, page, part, parts_of_upload, parts_within, paused_works, peers, places, progress, queue,
+    queues, rebuild, recallable_versions, recovery, refusal_of_write, removed_nodes, replaced_versions,
+    replication_document, return_reports, scope, session, sessions, settings, shared_keys, shared_with,
+    shortened, site, site_clock, table, tables, target_users, trashed_at, unended_rebuild, upload, user,
+    user_by_key, user_by_name, users, version, version_at, version_modified, versions_from, visit_versions,
+    was_set_back, webhook, webhooks, whole_through,
 };
 pub use record::{
     APPROVE_INCOMING, AccessKeyRecord, Acknowledged, Acl, Admission, Attributes, Body, Brake, BucketDocument,

@@ -31,7 +31,6 @@ use crate::keys::{self, VersionTable};
 use crate::record::{BucketDocument, BucketRecord, SettingValue};
 use crate::site_clock::SiteClock;
 use crate::view::View;
-use version_rows::each_version;
 
 pub use chunks::{chunk, chunk_at, chunks_at_risk, chunks_from, chunks_of_write, garbage, garbage_of_write};
 pub use copies::{
@@ -49,7 +48,7 @@ pub use listing::{ListPage, ListQuery, ListedObject, list_folders, list_objects}
 pub use losses::{losses, lost_versions, recallable_versions};
 pub(crate) use notification::{count_queues_of, waiting_of_bucket};
 pub use notification::{events, notification_rules, queue, queues, target_users, webhook, webhooks};
-pub use rebuild::{found_objects, rebuild};
+pub use rebuild::{found_objects, is_searching, rebuild, unended_rebuild};
 pub(crate) use recovery::{gap_around, number_gaps, unknown_change};
 pub use recovery::{is_incomplete, last_start, recovery, was_set_back};
 pub use replication::{
@@ -76,7 +75,7 @@ pub use uploads::{
     list_uploads, part, parts_of_upload, parts_within, upload,
 };
 pub use users::{keys_of_user, user, user_by_key, user_by_name, users};
-pub(crate) use version_rows::newest_in;
+pub(crate) use version_rows::{each_version, newest_in};
 pub use versions::{
     ListedVersion, VersionPage, VersionQuery, current_version, list_versions, newest_version, places,
     version, version_modified, versions_from, visit_versions,

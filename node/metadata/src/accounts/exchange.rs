@@ -16,11 +16,13 @@ use super::value::Value;
 use crate::codec::encoded_len;
 use crate::command::TakeEntries;
 use crate::decide::Decided;
+use crate::decide::recovery::note_revoked;
 use crate::keys::after;
 use crate::overlay::Overlay;
 use crate::query::{self, Found, each, get};
 use crate::record::RecoveryRecord;
 use crate::reply::Rejection;
+use crate::search::{Fate, note_removed_again};
 use crate::site_clock::Stamps;
 use crate::view::View;
 
@@ -126,6 +128,9 @@ pub(crate) fn take(take: &TakeEntries, stamps: &mut Stamps, rows: &Overlay<'_>) 
             None => entry.record.keep_until.is_none_or(|until| until > stamps.timestamp()),
         };
         if is_new {
+            if let Some(old) = old.as_ref().filter(|_| entry.id.author == own) {
+                report_revoked(entry, old, rows)?;
+            }
             // Each entry gets a position of its own, so that a page can end after any of them.
             let new = StoredEntry { record: entry.record.clone(), position: stamps.end_change() };
             write(&entry.id, old.as_ref(), &new, rows);
@@ -134,6 +139,19 @@ pub(crate) fn take(take: &TakeEntries, stamps: &mut Stamps, rows: &Overlay<'_>) 
     let cursor = EntryCursor { through: page.through, recovery: recovery.through };
     rows.put(keys::cursor(*from, rows.format_version()), &cursor);
     Ok(())
+}
+
+/// Reports a key or a share that the metadata copy had, if `entry` brings back this site's own revocation of it.
+fn report_revoked(entry: &Entry, old: &StoredEntry, rows: &Overlay<'_>) -> Found<()> {
+    match (&old.record.value, entry.value()) {
+        (Some(Value::Key(_)), Some(Value::Key(new))) if new.enabled => Ok(()),
+        (Some(Value::Key(key)), _) if key.enabled => note_revoked(&entry.id.name, rows),
+        (Some(Value::Share(share)), None | Some(Value::ShareRevoked)) => {
+            let name = (share.bucket, share.path.as_bytes(), old.position);
+            note_removed_again(Fate::ShareRevoked, name, Some(share.created), rows)
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Whether the site `own` accepts this entry from the peer `from`. Changes of its own that it may have lost lie

@@ -23,6 +23,7 @@ use crate::record::{
     ScopeRecord, SentVersion, VersionPlace, VersionRecord,
 };
 use crate::reply::{MalformedCommand, Rejection};
+use crate::search::{self, Fate};
 use crate::site_clock::Stamps;
 use crate::view::View;
 
@@ -91,6 +92,9 @@ pub(crate) fn take_page(take: &TakePage, stamps: &mut Stamps, rows: &Overlay<'_>
         _ => return Err(Rejection::OutOfTurn.into()),
     };
     let floor = comparison.map_or_else(|| page.context.clone(), |under_way| under_way.floor);
+    if merger.record.lost_through > 0 {
+        search::note_reached(bucket.id, page.context.last(stamps.site()), rows)?;
+    }
     merger.take(*from, &page.changes, stamps, rows)?;
     merger.compare(page, stamps, rows)?;
     merger.taken.learn_removals(&their_taken(page));
@@ -346,6 +350,11 @@ impl<'a> Merger<'a> {
             state.dots.remove_what_is_gone(&their_dots, &their_taken, &mut self.taken);
             if state != before {
                 let exists = state.dots.exist();
+                if !exists && self.record.lost_through > 0 && !version.summary.delete_marker {
+                    let (name, written) =
+                        ((self.bucket.id, &key[..], order.sequence), version.summary.modified);
+                    search::note_removed_again(Fate::ObjectRemoved, name, Some(written), rows)?;
+                }
                 let mut after = version.clone();
                 after.set_merge_state(order, state);
                 self.write(key, order, (Some(version), exists.then_some(after)), false, stamps, rows)?;

@@ -79,7 +79,7 @@ pub(crate) fn take_body(take: &TakeBody, stamps: &mut Stamps, rows: &Overlay<'_>
 }
 
 /// Forgets that the bytes of a version are missing, because the version is removed.
-pub(super) fn forget(
+pub(crate) fn forget(
     bucket: BucketId,
     order: Order,
     stamps: &mut Stamps,

@@ -2,7 +2,8 @@
 
 use bytes::Bytes;
 use mucura_types::{
-    Adler32, BucketId, CHUNK_BYTES_MAX, ChunkId, GRANTS_MAX, INLINE_BYTES_MAX, Order, Timestamp,
+    Adler32, BucketId, CHUNK_BYTES_MAX, ChunkId, GRANTS_MAX, INLINE_BYTES_MAX, Order, Timestamp, UserId,
+    WriteId,
 };
 
 use crate::codec::encoded_len;
@@ -12,18 +13,19 @@ use crate::command::{
 use crate::decide::version::{Slot, has_tags, lock_of};
 use crate::decide::{Decided, Refused};
 use crate::execute::ExecuteError;
+use crate::hold;
 use crate::keys;
 use crate::merge::Dot;
 use crate::overlay::Overlay;
 use crate::query;
 use crate::record::{
-    Attributes, Body, BucketRecord, ETag, Encryption, EncryptionMethod, NullVersion, ObjectAction, Seal,
-    VersionId, VersionRecord, VersionSummary, Versioning,
+    Attributes, Body, BucketRecord, ChunkRecord, ETag, Encryption, EncryptionMethod, NullVersion,
+    ObjectAction, Seal, VersionId, VersionRecord, VersionSummary, Versioning,
 };
 use crate::reply::{MalformedCommand, Rejection};
 use crate::reply_type::{Deleted, StoredVersion};
 use crate::site_clock::Stamps;
-use crate::usage;
+use crate::{search, usage};
 
 /// The longest key (S3, object keys), bytes.
 const KEY_BYTES_MAX: usize = 1024;
@@ -99,6 +101,13 @@ pub(crate) fn put(
 pub(crate) fn delete(delete: &DeleteObject, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided<Deleted> {
     let bucket = writable_bucket(delete.bucket, delete.condition.if_match.is_some(), rows)?;
     let slot = Slot::open(&bucket, &delete.key, rows)?;
+    if delete.version.is_none_or(|id| id == VersionId::Null) {
+        // The deletion would spare the versions that this site has lost, and that a linked site is about to send back.
+        if rows.format_version() >= hold::FORMAT_VERSION && query::is_incomplete(rows, bucket.id)? {
+            return Err(Rejection::BucketRecovers.into());
+        }
+        search::note_removal(bucket.id, &delete.key, stamps.timestamp(), rows)?;
+    }
     match delete.version {
         Some(id) => delete_version(&slot, id, delete, stamps, rows),
         None => delete_current(&slot, &bucket, delete, stamps, rows),
@@ -140,6 +149,22 @@ fn delete_current(
     if bucket.versioning == Versioning::Never && !hides {
         return Ok(Deleted { existed, version: None, marker: false });
     }
+    let (order, marker) = add_marker(slot, delete.by, null, stamps, rows)?;
+    if null && slot.newest_order() > Some(order) {
+        // The marker of another site for the same version sorts above this one, which is found by this row alone.
+        rows.put(keys::null_version(bucket.id, &delete.key), &NullVersion(order));
+    }
+    Ok(Deleted { existed, version: Some(marker), marker: true })
+}
+
+/// Adds a delete marker above the newest version, which the caller has retired or removed.
+pub(crate) fn add_marker(
+    slot: &Slot<'_>,
+    owner: UserId,
+    null: bool,
+    stamps: &mut Stamps,
+    rows: &Overlay<'_>,
+) -> Result<(Order, VersionId), ExecuteError> {
     let order = stamps.marker_order(slot.newest_order());
     let seen = slot.seen(stamps, rows)?;
     let marker = VersionRecord {
@@ -149,7 +174,7 @@ fn delete_current(
             size: 0,
             etag: ETag::default(),
             modified: stamps.timestamp(),
-            owner: delete.by,
+            owner,
             checksum: None,
             adler32: Adler32::default(),
             storage_class: None,
@@ -161,11 +186,7 @@ fn delete_current(
         seen,
     };
     slot.put(order, &marker, ObjectAction::AddMarker, Vec::new(), rows);
-    if null && slot.newest_order() > Some(order) {
-        // The marker of another site for the same version sorts above this one, which is found by this row alone.
-        rows.put(keys::null_version(bucket.id, &delete.key), &NullVersion(order));
-    }
-    Ok(Deleted { existed, version: Some(marker.id(order)), marker: true })
+    Ok((order, marker.id(order)))
 }
 
 /// Whether deleting a key without a current version would only add a delete marker that passes a quota.
@@ -363,12 +384,21 @@ pub(crate) fn store_body(
     if query::session(rows, write.session)?.is_none() {
         return Err(Rejection::WriteSessionEnded.into());
     }
+    store_chunks((write, chunks, epoch), seal.map_or(size, |seal| seal.stored), rows)?;
+    Ok(Body::Chunks(write))
+}
+
+/// Writes the records of chunks that were placed in `epoch`, and that hold `stored` bytes together.
+pub(crate) fn store_chunks(
+    (write, chunks, epoch): (WriteId, &[ChunkRecord], u64),
+    stored: u64,
+    rows: &Overlay<'_>,
+) -> Decided {
     match query::site(rows)? {
         None => return Err(Rejection::NotInitialised.into()),
         Some(site) if site.epoch != epoch => return Err(Rejection::StaleEpoch { current: site.epoch }.into()),
         Some(_) => {}
     }
-    let stored = seal.map_or(size, |seal| seal.stored);
     // Each chunk begins where the one before ends, and together they are the whole body.
     let mut end = 0;
     let sound = chunks.iter().all(|chunk| {
@@ -389,7 +419,7 @@ pub(crate) fn store_body(
             rows.put_empty(keys::chunk_at_risk(id));
         }
     }
-    Ok(Body::Chunks(write))
+    Ok(())
 }
 
 /// Has other sites get a version that they lack, though they should have it.

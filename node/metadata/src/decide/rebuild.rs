@@ -7,7 +7,6 @@ use mucura_types::{DriveId, NodeId, SessionId, StoreId, Timestamp};
 use crate::command::{FoundPlaces, NewPlaces, PutObject, SearchStage};
 use crate::decide::{Decided, chunk, next_number, object, recovery, session, topology};
 use crate::execute::ExecuteError;
-use crate::keys;
 use crate::overlay::Overlay;
 use crate::query;
 use crate::record::{ChunkRecord, DriveRecord, FoundShards, FoundWhat, NodeRecord, RebuildRecord};
@@ -15,6 +14,7 @@ use crate::reply::{MalformedCommand, Rejection};
 use crate::reply_type::StoredVersion;
 use crate::site_clock::Stamps;
 use crate::view::View;
+use crate::{hold, keys, placement};
 
 /// So many drives may have joined after the copy was written. They keep their numbers, which new ones do not get.
 const DRIVES_APART: u32 = 100;
@@ -34,7 +34,7 @@ pub(crate) fn begin(id: NodeId, node: &NodeRecord, stamps: &mut Stamps, rows: &O
         rows.delete(keys::node(old));
         rows.put(keys::removed_node(old), &record);
     }
-    let open_sessions: BTreeSet<SessionId> = query::sessions(rows)?.into_keys().collect();
+    let mut open_sessions: BTreeSet<SessionId> = query::sessions(rows)?.into_keys().collect();
     for old in &open_sessions {
         session::forget(*old, rows)?;
     }
@@ -53,6 +53,14 @@ pub(crate) fn begin(id: NodeId, node: &NodeRecord, stamps: &mut Stamps, rows: &O
     topology::raise_level(rows)?;
     topology::next_epoch(rows)?;
     recovery::begin_after_rebuild(stamps, rows)?;
+    // The copy may be from a site whose own search had not ended, and this search takes that one over.
+    if query::format_version(rows)? >= hold::FORMAT_VERSION
+        && let Some(unended) = query::unended_rebuild(rows)?
+    {
+        last_session = unended.last_session;
+        open_sessions.extend(unended.open_sessions);
+        late_drives.extend(unended.late_drives);
+    }
     let record = RebuildRecord {
         begun: stamps.timestamp(),
         copied,
@@ -161,7 +169,11 @@ pub(crate) fn place_shards(found: &FoundPlaces, stamps: &Stamps, rows: &Overlay<
         }
     }
     if found.stage == SearchStage::Begins {
-        for what in [FoundWhat::Lost, FoundWhat::Unknown] {
+        let is_in_findings = rows.format_version() >= hold::FORMAT_VERSION;
+        for what in [FoundWhat::Lost, FoundWhat::Unknown]
+            .into_iter()
+            .chain(is_in_findings.then_some(FoundWhat::CameBack))
+        {
             query::found_objects(rows, what)?
                 .iter()
                 .for_each(|object| rows.delete(keys::found_object(object)));
@@ -176,7 +188,13 @@ pub(crate) fn place_shards(found: &FoundPlaces, stamps: &Stamps, rows: &Overlay<
         }
     }
     rebuild.found = found.total;
+    let has_holds = rows.format_version() >= hold::FORMAT_VERSION;
+    if has_holds && found.stage == SearchStage::Whole && placement::placement(rows)?.is_some() {
+        // What was recovered may not be where its storage class belongs.
+        placement::note_change(rows, |_| ())?;
+    }
     match found.stage {
+        SearchStage::Begins if has_holds => rebuild.searched = None,
         SearchStage::Begins | SearchStage::GoesOn => {}
         SearchStage::Compared => rebuild.compared = Some(stamps.timestamp()),
         SearchStage::Whole => rebuild.searched = Some(stamps.timestamp()),

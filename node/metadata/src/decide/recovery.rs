@@ -11,6 +11,7 @@ use crate::changes;
 use crate::command::{DirectoryRange, TakeBack};
 use crate::decide::{Decided, Refused, bucket, feed, next_number, users};
 use crate::execute::ExecuteError;
+use crate::hold::{self, HoldCause};
 use crate::keys;
 use crate::overlay::Overlay;
 use crate::query;
@@ -19,6 +20,7 @@ use crate::record::{
     Replication, Scope, ScopeRecord, SentItem, UserRecord,
 };
 use crate::reply::Rejection;
+use crate::search::{Fate, note_removed_again};
 use crate::site_clock::Stamps;
 
 /// How many changes a site may make in a millisecond, on the average, so that its numbers do not overtake the clock.
@@ -59,10 +61,12 @@ pub(super) fn begin_after_rebuild(stamps: &mut Stamps, rows: &Overlay<'_>) -> Re
         return Ok(());
     }
     let (last, by_clock) = (stamps.clock().sequence, stamps.settled().0.saturating_mul(NUMBERS_PER_MS));
-    let next = by_clock.max(last.saturating_add(2 * START_NUMBERS));
+    // Numbers that are ahead of the clock would be given again after a second rebuild from the same copy.
+    let follows_clock = rows.format_version() >= hold::FORMAT_VERSION && by_clock > last.saturating_add(1);
+    let next = if follows_clock { by_clock } else { by_clock.max(last.saturating_add(2 * START_NUMBERS)) };
     stamps.go_on_after(next);
     leave_out((last, next), rows)?;
-    match note_set_back(last + 1, stamps, rows) {
+    match note_lost_changes(last + 1, stamps, rows) {
         Err(Refused::Broken(error)) => Err(error),
         Ok(_) | Err(Refused::Rejection(_)) => Ok(()),
     }
@@ -80,6 +84,14 @@ fn leave_out(gap: (u64, u64), rows: &Overlay<'_>) -> Result<(), ExecuteError> {
 
 /// Notes that a peer has seen a change of this site which it never made by its own account.
 pub(crate) fn note_set_back(seen: u64, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
+    if note_lost_changes(seen, stamps, rows)? {
+        hold::start(HoldCause::Rollback, stamps, rows)?;
+    }
+    Ok(())
+}
+
+/// Starts to fetch the changes around `seen` from the peers. Returns false if their loss is known already.
+fn note_lost_changes(seen: u64, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided<bool> {
     let (record, newest) = (query::recovery(rows)?, stamps.clock().sequence);
     let (last, through) = match query::gap_around(rows, seen)? {
         Some(gap) => gap,
@@ -96,7 +108,7 @@ pub(crate) fn note_set_back(seen: u64, stamps: &mut Stamps, rows: &Overlay<'_>) 
         None => return Err(Rejection::OutOfTurn.into()),
     };
     if through <= record.through {
-        return Ok(());
+        return Ok(false);
     }
     let lost = Lost { last, through };
     for (bucket, before) in query::bucket_scopes(rows)? {
@@ -111,7 +123,7 @@ pub(crate) fn note_set_back(seen: u64, stamps: &mut Stamps, rows: &Overlay<'_>) 
     let pending = query::peers(rows)?.into_keys().collect();
     let new = RecoveryRecord { last, through, pending, ..RecoveryRecord::default() };
     rows.put(keys::RECOVERY, &new);
-    Ok(())
+    Ok(true)
 }
 
 /// The numbers of the changes that a site may lack.
@@ -195,6 +207,10 @@ fn take_items(
     Ok(())
 }
 
+pub(crate) fn note_revoked(access_key: &str, rows: &Overlay<'_>) -> Result<(), ExecuteError> {
+    note_removed_again(Fate::AccessKeyRevoked, (BucketId(0), access_key.as_bytes(), 0), None, rows)
+}
+
 /// Disables an access key that was disabled at another site.
 fn revoke(item: &SentItem, stamps: &Stamps, rows: &Overlay<'_>) -> Result<(), ExecuteError> {
     if let SentItem::AccessKey { access_key, record: Some(record) } = item
@@ -202,6 +218,9 @@ fn revoke(item: &SentItem, stamps: &Stamps, rows: &Overlay<'_>) -> Result<(), Ex
         && let Some(here) =
             query::user_by_key(rows, access_key)?.filter(|here| here.user.site() == stamps.site())
     {
+        if here.enabled {
+            note_revoked(access_key, rows)?;
+        }
         rows.put_access_key(access_key, &AccessKeyRecord { enabled: false, ..here });
     }
     Ok(())
@@ -222,6 +241,9 @@ fn replace(
         SentItem::AccessKey { access_key, record: Some(record) } if record.user.site() == own => {
             // The user may have been removed since.
             if query::user(rows, record.user)?.is_some() {
+                if !record.enabled && query::user_by_key(rows, access_key)?.is_some_and(|here| here.enabled) {
+                    note_revoked(access_key, rows)?;
+                }
                 rows.put_access_key(access_key, record);
             }
             Ok(())
@@ -306,11 +328,18 @@ fn remove(item: &DirectoryItem, rows: &Overlay<'_>) -> Result<(), ExecuteError> 
     match item {
         DirectoryItem::User(user) => {
             if let Some(record) = query::user(rows, *user)? {
+                note_removed_again(
+                    Fate::UserRemoved,
+                    (BucketId(0), record.name.as_bytes(), user.0),
+                    None,
+                    rows,
+                )?;
                 users::remove(*user, &record, rows)?;
             }
         }
         DirectoryItem::AccessKey(access_key) => {
             if let Some(record) = query::user_by_key(rows, access_key)? {
+                note_revoked(access_key, rows)?;
                 rows.remove_access_key(access_key, record.user);
             }
         }

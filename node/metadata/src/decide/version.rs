@@ -26,7 +26,7 @@ use crate::record::{
 };
 use crate::reply::Rejection;
 use crate::site_clock::Stamps;
-use crate::usage;
+use crate::{search, usage};
 
 /// A key of a bucket with its newest version.
 pub(crate) struct Slot<'a> {
@@ -48,7 +48,7 @@ impl<'a> Slot<'a> {
     }
 
     /// The same key as the rows have it by now.
-    pub(super) fn reopened(&self, rows: &Overlay<'_>) -> Result<Self, ExecuteError> {
+    pub(crate) fn reopened(&self, rows: &Overlay<'_>) -> Result<Self, ExecuteError> {
         Self::open(self.object.bucket, self.object.key, rows)
     }
 
@@ -62,7 +62,7 @@ impl<'a> Slot<'a> {
     }
 
     /// The current version; none if the object is deleted.
-    pub(super) fn current(&self) -> Option<&VersionRecord> {
+    pub(crate) fn current(&self) -> Option<&VersionRecord> {
         self.newest().map(|(_, version)| version).filter(|version| !version.summary.delete_marker)
     }
 
@@ -131,7 +131,7 @@ impl<'a> Slot<'a> {
 
     /// Removes the versions that a new one replaces, if it replaces any. Gives whether the new version is
     /// `null`.
-    pub(super) fn make_room(&self, stamps: &mut Stamps, rows: &Overlay<'_>) -> Result<bool, ExecuteError> {
+    pub(crate) fn make_room(&self, stamps: &mut Stamps, rows: &Overlay<'_>) -> Result<bool, ExecuteError> {
         if self.object.bucket.versioning == Versioning::Enabled {
             self.retire_newest(rows)?;
             return Ok(false);
@@ -150,7 +150,7 @@ impl<'a> Slot<'a> {
     }
 
     /// The versions that a new version `null` replaces: the one that has this id, and those that lost it.
-    pub(super) fn replaceable(
+    pub(crate) fn replaceable(
         &self,
         rows: &Overlay<'_>,
     ) -> Result<Vec<(Order, VersionRecord)>, ExecuteError> {
@@ -226,7 +226,7 @@ impl<'a> Slot<'a> {
     }
 
     /// What the writer of a new version can see, if other sites have the bucket.
-    pub(super) fn seen(&self, stamps: &Stamps, rows: &Overlay<'_>) -> Result<Option<Seen>, ExecuteError> {
+    pub(crate) fn seen(&self, stamps: &Stamps, rows: &Overlay<'_>) -> Result<Option<Seen>, ExecuteError> {
         let bucket = self.object.bucket;
         if !bucket.replication.as_ref().is_some_and(Replication::has_peers) {
             return Ok(None);
@@ -295,6 +295,9 @@ impl<'a> Slot<'a> {
         rows: &Overlay<'_>,
     ) -> Result<(), ExecuteError> {
         let ObjectKey { bucket, key } = self.object;
+        if version.is_replaceable() {
+            search::note_removed_version(bucket.id, key, (order, version), rows)?;
+        }
         let mut ended = Vec::new();
         if bucket.replication.is_some() {
             let state = version.merge_state(order);
@@ -327,7 +330,7 @@ impl<'a> Slot<'a> {
     }
 
     /// Adds a version without replacing any. Of those that were written as `null`, the newest has that id afterwards.
-    pub(super) fn add(
+    pub(crate) fn add(
         &self,
         order: Order,
         mut version: VersionRecord,
@@ -403,7 +406,7 @@ fn dots(dots: &Dots<Lock>) -> Vec<Dot> {
 }
 
 /// The lock of a new version. If the client gave no retention, it gets the default of the bucket.
-pub(super) fn lock_of(bucket: &BucketRecord, requested: Lock, now: Timestamp) -> Result<Lock, Rejection> {
+pub(crate) fn lock_of(bucket: &BucketRecord, requested: Lock, now: Timestamp) -> Result<Lock, Rejection> {
     let Some(lock) = bucket.lock else {
         return if requested == Lock::default() { Ok(requested) } else { Err(Rejection::NoObjectLock) };
     };

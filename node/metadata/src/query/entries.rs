@@ -2,12 +2,12 @@
 
 use std::ops::ControlFlow;
 
-use mucura_types::BucketId;
+use mucura_types::{BucketId, Order, WriteId};
 
-use super::{Found, bucket_name, each};
+use super::{Found, acknowledged, bucket_by_id, bucket_name, each, site};
 use crate::codec::decode;
 use crate::keys;
-use crate::record::{Body, EncryptionMethod, VersionRecord};
+use crate::record::{Body, EncryptionMethod, Scope, VersionRecord};
 use crate::view::View;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -33,8 +33,10 @@ pub struct Entry {
     pub name: String,
     /// The row as it is stored.
     pub value: Vec<u8>,
-    /// The bucket of a version that a rebuilt site can find on its drives without the row; none for all else.
-    pub found_in_bucket: Option<BucketId>,
+    /// The bucket and the body of a version that a rebuilt site can find on its drives without the row.
+    pub found_as: Option<(BucketId, WriteId)>,
+    /// Whether it is a version that a linked site has, with its data.
+    pub is_at_other_site: bool,
 }
 
 /// The tables that hold entries.
@@ -76,17 +78,34 @@ fn entry(view: &dyn View, kind: EntryKind, row: Vec<u8>, value: Vec<u8>) -> Foun
     let rest = row.get(1..).unwrap_or_default();
     let id = BucketId(rest.first_chunk().copied().map_or(0, u64::from_be_bytes));
     let bucket = || bucket_name(view, id).map(Option::unwrap_or_default);
-    let (name, found_in_bucket) = match kind {
+    let (name, found_as, is_at_other_site) = match kind {
         EntryKind::Version => {
-            let (key, _) = keys::parse_version(&row).unwrap_or_default();
+            let (key, order) = keys::parse_version(&row).unwrap_or_default();
             let version: VersionRecord = decode(&value)?;
             let method = version.attributes.encryption.map(|encryption| encryption.method);
             let needs_client_key = matches!(method, Some(EncryptionMethod::SseC { .. }));
             let name = format!("{}/{}", bucket()?, String::from_utf8_lossy(&key));
-            (name, (matches!(version.body, Body::Chunks(_)) && !needs_client_key).then_some(id))
+            let found_as = match version.body {
+                Body::Chunks(write) if !needs_client_key => Some((id, write)),
+                _ => None,
+            };
+            (name, found_as, is_at_other_site(view, id, order)?)
         }
-        EntryKind::BucketDocument => (bucket()?, None),
-        _ => (String::from_utf8_lossy(rest).into_owned(), None),
+        EntryKind::BucketDocument => (bucket()?, None, false),
+        _ => (String::from_utf8_lossy(rest).into_owned(), None, false),
     };
-    Ok(Entry { row, kind, name, value, found_in_bucket })
+    Ok(Entry { row, kind, name, value, found_as, is_at_other_site })
+}
+
+fn is_at_other_site(view: &dyn View, bucket: BucketId, order: Order) -> Found<bool> {
+    let own = site(view)?.map(|site| site.site);
+    let replication = bucket_by_id(view, bucket)?.and_then(|bucket| bucket.replication);
+    for peer in replication.into_iter().flat_map(|it| it.sites).filter(|site| Some(*site) != own) {
+        let confirmed = acknowledged(view, Scope::Bucket(bucket), peer)?;
+        let through = confirmed.context.last(order.site).min(confirmed.whole);
+        if peer == order.site || (Some(order.site) == own && through >= order.sequence) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }

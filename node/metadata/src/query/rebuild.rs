@@ -18,6 +18,16 @@ pub fn rebuild(view: &dyn View) -> Found<Option<RebuildRecord>> {
     get(view, keys::REBUILD)
 }
 
+/// The last rebuild, until an operator has ended its hold.
+pub fn unended_rebuild(view: &dyn View) -> Found<Option<RebuildRecord>> {
+    Ok(rebuild(view)?.filter(|rebuild| rebuild.ended.is_none()))
+}
+
+/// Whether the site was rebuilt, and may still find data on its drives and back ends.
+pub fn is_searching(view: &dyn View) -> Found<bool> {
+    Ok(unended_rebuild(view)?.is_some_and(|rebuild| rebuild.searched.is_none()))
+}
+
 /// The objects that the report on a rebuilt site names for this reason.
 ///
 /// # Errors

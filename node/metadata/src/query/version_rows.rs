@@ -48,7 +48,7 @@ pub(super) fn version_row(
 
 /// Visits the versions of a range in order of key, then newest first, until `visit` fails or breaks off. The
 /// range and the rows that `visit` gets are given by keys of the table of current versions.
-pub(super) fn each_version(
+pub(crate) fn each_version(
     view: &dyn View,
     (mut from, to): (Vec<u8>, Vec<u8>),
     mut visit: impl FnMut(&[u8], &[u8]) -> Found<ControlFlow<()>>,
