@@ -73,7 +73,8 @@ impl SiteCopy {
         };
         let (record, nodes, removed, clock) = read().map_err(|error| error.to_string())?;
         let record = record.ok_or("it contains no site")?;
-        Ok(Self { record, nodes, removed, last_change: clock.last.timestamp(), found })
+        let last_change = clock.last.timestamp().max(record.created);
+        Ok(Self { record, nodes, removed, last_change, found })
     }
 
     pub fn path(&self) -> &std::path::Path {

@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, VecDeque};
 use std::path::Path;
 
 use mucura_consensus::{Consensus, StoreKind};
-use mucura_metadata::{Entry, EntryKind, ExecuteError, bucket_name, entries};
+use mucura_metadata::placement::is_live;
+use mucura_metadata::{Entry, EntryKind, ExecuteError, View, bucket_name, entries};
 use mucura_runtime::Runtime;
 
 use crate::error::MemberError;
@@ -24,6 +25,10 @@ pub enum Fate {
     Same,
     /// It is newer than the copy, and would be looked for on the drives.
     InShards,
+    /// It is newer than the copy, and a linked site would send it.
+    AtOtherSite,
+    /// It was restored from the trash after the copy, and would be there again.
+    InTrash,
     /// It is newer than the copy, and nothing else tells of it.
     Lost,
     /// It was changed after the copy, and would be as before.
@@ -91,11 +96,20 @@ async fn compare(copy: &Consensus, live: &Consensus) -> Result<Difference, Membe
     }
 }
 
-/// Shards bring an object back only into a bucket that the copy has.
+/// Shards bring an object back only into a bucket that the copy has, and only if the copy does not know them.
 async fn fate_of_new(entry: &Entry, copy: &Consensus) -> Result<Fate, MemberError> {
-    let Some(id) = entry.found_in_bucket else { return Ok(Fate::Lost) };
-    let known = copy.read(move |view, _| bucket_name(view, id)).await?.map_err(unreadable)?;
-    Ok(if known.is_some() { Fate::InShards } else { Fate::Lost })
+    if entry.is_at_other_site {
+        return Ok(Fate::AtOtherSite);
+    }
+    let Some((bucket, body)) = entry.found_as else { return Ok(Fate::Lost) };
+    let fate = move |view: &dyn View| {
+        Ok(match (bucket_name(view, bucket)?, is_live(view, body)?) {
+            (None, _) => Fate::Lost,
+            (Some(_), true) => Fate::InTrash,
+            (Some(_), false) => Fate::InShards,
+        })
+    };
+    copy.read(move |view, _| fate(view)).await?.map_err(unreadable)
 }
 
 fn unreadable(error: ExecuteError) -> MemberError {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use mucura_mesh::{BulkRecv, CallError};
-use mucura_metadata::Checksum;
+use mucura_metadata::{Checksum, peers};
 use mucura_store::{Body, BodyBytes, BodyFailed, BodyPlan, Digests, SentBody};
 use mucura_types::{NodeId, PlantedBug, is_planted};
 use tokio::time::{Instant, sleep};
@@ -72,7 +72,7 @@ impl<'a> FarBodies<'a> {
 
     /// Opens another stream in the place of one that broke.
     async fn go_on(&mut self, of: &SentBody, deadline: Instant) -> Result<(), BodyFailed> {
-        while Instant::now() < deadline {
+        while Instant::now() < deadline && self.has_known_node().await {
             sleep(RETRY).await;
             if let Ok((recv, bodies)) = ask(self.sites, &mut self.nodes, &self.request).await {
                 // The version may have been deleted there.
@@ -82,6 +82,15 @@ impl<'a> FarBodies<'a> {
             }
         }
         Err(BodyFailed)
+    }
+
+    /// A rebuild of the other site gives all its nodes new numbers.
+    async fn has_known_node(&self) -> bool {
+        let Ok(peers) = self.sites.read(peers).await else { return true };
+        let mut known = peers
+            .iter()
+            .flat_map(|(site, peer)| peer.nodes.iter().map(|(node, _)| NodeId::at_site(*site, *node)));
+        known.any(|node| self.nodes.contains(&node))
     }
 }
 

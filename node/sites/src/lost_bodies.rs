@@ -2,7 +2,9 @@
 //! sent them.
 
 use mucura_mesh::CallError;
-use mucura_metadata::{GiveUpBody, PeerRecord, Replication, VersionPlace, View, bucket_by_id, lost_sites};
+use mucura_metadata::{
+    GiveUpBody, PeerRecord, Replication, VersionPlace, View, bucket_by_id, is_searching, lost_sites,
+};
 use mucura_types::{BucketId, NodeId, SiteId};
 use tokio::time::Instant;
 
@@ -29,7 +31,10 @@ impl Sites {
             let Some(Replication { sites, home, .. }) = replication else { return Ok(false) };
             // Only the home removes a version. What a lost site may still have is noted by each site for itself.
             let may_decide = home == own || !sites.contains(&maker) || !lost_sites(view)?.is_empty();
-            Ok(may_decide && sites.iter().all(|site| *site == own || known.contains(site)))
+            // A rebuilt site may still find the bytes on its drives.
+            Ok(may_decide
+                && !is_searching(view)?
+                && sites.iter().all(|site| *site == own || known.contains(site)))
         };
         let mut is_lost = self.read(read).await?;
         for (site, peer) in others {

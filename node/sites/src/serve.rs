@@ -10,7 +10,7 @@ use mucura_mesh::{BoxFuture, BulkRecv, BulkSend, Refusal, Service};
 use mucura_metadata::{
     Acknowledged, DirectoryChanges, ExecuteError, Recipient, Scope, ScopeRecord, View, changes_after,
     copy_notes_for, directory_after, directory_page, exchange, followed_directory, is_handed_over,
-    missing_body, missing_bytes, page, scope, whole_through,
+    is_searching, missing_body, missing_bytes, page, scope, whole_through,
 };
 use mucura_store::{ObjectStream, SentBody};
 use mucura_types::{BucketId, NodeId, SiteId};
@@ -157,8 +157,10 @@ impl ServeSites {
         self.0.check_shared(bucket, peer).await?;
         // Another node of this site may have got the bytes just now.
         self.0.inner().consensus.linearize(ANSWER).await?;
-        let missing = self.0.read(move |view| missing_body(view, bucket, order)).await?;
-        Ok(encode(&missing.is_some()))
+        // A rebuilt site may still find them on its drives.
+        let lacks =
+            move |view: &dyn View| Ok(missing_body(view, bucket, order)?.is_some() && !is_searching(view)?);
+        Ok(encode(&self.0.read(lacks).await?))
     }
 
     async fn digest(&self, peer: SiteId, request: &[u8]) -> Result<Bytes, SitesError> {

@@ -23,7 +23,7 @@ use crate::body::read::{BlobPlace, ObjectStream};
 use crate::body::request_body::{Body, BodyFailed, BodySize};
 use crate::body::source::Source;
 use crate::chunk_io::rebuild::ChunkPlace;
-use crate::chunk_io::write::Label;
+use crate::chunk_io::write::{Label, StoredBody};
 use crate::error::StoreError;
 use crate::objects::Objects;
 use crate::objects::object::CopySource;
@@ -93,16 +93,33 @@ impl Objects {
         md5: Option<[u8; 16]>,
     ) -> BoxFuture<'a, Result<(), StoreError>> {
         Box::pin(async move {
+            let stored = self.copy_to_drives((item.size, &item.label), bytes, md5).await?;
+            let swap = |written| SwapBody { body: item.body, from: item.from, to: NewCopy::Drives(written) };
+            self.commit(stored, &Origin::default(), swap).await.map_err(|error| match error {
+                StoreError::Rejected(Rejection::NoSuchDrive) => {
+                    StoreError::unavailable("a drive did not accept its shard of the copy")
+                }
+                other => other,
+            })
+        })
+    }
+
+    /// Writes `size` stored bytes to the drives, and reads them back. The caller commits them.
+    pub(crate) fn copy_to_drives<'a>(
+        self: &'a Arc<Self>,
+        (size, label): (u64, &'a Label),
+        bytes: ObjectStream,
+        md5: Option<[u8; 16]>,
+    ) -> BoxFuture<'a, Result<StoredBody, StoreError>> {
+        Box::pin(async move {
             let mut source = Copied(CopySource::new(bytes, None));
             let plan = if md5.is_some() {
                 BodyPlan { bytes: BodyBytes::AsSent, ..source.plan() }
             } else {
                 source.plan()
             };
-            let stored = self
-                .chunks
-                .write(Source::new(&mut source, item.size), BodySize::Exact(item.size), plan, &item.label)
-                .await;
+            let stored =
+                self.chunks.write(Source::new(&mut source, size), BodySize::Exact(size), plan, label).await;
             let stored = stored.map_err(|error| source.0.take_error().unwrap_or(error))?;
             if md5.is_some() && stored.digests.md5 != md5 {
                 return Err(StoreError::unavailable("the data from another site does not match its ETag"));
@@ -115,13 +132,7 @@ impl Objects {
                 |(number, record)| ChunkPlace::new(ChunkId { write: *write, number }, record, &topology);
             let places = (0..).zip(chunks).map(place).collect::<Result<_, _>>()?;
             check_copy(self.open_chunks(places).await?, stored.digests.checksum).await?;
-            let swap = |written| SwapBody { body: item.body, from: item.from, to: NewCopy::Drives(written) };
-            self.commit(stored, &Origin::default(), swap).await.map_err(|error| match error {
-                StoreError::Rejected(Rejection::NoSuchDrive) => {
-                    StoreError::unavailable("a drive did not accept its shard of the copy")
-                }
-                other => other,
-            })
+            Ok(stored)
         })
     }
 

@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use mucura_chunks::NOTE_BYTES_MAX;
-use mucura_metadata::{Attributes, DecodeError, Record, Version, decode, encode_single_version};
+use mucura_metadata::{Attributes, DecodeError, FIRST_LEVEL, Record, Version, decode, encode, hold};
 use mucura_types::{Timestamp, WriteId};
 use serde::{Deserialize, Serialize};
 
@@ -16,11 +16,38 @@ pub(crate) struct BodyNote {
     /// The salt of the key that the body is sealed by; none: it is not sealed.
     pub(crate) salt: Option<[u8; 16]>,
     pub(crate) of: BodyOf,
+    /// The number of a change that the site made before it committed the body's version. From format version 8.
+    pub(crate) after: Option<u64>,
+}
+
+pub(crate) mod v1 {
+    use super::{BodyOf, Deserialize, Serialize, Timestamp};
+
+    #[derive(Debug, Serialize, Deserialize)]
+    pub(crate) struct BodyNote {
+        begun: Timestamp,
+        size: Option<u64>,
+        salt: Option<[u8; 16]>,
+        of: BodyOf,
+    }
+
+    impl From<BodyNote> for super::BodyNote {
+        fn from(BodyNote { begun, size, salt, of }: BodyNote) -> Self {
+            Self { begun, size, salt, of, after: None }
+        }
+    }
+
+    impl From<&super::BodyNote> for BodyNote {
+        fn from(note: &super::BodyNote) -> Self {
+            Self { begun: note.begun, size: note.size, salt: note.salt, of: note.of.clone() }
+        }
+    }
 }
 
 impl Record for BodyNote {
     const NAME: &str = "shard note";
-    const VERSIONS: &[Version<Self>] = &[Version::current(1)];
+    const VERSIONS: &[Version<Self>] =
+        &[Version::older::<v1::BodyNote>(1), Version::current(hold::FORMAT_VERSION)];
 }
 
 /// What a body belongs to.
@@ -57,7 +84,8 @@ impl BodyNote {
     /// Encodes the note. If that is too long for a header, only what the object cannot be read or kept without stays of its
     /// attributes.
     pub(crate) fn encode(&self) -> Bytes {
-        let whole = encode_single_version(self);
+        let format_version = if self.after.is_some() { hold::FORMAT_VERSION } else { FIRST_LEVEL };
+        let whole = encode(self, format_version);
         let encoded = match self.of.attributes() {
             Some(attributes) if whole.len() > NOTE_BYTES_MAX => {
                 let Attributes { encryption, lock, .. } = attributes.clone();
@@ -66,7 +94,7 @@ impl BodyNote {
                     BodyOf::Moved { body, .. } => BodyOf::Moved { body, attributes: Some(short) },
                     _ => BodyOf::Object(short),
                 };
-                encode_single_version(&Self { of, ..self.clone() })
+                encode(&Self { of, ..self.clone() }, format_version)
             }
             _ => whole,
         };
@@ -90,12 +118,23 @@ mod tests {
             let attributes =
                 Attributes { user: user(len), headers: headers.clone(), ..Attributes::default() };
             let of = BodyOf::Object(attributes);
-            let note = BodyNote { begun: Timestamp(7), size: Some(9), salt: Some([1; 16]), of };
+            let note =
+                BodyNote { begun: Timestamp(7), size: Some(9), salt: Some([1; 16]), of, after: Some(3) };
             let encoded = note.encode();
             assert!(encoded.len() <= NOTE_BYTES_MAX);
             let BodyOf::Object(read) = BodyNote::decode(&encoded).unwrap().of else { panic!() };
             assert_eq!(read.user, expected);
         }
         assert!(BodyNote::decode(b"").is_err());
+    }
+
+    #[test]
+    fn a_note_without_a_change_has_the_version_that_older_releases_read() {
+        let note =
+            |after| BodyNote { begun: Timestamp(7), size: None, salt: None, of: BodyOf::OtherSite, after };
+        for (after, bytes) in [(None, &[5, 7, 0, 0, 2][..]), (Some(9), &[6, 7, 0, 0, 2, 1, 9])] {
+            assert_eq!(note(after).encode(), bytes);
+            assert_eq!(BodyNote::decode(bytes).unwrap(), note(after));
+        }
     }
 }

@@ -1,7 +1,7 @@
 //! Writes bodies: small ones into the metadata, others in chunks whose shards go to a write quorum of drives.
 
 use futures_util::future::BoxFuture;
-use mucura_metadata::Written;
+use mucura_metadata::{ExecuteError, View, Written, format_version, hold, site_clock};
 use mucura_s3_wire::checksum::BodyHasher;
 use mucura_types::{INLINE_BYTES_MAX, Timestamp};
 
@@ -26,7 +26,13 @@ impl Objects {
             BodySize::Exact(size) => Some(size),
             BodySize::AtMost(_) => None,
         };
-        BodyNote { begun: Timestamp(self.metadata.consensus.clock().now_ms()), size, salt: None, of }
+        BodyNote {
+            begun: Timestamp(self.metadata.consensus.clock().now_ms()),
+            size,
+            salt: None,
+            of,
+            after: None,
+        }
     }
 
     /// Stores a body. A small one will be part of the metadata command; others are in chunks, which are
@@ -35,7 +41,7 @@ impl Objects {
         &'a self,
         body: &'a mut dyn Body,
         size: BodySize,
-        label: Label,
+        mut label: Label,
     ) -> BoxFuture<'a, Result<StoredBody, StoreError>> {
         Box::pin(async move {
             // The commit would be refused, but only after all bytes have been stored.
@@ -50,9 +56,16 @@ impl Objects {
                 let (written, size) = (Written::Inline(sealed.into()), memory.len() as u64);
                 return Ok(StoredBody { written, size, digests: hashing.finish(), shards, session: None });
             }
+            label.note.after = self.metadata.look_up(last_change).await?;
             self.chunks.write(source, size, plan, &label).await
         })
     }
+}
+
+/// The site's last change, if all its nodes can read a note that has it.
+fn last_change(view: &dyn View) -> Result<Option<u64>, ExecuteError> {
+    let last = site_clock(view)?.sequence;
+    Ok((format_version(view)? >= hold::FORMAT_VERSION).then_some(last))
 }
 
 /// Reads all of a body that is small enough to be stored in the metadata. Returns `None` if it is larger;

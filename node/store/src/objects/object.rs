@@ -7,9 +7,8 @@ use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
 use mucura_metadata::{
-    Attributes, BringBack, ChangeVersion, Checksum, ChecksumAlgorithm, DeleteObject, Deleted, ETag, Origin,
-    Outcome, PutObject, ReplyType, Returning, StoredVersion, VersionId, VersionRecord, WriteCondition,
-    Written,
+    Attributes, ChangeVersion, Checksum, ChecksumAlgorithm, DeleteObject, Deleted, ETag, Origin, Outcome,
+    PutObject, ReplyType, StoredVersion, VersionId, VersionRecord, WriteCondition, Written,
 };
 use mucura_s3_wire::checksum::{BodyPlan, Digests};
 use mucura_types::{BucketId, Order, Timestamp, UserId};
@@ -106,7 +105,7 @@ impl Store {
         Box::pin(async move {
             self.objects().check_quota((request.bucket, &request.key), None, request.size).await?;
             self.objects().check_backlog(request.attributes.storage_class.as_deref(), request.size).await?;
-            self.objects().store_object(request, None, body).await
+            self.objects().store_object(request, body).await
         })
     }
 
@@ -155,11 +154,9 @@ impl Store {
 }
 
 impl Objects {
-    /// Stores an object. For one that is recovered from its shards, `written` is when a client wrote it.
-    pub(crate) fn store_object<'a>(
+    fn store_object<'a>(
         &'a self,
         request: PutObjectRequest,
-        written: Option<Timestamp>,
         body: &'a mut dyn Body,
     ) -> BoxFuture<'a, Result<Stored, StoreError>> {
         Box::pin(async move {
@@ -186,24 +183,18 @@ impl Objects {
             let Sums { md5, sums, checksum } = Sums::of(&digests, body.check(&digests)?)?;
             let etag = ETag { md5, parts: None };
             let size = stored.size;
-            let command = |body: Written| {
-                let put = PutObject {
-                    bucket: request.bucket,
-                    key: Bytes::from(request.key.clone()),
-                    owner: request.owner,
-                    size,
-                    etag,
-                    checksum: Some(checksum.clone()),
-                    adler32: sums.adler32,
-                    attributes: attributes.clone(),
-                    body,
-                    seal,
-                    condition: request.condition.clone(),
-                };
-                match written {
-                    None => Returning::new(put),
-                    Some(written) => Returning::new(BringBack { put, written }),
-                }
+            let command = |body: Written| PutObject {
+                bucket: request.bucket,
+                key: Bytes::from(request.key.clone()),
+                owner: request.owner,
+                size,
+                etag,
+                checksum: Some(checksum.clone()),
+                adler32: sums.adler32,
+                attributes: attributes.clone(),
+                body,
+                seal,
+                condition: request.condition.clone(),
             };
             let StoredVersion { order, modified, null } =
                 self.commit(stored, &request.origin, command).await?;

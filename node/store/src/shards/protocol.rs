@@ -298,7 +298,7 @@ pub(crate) fn decode<T: serde::de::DeserializeOwned>(bytes: &[u8]) -> Result<T, 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::body::note::BodyNote;
+    use crate::body::note::v1::BodyNote;
     use crate::site::drives::ReplaceRequest;
     use crate::site::status::NodeReport;
     use crate::{KeysStatus, WorkStatus};

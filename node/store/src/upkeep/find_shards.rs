@@ -7,26 +7,28 @@ use std::time::Duration;
 
 use futures_util::future::try_join_all;
 use mucura_chunks::ShardHeader;
+use mucura_metadata::search::has_obsolete_notes;
 use mucura_metadata::{
-    ChunkRecord, ExecuteError, FoundObject, FoundPlaces, FoundShards, FoundWhat, MOVED_CHUNKS_MAX, NewPlaces,
-    PlaceShards, RebuildRecord, SearchStage, ShardException, View, chunks_from, garbage_of_write, rebuild,
-    recovery,
+    ChunkRecord, Completion, ExecuteError, ForgetSearchNotes, FoundObject, FoundPlaces, FoundShards,
+    FoundWhat, MOVED_CHUNKS_MAX, NewPlaces, PlaceShards, RebuildRecord, Record, SearchStage, ShardException,
+    Version, View, chunk, chunks_from, format_version, garbage_of_write, hold, recovery, unended_rebuild,
 };
-use mucura_types::{BackendId, ChunkId, DriveId, SessionId, Timestamp, WriteId};
+use mucura_types::{BackendId, ChunkId, DriveId, SessionId, WriteId};
+use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use crate::error::StoreError;
 use crate::objects::Objects;
-use crate::shards::{ShardFault, ShardRef};
+use crate::shards::{ShardFault, ShardRef, encode};
 use crate::site::metadata::SiteMetadata;
-use crate::site::settings::GC_GRACE_S;
 use crate::site::topology::Topology;
-use crate::upkeep::found_bodies::{Brought, FoundBody, Stray, Strays};
+use crate::upkeep::found_bodies::{FoundBody, Strays, sort_for_recovery};
+use crate::upkeep::recover_body::Attempt;
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
 /// The most chunk records that are compared at once.
 const ROWS_MAX: usize = 20_000;
-/// The most objects that one command names for the report, and that the commands of one step do.
+/// The most lost objects that one command names for the report, and that all do.
 const LISTED_AT_ONCE: usize = 100;
 const LISTED_MAX: usize = 1000;
 /// The most objects that are remembered while the drives are compared.
@@ -35,7 +37,7 @@ const BODIES_MAX: usize = 50_000;
 const LOOK: Duration = Duration::from_secs(5);
 const LIST_TIMEOUT: Duration = Duration::from_secs(30);
 const HEADER_TIMEOUT: Duration = Duration::from_secs(5);
-const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
+pub(super) const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Compares all drives with the metadata, and stores the objects that it finds again.
 #[derive(Clone)]
@@ -47,19 +49,40 @@ pub(crate) struct ShardFinder {
 pub(crate) struct FindShards {
     finder: ShardFinder,
     search: Option<Search>,
+    /// Whether an operator has asked for another search, which has not begun yet.
+    is_requested: bool,
+}
+
+/// A digest of the drives and back ends that a search reads. If they change, another search begins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Sources([u8; 32]);
+
+impl Record for Sources {
+    const NAME: &str = "searched sources";
+    const VERSIONS: &[Version<Self>] = &[Version::current(1)];
+}
+
+impl Sources {
+    fn of(topology: &Topology, left_out: &BTreeSet<DriveId>) -> Self {
+        let drives = topology.targets().filter(|target| !left_out.contains(&target.drive));
+        let drives: Vec<_> = drives.map(|target| (target.drive, target.node, target.store)).collect();
+        let backends = topology.backends.iter().filter(|(_, record)| !record.is_given_up);
+        let backends: Vec<_> = backends.map(|(id, record)| (id, &record.endpoint)).collect();
+        Self(blake3::hash(&encode(&(drives, backends))).into())
+    }
 }
 
 /// One comparison of all drives with the metadata.
 struct Search {
-    /// The drives of the site when it began. If they are others now, another search begins.
-    epoch: u64,
-    /// Drives that are being emptied and did not answer. If they answer after the search, another one begins.
+    sources: Sources,
+    /// Drives that are being emptied and did not answer.
     left_out: BTreeSet<DriveId>,
     stage: Stage,
     /// Where it goes on: behind this chunk.
     after: Option<ChunkId>,
     total: FoundShards,
-    unknown: BTreeSet<FoundObject>,
+    /// Chunks with too few shards. They are no loss if a newer copy of their body is found.
+    lost: BTreeMap<ChunkId, Option<FoundObject>>,
     strays: Strays,
     /// Objects that are to be brought back, the oldest last.
     bodies: Vec<FoundBody>,
@@ -86,19 +109,26 @@ pub(crate) type Holders = BTreeMap<u8, Vec<DriveId>>;
 
 impl FindShards {
     pub(crate) fn new(finder: ShardFinder) -> Self {
-        Self { finder, search: None }
+        Self { finder, search: None, is_requested: false }
     }
 
-    async fn begin(&self, record: &RebuildRecord, epoch: u64) -> Result<Search, StoreError> {
-        let total = FoundShards { lost: 0, unknown: 0, ..record.found };
+    async fn begin(
+        &mut self,
+        record: &RebuildRecord,
+        sources: Sources,
+        left_out: BTreeSet<DriveId>,
+    ) -> Result<Search, StoreError> {
+        let total = FoundShards { moved: record.found.moved, ..FoundShards::default() };
         self.finder.note_found(Vec::new(), &[], total, SearchStage::Begins).await?;
+        while self.finder.forget_notes().await? == Completion::More {}
+        self.is_requested = false;
         Ok(Search {
-            epoch,
-            left_out: BTreeSet::new(),
+            sources,
+            left_out,
             stage: Stage::Compares,
             after: None,
             total,
-            unknown: BTreeSet::new(),
+            lost: BTreeMap::new(),
             strays: Strays::default(),
             bodies: Vec::new(),
             later: Vec::new(),
@@ -120,20 +150,39 @@ impl Work for FindShards {
     };
 
     async fn step(&mut self, run: &WorkRun) -> Result<Next, StepFailed> {
-        let (state, others) =
-            self.finder.metadata.read(|view| Ok((rebuild(view)?, recovery(view)?.pending))).await?;
-        let Some(state) = state.filter(|state| state.ended.is_none()) else { return Ok(Next::Finished) };
+        let metadata = self.finder.metadata.clone();
+        let read =
+            |view: &dyn View| Ok((unended_rebuild(view)?, recovery(view)?.pending, format_version(view)?));
+        let (state, others, format_version) = metadata.read(read).await?;
+        let Some(state) = state else {
+            let has_more = metadata.read(has_obsolete_notes).await?
+                && self.finder.forget_notes().await? == Completion::More;
+            return Ok(if has_more { Next::now() } else { Next::Finished });
+        };
+        self.is_requested |= run.is_requested();
+        if format_version < hold::FORMAT_VERSION {
+            return Err(StepFailed::new("the search needs format version 8: upgrade all nodes"));
+        }
         if !others.is_empty() {
             return Err(StepFailed::new(
                 "waiting for other sites to report which changes this site has lost",
             ));
         }
-        let topology = self.finder.metadata.topology().await?;
+        let topology = metadata.topology().await?;
         // Drives that are being emptied may be lost: nobody waits for them.
         let silent = topology.targets().filter(|target| !self.finder.objects.chunks.health.readable(*target));
         let leaves = |drive: &DriveId| topology.drives.get(drive).is_some_and(|drive| drive.leaves);
         let (silent, absent): (BTreeSet<DriveId>, BTreeSet<DriveId>) =
             silent.map(|target| target.drive).partition(leaves);
+        let sources = Sources::of(&topology, &silent);
+        self.search
+            .take_if(|search| search.sources != sources || search.stage == Stage::Done || self.is_requested);
+        if let Some(searched) = state.searched.filter(|_| self.search.is_none() && !self.is_requested)
+            && metadata.noted_or_anew(Self::KIND.name).await? == Some(sources)
+        {
+            run.completed(searched.0);
+            return Ok(Next::after(LOOK));
+        }
         if !absent.is_empty() {
             let absent: Vec<String> = absent.iter().map(DriveId::to_string).collect();
             return Err(StepFailed::new(format!(
@@ -141,50 +190,23 @@ impl Work for FindShards {
                 absent.join(", ")
             )));
         }
-        let goes_on = |search: &Search| {
-            search.epoch == topology.epoch
-                && (search.stage != Stage::Done || search.left_out.is_subset(&silent))
-        };
-        let mut search = match self.search.take().filter(goes_on) {
+        let mut search = match self.search.take() {
             Some(search) => search,
-            None => self.begin(&state, topology.epoch).await?,
+            None => self.begin(&state, sources, silent).await?,
         };
-        if search.stage == Stage::Compares {
-            search.left_out.extend(silent);
-        }
-        let done = self.finder.go_on(&mut search, &state, &topology, run).await;
+        let done = match search.stage {
+            Stage::Compares => self.finder.compare(&mut search, &state, &topology, run).await,
+            Stage::SearchesBackends => self.finder.search_next_folder(&mut search, &state, &topology).await,
+            Stage::BringsBack | Stage::Done => self.finder.bring_next_back(&mut search).await,
+        };
         self.search = Some(search);
-        done
+        done.map(|()| Next::now())
     }
 }
 
 impl ShardFinder {
-    async fn go_on(
-        &self,
-        search: &mut Search,
-        state: &RebuildRecord,
-        topology: &Topology,
-        run: &WorkRun,
-    ) -> Result<Next, StepFailed> {
-        match search.stage {
-            Stage::Compares => self.compare(search, state, topology, run).await?,
-            Stage::SearchesBackends => self.search_next_folder(search, state, topology).await?,
-            Stage::BringsBack => self.bring_next_back(search, state).await?,
-            Stage::Done => {
-                // Shards that nothing knows are removed later. Until then, a drive may come that was forgotten.
-                let now = Timestamp(self.metadata.consensus.clock().now_ms());
-                let age_ms = state.searched.map_or(0, |searched| now.since_ms(searched));
-                if Duration::from_millis(age_ms) < self.metadata.settings().await?.seconds(&GC_GRACE_S) {
-                    return Ok(Next::after(LOOK));
-                }
-                self.note_found(Vec::new(), &[], state.found, SearchStage::Ends).await?;
-                return Ok(Next::Finished);
-            }
-        }
-        if search.stage == Stage::Done {
-            run.completed(self.metadata.clock.now_ms());
-        }
-        Ok(Next::now())
+    async fn forget_notes(&self) -> Result<Completion, StoreError> {
+        self.metadata.gateway.repeatable(ForgetSearchNotes, Instant::now() + PROPOSE_TIMEOUT).await
     }
 
     /// Notes in the metadata what was found.
@@ -226,7 +248,7 @@ impl ShardFinder {
         }
         held.retain(|id, _| *id < end);
 
-        let (mut total, mut chunks, mut lost) = (search.total, Vec::new(), Vec::new());
+        let (mut total, mut chunks) = (search.total, Vec::new());
         for (id, record, is_garbage) in rows.into_iter().filter(|(id, ..)| *id < end) {
             let holders = held.remove(&id).unwrap_or_default();
             run.advance(1);
@@ -236,9 +258,13 @@ impl ShardFinder {
             if holders.len() < record.profile.data() {
                 total.lost += u64::from(!search.is_again);
                 let header = self.any_header(id, &holders, topology).await?;
-                let object = header.map(|header| object(&header, FoundWhat::Lost));
+                let object = header.map(|header| FoundObject {
+                    what: FoundWhat::Lost,
+                    bucket: header.bucket,
+                    key: header.key.into(),
+                });
                 tracing::warn!(chunk = %id, ?object, "too few shards of a chunk are left");
-                lost.extend(object);
+                search.lost.extend((search.lost.len() < BODIES_MAX).then_some((id, object)));
             }
             let exceptions = place(topology.mapped(id, &record), &record, &holders);
             if exceptions != record.exceptions {
@@ -250,24 +276,11 @@ impl ShardFinder {
         let mut strays = search.strays.clone();
         strays.add(held);
         let whole = strays.take_before(end.write);
-        let mut unknown = Vec::new();
         // Nothing is noted before this has succeeded, so that the step can be repeated.
-        for stray in self.read_strays(whole, topology, state).await? {
-            match stray {
-                Stray::Body(body) if search.bodies.len() < BODIES_MAX => search.bodies.push(*body),
-                Stray::Body(body) => {
-                    search.more_from.get_or_insert(body.write());
-                }
-                Stray::Unknown(object) => {
-                    if !search.unknown.contains(&object) {
-                        total.unknown += 1;
-                        tracing::warn!(bucket = %object.bucket, key = %String::from_utf8_lossy(&object.key), "an object is newer than the copy and cannot be reassembled");
-                        unknown.push(object.clone());
-                    }
-                    if search.unknown.len() < BODIES_MAX {
-                        search.unknown.insert(object);
-                    }
-                }
+        for body in self.read_strays(whole, topology, state).await? {
+            match search.bodies.len() < BODIES_MAX {
+                true => search.bodies.push(body),
+                false => search.more_from = search.more_from.or(Some(body.write)),
             }
         }
         search.strays = strays;
@@ -275,9 +288,6 @@ impl ShardFinder {
         while !chunks.is_empty() {
             let rest = chunks.split_off(chunks.len().min(MOVED_CHUNKS_MAX));
             self.note_found(std::mem::replace(&mut chunks, rest), &[], total, SearchStage::GoesOn).await?;
-        }
-        for objects in [lost, unknown].concat().chunks(LISTED_AT_ONCE).take(LISTED_MAX / LISTED_AT_ONCE) {
-            self.note_found(Vec::new(), objects, total, SearchStage::GoesOn).await?;
         }
         (search.total, search.after) = (total, Some(before(end)));
         if end == first_new {
@@ -305,42 +315,24 @@ impl ShardFinder {
         };
         search.next_folder = search.next_folder.and_then(in_use);
         let Some((backend, folder)) = search.next_folder.filter(|_| search.bodies.len() < BODIES_MAX) else {
-            search.bodies.sort_by_key(FoundBody::origin);
-            search.bodies.dedup_by_key(|body| body.origin());
-            search.bodies.sort_by_key(|body| std::cmp::Reverse(body.begun()));
+            sort_for_recovery(&mut search.bodies);
             search.stage = Stage::BringsBack;
             return Ok(());
         };
-        for stray in self.search_folder(backend, folder, state).await? {
-            match stray {
-                Stray::Body(body) => search.bodies.push(*body),
-                Stray::Unknown(object) if search.unknown.contains(&object) => {}
-                Stray::Unknown(object) => {
-                    search.total.unknown += 1;
-                    self.note_found(
-                        Vec::new(),
-                        std::slice::from_ref(&object),
-                        search.total,
-                        SearchStage::GoesOn,
-                    )
-                    .await?;
-                    search.unknown.extend((search.unknown.len() < BODIES_MAX).then_some(object));
-                }
-            }
-        }
+        search.bodies.extend(self.search_folder(backend, folder, state).await?);
         search.next_folder =
             Some(folder.checked_add(1).map_or((BackendId(backend.0 + 1), 0), |next| (backend, next)));
         Ok(())
     }
 
     /// Brings the next object back, or ends the search if there is none.
-    async fn bring_next_back(&self, search: &mut Search, state: &RebuildRecord) -> Result<(), StepFailed> {
+    async fn bring_next_back(&self, search: &mut Search) -> Result<(), StepFailed> {
         let Some(body) = search.bodies.last_mut() else {
             if !search.later.is_empty() {
                 search.bodies = search.later.drain(..).rev().collect();
                 return Err(StepFailed::new(
-                    "some objects cannot be recovered yet: drives are full, the import of their bucket must be \
-                     finished again, or other sites have not reported which changes this site has lost",
+                    "some objects cannot be recovered yet: the import of their bucket must be finished again, \
+                     or other sites have not reported which changes this site has lost",
                 ));
             }
             if search.next_folder.is_some() {
@@ -352,32 +344,36 @@ impl ShardFinder {
                 (search.stage, search.after, search.is_again) = (Stage::Compares, Some(from), true);
                 return Ok(());
             }
-            self.note_found(Vec::new(), &[], search.total, SearchStage::Whole).await?;
-            let FoundShards { objects, unknown, .. } = search.total;
-            tracing::info!(
-                objects,
-                unknown,
-                "the recovery of objects that are newer than the copy is complete"
-            );
-            search.stage = Stage::Done;
-            return Ok(());
+            return Ok(self.finish(search).await?);
         };
-        let outcome = self.bring_back(body, state).await?;
-        let Some(body) = search.bodies.pop() else { return Ok(()) };
-        let what = match outcome {
-            Brought::Back => FoundWhat::CameBack,
-            Brought::Never => FoundWhat::Unknown,
-            Brought::Replaced => return Ok(()),
-            Brought::Later => {
-                search.later.push(body);
-                return Ok(());
+        let attempt = self.recover(body).await?;
+        search.later.extend(search.bodies.pop().filter(|_| attempt == Attempt::Later));
+        Ok(())
+    }
+
+    /// Names the objects whose chunks are still needed and lost, and notes that the search is complete.
+    async fn finish(&self, search: &mut Search) -> Result<(), StoreError> {
+        let mut lost = search.lost.clone();
+        let still_lost = move |view: &dyn View| {
+            for id in Vec::from_iter(lost.keys().copied()) {
+                if garbage_of_write(view, id.write)?.is_some() || chunk(view, id)?.is_none() {
+                    lost.remove(&id);
+                }
             }
+            Ok(lost)
         };
-        match what {
-            FoundWhat::CameBack => search.total.objects += 1,
-            FoundWhat::Lost | FoundWhat::Unknown => search.total.unknown += 1,
+        let lost = self.metadata.scan(still_lost).await?;
+        let replaced = (search.lost.len() - lost.len()) as u64;
+        let total = FoundShards { lost: search.total.lost.saturating_sub(replaced), ..search.total };
+        let objects: BTreeSet<FoundObject> = lost.into_values().flatten().collect();
+        for objects in Vec::from_iter(objects.into_iter().take(LISTED_MAX)).chunks(LISTED_AT_ONCE) {
+            self.note_found(Vec::new(), objects, total, SearchStage::GoesOn).await?;
         }
-        Ok(self.note_found(Vec::new(), &[body.object(what)], search.total, SearchStage::GoesOn).await?)
+        self.metadata.note(FindShards::KIND.name, &search.sources).await?;
+        self.note_found(Vec::new(), &[], total, SearchStage::Whole).await?;
+        tracing::info!("the recovery of objects that are newer than the copy is complete");
+        search.stage = Stage::Done;
+        Ok(())
     }
 
     /// The next shards on all drives, by chunk, and the chunk before which none is missing from this list.
@@ -432,13 +428,8 @@ impl ShardFinder {
     }
 }
 
-/// The object that a shard belongs to.
-pub(crate) fn object(header: &ShardHeader, what: FoundWhat) -> FoundObject {
-    FoundObject { what, bucket: header.bucket, key: header.key.clone().into() }
-}
-
 /// The exceptions of a chunk whose shards are on these drives.
-fn place(mapped: &[DriveId], record: &ChunkRecord, holders: &Holders) -> Vec<ShardException> {
+pub(super) fn place(mapped: &[DriveId], record: &ChunkRecord, holders: &Holders) -> Vec<ShardException> {
     let positions = (0u8..).zip(mapped);
     positions
         .filter_map(|(position, home)| {
@@ -492,6 +483,11 @@ mod tests {
             [exception(1, Some(7)), exception(2, Some(5))]
         );
         assert_eq!(placed(&[(0, &[1]), (2, &[3])]), [exception(1, None)]);
+    }
+
+    #[test]
+    fn the_note_of_a_finished_search_keeps_its_bytes() {
+        mucura_recorded::replay!("store", Postcard: Sources);
     }
 
     proptest! {

@@ -4,11 +4,11 @@
 //! become current. A body that is newer than the metadata copy is recovered like any other.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use mucura_metadata::placement::{current_copy, is_live};
-use mucura_metadata::{FoundWhat, NewCopy, RebuildRecord, Rejection, SwapBody, garbage_of_write};
-use mucura_types::{BackendId, WriteId};
+use mucura_metadata::search::{Fate, Finding};
+use mucura_metadata::{NewCopy, RebuildRecord, Rejection, SwapBody, garbage_of_write};
+use mucura_types::{BackendId, BucketId, WriteId};
 use tokio::time::Instant;
 
 use crate::backends::blob_name::BlobName;
@@ -19,10 +19,9 @@ use crate::body::note::BodyNote;
 use crate::body::read::BlobPlace;
 use crate::chunk_io::write::Label;
 use crate::error::StoreError;
-use crate::upkeep::find_shards::ShardFinder;
-use crate::upkeep::found_bodies::{FoundBody, FoundPlaces, Stray};
-
-const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
+use crate::upkeep::find_shards::{PROPOSE_TIMEOUT, ShardFinder};
+use crate::upkeep::found_bodies::{FoundBody, FoundPlaces};
+use crate::upkeep::recover_body::failed;
 
 impl ShardFinder {
     /// Reads the blobs of one folder that the metadata does not know, and returns those of unknown bodies.
@@ -31,7 +30,7 @@ impl ShardFinder {
         id: BackendId,
         folder: u8,
         state: &RebuildRecord,
-    ) -> Result<Vec<Stray>, StoreError> {
+    ) -> Result<Vec<FoundBody>, StoreError> {
         let backend = self.objects.backends.get(id)?;
         if folder == 0 && backend.probe().await == BackendState::Unmarked {
             return Err(backend.error("its owner marker is missing: is it mounted?"));
@@ -44,9 +43,20 @@ impl ShardFinder {
         }
         let mut strays = Vec::new();
         for (write, names) in writes {
-            if let Some(body) = read_blobs(&backend, write, names).await? {
-                strays.extend(self.take_moved(body, state).await?);
-            }
+            let Some(first) = names.values().next().copied() else { continue };
+            let fate = match read_blobs(&backend, write, names).await {
+                Ok(Some(body)) => {
+                    strays.extend(self.take_moved(body, state).await?);
+                    continue;
+                }
+                Ok(None) if !backend.has_key_of(first) => Fate::UnknownKey(first.site_key),
+                Ok(None) => Fate::Incomplete,
+                Err(error) => failed(&error),
+            };
+            // While the back end responds, a blob that fails must not keep the others from being found.
+            backend.check_mounted().await?;
+            let (key, written) = (first.at(&backend).into(), Some(first.written()));
+            self.report(Finding { fate, bucket: BucketId(0), key, write, size: None, written }).await?;
         }
         Ok(strays)
     }
@@ -56,26 +66,19 @@ impl ShardFinder {
         &self,
         found: FoundBody,
         state: &RebuildRecord,
-    ) -> Result<Option<Stray>, StoreError> {
+    ) -> Result<Option<FoundBody>, StoreError> {
         let body = found.origin();
         let read = self.metadata.read(move |view| {
             Ok((is_live(view, body)?, garbage_of_write(view, body)?, current_copy(view, body)?))
         });
         let (is_known, garbage, current) = read.await?;
-        if !found.is_whole() {
-            return Ok(None);
-        }
-        if is_known {
+        if is_known && found.is_whole() {
             return match self.reattach(&found, current.write).await {
                 Ok(()) | Err(StoreError::Rejected(Rejection::PreconditionFailed)) => Ok(None),
                 Err(error) => Err(error),
             };
         }
-        Ok(match found.label.note.of.attributes() {
-            _ if garbage.is_some() || !state.may_lack(body.session) => None,
-            Some(_) => Some(Stray::Body(Box::new(found))),
-            None => Some(Stray::Unknown(found.object(FoundWhat::Unknown))),
-        })
+        Ok((!is_known && garbage.is_none() && state.may_lack(body.session)).then_some(found))
     }
 
     async fn reattach(&self, found: &FoundBody, from: WriteId) -> Result<(), StoreError> {
@@ -109,23 +112,24 @@ impl ShardFinder {
     }
 }
 
-/// Reads the headers of the blobs of a write. `None` if one is missing or cannot be read.
+/// Reads the headers of the blobs of a write. `None` if none of them can be decrypted.
 async fn read_blobs(
     backend: &BackendHandle,
     write: WriteId,
     names: BTreeMap<u32, BlobName>,
 ) -> Result<Option<FoundBody>, StoreError> {
     let (mut first, mut places) = (None, Vec::new());
-    for (expected, (number, name)) in (0..).zip(names) {
-        let Some((header, record)) = backend.read_header(name).await?.filter(|_| number == expected) else {
-            return Ok(None);
-        };
-        places.push(BlobPlace { backend: backend.id, id: name.id, record });
+    for (number, name) in names {
+        let Some((header, record)) = backend.read_header(name).await? else { continue };
         first.get_or_insert(header);
+        if number as usize != places.len() {
+            break;
+        }
+        places.push(BlobPlace { backend: backend.id, id: name.id, record });
     }
     Ok(first.and_then(|header| {
         let note = BodyNote::decode(&header.note).ok()?;
         let label = Label { bucket: header.bucket, owner: header.owner, key: header.key, note, class: None };
-        Some(FoundBody { write, label, places: FoundPlaces::Blobs(places), tries: 0 })
+        Some(FoundBody::new(write, label, FoundPlaces::Blobs(places)))
     }))
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use mucura_metadata::{DriveRecord, GiveUpDrives, SetMaintenance, rebuild};
+use mucura_metadata::{DriveRecord, GiveUpDrives, SetMaintenance};
 use mucura_types::{DriveId, NodeId, Timestamp};
 use tokio::time::Instant;
 
@@ -125,7 +125,7 @@ impl Work for GiveUpLostDrives {
 
     async fn step(&mut self, _: &WorkRun) -> Result<Next, StepFailed> {
         // The machines of a rebuilt site may need days to join again, and their drives hold what the copy did not know.
-        if self.metadata.read(rebuild).await?.is_some_and(|state| state.ended.is_none()) {
+        if self.metadata.looks_for_shards().await? {
             return Ok(Next::after(PERIOD));
         }
         let patience = self.metadata.settings().await?.seconds(&LOST_AFTER_S);

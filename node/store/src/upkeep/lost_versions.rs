@@ -6,7 +6,7 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::{self, StreamExt as _};
 use mucura_metadata::{
     BucketRecord, ExecuteError, GiveUpBody, MissingBody, VersionPlace, Versioning, View, bucket_by_id,
-    current_version, format_version, last_removed, lost_sites, missing_bodies,
+    current_version, format_version, is_searching, last_removed, lost_sites, missing_bodies,
 };
 use mucura_types::SiteId;
 use tokio::time::Instant;
@@ -33,6 +33,9 @@ impl Store {
 }
 
 pub(super) async fn give_up_lost(metadata: &SiteMetadata) -> Result<u64, StoreError> {
+    if metadata.read(is_searching).await? {
+        return Ok(0);
+    }
     let (own, mut after, mut count) = (metadata.site, None, 0);
     loop {
         let read = move |view: &dyn View| {

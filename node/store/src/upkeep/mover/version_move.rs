@@ -4,7 +4,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use mucura_metadata::placement::{Destination, MoveKey, is_live};
-use mucura_metadata::{Attributes, Rejection, VersionRecord, View, trashed_at, version_at};
+use mucura_metadata::{
+    Attributes, ExecuteError, Rejection, VersionRecord, View, format_version, hold, rebuild, trashed_at,
+    version_at,
+};
 use mucura_runtime::BoxFuture;
 use mucura_types::Timestamp;
 use tokio::time::{Instant, sleep_until};
@@ -29,6 +32,13 @@ pub(super) struct VersionMover {
     pub(super) objects: Arc<Objects>,
     /// When the pace of this node allows the next body to begin.
     next_start: Mutex<Instant>,
+}
+
+/// Whether the number of the change that made a version of this date shows its place among the others. It does not for a
+/// recovered version, whose change is later than that of newer ones.
+fn is_ordered_by_change(view: &dyn View, modified: Timestamp) -> Result<bool, ExecuteError> {
+    let is_after_rebuild = rebuild(view)?.is_none_or(|rebuild| rebuild.begun <= modified);
+    Ok(is_after_rebuild && format_version(view)? >= hold::FORMAT_VERSION)
 }
 
 impl VersionMover {
@@ -119,12 +129,12 @@ impl VersionMover {
         piece: &StoredPiece,
     ) -> Result<(), StoreError> {
         let (objects, size) = (&self.objects, piece.stored_bytes());
-        let body = BodyToMove {
-            body: piece.body,
-            from: piece.copy.write,
-            size,
-            label: self.label(item, version, piece),
-        };
+        let mut label = self.label(item, version, piece);
+        let modified = version.summary.modified;
+        if objects.metadata.read(move |view| is_ordered_by_change(view, modified)).await? {
+            label.note.after = Some(item.order.sequence.saturating_sub(1));
+        }
+        let body = BodyToMove { body: piece.body, from: piece.copy.write, size, label };
         if let (Destination::Backend(backend), false) = (destination, piece.is_lost) {
             return objects.move_to_backend(&body, backend).await;
         }
@@ -165,6 +175,7 @@ impl VersionMover {
             size: Some(piece.size),
             salt: piece.seal.map(|seal| seal.salt),
             of: BodyOf::Moved { body: piece.body, attributes },
+            after: None,
         };
         let key = String::from_utf8_lossy(&item.key).into_owned();
         Label { bucket: item.bucket, owner: version.summary.owner, key, note, class }
