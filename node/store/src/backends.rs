@@ -11,6 +11,7 @@ pub(crate) mod blobs;
 pub(crate) mod breaker;
 pub(crate) mod handle;
 pub(crate) mod location;
+pub(crate) mod marker;
 pub(crate) mod orphans;
 
 use std::collections::BTreeMap;

@@ -69,7 +69,7 @@ pub use site::classes::{
 pub use site::clock::{NodeClock, SiteTime};
 pub use site::leaving::LeavingError;
 pub use site::plan::{Change, Growth, Plan};
-pub use site::rebuilt::RebuildReport;
+pub use site::rebuilt::{HoldStatus, NamedFinding, RebuildReport};
 pub use site::removal::{Removal, RemovalError};
 pub use site::safety::DataSafety;
 pub use site::settings::{SETTINGS, Setting, SettingError, SiteSettings, Values, parse_profile};

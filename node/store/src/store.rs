@@ -36,6 +36,7 @@ use crate::site::settings::SiteSettings;
 use crate::site::survey::Survey;
 use crate::throttling::RateLimits;
 use crate::upkeep::backend_garbage::CollectBlobs;
+use crate::upkeep::backend_marker::AdvanceMarkers;
 use crate::upkeep::backend_probe::ProbeBackends;
 use crate::upkeep::backend_scrub::ScrubBackends;
 use crate::upkeep::cleanup::RemoveGivenUp;
@@ -392,6 +393,7 @@ impl Parts {
         });
         self.start(metadata(), ScanForMoves::new);
         self.start(ProbeBackends(backends()), identity);
+        self.start(backends(), AdvanceMarkers::new);
         self.start(CollectBlobs(backends()), identity);
         self.start(backends(), ScrubBackends::new);
     }

@@ -2,6 +2,7 @@
 
 pub(crate) mod audit;
 pub(crate) mod backend_garbage;
+pub(crate) mod backend_marker;
 pub(crate) mod backend_probe;
 pub(crate) mod backend_scrub;
 pub(crate) mod cleanup;
@@ -22,6 +23,7 @@ pub(crate) mod planner;
 pub(crate) mod poll;
 pub(crate) mod rates;
 pub(crate) mod rebalance;
+mod recover_body;
 pub(crate) mod repair;
 pub(crate) mod rewrap;
 pub(crate) mod scrub;

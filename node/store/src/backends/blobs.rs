@@ -86,7 +86,7 @@ pub(crate) fn read_steps(mut left: Range<u64>) -> impl Iterator<Item = Range<u64
 
 impl BackendHandle {
     /// Whether the site has the key with which a blob was encrypted.
-    pub(super) fn has_key_of(&self, name: BlobName) -> bool {
+    pub(crate) fn has_key_of(&self, name: BlobName) -> bool {
         self.key_of(name).is_ok()
     }
 

@@ -6,12 +6,12 @@ use tokio::time::Instant;
 /// What a node last saw of a back end.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum BackendState {
-    /// It was not contacted yet.
+    /// It was not contacted yet, or its marker could not be compared with the metadata.
     Unknown,
     Up,
     /// It responds, but has no owner marker. A directory that is not mounted looks like this. It is only read.
     Unmarked,
-    /// Its owner marker is from before the site was rebuilt, or from a later copy of the site. It is only read.
+    /// Its owner marker is from before the site was rebuilt, or another copy of the site has advanced it. It is only read.
     Unclaimed,
     /// Requests fail at once until a probe succeeds. This is the open circuit breaker.
     Down {

@@ -1,4 +1,4 @@
-//! One back end: its limits, its circuit breaker and its owner marker.
+//! One back end: its limits and its circuit breaker.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -9,7 +9,7 @@ use bytes::Bytes;
 use mucura_backends::{Backend, BackendError, NamePage, check_conformance};
 use mucura_metadata::placement::BackendRecord;
 use mucura_runtime::{Blocking, BoxFuture, Timings};
-use mucura_types::{BackendId, Backoff, ChunkId};
+use mucura_types::{BackendId, Backoff, ChunkId, Timestamp};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -17,6 +17,7 @@ use crate::backends::Backends;
 use crate::backends::breaker::{BackendState, Breaker};
 use crate::encryption::node_keys::NodeKeys;
 use crate::error::StoreError;
+use crate::site::metadata::SiteMetadata;
 
 /// Requests that a node has in progress at one back end.
 const REQUESTS_MAX: usize = 16;
@@ -33,7 +34,6 @@ const READ_MEMORY_BYTES: usize = 128 << 20;
 pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
 /// How long the upload of a blob, a page of a listing or the conformance suite may take.
 const LONG_TIMEOUT: Duration = Duration::from_secs(120);
-const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 const LIST_PAGE: usize = 1000;
 /// Damaged blobs that a node remembers until it has reported them.
 const SUSPECTS_MAX: usize = 256;
@@ -48,9 +48,10 @@ pub(crate) struct BackendHandle {
     pub(super) blocking: Blocking,
     /// One permit for each byte.
     pub(super) memory: Arc<Semaphore>,
-    driver: Arc<dyn Backend>,
-    /// The contents of the owner marker that this site writes.
-    owner: Bytes,
+    pub(super) driver: Arc<dyn Backend>,
+    pub(super) metadata: Arc<SiteMetadata>,
+    /// When the site was last rebuilt, which its owner marker says; 0 if it never was.
+    pub(super) rebuilt: Timestamp,
     requests: Semaphore,
     /// The limit of each name that has requests in progress or waiting.
     requests_by_name: Mutex<BTreeMap<String, Weak<Semaphore>>>,
@@ -64,7 +65,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn no_response(limit: Duration) -> BackendError {
+pub(super) fn no_response(limit: Duration) -> BackendError {
     BackendError::failed(format_args!("no response within {} s", limit.as_secs()))
 }
 
@@ -85,7 +86,8 @@ impl BackendHandle {
             blocking: site.blocking.clone(),
             memory: Arc::new(Semaphore::new(READ_MEMORY_BYTES)),
             driver,
-            owner: format!("rebuilt {}\n", topology.rebuilt.unwrap_or_default().0).into(),
+            metadata: site.metadata.clone(),
+            rebuilt: topology.rebuilt.unwrap_or_default(),
             requests: Semaphore::new(REQUESTS_MAX),
             requests_by_name: Mutex::default(),
             write_failure: Mutex::default(),
@@ -99,14 +101,18 @@ impl BackendHandle {
     }
 
     /// Records what a request that began at `begun` has shown.
-    fn set_state(&self, state: BackendState, begun: Instant) {
+    pub(super) fn set_state(&self, state: BackendState, begun: Instant) {
+        if matches!(state, BackendState::Down { .. }) {
+            *lock(&self.write_failure) = None;
+        }
         let before = lock(&self.breaker).record(state.clone(), begun, Instant::now());
         // An operator who adds a back end gets its state in the response.
         let Some(before) = before.filter(|_| self.id != BackendId(0)) else { return };
         let backend = &self.record.name;
         match (before, state) {
             (BackendState::Down { .. }, BackendState::Down { .. })
-            | (BackendState::Unknown, BackendState::Up) => {}
+            | (BackendState::Unknown, BackendState::Up)
+            | (_, BackendState::Unknown) => {}
             (before, state) if before == state => {}
             (_, BackendState::Down { reason }) => {
                 tracing::warn!(backend, reason, "a back end is unreachable")
@@ -144,7 +150,7 @@ impl BackendHandle {
 
     /// Sends a request for `name`, and repeats it if it fails early. Whatever happens to it concerns only that name: the
     /// probe alone opens the circuit breaker.
-    async fn call<'a, T>(
+    pub(super) async fn call<'a, T>(
         &self,
         (operation, name): (&'static str, &str),
         limit: Duration,
@@ -216,75 +222,6 @@ impl BackendHandle {
 
     pub(super) fn folder(&self, folder: u8) -> String {
         format!("{}/{folder:02x}", self.root)
-    }
-
-    fn marker_name(&self) -> String {
-        format!("{}/owner", self.root)
-    }
-
-    /// Reads the owner marker, also while the circuit breaker is open. The result opens or closes it.
-    pub(crate) async fn probe(&self) -> BackendState {
-        let begun = Instant::now();
-        let read = timeout(PROBE_TIMEOUT, self.read_marker()).await;
-        let read = read.unwrap_or_else(|_| Err(no_response(PROBE_TIMEOUT)));
-        let state = match self.timings.ended("probe", begun, read) {
-            Ok(owner) if owner == self.owner => BackendState::Up,
-            Ok(_) => BackendState::Unclaimed,
-            Err(BackendError::NotFound) => BackendState::Unmarked,
-            Err(error) => {
-                *lock(&self.write_failure) = None;
-                BackendState::Down { reason: error.to_string() }
-            }
-        };
-        self.set_state(state.clone(), begun);
-        state
-    }
-
-    /// One failed read must not open the circuit breaker, so it is repeated while that is closed.
-    async fn read_marker(&self) -> Result<Bytes, BackendError> {
-        let (name, mut delays) = (self.marker_name(), BACKOFF.retries(RETRIES));
-        loop {
-            match (self.driver.get(&name, 0..256).await, delays.next()) {
-                (Err(BackendError::Failed { .. }), Some(delay)) if self.check_reachable().is_ok() => {
-                    sleep(delay).await
-                }
-                (read, _) => return read,
-            }
-        }
-    }
-
-    /// Fails unless the back end has an owner marker now, whichever copy of the site it names. Only then does a blob that
-    /// cannot be read say something about that blob.
-    pub(crate) async fn check_mounted(&self) -> Result<(), StoreError> {
-        self.check_marker(true).await
-    }
-
-    /// Fails unless the owner marker names this site now.
-    pub(crate) async fn check_owner(&self) -> Result<(), StoreError> {
-        self.check_marker(false).await
-    }
-
-    async fn check_marker(&self, may_be_foreign: bool) -> Result<(), StoreError> {
-        self.check_reachable().map_err(|error| self.error(error))?;
-        match self.probe().await {
-            BackendState::Up => Ok(()),
-            BackendState::Unclaimed if may_be_foreign => Ok(()),
-            BackendState::Down { reason } => Err(self.error(reason)),
-            BackendState::Unclaimed => {
-                Err(self.error("this site must not write to it until `mucuractl backend claim`"))
-            }
-            BackendState::Unmarked | BackendState::Unknown => {
-                Err(self.error("its owner marker is missing: is it mounted?"))
-            }
-        }
-    }
-
-    pub(crate) async fn write_marker(&self) -> Result<(), StoreError> {
-        self.put(&self.marker_name(), self.owner.clone()).await.map_err(|error| self.error(error))
-    }
-
-    pub(crate) async fn delete_marker(&self) -> Result<(), StoreError> {
-        self.delete(&self.marker_name()).await
     }
 
     pub(crate) async fn check_suitable(&self) -> Result<(), BackendError> {

@@ -55,7 +55,7 @@ impl Backends {
         backend.check_suitable().await?;
         match self.is_this_site(backend).await.map_err(BackendError::failed)? {
             true => Err(BackendError::unsuitable(
-                "the bucket belongs to this site, where each blob would be moved into another blob: use another store",
+                "the bucket belongs to this site, and a site cannot be its own back end: use another store",
             )),
             false => Ok(()),
         }

@@ -9,7 +9,9 @@ use mucura_backends::{BackendError, Connector};
 use mucura_metadata::placement::{
     self, BackendRecord, BlobSum, Destination, MoveSum, blob_sum, blobs_from, move_sum,
 };
-use mucura_metadata::{AddBackend, ChangeBackend, Rejection, RemoveBackend, format_version, nodes, rebuild};
+use mucura_metadata::{
+    AddBackend, ChangeBackend, ClaimMarker, Rejection, RemoveBackend, format_version, hold, nodes,
+};
 use mucura_runtime::{BoxFuture, Timing};
 use mucura_types::{BackendId, Endpoint, NodeId, Timestamp};
 use tokio::time::{Instant, timeout};
@@ -277,7 +279,8 @@ impl Store {
         })
     }
 
-    /// Writes this site's owner marker, after which no other copy of the site writes or deletes there. It also takes back
+    /// Writes this site's owner marker, after which no other copy of the site writes or deletes there, and starts a
+    /// hold. It also takes back
     /// [`Store::give_up_backend`].
     pub fn claim_backend<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<(), PlacementError>> {
         Box::pin(async move {
@@ -286,6 +289,14 @@ impl Store {
             let backend = self.objects().backends.open(BackendId(0), &record).map_err(unusable)?;
             if backend.probe().await == BackendState::Unmarked {
                 self.check_has_blobs(id, &backend).await?;
+            }
+            if self.metadata().read(format_version).await? >= hold::FORMAT_VERSION {
+                let seen = backend.read_step().await.map_err(unusable)?.unwrap_or_default().counter;
+                let token = self.node_keys().entropy.number().map_err(StoreError::internal)?;
+                let claim = ClaimMarker { backend: id, seen, token };
+                self.metadata().gateway.once(claim, Instant::now() + TIMEOUT).await?;
+                self.fresh(Instant::now() + TIMEOUT).await?;
+                backend.write_step(backend.own_marker().await?.current).await.map_err(unusable)?;
             }
             backend.write_marker().await.map_err(unusable)?;
             self.replace_backend(id, record).await
@@ -308,7 +319,7 @@ impl Store {
     ) -> BoxFuture<'a, Result<Swept, PlacementError>> {
         Box::pin(async move {
             let (id, _) = self.find_backend(name).await?;
-            self.check_not_rebuilding().await?;
+            self.check_not_held().await?;
             let backends = &self.objects().backends;
             backends.sweep(&backends.get(id)?, deletes).await.map_err(unusable)
         })
@@ -321,7 +332,7 @@ impl Store {
     ) -> BoxFuture<'a, Result<Option<String>, PlacementError>> {
         Box::pin(async move {
             let ((id, record), backends) = (self.find_backend(name).await?, &self.objects().backends);
-            self.check_not_rebuilding().await?;
+            self.check_not_held().await?;
             let backend = Arc::new(backends.open(BackendId(0), &record)?);
             self.metadata().gateway.once(RemoveBackend { backend: id }, Instant::now() + TIMEOUT).await?;
             tracing::info!(backend = name, "an operator removed a back end");
@@ -340,12 +351,12 @@ impl Store {
         })
     }
 
-    async fn check_not_rebuilding(&self) -> Result<(), PlacementError> {
-        match self.metadata().read(rebuild).await? {
-            Some(state) if state.ended.is_none() => {
-                Err(unusable("the site is being rebuilt, and unknown blobs may hold its data"))
-            }
-            _ => Ok(()),
+    async fn check_not_held(&self) -> Result<(), PlacementError> {
+        match self.metadata().read(hold::hold).await? {
+            Some(_) => Err(unusable(
+                "deletions are on hold, because unknown blobs may hold data of the site: see `mucuractl hold`",
+            )),
+            None => Ok(()),
         }
     }
 

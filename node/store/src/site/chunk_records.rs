@@ -1,12 +1,15 @@
 //! Reads the records of chunks, together with the topology of the same state of the metadata.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use mucura_metadata::hold::{Hold, hold};
 use mucura_metadata::{
-    ChunkRecord, GarbageClass, chunk, chunks_at_risk, chunks_from, garbage_of_write, site_clock,
+    ChunkRecord, ExecuteError, GarbageClass, View, chunk, chunks_at_risk, chunks_from, chunks_of_write,
+    garbage_of_write, site_clock,
 };
-use mucura_types::{ChunkId, DriveId, HybridTime, Timestamp};
+use mucura_types::{ChunkId, DriveId, HybridTime, Timestamp, WriteId};
 
 use crate::error::StoreError;
 use crate::shards::ShardRef;
@@ -32,7 +35,7 @@ impl SiteMetadata {
         let metadata = self.clone();
         self.read(move |view| {
             let topology = metadata.topology.of(view)?;
-            Ok(ChunkRows { topology, chunks: chunks_from(view, after, PAGE)? })
+            ChunkRows::new(view, topology, chunks_from(view, after, PAGE)?)
         })
         .await
     }
@@ -64,7 +67,7 @@ impl SiteMetadata {
             for id in chunks_at_risk(view, after, PAGE)? {
                 chunks.extend(chunk(view, id)?.map(|record| (id, record)));
             }
-            Ok(ChunkRows { topology: metadata.topology.of(view)?, chunks })
+            ChunkRows::new(view, metadata.topology.of(view)?, chunks)
         })
         .await
     }
@@ -99,6 +102,7 @@ impl SiteMetadata {
             };
             if let Some(item) = garbage_of_write(view, id.write)?
                 && item.since < due_before(item.class, settled, &metadata.settings_in(view)?)
+                && !is_held(view, hold(view)?.as_ref(), id.write)?
             {
                 return Ok(None);
             }
@@ -113,9 +117,34 @@ impl SiteMetadata {
 pub(crate) struct ChunkRows {
     pub(crate) topology: Arc<Topology>,
     pub(crate) chunks: Vec<(ChunkId, ChunkRecord)>,
+    /// Those of them that are garbage, and that a rebuilt site has found to be deleted already.
+    pub(crate) deleted: BTreeSet<ChunkId>,
+}
+
+/// Whether the record itself says that too few shards are left.
+fn lacks_shards(record: &ChunkRecord) -> bool {
+    record.exceptions.iter().filter(|exception| exception.at.is_none()).count() > record.profile.parity()
+}
+
+/// Whether a hold keeps the garbage of a write. What cannot be read any more is not worth keeping.
+pub(crate) fn is_held(view: &dyn View, hold: Option<&Hold>, write: WriteId) -> Result<bool, ExecuteError> {
+    Ok(hold.is_some_and(|hold| hold.covers_write(write))
+        && !chunks_of_write(view, write)?.iter().any(|(_, record)| lacks_shards(record)))
 }
 
 impl ChunkRows {
+    fn new(
+        view: &dyn View,
+        topology: Arc<Topology>,
+        chunks: Vec<(ChunkId, ChunkRecord)>,
+    ) -> Result<Self, ExecuteError> {
+        let mut deleted = BTreeSet::new();
+        for (id, _) in chunks.iter().filter(|(_, record)| lacks_shards(record)) {
+            deleted.extend(garbage_of_write(view, id.write)?.map(|_| *id));
+        }
+        Ok(Self { topology, chunks, deleted })
+    }
+
     /// The chunk behind which the next page begins; none if this is the last page.
     pub(crate) fn next(&self) -> Option<ChunkId> {
         self.chunks.last().map(|(chunk, _)| *chunk).filter(|_| self.chunks.len() == PAGE)

@@ -141,7 +141,8 @@ impl Store {
                 metadata.noted_or_anew(ScanForMoves::KIND.name).await?.unwrap_or_default();
             let read =
                 move |view: &dyn View| Ok((cache.of(view)?, Trigger::read(view, &cache)?, move_sums(view)?));
-            let (topology, trigger, queues) = metadata.read(read).await?;
+            let ((topology, trigger, queues), is_searching) =
+                (metadata.read(read).await?, metadata.read(mucura_metadata::is_searching).await?);
             let class = |(name, target): (&String, &ClassTarget)| ClassStatus {
                 name: name.clone(),
                 place: match target {
@@ -174,7 +175,7 @@ impl Store {
                 total_bytes: scan.total_bytes,
                 unqueued_bytes: scan.unqueued_bytes,
                 is_settled: !topology.has_placement
-                    || (is_scanned && queues.is_empty() && topology.reencoding.is_none()),
+                    || (is_scanned && !is_searching && queues.is_empty() && topology.reencoding.is_none()),
             })
         })
     }

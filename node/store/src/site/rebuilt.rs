@@ -1,6 +1,13 @@
-//! Tells operators how a site was rebuilt from a copy of its metadata.
+//! Tells operators how a site was rebuilt from a copy of its metadata, and lets them start and end the hold on deletions.
 
-use mucura_metadata::{FoundWhat, RebuildRecord, bucket_name, found_objects, rebuild};
+use mucura_metadata::hold::{self, Hold};
+use mucura_metadata::search::{Finding, FindingCounts, finding_counts, findings};
+use mucura_metadata::{
+    EndHold, ExecuteError, FoundWhat, RebuildRecord, StartHold, View, bucket_name, found_objects,
+    is_searching, rebuild, site,
+};
+use mucura_types::{BucketId, Timestamp};
+use tokio::time::Instant;
 
 use crate::error::StoreError;
 use crate::store::Store;
@@ -9,8 +16,30 @@ use crate::store::Store;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RebuildReport {
     pub record: RebuildRecord,
-    /// Objects that were not as the copy said, with their buckets; at most some hundred of them.
+    /// Up to 1,000 objects whose shards are lost, with their buckets, and what a search before format version 8 has named.
     pub objects: Vec<(FoundWhat, String, String)>,
+    pub counts: FindingCounts,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NamedFinding {
+    pub finding: Finding,
+    /// Empty if it belongs to no bucket.
+    pub bucket: String,
+    /// The next page follows this position.
+    pub position: Vec<u8>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HoldStatus {
+    pub hold: Hold,
+    /// Whether the hold cannot be ended yet, because the search of a rebuilt site is running.
+    pub is_searching: bool,
+}
+
+fn name_of(view: &dyn View, bucket: BucketId) -> Result<String, ExecuteError> {
+    let unknown = || if bucket == BucketId(0) { String::new() } else { format!("bucket {bucket}") };
+    Ok(bucket_name(view, bucket)?.unwrap_or_else(unknown))
 }
 
 impl Store {
@@ -19,18 +48,56 @@ impl Store {
     /// # Errors
     /// `Unavailable`, `Internal`.
     pub async fn rebuild_report(&self) -> Result<Option<RebuildReport>, StoreError> {
-        let read = |view: &dyn mucura_metadata::View| {
-            let Some(record) = rebuild(view)? else { return Ok(None) };
+        let read = |view: &dyn View| {
+            let Some(mut record) = rebuild(view)? else { return Ok(None) };
+            // The clock of a copy is 0 until the first object is written.
+            record.copied = record.copied.max(site(view)?.map(|site| site.created).unwrap_or_default());
             let mut objects = Vec::new();
             for what in [FoundWhat::Lost, FoundWhat::Unknown, FoundWhat::CameBack] {
                 for object in found_objects(view, what)? {
-                    let bucket = bucket_name(view, object.bucket)?;
-                    let bucket = bucket.unwrap_or_else(|| format!("bucket {}", object.bucket));
-                    objects.push((what, bucket, String::from_utf8_lossy(&object.key).into_owned()));
+                    let key = String::from_utf8_lossy(&object.key).into_owned();
+                    objects.push((what, name_of(view, object.bucket)?, key));
                 }
             }
-            Ok(Some(RebuildReport { record, objects }))
+            Ok(Some(RebuildReport { counts: finding_counts(view, record.begun)?, record, objects }))
         };
         self.metadata().read(read).await
+    }
+
+    /// Up to `max` findings of the last rebuild that follow the position `after`, which is empty for the first page.
+    pub async fn findings(&self, after: Vec<u8>, max: usize) -> Result<Vec<NamedFinding>, StoreError> {
+        let read = move |view: &dyn View| {
+            let Some(record) = rebuild(view)? else { return Ok(Vec::new()) };
+            let named = |(position, finding): (Vec<u8>, Finding)| {
+                Ok(NamedFinding { bucket: name_of(view, finding.bucket)?, finding, position })
+            };
+            findings(view, record.begun, &after, max)?.into_iter().map(named).collect()
+        };
+        self.metadata().scan(read).await
+    }
+
+    /// The hold on deletions, as far as this node has applied the metadata log.
+    pub async fn hold(&self) -> Result<Option<HoldStatus>, StoreError> {
+        let read = |view: &dyn View| {
+            let is_searching = is_searching(view)?;
+            Ok(hold::hold(view)?.map(|hold| HoldStatus { hold, is_searching }))
+        };
+        self.metadata().read(read).await
+    }
+
+    pub async fn start_hold(&self, deadline: Instant) -> Result<(), StoreError> {
+        tracing::info!("an operator starts a hold on deletions");
+        self.metadata().gateway.once(StartHold, deadline).await
+    }
+
+    /// Ends the hold of this date.
+    ///
+    /// # Errors
+    /// `PreconditionFailed`: the hold has another date by now. `OutOfTurn`: a search is running.
+    pub async fn end_hold(&self, since: Timestamp, deadline: Instant) -> Result<(), StoreError> {
+        self.metadata().gateway.repeatable(EndHold { since }, deadline).await?;
+        tracing::info!("an operator has ended the hold on deletions");
+        self.objects().garbage.ring();
+        Ok(())
     }
 }

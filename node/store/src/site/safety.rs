@@ -136,7 +136,7 @@ pub(crate) fn shard_bytes(record: &ChunkRecord) -> u64 {
 
 impl DataSafety {
     fn add_page(&mut self, rows: &ChunkRows, damage: &Damage) {
-        for (chunk, record) in &rows.chunks {
+        for (chunk, record) in rows.chunks.iter().filter(|(chunk, _)| !rows.deleted.contains(chunk)) {
             self.add(*chunk, record, damage, &rows.topology);
         }
     }
@@ -253,7 +253,7 @@ mod tests {
             tokio::time::advance(TURN / 4).await;
             let numbers = (after.map_or(0, |chunk| chunk.number + 1)..chunks).take(PAGE);
             let chunks = numbers.map(|number| (ChunkId { number, ..ChunkId::default() }, record.clone()));
-            Ok(ChunkRows { topology: Arc::default(), chunks: chunks.collect() })
+            Ok(ChunkRows { topology: Arc::default(), chunks: chunks.collect(), deleted: Default::default() })
         };
         let (mut counts, damage) = (Counts::default(), Damage::default());
         for (epoch, is_outdated) in

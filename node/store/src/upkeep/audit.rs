@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use mucura_chunks::{ChunkError, Drive, ShardName};
-use mucura_metadata::{chunk, rebuild, session};
+use mucura_metadata::hold::hold;
+use mucura_metadata::{chunk, session};
 use mucura_types::{PlantedBug, is_planted};
 
 use crate::error::StoreError;
@@ -64,10 +65,6 @@ impl Repairer {
     async fn remove_leftovers(&self, drive: &Drive) -> Result<usize, StoreError> {
         let id = drive.identity().drive;
         let (mut after, mut count) = (None, 0);
-        if self.metadata.read(rebuild).await?.is_some_and(|rebuild| rebuild.ended.is_none()) {
-            // The copy that the site was rebuilt from does not know all that is of use.
-            return Ok(0);
-        }
         loop {
             // The drive must be listed before the metadata is read. The metadata lists a session until none
             // of its writes can be committed any more. So a shard that was there before, and of which then
@@ -79,8 +76,11 @@ impl Repairer {
                 .metadata
                 .read(move |view| {
                     let topology = cache.of(view)?;
-                    let mut leftovers = Vec::new();
+                    let (mut leftovers, hold) = (Vec::new(), hold(view)?);
                     for name in page.shards {
+                        if hold.as_ref().is_some_and(|hold| hold.covers_write(name.chunk.write)) {
+                            continue;
+                        }
                         let record = chunk(view, name.chunk)?;
                         if is_planted(PlantedBug::CollectedInFlight) && record.is_none() {
                             leftovers.push(name);

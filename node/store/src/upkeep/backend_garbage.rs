@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use futures_util::{StreamExt as _, stream};
+use mucura_metadata::hold::hold;
 use mucura_metadata::placement::{BlobGarbage, blob_garbage, blobs_of_write};
 use mucura_metadata::{ForgetBlobs, GarbageClass, View};
 use mucura_types::{BackendId, Timestamp};
@@ -15,6 +16,7 @@ use crate::backends::blob_name::BlobName;
 use crate::backends::handle::BackendHandle;
 use crate::error::StoreError;
 use crate::site::chunk_records::due_before;
+use crate::upkeep::collect::HELD_PERIOD_MAX;
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
@@ -42,7 +44,7 @@ impl CollectBlobs {
             items.extend(blob_garbage(view, id, future, PAGE - items.len())?);
             Ok(items)
         };
-        let items = self.0.metadata.read(read).await?;
+        let items = self.0.metadata.scan(read).await?;
         let (backend, has_more) = (self.0.get(id)?, items.len() == PAGE);
         if !items.is_empty() && !backend.record.is_given_up {
             backend.check_owner().await?;
@@ -52,10 +54,12 @@ impl CollectBlobs {
         let (deleted, failed): (Vec<_>, Vec<_>) =
             deletions.collect::<Vec<_>>().await.into_iter().partition(Result::is_ok);
         deleted.iter().for_each(|_| run.count("remove_garbage"));
-        match has_more && !deleted.is_empty() {
-            true => Ok(true),
-            false => failed.into_iter().next().unwrap_or(Ok(())).map(|()| false),
+        let goes_on = has_more && !deleted.is_empty();
+        match failed.into_iter().find_map(Result::err) {
+            Some(error) if !goes_on => return Err(error),
+            failure => failure.into_iter().for_each(|error| run.note_failure(error)),
         }
+        Ok(goes_on)
     }
 
     /// The records go only after the back end has confirmed the deletion, unless it was given up.
@@ -85,7 +89,7 @@ impl Work for CollectBlobs {
         if topology.backends.is_empty() {
             return Ok(Next::after(POLL_INTERVAL));
         }
-        let time = metadata.site_time().await?;
+        let (time, begun) = (metadata.site_time().await?, Instant::now());
         let until = due_before(GarbageClass::Moved, time.settled, &metadata.settings().await?).timestamp();
         let results =
             join_all(topology.backends.keys().map(|id| self.collect(*id, (until, time.now), run))).await;
@@ -95,6 +99,8 @@ impl Work for CollectBlobs {
         }
         results.into_iter().try_for_each(|result| result.map(drop))?;
         run.completed(metadata.clock.now_ms());
-        Ok(Next::after(POLL_INTERVAL))
+        // Each pass reads all garbage that is held.
+        let rest = metadata.read(hold).await?.map_or(Duration::ZERO, |_| begun.elapsed() * 10);
+        Ok(Next::after(rest.clamp(POLL_INTERVAL, HELD_PERIOD_MAX)))
     }
 }

@@ -10,8 +10,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use mucura_metadata::hold::hold;
 use mucura_metadata::placement::{BlobRecord, blob, blobs_from, damaged_blobs};
-use mucura_metadata::{BlobState, NoteBlob, Record, Version, rebuild};
+use mucura_metadata::{BlobState, NoteBlob, Record, Version, is_searching};
 use mucura_types::{BackendId, ChunkId, Endpoint, Timestamp};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
@@ -78,6 +79,8 @@ struct Comparison {
     orphan_count: u64,
     /// Orphans that only an operator may delete, if anybody.
     held: u64,
+    /// Whether a hold was in force. A search may then have given an orphan a record since it was listed.
+    met_hold: bool,
     /// When a folder that could not be listed is tried again.
     retry_at: Option<Instant>,
 }
@@ -146,6 +149,7 @@ impl Turn<'_> {
                 break;
             }
         }
+        comparison.met_hold |= self.backends.metadata.read(hold).await?.is_some();
         let age_ms = self.settings.get(&ORPHAN_DAYS).saturating_mul(DAY_MS);
         for (text, name) in self.backends.orphans(&self.backend, &listed).await? {
             if self.backends.predates_rebuild(name)
@@ -162,13 +166,14 @@ impl Turn<'_> {
 
     /// Deletes the orphans of a whole comparison, and returns how many are left for an operator.
     async fn sweep(&self, comparison: Comparison) -> Result<u64, StoreError> {
-        let is_rebuilding =
-            self.backends.metadata.read(rebuild).await?.is_some_and(|state| state.ended.is_none());
-        if is_rebuilding {
+        let metadata = &self.backends.metadata;
+        // The search gives many of them a record.
+        if metadata.read(is_searching).await? {
             return Ok(0);
         }
-        let mut left = comparison.held;
-        if comparison.orphans.is_empty() || comparison.orphans.len() > ORPHANS_MAX {
+        let (mut left, is_held) =
+            (comparison.held, comparison.met_hold || metadata.read(hold).await?.is_some());
+        if is_held || comparison.orphans.is_empty() || comparison.orphans.len() > ORPHANS_MAX {
             return Ok(left + comparison.orphan_count);
         }
         self.backend.check_owner().await?;
@@ -305,7 +310,7 @@ impl Work for ScrubBackends {
         let turns = self.scrubs.iter_mut().map(|(id, scrub)| async move {
             let advanced = async {
                 let turn = Turn { backends, backend: backends.get(*id)?, settings, now, run };
-                scrub.inspection.update(backends, &turn.backend).await?;
+                scrub.inspection.update(backends, &turn.backend, run).await?;
                 Ok::<_, StoreError>(scrub.retry_at <= Instant::now() && scrub.advance(&turn).await?)
             }
             .await;

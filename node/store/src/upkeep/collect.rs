@@ -6,16 +6,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt};
+use mucura_metadata::hold::hold;
 use mucura_metadata::{
-    Completion, ForgetGarbage, Garbage, GarbageClass, GarbageItem, RedateGarbage, chunks_of_write, garbage,
-    site_clock,
+    Completion, ExecuteError, ForgetGarbage, Garbage, GarbageClass, GarbageItem, RedateGarbage, View,
+    chunks_of_write, garbage, site_clock,
 };
 use mucura_types::{HybridTime, Timestamp, WriteId};
 use tokio::time::Instant;
 
 use crate::error::StoreError;
 use crate::shards::{ShardClient, ShardRef};
-use crate::site::chunk_records::due_before;
+use crate::site::chunk_records::{due_before, is_held};
 use crate::site::health::HealthBoard;
 use crate::site::metadata::SiteMetadata;
 use crate::site::topology::Target;
@@ -24,6 +25,7 @@ use crate::work::{Bell, Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkR
 
 /// Time between two looks for garbage. Ringing the bell of this job begins one at once.
 const PERIOD: Duration = Duration::from_secs(2);
+pub(super) const HELD_PERIOD_MAX: Duration = Duration::from_secs(600);
 /// Garbage items that one read of the metadata returns at most.
 const PAGE: usize = 256;
 /// Garbage items that are removed side by side.
@@ -53,7 +55,7 @@ impl Work for CollectGarbage {
         WorkKind { name: "garbage", runs_on: RunsOn::Leader, pausing: Pausing::Allowed, rest_max: REST_MAX };
 
     async fn step(&mut self, run: &WorkRun) -> Result<Next, StepFailed> {
-        let (mut left, mut failure) = (0, None);
+        let (mut left, mut failure, begun) = (0, None, Instant::now());
         run.begin("items", 0, Some(0));
         let moved = self.metadata.topology.last().has_placement.then_some(GarbageClass::Moved);
         for class in
@@ -71,11 +73,33 @@ impl Work for CollectGarbage {
         match left {
             0 => {
                 run.completed(self.metadata.clock.now_ms());
-                Ok(Next::after(PERIOD))
+                // Each pass reads all garbage that is held.
+                let is_held = self.metadata.read(hold).await?.is_some();
+                Ok(Next::after(if is_held {
+                    PERIOD.max(begun.elapsed() * 10).min(HELD_PERIOD_MAX)
+                } else {
+                    PERIOD
+                }))
             }
             _ => Err(StepFailed::new("some shards of deleted data are on unreachable drives")),
         }
     }
+}
+
+/// A page of the garbage that is due and not held, and the item after which the next page begins.
+fn due_page(
+    view: &dyn View,
+    class: GarbageClass,
+    after: Option<GarbageItem>,
+    before: HybridTime,
+) -> Result<(Vec<GarbageItem>, Option<GarbageItem>), ExecuteError> {
+    let (items, hold, mut due) = (garbage(view, class, after, before, PAGE)?, hold(view)?, Vec::new());
+    for item in &items {
+        if !item.garbage.chunks().map_or(Ok(false), |write| is_held(view, hold.as_ref(), write))? {
+            due.push(*item);
+        }
+    }
+    Ok((due, items.get(PAGE - 1).copied()))
 }
 
 impl CollectGarbage {
@@ -94,8 +118,7 @@ impl CollectGarbage {
         loop {
             // An operator may have decided meanwhile to keep it for longer.
             let before = due_before(class, settled, &self.metadata.settings().await?);
-            let items = self.metadata.read(move |view| garbage(view, class, after, before, PAGE)).await?;
-            let last = (items.len() == PAGE).then(|| items.last().copied()).flatten();
+            let (items, last) = self.metadata.read(move |view| due_page(view, class, after, before)).await?;
             if after.is_none() {
                 run.expect(items.len() as u64 + self.count_garbage_behind(last, before).await?);
             }

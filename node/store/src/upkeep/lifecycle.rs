@@ -20,7 +20,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt};
-use mucura_metadata::{Origin, OriginKind};
+use mucura_metadata::hold::hold;
+use mucura_metadata::{Origin, OriginKind, View};
 use mucura_s3_wire::config::lifecycle::DayLength;
 use mucura_types::Timestamp;
 use tokio::time::Instant;
@@ -203,7 +204,14 @@ impl RuleRunner {
         self.metadata.consensus.linearize(READ_TIMEOUT).await?;
         let day = day_length(self.day);
         let look = Look { now_ms: now.0, day, rows: PAGE, actions_max };
-        self.metadata.read(move |view| page::read(view, place, look)).await
+        let read = move |view: &dyn View| {
+            let mut page = page::read(view, place, look)?;
+            if let (Some(section), Some(hold)) = (&mut page.section, hold(view)?) {
+                section.due_actions.retain(|action| !action.is_held_by(&hold));
+            }
+            Ok(page)
+        };
+        self.metadata.read(read).await
     }
 
     /// Carries out the actions of a bucket that were due at `due`: those of one key in order, different keys

@@ -276,7 +276,7 @@ impl Repairer {
         loop {
             let rows = self.metadata.displaced_rows(after).await?;
             after = rows.next();
-            let ChunkRows { topology, chunks: mut page } = rows;
+            let ChunkRows { topology, chunks: mut page, .. } = rows;
             page.retain(|(chunk, record)| {
                 let homes = topology.mapped(*chunk, record);
                 record

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use mucura_metadata::hold::hold;
 use mucura_metadata::{View, site_clock};
 use mucura_types::UserId;
 use tokio::time::Instant;
@@ -64,6 +65,7 @@ impl Work for EmptyTrash {
             grace_ms: settings.get(&GC_GRACE_S).saturating_mul(1000),
             days_max: settings.get(&TRASH_DAYS_MAX),
             is_short: self.metadata.room.is_short(),
+            has_hold: self.metadata.read(hold).await?.is_some(),
         };
         if self.cursor.is_none() {
             self.cursor = self.begin_pass(rules, run).await?;
@@ -72,7 +74,7 @@ impl Work for EmptyTrash {
         let (site, time) = (self.metadata.site, self.metadata.site_time().await?);
         let search = move |view: &dyn View| {
             let latest = site_clock(view)?.last.timestamp().max(time.now);
-            Search { view, site, rules, settled: time.settled, latest }.page(cursor)
+            Search { view, site, rules, hold: hold(view)?, settled: time.settled, latest }.page(cursor)
         };
         let (due, next) = self.metadata.scan(search).await?;
         for (bucket, places) in due {

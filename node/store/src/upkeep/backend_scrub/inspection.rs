@@ -10,6 +10,7 @@ use crate::backends::Backends;
 use crate::backends::handle::BackendHandle;
 use crate::backends::location::BackendWarnings;
 use crate::error::StoreError;
+use crate::work::WorkRun;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(600);
 /// While a warning is shown or the last check has failed, an operator is waiting for the next result.
@@ -28,6 +29,7 @@ impl Inspection {
         &mut self,
         backends: &Backends,
         backend: &BackendHandle,
+        run: &WorkRun,
     ) -> Result<(), StoreError> {
         let (metadata, name) = (&backends.metadata, BackendWarnings::note_name(backend.id));
         let noted: BackendWarnings = match self.noted.take() {
@@ -43,6 +45,9 @@ impl Inspection {
             match result {
                 Ok(()) => unsuitable = None,
                 Err(BackendError::Unsuitable { reason }) => unsuitable = Some(reason),
+                Err(error) if backend.check_mounted().await.is_ok() => {
+                    run.note_failure(backend.error(format_args!("its settings cannot be checked: {error}")));
+                }
                 // The probe reports an outage. The last result stands meanwhile.
                 Err(_) => {}
             }

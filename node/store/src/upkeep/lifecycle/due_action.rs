@@ -1,6 +1,7 @@
 //! What a lifecycle rule has found due for a version or an upload, and the command that does it.
 
 use bytes::Bytes;
+use mucura_metadata::hold::Hold;
 use mucura_metadata::{
     AbortUpload, ChangeVersion, Command, DeleteCondition, DeleteObject, Noncurrent, VersionChange, VersionId,
 };
@@ -45,6 +46,16 @@ impl Action {
 }
 
 impl DueAction {
+    /// Whether the action would delete something that a hold keeps.
+    pub(super) fn is_held_by(&self, hold: &Hold) -> bool {
+        match &self.action {
+            Action::Expire { at } | Action::RemoveMarker { at, .. } => hold.covers_version(*at),
+            Action::ExpireVersion { is, .. } => hold.covers_version(is.at),
+            Action::Abort { upload } => hold.covers_write(*upload),
+            Action::Transition { .. } => false,
+        }
+    }
+
     pub(super) fn is_abortion(&self) -> bool {
         matches!(self.action, Action::Abort { .. })
     }

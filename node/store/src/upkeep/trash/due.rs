@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use mucura_metadata::hold::{Hold, unheld_trash};
 use mucura_metadata::usage::{AgedTrash, bucket_settings, oldest_trash, owner_usages, quota_of_owner};
 use mucura_metadata::{ExecuteError, TrashPlace, View, all_trash, buckets_of, first_untaken};
-use mucura_types::{BucketId, SiteId, Timestamp, UserId};
+use mucura_types::{BucketId, PlantedBug, SiteId, Timestamp, UserId, is_planted};
 
 /// About how many versions one page looks at.
 const PAGE: usize = 500;
@@ -25,6 +26,8 @@ pub(super) struct Rules {
     pub(super) days_max: u64,
     /// Whether the disks of the metadata are nearly full.
     pub(super) is_short: bool,
+    /// A pass begins at once when a hold ends.
+    pub(super) has_hold: bool,
 }
 
 /// Where a pass through the trash goes on.
@@ -41,6 +44,7 @@ pub(super) struct Search<'a> {
     pub(super) view: &'a dyn View,
     pub(super) site: SiteId,
     pub(super) rules: Rules,
+    pub(super) hold: Option<Hold>,
     /// The time that has passed for certain.
     pub(super) settled: Timestamp,
     /// The latest time that the site's clock shows or has shown.
@@ -67,6 +71,11 @@ impl Search<'_> {
         }
     }
 
+    fn is_held(&self, place: &TrashPlace, removed: Timestamp) -> bool {
+        self.hold.as_ref().is_some_and(|hold| hold.covers_trash(place.order, removed))
+            && !is_planted(PlantedBug::TrashNotHeld)
+    }
+
     /// Until every site has applied a removal, somebody may still find out that it was a mistake.
     fn is_told(&self, bucket: BucketId, place: &TrashPlace) -> Result<bool, ExecuteError> {
         Ok(self.rules.is_short || first_untaken(self.view, bucket)?.is_none_or(|first| place.change < first))
@@ -80,7 +89,7 @@ impl Search<'_> {
         let page = all_trash(self.view, last, PAGE)?;
         for (bucket, place, trashed) in &page {
             let is_over = self.settled.since_ms(trashed.removed) > self.stays_ms(0, trashed.was_conflict());
-            if is_over && self.is_told(*bucket, place)? {
+            if is_over && !self.is_held(place, trashed.removed) && self.is_told(*bucket, place)? {
                 due.entry(*bucket).or_default().push(place.clone());
             }
         }
@@ -116,7 +125,10 @@ impl Search<'_> {
         due: &mut Due,
     ) -> Result<bool, ExecuteError> {
         let ceiling = quota_of_owner(self.view, self.site, owner)?.bytes.unwrap_or(u64::MAX);
-        let (mut excess, mut oldest) = (trash_bytes.saturating_sub(ceiling), Vec::new());
+        let (mut excess, mut oldest) =
+            (unheld_trash(self.view, owner, trash_bytes)?.saturating_sub(ceiling), Vec::new());
+        let held = self.hold.as_ref().filter(|_| !is_planted(PlantedBug::TrashNotHeld));
+        let first = held.map_or(Timestamp(0), |hold| hold.since);
         let future = Timestamp(self.latest.0.saturating_add(FUTURE_MS));
         for (_, bucket) in buckets_of(self.view, owner, usize::MAX)? {
             let days = u64::from(bucket_settings(self.view, self.site, bucket.id)?.trash_days);
@@ -124,7 +136,7 @@ impl Search<'_> {
             let end = Timestamp(
                 self.settled.0.saturating_sub(self.stays_ms(if excess > 0 { 0 } else { period_ms }, false)),
             );
-            for times in [Timestamp(0)..end, future..Timestamp(u64::MAX)] {
+            for times in [first.min(end)..end, future..Timestamp(u64::MAX)] {
                 let found = oldest_trash(self.view, bucket.id, times, last.get(&bucket.id), PAGE)?;
                 oldest.extend(found.into_iter().map(|aged| (bucket.id, period_ms, aged)));
             }
@@ -134,7 +146,10 @@ impl Search<'_> {
         let has_more = oldest.len() == PAGE;
         for (bucket, period_ms, aged) in oldest {
             let is_over = self.settled.since_ms(aged.removed) > self.stays_ms(period_ms, aged.was_conflict);
-            if (is_over || excess > 0 || aged.removed >= future) && self.is_told(bucket, &aged.place)? {
+            if (is_over || excess > 0 || aged.removed >= future)
+                && !self.is_held(&aged.place, aged.removed)
+                && self.is_told(bucket, &aged.place)?
+            {
                 excess = excess.saturating_sub(aged.bytes);
                 due.entry(bucket).or_default().push(aged.place.clone());
             }
