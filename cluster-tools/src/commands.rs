@@ -19,6 +19,7 @@ mod encryption;
 pub(crate) mod enrolments;
 mod events;
 pub(crate) mod groups;
+mod hold;
 mod imports;
 mod issuers;
 pub(crate) mod keys;
@@ -74,6 +75,9 @@ pub(crate) enum Command {
     /// Shows the age of the metadata copies, and creates and restores metadata backups.
     #[command(after_help = metadata::EXAMPLES)]
     Metadata(metadata::MetadataArguments),
+    /// Shows, starts and ends the hold on deletions that follows a rebuild or a rollback.
+    #[command(after_help = hold::EXAMPLES)]
+    Hold(hold::HoldArguments),
     /// Shows the effect of a change without making it.
     #[command(subcommand, after_help = plans::EXAMPLES)]
     Plan(plans::PlanCommand),
@@ -179,6 +183,7 @@ impl Command {
             Self::Drive(command) => command.run(client, out).await,
             Self::Node(command) => command.run(client, out).await,
             Self::Metadata(arguments) => arguments.run(client, out).await,
+            Self::Hold(arguments) => arguments.run(client, out).await,
             Self::Plan(command) => command.run(client, out).await,
             Self::Pool(command) => command.run(client, out).await,
             Self::Class(command) => command.run(client, out).await,

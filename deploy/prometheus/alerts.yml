@@ -123,6 +123,12 @@ groups:
         annotations:
           summary: "the back end {{ $labels.backend }} has lost data of {{ $labels.site }}"
           runbook: docs/runbooks/backend.md
+      - alert: MucuraDeletionsOnHold
+        expr: max by (site) (mucura_site_hold_state) == 1
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.site }} deletes no old data until an operator ends the hold"
+          runbook: docs/runbooks/hold.md
       - alert: MucuraServerErrors
         # A client that exceeds its rate limit gets 503, which is not a fault of the site.
         expr: |

@@ -88,7 +88,8 @@ pub(crate) enum BackendCommand {
         /// Name of the back end.
         name: String,
     },
-    /// Lets a rebuilt site write to a back end again. Never run it on a trial copy of a site that still runs.
+    /// Lets a rebuilt or rolled-back site write to a back end again, and starts a hold on deletions. Never run it on a
+    /// trial copy of a site that still runs.
     Claim(Confirmed),
     /// Declares a drained back end lost. Its objects are fetched from linked sites if possible.
     GiveUp(Confirmed),
@@ -187,7 +188,7 @@ impl BackendCommand {
                 };
                 let name = arguments.ask(client, "claim", warning).await?;
                 out.print(&client.call(&ClaimBackend { name }).await?, |backend| {
-                    format!("This site writes to back end {} again.\n", backend.name)
+                    format!("This site writes to back end {} again. It deletes no older blobs until `mucuractl hold end`.\n", backend.name)
                 })
             }
             Self::GiveUp(arguments) => {

@@ -18,7 +18,7 @@ pub(crate) struct StoreAccess {
     /// File with the certificate of the CA of the other store, if the nodes do not trust it already.
     #[arg(long, value_name = "FILE")]
     ca_file: Option<PathBuf>,
-    /// Use virtual-hosted addressing: requests go to BUCKET.HOST. Give the URL as https://HOST/BUCKET all the same.
+    /// Use virtual-hosted addressing: requests go to BUCKET.HOST. The URL still has the form https://HOST/BUCKET.
     #[arg(long)]
     virtual_hosted: bool,
 }

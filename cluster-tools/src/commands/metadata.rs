@@ -7,7 +7,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use clap::Subcommand;
-use mucura_admin_api::calls::metadata::{GetMetadata, MetadataState, Rebuilt};
+use mucura_admin_api::calls::metadata::{
+    Finding, FoundWhat, GetMetadata, ListFindings, MetadataState, Rebuilt,
+};
 use mucura_admin_api::{Client, CopyDownload};
 use mucura_s3_wire::time::iso8601;
 use serde::Serialize;
@@ -18,6 +20,7 @@ use crate::units::{bytes, time_span};
 
 pub(super) const EXAMPLES: &str = "Examples:
   mucuractl metadata
+  mucuractl metadata report
   mucuractl metadata backup /backup/mucura
   mucuractl metadata restore /backup/mucura --verify --kept /mnt/kept --dir /var/tmp";
 
@@ -32,6 +35,8 @@ enum MetadataCommand {
     /// Shows the age of the metadata copies on the drives, and the result of the last rebuild. This is the
     /// default command.
     Show,
+    /// Lists everything that the last rebuild has found, and what became of it. What was not stored comes first.
+    Report,
     /// Writes a backup of the metadata into a directory, to be stored outside the site.
     Backup {
         /// The directory; created if it does not exist. Older backups in it are kept.
@@ -67,6 +72,42 @@ struct Written {
     bytes: u64,
 }
 
+#[derive(Debug, Serialize)]
+struct Report {
+    rebuilt: Option<Rebuilt>,
+    findings: Vec<Finding>,
+}
+
+impl Report {
+    async fn fetch(client: &Client) -> anyhow::Result<Self> {
+        let (rebuilt, mut findings, mut place) =
+            (client.call(&GetMetadata {}).await?.rebuilt, Vec::new(), None);
+        loop {
+            let page = client.call(&ListFindings { place }).await?;
+            findings.extend(page.findings);
+            place = page.place;
+            if place.is_none() {
+                return Ok(Self { rebuilt, findings });
+            }
+        }
+    }
+
+    fn text(&self) -> String {
+        let Some(site) = &self.rebuilt else { return "The site was never rebuilt.\n".to_owned() };
+        let mut table = Table::new(&["OUTCOME", "BUCKET", "KEY", "SIZE", "WRITTEN", "REASON"]);
+        for object in site.objects.iter().filter(|object| object.what == FoundWhat::Lost) {
+            let row = ["lost", &object.bucket, &object.key, "-", "-", "too few of its shards are left"];
+            table.row(row.map(str::to_owned));
+        }
+        for Finding { outcome, bucket, key, size, written_ms, reason, .. } in &self.findings {
+            let (size, written) = (or_dash(size.map(bytes)), or_dash(written_ms.map(iso8601)));
+            table.row([outcome.to_string(), bucket.clone(), key.clone(), size, written, reason.clone()]);
+        }
+        let is_empty = self.findings.is_empty() && site.objects.is_empty();
+        summary(site) + &if is_empty { String::new() } else { format!("\n{table}") }
+    }
+}
+
 impl MetadataArguments {
     pub(crate) fn restore(&self) -> Option<&Restore> {
         match &self.command {
@@ -78,6 +119,7 @@ impl MetadataArguments {
     pub(super) async fn run(self, client: &Client, out: &Output) -> anyhow::Result<()> {
         match self.command.unwrap_or(MetadataCommand::Show) {
             MetadataCommand::Show => out.print(&client.call(&GetMetadata {}).await?, show),
+            MetadataCommand::Report => out.print(&Report::fetch(client).await?, Report::text),
             MetadataCommand::Restore(restore) => restore.run(),
             MetadataCommand::Backup { dir } => {
                 let written = backup(client, &dir).await?;
@@ -118,10 +160,24 @@ fn show(state: &MetadataState) -> String {
     table.to_string() + &state.rebuilt.as_ref().map(rebuilt).unwrap_or_default()
 }
 
-fn rebuilt(site: &Rebuilt) -> String {
+pub(super) fn counts(site: &Rebuilt) -> String {
+    let mut text = format!(
+        "Chunks that had moved: {}, lost: {}. Newer objects that were recovered: {}, not recovered: {}, put into the trash: {}.",
+        site.moved_chunks, site.lost_chunks, site.objects_back, site.objects_unknown, site.objects_in_trash
+    );
+    if site.objects_at_other_site + site.removed_again > 0 {
+        text += &format!(
+            "\nFound objects that a linked site had sent again: {}. Removals that it knew of, and that were repeated: {}.",
+            site.objects_at_other_site, site.removed_again
+        );
+    }
+    text
+}
+
+fn summary(site: &Rebuilt) -> String {
     let lost = time_span(site.begun_ms.saturating_sub(site.copied_ms) / 1000);
     let mut text = format!(
-        "\nThe site was rebuilt at {} from a copy that ends at {}, {lost} before.\n",
+        "The site was rebuilt at {} from a copy that ends at {}, {lost} before.\n",
         iso8601(site.begun_ms),
         iso8601(site.copied_ms)
     );
@@ -132,18 +188,19 @@ fn rebuilt(site: &Rebuilt) -> String {
         }
         (Some(_), Some(at)) => format!("The search of all drives finished at {}.\n", iso8601(at)),
     };
-    text += &format!(
-        "Chunks that had moved: {}, lost: {}. Newer objects that were recovered: {}, not recovered: {}.\n",
-        site.moved_chunks, site.lost_chunks, site.objects_back, site.objects_unknown
-    );
-    text += "Unknown: which objects of up to 8 KiB, deletions, users and settings were newer than the copy. They left no \
-             trace on the drives, so they are lost and are not counted above.\n";
+    text + &counts(site)
+        + "\nUnknown: which objects of up to 8 KiB, deletions, users and settings were newer than the copy. They left no \
+           trace on the drives, so they are lost unless a linked site has them.\n"
+}
+
+fn rebuilt(site: &Rebuilt) -> String {
+    let mut text = format!("\n{}", summary(site));
     if !site.objects.is_empty() {
         let mut table = Table::new(&["OBJECT", "BUCKET", "KEY"]);
         for object in &site.objects {
             table.row([object.what.to_string(), object.bucket.clone(), object.key.clone()]);
         }
-        text += &format!("\n{table}");
+        text += &format!("\n{table}`mucuractl metadata report` lists all of them, with the reasons.\n");
     }
     text
 }

@@ -7,7 +7,7 @@ use mucura_admin_api::calls::work::Work;
 use mucura_s3_wire::time::iso8601;
 
 use crate::commands::site::numbers;
-use crate::commands::{backends, clock, drives, encryption, work};
+use crate::commands::{backends, clock, drives, encryption, hold, work};
 use crate::table::{Table, or_dash};
 use crate::units::{bytes, counted};
 
@@ -80,6 +80,7 @@ pub(super) fn summary(status: &SiteStatus) -> String {
     };
     let mut warnings: Vec<String> = status.nodes.iter().flat_map(node_warnings).collect();
     warnings.extend(status.clock_jumped.then(|| clock::JUMPED.to_owned()));
+    warnings.extend(status.hold.as_ref().map(|hold| hold::line(hold) + " See `mucuractl hold`."));
     warnings.extend((status.authority == Some(Vec::new())).then(|| NO_AUTHORITY.to_owned()));
     warnings.extend(encryption::disagreement(&status.nodes).map(ToString::to_string));
     warnings.extend(status.replication.iter().cloned());

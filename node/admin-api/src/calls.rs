@@ -16,6 +16,7 @@ pub mod encryption;
 pub mod events;
 pub mod groups;
 pub mod history;
+pub mod hold;
 pub mod imports;
 pub mod issuers;
 pub mod keys;
@@ -42,7 +43,7 @@ pub mod work;
 use crate::call::Declaration;
 use crate::description::object;
 
-const GROUPS: [(&str, &[Declaration]); 35] = [
+const GROUPS: [(&str, &[Declaration]); 36] = [
     ("Nonces", nonces::CALLS),
     ("Site", site::CALLS),
     ("Settings", config::CALLS),
@@ -55,6 +56,7 @@ const GROUPS: [(&str, &[Declaration]); 35] = [
     ("Back ends", backends::CALLS),
     ("Imports", imports::CALLS),
     ("Metadata", metadata::CALLS),
+    ("Hold on deletions", hold::CALLS),
     ("Linked sites", sites::CALLS),
     ("Replicated buckets", buckets::CALLS),
     ("Copies of the buckets of other sites", copies::CALLS),

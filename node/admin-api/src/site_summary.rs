@@ -99,9 +99,10 @@ impl SiteStatus {
                     backend.state == BackendState::Up && !backend.warnings.is_empty()
                 }),
                 "back end",
-                "unsuitable",
+                "set up in a way that can lose data",
             ),
             when(self.clock_jumped, "the time has jumped"),
+            when(self.hold.is_some(), "deletions are on hold"),
             when(keys.iter().any(|other| *other != keys[0]), "the nodes have different encryption keys"),
             when(has_invalid_certificate, "a node certificate is invalid"),
             when(self.authority.as_ref().is_some_and(Vec::is_empty), "the key of the CA is unreachable"),
@@ -168,7 +169,7 @@ mod tests {
     #[test]
     fn the_health_is_that_of_the_worst_problem() {
         type Case = (fn(&mut SiteStatus), Health, &'static str);
-        let cases: [Case; 17] = [
+        let cases: [Case; 18] = [
             (|_| (), Health::Healthy, ""),
             (|site| site.drives[0].draining = true, Health::Healthy, ""),
             (|site| site.nodes[1].state = NodeState::Down, Health::Degraded, "1 node is down"),
@@ -184,6 +185,11 @@ mod tests {
             (|site| site.counting = true, Health::Degraded, "degraded chunks are being counted"),
             (|site| site.replication = vec![String::new()], Health::Degraded, "replication needs attention"),
             (|site| site.clock_jumped = true, Health::Degraded, "the time has jumped"),
+            (
+                |site| site.hold = Some(crate::calls::hold::Hold::example()),
+                Health::Degraded,
+                "deletions are on hold",
+            ),
             (
                 |site| site.nodes[1].encryption.as_mut().unwrap().active = 7,
                 Health::Degraded,

@@ -23,6 +23,7 @@ mod events;
 mod groups;
 mod handler;
 mod history;
+mod hold;
 mod imports;
 mod issuers;
 mod keys;
@@ -58,7 +59,7 @@ pub(crate) use crate::admin::nonces::Nonces;
 use crate::serve::RunningNode;
 
 /// The handlers of all calls, by group.
-const GROUPS: [&[handler::Route]; 35] = [
+const GROUPS: [&[handler::Route]; 36] = [
     nonces::ROUTES,
     site::ROUTES,
     config::ROUTES,
@@ -71,6 +72,7 @@ const GROUPS: [&[handler::Route]; 35] = [
     backends::ROUTES,
     imports::ROUTES,
     metadata::ROUTES,
+    hold::ROUTES,
     sites::ROUTES,
     buckets::ROUTES,
     copies::ROUTES,

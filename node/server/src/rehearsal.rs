@@ -96,6 +96,8 @@ fn words(fate: Fate) -> (&'static str, &'static str) {
     match fate {
         Fate::Same => ("same", "Unchanged since the copy"),
         Fate::InShards => ("in_shards", "Newer than the copy; would be recovered from the drives"),
+        Fate::AtOtherSite => ("at_other_site", "Newer than the copy; would be fetched from a linked site"),
+        Fate::InTrash => ("in_trash", "Restored since the copy; would be in the trash again"),
         Fate::Lost => ("lost", "Newer than the copy; WOULD BE LOST"),
         Fate::Reverted => ("reverted", "Changed since the copy; would be reverted"),
         Fate::Revived => ("revived", "Deleted or overwritten since the copy; would be listed again"),

@@ -42,6 +42,8 @@ pub struct NodeSample {
     /// The state of the site; `None` if this node could not count it, as
     /// without a majority.
     pub site: Option<SiteSample>,
+    /// Whether deletions are on hold; `None` if the metadata cannot be read.
+    pub has_hold: Option<bool>,
     /// Other sites, if this node leads.
     pub other_sites: Vec<OtherSiteSample>,
     pub works: Vec<WorkSample>,
@@ -150,6 +152,7 @@ pub(crate) struct NodeGauges {
     certificate_valid: IntGauge,
     s3_certificate_left: IntGaugeVec,
     clock_jumped: IntGaugeVec,
+    hold: IntGaugeVec,
     quotas_near_limit: IntGaugeVec,
     audit_lines_lost: IntGauge,
     at_risk: IntGaugeVec,
@@ -259,6 +262,12 @@ impl NodeGauges {
                 registry,
                 "mucura_site_clock_jumped_state",
                 "1 if the site's time has jumped and an operator has to accept it, 0 if not.",
+                &[],
+            )?,
+            hold: define::gauges(
+                registry,
+                "mucura_site_hold_state",
+                "1 if deletions are on hold until an operator ends the hold, 0 if not.",
                 &[],
             )?,
             at_risk: define::gauges(
@@ -400,6 +409,7 @@ impl NodeGauges {
         for (gauges, count) in [
             (&self.s3_certificate_left, now.s3_certificate_left_s),
             (&self.clock_jumped, now.site.as_ref().map(|site| u64::from(site.clock_jumped))),
+            (&self.hold, now.has_hold.map(u64::from)),
             (&self.quotas_near_limit, now.site.as_ref().map(|site| site.quotas_near_limit)),
             (&self.metadata_disk, now.metadata_disk.map(|disk| disk.size_bytes)),
             (&self.metadata_free, now.metadata_disk.map(|disk| disk.free_bytes)),

@@ -6,8 +6,11 @@ use mucura_types::NodeId;
 use crate::call::{Call, Declaration, Role};
 use crate::description::{choice, object};
 
-pub(super) const CALLS: &[Declaration] =
-    &[Declaration::of::<GetMetadata>(), Declaration::of::<ReadMetadataCopy>()];
+pub(super) const CALLS: &[Declaration] = &[
+    Declaration::of::<GetMetadata>(),
+    Declaration::of::<ListFindings>(),
+    Declaration::of::<ReadMetadataCopy>(),
+];
 
 object! {
     /// Returns the age of the metadata copies, and the result of the last rebuild from a copy.
@@ -62,7 +65,16 @@ object! {
         pub objects_back: u64,
         /// Number of objects that are newer than the copy and could not be recovered.
         pub objects_unknown: u64,
-        /// The first 1,000 objects that differed from the copy.
+        /// Number of objects that are newer than the copy and were put into the trash.
+        #[serde(default)]
+        pub objects_in_trash: u64,
+        /// Number of objects that were found, and that a linked site had already sent again.
+        #[serde(default)]
+        pub objects_at_other_site: u64,
+        /// Number of objects, users, access keys and shares that the copy had, and that a linked site knew to be removed.
+        #[serde(default)]
+        pub removed_again: u64,
+        /// Up to 1,000 objects that differed from the copy. `ListFindings` returns all that were found, with reasons.
         pub objects: Vec<FoundObject>,
     }
 }
@@ -86,8 +98,63 @@ choice! {
         Back = "back",
         /// Too few of the object's shards are left to read it.
         Lost = "lost",
-        /// The object is newer than the copy, and the drives have too little information to recover it.
+        /// The object is newer than the copy, and was not recovered or is in the trash.
         Unknown = "unknown",
+    }
+}
+
+object! {
+    /// Lists everything that the last rebuild has found on drives and back ends, and what became of it.
+    #[serde(deny_unknown_fields)]
+    pub struct ListFindings {
+        /// The continuation token from the previous response; `null` in the first call.
+        pub place: Option<String>,
+    }
+}
+
+object! {
+    /// One page of the report of a rebuild.
+    pub struct Findings {
+        /// Up to 1,000 findings, in the order of their outcomes, so that what was not stored comes first.
+        pub findings: Vec<Finding>,
+        /// The continuation token; `null` on the last page.
+        pub place: Option<String>,
+    }
+}
+
+object! {
+    /// Something that a rebuilt site has found, or has removed again.
+    pub struct Finding {
+        /// What became of it.
+        pub outcome: Outcome,
+        /// A name of the reason for programs, such as `multipart` or `superseded`.
+        pub code: String,
+        /// The reason, for people.
+        pub reason: String,
+        /// The name of the bucket; empty if it belongs to none, or if that is unknown.
+        pub bucket: String,
+        /// The key of the object, the path of the share, or the name of the blob, user or access key.
+        pub key: String,
+        /// The size in bytes; `null` if it is unknown.
+        pub size: Option<u64>,
+        /// When it was written, in milliseconds since 1970; `null` if that is unknown.
+        pub written_ms: Option<u64>,
+    }
+}
+
+choice! {
+    /// What became of something that a rebuilt site has found.
+    pub enum Outcome {
+        /// It could not be stored. Its data is deleted after the hold has ended.
+        NotStored = "not-stored",
+        /// It is in the trash of its bucket.
+        InTrash = "in-trash",
+        /// The metadata copy brought it back, and it was removed again because a linked site knew of its removal.
+        RemovedAgain = "removed-again",
+        /// It is a version of its key again.
+        Recovered = "recovered",
+        /// A linked site had already sent it again.
+        AtOtherSite = "at-other-site",
     }
 }
 
@@ -140,6 +207,9 @@ impl Call for GetMetadata {
             lost_chunks: 1,
             objects_back: 1,
             objects_unknown: 0,
+            objects_in_trash: 0,
+            objects_at_other_site: 0,
+            removed_again: 0,
             objects: vec![object(FoundWhat::Lost, "2026/raw-17"), object(FoundWhat::Back, "2026/raw-18")],
         };
         let copies = vec![
@@ -148,6 +218,25 @@ impl Call for GetMetadata {
             copies(3, Some("writing to /mnt/disk1 timed out after 30 s")),
         ];
         (Self {}, MetadataState { copies, rebuilt: Some(rebuilt) })
+    }
+}
+
+impl Call for ListFindings {
+    type Answer = Findings;
+    const METHOD: Method = Method::POST;
+    const ROLE: Role = Role::Auditor;
+
+    fn example() -> (Self, Findings) {
+        let finding = Finding {
+            outcome: Outcome::InTrash,
+            code: "superseded".to_owned(),
+            reason: "its key was written or deleted later".to_owned(),
+            bucket: "runs".to_owned(),
+            key: "2026/raw-16".to_owned(),
+            size: Some(314_572_800),
+            written_ms: Some(1_798_117_150_000),
+        };
+        (Self { place: None }, Findings { findings: vec![finding], place: None })
     }
 }
 

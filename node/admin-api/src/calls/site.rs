@@ -9,6 +9,7 @@ use crate::call::{Call, Declaration, Role};
 use crate::calls::backends::Backend;
 use crate::calls::drives::{self, Drive};
 use crate::calls::encryption::{KeyFingerprint, NodeKeys};
+use crate::calls::hold::Hold;
 use crate::calls::nodes::Vote;
 use crate::description::{choice, object};
 
@@ -41,6 +42,9 @@ object! {
         /// Whether the site's time has jumped by more than a month, so that lifecycle rules and the expiry of
         /// retention periods are suspended until `AcceptClock`.
         pub clock_jumped: bool,
+        /// The hold on deletions; `null` if there is none.
+        #[serde(default)]
+        pub hold: Option<Hold>,
         /// The reachable nodes that have the private key of the site's CA. They are needed to renew
         /// certificates and to admit new nodes. `null` if this is unknown.
         pub authority: Option<Vec<NodeId>>,
@@ -264,6 +268,7 @@ impl Call for GetStatus {
             level: 1,
             leader: Some(NodeId(1)),
             clock_jumped: false,
+            hold: None,
             authority: Some(vec![NodeId(1)]),
             stripes_at_risk: 0,
             unreadable_stripes: 0,

@@ -3,9 +3,11 @@
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use mucura_admin_api::calls::metadata::{
-    CopyPart, FoundObject, FoundWhat, GetMetadata, MetadataState, NodeCopies, ReadMetadataCopy, Rebuilt,
+    CopyPart, Finding, Findings, FoundObject, FoundWhat, GetMetadata, ListFindings, MetadataState,
+    NodeCopies, Outcome, ReadMetadataCopy, Rebuilt,
 };
-use mucura_store::{METADATA_COPIES, RebuildReport, WorkStatus};
+use mucura_metadata::search::{Fate, FateGroup};
+use mucura_store::{METADATA_COPIES, NamedFinding, RebuildReport, WorkStatus};
 use mucura_types::NodeId;
 use tokio::time::Instant;
 
@@ -13,7 +15,11 @@ use crate::admin::error::AdminError;
 use crate::admin::handler::{Handler, Route};
 use crate::serve::Node;
 
-pub(super) const ROUTES: &[Route] = &[Route::to::<GetMetadata>(), Route::to::<ReadMetadataCopy>()];
+pub(super) const ROUTES: &[Route] =
+    &[Route::to::<GetMetadata>(), Route::to::<ListFindings>(), Route::to::<ReadMetadataCopy>()];
+
+/// The most findings in one response.
+const PAGE: usize = 1000;
 
 impl Handler for GetMetadata {
     async fn handle(self, node: &Node, _deadline: Instant) -> Result<MetadataState, AdminError> {
@@ -22,7 +28,9 @@ impl Handler for GetMetadata {
             Some(copies_answer(answer.node, copies))
         });
         let copies = of_nodes.collect();
-        Ok(MetadataState { copies, rebuilt: node.store.rebuild_report().await?.map(rebuilt_answer) })
+        let (report, findings) =
+            (node.store.rebuild_report().await?, node.store.findings(Vec::new(), PAGE).await?);
+        Ok(MetadataState { copies, rebuilt: report.map(|report| rebuilt_answer(report, findings)) })
     }
 }
 
@@ -33,8 +41,17 @@ fn copies_answer(node: NodeId, work: WorkStatus) -> NodeCopies {
     NodeCopies { node, current, wanted, current_ms: work.completed_ms, failure }
 }
 
-fn rebuilt_answer(report: RebuildReport) -> Rebuilt {
-    let RebuildReport { record, objects } = report;
+fn rebuilt_answer(report: RebuildReport, findings: Vec<NamedFinding>) -> Rebuilt {
+    let RebuildReport { record, objects, counts } = report;
+    let found =
+        findings.into_iter().map(finding_answer).filter_map(|Finding { outcome, bucket, key, .. }| {
+            let what = match outcome {
+                Outcome::NotStored | Outcome::InTrash => FoundWhat::Unknown,
+                Outcome::Recovered | Outcome::AtOtherSite => FoundWhat::Back,
+                Outcome::RemovedAgain => return None,
+            };
+            Some(FoundObject { what, bucket, key })
+        });
     let object = |(what, bucket, key)| {
         let what = match what {
             mucura_metadata::FoundWhat::CameBack => FoundWhat::Back,
@@ -50,10 +67,67 @@ fn rebuilt_answer(report: RebuildReport) -> Rebuilt {
         searched_ms: record.searched.map(|at| at.0),
         moved_chunks: record.found.moved,
         lost_chunks: record.found.lost,
-        objects_back: record.found.objects,
-        objects_unknown: record.found.unknown,
-        objects: objects.into_iter().map(object).collect(),
+        objects_back: record.found.objects + counts.of(FateGroup::Recovered),
+        objects_unknown: record.found.unknown + counts.of(FateGroup::NotStored),
+        objects_in_trash: counts.of(FateGroup::InTrash),
+        objects_at_other_site: counts.of(FateGroup::AtOtherSite),
+        removed_again: counts.of(FateGroup::RemovedAgain),
+        objects: objects.into_iter().map(object).chain(found).take(PAGE).collect(),
     }
+}
+
+impl Handler for ListFindings {
+    async fn handle(self, node: &Node, _deadline: Instant) -> Result<Findings, AdminError> {
+        let after = BASE64_STANDARD.decode(self.place.unwrap_or_default()).map_err(|_| {
+            AdminError::invalid("`place` must be the continuation token from the previous response")
+        })?;
+        let findings = node.store.findings(after, PAGE).await?;
+        let place = findings.get(PAGE - 1).map(|last| BASE64_STANDARD.encode(&last.position));
+        Ok(Findings { findings: findings.into_iter().map(finding_answer).collect(), place })
+    }
+}
+
+fn finding_answer(NamedFinding { finding, bucket, .. }: NamedFinding) -> Finding {
+    let outcome = match finding.fate.group() {
+        FateGroup::NotStored => Outcome::NotStored,
+        FateGroup::InTrash => Outcome::InTrash,
+        FateGroup::RemovedAgain => Outcome::RemovedAgain,
+        FateGroup::Recovered => Outcome::Recovered,
+        FateGroup::AtOtherSite => Outcome::AtOtherSite,
+    };
+    let (code, reason) = reason(&finding.fate);
+    let key = String::from_utf8_lossy(&finding.key).into_owned();
+    let (size, written_ms) = (finding.size, finding.written.map(|at| at.0));
+    Finding { outcome, code: code.to_owned(), reason, bucket, key, size, written_ms }
+}
+
+/// What a fate is called for programs, and for people.
+fn reason(fate: &Fate) -> (&'static str, String) {
+    let (code, reason) = match fate {
+        Fate::Current => ("current", "it became the current version"),
+        Fate::Older => ("older", "it became an older version"),
+        Fate::Completed => ("completed", "a linked site had the version, but not its data"),
+        Fate::AtOtherSite => ("sent-again", "a linked site or an import has sent it again"),
+        Fate::Superseded => ("superseded", "its key was written or deleted later"),
+        Fate::MaybeRemoved => {
+            ("removed-elsewhere", "it was deleted or overwritten, or did not reach the linked site")
+        }
+        Fate::NoBucket => ("no-bucket", "the metadata copy does not have its bucket"),
+        Fate::Part => ("multipart", "only the parts of a multipart upload were found"),
+        Fate::CustomerKey => ("customer-key", "it is encrypted with a customer's key"),
+        Fate::UnknownSize => ("unknown-size", "its size was not given, so it may be incomplete"),
+        Fate::Incomplete => ("incomplete", "its upload broke off, or a part of its data is lost"),
+        Fate::UnknownKey(number) => {
+            return ("unknown-key", format!("the site lacks the encryption key {number}"));
+        }
+        Fate::Copy => ("copy", "it came from another site or store, which has not sent it again"),
+        Fate::Failed(error) => ("failed", &**error),
+        Fate::ObjectRemoved => ("object", "this version was deleted or overwritten after the copy"),
+        Fate::UserRemoved => ("user", "this user was deleted after the copy"),
+        Fate::AccessKeyRevoked => ("access-key", "this access key was deleted or disabled after the copy"),
+        Fate::ShareRevoked => ("share", "this share or link was revoked after the copy"),
+    };
+    (code, reason.to_owned())
 }
 
 impl Handler for ReadMetadataCopy {

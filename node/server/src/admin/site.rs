@@ -14,6 +14,7 @@ use crate::admin::backends::backend_answer;
 use crate::admin::drives;
 use crate::admin::error::AdminError;
 use crate::admin::handler::{Handler, Route};
+use crate::admin::hold::hold_answer;
 use crate::doctor::replication_problems;
 use crate::serve::Node;
 
@@ -35,6 +36,7 @@ impl Handler for GetStatus {
             level: status.level,
             leader: status.leader,
             clock_jumped: status.clock_jumped,
+            hold: node.store.hold().await?.map(hold_answer),
             authority: authority.ok(),
             stripes_at_risk: status.stripes_at_risk,
             unreadable_stripes: status.safety.unreadable,

@@ -58,6 +58,21 @@ function acceptClock(): Action {
   };
 }
 
+function endHold(since_ms: number): Action {
+  return {
+    label: t("End the hold"),
+    call: "EndHold",
+    isDangerous: true,
+    command: () => ctl("hold end"),
+    plan: async () =>
+      t(
+        "Data that was not recovered is then deleted for good, as are expired trash and versions. After a rebuild, read the report first: {command}",
+        { command: "mucuractl metadata report" },
+      ),
+    run: () => admin("EndHold", { since_ms }),
+  };
+}
+
 function ofStatus(status: SiteStatus): Item[] {
   const [items, href]: [Item[], string] = [[], "/operate/nodes"];
   if (status.leader == null)
@@ -95,6 +110,13 @@ function ofStatus(status: SiteStatus): Item[] {
   }
   if (status.clock_jumped)
     items.push({ title: t("The time has jumped"), runbook: "wrong-clock", action: acceptClock() });
+  if (status.hold) {
+    const title = t("Deletions are on hold since {time}", { time: fullTime(status.hold.since_ms) });
+    const item = { title, runbook: "hold" };
+    if (status.hold.searching)
+      items.push({ ...item, detail: t("The site is still searching its drives."), href: "/operate/jobs" });
+    else items.push({ ...item, action: endHold(status.hold.since_ms) });
+  }
   for (const title of status.replication ?? [])
     items.push({ title, icon: "sites", runbook: "site-unreachable", href: "/operate/sites" });
   // The server may know reasons that have no item of their own here.

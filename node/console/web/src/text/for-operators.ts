@@ -375,6 +375,14 @@ export const forOperators = {
     "Pour le site, nous sommes le {time}. Les règles de cycle de vie et les durées de rétention suivront cette heure.",
     "站点认为当前时间是 {time}。生命周期规则和保留期将以此时间为准。",
   ],
+  "Deletions are on hold since {time}": ["Les suppressions sont suspendues depuis {time}", "删除操作自 {time} 起已暂停"],
+  "The site is still searching its drives.": ["Le site examine encore ses disques.", "站点仍在扫描其磁盘。"],
+  "End the hold": ["Reprendre les suppressions", "恢复删除操作"],
+  "Data that was not recovered is then deleted for good, as are expired trash and versions. After a rebuild, read the report first: {command}":
+    [
+      "Les données non récupérées sont alors supprimées définitivement, de même que la corbeille et les versions expirées. Après une reconstruction, lisez d’abord le rapport : {command}",
+      "届时，未恢复的数据以及已过期的回收站内容和版本将被永久删除。重建之后，请先阅读报告：{command}",
+    ],
   "The time has jumped": ["L’heure a fait un saut", "时间发生了跳变"],
   "The user cannot sign in, and their keys and links stop working. No data is deleted.": [
     "L’utilisateur ne peut plus se connecter, et ses clés et liens cessent de fonctionner. Aucune donnée n’est supprimée.",
