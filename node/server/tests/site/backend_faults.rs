@@ -2,14 +2,13 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 
 use futures_util::future::{join_all, select_all};
 use serde_json::{Value, json};
 
-use crate::harness::{Call, OtherStore, Reply, Site, noise, wait_for};
+use crate::harness::{Call, OtherStore, Reply, Site, copy_files, is_blob, noise, wait_for};
 
 const VERSIONING: &str = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>";
 
@@ -51,7 +50,7 @@ async fn archive(site: &Site, keys: &[&str], blobs: u64) {
 
 /// The names of the blobs, in the order in which the scrub reads them.
 fn blobs(store: &OtherStore) -> Vec<String> {
-    store.contents().keys.keys().filter(|name| !name.ends_with("/owner")).cloned().collect()
+    store.contents().keys.keys().filter(|name| is_blob(name)).cloned().collect()
 }
 
 async fn doctor(site: &Site) -> Value {
@@ -67,21 +66,6 @@ async fn doctor(site: &Site) -> Value {
 
 async fn scrub(site: &Site) {
     site.admin("RunWork", json!({ "name": "backend-scrub" })).await;
-}
-
-fn files_below(path: &Path) -> Vec<PathBuf> {
-    match fs::read_dir(path) {
-        Ok(entries) => entries.flat_map(|entry| files_below(&entry.unwrap().path())).collect(),
-        Err(_) => vec![path.to_owned()],
-    }
-}
-
-fn copy_files(from: &Path, to: &Path) {
-    for file in files_below(from) {
-        let copy = to.join(file.strip_prefix(from).unwrap());
-        fs::create_dir_all(copy.parent().unwrap()).unwrap();
-        fs::copy(file, copy).unwrap();
-    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -112,7 +96,7 @@ async fn a_store_that_throttles_every_request_once_fails_no_download_and_no_move
     let (mut throttled, probes) = (BTreeSet::new(), Arc::new(AtomicUsize::new(0)));
     let counted = probes.clone();
     store.intercept(move |call| {
-        counted.fetch_add(call.key.ends_with("/owner").into(), SeqCst);
+        counted.fetch_add(call.key.ends_with("archive/owner").into(), SeqCst);
         let request = (call.method.clone(), call.key.clone());
         let is_first = !throttled.remove(&request) && throttled.insert(request);
         (is_first && !call.key.is_empty()).then(|| Reply::error(503, "SlowDown"))
@@ -187,7 +171,7 @@ async fn versioning_that_is_turned_on_later_and_rejected_uploads_are_reported() 
     wait_for("it is noticed", async || backend(&site).await["warnings"].to_string().contains("versioning"))
         .await;
     let reasons = site.admin("GetStatus", json!({})).await["summary"]["reasons"].to_string();
-    assert!(reasons.contains("1 back end is unsuitable"), "{reasons}");
+    assert!(reasons.contains("1 back end is set up in a way that can lose data"), "{reasons}");
 
     store.contents().documents.clear();
     store.intercept(|call| (call.method == "PUT").then(|| Reply::error(403, "AccessDenied")));

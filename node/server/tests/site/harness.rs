@@ -8,6 +8,8 @@ mod site;
 mod user;
 mod world;
 
+use std::fs;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
@@ -37,4 +39,25 @@ pub(crate) fn noise(seed: &str, len: usize) -> Vec<u8> {
     let mut bytes = vec![0; len];
     blake3::Hasher::new().update(seed.as_bytes()).finalize_xof().fill(&mut bytes);
     bytes
+}
+
+/// Whether a name on a back end is not part of its marker.
+pub(crate) fn is_blob(name: &str) -> bool {
+    !name.ends_with("/owner")
+}
+
+pub(crate) fn files_below(path: &Path) -> Vec<PathBuf> {
+    match fs::read_dir(path) {
+        Ok(entries) => entries.flat_map(|entry| files_below(&entry.unwrap().path())).collect(),
+        Err(_) => vec![path.to_owned()],
+    }
+}
+
+pub(crate) fn copy_files(from: &Path, to: &Path) {
+    let Ok(entries) = fs::read_dir(from) else {
+        fs::copy(from, to).unwrap();
+        return;
+    };
+    fs::create_dir_all(to).unwrap();
+    entries.map(Result::unwrap).for_each(|entry| copy_files(&entry.path(), &to.join(entry.file_name())));
 }

@@ -8,9 +8,11 @@
 mod backend_faults;
 mod backends;
 mod harness;
+mod hold;
 mod import_faults;
 mod imports;
 mod isolation;
+mod rebuild;
 mod s3;
 mod self_service;
 mod status;

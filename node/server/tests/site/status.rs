@@ -14,7 +14,9 @@ async fn a_node_that_has_just_started_reports_no_unreadable_data() {
 
     let is_healthy = async || {
         let status = site.try_admin("GetStatus", json!({})).await;
-        assert!(!status.text().contains("unreadable\""), "{}", status.json()["summary"]);
+        for disaster in ["unreadable\"", "too few drives accept writes"] {
+            assert!(!status.text().contains(disaster), "{}", status.json()["summary"]);
+        }
         status.status == 200 && status.json()["summary"]["health"] == "healthy"
     };
     let lists_nothing = async {

@@ -1,5 +1,7 @@
 //! A site whose nodes run in this process, and its operator.
 
+mod recovery;
+
 use std::path::Path;
 
 use futures_util::future::join_all;
