@@ -30,7 +30,11 @@ suite_sites() {
 suite_sim() {
     build || return 1
     yield_processor
-    if (($#)); then simulate "$@"; else simulate && simulate --sites && simulate --moves; fi
+    if (($#)); then
+        simulate "$@"
+    else
+        simulate && simulate --sites && simulate --moves && simulate --recovery
+    fi
 }
 
 suite_lint() {
@@ -98,7 +102,8 @@ fetch_advisories() {
 
 suite_seeds() {
     MUCURA_ALL_CASES=1 run_rust_tests --only node/metadata/tests/model/main.rs &&
-        simulate --coverage && simulate --sites --seeds 1..61 && simulate --moves --coverage
+        simulate --coverage && simulate --sites --seeds 1..61 && simulate --moves --coverage &&
+        simulate --recovery --coverage
 }
 
 suite_bugs() {

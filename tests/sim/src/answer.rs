@@ -2,6 +2,7 @@
 
 mod archive;
 mod moves;
+mod recovery;
 mod sites;
 mod tenants;
 
@@ -28,6 +29,7 @@ use crate::inventory;
 use crate::node::Machine;
 use crate::requests::{Ask, Failure, Got, Reply, SiteState, failure_of};
 pub(crate) use moves::MoveAsk;
+pub(crate) use recovery::{RecoveryAsk, RecoveryState};
 pub(crate) use tenants::TenantAsk;
 
 /// The bucket that all clients use.
@@ -41,10 +43,14 @@ pub(crate) struct Handler {
     pub(crate) store: Store,
     pub(crate) consensus: Consensus,
     pub(crate) deadline: Instant,
+    pub(crate) bucket_name: &'static str,
 }
 
 impl Handler {
-    pub(crate) async fn answer(self, ask: Ask) -> Result<Reply, Failure> {
+    pub(crate) async fn answer(mut self, mut ask: Ask) -> Result<Reply, Failure> {
+        if let Ask::In(bucket_name, inner) = ask {
+            (self.bucket_name, ask) = (bucket_name, *inner);
+        }
         match ask {
             Ask::JoinToken => {
                 let made = self.node.join_token(TOKEN_LIFE).await;
@@ -250,6 +256,8 @@ impl Handler {
             Ask::CheckReplicated => self.check_replicated().await,
             Ask::DropChanges => self.drop_changes().await,
             Ask::Tenant(ask) => self.tenant(ask).await,
+            Ask::Recovery(ask) => self.recovery(ask).await,
+            Ask::In(..) => Err(Failure::Wrong("a request names two buckets".into())),
             Ask::Move(ask) => self.placement(ask).await,
         }
     }
@@ -303,10 +311,10 @@ impl Handler {
         self.store.fresh(self.deadline).await.map_err(nothing_done)
     }
 
-    /// The id of the bucket that all clients use. It is looked up for every request, as the S3 front end
+    /// The id of the bucket of the request. It is looked up for every request, as the S3 front end
     /// does.
     async fn bucket(&self, fresh: &Fresh) -> Result<BucketId, Failure> {
-        self.bucket_named(BUCKET, fresh).await
+        self.bucket_named(self.bucket_name, fresh).await
     }
 
     async fn bucket_named(&self, name: &str, fresh: &Fresh) -> Result<BucketId, Failure> {

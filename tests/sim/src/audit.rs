@@ -9,7 +9,7 @@ use mucura_metadata::placement::{moved_body, pools_of_drives, pools_of_tables};
 use mucura_metadata::usage::{Usage, bucket_usage, owner_usages, quota_of_bucket, recount};
 use mucura_metadata::{
     Body, ETag, ExecuteError, Garbage, GarbageClass, VersionSummary, View, buckets_from, chunks_from,
-    chunks_of_write, drives, garbage, parts_of_upload, site_clock, tables, versions_from,
+    chunks_of_write, drives, garbage, parts_of_upload, rebuild, site_clock, tables, versions_from,
 };
 use mucura_types::{BucketId, HybridTime, Order, SiteId, Timestamp, UserId, WriteId};
 use tokio::time::sleep;
@@ -132,7 +132,9 @@ impl Audit {
                 written_here += listed.version.summary.size;
             }
         }
+        // Recovered versions are stored whatever the quota says.
         if let Some(limit) = quota_of_bucket(view, site, bucket)?.bytes.filter(|limit| written_here > *limit)
+            && rebuild(view)?.is_none()
         {
             self.wrong.push(format!("clients have written {written_here} bytes under a quota of {limit}"));
         }

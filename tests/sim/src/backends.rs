@@ -83,6 +83,8 @@ struct State {
     /// When a node last began to upload a blob.
     upload_begun: Duration,
     outage: Option<Outage>,
+    /// The machine that runs a stale copy of the site.
+    stale: Option<usize>,
     awaited: Option<Step>,
     /// The node that has reached the awaited step.
     reached: Option<usize>,
@@ -151,6 +153,7 @@ impl SimBackends {
             unverified: BTreeMap::new(),
             upload_begun: Duration::ZERO,
             outage: None,
+            stale: None,
             awaited: None,
             reached: None,
             plaintexts: (1..=VALUES_MAX).map(|value| bytes_of(ValueId(value), 16)).collect(),
@@ -169,6 +172,25 @@ impl SimBackends {
 
     pub(crate) fn set_outage(&self, outage: Option<Outage>) {
         self.state().outage = outage;
+    }
+
+    pub(crate) fn forbid_changes_by(&self, node: usize) {
+        self.state().stale = Some(node);
+    }
+
+    /// The counters in the markers of both back ends.
+    pub(crate) fn marker_counters(&self) -> Vec<u64> {
+        let state = self.state();
+        let counter = |backend: &str| {
+            let (_, text) =
+                state.blobs.iter().find(|(name, _)| name.ends_with(&format!("/{backend}/live/owner")))?;
+            String::from_utf8_lossy(text).split(' ').next()?.parse().ok()
+        };
+        BACKENDS.map(|backend| counter(backend).unwrap_or(0)).to_vec()
+    }
+
+    pub(crate) fn blob_names(&self) -> BTreeSet<String> {
+        self.state().blobs.keys().filter(|name| is_blob(name)).cloned().collect()
     }
 
     pub(crate) fn is_uploading(&self, now: Duration) -> bool {
@@ -228,6 +250,12 @@ impl Driver {
         }
     }
 
+    fn check_not_stale(&self, verb: &str, name: &str) {
+        if self.all.state().stale == Some(self.node) {
+            self.all.history.wrong(format!("a stale copy of the site {verb} {name}"));
+        }
+    }
+
     /// Does not return if the node is to crash here.
     async fn pass(&self, step: Step, name: &str) {
         if self.all.state().reach(step, self.node, name) {
@@ -244,7 +272,10 @@ impl Backend for Driver {
             if blob.windows(16).take(1024).any(is_plain) || name.contains(BUCKET) {
                 self.all.history.wrong(format!("a back end sees plaintext in {name}"));
             }
-            self.all.state().upload_begun = elapsed();
+            self.check_not_stale("writes", name);
+            if is_blob(name) {
+                self.all.state().upload_begun = elapsed();
+            }
             self.travel().await?;
             {
                 let mut state = self.all.state();
@@ -291,6 +322,7 @@ impl Backend for Driver {
 
     fn delete<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<(), BackendError>> {
         Box::pin(async move {
+            self.check_not_stale("deletes", name);
             self.travel().await?;
             self.pass(Step::BeforeDeletion, name).await;
             self.all.state().visible().remove(name);

@@ -90,6 +90,10 @@ const OPERATIONS: [&str; 23] = [
 pub(crate) struct Coverage(Arc<Mutex<BTreeMap<String, u64>>>);
 
 impl Coverage {
+    pub(crate) fn has_met(&self, name: &str) -> bool {
+        self.0.lock().unwrap().contains_key(name)
+    }
+
     pub(crate) fn count(&self, what: &str) {
         self.add(what, 1);
     }

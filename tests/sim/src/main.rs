@@ -27,6 +27,7 @@ mod moves;
 mod node;
 mod page;
 mod planted;
+mod recovery;
 mod register;
 mod report;
 mod requests;
@@ -62,6 +63,9 @@ struct Arguments {
     /// Simulates a site whose objects move between pools, erasure codes and back ends.
     #[arg(long, conflicts_with = "sites")]
     moves: bool,
+    /// Simulates two linked sites with all features in use, of which one is rebuilt from a backup.
+    #[arg(long, conflicts_with_all = ["sites", "moves"])]
+    recovery: bool,
     /// Replays one seed, and logs what happens.
     #[arg(long)]
     seed: Option<u64>,
@@ -90,11 +94,13 @@ struct Arguments {
 const SEEDS_FOR_A_BUG: std::ops::Range<u64> = 1..301;
 
 fn main() -> ExitCode {
-    let Arguments { sites, moves, seed, seeds, coverage, twice, quiet, bug, bugs } = Arguments::parse();
+    let Arguments { sites, moves, recovery, seed, seeds, coverage, twice, quiet, bug, bugs } =
+        Arguments::parse();
     let bug = bug.as_deref();
     let scenario = match bug {
         None if sites => Scenario::LinkedSites,
         None if moves => Scenario::Moves,
+        None if recovery => Scenario::Recovery,
         None => Scenario::OneSite,
         Some(bug) => planted::scenario_of(bug),
     };
@@ -113,7 +119,7 @@ fn main() -> ExitCode {
         None if bugs || bug.is_some() => {
             let is_wanted = |name: &String| match bug {
                 Some(bug) => name == bug,
-                None => !(sites || moves) || planted::scenario_of(name) == scenario,
+                None => scenario == Scenario::OneSite || planted::scenario_of(name) == scenario,
             };
             let wanted = planted::names().into_iter().filter(is_wanted).collect();
             report::planted_bugs(wanted, &seeds.unwrap_or(SEEDS_FOR_A_BUG))

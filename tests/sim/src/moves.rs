@@ -38,7 +38,7 @@ pub(crate) struct Moves {
     pub(crate) has_pool: bool,
 }
 
-fn to_backend(backend: &str) -> PlacementChange {
+pub(crate) fn to_backend(backend: &str) -> PlacementChange {
     PlacementChange::ClassOnBackend {
         class: STANDARD_CLASS.to_owned(),
         backend: backend.to_owned(),

@@ -1,14 +1,15 @@
 //! The simulated machines of a run, and how the nodes on them are set up and started.
 
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
 use mucura_consensus::{Consensus, ConsensusConfig, StoreKind};
 use mucura_member::{
-    KnownNode, LockedDir, Member, MemberConfig, MemberError, NodeDir, Observer, Papers, join,
+    KeptFiles, KnownNode, LockedDir, Member, MemberConfig, MemberError, NodeDir, NodeDirError, Observer,
+    Papers, SiteCopy, join,
 };
 use mucura_metadata::{LEVEL, Software};
 use mucura_runtime::{Clock, Disk, Runtime, SimDisk, Simulated};
@@ -38,6 +39,9 @@ pub(crate) const MESH_PORT: u16 = 7700;
 const SITES_PORT: u16 = 7701;
 /// The directory of the node, on every machine.
 const NODE_DIR: &str = "/node";
+/// Where the files are from which a machine rebuilds its site.
+const KEPT_DIR: &str = "/kept";
+const BACKUP_DIR: &str = "/kept/backup";
 
 /// The capacity of each machine's disk, bytes.
 const DISK_BYTES: u64 = 8 << 30;
@@ -47,6 +51,13 @@ const DISK_BYTES: u64 = 8 << 30;
 pub(crate) struct Place {
     pub(crate) site: SiteId,
     pub(crate) node: NodeId,
+}
+
+/// A file with a copy of a site's metadata.
+#[derive(Clone, Debug)]
+pub(crate) struct Backup {
+    pub(crate) name: String,
+    pub(crate) bytes: Bytes,
 }
 
 /// A machine with the files of its node, which outlive the node's process.
@@ -152,6 +163,9 @@ impl Machine {
         let (disk, dir) = (&self.runtime.disk, NodeDir::at(NODE_DIR));
         if dir.membership(&**disk).is_err() {
             let papers = match founding {
+                _ if disk.exists(KEPT_DIR.as_ref()).unwrap_or(false) => {
+                    self.rebuild(&dir).await.map_err(text)?
+                }
                 Some(papers) => papers.clone(),
                 None => self.join(&dir, &shared.invitation(self.number).await).await.map_err(text)?,
             };
@@ -166,6 +180,35 @@ impl Machine {
             member.store.use_backends(backends.for_node(self.number));
         }
         Ok(member)
+    }
+
+    /// Leaves only what an operator keeps of a node, so that the next start rebuilds the site.
+    pub(crate) fn erase_metadata(&self, backup: Option<&Backup>) -> Result<(), Box<dyn std::error::Error>> {
+        let (disk, dir) = (&*self.runtime.disk, NodeDir::at(NODE_DIR));
+        if disk.exists(KEPT_DIR.as_ref())? {
+            disk.remove_dir_all(KEPT_DIR.as_ref())?;
+        }
+        disk.rename(dir.path(), KEPT_DIR.as_ref())?;
+        if let Some(Backup { name, bytes }) = backup {
+            disk.create_dir_all(BACKUP_DIR.as_ref())?;
+            dir.write(disk, &Path::new(BACKUP_DIR).join(name), bytes)?;
+        }
+        Ok(disk.sync_dir("/".as_ref())?)
+    }
+
+    async fn rebuild(&self, dir: &NodeDir) -> Result<Papers, MemberError> {
+        let disk = &*self.runtime.disk;
+        let read =
+            |file: &str| -> Result<String, NodeDirError> { dir.read(disk, &Path::new(KEPT_DIR).join(file)) };
+        let kept = KeptFiles { authority: read("recovery.pem")?, site_keys: read("site.key")? };
+        let has_backup = disk.exists(BACKUP_DIR.as_ref()).unwrap_or(false);
+        let mut copies = Vec::new();
+        for place in if has_backup { vec![BACKUP_DIR.into()] } else { self.drives() } {
+            copies.extend(SiteCopy::list(&self.runtime, place).await?.into_iter().flatten());
+        }
+        let newest = copies.into_iter().max_by_key(SiteCopy::position);
+        let copy = newest.ok_or_else(|| MemberError::Rebuild("there is no metadata copy".to_owned()))?;
+        copy.rebuild(&self.runtime, self.record.clone(), dir, StoreKind::Memory, &kept).await
     }
 
     async fn join(&self, dir: &NodeDir, token: &str) -> Result<Papers, MemberError> {

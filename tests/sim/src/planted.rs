@@ -19,10 +19,11 @@ pub(crate) fn names() -> Vec<String> {
 /// The scenario that can show a bug.
 pub(crate) fn scenario_of(name: &str) -> Scenario {
     let is_among = |bugs: &[PlantedBug]| bugs.iter().any(|bug| format!("{bug:?}") == name);
-    match (is_among(&PlantedBug::BETWEEN_SITES), is_among(&PlantedBug::OF_MOVES)) {
-        (true, _) => Scenario::LinkedSites,
-        (_, true) => Scenario::Moves,
-        _ => Scenario::OneSite,
+    match () {
+        () if is_among(&PlantedBug::BETWEEN_SITES) => Scenario::LinkedSites,
+        () if is_among(&PlantedBug::OF_MOVES) => Scenario::Moves,
+        () if is_among(&PlantedBug::OF_RECOVERY) => Scenario::Recovery,
+        () => Scenario::OneSite,
     }
 }
 

@@ -16,9 +16,9 @@ use mucura_types::{DriveId, NodeId, Order, Timestamp, WriteId};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep};
 
-use crate::answer::{Handler, MoveAsk, TenantAsk};
+use crate::answer::{BUCKET, Handler, MoveAsk, RecoveryAsk, RecoveryState, TenantAsk};
 use crate::inventory::Inventory;
-use crate::node::Machine;
+use crate::node::{Backup, Machine};
 
 /// The most requests that wait at a node.
 const WAITING_MAX: usize = 64;
@@ -171,6 +171,9 @@ pub(crate) enum Ask {
     Tenant(TenantAsk),
     /// Do something with pools, storage classes or back ends.
     Move(MoveAsk),
+    Recovery(RecoveryAsk),
+    /// Make a request about another bucket than the usual one.
+    In(&'static str, Box<Ask>),
 }
 
 #[derive(Clone, Debug)]
@@ -207,6 +210,8 @@ pub(crate) enum Reply {
     Invitation(String),
     /// What a request about tenants has made or found.
     Names(Vec<String>),
+    Backup(Backup),
+    Recovery(Box<RecoveryState>),
 }
 
 /// An object that was read: tag and size of the whole, and the bytes of the range that was asked for.
@@ -367,6 +372,7 @@ impl NodeServer {
                         store: node.store.clone(),
                         consensus: node.consensus.clone(),
                         deadline: Instant::now() + limit,
+                        bucket_name: BUCKET,
                     };
                     tokio::spawn(async move { reply.send(Box::pin(handler.answer(ask)).await).ok() });
                 }

@@ -8,7 +8,7 @@ use crate::coverage::{self, Coverage};
 use crate::history::{Counts, History};
 use crate::trace::Trace;
 use crate::world::PANICS;
-use crate::{site, sites};
+use crate::{recovery, site, sites};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Scenario {
@@ -18,6 +18,8 @@ pub(crate) enum Scenario {
     LinkedSites,
     /// One site whose objects keep moving, through the same faults and through those of its back ends.
     Moves,
+    /// Two linked sites with all features in use, through rebuilds and stale copies.
+    Recovery,
 }
 
 impl Scenario {
@@ -25,6 +27,7 @@ impl Scenario {
         match self {
             Self::OneSite | Self::Moves => site::simulate(seed, self == Self::Moves, trace, coverage),
             Self::LinkedSites => sites::simulate(seed, trace, coverage),
+            Self::Recovery => recovery::simulate(seed, trace, coverage),
         }
     }
 
@@ -34,6 +37,7 @@ impl Scenario {
             Self::OneSite => "",
             Self::LinkedSites => "--sites ",
             Self::Moves => "--moves ",
+            Self::Recovery => "--recovery ",
         }
     }
 
@@ -41,7 +45,7 @@ impl Scenario {
     pub(crate) fn default_seeds(self) -> Range<u64> {
         match self {
             Self::OneSite => 1..6,
-            Self::LinkedSites => 1..3,
+            Self::LinkedSites | Self::Recovery => 1..3,
             Self::Moves => 1..2,
         }
     }
@@ -53,6 +57,7 @@ impl Scenario {
             // Some of it takes two rare choices, such as a hold and then the deletion of the same version.
             Self::LinkedSites => 1..201,
             Self::Moves => 1..41,
+            Self::Recovery => 1..81,
         }
     }
 
@@ -62,6 +67,7 @@ impl Scenario {
             Self::OneSite => coverage::of_one_site(),
             Self::LinkedSites => coverage::of_linked_sites(),
             Self::Moves => crate::moves::to_meet(),
+            Self::Recovery => recovery::to_meet(),
         }
     }
 }

@@ -99,7 +99,7 @@ impl Handler {
 
     pub(super) async fn share(&self, with: Vec<String>) -> Result<Reply, Failure> {
         let sharing = Sharing {
-            bucket: BUCKET.to_owned(),
+            bucket: self.bucket_name.to_owned(),
             to: with,
             writes_anywhere: None,
             loses_changes: false,

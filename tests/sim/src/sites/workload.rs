@@ -13,7 +13,7 @@ use super::lines::Lines;
 use super::orders::{Order, Orders};
 use super::shape::{SitesShape, site_name};
 use super::verdict::verdict;
-use crate::answer::BUCKET;
+use crate::answer::{BUCKET, RecoveryAsk};
 use crate::choices::Choices;
 use crate::client::Client;
 use crate::console::{Console, LOOK};
@@ -88,6 +88,10 @@ impl Workload {
         let wrong = verdict(&self.ledger.records(), &last, &self.lines);
         wrong.into_iter().for_each(|what| self.console.history.wrong(what));
         for site in (0..self.shape.sites()).filter(|_| self.collects_all_garbage) {
+            if !self.keeps_acknowledged_writes {
+                // A site whose rollback a peer has revealed has a hold.
+                self.console.ask(self.first(site), Ask::Recovery(RecoveryAsk::EndHold)).await.ok();
+            }
             self.console.shared.leave(self.console.settle(self.first(site)).await?);
         }
         // Each site must have all bytes itself by now.
