@@ -74,6 +74,8 @@ def test_the_dashboard_and_the_alerts_work_on_real_sites(folder: Path) -> None:
                 return {rule["name"]: rule["state"] for rule in rules}
 
             assert set(wait_for(lambda: alerts() if "unknown" not in str(ask("rules")) else {}, 90, "all are evaluated")) == names()
+            lyon.ctl().run("hold", "start")
+            wait_for(lambda: alerts()["MucuraDeletionsOnHold"] == "firing", 90, "the hold is noticed")
             lyon.kill(0)
             wait_for(lambda: alerts()["MucuraNodeDown"] == "pending", 90, "the dead node is noticed")
             lyon.start_node(0)

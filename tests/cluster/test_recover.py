@@ -86,6 +86,10 @@ def test_what_is_newer_than_a_backup_is_found_on_the_disks(folder: Path) -> None
         # Small objects are in the metadata alone.
         large = [name for name in names("second") if name != "second-100"]
         assert sorted(object["key"] for object in found["objects"]) == large == site.client("check", "second")
+        findings = site.ctl(PAGE.shown("mucuractl metadata report"))["findings"]
+        assert sorted(finding["key"] for finding in findings if finding["outcome"] == "recovered") == large
+        assert site.status()["hold"]["causes"] == [{"event": "rebuild", "backend": None}]
+        assert site.ctl(PAGE.shown("mucuractl hold end") + " --yes") == {"hold": None}
 
 
 def installed(machines: Machines) -> InstalledSite:

@@ -86,3 +86,13 @@ def test_a_jump_of_the_time_is_confirmed(new_page, folder):
         expect(root.card("Needs your attention")).not_to_contain_text("The time has jumped")
     finally:
         demo.kill_all()
+
+
+def test_a_hold_is_shown_and_ended(new_page, new_demo):
+    demo = new_demo(nodes=1)
+    demo.ctl().run("hold", "start")
+    root = Operator(new_page(), demo)
+    expect(root.card("Needs your attention")).to_contain_text("Deletions are on hold")
+    root.do("End the hold")
+    assert "deleted for good" in root.plan and demo.status()["hold"] is None
+    expect(root.card("Needs your attention")).not_to_contain_text("Deletions are on hold")

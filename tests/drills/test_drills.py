@@ -33,8 +33,13 @@ def test_a_mix_of_faults_passes_and_leaves_a_whole_report() -> None:
     assert not re.search(r"<script|<link|src=|href=|url\(|NaN", page)
 
 
+def test_a_linked_site_is_rebuilt_under_load(seed: int) -> None:
+    report = hold(KEPT_REPORTS, "run", "restore-linked", f"--seed={seed}")
+    assert "the site has recovered objects that are newer than the backup" in report["faults"][0]["evidence"]
+
+
 @pytest.mark.long
-@pytest.mark.parametrize("name", [name for name in DRILLS if name not in ("mix", "random")])
+@pytest.mark.parametrize("name", [name for name in DRILLS if name not in ("mix", "random", "restore-linked")])
 def test_every_drill_passes(name: str, seed: int) -> None:
     hold(KEPT_REPORTS, "run", name, f"--seed={seed}")
 

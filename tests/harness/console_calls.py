@@ -8,10 +8,11 @@ from .demo import binary
 # The calls of the admin API that the console does not make, and why.
 WITHOUT_SCREEN = {
     "programs make them": "GetNonce ReadEvents DropEvents GetStorageReport",
-    "a screen has the same from another call": "GetQuota GetTraffic ListDrives ListTrash Undelete",
+    "a screen has the same from another call": "GetHold GetQuota GetTraffic ListDrives ListTrash Undelete",
     "the console invites users, and runs a scrub as a job": "CreateUser StartScrub",
     "they are set up once": "SetIssuer RemoveIssuer SetVo RemoveVo ListVos SetGroupMapping",
     "runbooks use them": "GetMetadata ReadMetadataCopy RejoinSites ListLosses ListReturns",
+    "they belong to the recovery of a site": "ListFindings StartHold",
     "they run for long, or follow a stream": "AuditBucket RecountBucket ListNotableRequests",
     "they take files of another store": "AddBackend UpdateBackend StartImport ImportUser ImportEvents",
     "they belong to a procedure at the command line": "SetPool GetImport FinishImport CancelImport",

@@ -150,6 +150,7 @@ class Fleet:
         first.start()
         self.join(*others)
         wait_for(lambda: self.ctl().json("metadata")["rebuilt"]["searched_ms"], PATIENCE_S, "all drives are searched", 1)
+        wait_for(lambda: self.ctl().json("hold", "end", "--yes"), PATIENCE_S, "the hold has ended", 1)
 
     def mount_disks(self, machine: Machine) -> None:
         """Puts a blank disk wherever the machine has none."""

@@ -108,7 +108,7 @@ def check_life_of_backend(demo, backend):
     for start, end in ((0, 0), (65_000, 66_000), (32 * MIB - 3, 32 * MIB + 3), (4 * MIB - 1, len(large) - 1)):
         assert read(s3, bucket, "large", Range=f"bytes={start}-{end}") == large[start : end + 1]
     stored = backend.contents()
-    assert len(stored) == 8, "seven blobs and the owner marker"
+    assert len([name for name in stored if "/owner" not in name]) == 7
     for name, blob in stored.items():
         assert SECRET not in name.rpartition("mucura-")[2] and SECRET.encode() not in blob
         assert large[:32] not in blob and large[-32:] not in blob

@@ -32,7 +32,7 @@ DRIVES = 6
 # Bytes that repeat keep the archive small.
 BODY = bytes(range(256)) * 40
 # Every version is started from its own disks in the default tier. The other ways are tried there with the first and the last.
-VERSIONS = ["v1", "v2", "v3", "v4", "v5", "v6", "v7"]
+VERSIONS = ["v1", "v2", "v3", "v4", "v5", "v6", "v7", "v8"]
 CASES = [
     pytest.param(version, source, marks=[] if source == "rows" or version in (VERSIONS[0], VERSIONS[-1]) else pytest.mark.full)
     for version in VERSIONS
@@ -74,11 +74,13 @@ def test_a_recorded_site_is_served_and_repaired(folder: Path, version: str, sour
             assert quota(fleet) == recorded["quota"]
         if "classes" in recorded:
             assert classes_and_imports(fleet) == recorded["classes"]
+        if "hold" in recorded:
+            assert recorded["hold"] in fleet.ctl().json("hold")["hold"]["causes"]
         checked = wait_for(lambda: recount(fleet), 30, "the bucket is counted")
         assert checked["counter"] == checked["recount"]
         fleet.assert_holds(fleet.fill(2))
         stamp = machine.folder / "format"
-        wait_for(lambda: stamp.read_text() == "mucura node directory, format version 7\n", 30, "the directory is stamped")
+        wait_for(lambda: stamp.read_text() == "mucura node directory, format version 8\n", 30, "the directory is stamped")
 
 
 def shards_of(drives: list[Path]) -> dict[tuple[Path, str], bytes]:
@@ -207,6 +209,7 @@ def record(folder: Path, to: Path) -> None:
         fleet.ctl().run("work", "run", "traffic")
         recorded["quota"] = wait_for(lambda: quota(fleet), 30, "the history has the bucket")
         recorded["classes"] = classes_and_imports(fleet)
+        (recorded["hold"],) = fleet.ctl().json("hold", "start")["hold"]["causes"]
         (folder / "answers.json").write_text(json.dumps(recorded))
         # A back-up waits until the copies on the drives have everything.
         fleet.ctl().run("metadata", "backup", str(folder / "backup"))

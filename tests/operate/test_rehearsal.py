@@ -1,6 +1,7 @@
 """A rebuild is rehearsed beside a site that runs, and the real one then loses just what the rehearsal said."""
 
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -17,12 +18,15 @@ def test_a_rehearsal_tells_what_a_rebuild_would_lose(folder: Path) -> None:
         backup, scratch = folder / "backup", folder / "scratch"
         verify = ["rebuild-metadata", "--verify", "--kept", fleet.kept, "--dir", scratch]
         bodies = fleet.fill(3)
+        client.put("data", "restored", bytes(20_000))
+        client.delete("data", "restored")
         # More than one page of the comparison.
         ctl.run("bench", "put", "--size=10", "--count=1500", "--keep")
         written = Path(ctl.json("metadata", "backup", str(backup))["file"])
         assert "Nothing would be lost" in machine.mucura(*verify, "--drive", machine.drives[0])
 
         bodies |= fleet.fill(1, "large")
+        ctl.run("undelete", "data")
         client.put("data", "small", b"small")
         client.delete("data", "run/0")
         client.request("PUT", "/new")
@@ -33,6 +37,7 @@ def test_a_rehearsal_tells_what_a_rebuild_would_lose(folder: Path) -> None:
             ("same", "buckets"): 2,
             ("same", "objects"): 1502,
             ("in_shards", "objects"): ["data/large/0"],
+            ("in_trash", "objects"): ["data/restored"],
             ("lost", "buckets"): ["new"],
             ("lost", "objects"): ["data/small", "new/large"],
             ("revived", "objects"): ["data/run/0"],
@@ -55,3 +60,5 @@ def test_a_rehearsal_tells_what_a_rebuild_would_lose(folder: Path) -> None:
         wait_for(lambda: ctl.json("metadata")["rebuilt"]["searched_ms"], 60, "the drives are searched")
         fleet.assert_holds(bodies)
         assert [fleet.client().get(*lost).status for lost in (("data", "small"), ("new", "large"))] == [404, 404]
+        assert [version["key"] for version in ctl.json("bucket", "trash", "data")["versions"]] == ["restored"]
+        assert re.search(r"not-stored +bucket \w+ +large .* does not have its bucket", ctl.run("metadata", "report"))

@@ -401,12 +401,12 @@ def test_the_only_copy_survives_a_rebuild_from_a_backup_that_is_older_than_its_b
         machine.lose_metadata()
         machine.make_node("rebuild-metadata", "--kept", fleet.kept, "--copy", folder / "backup")
         machine.start()
-        wait_for(
-            lambda: {job["state"] for job in fleet.works("find-shards")} == {"finished"}, MOVED_S, "it ends"
-        )
+        # After the hold, the site does not search a back end that is added.
+        wait_for(lambda: ctl.json("hold", "end", "--yes"), MOVED_S, "the hold has ended")
 
         ctl.run("backend", "add", "archive", *backend.options)
         ctl.run("backend", "claim", "archive", "--yes")
+        ctl.run("hold", "end", "--yes")
         ctl.run("jobs", "run", "backend-scrub")
         wait_for(lambda: state_of(fleet)["orphans"] == 1, MOVED_S, "the scrub has left the blob")
         assert ctl.json("backend", "sweep", "archive", "--yes") == {"orphans": 0, "kept": 1}

@@ -1,4 +1,4 @@
-"""The commands of the pages on tiering and imports, and of the runbook for back ends."""
+"""The commands of the pages on tiering and imports, and of the runbooks for back ends and holds."""
 
 import os
 import shutil
@@ -60,6 +60,8 @@ def test_the_runbook_for_back_ends(new_demo, folder):
     next(backend.path.glob("*/archive/owner")).unlink()
     wait_for(lambda: "owner marker is missing" in terminal.run("mucuractl backend list"), 30, "it is noticed")
     terminal.run("mucuractl backend claim", typed="claim archive\n")
+    assert "hold" in demo.ctl().attempt("backend", "sweep", "archive", "--yes").stderr
+    demo.ctl().run("hold", "end", "--yes")
     assert "Deleted 0 orphaned blobs" in terminal.run("mucuractl backend sweep")
 
     shutil.rmtree(backend.path)
@@ -70,6 +72,17 @@ def test_the_runbook_for_back_ends(new_demo, folder):
     s3.delete_object(Bucket="runs", Key="a")
     removed = wait_for(lambda: demo.ctl().json("backend", "remove", "archive"), MOVED_S, "it is removed")
     assert "was not cleaned up" in removed["warning"]
+
+
+def test_the_runbook_for_a_hold(new_demo, folder):
+    demo = new_demo(nodes=1)
+    terminal = Terminal("docs/runbooks/hold.md", folder).connect(demo)
+    assert "an operator started the hold" in terminal.run("mucuractl hold start")
+    assert "Deletions are on hold since" in demo.ctl().attempt("status").stdout
+    assert demo.ctl().attempt("hold", "end").returncode != 0, "it asks first"
+    assert "mucuractl hold end" in terminal.run("mucuractl hold")
+    assert "The hold has ended" in terminal.run("mucuractl hold end", typed="end the hold\n")
+    assert demo.status()["hold"] is None
 
 
 def test_the_page_on_imports(new_demo, folder):
