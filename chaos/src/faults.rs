@@ -10,6 +10,7 @@ mod line;
 mod metadata;
 mod network;
 mod process;
+mod rebuild;
 mod replication;
 mod rot;
 
@@ -17,7 +18,7 @@ use futures_util::future::LocalBoxFuture;
 pub(crate) use injection::{DRIVE_HANGS, FaultRecord, Injection, POWER_CUT, REQUESTS_FAIL};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-pub const FAULT_GROUPS: [(&str, &[Fault]); 11] = [
+pub const FAULT_GROUPS: [(&str, &[Fault]); 12] = [
     ("network", network::FAULTS),
     ("line", line::FAULTS),
     ("process", process::FAULTS),
@@ -27,6 +28,7 @@ pub const FAULT_GROUPS: [(&str, &[Fault]); 11] = [
     ("metadata", metadata::FAULTS),
     ("clock", clock::FAULTS),
     ("cluster", cluster::FAULTS),
+    ("rebuild", rebuild::FAULTS),
     ("replication", replication::FAULTS),
     ("compound", compound::FAULTS),
 ];

@@ -10,9 +10,9 @@ use std::cell::{Cell, Ref, RefCell};
 use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
-use futures_util::StreamExt as _;
 use futures_util::future::join_all;
 use futures_util::stream::{FuturesUnordered, iter};
+use futures_util::{FutureExt as _, StreamExt as _};
 use rand::rngs::SmallRng;
 use rand::{Rng as _, SeedableRng as _};
 use tokio::time::{Instant, sleep, sleep_until};
@@ -46,9 +46,19 @@ pub(crate) struct Workload<'a> {
     history: RefCell<Vec<Request>>,
     last_id: Cell<u64>,
     is_paused: Cell<bool>,
-    under_way: Cell<usize>,
+    /// What the clients of one site must not do.
+    restriction: Cell<Option<(usize, Restriction)>>,
+    /// The operations that the clients of each site have begun and not finished, by their numbers.
+    under_way: RefCell<BTreeSet<(usize, u64)>>,
     /// The longest that an operation began after its time, because the drill itself got no processor.
     pub(crate) delay_max: Cell<Duration>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Restriction {
+    /// They leave the buckets alone that only their site has.
+    ReplicatedBuckets,
+    Paused,
 }
 
 /// An object that a site has acknowledged, and that nobody changes or deletes.
@@ -75,6 +85,7 @@ impl<'a> Workload<'a> {
             history,
             last_id,
             is_paused: true.into(),
+            restriction: None.into(),
             under_way,
             delay_max,
         })
@@ -95,13 +106,16 @@ impl<'a> Workload<'a> {
         let (mut operations, mut due) = (FuturesUnordered::new(), Instant::now());
         loop {
             tokio::select! {
-                Some(()) = operations.next() => self.under_way.update(|count| count - 1),
+                Some(operation) = operations.next() => drop(self.under_way.borrow_mut().remove(&operation)),
                 () = sleep_until(due) => {
-                    if !self.is_paused.get() && machine.is_member.get() {
+                    let is_paused = self.is_paused.get() || self.is_restricted(site, Restriction::Paused);
+                    if !is_paused && machine.is_member.get() {
                         self.delay_max.update(|max| max.max(due.elapsed()));
                         if operations.len() < UNDER_WAY_MAX {
-                            self.under_way.update(|count| count + 1);
-                            operations.push(Box::pin(mix::act(client, SmallRng::from_rng(&mut random))));
+                            let operation = (site, self.next_id());
+                            self.under_way.borrow_mut().insert(operation);
+                            let act = mix::act(client, SmallRng::from_rng(&mut random));
+                            operations.push(Box::pin(act.map(move |()| operation)));
                         } else {
                             client.skip();
                         }
@@ -119,7 +133,27 @@ impl<'a> Workload<'a> {
     /// Returns once no operation is under way, which the time limit of each request bounds.
     pub(crate) async fn pause(&self) {
         self.is_paused.set(true);
-        while self.under_way.get() > 0 {
+        self.await_operations(|_| true).await;
+    }
+
+    /// Returns once the operations have ended that the site's clients began before.
+    pub(crate) async fn restrict(&self, site: usize, restriction: Restriction) {
+        self.restriction.set(Some((site, restriction)));
+        let now = self.next_id();
+        self.await_operations(|(of, id)| *of == site && *id < now).await;
+    }
+
+    /// Replaces the restriction by a weaker one.
+    pub(crate) fn relax(&self, restriction: Option<(usize, Restriction)>) {
+        self.restriction.set(restriction);
+    }
+
+    fn is_restricted(&self, site: usize, restriction: Restriction) -> bool {
+        self.restriction.get() == Some((site, restriction))
+    }
+
+    async fn await_operations(&self, is_meant: impl Fn(&(usize, u64)) -> bool) {
+        while self.under_way.borrow().iter().any(&is_meant) {
             sleep(Duration::from_millis(50)).await;
         }
     }

@@ -4,8 +4,7 @@ use anyhow::{Context as _, ensure};
 
 use super::{Fault, Injection, Need, Radius, process};
 use crate::deployment::{Machine, Site};
-use crate::program::quoted;
-use crate::testbed::{PATIENCE, PROFILE, insist, options, stored, wait_until_laid_out};
+use crate::testbed::{PATIENCE, PROFILE, insist, stored, wait_until_laid_out};
 use crate::timing::wait_until;
 
 pub(super) const FAULTS: &[Fault] = &[
@@ -59,14 +58,6 @@ pub(super) const FAULTS: &[Fault] = &[
         needs: &[Need::TwoSites, Need::Testbed],
         inject: |fault| Box::pin(takeover(fault)),
     },
-    Fault {
-        name: "restore",
-        about: "Clients pause, a backup is made, and all nodes of a site lose their metadata. The site is \
-                rebuilt from the backup.",
-        radius: Radius::Site,
-        needs: &[Need::Testbed],
-        inject: |fault| Box::pin(restore(fault)),
-    },
 ];
 
 /// The others call a machine's old node at its address for a while after it has become a new one, and a join may have to wait
@@ -76,15 +67,7 @@ const JOINED: &[&str] = &[
     "the peer is not a valid node of this site",
     "a join request failed; the machine will retry",
 ];
-/// A back-up lists deleted objects whose shards are collected after it, and lacks failed writes that left shards. The audit would
-/// show a real loss.
-const REBUILT: &[&str] = &[
-    "the metadata has one copy",
-    "this site was rolled back to an earlier state",
-    "too few shards of a chunk are left",
-    "newer than the copy",
-];
-const LOSE_METADATA: &str = r#"kill_node; rm -r "$DIR/system/node""#;
+pub(super) const LOSE_METADATA: &str = r#"kill_node; rm -r "$DIR/system/node""#;
 
 async fn add(fault: &Injection<'_>) -> anyhow::Result<()> {
     let new = grow(fault).await?;
@@ -182,42 +165,6 @@ async fn ensure_home(fault: &Injection<'_>, witness: &Site, home: &Site) -> anyh
     for shared in witness.shared_buckets(&fault.workload.prefix).await? {
         ensure!(shared.home == home.name, "{} reports {} as the home site", witness.name, shared.home);
     }
-    Ok(())
-}
-
-/// Clients pause, as nothing that is newer than a back-up is promised to come back from it.
-async fn restore(fault: &Injection<'_>) -> anyhow::Result<()> {
-    let (testbed, machines) = (fault.testbed()?, fault.hit_all());
-    let (first, others) = machines.split_first().context("no machine")?;
-    let (safe, backup) = (testbed.safe(fault.site), testbed.safe(fault.site).join("backup"));
-    fault.logs.expect(REBUILT);
-    fault.workload.pause().await;
-    wait_until("the sites are in sync", fault.patience, async || fault.workload.ensure_replicated(0).await)
-        .await?;
-    insist(fault.site, &format!("metadata backup {}", backup.display())).await?;
-    for machine in &machines {
-        machine.run(LOSE_METADATA).await?;
-        fault
-            .verify_on(machine, "the directories of the nodes are gone", r#"[ ! -e "$DIR/system/node" ]"#)
-            .await;
-    }
-    fault.end();
-    let (safe, backup) = (quoted(safe), quoted(backup));
-    first
-        .run(&format!(
-            r#""$DIR/mucura" rebuild-metadata --kept {safe} --copy {backup} {}; rm -r {backup}; start_node"#,
-            options(first)
-        ))
-        .await?;
-    fault.workload.resume();
-    for machine in others {
-        join(fault, machine).await?;
-    }
-    let has_searched = async || {
-        let metadata: serde_json::Value = fault.site.query("metadata").await?;
-        metadata["rebuilt"]["searched_ms"].as_u64().context("the comparison is still running")
-    };
-    wait_until("the site has compared its drives with the backup", fault.patience, has_searched).await?;
     Ok(())
 }
 

@@ -6,6 +6,7 @@ use rand::Rng as _;
 use rand::rngs::SmallRng;
 use rand::seq::IteratorRandom as _;
 
+use super::Restriction;
 use super::body::{PART_BYTES, any_size};
 use super::client::Client;
 use crate::request::{Bucket, Verb};
@@ -18,7 +19,8 @@ pub(super) const WHOLE_READ_BYTES_MAX: usize = 2 << 20;
 
 pub(super) async fn act(client: Client<'_>, mut random: SmallRng) {
     let random = &mut random;
-    let is_shared = client.workload.deployment.sites.len() > 1 && random.random();
+    let is_restricted = client.workload.is_restricted(client.site, Restriction::ReplicatedBuckets);
+    let is_shared = client.workload.deployment.sites.len() > 1 && (random.random() || is_restricted);
     let bucket =
         Bucket { site: (!is_shared).then_some(client.site), is_versioned: random.random_ratio(1, 4) };
     let (client, sites) = (Client { bucket, ..client }, client.workload.deployment.sites.len());
