@@ -226,8 +226,8 @@ pub enum Rejection {
     NotInvited,
     #[error("no such linked site")]
     NoSuchPeer,
-    /// Other sites may hold objects of which this one does not know yet. Until it does, it decides no conditions, and no site may
-    /// leave the bucket.
+    /// Other sites may hold objects of which this one does not know yet. Until it does, it decides no conditions and
+    /// deletes nothing, and no site may leave the bucket.
     #[error("this site was rolled back, and is still recovering the bucket from other sites")]
     BucketRecovers,
     #[error("the home site of the bucket is changing; try again in a few seconds")]

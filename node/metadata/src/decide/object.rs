@@ -101,11 +101,11 @@ pub(crate) fn put(
 pub(crate) fn delete(delete: &DeleteObject, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided<Deleted> {
     let bucket = writable_bucket(delete.bucket, delete.condition.if_match.is_some(), rows)?;
     let slot = Slot::open(&bucket, &delete.key, rows)?;
+    // The changes that this site has lost, and that a linked site is about to send back, could undo the deletion.
+    if rows.format_version() >= hold::FORMAT_VERSION && query::is_incomplete(rows, bucket.id)? {
+        return Err(Rejection::BucketRecovers.into());
+    }
     if delete.version.is_none_or(|id| id == VersionId::Null) {
-        // The deletion would spare the versions that this site has lost, and that a linked site is about to send back.
-        if rows.format_version() >= hold::FORMAT_VERSION && query::is_incomplete(rows, bucket.id)? {
-            return Err(Rejection::BucketRecovers.into());
-        }
         search::note_removal(bucket.id, &delete.key, stamps.timestamp(), rows)?;
     }
     match delete.version {
