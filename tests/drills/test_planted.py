@@ -33,6 +33,7 @@ CAUGHT = {
     "LogPurgedAhead": ("lose-node --faults=snapshot-flips --hold-s=5 --rate=2 --rounds=2 --recovery-s=30", "recovery"),
     "OldVersionStaysCounted": ("lose-node --faults=transfer-leader --hold-s=1", "usage"),
     "ClockNotCompared": ("clock-drift --faults=clock-jump --hold-s=5 --rate=2 --rounds=2", "durability errors"),
+    "PeerRemovalReverted": ("restore-linked", "convergence"),
 }
 LEFT_TO_THE_SIMULATION = {
     "VoteNotSynced": "a voter must lose power within milliseconds of its vote, and be back within the same election",
@@ -43,6 +44,10 @@ LEFT_TO_THE_SIMULATION = {
     "BlobsSweptInFlight": "a scrub must list a blob in the milliseconds between its upload and its swap",
     "MarkerNotReadAgain": "a back end must be unmounted in the milliseconds before an upload",
     "HandOffLeavesPool": "the sites of drills have no pools",
+    "FoundVersionOnTop": "a key must be written while the site still searches for an older version that no other site has",
+    "DeletionDuringSearchForgotten": "the same, with a deletion",
+    "TrashNotHeld": "the clients of drills restore nothing from the trash",
+    "StaleMarkerAccepted": "no drill starts a second copy of a site",
 }
 # The model in node/identity/tests catches these. The clients of drills use no tokens and revoke nothing.
 LEFT_TO_THE_MODEL = ["TokenWithoutScope", "PeerRevocationIgnored"]

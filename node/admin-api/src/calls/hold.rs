@@ -54,7 +54,7 @@ object! {
 object! {
     /// One cause of a hold.
     pub struct HoldCause {
-        /// What happened.
+        /// The event that has started or extended the hold.
         pub event: HoldEvent,
         /// The name of the back end; `null` if the event concerns none.
         pub backend: Option<String>,

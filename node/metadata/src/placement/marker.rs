@@ -38,8 +38,11 @@ impl MarkerRecord {
     /// Whether this site may write and delete blobs while the back end shows this step. An older step may be a late
     /// write of its own, or come from a backup of the back end.
     pub fn accepts(&self, seen: MarkerStep) -> bool {
+        if is_planted(PlantedBug::StaleMarkerAccepted) {
+            return true;
+        }
         let is_own = [self.current, self.previous].contains(&seen) || seen.counter < self.previous.counter;
-        (is_own && !self.is_overtaken) || is_planted(PlantedBug::StaleMarkerAccepted)
+        is_own && !self.is_overtaken
     }
 }
 

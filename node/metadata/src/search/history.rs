@@ -79,9 +79,10 @@ impl Place {
         // It was committed after all that the copy has, and before the rebuild, whatever its gateway's clock said.
         let at = before.map(|(order, version)| dates.of(*order, version)).fold(written, Timestamp::max);
         let at = at.max(rebuild.copied).min(Timestamp(rebuild.begun.0.saturating_sub(1)));
-        let is_later = |(order, version): &(Order, VersionRecord)| {
-            dates.of(*order, version) > at && !is_planted(PlantedBug::FoundVersionOnTop)
-        };
+        if is_planted(PlantedBug::FoundVersionOnTop) {
+            return Self { at, later: Vec::new(), earlier: versions.first().map(|(order, _)| *order) };
+        }
+        let is_later = |(order, version): &(Order, VersionRecord)| dates.of(*order, version) > at;
         let count = versions.iter().rposition(is_later).map_or(0, |last| last + 1);
         let orders = versions.iter().map(|(order, _)| *order);
         Self { at, later: orders.clone().take(count).collect(), earlier: orders.clone().nth(count) }

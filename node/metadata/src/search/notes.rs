@@ -51,9 +51,11 @@ pub(crate) fn note_reached(bucket: BucketId, change: u64, rows: &Overlay<'_>) ->
 }
 
 pub(crate) fn note_removal(bucket: BucketId, key: &[u8], at: Timestamp, rows: &Overlay<'_>) -> Found<()> {
+    if is_planted(PlantedBug::DeletionDuringSearchForgotten) {
+        return Ok(());
+    }
     if rows.format_version() >= FORMAT_VERSION
         && !key.is_empty()
-        && !is_planted(PlantedBug::DeletionDuringSearchForgotten)
         && query::unended_rebuild(rows)?.is_some_and(|rebuild| at > rebuild.copied)
         && at > last_removal(rows, bucket, key)?
     {

@@ -84,8 +84,11 @@ fn find_same<'a>(
 
 /// Whether a linked site may have received the version. It does not have it now, so it would have removed it.
 fn may_be_removed(found: &RecoverVersion, rows: &Overlay<'_>) -> Found<bool> {
+    if is_planted(PlantedBug::PeerRemovalReverted) {
+        return Ok(false);
+    }
     let after = found.after.unwrap_or(0).max(query::recovery(rows)?.last);
-    Ok(reached_peer(rows, found.bucket)? > after && !is_planted(PlantedBug::PeerRemovalReverted))
+    Ok(reached_peer(rows, found.bucket)? > after)
 }
 
 fn insert(

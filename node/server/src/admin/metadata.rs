@@ -118,7 +118,7 @@ fn reason(fate: &Fate) -> (&'static str, String) {
         Fate::UnknownSize => ("unknown-size", "its size was not given, so it may be incomplete"),
         Fate::Incomplete => ("incomplete", "its upload broke off, or a part of its data is lost"),
         Fate::UnknownKey(number) => {
-            return ("unknown-key", format!("the site lacks the encryption key {number}"));
+            return ("unknown-key", format!("the site lacks the site key or encryption key {number}"));
         }
         Fate::Copy => ("copy", "it came from another site or store, which has not sent it again"),
         Fate::Failed(error) => ("failed", &**error),

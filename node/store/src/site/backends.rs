@@ -280,8 +280,7 @@ impl Store {
     }
 
     /// Writes this site's owner marker, after which no other copy of the site writes or deletes there, and starts a
-    /// hold. It also takes back
-    /// [`Store::give_up_backend`].
+    /// hold. It also takes back [`Store::give_up_backend`].
     pub fn claim_backend<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<(), PlacementError>> {
         Box::pin(async move {
             let (id, known) = self.find_backend(name).await?;

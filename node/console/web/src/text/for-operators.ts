@@ -375,7 +375,10 @@ export const forOperators = {
     "Pour le site, nous sommes le {time}. Les règles de cycle de vie et les durées de rétention suivront cette heure.",
     "站点认为当前时间是 {time}。生命周期规则和保留期将以此时间为准。",
   ],
-  "Deletions are on hold since {time}": ["Les suppressions sont suspendues depuis {time}", "删除操作自 {time} 起已暂停"],
+  "Deletions are on hold since {time}": [
+    "Les suppressions sont suspendues depuis {time}",
+    "删除操作自 {time} 起已暂停",
+  ],
   "The site is still searching its drives.": ["Le site examine encore ses disques.", "站点仍在扫描其磁盘。"],
   "End the hold": ["Reprendre les suppressions", "恢复删除操作"],
   "Data that was not recovered is then deleted for good, as are expired trash and versions. After a rebuild, read the report first: {command}":

@@ -72,8 +72,14 @@ impl Search<'_> {
     }
 
     fn is_held(&self, place: &TrashPlace, removed: Timestamp) -> bool {
-        self.hold.as_ref().is_some_and(|hold| hold.covers_trash(place.order, removed))
-            && !is_planted(PlantedBug::TrashNotHeld)
+        self.hold().is_some_and(|hold| hold.covers_trash(place.order, removed))
+    }
+
+    fn hold(&self) -> Option<&Hold> {
+        if is_planted(PlantedBug::TrashNotHeld) {
+            return None;
+        }
+        self.hold.as_ref()
     }
 
     /// Until every site has applied a removal, somebody may still find out that it was a mistake.
@@ -127,8 +133,7 @@ impl Search<'_> {
         let ceiling = quota_of_owner(self.view, self.site, owner)?.bytes.unwrap_or(u64::MAX);
         let (mut excess, mut oldest) =
             (unheld_trash(self.view, owner, trash_bytes)?.saturating_sub(ceiling), Vec::new());
-        let held = self.hold.as_ref().filter(|_| !is_planted(PlantedBug::TrashNotHeld));
-        let first = held.map_or(Timestamp(0), |hold| hold.since);
+        let first = self.hold().map_or(Timestamp(0), |hold| hold.since);
         let future = Timestamp(self.latest.0.saturating_add(FUTURE_MS));
         for (_, bucket) in buckets_of(self.view, owner, usize::MAX)? {
             let days = u64::from(bucket_settings(self.view, self.site, bucket.id)?.trash_days);
