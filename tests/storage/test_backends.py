@@ -413,6 +413,27 @@ def test_the_only_copy_survives_a_rebuild_from_a_backup_that_is_older_than_its_b
         assert backend.files() == [blob]
 
 
+def test_the_report_names_a_blob_whose_site_key_was_not_saved(folder):
+    backend = DirectoryBackend(folder / "d")
+    with Fleet(folder, 1, 3) as fleet:
+        fleet.found(1)
+        fleet.log.announce(UPLOADS_LEFT, BACKEND_FAILS)
+        (machine,), s3, ctl = fleet.machines, with_bucket(fleet), fleet.ctl()
+        use_backend(fleet, backend)
+        ctl.run("metadata", "backup", str(folder / "backup"))
+        ctl.run("rotate", "site-key")
+        put_cold(s3, "newer")
+        settle(fleet)
+        (blob,) = backend.files()
+        machine.lose_metadata()
+        machine.make_node("rebuild-metadata", "--kept", fleet.kept, "--copy", folder / "backup")
+        machine.start()
+        wait_for(lambda: ctl.json("metadata")["rebuilt"]["searched_ms"], MOVED_S, "the search has ended")
+        print(ctl.run("metadata", "report"), ctl.run("hold"), ctl.attempt("status").stdout)
+        (finding,) = (it for it in ctl.json("metadata", "report")["findings"] if it["code"] == "unknown-key")
+        assert finding["outcome"] == "not-stored" and finding["key"].endswith(blob.name)
+
+
 @pytest.mark.drill
 def test_a_drill_takes_a_back_end_away_under_load(seed):
     report = hold(KEPT_REPORTS, "run", "lose-backend", f"--seed={seed}")
