@@ -64,6 +64,8 @@ pub enum Fate {
     UserRemoved,
     AccessKeyRevoked,
     ShareRevoked,
+    /// It is a moved copy of a version that was removed before the metadata copy was made.
+    RemovedBeforeCopy,
 }
 
 /// The report is sorted by these groups.
@@ -95,6 +97,7 @@ impl Fate {
             | Self::Incomplete
             | Self::UnknownKey(_)
             | Self::Copy
+            | Self::RemovedBeforeCopy
             | Self::Failed(_) => FateGroup::NotStored,
             Self::ObjectRemoved | Self::UserRemoved | Self::AccessKeyRevoked | Self::ShareRevoked => {
                 FateGroup::RemovedAgain

@@ -76,13 +76,18 @@ impl Place {
         let is_before =
             |order: &Order| order.site == own && after.is_some_and(|after| order.sequence <= after);
         let before = versions.iter().filter(|(order, _)| is_before(order));
-        // It was committed after all that the copy has, and before the rebuild, whatever its gateway's clock said.
-        let at = before.map(|(order, version)| dates.of(*order, version)).fold(written, Timestamp::max);
-        let at = at.max(rebuild.copied).min(Timestamp(rebuild.begun.0.saturating_sub(1)));
+        let begun = before.map(|(order, version)| dates.of(*order, version)).fold(written, Timestamp::max);
+        // If it was committed, then after all that the copy has and before the rebuild, whatever its gateway's clock said.
+        let at = begun.max(rebuild.copied).min(Timestamp(rebuild.begun.0.saturating_sub(1)));
         if is_planted(PlantedBug::FoundVersionOnTop) {
             return Self { at, later: Vec::new(), earlier: versions.first().map(|(order, _)| *order) };
         }
-        let is_later = |(order, version): &(Order, VersionRecord)| dates.of(*order, version) > at;
+        let is_later = |(order, version): &(Order, VersionRecord)| {
+            // An upload that was rejected may have left its data, so it must not cover what was written since it began.
+            let is_in_copy =
+                order.site == own && after.is_some() && version.summary.modified <= rebuild.copied;
+            dates.of(*order, version) > if is_in_copy { begun.min(at) } else { at }
+        };
         let count = versions.iter().rposition(is_later).map_or(0, |last| last + 1);
         let orders = versions.iter().map(|(order, _)| *order);
         Self { at, later: orders.clone().take(count).collect(), earlier: orders.clone().nth(count) }

@@ -121,6 +121,9 @@ fn reason(fate: &Fate) -> (&'static str, String) {
             return ("unknown-key", format!("the site lacks the site key or encryption key {number}"));
         }
         Fate::Copy => ("copy", "it came from another site or store, which has not sent it again"),
+        Fate::RemovedBeforeCopy => {
+            ("removed-earlier", "it had been removed before the metadata copy was made")
+        }
         Fate::Failed(error) => ("failed", &**error),
         Fate::ObjectRemoved => ("object", "this version was deleted or overwritten after the copy"),
         Fate::UserRemoved => ("user", "this user was deleted after the copy"),

@@ -59,15 +59,21 @@ fn obstacle(body: &FoundBody) -> Option<Fate> {
     }
 }
 
-/// Whether a moved copy is that of an imported version, which only another pass of the import can put in its place.
-fn is_imported(view: &dyn View, label: &Label, was_sent_again: bool) -> Result<bool, ExecuteError> {
-    let is_older_than_copy = rebuild(view)?.is_some_and(|rebuild| label.note.begun < rebuild.copied);
-    let was_importing = imports::progress(view, label.bucket)?.zip(rebuild(view)?).is_some_and(
-        |(progress, rebuild)| !matches!(progress.state, ImportState::Finished(at) if at < rebuild.begun),
-    );
-    Ok(matches!(label.note.of, BodyOf::Moved { .. })
-        && was_importing
-        && (was_sent_again || is_older_than_copy))
+/// Why a moved copy must not become a version. Its note has the date of its version.
+fn obstacle_of_moved(
+    view: &dyn View,
+    label: &Label,
+    was_sent_again: bool,
+) -> Result<Option<Fate>, ExecuteError> {
+    let (BodyOf::Moved { .. }, Some(rebuild)) = (&label.note.of, rebuild(view)?) else { return Ok(None) };
+    let unfinished = imports::progress(view, label.bucket)?
+        .filter(|progress| !matches!(progress.state, ImportState::Finished(at) if at < rebuild.begun));
+    let date = label.note.begun;
+    Ok(match unfinished {
+        // Only another pass of the import can put an imported version in its place.
+        Some(import) => (was_sent_again || date < rebuild.copied.max(import.begun)).then_some(Fate::Copy),
+        None => (date < rebuild.copied).then_some(Fate::RemovedBeforeCopy),
+    })
 }
 
 /// Whether a linked site or an import has sent a version that fits the note of a body whose checksum is not known.
@@ -124,12 +130,12 @@ impl ShardFinder {
                 label.note.of.attributes().is_some() && imports::is_importing(view, label.bucket)?;
             let is_incomplete = awaits_import || is_incomplete(view, label.bucket)?;
             let was_sent_again = was_sent_again(view, own, &label)?;
-            let is_imported = is_imported(view, &label, was_sent_again)?;
-            Ok([is_live(view, origin)?, has_bucket, is_incomplete, was_sent_again, is_imported])
+            let state = [is_live(view, origin)?, has_bucket, is_incomplete, was_sent_again];
+            Ok((state, obstacle_of_moved(view, &label, was_sent_again)?))
         };
-        let [is_known, has_bucket, is_incomplete, was_sent_again, is_imported] =
+        let ([is_known, has_bucket, is_incomplete, was_sent_again], of_moved) =
             self.metadata.scan(read).await?;
-        let fate = match obstacle(body).or(is_imported.then_some(Fate::Copy)) {
+        let fate = match obstacle(body).or(of_moved) {
             _ if is_known => return Ok(Attempt::Done),
             _ if !has_bucket => Fate::NoBucket,
             _ if is_incomplete => return Ok(Attempt::Later),
