@@ -34,6 +34,8 @@ pub(crate) const CERTIFICATE_LIFE: Duration = Duration::from_secs(1830);
 pub(crate) const DAY: Duration = Duration::from_secs(4);
 /// For how long removed bytes stay, in seconds.
 pub(crate) const GRACE_S: u64 = 5;
+/// For how long a node begins writes in one session. In the product, this is much shorter than the grace period.
+pub(crate) const SESSION_LIFE: Duration = Duration::from_secs(7);
 pub(crate) const MESH_PORT: u16 = 7700;
 /// The port for nodes of other sites.
 const SITES_PORT: u16 = 7701;
@@ -248,7 +250,7 @@ impl Machine {
             root_secret_key: "secret".into(),
             gateway_buffer_bytes: 32 << 20,
             keeper_buffer_bytes: 32 << 20,
-            session_life: Duration::from_secs(7),
+            session_life: SESSION_LIFE,
             part_bytes_min: 1000,
             lifecycle_day: DAY,
             settings: settings(),

@@ -113,7 +113,9 @@ fn reason(fate: &Fate) -> (&'static str, String) {
             ("removed-elsewhere", "it was deleted or overwritten, or did not reach the linked site")
         }
         Fate::NoBucket => ("no-bucket", "the metadata copy does not have its bucket"),
-        Fate::Part => ("multipart", "only the parts of a multipart upload were found"),
+        Fate::Part => {
+            ("multipart", "it is a part of a multipart upload, or a moved copy of another site's object")
+        }
         Fate::CustomerKey => ("customer-key", "it is encrypted with a customer's key"),
         Fate::UnknownSize => ("unknown-size", "its size was not given, so it may be incomplete"),
         Fate::Incomplete => ("incomplete", "its upload broke off, or a part of its data is lost"),

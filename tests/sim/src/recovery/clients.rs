@@ -1,7 +1,5 @@
 //! The clients of the scenario `--recovery`. Each changes one key, and notes what it is told.
 
-use std::time::Duration;
-
 use md5::{Digest as _, Md5};
 use mucura_metadata::{ListedVersion, Rejection, VersionId};
 use mucura_types::INLINE_BYTES_MAX;
@@ -180,13 +178,6 @@ impl Client {
         match self.ask(node, Ask::Versions).await? {
             Reply::Versions(all) => Ok(all.into_iter().filter(|listed| listed.key == self.key).collect()),
             other => Err(format!("a listing is {other:?}")),
-        }
-    }
-
-    /// Notes that a site has lost its metadata, of which a backup was begun at this time.
-    pub(super) fn note_rebuild(&mut self, site: usize, backed_up: Duration) {
-        for change in self.ledger.changes.iter_mut().filter(|change| change.site == site) {
-            change.may_be_forgotten |= change.ended >= backed_up && !change.has_second_copy;
         }
     }
 

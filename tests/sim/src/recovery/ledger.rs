@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use crate::node::{GRACE_S, SESSION_LIFE};
 use crate::value::ValueId;
 
 /// How the data of a version is stored, which decides what a rebuild can find of it.
@@ -104,6 +105,21 @@ impl Listed {
 }
 
 impl Ledger {
+    /// Marks the changes that no site knows of once this site is rebuilt from a backup of that time.
+    ///
+    /// A backup knows nothing of a deletion whose garbage was collected. That matters only if the data was written in a
+    /// session that the backup lists as open, because the search ignores all other old data.
+    pub(super) fn note_rebuild(&mut self, site: usize, backed_up: Duration) {
+        let mut has_open_write = false;
+        for change in self.changes.iter_mut().filter(|change| change.site == site) {
+            let is_put = change.value().is_some();
+            has_open_write |= is_put && change.ended + SESSION_LIFE >= backed_up;
+            let is_collected = !is_put && change.ended + Duration::from_secs(GRACE_S) <= backed_up;
+            let is_unknown = change.ended >= backed_up || (has_open_write && is_collected);
+            change.may_be_forgotten |= is_unknown && !change.has_second_copy;
+        }
+    }
+
     /// The rules that these versions break. They are listed newest first.
     pub(super) fn judge(&self, listed: &[Listed]) -> Vec<String> {
         let mut wrong = Vec::new();

@@ -49,6 +49,8 @@ pub(super) const EVENTS: [&str; 10] = [
 const KEYS_PER_BUCKET: usize = 4;
 /// Whatever nothing protects is deleted within this time.
 const GARBAGE_COLLECTED: Duration = Duration::from_secs(2 * GRACE_S + 2);
+/// An idle site advances a marker once a minute, and a stale copy needs two steps.
+const MARKERS_ADVANCED: Duration = Duration::from_secs(150);
 
 pub(super) struct Script {
     operator: Operator,
@@ -194,7 +196,7 @@ impl Script {
         }
         self.load(1000..3000).await;
         let (backed_up, backup) = self.backup.clone().ok_or("there is no backup")?;
-        self.clients.iter_mut().for_each(|client| client.note_rebuild(operator.victim, backed_up));
+        self.clients.iter_mut().for_each(|client| client.ledger.note_rebuild(operator.victim, backed_up));
         let from_drives = self.choices.below(5) == 0;
         self.note(if from_drives { FROM_DRIVES } else { FROM_BACKUP });
         remote.perform(Action::Rebuild((!from_drives).then_some(backup))).await;
@@ -259,7 +261,11 @@ impl Script {
     async fn run_stale_copy(&mut self, snapshot: &[u64]) -> Result<(), String> {
         let operator = self.operator.clone();
         // The snapshot may know of one step that was not yet written.
+        let deadline = Instant::now() + MARKERS_ADVANCED;
         while self.backends.marker_counters().iter().zip(snapshot).any(|(now, then)| *now < then + 2) {
+            if Instant::now() > deadline {
+                return Err("the live site does not advance the markers of its back ends".to_owned());
+            }
             let to_backend = Ask::Move(MoveAsk::Change(to_backend(BACKENDS[self.choices.below(2)])));
             operator.insist(operator.victim, "objects move", to_backend).await?;
             self.load(2000..3000).await;
