@@ -31,7 +31,8 @@ def test_what_a_stolen_machine_knew_opens_nothing_after_a_rotation(new_demo: Cal
     assert client.request("PUT", object_path("data")).status == 200
     assert client.put("data", "before", SMALL).status == 200
     user = demo.ctl().json("user", "create", "alice", "--email", "alice@example.org")
-    stolen = {name: (demo.path(2) / name).read_text() for name in ("root.key", "site.key", "tls/node.pem")}
+    secrets = [demo.path(node) / name for node in range(3) for name in ("root.key", "site.key", "tls/node.pem")]
+    stolen = {path: path.read_text() for path in secrets}
 
     # The second node is asked, which did not have the key of the authority before.
     ctl = demo.ctl(1)
@@ -49,10 +50,9 @@ def test_what_a_stolen_machine_knew_opens_nothing_after_a_rotation(new_demo: Cal
         assert _with(demo, keys, node).get("data", "before").body == SMALL
         wait_for(lambda at=node: get(demo.admin[at], keys, "GetStatus").send(demo.admin[at])[0] == 200, 10, "admin")
         assert get(demo.admin[node], old, "GetStatus").send(demo.admin[node])[0] == 403
-        for name, text in stolen.items():
-            path = demo.path(node) / name
-            wait_for(lambda path=path, text=text: path.read_text() != text, 30, f"{path} is new")
-        assert keys.secret_key in (demo.path(node) / "root.key").read_text()
+    for path, text in stolen.items():
+        wait_for(lambda path=path, text=text: path.read_text() != text, 30, f"{path} is new")
+    assert all(keys.secret_key in (demo.path(node) / "root.key").read_text() for node in range(3))
     with pytest.raises(CtlFailed):
         demo.ctl().run("status")
 
