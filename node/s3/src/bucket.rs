@@ -102,6 +102,7 @@ impl Bucket {
 
     /// Lists a page of the objects that the caller may see.
     pub(crate) async fn list(&self, fresh: &Fresh, query: ListQuery) -> Result<ListPage, StoreError> {
+        fresh.check_is_recovered(&self.record).await?;
         match &self.only_folders {
             Some(folders) => fresh.list_folders(self.record.id, folders.clone(), query).await,
             None => fresh.list_objects(self.record.id, query).await,

@@ -97,6 +97,33 @@ async fn a_rebuild_reverts_nothing_that_a_linked_site_knows() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_rebuilt_site_lists_a_replicated_bucket_completely_or_not_at_all() {
+    let mut lyon = Site::start().await;
+    let mut beijing = Site::start_in(&lyon.world, "beijing", 1, |_| {}).await;
+    lyon.link(&beijing).await;
+    lyon.root().create_bucket("local").await;
+    lyon.root().create_bucket("runs").await;
+    lyon.root().put("/runs/earlier", "in the backup").await;
+    lyon.admin("ReplicateBucket", json!({ "bucket": "runs", "to": ["beijing"] })).await;
+    let backup = lyon.back_up().await;
+    lyon.root().put("/runs/later", "after the backup").await;
+    wait_for("it arrives", async || beijing.root().s3("GET", "/runs/later").await.status == 200).await;
+    beijing.stop_node(0).await;
+    lyon.rebuild(&backup).await;
+
+    let root = lyon.root();
+    for path in ["/runs", "/runs?list-type=2", "/runs?versions", "/runs/later"] {
+        root.s3("GET", path).await.expect(503);
+    }
+    for path in ["/local", "/runs/earlier"] {
+        root.s3("GET", path).await.expect(200);
+    }
+    beijing.start_node(0).await;
+    wait_for("the bucket is recovered", async || root.s3("GET", "/runs").await.status == 200).await;
+    assert_eq!(root.keys("runs").await, ["earlier", "later"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn found_versions_keep_their_place_however_often_the_search_runs() {
     let mut site = Site::start().await;
     let root = site.root();

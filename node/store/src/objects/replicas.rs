@@ -11,12 +11,13 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
+use mucura_metadata::hold::hold;
 use mucura_metadata::merge::Dot;
 use mucura_metadata::{
     Body, BucketRecord, COUNTED_CHANGES_MAX, Encryption, EncryptionMethod, Lag, MergeState, Origin,
     PartRecord, Rejection, Replication, Scope, Seal, SentItem, SentVersion, TakeBody, TakenPart,
     TypedCommand, VersionRecord, View, acknowledged, exchange, is_incomplete, lag, parts_of_upload, peers,
-    refusal_of_write, replication_document, scope, version_at,
+    recovery, refusal_of_write, replication_document, scope, version_at,
 };
 use mucura_types::{BucketId, Order, SiteId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
@@ -186,6 +187,24 @@ impl Fresh {
             Ok(is_new || is_incomplete(view, id)?)
         });
         if may_come.await? { Err(StoreError::Elsewhere) } else { Ok(()) }
+    }
+
+    /// Refuses to list a bucket that a rebuilt or rolled-back site has not recovered yet. Tools that synchronise would take
+    /// the missing keys for deleted. A bucket that is new at this site can be listed during its first synchronisation.
+    ///
+    /// # Errors
+    /// `Rejected`; `Unavailable`, `Internal`.
+    pub async fn check_is_recovered(&self, bucket: &BucketRecord) -> Result<(), StoreError> {
+        if !bucket.replication.as_ref().is_some_and(Replication::has_peers) {
+            return Ok(());
+        }
+        let id = bucket.id;
+        let lacks_changes = self.read(move |view| {
+            let lost_through = scope(view, Scope::Bucket(id))?.lost_through;
+            // A bucket that the old metadata did not have looks like a new one, so only the hold tells them apart.
+            Ok(lost_through > 0 && (lost_through == recovery(view)?.through || hold(view)?.is_some()))
+        });
+        if lacks_changes.await? { Err(StoreError::Rejected(Rejection::BucketRecovers)) } else { Ok(()) }
     }
 
     /// For how many seconds another site has lacked changes of this one in a bucket, and how many bytes; none if no other site
