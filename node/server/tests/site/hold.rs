@@ -61,7 +61,7 @@ async fn a_hold_keeps_trash_expired_versions_and_shards_until_it_ends() {
     assert!(outdated.status >= 400 && site.hold().await.is_object(), "{outdated:?}");
     site.end_hold().await;
     assert_eq!(site.admin("GetStatus", json!({})).await["hold"], Value::Null);
-    wait_for("the old objects are gone", async || site.shard_files() <= 2).await;
+    wait_for("the old objects are gone", async || site.shard_files() == 0).await;
     assert_eq!((root.keys("runs").await, trash(&site, "runs").await), (vec![], vec![]));
 }
 

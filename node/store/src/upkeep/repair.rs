@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use futures_util::stream::{self, FuturesUnordered, StreamExt};
 use mucura_chunks::{Drive, DriveState, ShardHeader};
+use mucura_metadata::hold::hold;
 use mucura_metadata::{ChunkRecord, Rejection, ShardHome, chunk, sessions};
 use mucura_types::{ChunkId, DriveId, SessionId, StoreId};
 use tokio::time::{Instant, sleep, timeout_at};
@@ -51,11 +52,13 @@ pub(crate) struct RepairDrives {
     /// The open sessions of the site's gateways. When one ends, drives may hold shards of its writes that can
     /// no longer be committed, so the drives are compared with the metadata again.
     sessions: BTreeSet<SessionId>,
+    /// Whether deletions were on hold at the last step. The shards that a hold has kept are removed when it ends.
+    was_held: bool,
 }
 
 impl RepairDrives {
     pub(crate) fn new(repairer: Arc<Repairer>) -> Self {
-        Self { repairer, audited: Instant::now(), sessions: BTreeSet::new() }
+        Self { repairer, audited: Instant::now(), sessions: BTreeSet::new(), was_held: false }
     }
 
     /// Repairs the drives side by side, until none is at work. While one is filled for hours, the others are looked at again
@@ -104,14 +107,15 @@ impl Work for RepairDrives {
         if repairer.metadata.looks_for_shards().await? {
             return Ok(Next::after(PERIOD));
         }
-        let sessions =
-            repairer.metadata.read(|view| Ok(sessions(view)?.into_keys().collect::<BTreeSet<_>>())).await;
-        if let Ok(sessions) = sessions {
-            if sessions != self.sessions || run.is_requested() {
+        let state = repairer
+            .metadata
+            .read(|view| Ok((sessions(view)?.into_keys().collect::<BTreeSet<_>>(), hold(view)?.is_some())));
+        if let Ok((sessions, is_held)) = state.await {
+            if sessions != self.sessions || (self.was_held && !is_held) || run.is_requested() {
                 repairer.reopen_audits();
                 self.audited = Instant::now();
             }
-            self.sessions = sessions;
+            (self.sessions, self.was_held) = (sessions, is_held);
         }
         let Repaired { done, failed } = self.repair_drives(run).await;
         match (done, failed) {
