@@ -16,6 +16,7 @@ mod rot;
 
 use futures_util::future::LocalBoxFuture;
 pub(crate) use injection::{DRIVE_HANGS, FaultRecord, Injection, POWER_CUT, REQUESTS_FAIL};
+pub(crate) use rebuild::RESTORE_LINKED;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 pub const FAULT_GROUPS: [(&str, &[Fault]); 12] = [

@@ -86,7 +86,7 @@ pub(crate) fn judge(history: &[Request], faults: &[FaultRecord], findings: &mut 
         registers::check(&key, findings);
         conditions::check(&key, faults, findings);
         if key.bucket.site.is_none() {
-            convergence::check(&key, &apart, findings);
+            convergence::check(&key, &apart, faults, findings);
         }
     }
 }

@@ -12,6 +12,8 @@ use crate::testbed::{insist, options};
 use crate::timing::wait_until;
 use crate::workload::Restriction;
 
+pub(crate) const RESTORE_LINKED: &str = "restore-linked";
+
 pub(super) const FAULTS: &[Fault] = &[
     Fault {
         name: "restore",
@@ -22,7 +24,7 @@ pub(super) const FAULTS: &[Fault] = &[
         inject: |fault| Box::pin(restore(fault)),
     },
     Fault {
-        name: "restore-linked",
+        name: RESTORE_LINKED,
         about: "Clients go on writing and deleting at both sites after a backup. One site loses its metadata, and is \
                 rebuilt from that backup while the other site serves clients.",
         radius: Radius::Site,

@@ -1,16 +1,17 @@
 //! Checks a key of a shared bucket: a write removes exactly what its site had, and in the end all sites hold the same.
 
 use super::{Findings, Key, Promise, Violation};
+use crate::faults::{FaultRecord, RESTORE_LINKED};
 use crate::request::{Phase, Request, Verb};
 
 /// `apart` has the spans of time in which nothing passed between the sites.
-pub(super) fn check(key: &Key<'_>, apart: &[(f64, f64)], findings: &mut Findings) {
+pub(super) fn check(key: &Key<'_>, apart: &[(f64, f64)], faults: &[FaultRecord], findings: &mut Findings) {
     findings.checked(Promise::Convergence, 1);
     let found = difference(key)
         .or_else(|| loss(key, apart))
         .or_else(|| broken_hold(key))
         .or_else(|| hidden_unseen(key, apart))
-        .or_else(|| resurrection(key))
+        .or_else(|| resurrection(key, faults))
         .or_else(|| false_completion(key));
     if let Some(violation) = found {
         findings.violated(Promise::Convergence, violation);
@@ -108,14 +109,24 @@ fn hidden_unseen(key: &Key<'_>, apart: &[(f64, f64)]) -> Option<Violation> {
     })
 }
 
+/// Whether `write` came to a rebuilt site that may not have got `version` back yet. It then covers that version, and does not
+/// remove it.
+fn is_beyond_rebuild(write: &Request, version: &Request, faults: &[FaultRecord]) -> bool {
+    let mut rebuilds = faults.iter().filter(|fault| fault.name == RESTORE_LINKED && fault.site == write.site);
+    write.verb.stores()
+        && rebuilds.any(|rebuild| {
+            (rebuild.began_s..=rebuild.ended_s).contains(&version.ended_s)
+                && (rebuild.ended_s..=rebuild.recovered_s.unwrap_or(f64::MAX)).contains(&write.began_s)
+        })
+}
+
 /// No read shows what was removed. In a bucket with versions, no read shows as current what a later write has covered.
-fn resurrection(key: &Key<'_>) -> Option<Violation> {
+fn resurrection(key: &Key<'_>, faults: &[FaultRecord]) -> Option<Violation> {
     let stays_covered = !key.loses_versions();
     for version in key.writes().filter(|write| write.verb.stores()) {
         for remover in key.writes().filter(|write| write.is_done() && write.id != version.id) {
-            let must_miss = |read: &Request| {
-                is_aimed_at(remover, version) || (stays_covered && read.verb.reads_current())
-            };
+            let is_removed = is_aimed_at(remover, version) && !is_beyond_rebuild(remover, version, faults);
+            let must_miss = |read: &Request| is_removed || (stays_covered && read.verb.reads_current());
             if key.may_be_restored(version, remover.site) {
                 continue;
             }

@@ -156,6 +156,19 @@ fn a_deletion_does_not_remove_what_was_written_beyond_a_cut() {
 }
 
 #[test]
+fn a_write_at_a_rebuilt_site_covers_a_lost_version_and_may_leave_it() {
+    let broken = |text, recovered_s| {
+        let (name, recovered_s) = (crate::faults::RESTORE_LINKED.into(), Some(recovered_s));
+        let rebuild = FaultRecord { name, ended_s: 0.8, recovered_s, ..FaultRecord::default() };
+        findings(SHARED, text, &[rebuild]).broken().contains(&Promise::Convergence)
+    };
+    assert!(!broken("put a, put b, list-versions b a audit", 2.0));
+    assert!(broken("put a, put b, list-versions b a audit", 0.9));
+    assert!(broken("put a, put b, get a audit", 2.0));
+    assert!(broken("put a, delete, list-versions a audit", 2.0));
+}
+
+#[test]
 fn a_version_is_newer_than_all_that_its_site_had() {
     let caught = |beginning, right, spoiled| {
         assert_caught(Promise::Convergence, SHARED_VERSIONED, beginning, right, spoiled)
