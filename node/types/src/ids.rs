@@ -129,6 +129,9 @@ impl BucketId {
 }
 
 impl UserId {
+    /// The operator, whose access key is in the configuration file.
+    pub const ROOT: Self = Self(1);
+
     /// The id of a user whom a site creates. It is random, because with consecutive ids strangers could find
     /// out who has an account.
     pub fn new(site: SiteId, random: u64) -> Self {

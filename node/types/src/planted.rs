@@ -83,10 +83,18 @@ pub enum PlantedBug {
     TrashNotHeld,
     /// A stale copy of a site does not notice that the live site has advanced a back end's marker.
     StaleMarkerAccepted,
+    /// A link keeps working after its maker has lost the role that making it needed.
+    LinkOutlivesRole,
+    /// Only the front end checks whether the deletion of a bucket would discard a protected trash.
+    TrashCheckedBeforeDeletion,
+    /// The ceiling of the trash also rejects restores.
+    CeilingRefusesRestore,
+    /// A trash above its ceiling drops its oldest versions first, whatever they are.
+    OldestTrashDroppedFirst,
 }
 
 impl PlantedBug {
-    pub const ALL: [Self; 38] = [
+    pub const ALL: [Self; 42] = [
         Self::LogAckBeforeSync,
         Self::ShardAckBeforeSync,
         Self::VoteNotSynced,
@@ -125,6 +133,10 @@ impl PlantedBug {
         Self::DeletionDuringSearchForgotten,
         Self::TrashNotHeld,
         Self::StaleMarkerAccepted,
+        Self::LinkOutlivesRole,
+        Self::TrashCheckedBeforeDeletion,
+        Self::CeilingRefusesRestore,
+        Self::OldestTrashDroppedFirst,
     ];
 
     /// Those that need a rebuild or a stale copy of a site.
