@@ -15,14 +15,14 @@ mod keys;
 mod query;
 mod value;
 
-pub(crate) use decide::change;
+pub(crate) use decide::{change, revoke_shares};
 pub(crate) use entry::StoredEntry;
 pub use entry::{Entry, EntryId, EntryRecord, Kind, site_subject};
 pub(crate) use exchange::{EntryCursor, forget_cursor, take};
 pub use exchange::{EntryPage, entries_after, followed_entries};
 pub use query::{
     entries_from, entries_named, entries_of, entry, indexed, indexed_by_prefix, is_known_site,
-    is_managed_here, standing_entries,
+    is_managed_here, is_reserved_key, standing_entries,
 };
 pub use value::{
     Account, AdminKey, AdminRole, Asserted, Audience, BucketSettings, Enrolment, Generations, Issuer,

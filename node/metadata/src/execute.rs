@@ -108,7 +108,7 @@ fn carry_out(envelope: &Envelope, stamps: &mut Stamps, rows: &Overlay<'_>) -> Re
     }
     let (own, clock) = (rows.nested(), stamps.clock());
     let decided = decide(envelope, stamps, &own).and_then(|reply| {
-        usage::account_for(&envelope.command, stamps.site(), rows, &own)?;
+        usage::account_for(envelope, stamps.site(), rows, &own)?;
         placement::queue_changed_versions(stamps, rows, &own)?;
         Ok(reply)
     });

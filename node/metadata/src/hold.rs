@@ -1,11 +1,11 @@
 //! The hold on deletions, which begins when the site's metadata may be outdated and lasts until an operator ends it.
 //!
 //! Invariant: while a hold lasts, no background job deletes shards, blobs, trash or versions from before its start. The jobs
-//! ask [`Hold`]; the state machine only stores it, and keeps held trash out of the ceilings.
+//! ask [`Hold`]; the state machine stores it, removes no held trash, and keeps held trash out of the ceilings.
 
 use std::collections::BTreeSet;
 
-use mucura_types::{Order, SessionId, Timestamp, UserId, WriteId};
+use mucura_types::{BucketId, Order, SessionId, Timestamp, UserId, WriteId};
 use serde::{Deserialize, Serialize};
 
 use crate::decide::Decided;
@@ -15,6 +15,7 @@ use crate::query::{self, Found, get};
 use crate::record::{CounterRecord, RebuildRecord, TrashedVersion};
 use crate::reply::Rejection;
 use crate::site_clock::Stamps;
+use crate::usage::{Amount, CEILINGS_FORMAT_VERSION, Holder};
 use crate::view::View;
 
 /// The format version from which a site has holds, counters in its back ends' markers, and [`crate::search`].
@@ -41,10 +42,11 @@ pub enum HoldCause {
     Operator,
 }
 
-/// The bytes in an owner's trash that the hold of this date does not cover.
+/// The bytes or the versions in a trash that the hold of this date does not cover.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct NewTrash {
     hold: Timestamp,
+    /// Under the key for versions, this is their number.
     bytes: u64,
 }
 
@@ -103,28 +105,34 @@ pub(crate) fn end(since: Timestamp, stamps: &Stamps, rows: &Overlay<'_>) -> Deci
     Ok(())
 }
 
-fn new_trash_key(owner: UserId) -> Vec<u8> {
-    keys::key(NEW_TRASH, &[&owner.0.to_be_bytes()])
+/// The keys of the counters of bytes and of versions.
+fn new_trash_keys(holder: Holder) -> [Vec<u8>; 2] {
+    let (id, suffixes): (u64, [&[u8]; 2]) = match holder {
+        Holder::Owner(owner) => (owner.0, [&[], &[1]]),
+        Holder::Bucket(bucket) | Holder::Replica(bucket, _) => (bucket.0, [&[2], &[3]]),
+    };
+    suffixes.map(|suffix| keys::key(NEW_TRASH, &[&id.to_be_bytes(), suffix]))
 }
 
-fn new_trash(view: &dyn View, hold: &Hold, owner: UserId) -> Found<u64> {
-    let stored: Option<NewTrash> = get(view, &new_trash_key(owner))?;
+fn new_trash(view: &dyn View, hold: &Hold, key: &[u8]) -> Found<u64> {
+    let stored: Option<NewTrash> = get(view, key)?;
     Ok(stored.filter(|stored| stored.hold == hold.since).map_or(0, |stored| stored.bytes))
 }
 
-/// How many of the `bytes` in an owner's trash count towards its ceilings.
-pub fn unheld_trash(view: &dyn View, owner: UserId, bytes: u64) -> Found<u64> {
+/// How much of the holder's `trash` counts towards its ceilings.
+pub(crate) fn unheld_trash(view: &dyn View, holder: Holder, trash: Amount) -> Found<Amount> {
     match hold(view)? {
         Some(hold) if query::format_version(view)? >= FORMAT_VERSION => {
-            Ok(new_trash(view, &hold, owner)?.min(bytes))
+            let [bytes, objects] = new_trash_keys(holder).map(|key| new_trash(view, &hold, &key));
+            Ok(Amount { bytes: bytes?.min(trash.bytes), objects: objects?.min(trash.objects) })
         }
-        _ => Ok(bytes),
+        _ => Ok(trash),
     }
 }
 
-/// Counts that a record in an owner's trash was replaced: the first of `versions` by the second.
+/// Counts that a record in a bucket's trash was replaced: the first of `versions` by the second.
 pub(crate) fn count_trash(
-    owner: UserId,
+    (bucket, owner): (BucketId, UserId),
     order: Order,
     versions: &[Option<TrashedVersion>; 2],
     rows: &Overlay<'_>,
@@ -135,12 +143,19 @@ pub(crate) fn count_trash(
     let Some(hold) = hold(rows)? else { return Ok(()) };
     let [old, new] = versions.each_ref().map(|trashed| {
         let unheld = trashed.as_ref().filter(|trashed| !hold.covers_trash(order, trashed.removed));
-        unheld.map_or(0, |trashed| trashed.version.summary.size)
+        unheld.map_or(Amount::default(), |trashed| Amount::object(trashed.version.summary.size))
     });
-    match new_trash(rows, &hold, owner)?.saturating_sub(old).saturating_add(new) {
-        _ if old == new => {}
-        0 => rows.delete(new_trash_key(owner)),
-        bytes => rows.put(new_trash_key(owner), &NewTrash { hold: hold.since, bytes }),
+    let changes = [(old.bytes, new.bytes), (old.objects, new.objects)];
+    let counters = [Holder::Owner(owner), Holder::Bucket(bucket)]
+        .map(|holder| new_trash_keys(holder).into_iter().zip(changes));
+    // Earlier format versions count only the owner's bytes.
+    let kept = if rows.format_version() < CEILINGS_FORMAT_VERSION { 1 } else { usize::MAX };
+    for (key, (old, new)) in counters.into_iter().flatten().take(kept) {
+        match new_trash(rows, &hold, &key)?.saturating_sub(old).saturating_add(new) {
+            _ if old == new => {}
+            0 => rows.delete(key),
+            bytes => rows.put(key, &NewTrash { hold: hold.since, bytes }),
+        }
     }
     Ok(())
 }

@@ -12,8 +12,8 @@ use crate::changes::NotedKey;
 use crate::record::{BucketDocument, EventTarget, FoundObject, FoundWhat, GarbageClass};
 
 pub(crate) use copies::{
-    ALL_INCOMING_BUCKETS, ALL_LOSSES, ALL_LOST_VERSIONS, copy_note, copy_notes_of, incoming_bucket, loss,
-    lost_version, lost_versions_of, replication_document,
+    ALL_INCOMING_BUCKETS, ALL_LOSSES, ALL_LOST_VERSIONS, copy_note, copy_notes_of, incoming_bucket,
+    lock_in_copy, locks_in_copy, loss, lost_version, lost_versions_of, replication_document,
 };
 pub(crate) use exchange::{
     acknowledged, change, early_removal, early_removals_of, exchange, exchange_of, followed_directory,
@@ -113,6 +113,7 @@ pub(crate) const UPLOAD_USAGE: u8 = 0x82;
 pub(crate) const TRASH_BY_AGE: u8 = 0x83;
 pub(crate) const USAGE_HISTORY: u8 = 0x84;
 pub(crate) const NEW_TRASH: u8 = 0x85;
+const LOCK_IN_COPY: u8 = 0x86;
 pub(crate) const IMPORT_SOURCE: u8 = 0x90;
 pub(crate) const IMPORT_PROGRESS: u8 = 0x91;
 pub(crate) const IMPORT_PROBLEM: u8 = 0x92;

@@ -67,9 +67,10 @@ pub use topology::{
     drives, format_version, maintenance, node, node_labels, nodes, removed_nodes, session, sessions,
     shared_keys, site, table, tables,
 };
-pub(crate) use trash::trashed;
-pub use trash::trashed_at;
-pub use trash::{ReplacedVersion, all_trash, hiding_markers, last_removed, list_trash, replaced_versions};
+pub use trash::{
+    HiddenVersion, ReplacedVersion, all_trash, hiding_markers, last_removed, list_trash, replaced_versions,
+    trashed, trashed_at,
+};
 pub use uploads::{
     ListedPart, ListedUpload, PartPage, PartPlace, UploadPage, UploadQuery, completed_upload, list_parts,
     list_uploads, part, parts_of_upload, parts_within, upload,

@@ -283,6 +283,9 @@ pub enum Rejection {
     OtherSource { url: String },
     #[error("the import cannot be finished: its pass is still running, or a problem blocks it")]
     ImportIncomplete,
+    /// The bucket has a trash period, and its trash is not empty.
+    #[error("the trash of the bucket is not empty, and would be lost")]
+    TrashProtected,
 }
 
 /// How a command contradicts itself.

@@ -7,7 +7,7 @@ use mucura_types::{SiteId, UserId};
 
 use super::entry::{EntryId, EntryRecord, Kind, StoredEntry, Writer, site_subject};
 use super::keys;
-use super::query::{indexed, is_managed_here, stored};
+use super::query::{entries_of, indexed, is_managed_here, stored};
 use super::value::Value;
 use crate::codec::{decode, encoded_len};
 use crate::command::{AccountStep, BucketChange, ChangeAccounts, Execution, PutEntry};
@@ -16,7 +16,7 @@ use crate::execute::ExecuteError;
 use crate::keys::all;
 use crate::overlay::Overlay;
 use crate::query::{self, each};
-use crate::record::BucketDocument;
+use crate::record::{BucketDocument, BucketRecord};
 use crate::reply::{MalformedCommand, Rejection};
 use crate::site_clock::Stamps;
 
@@ -67,6 +67,27 @@ pub(crate) fn change(command: &ChangeAccounts, cx: &mut Execution<'_>) -> Decide
                 let entry = PutEntry { id, value, sealed_secret: Bytes::new(), keep_until: None };
                 put(&entry, command.read_at, position, cx.stamps, rows)?;
             }
+        }
+    }
+    Ok(())
+}
+
+/// Revokes the shares and links of a bucket that is being deleted, so that they end at every site.
+pub(crate) fn revoke_shares(bucket: &BucketRecord, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
+    for entry in entries_of(rows, bucket.owner, Kind::Share)? {
+        if let Some(Value::Share(share)) =
+            entry.value().filter(|_| entry.record.keep_until.is_none_or(|until| until > stamps.timestamp()))
+            && share.bucket == bucket.id
+        {
+            let id = EntryId { author: stamps.site(), ..entry.id.clone() };
+            let revocation = PutEntry {
+                id,
+                value: Some(Value::ShareRevoked),
+                sealed_secret: Bytes::new(),
+                keep_until: share.expires,
+            };
+            let position = stamps.end_change();
+            put(&revocation, u64::MAX, position, stamps, rows)?;
         }
     }
     Ok(())

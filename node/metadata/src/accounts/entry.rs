@@ -97,12 +97,18 @@ kinds! {
     LinkOpenings = 27, AnySite, false;
     /// The owner was warned that a quota is nearly used up. The name is empty, or the id of a bucket.
     QuotaWarning = 28, Local, true;
+    /// From format version 9. The subject owns a replicated bucket, and the name is the id of the bucket.
+    HomeQuota = 29, Home, false;
 }
 
 impl Kind {
     /// The lowest format version of a site that can read entries of this kind.
     pub(crate) fn since(self) -> u32 {
-        if self >= Self::Quota { crate::usage::FORMAT_VERSION } else { super::FORMAT_VERSION }
+        match self {
+            Self::HomeQuota => crate::usage::CEILINGS_FORMAT_VERSION,
+            _ if self >= Self::Quota => crate::usage::FORMAT_VERSION,
+            _ => super::FORMAT_VERSION,
+        }
     }
 }
 

@@ -28,6 +28,8 @@ use crate::view::View;
 
 /// The most entries that are read for one page, unless a single command wrote more.
 const PAGE_ENTRIES_MAX: usize = 1000;
+/// The format versions whose cursors a site may still have after an upgrade.
+const EARLIER_CURSORS: [u32; 2] = [super::FORMAT_VERSION, crate::usage::FORMAT_VERSION];
 
 /// The entries that a site has stored in a range of its changes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -60,13 +62,17 @@ pub fn followed_entries(view: &dyn View, peer: SiteId) -> Found<Option<u64>> {
     let recovery = query::recovery(view)?.through;
     match get::<EntryCursor>(view, &keys::cursor(peer, query::format_version(view)?))? {
         Some(cursor) => Ok(Some(if cursor.recovery == recovery { cursor.through } else { 0 })),
-        None => Ok(view.get(&keys::cursor(peer, super::FORMAT_VERSION))?.map(|_| 0)),
+        None => {
+            let [first, second] = EARLIER_CURSORS.map(|version| view.get(&keys::cursor(peer, version)));
+            Ok(first?.or(second?).map(|_| 0))
+        }
     }
 }
 
 pub(crate) fn forget_cursor(peer: SiteId, rows: &Overlay<'_>) {
     if rows.format_version() >= super::FORMAT_VERSION {
-        rows.delete(keys::cursor(peer, super::FORMAT_VERSION));
+        let earlier = EARLIER_CURSORS.into_iter().filter(|version| *version <= rows.format_version());
+        earlier.for_each(|version| rows.delete(keys::cursor(peer, version)));
         rows.delete(keys::cursor(peer, rows.format_version()));
     }
 }

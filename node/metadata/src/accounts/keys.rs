@@ -74,6 +74,10 @@ pub(super) fn parse_position(row: &[u8]) -> Option<(u64, EntryId)> {
 /// The cursor of a site at this format version. A peer leaves out the kinds that the site cannot read, so the site
 /// begins anew when it can read more.
 pub(super) fn cursor(peer: SiteId, format_version: u32) -> Vec<u8> {
-    let suffix: &[u8] = if format_version >= crate::usage::FORMAT_VERSION { &[5] } else { &[] };
+    let suffix: &[u8] = match format_version {
+        crate::usage::CEILINGS_FORMAT_VERSION.. => &[9],
+        crate::usage::FORMAT_VERSION.. => &[5],
+        _ => &[],
+    };
     key(ACCOUNT_CURSOR, &[&peer.0.to_be_bytes(), suffix])
 }

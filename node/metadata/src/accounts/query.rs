@@ -6,6 +6,7 @@ use mucura_types::{SiteId, UserId};
 
 use super::entry::{Entry, EntryId, Kind, StoredEntry};
 use super::keys;
+use super::value::{KeyForm, Value};
 use crate::codec::decode;
 use crate::execute::ExecuteError;
 use crate::keys::{after, all};
@@ -92,4 +93,14 @@ pub fn is_known_site(view: &dyn View, own: SiteId, site: SiteId) -> Found<bool> 
     Ok(site == own
         || view.get(&crate::keys::peer(site))?.is_some()
         || query::lost_sites(view)?.contains_key(&site))
+}
+
+/// Whether an account entry holds this access key. A plain key of the same name would hide it.
+pub fn is_reserved_key(view: &dyn View, access_key: &str) -> Found<bool> {
+    let is_rival = |entry: &Entry| match entry.value() {
+        Some(Value::Key(key)) => key.form != KeyForm::Plain,
+        _ => false,
+    };
+    Ok(indexed(view, Kind::Key, Some(access_key))?.iter().any(is_rival)
+        || !indexed(view, Kind::AdminKey, Some(access_key))?.is_empty())
 }

@@ -6,7 +6,7 @@ use mucura_types::{BucketId, GroupRole, ScopePart, SiteId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
 use super::entry::Kind;
-use crate::usage::{Quota, Rate};
+use crate::usage::{HomeQuota, Quota, Rate};
 
 /// For each site, how often it has revoked all credentials of a user. A credential stores the numbers that
 /// were known when it was issued, and is void once one of them has grown.
@@ -64,6 +64,7 @@ pub enum Value {
     ShareRevoked,
     LinkOpenings(u64),
     QuotaWarning,
+    HomeQuota(HomeQuota),
 }
 
 impl Value {
@@ -97,6 +98,7 @@ impl Value {
             Self::Share(_) | Self::ShareRevoked => Kind::Share,
             Self::LinkOpenings(_) => Kind::LinkOpenings,
             Self::QuotaWarning => Kind::QuotaWarning,
+            Self::HomeQuota(_) => Kind::HomeQuota,
         }
     }
 }

@@ -20,7 +20,7 @@ commands! {
         }
         DeleteBucket {
             number: 14, since: 1, reply: (),
-            decide: |c, cx| bucket::delete(&c.name, c.id, cx.stamps, cx.rows),
+            decide: |c, cx| bucket::delete(&c.name, c.id, cx.origin, cx.stamps, cx.rows),
         }
         ChangeBucket {
             number: 23, since: 1, reply: (),
@@ -42,7 +42,8 @@ pub struct CreateBucket {
     pub settings: NewBucket,
 }
 
-/// Removes an empty bucket, and aborts the uploads under way in it.
+/// Removes an empty bucket, aborts the uploads under way in it, and revokes its shares. Only root can remove a bucket
+/// whose trash is protected.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct DeleteBucket {
     pub name: String,

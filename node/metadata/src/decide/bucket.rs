@@ -1,7 +1,7 @@
 //! Commands that make, change and delete buckets.
 
 use bytes::Bytes;
-use mucura_types::{BucketId, GRANTS_MAX, SiteId, UserId};
+use mucura_types::{BucketId, GRANTS_MAX, PlantedBug, SiteId, UserId, is_planted};
 
 use crate::command::{BucketChange, NewBucket};
 use crate::decide::garbage::{discard, discard_upload};
@@ -16,7 +16,8 @@ use crate::record::{
 };
 use crate::reply::{MalformedCommand, Rejection};
 use crate::site_clock::Stamps;
-use crate::{imports, keys};
+use crate::usage::{CEILINGS_FORMAT_VERSION, has_protected_trash};
+use crate::{accounts, imports, keys};
 
 /// The most uploads under way that a deletion of their bucket aborts.
 const UPLOADS_ABORTED_MAX: usize = 1000;
@@ -68,7 +69,13 @@ pub(crate) fn create(
     Ok(id)
 }
 
-pub(crate) fn delete(name: &str, id: BucketId, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn delete(
+    name: &str,
+    id: BucketId,
+    origin: &Origin,
+    stamps: &mut Stamps,
+    rows: &Overlay<'_>,
+) -> Decided {
     let Some(bucket) = query::bucket(rows, name)?.filter(|b| b.id == id) else {
         return Err(Rejection::NoSuchBucket.into());
     };
@@ -84,6 +91,10 @@ pub(crate) fn delete(name: &str, id: BucketId, stamps: &mut Stamps, rows: &Overl
     if !query::bucket_by_id_is_empty(rows, id)? {
         return Err(Rejection::BucketNotEmpty.into());
     }
+    if rows.format_version() >= CEILINGS_FORMAT_VERSION {
+        check_trash(id, origin, stamps, rows)?;
+        accounts::revoke_shares(&bucket, stamps, rows)?;
+    }
     let query = UploadQuery { max: UPLOADS_ABORTED_MAX, ..UploadQuery::default() };
     let page = query::list_uploads(rows, id, &query)?;
     if page.truncated {
@@ -95,6 +106,16 @@ pub(crate) fn delete(name: &str, id: BucketId, stamps: &mut Stamps, rows: &Overl
     }
     remove(name, &bucket, stamps, rows)?;
     Ok(())
+}
+
+fn check_trash(bucket: BucketId, origin: &Origin, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
+    if is_planted(PlantedBug::TrashCheckedBeforeDeletion) {
+        return Ok(());
+    }
+    match origin.user != Some(UserId::ROOT) && has_protected_trash(rows, stamps.site(), bucket)? {
+        true => Err(Rejection::TrashProtected.into()),
+        false => Ok(()),
+    }
 }
 
 /// Removes a bucket with its settings. What other sites know of it is removed later, step by step.

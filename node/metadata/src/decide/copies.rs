@@ -4,8 +4,10 @@
 //! detached instead: it is read-only, and only an operator of this site can remove it.
 
 use std::collections::BTreeMap;
+use std::ops::ControlFlow;
 
-use mucura_types::{BucketId, SiteId, Timestamp};
+use bytes::Bytes;
+use mucura_types::{BucketId, Order, SiteId, Timestamp};
 
 use crate::changes;
 use crate::decide::{Decided, bucket, check_text, feed};
@@ -19,6 +21,7 @@ use crate::record::{
 };
 use crate::reply::{MalformedCommand, Rejection};
 use crate::site_clock::Stamps;
+use crate::usage::CEILINGS_FORMAT_VERSION;
 
 /// The longest replication configuration that is kept as it was put, in bytes. It has to fit into one row.
 pub const REPLICATION_DOCUMENT_BYTES_MAX: usize = 24 << 10;
@@ -175,12 +178,37 @@ pub(crate) fn remove(
 ) -> Decided {
     let name = query::bucket_name(rows, bucket)?.ok_or(Rejection::NoSuchBucket)?;
     let copy = query::bucket(rows, &name)?.filter(BucketRecord::is_detached).ok_or(Rejection::NotDetached)?;
-    if locked_until > stamps.settled() {
+    if locked_until > stamps.settled() || has_later_lock(bucket, stamps.settled(), rows)? {
         return Err(Rejection::Locked.into());
     }
     bucket::remove(&name, &copy, stamps, rows)?;
     changes::forget(stamps.site(), rows);
     Ok(())
+}
+
+/// Remembers a version of a detached copy whose lock has changed. The sender of a removal has looked at the locks
+/// before, so the removal checks these versions again.
+pub(super) fn note_lock(bucket: &BucketRecord, (key, order): (&Bytes, Order), rows: &Overlay<'_>) {
+    if bucket.is_detached() && rows.format_version() >= CEILINGS_FORMAT_VERSION {
+        rows.put_opaque(keys::lock_in_copy(bucket.id, order), key.clone());
+    }
+}
+
+fn has_later_lock(bucket: BucketId, now: Timestamp, rows: &Overlay<'_>) -> Result<bool, ExecuteError> {
+    let mut noted = Vec::new();
+    query::each(rows, keys::all(&keys::locks_in_copy(bucket)), |row, key| {
+        let order = row.last_chunk().ok_or(ExecuteError::Key { what: "lock in a copy" })?;
+        noted.push((Bytes::copy_from_slice(key), Order::from_inverted_bytes(*order)));
+        Ok(ControlFlow::Continue(()))
+    })?;
+    for (key, order) in noted {
+        if query::version_at(rows, bucket, &key, order)?
+            .is_some_and(|it| !it.attributes.lock.allows_deletion(now, false))
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Stores what another site reports about its copies of this site's buckets.

@@ -169,7 +169,9 @@ fn replace(item: &SentItem, from: SiteId, stamps: &mut Stamps, rows: &Overlay<'_
             if let Some(before) = before {
                 rows.remove_access_key(access_key, before.user);
             }
-            if let Some(record) = record.as_ref().filter(|record| record.user.site() == from) {
+            if let Some(record) = record.as_ref().filter(|record| record.user.site() == from)
+                && !users::would_hide_key(access_key, rows)?
+            {
                 rows.put_access_key(access_key, record);
             }
             Ok(())

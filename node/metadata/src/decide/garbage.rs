@@ -137,7 +137,8 @@ fn forget_bucket(bucket: BucketId, stamps: &mut Stamps, rows: &Overlay<'_>) -> R
         discard_trashed(&trashed, stamps, rows);
         gone += 1;
     }
-    let others = [keys::lost_versions_of(bucket), keys::replication_document(bucket)];
+    let others =
+        [keys::lost_versions_of(bucket), keys::replication_document(bucket), keys::locks_in_copy(bucket)];
     let prefixes =
         keys::ids_of_versions(bucket).into_iter().chain(others).chain(imports::prefixes_of(bucket));
     for prefix in prefixes.chain(keys::exchange_of(Scope::Bucket(bucket))) {

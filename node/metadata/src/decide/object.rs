@@ -11,7 +11,7 @@ use crate::command::{
     ChangeVersion, DeleteObject, PutObject, Rewrap, VersionChange, WriteCondition, Written,
 };
 use crate::decide::version::{Slot, has_tags, lock_of};
-use crate::decide::{Decided, Refused};
+use crate::decide::{Decided, Refused, copies};
 use crate::execute::ExecuteError;
 use crate::hold;
 use crate::keys;
@@ -310,6 +310,9 @@ pub(crate) fn change(change: &ChangeVersion, stamps: &mut Stamps, rows: &Overlay
         }
     };
     check_attributes(&change.key, &version.attributes)?;
+    if matches!(action, ObjectAction::SetRetention | ObjectAction::SetLegalHold) {
+        copies::note_lock(&bucket, (&change.key, order), rows);
+    }
     let ended = match bucket.replication {
         Some(_) => note_change(&slot, (order, &mut version), action, stamps, rows)?,
         None => Vec::new(),

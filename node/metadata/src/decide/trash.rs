@@ -1,23 +1,26 @@
 //! Keeps removed versions in the trash, and restores them. Before format version 5 only replicated buckets do.
 
 use bytes::Bytes;
-use mucura_types::{BucketId, Order};
+use mucura_types::{BucketId, Order, Ownership, PlantedBug, is_planted};
 
 use crate::command::Rewrap;
 use crate::decide::Decided;
 use crate::decide::garbage::discard_trashed;
 use crate::decide::object::{self, writable_bucket};
-use crate::decide::version::Slot;
+use crate::decide::version::{Slot, lock_of};
 use crate::execute::ExecuteError;
+use crate::hold::{Hold, hold};
 use crate::keys;
 use crate::overlay::Overlay;
 use crate::query;
 use crate::record::{
-    Body, BucketRecord, ObjectAction, TrashPlace, TrashedVersion, VersionRecord, VersionSummary, Versioning,
+    Body, BucketRecord, Lock, ObjectAction, TrashPlace, TrashedVersion, VersionRecord, VersionSummary,
+    Versioning,
 };
 use crate::reply::Rejection;
 use crate::reply_type::StoredVersion;
 use crate::site_clock::Stamps;
+use crate::usage::CEILINGS_FORMAT_VERSION;
 
 /// Puts a removed version into the trash, with its bytes.
 pub(super) fn keep(
@@ -36,19 +39,33 @@ pub(super) fn keep(
 }
 
 /// Removes versions from the trash for good, but for those that may be the last good copy: something newer stands at their
-/// key, whose bytes have not come from another site yet.
+/// key, whose bytes have not come from another site yet. Versions under a hold stay too, as it may have begun after the
+/// sender chose them.
 pub(crate) fn empty(
     bucket: BucketId,
     places: &[TrashPlace],
     stamps: &mut Stamps,
     rows: &Overlay<'_>,
 ) -> Decided {
+    let hold = hold_on_trash(rows)?;
     for place in places {
-        if !is_needed(bucket, &place.key, rows)? {
+        let is_held = match &hold {
+            Some(hold) => query::trashed(rows, bucket, place)?
+                .is_some_and(|it| hold.covers_trash(place.order, it.removed)),
+            None => false,
+        };
+        if !is_held && !is_needed(bucket, &place.key, rows)? {
             remove(bucket, place, stamps, rows)?;
         }
     }
     Ok(())
+}
+
+fn hold_on_trash(rows: &Overlay<'_>) -> Result<Option<Hold>, ExecuteError> {
+    if is_planted(PlantedBug::TrashNotHeld) {
+        return Ok(None);
+    }
+    if rows.format_version() < CEILINGS_FORMAT_VERSION { Ok(None) } else { hold(rows) }
 }
 
 pub(crate) fn rewrap(bucket: BucketId, place: &TrashPlace, change: &Rewrap, rows: &Overlay<'_>) -> Decided {
@@ -92,6 +109,7 @@ pub(crate) fn restore(
     if slot.current().is_some() {
         return Err(Rejection::PreconditionFailed.into());
     }
+    let trashed = as_new_write(&bucket, trashed, stamps, rows)?;
     let (order, null) = add_again(&slot, place, trashed, stamps, rows)?;
     Ok(StoredVersion { order, modified: stamps.timestamp(), null })
 }
@@ -122,8 +140,36 @@ pub(crate) fn restore_over(
             slot.promote_after(order, rows)?;
         }
     }
+    let trashed = as_new_write(&bucket, trashed, stamps, rows)?;
     let (order, null) = add_again(&slot.reopened(rows)?, place, trashed, stamps, rows)?;
     Ok(StoredVersion { order, modified: stamps.timestamp(), null })
+}
+
+/// Applies to a restored version the rules that the bucket now has for a PUT: its default retention, its ownership, and
+/// its public access block.
+fn as_new_write(
+    bucket: &BucketRecord,
+    mut trashed: TrashedVersion,
+    stamps: &Stamps,
+    rows: &Overlay<'_>,
+) -> Decided<TrashedVersion> {
+    if rows.format_version() < CEILINGS_FORMAT_VERSION {
+        return Ok(trashed);
+    }
+    let (VersionRecord { summary, attributes, .. }, now) = (&mut trashed.version, stamps.timestamp());
+    if bucket.lock.is_some() {
+        let retention = attributes.lock.retention.filter(|retention| retention.until > now);
+        attributes.lock = lock_of(bucket, Lock { retention, ..attributes.lock }, now)?;
+    }
+    if bucket.ownership == Some(Ownership::BucketOwnerEnforced) {
+        (summary.owner, attributes.acl) = (bucket.owner, None);
+    }
+    if let Some(acl) = &mut attributes.acl
+        && bucket.public_access.is_some_and(|block| block.block_public_acls)
+    {
+        acl.grants.retain(|grant| !grant.grantee.is_public());
+    }
+    Ok(trashed)
 }
 
 /// Brings back the version that `lost` had overwritten, after `lost` was removed because its data never arrived.

@@ -2,7 +2,7 @@
 
 use mucura_types::{SiteId, Timestamp, UserId};
 
-use crate::accounts::site_subject;
+use crate::accounts::{is_reserved_key, site_subject};
 use crate::command::{CreateUser, NewKey};
 use crate::decide::{Decided, Refused, TEXT_MAX, check_text};
 use crate::execute::ExecuteError;
@@ -11,6 +11,7 @@ use crate::query;
 use crate::record::{AccessKeyRecord, UserRecord};
 use crate::reply::{MalformedCommand, Rejection};
 use crate::site_clock::Stamps;
+use crate::usage::CEILINGS_FORMAT_VERSION;
 
 pub(crate) fn check_key(key: &NewKey) -> Result<(), Rejection> {
     check_text(&key.access_key)?;
@@ -18,6 +19,11 @@ pub(crate) fn check_key(key: &NewKey) -> Result<(), Rejection> {
         true => Ok(()),
         false => Err(Rejection::Malformed(MalformedCommand::TextLength)),
     }
+}
+
+/// Whether a plain key of this name, which comes from another store or site, would hide a key of this site.
+pub(crate) fn would_hide_key(access_key: &str, rows: &Overlay<'_>) -> Result<bool, ExecuteError> {
+    Ok(rows.format_version() >= CEILINGS_FORMAT_VERSION && is_reserved_key(rows, access_key)?)
 }
 
 pub(crate) fn create(create: &CreateUser, stamps: &Stamps, rows: &Overlay<'_>) -> Decided<UserId> {

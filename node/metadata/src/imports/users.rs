@@ -22,6 +22,9 @@ pub(crate) fn import_user(import: &ImportUser, stamps: &Stamps, rows: &Overlay<'
         match user_by_key(rows, &key.key.access_key)? {
             Some(known) if known.user != user => return Err(Rejection::AccessKeyExists.into()),
             Some(_) => {}
+            None if users::would_hide_key(&key.key.access_key, rows)? => {
+                return Err(Rejection::AccessKeyExists.into());
+            }
             None => {
                 let (sealed_secret, created) =
                     (key.key.sealed_secret.clone(), key.created.unwrap_or(stamps.timestamp()));

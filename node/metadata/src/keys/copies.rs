@@ -1,8 +1,8 @@
 //! The keys of rows about the copies of buckets at other sites, and about what was lost with them.
 
-use mucura_types::{BucketId, SiteId, Timestamp};
+use mucura_types::{BucketId, Order, SiteId, Timestamp};
 
-use super::{COPY_NOTE, INCOMING_BUCKET, LOSS, LOST_VERSION, REPLICATION_DOCUMENT, key};
+use super::{COPY_NOTE, INCOMING_BUCKET, LOCK_IN_COPY, LOSS, LOST_VERSION, REPLICATION_DOCUMENT, key};
 use crate::merge::Dot;
 
 pub(crate) const ALL_INCOMING_BUCKETS: &[u8] = &[INCOMING_BUCKET];
@@ -20,6 +20,14 @@ pub(crate) fn copy_notes_of(site: SiteId) -> Vec<u8> {
 
 pub(crate) fn copy_note(site: SiteId, bucket: BucketId) -> Vec<u8> {
     key(COPY_NOTE, &[&site.0.to_be_bytes(), &bucket.0.to_be_bytes()])
+}
+
+pub(crate) fn locks_in_copy(bucket: BucketId) -> Vec<u8> {
+    key(LOCK_IN_COPY, &[&bucket.0.to_be_bytes()])
+}
+
+pub(crate) fn lock_in_copy(bucket: BucketId, order: Order) -> Vec<u8> {
+    [&locks_in_copy(bucket)[..], &order.to_inverted_bytes()].concat()
 }
 
 pub(crate) fn replication_document(bucket: BucketId) -> Vec<u8> {

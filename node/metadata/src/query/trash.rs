@@ -124,6 +124,14 @@ pub fn replaced_versions(
     Ok((found, next))
 }
 
+/// A version that would be current without the delete markers above it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HiddenVersion {
+    pub key: Bytes,
+    pub markers: Vec<VersionId>,
+    pub version: VersionRecord,
+}
+
 /// Delete markers that were made since a time and hide an object, among about `max` versions of the keys that begin with
 /// `prefix` and come after `after`. Gives also the key after which to go on; none at the end.
 ///
@@ -136,7 +144,7 @@ pub fn hiding_markers(
     after: Option<&[u8]>,
     since: Timestamp,
     max: usize,
-) -> Found<(Vec<(Bytes, VersionId)>, Option<Bytes>)> {
+) -> Found<(Vec<HiddenVersion>, Option<Bytes>)> {
     let (first, end) = keys::all(&keys::versions_prefix(VersionTable::Current, bucket, prefix));
     let from = after.map_or(first, |key| keys::versions_after(VersionTable::Current, bucket, key));
     let (mut found, mut next, mut count) = (Vec::new(), None, 0);
@@ -158,11 +166,15 @@ pub fn hiding_markers(
         }
         let version: VersionRecord = decode(value)?;
         if version.summary.delete_marker && version.summary.modified >= since {
-            markers.push((key.clone(), version.id(order)));
+            markers.push(version.id(order));
         } else {
             is_decided = true;
-            if !version.summary.delete_marker {
-                found.append(&mut markers);
+            if !version.summary.delete_marker && !markers.is_empty() {
+                found.push(HiddenVersion {
+                    key: key.clone(),
+                    markers: std::mem::take(&mut markers),
+                    version,
+                });
             }
         }
         Ok(ControlFlow::Continue(()))
@@ -170,11 +182,8 @@ pub fn hiding_markers(
     Ok((found, next))
 }
 
-pub(crate) fn trashed(
-    view: &dyn View,
-    bucket: BucketId,
-    place: &TrashPlace,
-) -> Found<Option<TrashedVersion>> {
+/// The removed version at this place.
+pub fn trashed(view: &dyn View, bucket: BucketId, place: &TrashPlace) -> Found<Option<TrashedVersion>> {
     get(view, &keys::trash(bucket, place))
 }
 

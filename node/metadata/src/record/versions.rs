@@ -13,7 +13,7 @@ use crate::placement::{
 };
 use crate::search::{Finding, FindingCounts, LastRemoval, ReachedPeer};
 use crate::site_clock::SiteClock;
-use crate::usage::{BucketUsage, PeriodUsage, TrashAge, UploadUsage, Usage};
+use crate::usage::{BucketUsage, PeriodUsage, SmallParts, TrashAge, UploadUsage, Usage};
 
 /// Implements [`Record`] for each type, and tests all its versions against the recorded bytes.
 macro_rules! records {
@@ -102,6 +102,7 @@ records! {
     SharedKeysRecord, "shared keys": [Version::current(1)];
     SiteClock, "clock": [Version::current(1)];
     SiteRecord, "site": [Version::current(1)];
+    SmallParts, "small parts": [Version::current(1)];
     TargetUsers, "target users": [Version::current(1)];
     TrashAge, "trash age": [Version::current(1)];
     TrashedVersion, "trashed version": [Version::current(1)];

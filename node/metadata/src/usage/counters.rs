@@ -8,8 +8,8 @@ use mucura_types::{BucketId, PlantedBug, UserId, WriteId, is_planted};
 
 use super::keys::{self, BAD_KEY};
 use super::query::{bucket_usage, owner_usage};
-use super::record::{Amount, BucketUsage, Phase, UploadUsage, Usage};
-use super::trash_age;
+use super::record::{Amount, BucketUsage, Phase, SmallParts, UploadUsage, Usage};
+use super::{CEILINGS_FORMAT_VERSION, trash_age};
 use crate::codec::decode;
 use crate::hold;
 use crate::keys::{
@@ -128,7 +128,7 @@ impl Counters<'_> {
                 &mut counter.usage.trash,
                 versions.each_ref().map(|trashed| trashed.as_ref().map(|it| it.version.summary.size)),
             );
-            hold::count_trash(owner, place.order, &versions, self.after)?;
+            hold::count_trash((bucket, owner), place.order, &versions, self.after)?;
         }
         Ok(())
     }
@@ -136,30 +136,45 @@ impl Counters<'_> {
     /// An upload is counted if it has a record of its usage, wherever the cursor of its bucket is.
     fn upload(&mut self, write: &Write) -> Found<()> {
         let (after, bucket) = (self.after, BucketId(keys::split(&write.key)?.0));
-        let key = keys::upload(parse_upload(&write.key).ok_or(BAD_KEY)?.1);
+        let id = parse_upload(&write.key).ok_or(BAD_KEY)?.1;
+        let (key, small_key) = (keys::upload(id), keys::small_parts(id));
         let Some(counter) = self.of(bucket)? else { return Ok(()) };
+        let uploads = &mut counter.usage.uploads;
         if write.new.is_none() {
-            replace(
-                &mut counter.usage.uploads,
-                [get::<UploadUsage>(after, &key)?.map(|upload| upload.bytes), None],
-            );
+            let small = get::<SmallParts>(after, &small_key)?;
+            if let Some(upload) = get::<UploadUsage>(after, &key)? {
+                *uploads = uploads.minus(SmallParts::amount(small, upload.bytes));
+            }
             after.delete(key);
+            if small.is_some() {
+                after.delete(small_key);
+            }
         } else if write.old.is_none() {
-            replace(&mut counter.usage.uploads, [None, Some(0)]);
+            replace(uploads, [None, Some(0)]);
             after.put(key, &UploadUsage { bucket, bytes: 0 });
+            if after.format_version() >= CEILINGS_FORMAT_VERSION {
+                after.put(small_key, &SmallParts(0));
+            }
         }
         Ok(())
     }
 
     fn part(&mut self, write: &Write) -> Found<()> {
-        let id = write.key.get(1..).and_then(<[u8]>::first_chunk).ok_or(BAD_KEY)?;
-        let key = keys::upload(WriteId::from_bytes(*id));
+        let id = WriteId::from_bytes(*write.key.get(1..).and_then(<[u8]>::first_chunk).ok_or(BAD_KEY)?);
+        let (key, small_key) = (keys::upload(id), keys::small_parts(id));
         let Some(upload) = get::<UploadUsage>(self.after, &key)? else { return Ok(()) };
-        let [old, new] = write.both(decode::<PartRecord>)?.map(|part| part.map_or(0, |part| part.size));
-        let bytes = upload.bytes.saturating_sub(old).saturating_add(new);
+        let [old, new] = write.both(decode::<PartRecord>)?.map(|part| part.map(|part| part.size));
+        let bytes = upload.bytes.saturating_sub(old.unwrap_or(0)).saturating_add(new.unwrap_or(0));
         self.after.put(key, &UploadUsage { bytes, ..upload });
+        let [was_small, is_small] = [old, new].map(|size| u64::from(size.is_some_and(SmallParts::is_small)));
+        let small_before = get::<SmallParts>(self.after, &small_key)?;
+        let small = small_before.map(|count| SmallParts(count.0.saturating_sub(was_small) + is_small));
+        if let Some(count) = small.filter(|_| small != small_before) {
+            self.after.put(small_key, &count);
+        }
         if let Some(counter) = self.of(upload.bucket)? {
-            replace(&mut counter.usage.uploads, [Some(upload.bytes), Some(bytes)]);
+            let others = counter.usage.uploads.minus(SmallParts::amount(small_before, upload.bytes));
+            counter.usage.uploads = others.plus(SmallParts::amount(small, bytes));
         }
         Ok(())
     }

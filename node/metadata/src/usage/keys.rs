@@ -19,6 +19,10 @@ pub(super) fn upload(id: WriteId) -> Vec<u8> {
     key(UPLOAD_USAGE, &[&id.to_bytes()])
 }
 
+pub(super) fn small_parts(upload: WriteId) -> Vec<u8> {
+    key(UPLOAD_USAGE, &[&upload.to_bytes(), &[1]])
+}
+
 /// `rest` is the key of the version in the trash, without its table and bucket.
 pub(super) fn trash_age(bucket: BucketId, removed: Timestamp, rest: &[u8]) -> Vec<u8> {
     key(TRASH_BY_AGE, &[&bucket.0.to_be_bytes(), &removed.0.to_be_bytes(), rest])

@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 use mucura_types::{BucketId, UserId, WriteId};
 
 use super::keys::{self, BAD_KEY};
-use super::record::{Amount, BucketUsage, Usage};
+use super::record::{Amount, BucketUsage, SmallParts, Usage};
 use crate::codec::decode;
 use crate::keys::{
     CURRENT_VERSION, OTHER_VERSION, OWNER_USAGE, TRASH, UPLOAD, after, all, parse_upload, parts_of,
@@ -43,13 +43,20 @@ pub fn recount(view: &dyn View, bucket: BucketId) -> Found<Usage> {
         uploads.push(parse_upload(key).ok_or(BAD_KEY)?.1);
         Ok(ControlFlow::Continue(()))
     })?;
-    let add_upload = |sum: Amount, upload| Found::Ok(sum.plus(Amount::object(upload_size(view, upload)?)));
+    let add_upload = |sum: Amount, upload| Found::Ok(sum.plus(upload_amount(view, upload)?));
     Ok(Usage {
         current: sum(view, &of(CURRENT_VERSION), version)?,
         old: sum(view, &of(OTHER_VERSION), version)?,
         uploads: uploads.into_iter().try_fold(Amount::default(), add_upload)?,
         trash: sum(view, &of(TRASH), |value| Ok(decode::<TrashedVersion>(value)?.version.summary.size))?,
     })
+}
+
+fn upload_amount(view: &dyn View, upload: WriteId) -> Found<Amount> {
+    let is_small = |value: &[u8]| Ok(u64::from(SmallParts::is_small(decode::<PartRecord>(value)?.size)));
+    let count = || sum(view, &parts_of(upload), is_small).map(|small| SmallParts(small.bytes));
+    let small = view.get(&keys::small_parts(upload))?.map(|_| count()).transpose()?;
+    Ok(SmallParts::amount(small, upload_size(view, upload)?))
 }
 
 pub(super) fn upload_size(view: &dyn View, upload: WriteId) -> Found<u64> {

@@ -1,26 +1,17 @@
-//! Finds the quota of an owner or a bucket, and checks writes against it. Quotas are account entries.
+//! Finds the quota of an owner or a bucket. Quotas are account entries.
 
-use std::fmt;
-
-use mucura_types::units::SizeUnits;
 use mucura_types::{BucketId, SiteId, UserId};
 use serde::{Deserialize, Serialize};
 
+use super::limits::limits_of;
 use super::query::{bucket_usage, owner_usage};
-use super::record::{Amount, Usage};
+use super::record::Usage;
 use crate::accounts::{BucketSettings, Entry, EntryId, Kind, Value, entry, indexed, site_subject};
-use crate::decide::Decided;
-use crate::hold::unheld_trash;
 use crate::query::{self, Found};
-use crate::record::{BucketRecord, Versioning};
-use crate::reply::Rejection;
 use crate::view::View;
 
 /// A limit with this value overrides a default, and limits nothing.
 pub const UNLIMITED: u64 = u64::MAX;
-
-/// Writes are rejected while an owner's trash is larger than this many times the owner's limit on bytes.
-pub const TRASH_FACTOR: u64 = 3;
 
 /// Limits on what is stored. Where one is `None`, the default applies.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -133,15 +124,6 @@ pub fn quota_of_bucket(view: &dyn View, own: SiteId, bucket: BucketId) -> Found<
     Ok(bucket_settings(view, own, bucket)?.quota.or(default_quota(view, own, Class::Bucket)?).effective())
 }
 
-/// What a limit is about.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Measure {
-    Bytes,
-    Objects,
-    Buckets,
-    Trash,
-}
-
 /// A quota with what is used of it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Allowance {
@@ -161,8 +143,11 @@ impl Allowance {
 
     /// The bytes that a bucket uses, and how many more its quota and its owner's allow, if there is a limit.
     pub fn space(view: &dyn View, own: SiteId, bucket: BucketId, owner: UserId) -> Found<(u64, Option<u64>)> {
-        let both = [Self::of_bucket(view, own, bucket)?, Self::of_owner(view, own, owner)?];
-        Ok((both[0].usage.total().bytes, both.iter().filter_map(Self::bytes_left).min()))
+        let limits = limits_of(view, own, bucket, owner)?;
+        let left = limits
+            .iter()
+            .filter_map(|limit| Some(limit.quota.bytes?.saturating_sub(limit.usage.total().bytes)));
+        Ok((Self::of_bucket(view, own, bucket)?.usage.total().bytes, left.min()))
     }
 
     /// How much of the limit on bytes or on objects is used, whichever is more; `None` without either limit.
@@ -179,143 +164,4 @@ impl Allowance {
     pub fn bytes_left(&self) -> Option<u64> {
         self.quota.bytes.map(|limit| limit.saturating_sub(self.usage.total().bytes))
     }
-}
-
-/// Why a write is rejected for a quota.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Excess {
-    /// Whose quota it is, such as `the user alice`.
-    pub holder: String,
-    pub measure: Measure,
-    pub limit: u64,
-    /// The usage without the rejected write.
-    pub usage: Usage,
-}
-
-impl fmt::Display for Excess {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { holder, measure, limit, usage } = self;
-        let units = SizeUnits::of(*limit);
-        let show = |amount: Amount| match measure {
-            Measure::Objects => amount.objects.to_string(),
-            _ => units.format(amount.bytes),
-        };
-        let limit = match measure {
-            Measure::Bytes => units.format(*limit),
-            Measure::Objects => format!("{limit} objects"),
-            Measure::Buckets => return write!(f, "{holder} has reached the quota of {limit} buckets"),
-            Measure::Trash => {
-                let (trash, limit) = (show(usage.trash), units.format(*limit));
-                return write!(
-                    f,
-                    "the trash of {holder} holds {trash}, more than {TRASH_FACTOR} times the quota of {limit}; \
-                     writes are accepted again when enough of it has expired"
-                );
-            }
-        };
-        let [current, old, uploads] = [usage.current, usage.old, usage.uploads].map(show);
-        write!(
-            f,
-            "the write would exceed the quota of {limit} of {holder} (in use: {current} in current objects, {old} in \
-             old versions, {uploads} in unfinished uploads)"
-        )
-    }
-}
-
-/// The first limit that `total` passes.
-fn passed(quota: Quota, total: Amount) -> Option<(Measure, u64)> {
-    let bytes = quota.bytes.filter(|limit| total.bytes > *limit).map(|limit| (Measure::Bytes, limit));
-    bytes.or(quota.objects.filter(|limit| total.objects > *limit).map(|limit| (Measure::Objects, limit)))
-}
-
-fn owner_name(view: &dyn View, owner: UserId) -> Found<String> {
-    let name = query::user(view, owner)?.map_or_else(|| owner.to_string(), |user| user.name);
-    Ok(format!("the {} {name}", if is_group(view, owner)? { "group" } else { "user" }))
-}
-
-/// The quota that is exceeded if the totals in `after` are changed by `change`. `before` gives the reported usage.
-fn excess(
-    [before, after]: [&dyn View; 2],
-    own: SiteId,
-    (bucket, owner): (BucketId, UserId),
-    change: impl Fn(Amount) -> Amount,
-) -> Found<Option<Excess>> {
-    let of_bucket = Allowance::of_bucket(after, own, bucket)?;
-    if let Some((measure, limit)) = passed(of_bucket.quota, change(of_bucket.usage.total())) {
-        let holder = format!("the bucket {}", query::bucket_name(before, bucket)?.unwrap_or_default());
-        return Ok(Some(Excess {
-            holder,
-            measure,
-            limit,
-            usage: Allowance::of_bucket(before, own, bucket)?.usage,
-        }));
-    }
-    let Allowance { quota, usage } = Allowance::of_owner(after, own, owner)?;
-    let passed_by = |bytes: u64| quota.bytes.filter(|limit| bytes > limit.saturating_mul(TRASH_FACTOR));
-    let mut trash = passed_by(usage.trash.bytes);
-    if trash.is_some() {
-        trash = passed_by(unheld_trash(after, owner, usage.trash.bytes)?);
-    }
-    let Some((measure, limit)) =
-        passed(quota, change(usage.total())).or(trash.map(|limit| (Measure::Trash, limit)))
-    else {
-        return Ok(None);
-    };
-    let usage = if measure == Measure::Trash { usage } else { owner_usage(before, owner)? };
-    Ok(Some(Excess { holder: owner_name(before, owner)?, measure, limit, usage }))
-}
-
-fn reject(excess: Option<Excess>) -> Decided {
-    excess.map_or(Ok(()), |excess| Err(Rejection::QuotaExceeded(Box::new(excess)).into()))
-}
-
-pub(super) fn check_write(before: &dyn View, after: &dyn View, own: SiteId, bucket: BucketId) -> Decided {
-    let owner = match bucket_usage(after, bucket)? {
-        Some(counter) => counter.owner,
-        None => query::bucket_by_id(after, bucket)?.ok_or(Rejection::NoSuchBucket)?.owner,
-    };
-    reject(excess([before, after], own, (bucket, owner), |total| total)?)
-}
-
-/// The quota that a write of `bytes` would exceed now, so that its transfer can be saved. `replaced` is the size of
-/// the part that it replaces; for an object it is `None`, and the versions of `key` are looked up.
-pub fn check_early(
-    view: &dyn View,
-    own: SiteId,
-    (bucket, key): (BucketId, &[u8]),
-    bytes: u64,
-    replaced: Option<u64>,
-) -> Found<Option<Excess>> {
-    let Some(record) = query::bucket_by_id(view, bucket)? else { return Ok(None) };
-    let replaced = replaced.map_or_else(|| replaced_bytes(view, &record, key), Ok)?;
-    let change = |total: Amount| Amount {
-        bytes: total.bytes.saturating_sub(replaced).saturating_add(bytes),
-        objects: 0,
-    };
-    excess([view, view], own, (bucket, record.owner), change)
-}
-
-fn replaced_bytes(view: &dyn View, bucket: &BucketRecord, key: &[u8]) -> Found<u64> {
-    if bucket.versioning == Versioning::Enabled {
-        return Ok(0);
-    }
-    let null = query::version(view, bucket.id, key, crate::record::VersionId::Null)?;
-    let conflicts = query::conflicts_of(view, bucket.id, key)?;
-    Ok(null.iter().chain(&conflicts).map(|(_, version)| version.summary.size).sum())
-}
-
-/// Whether one more delete marker would pass a limit on objects.
-pub(crate) fn is_at_object_limit(view: &dyn View, own: SiteId, bucket: &BucketRecord) -> Found<bool> {
-    let both = [Allowance::of_bucket(view, own, bucket.id)?, Allowance::of_owner(view, own, bucket.owner)?];
-    Ok(both.iter().any(|it| it.quota.objects.is_some_and(|limit| it.usage.total().objects >= limit)))
-}
-
-/// Rejects a new bucket if the owner now has more than the quota allows, and more than `free`.
-pub(super) fn check_bucket_count(view: &dyn View, own: SiteId, owner: UserId, free: u64) -> Decided {
-    let Some(limit) = quota_of_owner(view, own, owner)?.buckets else { return Ok(()) };
-    if query::buckets_of(view, owner, usize::MAX)?.len() as u64 <= limit.max(free) {
-        return Ok(());
-    }
-    let (holder, usage) = (owner_name(view, owner)?, owner_usage(view, owner)?);
-    reject(Some(Excess { holder, measure: Measure::Buckets, limit, usage }))
 }

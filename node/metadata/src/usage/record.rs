@@ -39,7 +39,7 @@ pub struct Usage {
     pub current: Amount,
     /// Noncurrent versions, conflicts and delete markers.
     pub old: Amount,
-    /// Open multipart uploads, with the size of their parts.
+    /// Open multipart uploads, with the size of their parts. An upload with several small parts counts once for each.
     pub uploads: Amount,
     pub trash: Amount,
 }
@@ -119,4 +119,20 @@ pub(crate) struct UploadUsage {
 pub(crate) struct TrashAge {
     pub(super) bytes: u64,
     pub(super) was_conflict: bool,
+}
+
+/// How many parts of an open upload are too small to be anything but its last part. Only uploads that were opened from
+/// format version 9 have this record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct SmallParts(pub(super) u64);
+
+impl SmallParts {
+    pub(super) const fn is_small(part_bytes: u64) -> bool {
+        part_bytes < 5 << 20
+    }
+
+    /// An upload counts as one object, or as one for each small part. The limit on bytes bounds the other parts.
+    pub(super) fn amount(count: Option<Self>, bytes: u64) -> Amount {
+        Amount { bytes, objects: count.map_or(0, |count| count.0).max(1) }
+    }
 }

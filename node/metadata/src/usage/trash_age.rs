@@ -1,15 +1,16 @@
-//! The index of each bucket's trash by the time of removal.
+//! The index of each bucket's trash by the time of removal, and the protection of the trash.
 
 use std::ops::{ControlFlow, Range};
 
-use mucura_types::{BucketId, Timestamp};
+use mucura_types::{BucketId, SiteId, Timestamp};
 
 use super::keys::{self, BAD_KEY};
+use super::quota::bucket_settings;
 use super::record::TrashAge;
 use crate::codec::decode;
 use crate::keys::{TRASH, parse_trash, trash};
 use crate::overlay::Overlay;
-use crate::query::{Found, each};
+use crate::query::{Found, bucket_by_id_is_empty, each, list_trash};
 use crate::record::{TrashPlace, TrashedVersion};
 use crate::view::View;
 
@@ -54,4 +55,11 @@ pub fn oldest_trash(
         Ok(if found.len() < max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
     })?;
     Ok(found)
+}
+
+/// Whether only its trash keeps a bucket from being deleted: it has a trash period, and no objects outside the trash.
+pub fn has_protected_trash(view: &dyn View, own: SiteId, bucket: BucketId) -> Found<bool> {
+    Ok(bucket_settings(view, own, bucket)?.trash_days > 0
+        && bucket_by_id_is_empty(view, bucket)?
+        && !list_trash(view, bucket, &[], None, 1)?.is_empty())
 }

@@ -3,14 +3,16 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use mucura_metadata::usage::CEILINGS_FORMAT_VERSION;
 use mucura_metadata::{
-    APPROVE_INCOMING, ApproveCopy, Body, BucketChange, BucketDocument, ChangeSetting, ClosePeer, Command,
-    CopyNote, DetachCopy, LinkEnd, Loss, NoteCopies, RecallVersions, Rejection, RemoveCopy, Replication,
-    ReplicationCommand, ReplicationDocument, RestoreOver, Scope, SetReplicationDocument, TakeOver, VersionId,
-    Versioning, WritingSites, all_trash, bucket_by_id, bucket_document, copy_notes_for, current_version,
-    losses, lost_versions, overlong_feeds, replaced_versions,
+    APPROVE_INCOMING, ApproveCopy, Body, BucketChange, BucketDocument, ChangeSetting, ChangeVersion,
+    ClosePeer, Command, CopyNote, DetachCopy, LinkEnd, Loss, NoteCopies, RecallVersions, Rejection,
+    RemoveCopy, Replication, ReplicationCommand, ReplicationDocument, RestoreOver, Scope,
+    SetReplicationDocument, TakeOver, VersionChange, VersionId, Versioning, WritingSites, all_trash,
+    bucket_by_id, bucket_document, copy_notes_for, current_version, losses, lost_versions, overlong_feeds,
+    replaced_versions,
 };
-use mucura_types::Timestamp;
+use mucura_types::{LegalHold, Timestamp};
 
 use crate::mistakes::give_up;
 use crate::rows::{change_bucket, delete, delete_version, put};
@@ -103,6 +105,29 @@ fn only_a_detached_copy_without_locks_can_be_removed() {
     world.sites[COPY].one(remove(0)).unwrap();
     world.heal();
     assert_eq!((is_detached(&world), content(&world, HOME, b"b")), (None, Some(1)));
+}
+
+#[test]
+fn a_legal_hold_that_is_set_after_the_operator_has_counted_the_locks_keeps_a_detached_copy() {
+    let mut world = World::at_formats(Versioning::Enabled, true, [CEILINGS_FORMAT_VERSION; 3]);
+    world.share();
+    world.heal();
+    world.unshare();
+    world.heal();
+    let bucket = world.bucket;
+
+    for (hold, outcome) in [(LegalHold::On, Err(Rejection::Locked)), (LegalHold::Off, Ok(()))] {
+        let change = ChangeVersion {
+            bucket,
+            key: "b".into(),
+            version: None,
+            at: None,
+            change: VersionChange::LegalHold(hold),
+        };
+        world.sites[COPY].one(change.into()).unwrap();
+        let remove = RemoveCopy { bucket, locked_until: Timestamp(0) };
+        assert_eq!(world.sites[COPY].one(remove.into()).map(drop), outcome);
+    }
 }
 
 #[test]

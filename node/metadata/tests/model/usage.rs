@@ -4,14 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use mucura_metadata::accounts::{EntryId, Kind, Value, site_subject};
+
 use mucura_metadata::usage::{
-    self, Amount, Class, Quota, Usage, bucket_usage, oldest_trash, owner_usage, owner_usages, recount,
+    self, Amount, Class, Measure, Quota, Usage, bucket_usage, oldest_trash, owner_usage, owner_usages,
+    recount,
 };
 use mucura_metadata::{
     AbortUpload, AccountStep, Body, BucketChange, ChangeAccounts, ChunkRecord, Command, CompleteUpload,
     CountUsage, CreateBucket, CreateUpload, DeleteBucket, ETag, EmptyTrash, Envelope, ForgetGarbage, Garbage,
     GarbageClass, NewBucket, NodeRecord, OpenSession, Ownership, PutEntry, PutObject, PutPart, Rejection,
-    Reply, ReportNode, RestoreOver, Software, UploadQuery, Versioning, Written, all_trash, bucket,
+    Reply, ReportNode, RestoreOver, Software, StartHold, UploadQuery, Versioning, Written, all_trash, bucket,
     buckets_from, chunks_from, current_version, format_version, list_uploads, nodes, parts_of_upload, site,
     site_clock, versions_from,
 };
@@ -146,6 +148,8 @@ struct Site {
     session: SessionId,
     writes: u64,
     buckets: BTreeSet<BucketId>,
+    /// The format version to which the site is upgraded.
+    level: u32,
     /// The default quotas of users and of buckets.
     quotas: [Quota; 2],
     /// When the bytes of each version were last seen as part of a bucket.
@@ -170,7 +174,16 @@ impl Site {
         )
         .unwrap();
         let (buckets, quotas, last_seen) = <_>::default();
-        let mut site = Self { rows, wall: 10, session, writes: 0, buckets, quotas, last_seen };
+        let mut site = Self {
+            rows,
+            level: usage::FORMAT_VERSION,
+            wall: 10,
+            session,
+            writes: 0,
+            buckets,
+            quotas,
+            last_seen,
+        };
         (0..NAMES.len()).for_each(|number| site.take(number, &Step::RemoveOrCreate));
         let first = bucket(&site.rows, NAMES[0]).unwrap().unwrap().id;
         let put = |key| Envelope::repeatable(plain_put(first, &key_of(key), 1, <_>::default()));
@@ -250,7 +263,8 @@ impl Site {
     }
 
     fn command(&mut self, number: usize, step: &Step) -> Option<Command> {
-        let (name, is_upgraded) = (NAMES[number].to_owned(), format_version(&self.rows).unwrap() == 5);
+        let (name, is_upgraded) =
+            (NAMES[number].to_owned(), format_version(&self.rows).unwrap() == self.level);
         let Some(bucket) = bucket(&self.rows, &name).unwrap().map(|record| record.id) else {
             let settings =
                 NewBucket { ownership: Some(Ownership::BucketOwnerEnforced), ..NewBucket::default() };
@@ -277,7 +291,7 @@ impl Site {
             Step::RemoveOrCreate => DeleteBucket { name, id: bucket }.into(),
             Step::Count if is_upgraded => CountUsage { bucket }.into(),
             Step::Count => {
-                upgrade(&mut self.rows, self.wall, usage::FORMAT_VERSION);
+                upgrade(&mut self.rows, self.wall, self.level);
                 return None;
             }
             _ => return self.object_command(bucket, step),
@@ -296,6 +310,11 @@ impl Site {
         };
         match (self.rows.one(self.wall, command), written) {
             (Ok(_), Some(bucket)) => self.check_limits(bucket),
+            (Err(Rejection::QuotaExceeded(excess)), _)
+                if matches!(step, Step::Restore(_)) && self.level >= usage::CEILINGS_FORMAT_VERSION =>
+            {
+                assert!(matches!(excess.measure, Measure::Bytes | Measure::Objects), "{excess}");
+            }
             (Err(Rejection::QuotaExceeded(excess)), None) => panic!("{step:?} was rejected: {excess}"),
             _ => {}
         }
@@ -360,8 +379,11 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(crate::cases(1500)) })]
 
     #[test]
-    fn counters_are_exact_no_write_passes_a_quota_and_removed_bytes_keep_their_grace(steps in steps(0..3)) {
-        let mut site = Site::with_objects(0);
+    fn counters_are_exact_no_write_passes_a_quota_and_removed_bytes_keep_their_grace(
+        steps in steps(0..3),
+        level in prop::sample::select(vec![usage::FORMAT_VERSION, usage::CEILINGS_FORMAT_VERSION]),
+    ) {
+        let mut site = Site { level, ..Site::with_objects(0) };
         steps.iter().for_each(|(bucket, step)| site.take(*bucket, step));
         site.finish();
     }
@@ -402,4 +424,18 @@ fn a_write_that_just_fits_is_accepted_and_a_full_trash_stops_writes() {
     // Each overwrite adds 600 bytes to the trash, whose ceiling is 3,000.
     assert!((0..5).all(|_| put(2, 600).is_ok()));
     assert!(put(2, 600).unwrap_err().contains("more than 3 times the quota"));
+}
+
+#[test]
+fn a_hold_that_begins_after_the_trash_job_has_chosen_a_version_keeps_it() {
+    let mut site = Site::with_objects(1);
+    upgrade(&mut site.rows, site.wall, usage::CEILINGS_FORMAT_VERSION);
+    let bucket = bucket(&site.rows, NAMES[0]).unwrap().unwrap().id;
+    site.rows.one(20, delete(bucket, &key_of(0), <_>::default())).unwrap();
+    let (_, place, _) = all_trash(&site.rows, None, 1).unwrap().remove(0);
+
+    site.rows.one(30, StartHold).unwrap();
+    site.rows.one(40, EmptyTrash { bucket, places: vec![place] }).unwrap();
+
+    assert_eq!(all_trash(&site.rows, None, 1).unwrap().len(), 1);
 }
