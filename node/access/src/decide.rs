@@ -6,11 +6,12 @@ use mucura_types::{GroupRole, Ownership};
 use crate::capability::Intent;
 use crate::decision::{Decision, Reason};
 use crate::grant::grant_for;
-use crate::member::role_for;
+use crate::member::{plain_action, role_for};
 use crate::policy::{Action, Requester, Resource, Verdict};
 use crate::question::Question;
 use crate::rights::{AclOf, DecidingOwner, acl_right, deciding_owner};
 use crate::share::allowed_by_share;
+use crate::{link, self_service};
 
 /// Decides whether an action is allowed. A `Deny` statement that applies refuses it, whatever else allows it.
 /// Otherwise one `Allow` statement, ownership, one grant or one share is enough to allow it.
@@ -21,8 +22,11 @@ pub fn decide(question: &Question<'_>) -> Decision {
     if !question.limits.capabilities.iter().all(|capabilities| capabilities.covers(question)) {
         return Decision::refuse(Reason::OutsideCapabilities);
     }
-    if question.requester == Requester::Operator {
-        return Decision::allow(Reason::Operator);
+    match question.requester {
+        Requester::Operator => return Decision::allow(Reason::Operator),
+        Requester::Visitor => return link::decide_for_visitor(question),
+        _ if question.action.is_self_service() => return self_service::decide(question),
+        Requester::Anonymous | Requester::User { .. } | Requester::Service(_) => {}
     }
     let mut refusal = Reason::NothingAllows;
     match question.verdict() {
@@ -44,7 +48,7 @@ pub fn decide(question: &Question<'_>) -> Decision {
         DecidingOwner::Object | DecidingOwner::Either => question.object_owner(),
     };
     if let Some(role) = question.requester.role_in(owner).filter(|role| *role >= role_for(question.action)) {
-        return Decision::allow(Reason::MemberOfOwner(role));
+        return unless_plain_action_is_denied(question, Reason::MemberOfOwner(role));
     }
     match grant(question) {
         Granted::Yes(reason) => return Decision::allow(reason),
@@ -52,7 +56,8 @@ pub fn decide(question: &Question<'_>) -> Decision {
         Granted::No => {}
     }
     // Shares come last, because a listing that only they allow is incomplete.
-    allowed_by_share(question).map_or(Decision::refuse(refusal), Decision::allow)
+    allowed_by_share(question)
+        .map_or(Decision::refuse(refusal), |reason| unless_plain_action_is_denied(question, reason))
 }
 
 /// Decides whether a requester may learn that an object, version or upload does not exist. A requester who
@@ -80,14 +85,17 @@ pub fn decide_missing(question: &Question<'_>) -> Decision {
     if listing.reason == Reason::LeadsToShare { Decision::refuse(Reason::NothingAllows) } else { listing }
 }
 
-fn owns_bucket(question: &Question<'_>) -> bool {
-    let owner = question.bucket.owner;
-    question.requester.is_user(owner) || question.requester.role_in(owner) == Some(GroupRole::Manager)
+/// Allows what a role or a share covers, unless the policy denies the corresponding plain action.
+fn unless_plain_action_is_denied(question: &Question<'_>, reason: Reason) -> Decision {
+    match question.denial_as(plain_action(question.action).as_slice()) {
+        Some(denial) if !question.owns_bucket() => Decision::refuse(denial),
+        _ => Decision::allow(reason),
+    }
 }
 
 /// Whether the bucket's owner manages its policy, which no policy can forbid.
 fn is_owner_managing_policy(question: &Question<'_>) -> bool {
-    owns_bucket(question)
+    question.owns_bucket()
         && matches!(
             question.action,
             Action::GetBucketPolicy | Action::PutBucketPolicy | Action::DeleteBucketPolicy
@@ -96,8 +104,8 @@ fn is_owner_managing_policy(question: &Question<'_>) -> bool {
 
 /// Why an `Allow` statement that applies has no effect, if it has none.
 fn why_policy_has_no_effect(question: &Question<'_>) -> Option<Reason> {
-    let stranger =
-        matches!(question.requester, Requester::Anonymous | Requester::User { .. }) && !owns_bucket(question);
+    let stranger = matches!(question.requester, Requester::Anonymous | Requester::User { .. })
+        && !question.owns_bucket();
     let restricted = question.bucket.block.restrict_public_buckets
         && stranger
         && question.bucket.policy.is_some_and(|policy| policy.is_public());
@@ -117,7 +125,7 @@ fn ownership(question: &Question<'_>) -> Option<Reason> {
             None => Reason::OwnsBucket,
         });
     }
-    if decider != DecidingOwner::Object && owns_bucket(question) {
+    if decider != DecidingOwner::Object && question.owns_bucket() {
         let is_owner = question.requester.is_user(question.bucket.owner);
         return Some(if is_owner { Reason::OwnsBucket } else { Reason::MemberOfOwner(GroupRole::Manager) });
     }

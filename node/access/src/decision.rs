@@ -71,6 +71,12 @@ pub enum Reason {
     LeadsToShare,
     /// Refused: the credential came from a link, which does not cover the request.
     OutsideLink,
+    /// Allowed: a link covers it, and its maker may do it.
+    Linked,
+    /// Refused: only the owner, or a member of the owning group with this role, may use the trash or share.
+    NeedsRole(GroupRole),
+    /// Refused: the trash and sharing are closed to access keys and tokens.
+    NeedsLogin,
 }
 
 impl Reason {
@@ -122,6 +128,11 @@ impl fmt::Display for Reason {
                 f.write_str("the listing shows only the folders that are shared with the caller")
             }
             Self::OutsideLink => f.write_str("the link does not cover it"),
+            Self::Linked => f.write_str("the link covers it, and its maker may do it"),
+            Self::NeedsRole(role) => {
+                write!(f, "only the owner of the bucket, or a {role} of its group, may do it")
+            }
+            Self::NeedsLogin => f.write_str("it needs a login, so an access key or a token cannot do it"),
             Self::OutsideSessionPolicy => f.write_str("the session policy does not allow it"),
             Self::SessionPolicyDenies { statement } => {
                 write!(f, "denied by statement {statement} of the session policy")

@@ -17,12 +17,14 @@ mod decision;
 mod grant;
 mod guard;
 mod limits;
+mod link;
 mod member;
 pub mod policy;
 mod question;
 mod request_context;
 mod resolve;
 mod rights;
+mod self_service;
 mod share;
 
 pub use canned::expand_canned;
@@ -34,11 +36,12 @@ pub use guard::{
     bucket_is_public, check_acl_supported, check_bucket_acl_fits, check_public_acl, check_public_policy,
 };
 pub use limits::Limits;
+pub use link::{LinkLimit, LinkMaker};
 pub use question::{BucketFacts, ObjectFacts, Question};
 pub use request_context::{RequestFacts, context_of, set_request_retention, set_request_tags};
 pub use resolve::resolve;
 pub use rights::AclOf;
-pub use share::{LinkLimit, SharedFolder};
+pub use share::SharedFolder;
 
 pub use crate::policy::{Action, Context, Requester, Resource};
 

@@ -6,9 +6,9 @@ use mucura_types::{BucketId, ScopePart};
 
 use crate::capability::Capabilities;
 use crate::decision::Reason;
+use crate::link::LinkLimit;
 use crate::member::{Use, use_of};
 use crate::policy::{Action, Policy, PolicyQuestion, Verdict};
-use crate::share::LinkLimit;
 
 /// What a credential is limited to. Limits never grant anything: the user must also have the permission.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -44,6 +44,7 @@ fn ask(
     let resource = Resource { bucket: "runs", key };
     let question = Question {
         intent: crate::Intent::Plain,
+        has_login: false,
         requester,
         limits,
         action,

@@ -31,7 +31,8 @@ pub(crate) fn use_of(action: Action) -> Use {
         | Action::GetObjectRetention
         | Action::GetObjectLegalHold
         | Action::GetObjectTorrent
-        | Action::GetObjectVersionTorrent => Use::Read,
+        | Action::GetObjectVersionTorrent
+        | Action::ListTrash => Use::Read,
         Action::PutObject
         | Action::DeleteObject
         | Action::DeleteObjectVersion
@@ -40,7 +41,8 @@ pub(crate) fn use_of(action: Action) -> Use {
         | Action::DeleteObjectTagging
         | Action::DeleteObjectVersionTagging
         | Action::AbortMultipartUpload
-        | Action::ListMultipartUploadParts => Use::Write,
+        | Action::ListMultipartUploadParts
+        | Action::RestoreFromTrash => Use::Write,
         _ => Use::Manage,
     }
 }
@@ -48,8 +50,26 @@ pub(crate) fn use_of(action: Action) -> Use {
 /// The lowest role with which a member may do this in a bucket of the group.
 pub(crate) fn role_for(action: Action) -> GroupRole {
     match use_of(action) {
+        _ if action == Action::ListTrash => GroupRole::Writer,
         Use::Locate | Use::Read => GroupRole::Reader,
         Use::Write => GroupRole::Writer,
         Use::Manage => GroupRole::Manager,
     }
+}
+
+/// The plain action whose `Deny` also stops this one, for those whom only a role or a share allows it. The owner has
+/// never granted them the actions on versions by name.
+pub(crate) fn plain_action(action: Action) -> Option<Action> {
+    Some(match action {
+        Action::ListBucketVersions | Action::ListBucketMultipartUploads => Action::ListBucket,
+        Action::GetObjectVersion => Action::GetObject,
+        Action::GetObjectVersionAcl => Action::GetObjectAcl,
+        Action::GetObjectVersionAttributes => Action::GetObjectAttributes,
+        Action::GetObjectVersionTagging => Action::GetObjectTagging,
+        Action::GetObjectVersionTorrent => Action::GetObjectTorrent,
+        Action::DeleteObjectVersion => Action::DeleteObject,
+        Action::PutObjectVersionTagging => Action::PutObjectTagging,
+        Action::DeleteObjectVersionTagging => Action::DeleteObjectTagging,
+        _ => return None,
+    })
 }

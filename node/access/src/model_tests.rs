@@ -103,6 +103,7 @@ impl World {
             };
             decide(&Question {
                 intent: crate::Intent::Plain,
+                has_login: false,
                 limits: crate::Limits::NONE,
                 requester,
                 action,

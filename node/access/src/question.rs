@@ -1,8 +1,9 @@
 //! The input of a decision: the requester, the action, and the facts about bucket and object that count.
 
-use mucura_types::{Acl, BucketId, Ownership, PublicAccessBlock, UserId};
+use mucura_types::{Acl, BucketId, GroupRole, Ownership, PublicAccessBlock, UserId};
 
 use crate::capability::Intent;
+use crate::decision::Reason;
 use crate::limits::Limits;
 use crate::policy::{Action, Context, Policy, PolicyQuestion, Requester, Resource, Verdict};
 use crate::share::SharedFolder;
@@ -14,6 +15,8 @@ pub struct Question<'a> {
     pub requester: Requester<'a>,
     /// The limits of the credential that signed the request.
     pub limits: &'a Limits,
+    /// Whether a person has signed in at this site, as opposed to a program with a key or a token.
+    pub has_login: bool,
     pub action: Action,
     pub intent: Intent<'a>,
     /// Has a key if and only if the action is one on objects.
@@ -61,6 +64,20 @@ impl<'a> Question<'a> {
     /// What the policy of the bucket says; `Silent` if it has none.
     pub(super) fn verdict(&self) -> Verdict {
         self.bucket.policy.map_or(Verdict::Silent, |policy| policy.evaluate(&self.for_policy()))
+    }
+
+    /// The statement that denies this request as one of these actions, if any does.
+    pub(super) fn denial_as(&self, actions: &[Action]) -> Option<Reason> {
+        actions.iter().find_map(|&action| match (Self { action, ..*self }).verdict() {
+            Verdict::Deny(by) => Some(Reason::PolicyDenies(by)),
+            Verdict::Allow(_) | Verdict::Silent => None,
+        })
+    }
+
+    /// Whether the requester owns the bucket, or manages the group that does.
+    pub(super) fn owns_bucket(&self) -> bool {
+        let owner = self.bucket.owner;
+        self.requester.is_user(owner) || self.requester.role_in(owner) == Some(GroupRole::Manager)
     }
 
     pub(super) fn for_policy(&self) -> PolicyQuestion<'a> {

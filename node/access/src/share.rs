@@ -1,10 +1,8 @@
-//! What shares allow their recipients, and what links are limited to.
-
-use mucura_types::BucketId;
+//! What shares allow their recipients.
 
 use crate::decision::Reason;
 use crate::member::{Use, use_of};
-use crate::policy::{Action, PolicyQuestion, Requester};
+use crate::policy::{Action, Requester};
 use crate::question::Question;
 
 /// A folder of a bucket that is shared with the requester.
@@ -33,35 +31,4 @@ pub(crate) fn allowed_by_share(question: &Question<'_>) -> Option<Reason> {
     }
     let is_above = question.shares.iter().any(|share| share.prefix.starts_with(name));
     (question.action == Action::ListBucket && is_above).then_some(Reason::LeadsToShare)
-}
-
-/// All that the holder of a link can do. It never includes old versions.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LinkLimit {
-    pub bucket: BucketId,
-    /// One object, or a folder, which is empty or ends with a slash.
-    pub path: String,
-    pub is_drop_box: bool,
-}
-
-impl LinkLimit {
-    pub fn is_folder(&self) -> bool {
-        self.path.is_empty() || self.path.ends_with('/')
-    }
-
-    pub(crate) fn covers(&self, question: &PolicyQuestion<'_>, bucket: Option<BucketId>) -> bool {
-        let name = question.resource.key.unwrap_or_else(|| question.listed_prefix());
-        let is_inside = if self.is_folder() { name.starts_with(&self.path) } else { name == self.path };
-        bucket == Some(self.bucket)
-            && match question.action {
-                Action::GetBucketLocation => true,
-                Action::GetObject => is_inside && !self.is_drop_box,
-                Action::ListBucket => is_inside && !self.is_drop_box && self.is_folder(),
-                Action::PutObject | Action::AbortMultipartUpload | Action::ListMultipartUploadParts => {
-                    // The owner's tools would resolve such a key to a place outside the visitor's folder.
-                    is_inside && self.is_drop_box && !name.split(['/', '\\']).any(|part| part == "..")
-                }
-                _ => false,
-            }
-    }
 }

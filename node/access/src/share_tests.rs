@@ -5,8 +5,8 @@ use proptest::prelude::*;
 
 use crate::policy::{Action, Level, Policy};
 use crate::{
-    BucketFacts, Context, Intent, Limits, LinkLimit, Question, Reason, Requester, Resource, SharedFolder,
-    decide, decide_missing,
+    BucketFacts, Context, Intent, Limits, LinkLimit, LinkMaker, Question, Reason, Requester, Resource,
+    SharedFolder, decide, decide_missing,
 };
 
 const OWNER: Requester<'_> = Requester::User { id: UserId(7), name: "ada", groups: &[] };
@@ -44,6 +44,7 @@ impl Case<'_> {
         };
         let question = Question {
             intent: Intent::Plain,
+            has_login: false,
             requester: self.requester,
             limits: self.limits,
             action,
@@ -102,9 +103,11 @@ proptest! {
     ) {
         let is_folder = linked.is_empty() || linked.ends_with('/');
         let is_inside = bucket == 1 && if is_folder { path.starts_with(&linked) } else { path == linked };
-        let link = Some(LinkLimit { bucket: BucketId(bucket), path: linked, is_drop_box });
+        let Requester::User { id, name, .. } = OWNER else { unreachable!() };
+        let maker = LinkMaker { id, name: name.to_owned(), groups: Vec::new() };
+        let link = Some(LinkLimit { bucket: BucketId(bucket), path: linked, is_drop_box, maker });
         let limits = Limits { link, ..Limits::default() };
-        let case = Case { requester: OWNER, shares: &[], limits: &limits, policy: None };
+        let case = Case { requester: Requester::Visitor, shares: &[], limits: &limits, policy: None };
         let (reason, learns_of_absence) = case.ask(action, &path);
 
         let expected = is_inside && match action {

@@ -50,6 +50,7 @@ impl World {
         let key = (action.level() == crate::policy::Level::Object).then_some("a/b");
         Question {
             intent: crate::Intent::Plain,
+            has_login: true,
             requester,
             limits: crate::Limits::NONE,
             action,

@@ -58,7 +58,7 @@ actions! {
         PutInventoryConfiguration PutLifecycleConfiguration PutMetricsConfiguration
         PutReplicationConfiguration TagResource UntagResource
         UpdateBucketMetadataInventoryTableConfiguration
-        UpdateBucketMetadataJournalTableConfiguration ;
+        UpdateBucketMetadataJournalTableConfiguration ListTrash PutTrashPeriod ;
     Object:
         AbortMultipartUpload BypassGovernanceRetention DeleteObject DeleteObjectTagging
         DeleteObjectVersion DeleteObjectVersionTagging GetObject GetObjectAcl GetObjectAttributes
@@ -67,10 +67,23 @@ actions! {
         GetObjectVersionTagging GetObjectVersionTorrent InitiateReplication ListMultipartUploadParts
         ObjectOwnerOverrideToBucketOwner PutObject PutObjectAcl PutObjectLegalHold
         PutObjectRetention PutObjectTagging PutObjectVersionAcl PutObjectVersionTagging
-        ReplicateDelete ReplicateObject ReplicateTags RestoreObject UpdateObjectEncryption ;
+        ReplicateDelete ReplicateObject ReplicateTags RestoreObject UpdateObjectEncryption
+        CreateLink CreateShare RestoreFromTrash ;
 }
 
 impl Action {
+    /// Whether this is one of Mucura's actions on the trash and on sharing, which AWS does not have.
+    pub fn is_self_service(self) -> bool {
+        matches!(
+            self,
+            Self::ListTrash
+                | Self::RestoreFromTrash
+                | Self::PutTrashPeriod
+                | Self::CreateShare
+                | Self::CreateLink
+        )
+    }
+
     /// The action with this name in policies, such as `s3:GetObject`, in upper or lower case.
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.iter().copied().find(|action| action.as_str().eq_ignore_ascii_case(name))

@@ -37,11 +37,23 @@ impl Context {
             Requester::Service(name) => {
                 set("aws:PrincipalServiceName", name);
             }
+            Requester::Visitor => {
+                set("aws:PrincipalType", "Link");
+                set("aws:userid", "link");
+            }
             Requester::Operator => {}
         }
         let service = matches!(requester, Requester::Service(_));
         set("aws:PrincipalIsAWSService", if service { "true" } else { "false" });
         set("aws:ViaAWSService", "false");
+        context
+    }
+
+    /// The context that the same request would have if `other` had sent it.
+    #[must_use]
+    pub(crate) fn sent_by(&self, other: Requester<'_>) -> Self {
+        let mut context = self.clone();
+        context.values.extend(Self::of(other).values);
         context
     }
 

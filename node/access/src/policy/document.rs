@@ -110,9 +110,9 @@ impl Policy {
         self.statements.iter().any(|statement| statement.may_allow(requester, action))
     }
 
-    /// Whether the policy has a `Deny` statement.
-    pub fn denies_anything(&self) -> bool {
-        self.statements.iter().any(|statement| statement.effect == Effect::Deny)
+    /// Whether the policy names an action on the trash or on sharing. Nodes before format version 9 cannot read it then.
+    pub fn names_self_service_action(&self) -> bool {
+        self.statements.iter().any(|statement| statement.names_self_service)
     }
 
     /// Whether the policy allows or denies the request. One `Deny` statement that applies outweighs every

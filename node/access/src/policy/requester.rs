@@ -17,6 +17,8 @@ pub enum Requester<'a> {
     Service(&'a str),
     /// An operator of the site, who may do everything.
     Operator,
+    /// Somebody who has opened a link. No policy or grant that names a user means a visitor.
+    Visitor,
 }
 
 impl Requester<'_> {

@@ -47,6 +47,8 @@ pub(super) struct Statement {
     actions: BTreeSet<Action>,
     /// An entry of `Action` whose actions are on none of the resources.
     idle_action: Option<String>,
+    /// Whether an entry of `Action` or `NotAction` stands only for actions of the self-service API.
+    pub(super) names_self_service: bool,
     resources: Listed<ResourcePattern>,
     pub(super) conditions: Vec<Condition>,
 }
@@ -98,12 +100,27 @@ impl Statement {
         };
         let actions = read_actions(&action_names)?;
         let idle_action = idle_action(&action_names, &resources)?;
+        let (Listed::These(names) | Listed::AllBut(names)) = &action_names;
+        let names_self_service = names
+            .iter()
+            .flat_map(|name| actions_of(name))
+            .any(|all| all.iter().all(|action| action.is_self_service()));
         let conditions = match members.condition {
             Some(block) => Condition::parse_all(block, variables)?,
             None => Vec::new(),
         };
         let sid = members.sid.filter(|sid| !sid.is_empty()).map(str::to_owned);
-        Ok(Self { number, sid, effect, principals, actions, idle_action, resources, conditions })
+        Ok(Self {
+            number,
+            sid,
+            effect,
+            principals,
+            actions,
+            idle_action,
+            names_self_service,
+            resources,
+            conditions,
+        })
     }
 
     /// An entry of `Action` that allows or denies nothing, because its actions are on none of the resources:
@@ -204,7 +221,12 @@ fn read_actions(names: &Listed<&str>) -> Result<BTreeSet<Action>, S3Error> {
     }
     Ok(match names {
         Listed::These(_) => named,
-        Listed::AllBut(_) => Action::ALL.iter().copied().filter(|action| !named.contains(action)).collect(),
+        // A policy that denies everything but reading must not stop the bucket's links.
+        Listed::AllBut(_) => Action::ALL
+            .iter()
+            .copied()
+            .filter(|action| !named.contains(action) && !action.is_self_service())
+            .collect(),
     })
 }
 
