@@ -131,7 +131,7 @@ fn root_parent(access_key: &str) -> Parent {
     Parent::Root(hash)
 }
 
-fn root(accounts: &Accounts<'_>, access_key: &str) -> Principal {
+pub(crate) fn root(accounts: &Accounts<'_>, access_key: &str) -> Principal {
     let credential =
         credential(accounts, CredentialKind::AccessKey, root_parent(access_key), &Generations::new());
     Principal {
@@ -285,7 +285,7 @@ pub(crate) fn limits(
 }
 
 /// The principal that a request of this user would have, and why it would be denied, for `policy explain`.
-/// Without an access key, the user has a credential without a scope.
+/// Without an access key or a session policy, the user has a login.
 pub fn supposed(
     accounts: &Accounts<'_>,
     user: UserId,
@@ -303,7 +303,12 @@ pub fn supposed(
                 of_key(accounts, &standing, key, CredentialKind::AccessKey)?
             }
             None => {
-                let (kind, parent) = (CredentialKind::AccessKey, Parent::Key(String::new()));
+                let kind = if session_policy.is_some() {
+                    CredentialKind::SessionToken
+                } else {
+                    CredentialKind::LoginKey
+                };
+                let parent = Parent::Key(String::new());
                 let credential = credential(accounts, kind, parent, &standing.generations);
                 (principal(accounts, &standing, credential, Vec::new())?, standing.denial(accounts.now))
             }

@@ -8,9 +8,10 @@ use mucura_types::{BucketId, UserId};
 
 use crate::DAY_MS;
 use crate::error::AccountError;
-use crate::keys;
+
 use crate::plan::Plan;
 use crate::standing::Standing;
+use crate::{keys, shares};
 
 const PAGE_ENTRIES: usize = 500;
 const STEPS_MAX: usize = 500;
@@ -54,6 +55,7 @@ pub fn page(
             || is_orphan
             || is_of_removed_bucket(plan, &entry)?
             || !is_known_site(plan.view, plan.site, subject.site())?
+            || (entry.id.kind == Kind::Share && shares::clean_up(plan, &entry)?)
         {
             dropped.push(entry.id);
         } else if settled != Some(subject)

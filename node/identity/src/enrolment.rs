@@ -134,7 +134,7 @@ fn suggested_name(names: &[String]) -> String {
             .split(|c: char| !(c.is_ascii_alphanumeric() || "._".contains(c)))
             .filter(|word| !word.is_empty());
         let name: String = words.collect::<Vec<_>>().join("-").chars().take(40).collect();
-        users::check_name(&name).is_ok().then_some(name)
+        crate::names::check_form(&name).is_ok().then_some(name)
     };
     names.iter().find_map(clean).unwrap_or_else(|| "member".to_owned())
 }
@@ -146,7 +146,7 @@ fn enrol(
 ) -> Result<(Link, Created), AccountError> {
     let name = match name {
         Some(name) => name.to_owned(),
-        None => users::first_free(&enrolment.name, |name| users::is_free(plan, name))?,
+        None => crate::names::first_free(plan, &enrolment.name)?,
     };
     let created = users::create(plan, (&name, &enrolment.email), &enrolment.account, true)?;
     plan.put(created.id, &enrolment.identity, Value::Identity { linked: plan.now });

@@ -10,6 +10,7 @@ use mucura_types::{GroupRole, Membership, UserId};
 
 use crate::accounts::{Accounts, check_text};
 use crate::error::AccountError;
+use crate::names::{self, Bearer};
 use crate::plan::Plan;
 use crate::principal::Principal;
 use crate::standing::Standing;
@@ -150,12 +151,12 @@ pub fn create(
     manager: Option<UserId>,
     replicate: bool,
 ) -> Result<Created, AccountError> {
-    let id = users::create_record(plan, name, "")?;
+    let id = users::create_record(plan, name, "", Bearer::Group)?;
     plan.put(id, "", Value::Group);
     if let Some(manager) = manager {
         set_member(plan, id, manager, Some(GroupRole::Manager))?;
     }
-    let bucket = users::free_bucket_name(plan, "group", name)?;
+    let bucket = names::bucket_name(name, Bearer::Group);
     create_bucket(plan, id, &bucket, replicate)?;
     Ok(Created { id, name: name.to_owned(), bucket })
 }

@@ -19,13 +19,17 @@ pub mod cleanup;
 pub mod device;
 pub mod enrolment;
 mod error;
+mod grant;
 pub mod groups;
+pub mod home_quotas;
 pub mod identities;
 pub mod issuers;
 pub mod jwt;
 pub mod keys;
+pub mod link_urls;
 pub mod links;
 pub mod macaroon;
+pub mod names;
 pub mod operators;
 pub mod password;
 mod plan;
@@ -36,15 +40,19 @@ pub mod sessions;
 pub mod shares;
 pub mod signed;
 mod standing;
+pub mod trash;
 pub mod users;
 pub mod vos;
 pub mod wlcg;
 
 pub use accounts::{Accounts, Vault};
 pub use error::{AccountError, Denial};
+pub use grant::Caller;
 pub use plan::Plan;
 pub use policy_cache::PolicyCache;
-pub use principal::{ANONYMOUS_USER, Credential, CredentialKind, Principal, ROOT_NAME, ROOT_USER};
+pub use principal::{
+    ANONYMOUS_NAME, ANONYMOUS_USER, Credential, CredentialKind, Principal, ROOT_NAME, ROOT_USER,
+};
 pub use standing::Standing;
 
 const MINUTE_MS: u64 = 60_000;

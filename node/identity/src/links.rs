@@ -1,26 +1,28 @@
 //! Links for people without an account, and drop boxes.
 //!
 //! A link is a share for whoever has its secret, of which only a hash is stored. Opening it yields a session token.
-//! That token acts as the bucket's owner within the limits of the link, and ends with the link.
+//! Its holder is a requester of its own, and each request looks up the link and what its maker may do now.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use mucura_access::LinkLimit;
+use mucura_access::{Action, LinkLimit, LinkMaker};
 use mucura_metadata::accounts::{Audience, Generations, Kind, Value, entries_named, indexed};
-use mucura_metadata::usage::Quota;
+use mucura_metadata::usage::{Class, Quota, default_quota};
 use mucura_metadata::{ListQuery, current_version, list_objects};
 use mucura_s3_wire::time::amz_date;
-use mucura_types::GroupRole;
+use mucura_types::units::SizeUnits;
+use mucura_types::{GroupRole, PlantedBug, is_planted};
 
 use crate::accounts::{Accounts, to_text};
 use crate::authenticate::{credential, limits, of_token};
 use crate::error::{AccountError, Denial};
+use crate::grant::Caller;
 use crate::plan::Plan;
-use crate::principal::{Credential, CredentialKind, Parent, Principal};
+use crate::principal::{ANONYMOUS_NAME, ANONYMOUS_USER, Credential, CredentialKind, Parent, Principal};
 use crate::sessions::{self, LIFETIME_MAX_MS, NewSession, TemporaryCredentials};
 use crate::shares::{self, KnownShare};
 use crate::standing::Standing;
-use crate::{buckets, groups, macaroon, quotas, users};
+use crate::{groups, link_urls, macaroon, quotas, users};
 
 /// For how long a link works unless its maker chooses otherwise.
 pub const DEFAULT_LIFETIME_S: u64 = 30 * 86_400;
@@ -63,14 +65,23 @@ pub fn create_drop_box(
     quotas::check_enabled(plan)?;
     new.check(plan)?;
     shares::check_count(plan, caller.user)?;
-    let quota = Quota { bytes: Some(bytes), objects: Some(DROP_BOX_OBJECTS), buckets: None };
+    // The quota of the new bucket takes the place of the operator's default, so it must not be higher.
+    let default = default_quota(plan.view, plan.site, Class::Bucket)?.effective();
+    if let Some(limit) = default.bytes.filter(|limit| bytes > *limit) {
+        let limit = SizeUnits::of(limit).format(limit);
+        return Err(AccountError::Invalid(format!(
+            "a bucket can hold at most {limit} at this site; make the drop box smaller"
+        )));
+    }
+    let objects = default.objects.map_or(DROP_BOX_OBJECTS, |limit| limit.min(DROP_BOX_OBJECTS));
+    let quota = Quota { bytes: Some(bytes), objects: Some(objects), buckets: None };
     groups::create_enforced_bucket(plan, caller.user, &new.bucket, quota, false)
 }
 
 /// Makes a link. Returns its id and its secret.
 pub fn create(
     plan: &mut Plan<'_>,
-    caller: &Principal,
+    caller: &Caller,
     new: &NewLink,
     password_hash: Option<&str>,
 ) -> Result<(String, String), AccountError> {
@@ -79,7 +90,8 @@ pub fn create(
             format!("there is no bucket {}; to create a drop box, give its size with --bytes", new.bucket);
         return Err(AccountError::NotFound(message));
     }
-    let bucket = buckets::looked_after(plan, caller, &new.bucket, GroupRole::Manager)?;
+    let granted = |path: &str| shares::grant(plan, caller, Action::CreateLink, (&new.bucket, path));
+    let bucket = granted(&new.path)?.bucket().clone();
     let lifetime_s = new.check(plan)?;
     if bucket.public_access.is_some_and(|block| block.block_public_policy || block.restrict_public_buckets) {
         return Err(AccountError::Forbidden(format!(
@@ -107,18 +119,12 @@ pub fn create(
             )));
         }
     }
+    let grant = granted(&path)?;
     let secret = URL_SAFE_NO_PAD.encode(plan.random::<16>()?);
-    let generations = users::user(plan, caller.user)?.generations;
+    let generations = users::user(plan, caller.principal.user)?.generations;
     let audience =
         Audience::Link { is_drop_box: new.is_drop_box, openings_max: new.openings_max, generations };
-    let id = shares::store(
-        plan,
-        (caller, &bucket),
-        (&name_of(&secret), password_hash),
-        path,
-        audience,
-        Some(lifetime_s),
-    )?;
+    let id = shares::store(plan, &grant, (&name_of(&secret), password_hash), audience, Some(lifetime_s))?;
     Ok((id, secret))
 }
 
@@ -128,6 +134,7 @@ pub struct Link {
     pub known: KnownShare,
     pub is_drop_box: bool,
     pub openings_max: Option<u64>,
+    maker: LinkMaker,
 }
 
 impl Link {
@@ -142,16 +149,27 @@ impl Link {
         Ok(known.map(|known| Self::of(accounts, known)).transpose()?.flatten())
     }
 
-    /// `None` if the share is no link, or if its maker's account or the bucket's public access block stops it.
+    /// `None` if the share is no link, or if its maker's account or role, or the bucket's public access block stops it.
     pub fn of(accounts: &Accounts<'_>, known: KnownShare) -> Result<Option<Self>, AccountError> {
         let Audience::Link { is_drop_box, openings_max, generations } = known.share.audience.clone() else {
             return Ok(None);
         };
         let is_active =
-            |maker: Standing| maker.denial(accounts.now).is_none() && !maker.has_revoked(&generations);
+            |maker: &Standing| maker.denial(accounts.now).is_none() && !maker.has_revoked(&generations);
         let is_blocked = known.bucket.public_access.is_some_and(|block| block.restrict_public_buckets);
-        let works = !is_blocked && Standing::of(accounts, known.share.maker)?.is_some_and(is_active);
-        Ok(works.then_some(Self { known, is_drop_box, openings_max }))
+        let Some(maker) =
+            Standing::of(accounts, known.share.maker)?.filter(|maker| !is_blocked && is_active(maker))
+        else {
+            return Ok(None);
+        };
+        let groups = groups::memberships(accounts, maker.id, &maker.asserted(accounts.now))?;
+        let (mut maker, owner) =
+            (LinkMaker { id: maker.id, name: maker.record.name, groups }, known.bucket.owner);
+        if is_planted(PlantedBug::LinkOutlivesRole) {
+            maker.id = owner;
+        }
+        let has_role = maker.id == owner || maker.requester().role_in(owner) == Some(GroupRole::Manager);
+        Ok(has_role.then_some(Self { known, is_drop_box, openings_max, maker }))
     }
 
     /// Whether the link opens without a form, so that a plain GET can use it.
@@ -179,6 +197,16 @@ impl Link {
         }
         Ok(())
     }
+}
+
+/// The link that a URL belongs to, also if it is stopped. The URL can be that of the link, or that of a visit.
+pub fn with_url(accounts: &Accounts<'_>, url: &str) -> Result<Option<KnownShare>, AccountError> {
+    let Some(secret) = link_urls::find_secret(url).and_then(|range| url.get(range)) else { return Ok(None) };
+    let name = match macaroon::open(accounts, secret).map(|signed| signed.value.parent) {
+        Ok(Parent::Link { name, .. }) => name,
+        _ => name_of(secret),
+    };
+    Ok(shares::in_force(accounts, indexed(accounts.view, Kind::Share, Some(&name))?)?.pop())
 }
 
 fn gone() -> AccountError {
@@ -220,17 +248,17 @@ pub fn open(plan: &mut Plan<'_>, secret: &str) -> Result<String, AccountError> {
 /// The principal of a credential whose parent is a link, by the present state of that link.
 pub(crate) fn principal(accounts: &Accounts<'_>, credential: Credential) -> Result<Principal, AccountError> {
     let Parent::Link { name, folder } = &credential.parent else { return Err(Denial::InvalidToken.into()) };
-    let Link { known, is_drop_box, .. } = Link::named(accounts, name)?.ok_or(Denial::TokenRevoked)?;
+    let Link { known, is_drop_box, maker, .. } = Link::named(accounts, name)?.ok_or(Denial::TokenRevoked)?;
     let mut limits = limits(accounts, &credential, Vec::new())?;
     limits.link = Some(LinkLimit {
         bucket: known.bucket.id,
         path: format!("{}{folder}", known.share.path),
         is_drop_box,
+        maker,
     });
-    let user = known.bucket.owner;
     Ok(Principal {
-        user,
-        name: accounts.name_of(user)?.unwrap_or_default(),
+        user: ANONYMOUS_USER,
+        name: ANONYMOUS_NAME.to_owned(),
         groups: Vec::new(),
         limits,
         credential,

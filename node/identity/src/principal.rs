@@ -10,11 +10,14 @@ use crate::accounts::Accounts;
 use crate::error::AccountError;
 
 /// The operator, whose access key is in the configuration file.
-pub const ROOT_USER: UserId = UserId(1);
+pub const ROOT_USER: UserId = UserId::ROOT;
 /// The name under which [`ROOT_USER`] is listed.
 pub const ROOT_NAME: &str = "root";
-/// Stands for clients that do not sign their requests, where something must have an owner.
+/// Stands for clients that do not sign their requests and for the visitors of links, where something must have a user.
 pub const ANONYMOUS_USER: UserId = UserId(2);
+
+/// The name under which [`ANONYMOUS_USER`] is listed.
+pub const ANONYMOUS_NAME: &str = "anonymous";
 /// New keys and identities need a sign-in that is at most this old.
 const RECENT_MS: u64 = 10 * MINUTE_MS;
 
@@ -88,6 +91,7 @@ impl Principal {
     /// The caller as access decisions see it.
     pub fn requester(&self) -> Requester<'_> {
         match self.user {
+            _ if self.limits.link.is_some() => Requester::Visitor,
             ROOT_USER => Requester::Operator,
             id => Requester::User { id, name: &self.name, groups: &self.groups },
         }
@@ -121,12 +125,17 @@ impl Principal {
         }
     }
 
+    /// Whether a person has signed in at this site, in a browser or with `mucuractl login`.
+    pub fn has_login_at(&self, site: SiteId) -> bool {
+        let is_person =
+            matches!(self.credential.kind, CredentialKind::BrowserSession { .. } | CredentialKind::LoginKey);
+        is_person && self.credential.site == site
+    }
+
     /// Fails unless the person has signed in at this site. Access keys and session tokens manage nothing, as
     /// jobs carry them and linked sites know their secrets.
     pub fn check_signed_in_here(&self, accounts: &Accounts<'_>) -> Result<(), AccountError> {
-        let kind = self.credential.kind;
-        let is_person = matches!(kind, CredentialKind::BrowserSession { .. } | CredentialKind::LoginKey);
-        if is_person && self.credential.site == accounts.site {
+        if self.has_login_at(accounts.site) {
             return Ok(());
         }
         Err(AccountError::Forbidden("this needs a sign-in at this site".to_owned()))

@@ -4,26 +4,32 @@
 
 use std::collections::BTreeMap;
 
-use mucura_access::SharedFolder;
+use mucura_access::{Action, SharedFolder};
 use mucura_metadata::accounts::{
-    Audience, Entry, EntryId, Kind, Share, Value, entries_of, indexed_by_prefix,
+    Audience, Entry, EntryId, Kind, Share, Value, entries_named, entries_of, indexed_by_prefix,
 };
-use mucura_metadata::{BucketRecord, bucket_name};
-use mucura_types::{BucketId, GroupRole, UserId};
+use mucura_metadata::{BucketRecord, bucket_name, exchange, lost_sites, peers};
+use mucura_types::{BucketId, GroupRole, Timestamp, UserId};
 
 use crate::accounts::{Accounts, check_text};
 use crate::error::AccountError;
+use crate::grant::{BucketGrant, Caller};
 use crate::plan::Plan;
 use crate::principal::Principal;
-use crate::{buckets, users};
+use crate::{DAY_MS, buckets, links, names, quotas, users};
 
 /// How many shares and links one user or group can have at a time.
 pub const SHARES_MAX: usize = 1000;
+/// How many records of shares and links one user or group can have, including those that were revoked.
+pub const RECORDS_MAX: usize = 10_000;
+/// For how long a revocation is kept after linked sites have received it, for a site that is restored from a backup.
+const REVOKED_MS: u64 = 180 * DAY_MS;
 const PATH_BYTES_MAX: usize = 900;
 /// The name of an entry ends with the id that people see, which has this many characters.
 const ID_CHARS: usize = 12;
 
-/// A share or link that is neither revoked nor expired, and whose bucket is here and has not changed hands.
+/// A share or link that is neither revoked nor expired, and whose bucket is here and has not changed hands. A detached
+/// copy has none, because it no longer learns of changes to the bucket's policy or of its deletion.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KnownShare {
     pub(crate) entry: Entry,
@@ -66,6 +72,7 @@ pub(crate) fn in_force(
             && let Some(bucket_name) = bucket_name(accounts.view, share.bucket)?
             && let Some(bucket) = mucura_metadata::bucket(accounts.view, &bucket_name)?
             && bucket.owner == entry.id.subject
+            && !bucket.is_detached()
         {
             found.push(KnownShare { entry, share, bucket_name, bucket });
         }
@@ -91,10 +98,11 @@ pub fn received(
             bucket.map_or_else(|| format!("{recipient} "), |bucket| format!("{recipient} {} ", bucket.0));
         entries.extend(indexed_by_prefix(accounts.view, Kind::Share, &prefix)?);
     }
-    // The name of an entry is only an index, and what counts is its value.
+    // The name of an entry is only an index, and what counts is its value. A manager's share with himself would only
+    // serve to outlast his role.
     let mut found = in_force(accounts, entries)?;
     found.retain(|KnownShare { share, .. }| {
-        matches!(share.audience, Audience::Account { id, .. } if recipients.contains(&id))
+        matches!(share.audience, Audience::Account { id, .. } if recipients.contains(&id) && id != share.maker)
             && bucket.is_none_or(|bucket| bucket == share.bucket)
     });
     Ok(found)
@@ -140,13 +148,19 @@ pub struct NewShare {
 }
 
 /// Shares a folder, in place of an earlier share of it with the same recipient. Returns the id of the share.
-pub fn create(plan: &mut Plan<'_>, caller: &Principal, new: &NewShare) -> Result<String, AccountError> {
-    let bucket = buckets::looked_after(plan, caller, &new.bucket, GroupRole::Manager)?;
-    let recipient = find_recipient(plan, &new.recipient)?;
+pub fn create(plan: &mut Plan<'_>, caller: &Caller, new: &NewShare) -> Result<String, AccountError> {
+    let grant = grant(plan, caller, Action::CreateShare, (&new.bucket, &as_folder(&new.folder)))?;
+    let (bucket, recipient) = (grant.bucket(), names::resolve(plan, &new.recipient)?.id);
     if recipient == bucket.owner {
         return Err(AccountError::Invalid(format!("{} owns the bucket {}", new.recipient, new.bucket)));
     }
-    let path = as_folder(&new.folder);
+    if recipient == caller.principal.user {
+        return Err(AccountError::Invalid(format!(
+            "you manage the bucket {}, so you need no share",
+            new.bucket
+        )));
+    }
+    let path = grant.path();
     // A link to one object is right for that; a share of the folder with its name would seem to work, and be empty.
     if mucura_metadata::current_version(plan.view, bucket.id, new.folder.as_bytes())?.is_some()
         && path != new.folder
@@ -160,7 +174,24 @@ pub fn create(plan: &mut Plan<'_>, caller: &Principal, new: &NewShare) -> Result
     earlier.iter().filter(|known| known.share.path == path).for_each(|known| end(plan, known));
     let name = format!("{recipient} {} {}", bucket.id.0, hex::encode(plan.random::<{ ID_CHARS / 2 }>()?));
     let audience = Audience::Account { id: recipient, may_write: new.may_write };
-    store(plan, (caller, &bucket), (&name, None), path, audience, new.lifetime_s)
+    store(plan, &grant, (&name, None), audience, new.lifetime_s)
+}
+
+/// The grant to make a share or a link.
+pub(crate) fn grant(
+    accounts: &Accounts<'_>,
+    caller: &Caller,
+    action: Action,
+    (bucket, path): (&str, &str),
+) -> Result<BucketGrant, AccountError> {
+    let grant = BucketGrant::new(accounts, caller, action, (bucket, path))?;
+    quotas::check_enabled(accounts)?;
+    if grant.bucket().is_detached() {
+        return Err(AccountError::Conflict(format!(
+            "{bucket} is a detached copy, which cannot be shared; use its home site"
+        )));
+    }
+    Ok(grant)
 }
 
 pub(crate) fn as_folder(path: &str) -> String {
@@ -170,17 +201,17 @@ pub(crate) fn as_folder(path: &str) -> String {
 /// Writes the entry of a share or link, which may have a secret. Returns its id.
 pub(crate) fn store(
     plan: &mut Plan<'_>,
-    (caller, bucket): (&Principal, &BucketRecord),
+    grant: &BucketGrant,
     (name, secret): (&str, Option<&str>),
-    path: String,
     audience: Audience,
     lifetime_s: Option<u64>,
 ) -> Result<String, AccountError> {
+    let (bucket, path) = (grant.bucket(), grant.path().to_owned());
     check_text("a path", &path, PATH_BYTES_MAX)?;
     check_count(plan, bucket.owner)?;
     let expires = lifetime_s.map(|seconds| users::expiry(plan, seconds)).transpose()?;
     let share = Value::Share(Share {
-        maker: caller.user,
+        maker: grant.caller().principal.user,
         bucket: bucket.id,
         path,
         audience,
@@ -195,41 +226,37 @@ pub(crate) fn store(
 }
 
 pub(crate) fn check_count(plan: &mut Plan<'_>, owner: UserId) -> Result<(), AccountError> {
-    let count = of_owner(plan, owner)?.len();
+    let entries = entries_of(plan.view, owner, Kind::Share)?;
+    let records = entries.len();
+    if records >= RECORDS_MAX {
+        return Err(AccountError::Conflict(format!(
+            "an owner can have {RECORDS_MAX} records of shares and links, including revoked ones; try again when some have expired"
+        )));
+    }
+    let count = in_force(plan, entries)?.len();
     if count >= SHARES_MAX {
         return Err(AccountError::Conflict(format!(
             "an owner can have {SHARES_MAX} shares and links; revoke some first"
         )));
     }
     // Far from the limit, shares that are made at the same moment need not wait for each other.
-    if count >= SHARES_MAX / 2 {
+    if count >= SHARES_MAX / 2 || records >= RECORDS_MAX - SHARES_MAX {
         plan.depend_on(owner, Kind::Share);
     }
     Ok(())
 }
 
-/// Only an exact name or address finds somebody, so nobody can list the users.
-fn find_recipient(accounts: &Accounts<'_>, text: &str) -> Result<UserId, AccountError> {
-    let text = text.trim().to_lowercase();
-    if let Some(found) = users::find(accounts, &text)? {
-        return Ok(found.id);
-    }
-    let mut all = if text.contains('@') { mucura_metadata::users(accounts.view)? } else { BTreeMap::new() };
-    all.retain(|_, user| user.email.to_lowercase() == text);
-    match Vec::from_iter(all.into_keys())[..] {
-        [id] => Ok(id),
-        [] => Err(AccountError::NotFound(format!("there is no user or group {text}"))),
-        _ => {
-            Err(AccountError::Conflict(format!("several users have the address {text}; give the user name")))
-        }
-    }
-}
-
-/// Revokes the one of `candidates` that has this id.
-pub fn revoke(plan: &mut Plan<'_>, candidates: Vec<KnownShare>, id: &str) -> Result<(), AccountError> {
-    let found = candidates.into_iter().find(|known| known.id() == id.trim());
-    end(plan, &found.ok_or_else(|| AccountError::NotFound(format!("there is no share or link {id}")))?);
-    Ok(())
+/// Revokes the one of `candidates` that has this id, or the link among them that has this URL. Returns its id.
+pub fn revoke(plan: &mut Plan<'_>, candidates: Vec<KnownShare>, text: &str) -> Result<String, AccountError> {
+    let (text, link) = (text.trim(), links::with_url(plan, text)?);
+    let id = link.as_ref().map_or(text, KnownShare::id);
+    let Some(found) = candidates.into_iter().find(|known| known.id() == id) else {
+        // Any other text could hold the secret of a link, and errors are logged.
+        let shown = if text.len() <= ID_CHARS { text } else { "with this ID or URL" };
+        return Err(AccountError::NotFound(format!("there is no share or link {shown}")));
+    };
+    end(plan, &found);
+    Ok(id.to_owned())
 }
 
 /// Revokes all shares and links of an owner, so that none comes back if a bucket is returned to that owner.
@@ -241,4 +268,29 @@ pub(crate) fn revoke_all(plan: &mut Plan<'_>, owner: UserId) -> Result<(), Accou
 fn end(plan: &mut Plan<'_>, known: &KnownShare) {
     let EntryId { subject, name, .. } = &known.entry.id;
     plan.put_until(*subject, name, Value::ShareRevoked, known.share.expires);
+}
+
+/// Bounds the records of revoked shares. If this entry is one of them, returns whether it can be dropped.
+///
+/// A site confirms another site's revocation of its own share by overwriting its entry. A revocation stays until its
+/// share's author has done that, and until linked sites have long had it.
+pub(crate) fn clean_up(plan: &mut Plan<'_>, entry: &Entry) -> Result<bool, AccountError> {
+    let EntryId { subject, name, author, .. } = &entry.id;
+    let of_all_sites = entries_named(plan.view, *subject, Kind::Share, name)?;
+    let revoked = of_all_sites.iter().filter(|entry| entry.value() == Some(&Value::ShareRevoked));
+    let Some(last) = revoked.clone().map(|entry| Timestamp(entry.record.version)).max() else {
+        return Ok(false);
+    };
+    if entry.value() != Some(&Value::ShareRevoked) && *author == plan.site {
+        plan.put_until(*subject, name, Value::ShareRevoked, entry.record.keep_until);
+    }
+    if revoked.count() < of_all_sites.len() || !lost_sites(plan.view)?.is_empty() {
+        return Ok(false);
+    }
+    let mut known_until = Timestamp(plan.now.0.saturating_sub(DAY_MS));
+    for site in peers(plan.view)?.into_keys() {
+        let in_step = exchange(plan.view, site)?.in_step;
+        known_until = known_until.min(Timestamp(in_step.0.saturating_sub(REVOKED_MS)));
+    }
+    Ok(last < known_until)
 }

@@ -7,15 +7,16 @@ use mucura_metadata::usage::Quota;
 use mucura_metadata::{
     AccountStep, CreateBucket, NewBucket, Replication, WritingSites, buckets_of, peers, user_by_name,
 };
-use mucura_s3_wire::request::check_bucket_name;
+
 use mucura_types::{Timestamp, UserId};
 
 use crate::DAY_MS;
 use crate::accounts::{Accounts, check_text};
 use crate::error::{AccountError, Denial};
 use crate::keys;
+use crate::names::{self, Bearer};
 use crate::plan::Plan;
-use crate::principal::ROOT_NAME;
+
 use crate::standing::Standing;
 
 /// How many buckets one user or group may have.
@@ -49,26 +50,8 @@ pub fn user(accounts: &Accounts<'_>, id: UserId) -> Result<Standing, AccountErro
     named(accounts, &id.to_string())
 }
 
-/// Refuses capitals, so that no two names differ only in them, and names that look like a user id, as such a
-/// name could mean two users.
-pub fn check_name(name: &str) -> Result<(), AccountError> {
-    let plain =
-        |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit() || matches!(b, b'-' | b'_' | b'.' | b'@');
-    let fits = (1..=64).contains(&name.len()) && name.bytes().all(plain);
-    if !fits || name.parse::<UserId>().is_ok() {
-        let rule = "a user name must have 1 to 64 lower-case letters, digits and - _ . @, and must not look like a user ID";
-        return Err(AccountError::Invalid(rule.to_owned()));
-    }
-    Ok(())
-}
-
 pub fn check_email(email: &str) -> Result<(), AccountError> {
     check_text("an email address", email, EMAIL_BYTES_MAX)
-}
-
-/// Whether a new user or group can have this name. `policy explain` gives two names a meaning of their own.
-pub(crate) fn is_free(accounts: &Accounts<'_>, name: &str) -> Result<bool, AccountError> {
-    Ok(![ROOT_NAME, "anonymous"].contains(&name) && user_by_name(accounts.view, name)?.is_none())
 }
 
 pub(crate) fn expiry(accounts: &Accounts<'_>, lifetime_s: u64) -> Result<Timestamp, AccountError> {
@@ -93,50 +76,25 @@ pub(crate) fn create(
     new: &NewAccount,
     needs_sign_in: bool,
 ) -> Result<Created, AccountError> {
-    let id = create_record(plan, name, email)?;
+    let id = create_record(plan, name, email, Bearer::User)?;
     let expires = new.lifetime_s.map(|seconds| expiry(plan, seconds)).transpose()?;
     plan.put(id, "", Value::Account(Account { suspended: None, expires, needs_sign_in }));
-    let bucket = free_bucket_name(plan, "user", name)?;
+    let bucket = names::bucket_name(name, Bearer::User);
     create_bucket(plan, id, &bucket, Default::default(), new.replicate)?;
     Ok(Created { id, name: name.to_owned(), bucket })
 }
 
-pub(crate) fn create_record(plan: &mut Plan<'_>, name: &str, email: &str) -> Result<UserId, AccountError> {
-    check_name(name)?;
+pub(crate) fn create_record(
+    plan: &mut Plan<'_>,
+    name: &str,
+    email: &str,
+    bearer: Bearer,
+) -> Result<UserId, AccountError> {
+    names::check(plan, name, bearer)?;
     check_email(email)?;
-    if !is_free(plan, name)? {
-        return Err(AccountError::NameTaken(name.to_owned()));
-    }
     let id = UserId::new(plan.site, u64::from_be_bytes(plan.random()?));
     plan.step(AccountStep::CreateUser { id, name: name.to_owned(), email: email.to_owned() });
     Ok(id)
-}
-
-/// `PREFIX-NAME` as a valid bucket name, with a number if that is taken.
-pub(crate) fn free_bucket_name(
-    accounts: &Accounts<'_>,
-    prefix: &str,
-    name: &str,
-) -> Result<String, AccountError> {
-    let short: String = name.chars().take(48).collect();
-    let words = short.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
-    let base = [prefix].into_iter().chain(words).collect::<Vec<_>>().join("-");
-    first_free(&base, |name| {
-        Ok(check_bucket_name(name).is_ok() && mucura_metadata::bucket(accounts.view, name)?.is_none())
-    })
-}
-
-/// The first of `base`, `base-2`, `base-3` and so on that is free.
-pub(crate) fn first_free(
-    base: &str,
-    is_free: impl Fn(&str) -> Result<bool, AccountError>,
-) -> Result<String, AccountError> {
-    for name in [base.to_owned()].into_iter().chain((2..100_000).map(|number| format!("{base}-{number}"))) {
-        if is_free(&name)? {
-            return Ok(name);
-        }
-    }
-    Err(AccountError::NameTaken(base.to_owned()))
 }
 
 pub(crate) fn create_bucket(

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mucura_identity::{AccountError, cleanup, issuers, keys, sessions};
+use mucura_identity::{AccountError, cleanup, home_quotas, issuers, keys, sessions};
 use mucura_metadata::accounts::EntryId;
 use mucura_store::{Next, Pausing, RunsOn, StepFailed, StoreError, Work, WorkKind, WorkRun};
 use mucura_types::UserId;
@@ -17,6 +17,7 @@ const KEY_CHECK_PERIOD: Duration = Duration::from_secs(3);
 const CLEANUP_PERIOD: Duration = Duration::from_secs(300);
 const ISSUER_REFRESH_PERIOD: Duration = Duration::from_secs(3600);
 const KEY_USE_PERIOD: Duration = Duration::from_secs(5);
+const HOME_QUOTA_PERIOD: Duration = Duration::from_secs(2);
 const KEY_USES_MAX: usize = 500;
 
 /// A job of accounts has nothing to do before the site has accounts, and waits while it has no quorum. Other
@@ -86,6 +87,30 @@ impl Work for KeepAccounts {
         self.missing_before = Arc::new(std::mem::take(&mut self.missing));
         self.next_pass = Instant::now() + CLEANUP_PERIOD;
         Ok(Next::after(KEY_CHECK_PERIOD))
+    }
+}
+
+/// Tells linked sites the quotas of the owners of replicated buckets.
+pub(crate) struct PublishQuotas(pub(crate) AccountService);
+
+impl Work for PublishQuotas {
+    const KIND: WorkKind = WorkKind {
+        name: "home-quotas",
+        runs_on: RunsOn::Leader,
+        pausing: Pausing::Allowed,
+        rest_max: CLEANUP_PERIOD,
+    };
+
+    async fn step(&mut self, _run: &WorkRun) -> Result<Next, StepFailed> {
+        let begun = Instant::now();
+        Ok(match or_later(self.0.change(home_quotas::publish).await)? {
+            Some(true) => Next::now(),
+            // Each round reads all buckets, so a large site takes longer between two rounds.
+            Some(false) => {
+                Next::after((20 * begun.elapsed()).clamp(HOME_QUOTA_PERIOD, 15 * HOME_QUOTA_PERIOD))
+            }
+            None => Next::after(HOME_QUOTA_PERIOD),
+        })
     }
 }
 

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use mucura_identity::links::{self, Link, LinkVisit, NewLink};
-use mucura_identity::{AccountError, Principal, password};
+use mucura_identity::{AccountError, Caller, password};
 use mucura_metadata::usage::Consumer;
 use mucura_store::StoreError;
 use tokio::time::Instant;
@@ -15,7 +15,7 @@ impl AccountService {
     /// Makes a link, and first a bucket with the quota `drop_box_bytes` if that is given. Returns its id and its secret.
     pub async fn create_link(
         &self,
-        caller: Principal,
+        caller: Caller,
         new: NewLink,
         password: Option<String>,
         drop_box_bytes: Option<u64>,
@@ -26,7 +26,7 @@ impl AccountService {
         };
         if let Some(bytes) = drop_box_bytes {
             let (caller, new) = (caller.clone(), new.clone());
-            self.change(move |plan| links::create_drop_box(plan, &caller, &new, bytes)).await?;
+            self.change(move |plan| links::create_drop_box(plan, &caller.principal, &new, bytes)).await?;
         }
         self.change(move |plan| links::create(plan, &caller, &new, hash.as_deref())).await
     }

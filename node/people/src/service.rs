@@ -14,7 +14,7 @@ use tokio::time::Instant;
 
 use crate::error::ServiceError;
 use crate::grid::GridConfig;
-use crate::jobs::{KeepAccounts, RefreshIssuers, StoreKeyUses};
+use crate::jobs::{KeepAccounts, PublishQuotas, RefreshIssuers, StoreKeyUses};
 use crate::key_uses::KeyUses;
 use crate::mail::Mailer;
 use crate::passwords::PasswordGuard;
@@ -62,11 +62,12 @@ impl AccountService {
         let (key_uses, passwords, refreshes) = Default::default();
         let service =
             Self(Arc::new(Inner { config, store: store.clone(), runtime, key_uses, passwords, refreshes }));
-        let [first, second, third, fourth] = [(); 4].map(|()| service.clone());
+        let [first, second, third, fourth, fifth] = [(); 5].map(|()| service.clone());
         store.run(move || KeepAccounts::new(first.clone()));
         store.run(move || RefreshIssuers(second.clone()));
         store.run(move || StoreKeyUses(third.clone()));
         store.run(move || WarnOwners(fourth.clone()));
+        store.run(move || PublishQuotas(fifth.clone()));
         service
     }
 

@@ -287,3 +287,15 @@ fn expired_entries_and_those_of_deleted_users_are_dropped() {
     clean(&mut site, &missing);
     assert_eq!((kinds(&site, &ada), kinds(&site, &bob)), (Vec::new(), vec![Kind::Account, Kind::Identity]));
 }
+
+#[test]
+fn an_enrolment_picks_another_name_if_the_bucket_of_the_first_belongs_to_somebody_else() {
+    let mut site = Site::new(2);
+    let (name, owner) = ("user-marie".to_owned(), site.add_user("eve").user);
+    site.run(mucura_metadata::CreateBucket { name, owner, limit: 10, settings: Default::default() }).unwrap();
+
+    let admission = site.change(|plan| enrolment::admit(plan, &issuer(false), &person("1"), true)).unwrap();
+
+    let Admission::Enrolled(_, created) = admission else { panic!("{admission:?}") };
+    assert_eq!([created.name, created.bucket], ["marie-2", "user-marie-2"]);
+}

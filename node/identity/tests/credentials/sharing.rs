@@ -4,13 +4,15 @@ use std::collections::BTreeSet;
 
 use mucura_identity::links::{self, NewLink};
 use mucura_identity::shares::{self, NewShare};
-use mucura_identity::{Plan, users};
-use mucura_metadata::accounts::{Kind, entries_after};
-use mucura_metadata::bucket;
+use mucura_identity::{Plan, cleanup, users};
+use mucura_metadata::accounts::{EntryId, Kind, Value, entries_after, entries_of};
+use mucura_metadata::{
+    AccountStep, ChangeAccounts, CreateBucket, DeleteBucket, NoteInStep, PutEntry, Reply, bucket,
+};
 use proptest::prelude::*;
 use proptest::sample::Index;
 
-use crate::site::{exchange, linked_sites};
+use crate::site::{Site, exchange, linked_sites};
 
 fn whole_bucket(openings_max: Option<u64>) -> NewLink {
     NewLink { bucket: "user-ada".to_owned(), openings_max, lifetime_s: Some(3600), ..NewLink::default() }
@@ -50,7 +52,7 @@ proptest! {
         let (bo, eve) = (beijing.add_user("bo").user, beijing.add_user("eve").user);
         let person = lyon.person(&ada);
         let link = whole_bucket(Some(openings_max));
-        let (_, secret) = lyon.change(|plan| links::create(plan, &person, &link, None)).unwrap();
+        let (_, secret) = lyon.change(|plan| links::create(plan, &person.clone().into(), &link, None)).unwrap();
         exchange(&mut lyon, &mut beijing);
 
         let (mut sites, mut begun, mut opened) = ([lyon, beijing], Vec::new(), 0);
@@ -61,7 +63,7 @@ proptest! {
             match step {
                 Step::Share => {
                     let new = share_with_bo(&number.to_string());
-                    made[at].insert(site.change(|plan| shares::create(plan, &person, &new)).unwrap());
+                    made[at].insert(site.change(|plan| shares::create(plan, &person.clone().into(), &new)).unwrap());
                 }
                 Step::Revoke(which) if !made[at].is_empty() => {
                     let id = made[at].iter().nth(which.index(made[at].len())).unwrap();
@@ -103,8 +105,9 @@ fn a_visit_ends_with_its_link_and_with_the_suspension_of_the_maker() {
     let ([mut lyon, _], ada) = linked_sites();
     let person = lyon.person(&ada);
     let mut visit = || {
-        let (id, secret) =
-            lyon.change(|plan| links::create(plan, &person, &whole_bucket(None), None)).unwrap();
+        let (id, secret) = lyon
+            .change(|plan| links::create(plan, &person.clone().into(), &whole_bucket(None), None))
+            .unwrap();
         (id, lyon.change(|plan| links::open(plan, &secret)).unwrap())
     };
     let ((first, revoked), (_, other)) = (visit(), visit());
@@ -124,9 +127,12 @@ fn only_the_owner_shares_and_a_share_ends_at_its_time() {
     let ([mut lyon, _], ada) = linked_sites();
     let (bo, new) = (lyon.add_user("bo"), NewShare { lifetime_s: Some(60), ..share_with_bo("runs") });
     let (owner, recipient) = (lyon.person(&ada), lyon.person(&bo));
-    lyon.change(|plan| shares::create(plan, &owner, &new)).unwrap();
-    assert!(lyon.change(|plan| shares::create(plan, &recipient, &new)).is_err());
-    assert!(lyon.change(|plan| links::create(plan, &recipient, &whole_bucket(None), None)).is_err());
+    lyon.change(|plan| shares::create(plan, &owner.clone().into(), &new)).unwrap();
+    assert!(lyon.change(|plan| shares::create(plan, &recipient.clone().into(), &new)).is_err());
+    assert!(
+        lyon.change(|plan| links::create(plan, &recipient.clone().into(), &whole_bucket(None), None))
+            .is_err()
+    );
 
     let id = bucket(&lyon.rows, "user-ada").unwrap().unwrap().id;
     assert_eq!(shares::folders(&lyon.accounts(), &[bo.user], id).unwrap()[0].prefix, "runs/");
@@ -138,7 +144,7 @@ fn only_the_owner_shares_and_a_share_ends_at_its_time() {
 fn a_peer_of_format_version_4_is_sent_no_shares_and_no_bucket_settings() {
     let ([mut lyon, beijing], ada) = linked_sites();
     let person = lyon.person(&ada);
-    lyon.change(|plan| links::create(plan, &person, &whole_bucket(None), None)).unwrap();
+    lyon.change(|plan| links::create(plan, &person.clone().into(), &whole_bucket(None), None)).unwrap();
     let mut page = entries_after(&lyon.rows, beijing.id, 0, usize::MAX).unwrap();
     let has = |entries: &[mucura_metadata::accounts::Entry]| {
         [Kind::Identity, Kind::Share, Kind::BucketSettings]
@@ -154,10 +160,90 @@ fn shares_do_not_return_with_a_bucket_that_was_handed_over_and_back() {
     let ([mut lyon, _], ada) = linked_sites();
     let (bo, person) = (lyon.add_user("bo").user, lyon.person(&ada));
     lyon.add_user("heir");
-    lyon.change(|plan| shares::create(plan, &person, &share_with_bo(""))).unwrap();
+    lyon.change(|plan| shares::create(plan, &person.clone().into(), &share_with_bo(""))).unwrap();
     for (from, to) in [("ada", "heir"), ("heir", "ada")] {
         lyon.change(|plan| users::hand_over(plan, &users::named(plan, from)?, &users::named(plan, to)?))
             .unwrap();
         assert_eq!(shares::received(&lyon.accounts(), &[bo], None).unwrap(), []);
+    }
+}
+
+#[test]
+fn the_deletion_of_a_bucket_revokes_its_shares_at_the_other_site_too() {
+    let ([mut lyon, mut beijing], ada) = linked_sites();
+    let (person, name) = (lyon.person(&ada), "runs".to_owned());
+    lyon.add_user("bo");
+    let create =
+        CreateBucket { name: name.clone(), owner: ada.user, limit: 10, settings: Default::default() };
+    let Ok(Reply::Bucket(id)) = lyon.run(create) else { panic!() };
+    for new in [share_with_bo(""), NewShare { bucket: name.clone(), ..share_with_bo("") }] {
+        lyon.change(|plan| shares::create(plan, &person.clone().into(), &new)).unwrap();
+    }
+    exchange(&mut lyon, &mut beijing);
+
+    lyon.run(DeleteBucket { name, id }).unwrap();
+
+    exchange(&mut lyon, &mut beijing);
+    let entries = entries_of(&beijing.rows, ada.user, Kind::Share).unwrap();
+    assert_eq!(
+        Vec::from_iter(entries.iter().map(|entry| entry.value() == Some(&Value::ShareRevoked))),
+        [false, true]
+    );
+}
+
+#[test]
+fn a_revocation_is_dropped_only_long_after_every_site_has_it_and_the_share_never_returns() {
+    const DAY_MS: u64 = 86_400_000;
+    let ([mut lyon, mut beijing], ada) = linked_sites();
+    let (bo, person) = (lyon.add_user("bo").user, lyon.person(&ada));
+    let id = lyon.change(|plan| shares::create(plan, &person.clone().into(), &share_with_bo(""))).unwrap();
+    exchange(&mut lyon, &mut beijing);
+    beijing.change(|plan| shares::revoke(plan, shares::of_owner(plan, ada.user)?, &id)).unwrap();
+    let records_after = |site: &mut Site, peer, days: u64| {
+        site.now_ms += days * DAY_MS;
+        if let Some(peer) = peer {
+            site.run(NoteInStep { site: peer, given: Default::default(), was_away: false }).unwrap();
+        }
+        site.change(|plan| cleanup::page(plan, None, &BTreeSet::new())).unwrap();
+        assert_eq!(shares::received(&site.accounts(), &[bo], None).unwrap(), []);
+        entries_of(&site.rows, ada.user, Kind::Share).unwrap().len()
+    };
+
+    assert_eq!(
+        records_after(&mut beijing, Some(lyon.id), 200),
+        2,
+        "the author has not confirmed the revocation"
+    );
+    exchange(&mut lyon, &mut beijing);
+    assert_eq!(records_after(&mut lyon, Some(beijing.id), 200), 2);
+    exchange(&mut lyon, &mut beijing);
+    assert_eq!(records_after(&mut lyon, Some(beijing.id), 170), 2);
+    assert_eq!(records_after(&mut lyon, None, 20), 2, "the other site is unreachable");
+    assert_eq!(records_after(&mut lyon, Some(beijing.id), 0), 0);
+    assert_eq!(records_after(&mut beijing, Some(lyon.id), 190), 0);
+}
+
+#[test]
+fn revoked_shares_count_towards_a_limit_until_a_site_without_links_drops_them_after_a_day() {
+    let mut site = Site::new(2);
+    let (ada, _) = (site.add_user("ada"), site.add_user("bo"));
+    let person = site.person(&ada).into();
+    let revoked = |number| {
+        let id = EntryId::new(site.id, ada.user, Kind::Share, format!("{number}"));
+        AccountStep::Put(PutEntry {
+            id,
+            value: Some(Value::ShareRevoked),
+            sealed_secret: Default::default(),
+            keep_until: None,
+        })
+    };
+    let steps = (0..shares::RECORDS_MAX).map(revoked).collect();
+    site.run(ChangeAccounts { read_at: u64::MAX, unchanged: Vec::new(), steps }).unwrap();
+
+    for (wait_ms, is_accepted) in [(0, false), (86_500_000, true)] {
+        site.now_ms += wait_ms;
+        site.change(|plan| cleanup::page(plan, None, &BTreeSet::new())).unwrap();
+        let made = site.change(|plan| shares::create(plan, &person, &share_with_bo("")));
+        assert_eq!(made.is_ok(), is_accepted, "{made:?}");
     }
 }

@@ -1,0 +1,102 @@
+//! The rules for the names of users and groups, which every way of creating or renaming one applies.
+
+use std::collections::BTreeMap;
+
+use mucura_metadata::user_by_name;
+use mucura_s3_wire::request::check_bucket_name;
+use mucura_types::UserId;
+
+use crate::accounts::Accounts;
+use crate::error::AccountError;
+use crate::principal::{ANONYMOUS_NAME, ROOT_NAME, ROOT_USER};
+use crate::standing::Standing;
+use crate::users;
+
+/// Who is to get a name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Bearer {
+    /// A new user who gets a personal bucket.
+    User,
+    /// A new group, which gets a first bucket.
+    Group,
+    /// A new user without a bucket, or the existing user with this id. Root may have prepared the bucket for them.
+    UserWithoutBucket(Option<UserId>),
+}
+
+/// Refuses capitals, so that no two names differ only in them, and names that look like a user id, as such a
+/// name could mean two users.
+pub fn check_form(name: &str) -> Result<(), AccountError> {
+    let plain =
+        |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit() || matches!(b, b'-' | b'_' | b'.' | b'@');
+    let fits = (1..=64).contains(&name.len()) && name.bytes().all(plain);
+    if !fits || name.parse::<UserId>().is_ok() {
+        let rule = "a user name must have 1 to 64 lower-case letters, digits and - _ . @, and must not look like a user ID";
+        return Err(AccountError::Invalid(rule.to_owned()));
+    }
+    Ok(())
+}
+
+/// Fails, with the reason, unless the bearer can have this name.
+pub fn check(accounts: &Accounts<'_>, name: &str, bearer: Bearer) -> Result<(), AccountError> {
+    check_form(name)?;
+    if [ROOT_NAME, ANONYMOUS_NAME].contains(&name) {
+        return Err(AccountError::Invalid(format!("the name {name} is reserved")));
+    }
+    let own = if let Bearer::UserWithoutBucket(id) = bearer { id } else { None };
+    match user_by_name(accounts.view, name)? {
+        Some(holder) if Some(holder) == own => return Ok(()),
+        Some(_) => return Err(AccountError::NameTaken(name.to_owned())),
+        None => {}
+    }
+    // The manual tells people to upload to this bucket, so its owner would receive their files.
+    let bucket = bucket_name(name, bearer);
+    let is_harmless =
+        |owner| Some(owner) == own || (owner == ROOT_USER && matches!(bearer, Bearer::UserWithoutBucket(_)));
+    match mucura_metadata::bucket(accounts.view, &bucket)?.filter(|found| !is_harmless(found.owner)) {
+        None => Ok(()),
+        Some(_) => Err(AccountError::Conflict(format!(
+            "the name {name} cannot be used, because the bucket {bucket} belongs to somebody else; choose another name"
+        ))),
+    }
+}
+
+/// The first of `base`, `base-2`, `base-3` and so on that a new user can have.
+pub(crate) fn first_free(accounts: &Accounts<'_>, base: &str) -> Result<String, AccountError> {
+    for name in [base.to_owned()].into_iter().chain((2..100_000).map(|number| format!("{base}-{number}"))) {
+        match check(accounts, &name, Bearer::User) {
+            Err(AccountError::Invalid(_) | AccountError::NameTaken(_) | AccountError::Conflict(_)) => {}
+            checked => return checked.map(|()| name),
+        }
+    }
+    Err(AccountError::NameTaken(base.to_owned()))
+}
+
+/// `user-NAME` or `group-NAME`, made into a valid bucket name.
+pub(crate) fn bucket_name(name: &str, bearer: Bearer) -> String {
+    let prefix = if bearer == Bearer::Group { "group" } else { "user" };
+    let short: String = name.chars().take(48).collect();
+    let words = short.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+    let bucket = [prefix].into_iter().chain(words).collect::<Vec<_>>().join("-");
+    // S3 reserves a few endings.
+    if check_bucket_name(&bucket).is_ok() { bucket } else { format!("{bucket}-2") }
+}
+
+/// Finds the user or group that a person has typed: by the exact name, the id, or the mail address. So nobody can list
+/// the users. A text with an `@` is always an address, because whoever chooses names could otherwise intercept it.
+pub fn resolve(accounts: &Accounts<'_>, text: &str) -> Result<Standing, AccountError> {
+    let text = text.trim().to_lowercase();
+    let (is_address, named) = (text.contains('@'), users::find(accounts, &text)?);
+    let mut all = if is_address { mucura_metadata::users(accounts.view)? } else { BTreeMap::new() };
+    all.retain(|_, user| user.email.to_lowercase() == text);
+    match (&Vec::from_iter(all.into_keys())[..], named) {
+        ([id], _) => users::user(accounts, *id),
+        ([], Some(found)) if !is_address => Ok(found),
+        ([], Some(_)) => Err(AccountError::NotFound(format!(
+            "no user has the address {text}; for the user who has it as a name, give the user ID"
+        ))),
+        ([], None) => Err(AccountError::NotFound(format!("there is no user or group {text}"))),
+        _ => {
+            Err(AccountError::Conflict(format!("several users have the address {text}; give the user name")))
+        }
+    }
+}
