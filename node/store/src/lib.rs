@@ -57,7 +57,7 @@ pub use objects::copies::Copies;
 pub use objects::imports::{ImportPass, ImportSecrets, KeyToImport, NewVersion, UserToImport};
 pub use objects::object::{CopySource, DELETES_MAX, ObjectInfo, ObjectStream, PutObjectRequest, Stored};
 pub use objects::replicas::{OtherSites, ReplicationStatus, SentBody, TakenVersion};
-pub use objects::undelete::{Undelete, UndeletePlace};
+pub use objects::undelete::{Undelete, UndeletePlace, UndeletedPage};
 pub use objects::uploads::{CompleteRequest, NewUpload, PART_BYTES_MIN, PartInfo, PutPartRequest};
 pub use objects::users::{KeyPair, NewUser};
 pub use shards::{DriveDetails, DriveHealth, DriveServiceState};

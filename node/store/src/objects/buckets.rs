@@ -3,11 +3,12 @@
 use bytes::Bytes;
 use mucura_identity::users::BUCKETS_MAX;
 use mucura_metadata as metadata;
+use mucura_metadata::usage::{CEILINGS_FORMAT_VERSION, has_protected_trash};
 use mucura_metadata::{
     BucketChange, BucketDocument, BucketRecord, ChangeBucket, CreateBucket, DeleteBucket, ListPage,
     ListQuery, NewBucket, Origin, VersionPage, VersionQuery,
 };
-use mucura_types::{BucketId, UserId};
+use mucura_types::{BucketId, PlantedBug, UserId, is_planted};
 use tokio::time::Instant;
 
 use crate::error::StoreError;
@@ -89,15 +90,22 @@ impl Fresh {
         self.store.metadata().scan(move |view| metadata::list_folders(view, bucket, &folders, &query)).await
     }
 
-    /// Whether a bucket without objects still has versions in a trash that has its own period.
-    pub async fn has_protected_trash(&self, bucket: BucketId) -> Result<bool, StoreError> {
+    /// Whether the front end must refuse to delete a bucket for its trash. From format version 9 the state machine does.
+    pub async fn has_unguarded_trash(&self, bucket: BucketId) -> Result<bool, StoreError> {
         let site = self.store.config().site;
         self.read(move |view| {
-            Ok(metadata::usage::bucket_settings(view, site, bucket)?.trash_days > 0
-                && metadata::bucket_by_id_is_empty(view, bucket)?
-                && !metadata::list_trash(view, bucket, &[], None, 1)?.is_empty())
+            if is_planted(PlantedBug::TrashCheckedBeforeDeletion) {
+                return has_protected_trash(view, site, bucket);
+            }
+            Ok(metadata::format_version(view)? < CEILINGS_FORMAT_VERSION
+                && has_protected_trash(view, site, bucket)?)
         })
         .await
+    }
+
+    /// The format version that the site has enabled.
+    pub async fn format_version(&self) -> Result<u32, StoreError> {
+        self.read(metadata::format_version).await
     }
 
     /// A page of the versions of a bucket.

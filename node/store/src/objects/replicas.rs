@@ -11,7 +11,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
-use mucura_metadata::hold::hold;
+use mucura_metadata::hold::{Hold, HoldCause, hold};
 use mucura_metadata::merge::Dot;
 use mucura_metadata::{
     Body, BucketRecord, COUNTED_CHANGES_MAX, Encryption, EncryptionMethod, Lag, MergeState, Origin,
@@ -190,7 +190,8 @@ impl Fresh {
     }
 
     /// Refuses to list a bucket that a rebuilt or rolled-back site has not recovered yet. Tools that synchronise would take
-    /// the missing keys for deleted. A bucket that is new at this site can be listed during its first synchronisation.
+    /// the missing keys for deleted. A bucket that is new at this site can be listed during its first synchronisation,
+    /// except during the hold that follows a rebuild or a rollback.
     ///
     /// # Errors
     /// `Rejected`; `Unavailable`, `Internal`.
@@ -202,7 +203,11 @@ impl Fresh {
         let lacks_changes = self.read(move |view| {
             let lost_through = scope(view, Scope::Bucket(id))?.lost_through;
             // A bucket that the old metadata did not have looks like a new one, so only the hold tells them apart.
-            Ok(lost_through > 0 && (lost_through == recovery(view)?.through || hold(view)?.is_some()))
+            let has_lost_metadata = |hold: Hold| {
+                hold.causes.contains(&HoldCause::Rebuild) || hold.causes.contains(&HoldCause::Rollback)
+            };
+            Ok(lost_through > 0
+                && (lost_through == recovery(view)?.through || hold(view)?.is_some_and(has_lost_metadata)))
         });
         if lacks_changes.await? { Err(StoreError::Rejected(Rejection::BucketRecovers)) } else { Ok(()) }
     }

@@ -3,12 +3,13 @@
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, StreamExt as _};
-use mucura_identity::ROOT_USER;
+use mucura_identity::trash::TrashGrant;
+use mucura_identity::{AccountError, ROOT_USER};
 use mucura_metadata as metadata;
 use mucura_metadata::{
-    Command, DeleteCondition, DeleteObject, Rejection, ReplacedVersion, RestoreOver, RestoreVersion,
-    TrashPlace, VersionId, Versioning, View, current_version, hiding_markers, last_removed,
-    replaced_versions,
+    Command, DeleteCondition, DeleteObject, HiddenVersion, Rejection, ReplacedVersion, RestoreOver,
+    RestoreVersion, TrashPlace, VersionId, Versioning, View, current_version, hiding_markers, last_removed,
+    replaced_versions, trashed,
 };
 use mucura_types::{BucketId, Timestamp};
 use tokio::time::Instant;
@@ -22,11 +23,10 @@ const PAGE: usize = 1000;
 const AT_ONCE: usize = 32;
 
 /// Which objects are to come back.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub struct Undelete {
-    pub bucket: BucketId,
-    /// Only keys that begin with this.
-    pub prefix: String,
+    /// Names the bucket and the prefix of the keys, and decides about each key.
+    pub grant: TrashGrant,
     /// Only what was deleted at this time or later.
     pub since: Timestamp,
     /// Whether versions that were overwritten or deleted by id also come back, in place of the current ones.
@@ -35,6 +35,16 @@ pub struct Undelete {
     pub is_dry_run: bool,
     /// Where to go on, as the page before said.
     pub place: UndeletePlace,
+}
+
+/// The result of one page of a restore.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UndeletedPage {
+    pub restored: u64,
+    /// The objects that the bucket's policy does not let the caller restore.
+    pub denied: u64,
+    /// Where to go on; `None` at the end.
+    pub next: Option<UndeletePlace>,
 }
 
 /// How far the objects of a bucket have come back.
@@ -69,20 +79,25 @@ impl UndeletePlace {
 
 impl Store {
     /// Makes one version in the trash the current one of its key. Without versioning, the version that is current now
-    /// goes to the trash.
+    /// goes to the trash. The inner error says why the caller may not do that.
     pub async fn restore_version(
         &self,
-        bucket: BucketId,
+        grant: TrashGrant,
         place: TrashPlace,
         deadline: Instant,
-    ) -> Result<(), StoreError> {
-        let key = place.key.clone();
-        let current = self.metadata().read(move |view| current_version(view, bucket, &key)).await?;
-        let restore = RestoreOver { bucket, place, current: current.map(|(order, _)| order) };
-        self.metadata().gateway.once(restore, deadline).await.map(drop)
+    ) -> Result<Result<(), AccountError>, StoreError> {
+        let prepare = move |view: &dyn View| {
+            let current = current_version(view, grant.bucket(), &place.key)?.map(|(order, _)| order);
+            let allowed = check(view, &grant, &place, current.is_some())?;
+            Ok(allowed.map(|()| RestoreOver { bucket: grant.bucket(), place, current }))
+        };
+        match self.metadata().scan(prepare).await? {
+            Ok(restore) => self.metadata().gateway.once(restore, deadline).await.map(|_| Ok(())),
+            Err(denial) => Ok(Err(denial)),
+        }
     }
 
-    /// Brings back some objects, and tells how many, and where to go on; none at the end.
+    /// Restores one page of objects.
     ///
     /// # Errors
     /// `Rejected`: there is no such bucket, it is written at another site, or it keeps nothing that could come back
@@ -91,9 +106,9 @@ impl Store {
         &'a self,
         wanted: &'a Undelete,
         deadline: Instant,
-    ) -> BoxFuture<'a, Result<(u64, Option<UndeletePlace>), StoreError>> {
+    ) -> BoxFuture<'a, Result<UndeletedPage, StoreError>> {
         Box::pin(async move {
-            let id = wanted.bucket;
+            let id = wanted.grant.bucket();
             let bucket = self.metadata().read(move |view| metadata::bucket_by_id(view, id)).await?;
             let record = bucket.ok_or(StoreError::Rejected(Rejection::NoSuchBucket))?;
             let has_trash = record.replication.is_some()
@@ -101,31 +116,28 @@ impl Store {
             if !has_trash && (wanted.replaced || record.versioning == Versioning::Never) {
                 return Err(Rejection::NotShared.into());
             }
-            let bucket = record.id;
-            let (prefix, since) = (Bytes::from(wanted.prefix.clone()), wanted.since);
-            let (commands, next) = match wanted.place.clone() {
+            let (grant, since) = (wanted.grant.clone(), wanted.since);
+            let (found, next) = match wanted.place.clone() {
                 UndeletePlace::Markers { after } => {
-                    let read = move |view: &dyn View| {
-                        hiding_markers(view, bucket, &prefix, after.as_deref(), since, PAGE)
-                    };
-                    let (markers, next) = self.metadata().scan(read).await?;
-                    let next = match next {
+                    let read = move |view: &dyn View| remove_markers(view, &grant, after.as_deref(), since);
+                    let (found, last) = self.metadata().scan(read).await?;
+                    let next = match last {
                         Some(key) => UndeletePlace::Markers { after: Some(key) },
                         None => UndeletePlace::Removed { after: None },
                     };
-                    let commands =
-                        markers.into_iter().map(|(key, version)| remove_marker(bucket, key, version));
-                    (commands.collect::<Vec<_>>(), Some(next))
+                    (found, Some(next))
                 }
                 UndeletePlace::Removed { after } => {
                     let find = if wanted.replaced { restore_replaced } else { restore_deleted };
-                    let read = move |view: &dyn View| find(view, bucket, &prefix, after.as_deref(), since);
-                    let (commands, last) = self.metadata().scan(read).await?;
-                    (commands, last.map(|key| UndeletePlace::Removed { after: Some(key) }))
+                    let read = move |view: &dyn View| find(view, &grant, after.as_deref(), since);
+                    let (found, last) = self.metadata().scan(read).await?;
+                    (found, last.map(|key| UndeletePlace::Removed { after: Some(key) }))
                 }
             };
+            let denied = found.iter().filter(|command| command.is_none()).count() as u64;
+            let commands: Vec<Command> = found.into_iter().flatten().collect();
             if wanted.is_dry_run {
-                return Ok((commands.len() as u64, next));
+                return Ok(UndeletedPage { restored: commands.len() as u64, denied, next });
             }
             let mut done = stream::iter(commands)
                 .map(|command| self.metadata().gateway.repeatable(command, deadline))
@@ -139,42 +151,61 @@ impl Store {
                     Err(error) => return Err(error),
                 }
             }
-            Ok((count, next))
+            Ok(UndeletedPage { restored: count, denied, next })
         })
     }
 }
 
-/// The commands for one page of keys, and the last key of the page unless it is the last page.
-type Page = Result<(Vec<Command>, Option<Bytes>), metadata::ExecuteError>;
+/// The commands for one page of keys, with `None` for each that the caller may not restore, and the last key of the page
+/// unless it is the last page.
+type Page = Result<(Vec<Option<Command>>, Option<Bytes>), metadata::ExecuteError>;
 
-fn restore_deleted(
+/// Whether the caller may restore the version at this place. If it is gone, the command will be rejected.
+fn check(
     view: &dyn View,
-    bucket: BucketId,
-    prefix: &[u8],
-    after: Option<&[u8]>,
-    since: Timestamp,
-) -> Page {
-    let removed = last_removed(view, bucket, prefix, after, PAGE)?;
+    grant: &TrashGrant,
+    place: &TrashPlace,
+    is_replaced: bool,
+) -> Result<Result<(), AccountError>, metadata::ExecuteError> {
+    let found = trashed(view, grant.bucket(), place)?;
+    Ok(found.map_or(Ok(()), |found| grant.check_restore(&place.key, &found.version, is_replaced)))
+}
+
+fn restore_deleted(view: &dyn View, grant: &TrashGrant, after: Option<&[u8]>, since: Timestamp) -> Page {
+    let bucket = grant.bucket();
+    let removed = last_removed(view, bucket, grant.prefix().as_bytes(), after, PAGE)?;
     let last = removed.last().filter(|_| removed.len() == PAGE).map(|(place, _)| place.key.clone());
     let mut commands = Vec::new();
     for (place, trashed) in removed {
         if trashed.removed >= since && current_version(view, bucket, &place.key)?.is_none() {
-            commands.push(RestoreVersion { bucket, place }.into());
+            let allowed = grant.check_restore(&place.key, &trashed.version, false);
+            commands.push(allowed.ok().map(|()| RestoreVersion { bucket, place }.into()));
         }
     }
     Ok((commands, last))
 }
 
-fn restore_replaced(
-    view: &dyn View,
-    bucket: BucketId,
-    prefix: &[u8],
-    after: Option<&[u8]>,
-    since: Timestamp,
-) -> Page {
-    let (found, last) = replaced_versions(view, bucket, prefix, after, since, PAGE)?;
-    let restore = |ReplacedVersion { place, current }| Command::from(RestoreOver { bucket, place, current });
-    Ok((found.into_iter().map(restore).collect(), last))
+fn restore_replaced(view: &dyn View, grant: &TrashGrant, after: Option<&[u8]>, since: Timestamp) -> Page {
+    let (bucket, mut commands) = (grant.bucket(), Vec::new());
+    let (found, last) = replaced_versions(view, bucket, grant.prefix().as_bytes(), after, since, PAGE)?;
+    for ReplacedVersion { place, current } in found {
+        let allowed = check(view, grant, &place, current.is_some())?;
+        commands.push(allowed.ok().map(|()| RestoreOver { bucket, place, current }.into()));
+    }
+    Ok((commands, last))
+}
+
+fn remove_markers(view: &dyn View, grant: &TrashGrant, after: Option<&[u8]>, since: Timestamp) -> Page {
+    let (bucket, mut commands) = (grant.bucket(), Vec::new());
+    let (hidden, last) = hiding_markers(view, bucket, grant.prefix().as_bytes(), after, since, PAGE)?;
+    for HiddenVersion { key, markers, version } in hidden {
+        match grant.check_restore(&key, &version, false) {
+            Ok(()) => commands
+                .extend(markers.into_iter().map(|marker| Some(remove_marker(bucket, key.clone(), marker)))),
+            Err(_) => commands.push(None),
+        }
+    }
+    Ok((commands, last))
 }
 
 fn remove_marker(bucket: BucketId, key: Bytes, version: VersionId) -> Command {

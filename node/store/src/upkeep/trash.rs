@@ -1,8 +1,8 @@
 //! The background job that removes versions from the trash for good. Their bytes then become garbage.
 
+mod ceiling;
 mod due;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use crate::site::metadata::SiteMetadata;
 use crate::site::settings::{GC_GRACE_S, TRASH_DAYS_MAX};
 use crate::upkeep::lost_versions::give_up_lost;
 use crate::work::{Bell, Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
-use due::{Cursor, Rules, Search};
+use due::{Cursor, OwnerPass, Rules, Search};
 
 /// The longest time between two passes through the trash.
 const PERIOD_MAX: Duration = Duration::from_secs(300);
@@ -49,7 +49,7 @@ impl EmptyTrash {
         (0..give_up_lost(&self.metadata).await?).for_each(|_| run.count("give_up_bytes"));
         self.last_pass = Some((Instant::now(), rules));
         Ok(Some(match self.metadata.counts_usage().await? {
-            true => Cursor::Indexed { owner: UserId(0), last: BTreeMap::new() },
+            true => Cursor::Indexed { owner: UserId(0), pass: OwnerPass::default() },
             false => Cursor::Plain { last: None },
         }))
     }
