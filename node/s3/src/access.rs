@@ -5,4 +5,5 @@ pub(crate) mod decisions;
 pub(crate) mod explain;
 pub(crate) mod grant;
 pub(crate) mod policy_facts;
+mod reads;
 pub(crate) mod rights;

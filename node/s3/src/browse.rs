@@ -8,6 +8,7 @@ use mucura_s3_wire::{ErrorCode, Query, RequestHead, S3Error};
 use mucura_store::{Copies, StoreError};
 use serde::{Deserialize, Serialize};
 
+use crate::access::grant::Granted;
 use crate::answer::Answer;
 use crate::bucket::Bucket;
 use crate::bucket::listing::text;
@@ -127,7 +128,7 @@ impl Browse {
     async fn add_page(
         &self,
         call: &Call<'_>,
-        bucket: &Bucket,
+        bucket: &Granted<Bucket>,
         after: String,
         page: &mut FolderPage,
     ) -> Result<(), Failure> {

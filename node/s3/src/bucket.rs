@@ -23,10 +23,10 @@ use mucura_access::{
 };
 use mucura_identity::buckets::acts_for;
 use mucura_identity::{Principal, shares};
-use mucura_metadata::{BucketRecord, ListPage, ListQuery, VersionId, Versioning};
+use mucura_metadata::{BucketRecord, VersionId, Versioning};
 use mucura_s3_wire::acl::AclRequest;
 use mucura_s3_wire::{ErrorCode, S3Error};
-use mucura_store::{Fresh, ROOT_USER, StoreError};
+use mucura_store::{ROOT_USER, StoreError};
 use mucura_types::{Acl, GroupRole, Ownership, PublicAccessBlock};
 
 use crate::answer::headers::VERSION_ID;
@@ -51,8 +51,11 @@ const UNREADABLE_POLICY: &str = "This site cannot evaluate the policy of the buc
 
 /// This costs a read, but not for those who have all that a share could give them.
 async fn shared_with_caller(call: &Call<'_>, bucket: &BucketRecord) -> Result<Vec<SharedFolder>, StoreError> {
-    let needs_share =
-        |caller: &&Principal| caller.user != ROOT_USER && !acts_for(caller, bucket.owner, GroupRole::Writer);
+    let needs_share = |caller: &&Principal| {
+        caller.user != ROOT_USER
+            && caller.limits.link.is_none()
+            && !acts_for(caller, bucket.owner, GroupRole::Writer)
+    };
     let Some(caller) = call.principal().filter(needs_share) else { return Ok(Vec::new()) };
     let (recipients, id) = (caller.ids(), bucket.id);
     call.fresh.read_accounts(move |accounts| shares::folders(accounts, &recipients, id)).await
@@ -89,7 +92,7 @@ impl Bucket {
             }
         };
         let acl = record.acl.clone().unwrap_or_else(|| Acl::private(record.owner));
-        call.incoming.sender.uses(record.id);
+        call.incoming.sender.uses(record.id, call.acts_for(record.owner));
         let shares = shared_with_caller(call, &record).await?;
         Ok(Self { name: name.to_owned(), record, acl, policy, shares, only_folders: None })
     }
@@ -98,15 +101,6 @@ impl Bucket {
     pub(crate) fn leads_to_share(&self, key: &str) -> bool {
         let folder = format!("{}/", key.strip_suffix('/').unwrap_or(key));
         self.shares.iter().any(|share| share.prefix.starts_with(&folder))
-    }
-
-    /// Lists a page of the objects that the caller may see.
-    pub(crate) async fn list(&self, fresh: &Fresh, query: ListQuery) -> Result<ListPage, StoreError> {
-        fresh.check_is_recovered(&self.record).await?;
-        match &self.only_folders {
-            Some(folders) => fresh.list_folders(self.record.id, folders.clone(), query).await,
-            None => fresh.list_objects(self.record.id, query).await,
-        }
     }
 
     /// What the decision about access looks at.

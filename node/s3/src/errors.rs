@@ -253,7 +253,7 @@ fn rejected(rejection: &Rejection) -> S3Error {
         Rejection::NoSuchBucket => ErrorCode::NoSuchBucket.into(),
         Rejection::BucketExists { by_you: true } => ErrorCode::BucketAlreadyOwnedByYou.into(),
         Rejection::BucketExists { by_you: false } => ErrorCode::BucketAlreadyExists.into(),
-        Rejection::BucketNotEmpty => ErrorCode::BucketNotEmpty.into(),
+        Rejection::BucketNotEmpty | Rejection::TrashProtected => ErrorCode::BucketNotEmpty.into(),
         Rejection::TooManyBuckets => ErrorCode::TooManyBuckets.into(),
         Rejection::NoSuchKey => ErrorCode::NoSuchKey.into(),
         Rejection::NoSuchVersion => ErrorCode::NoSuchVersion.into(),

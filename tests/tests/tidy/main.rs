@@ -11,6 +11,7 @@
 
 mod code;
 mod files;
+mod grants;
 mod layers;
 mod licences;
 mod links;

@@ -189,6 +189,7 @@ impl Call<'_> {
         Question {
             requester: self.requester(),
             limits: self.limits(),
+            has_login: self.principal().is_some_and(|caller| caller.has_login_at(self.store().site())),
             intent: self.intent,
             action,
             resource: Resource { bucket: &bucket.name, key },

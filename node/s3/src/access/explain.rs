@@ -117,6 +117,9 @@ impl S3 {
         question: AccessQuestion,
         deadline: Instant,
     ) -> Result<AccessAnswer, ExplainError> {
+        // A whole bucket can be shared too.
+        let is_sharing = matches!(question.action, Action::CreateShare | Action::CreateLink);
+        let question = AccessQuestion { key: question.key.or(is_sharing.then(String::new)), ..question };
         check(&question)?;
         let shared = self.shared();
         let fresh = shared.store.fresh(deadline).await?;
@@ -199,6 +202,7 @@ fn check(question: &AccessQuestion) -> Result<(), ExplainError> {
         }
         (Level::Object, None) => return malformed(format!("{action} applies to an object: add a key")),
         (Level::Bucket, None) => {}
+        (Level::Object, Some(key)) if key.is_empty() && action.is_self_service() => {}
         (Level::Object, Some(key)) => check_key(key)?,
     }
     Ok(check_bucket_name(&question.bucket)?)

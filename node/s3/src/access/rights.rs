@@ -92,6 +92,7 @@ fn right_to_setting(operation: SettingOperation) -> Option<Right> {
 pub(crate) fn ignores_object(action: Action) -> bool {
     // No operation has this as its one right: it is needed besides that to delete.
     action == Action::BypassGovernanceRetention
+        || action.is_self_service()
         || OperationName::ALL.iter().filter_map(|operation| right_of(*operation)).any(|right| match right {
             Right::Key(actions) | Right::EachKey(actions) => actions.both().contains(&action),
             Right::Upload(of_upload) => of_upload == action,

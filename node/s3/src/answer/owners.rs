@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mucura_identity::ANONYMOUS_NAME;
 use mucura_s3_wire::acl::access_control_policy;
 use mucura_s3_wire::xml::Owner;
 use mucura_store::{ANONYMOUS_USER, Fresh, ROOT_NAME, ROOT_USER, StoreError};
@@ -24,7 +25,7 @@ impl Owners {
 pub(crate) async fn owner_by_name(fresh: &Fresh, user: UserId) -> Result<Owner, StoreError> {
     let display_name = match user {
         ROOT_USER => ROOT_NAME.to_owned(),
-        ANONYMOUS_USER => "anonymous".to_owned(),
+        ANONYMOUS_USER => ANONYMOUS_NAME.to_owned(),
         user => fresh.user(user).await?.map(|record| record.name).unwrap_or_default(),
     };
     Ok(Owner { id: user.to_string(), display_name })
@@ -33,11 +34,13 @@ pub(crate) async fn owner_by_name(fresh: &Fresh, user: UserId) -> Result<Owner, 
 impl Call<'_> {
     /// Whether the caller may learn who the users of the site are.
     pub(crate) fn may_know_users(&self) -> bool {
-        self.signer.is_some() && (self.user == ROOT_USER || self.shared.config.user_directory)
+        self.user != ANONYMOUS_USER && (self.user == ROOT_USER || self.shared.config.user_directory)
     }
 
-    /// A user as the caller may see them: if the caller may not know the name, it is empty.
+    /// A user as the caller may see them: if the caller may not know the name, it is empty. The visitor of a link sees
+    /// everybody as anonymous.
     pub(crate) async fn owner(&self, user: UserId) -> Result<Owner, Failure> {
+        let user = if self.is_link_visitor() { ANONYMOUS_USER } else { user };
         let is_no_person = matches!(user, ROOT_USER | ANONYMOUS_USER);
         if user == self.user
             || self.requester().role_in(user).is_some()

@@ -127,13 +127,19 @@ pub(crate) async fn head(call: &Call<'_>, bucket: Granted<Bucket>) -> Result<Ans
 }
 
 pub(crate) async fn delete(call: &Call<'_>, bucket: Granted<Bucket>) -> Result<Answer, Failure> {
-    if call.user != ROOT_USER && call.fresh.has_protected_trash(bucket.record.id).await? {
+    let deleted = match call.user != ROOT_USER && call.fresh.has_unguarded_trash(bucket.record.id).await? {
+        true => Err(Rejection::TrashProtected.into()),
+        false => {
+            call.store().delete_bucket(&bucket.name, bucket.record.id, call.origin(), call.deadline()).await
+        }
+    };
+    if matches!(deleted, Err(StoreError::Rejected(Rejection::TrashProtected))) {
         let message = format!(
             "The trash of the bucket is not empty, and would be lost. To give it up, run `mucuractl trash keep {} 0` first.",
             bucket.name
         );
         return Err(S3Error::with_message(ErrorCode::BucketNotEmpty, message).into());
     }
-    call.store().delete_bucket(&bucket.name, bucket.record.id, call.origin(), call.deadline()).await?;
+    deleted?;
     Ok(Answer::no_content())
 }

@@ -5,6 +5,7 @@ use http::{HeaderValue, header};
 use mucura_access::policy::{
     Policy, for_bucket, names_of_users, rename_principals, users_by_name, with_ids, with_names,
 };
+use mucura_metadata::usage::CEILINGS_FORMAT_VERSION;
 use mucura_metadata::{BucketChange, BucketDocument};
 use mucura_s3_wire::{ErrorCode, S3Error};
 use mucura_types::UserId;
@@ -16,12 +17,18 @@ use crate::request::call::Call;
 
 /// The change of the bucket that a new policy asks for.
 pub(crate) async fn requested(call: &Call<'_>, bucket: Bucket, text: Bytes) -> Result<BucketChange, Failure> {
-    let site = call.store().site();
+    let (site, format_version) = (call.store().site(), call.fresh.format_version().await?);
     let checked = move || {
         let not_text =
             |_| S3Error::with_message(ErrorCode::MalformedPolicy, "The policy is not valid UTF-8.");
         let text = std::str::from_utf8(&text).map_err(not_text)?.trim_start_matches('\u{feff}');
-        bucket.check_new_policy(&Policy::parse_new(text, &bucket.name)?)?;
+        let policy = Policy::parse_new(text, &bucket.name)?;
+        bucket.check_new_policy(&policy)?;
+        if policy.names_self_service_action() && format_version < CEILINGS_FORMAT_VERSION {
+            let message =
+                "Actions on the trash and on sharing need format version 9. Finish the upgrade of all nodes.";
+            return Err(S3Error::with_message(ErrorCode::MalformedPolicy, message));
+        }
         Ok::<_, S3Error>((with_users(text, |user| user.internal(site))?, names_of_users(text)?))
     };
     let (text, names) = call.shared.compute(checked).await??;

@@ -27,8 +27,7 @@ pub(crate) async fn list(
         after_id: parse_version(request.version_id_marker.as_deref())?,
         max: usize::try_from(request.max_keys).unwrap_or(usize::MAX),
     };
-    call.fresh.check_is_recovered(&bucket.record).await?;
-    let found = call.fresh.list_versions(bucket.record.id, query).await?;
+    let found = bucket.versions(&call.fresh, query).await?;
     let owners = call.owners(found.versions.iter().map(|listed| listed.version.owner)).await?;
     let versions = found.versions.iter().map(|listed| to_wire(listed, owners.of(listed.version.owner)));
     let page = VersionsPage {

@@ -15,7 +15,7 @@ use super::invalid;
 use super::resource::{Path, Resource};
 use crate::access::policy_facts::BodyFacts;
 use crate::answer::Answer;
-use crate::bucket::Bucket;
+
 use crate::bucket::listing::text;
 use crate::errors::Failure;
 use crate::request::call::Call;
@@ -46,15 +46,16 @@ pub(super) async fn make_folder(call: &Call<'_>, path: &Path) -> Result<Answer, 
         }
         Err(failure) => return Err(failure),
     }
-    store_marker(call, path).await?;
+    marker(call, path).perform().await?;
     Ok(Answer::created())
 }
 
-async fn store_marker(call: &Call<'_>, path: &Path) -> Result<(), Failure> {
+/// The step that stores the marker of a folder.
+pub(super) fn marker<'a>(call: &'a Call<'a>, path: &Path) -> Step<'a> {
     let step = Step::new(call, OperationName::PutObject, &path.bucket, &path.prefix());
     // The MD5 of no bytes, which buckets with a default retention ask for.
     let step = step.with(http::HeaderName::from_static("content-md5"), "1B2M2Y8AsgTpgAmY7PhCfg==");
-    step.intending(Intent::MakeFolder).perform().await
+    step.intending(Intent::MakeFolder)
 }
 
 /// Keeps the folder from which `path` was just removed. A prefix would vanish with its last key, and clients
@@ -64,10 +65,10 @@ pub(super) async fn keep_parent(call: &Call<'_>, path: &Path) {
     let parent = Path { bucket: path.bucket.clone(), key: format!("{key}/") };
     let keep = async {
         let call = call.refreshed(BodyFacts::None).await?;
-        let bucket = Bucket::find(&call, &parent.bucket, None).await?;
+        let bucket = parent.stat_folder(&call).await?;
         // A default retention would lock the marker.
         if bucket.record.lock.is_none() && parent.first_keys(&call, &bucket, 1).await?.objects.is_empty() {
-            store_marker(&call, &parent).await?;
+            marker(&call, &parent).perform().await?;
         }
         Ok::<(), Failure>(())
     };
@@ -127,9 +128,12 @@ pub(super) async fn authorise_all(steps: &[Step<'_>]) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Performs the steps. After a failure no further step begins, but those that run are finished.
+/// Performs the steps, each of which counts towards the rate limits unless it is the only one. After a failure no further step begins, but those that run are finished.
 pub(super) async fn perform_all(steps: &[Step<'_>]) -> Result<(), Failure> {
     for batch in steps.chunks(STEPS_AT_ONCE) {
+        for step in batch.iter().filter(|_| steps.len() > 1) {
+            step.await_turn().await?;
+        }
         join_all(batch.iter().map(Step::perform)).await.into_iter().collect::<Result<(), _>>()?;
     }
     Ok(())

@@ -2,7 +2,7 @@
 //!
 //! S3 has no renaming, so a move copies every object, and deletes the sources only when all copies are stored.
 
-use http::{HeaderName, header};
+use http::HeaderName;
 use mucura_access::Intent;
 use mucura_metadata::{ListedObject, VersionSummary};
 use mucura_s3_wire::dav::{encode_path, may_overwrite};
@@ -11,11 +11,11 @@ use mucura_s3_wire::{ErrorCode, S3Error};
 use mucura_store::ObjectInfo;
 use mucura_types::Order;
 
-use super::change::{authorise_all, keep_parent, perform_all, tree};
+use super::change::{authorise_all, keep_parent, marker, perform_all, tree};
 use super::invalid;
 use super::resource::{Path, Resource};
 use crate::answer::{Answer, quoted};
-use crate::bucket::Bucket;
+
 use crate::bucket::listing::text;
 use crate::errors::Failure;
 use crate::request::call::Call;
@@ -43,41 +43,75 @@ pub(super) async fn copy(
 ) -> Result<Answer, Failure> {
     let to = check_request(call, from, to)?;
     let may_overwrite = may_overwrite(&call.facts.head)?;
-    let source = Bucket::find(call, &from.bucket, None).await?;
-    let (items, _turn) = match from.find(call).await? {
-        Resource::File(info) => (vec![Item::new(from.key.clone(), to.key.clone(), *info)], None),
+    let (items, folder) = match from.find(call).await? {
+        Resource::File(info) => {
+            read(call, (from, &from.key), intent(is_move, &to.key)).authorise().await?;
+            (vec![Item::new(from.key.clone(), to.key.clone(), *info)], None)
+        }
         Resource::Folder(_) => {
             let (objects, turn) = tree(call, from, intent(is_move, &to.key)).await?;
-            (items(call, (from, &source), &to, &objects).await?, Some(turn))
+            (items(call, from, &to, &objects, is_move).await?, Some(turn))
         }
     };
-    let copies: Vec<Step<'_>> =
-        items.iter().map(|item| item.copy(call, from, &to, is_move).overwriting(may_overwrite)).collect();
-    // Only the home site of a replicated bucket can decide a condition.
-    let is_at_home = call.fresh.check_write(&source.record, true).await.is_ok();
-    let deletions: Vec<Step<'_>> =
-        items.iter().filter(|_| is_move).map(|item| item.deletion(call, from, is_at_home)).collect();
-    let reads: Vec<Step<'_>> = items.iter().map(|item| item.read(call, from, is_move)).collect();
-    for steps in [&reads, &copies, &deletions] {
-        authorise_all(steps).await?;
-    }
+    let copy = |may_overwrite| -> Vec<Step<'_>> {
+        match items.is_empty() {
+            // A shared folder exists even without keys.
+            true => vec![marker(call, &to)],
+            false => items
+                .iter()
+                .map(|item| item.copy(call, from, &to, is_move).overwriting(may_overwrite))
+                .collect(),
+        }
+    };
+    let deletions: Vec<Step<'_>> = match (is_move, items.is_empty()) {
+        (false, _) => Vec::new(),
+        (true, true) => vec![Step::new(call, OperationName::DeleteObject, &from.bucket, &from.prefix())],
+        (true, false) => items.iter().map(|item| item.deletion(call, from)).collect(),
+    };
+    authorise_all(&copy(may_overwrite)).await?;
+    authorise_all(&deletions).await?;
 
-    let destination = Bucket::find(call, &to.bucket, None).await?;
-    let replaces = to.has_file(call, &destination).await?;
-    let is_file = items.iter().any(|item| item.to == to.key);
-    if (replaces && !is_file) || !to.first_keys(call, &destination, 1).await?.objects.is_empty() {
+    let destination = Destination::of(call, &to).await?;
+    if destination == Destination::Folder || (destination == Destination::File && folder.is_some()) {
         let message = "The destination exists. Only a file can replace a file; delete the destination first.";
         return Err(S3Error::with_message(ErrorCode::PreconditionFailed, message).into());
     }
-    perform_all(&copies).await?;
-    if is_move && !is_at_home {
-        check_unchanged(call, &source, &items).await?;
-    }
+    // A folder replaces nothing, also where the caller cannot see what is there.
+    perform_all(&copy(may_overwrite && (folder.is_none() || destination != Destination::Unknown))).await?;
     perform_all(&deletions).await?;
     if is_move {
         Box::pin(keep_parent(call, from)).await;
     }
-    Ok(if replaces { Answer::no_content() } else { Answer::created() })
+    Ok(if destination == Destination::File { Answer::no_content() } else { Answer::created() })
+}
+
+/// What is at the destination, as far as the caller may know.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Destination {
+    Nothing,
+    File,
+    Folder,
+    Unknown,
+}
+
+impl Destination {
+    async fn of(call: &Call<'_>, to: &Path) -> Result<Self, Failure> {
+        let without_file = match to.stat_folder(call).await {
+            Ok(bucket) if to.first_keys(call, &bucket, 1).await?.objects.is_empty() => Self::Nothing,
+            Ok(_) => return Ok(Self::Folder),
+            Err(failure) if failure.is_denial() => Self::Unknown,
+            Err(failure) => return Err(failure),
+        };
+        match Step::new(call, OperationName::HeadObject, &to.bucket, &to.key)
+            .intending(Intent::Stat)
+            .authorise()
+            .await
+        {
+            Ok(_) => Ok(Self::File),
+            Err(failure) if failure.is_missing() || failure.is_denial() => Ok(without_file),
+            Err(failure) => Err(failure),
+        }
+    }
 }
 
 /// Returns the destination, without a slash at its end.
@@ -96,11 +130,13 @@ fn check_request(call: &Call<'_>, from: &Path, to: &Address) -> Result<Path, Fai
     }
 }
 
+/// Looks up each object with the right to read it, so that a missing permission changes nothing.
 async fn items(
     call: &Call<'_>,
-    (from, bucket): (&Path, &Bucket),
+    from: &Path,
     to: &Path,
     objects: &[ListedObject],
+    is_move: bool,
 ) -> Result<Vec<Item>, Failure> {
     if objects.iter().map(|object| object.summary.size).sum::<u64>() > OBJECT_PART_LEN_MAX {
         return Err(invalid("The folder holds more than 5 GiB. Work on its parts, or use an S3 client."));
@@ -109,9 +145,15 @@ async fn items(
     for key in objects.iter().map(|object| text(&object.key)) {
         let new_key = format!("{}{}", to.prefix(), key.strip_prefix(&from.prefix()).unwrap_or_default());
         check_key(&new_key)?;
-        let info =
-            call.fresh.object(bucket.record.id, &key, None).await?.filter(|info| !info.is_delete_marker());
-        items.extend(info.map(|info| Item::new(key, new_key, info)));
+        let found = read(call, (from, &key), intent(is_move, &new_key))
+            .authorise()
+            .await
+            .and_then(|granted| granted.2.object());
+        match found {
+            Ok(object) => items.push(Item::new(key, new_key, object.into_inner().info)),
+            Err(failure) if failure.is_missing() => {}
+            Err(failure) => return Err(failure),
+        }
     }
     Ok(items)
 }
@@ -120,16 +162,9 @@ fn intent(is_move: bool, to: &str) -> Intent<'_> {
     if is_move { Intent::Move { to } } else { Intent::Plain }
 }
 
-/// Fails if a source was replaced while it was copied, as deleting it would lose that write.
-async fn check_unchanged(call: &Call<'_>, bucket: &Bucket, items: &[Item]) -> Result<(), Failure> {
-    let fresh = call.incoming.fresh().await?;
-    for item in items {
-        let current = fresh.object(bucket.record.id, &item.from, None).await?;
-        if current.is_some_and(|current| current.order != item.order) {
-            return Err(ErrorCode::PreconditionFailed.into());
-        }
-    }
-    Ok(())
+/// This step is only authorised. The copy itself checks its source too, but only when it runs.
+fn read<'a>(call: &'a Call<'a>, (from, key): (&Path, &str), intent: Intent<'a>) -> Step<'a> {
+    Step::new(call, OperationName::GetObject, &from.bucket, key).intending(intent)
 }
 
 impl Item {
@@ -141,12 +176,6 @@ impl Item {
 
     fn etag(&self) -> String {
         quoted(self.summary.etag)
-    }
-
-    /// This step is only authorised. The copy itself checks its source too, but only when it runs.
-    fn read<'a>(&'a self, call: &'a Call<'a>, from: &Path, is_move: bool) -> Step<'a> {
-        Step::new(call, OperationName::GetObject, &from.bucket, &self.from)
-            .intending(intent(is_move, &self.to))
     }
 
     /// Unlike a plain CopyObject, this keeps the storage class and the encryption.
@@ -161,9 +190,10 @@ impl Item {
         if self.is_encrypted { step.with(ENCRYPTION, "AES256") } else { step }
     }
 
-    fn deletion<'a>(&'a self, call: &'a Call<'a>, from: &Path, is_conditional: bool) -> Step<'a> {
-        let step = Step::new(call, OperationName::DeleteObject, &from.bucket, &self.from)
-            .intending(intent(true, &self.to));
-        if is_conditional { step.with(header::IF_MATCH, &self.etag()) } else { step }
+    /// Fails if the source was replaced while it was copied, as deleting it would lose that write.
+    fn deletion<'a>(&'a self, call: &'a Call<'a>, from: &Path) -> Step<'a> {
+        Step::new(call, OperationName::DeleteObject, &from.bucket, &self.from)
+            .intending(intent(true, &self.to))
+            .only_of_version(self.order)
     }
 }

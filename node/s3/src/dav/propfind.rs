@@ -5,17 +5,17 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::{StreamExt as _, stream};
 use http::{StatusCode, header};
-use mucura_identity::buckets::acts_for;
+
 use mucura_metadata::{ListQuery, VersionSummary};
 use mucura_s3_wire::dav::{Depth, Entry, MULTISTATUS_END, Propfind, multistatus_start};
 use mucura_s3_wire::request::{OperationName, bucket_of_host};
-use mucura_store::{ROOT_USER, Store, StoreError};
-use mucura_types::GroupRole;
+use mucura_store::{Store, StoreError};
+
 use tokio::time::Instant;
 
 use super::read_body;
 use super::resource::{Path, Resource};
-use crate::access::grant::Target;
+use crate::access::grant::{Granted, Target};
 use crate::answer::answer_body::{Incomplete, Piece};
 use crate::answer::{Answer, Content};
 use crate::body::payload::Payload;
@@ -59,8 +59,7 @@ pub(super) async fn find(call: &Call<'_>, path: &Path, payload: &mut Payload) ->
     if depth == Depth::Itself {
         return Ok(whole(&[itself], &request));
     }
-    let bucket =
-        Step::listing(call, &path.bucket, &prefix, false)?.authorise().await?.2.bucket()?.into_inner();
+    let bucket = Step::listing(call, &path.bucket, &prefix, false)?.authorise().await?.2.bucket()?;
     let start = Piece::Text(multistatus_start() + &itself.to_xml(&request));
     let (store, timeout) = (call.store().clone(), config.metadata_timeout);
     let listing =
@@ -76,11 +75,11 @@ pub(super) async fn find(call: &Call<'_>, path: &Path, payload: &mut Payload) ->
 /// The space of the whole bucket, if the caller may know it. Rucio asks for it on any folder.
 async fn space(call: &Call<'_>, bucket: &str) -> Result<Option<(u64, Option<u64>)>, Failure> {
     let bucket = Bucket::find(call, bucket, None).await?;
-    let caller = call.principal().filter(|_| !call.incoming.sender.is_visitor());
-    let is_insider = caller.is_some_and(|caller| {
-        caller.user == ROOT_USER || acts_for(caller, bucket.record.owner, GroupRole::Reader)
-    });
-    if is_insider { Ok(Some(call.fresh.space_of_bucket(&bucket.record).await?)) } else { Ok(None) }
+    if call.acts_for(bucket.record.owner) {
+        Ok(Some(call.fresh.space_of_bucket(&bucket.record).await?))
+    } else {
+        Ok(None)
+    }
 }
 
 fn folder(path: String, modified_ms: u64) -> Entry {
@@ -106,7 +105,7 @@ fn whole(entries: &[Entry], request: &Propfind) -> Answer {
 struct Listing {
     store: Store,
     timeout: Duration,
-    bucket: Bucket,
+    bucket: Granted<Bucket>,
     /// The path of the bucket in the URL.
     base: String,
     prefix: String,

@@ -7,6 +7,7 @@ use mucura_s3_wire::request::{Address, OperationName};
 use mucura_s3_wire::{ErrorCode, S3Error};
 use mucura_store::ObjectInfo;
 
+use crate::access::grant::Granted;
 use crate::bucket::Bucket;
 use crate::errors::Failure;
 use crate::request::call::Call;
@@ -63,33 +64,43 @@ impl Path {
 
     /// Finds the folder with this path. `of_file` says why there is no file, and counts if the folder is denied.
     pub(super) async fn folder_or(&self, call: &Call<'_>, of_file: Failure) -> Result<Folder, Failure> {
-        let step = Step::listing(call, &self.bucket, &self.prefix(), false)?.intending(Intent::Stat);
-        let bucket = match step.authorise().await {
-            Ok((_, _, subject)) => subject.bucket()?,
-            Err(failure) => return Err(if failure.is_denial() { of_file } else { failure }),
+        let bucket = match self.stat_folder(call).await {
+            Err(failure) if failure.is_denial() => return Err(of_file),
+            granted => granted?,
         };
         let first = self.first_keys(call, &bucket, 1).await?.objects.pop();
-        match first
-            .map(|object| object.summary.modified)
-            .or((self.key.is_empty() || bucket.leads_to_share(&self.key)).then_some(bucket.record.created))
-        {
+        let is_implied = self.key.is_empty() || bucket.leads_to_share(&self.key);
+        match first.map(|object| object.summary.modified).or(is_implied.then_some(bucket.record.created)) {
             Some(modified) => Ok(Folder { modified_ms: modified.0 }),
-            None if of_file.is_missing() || self.has_file(call, &bucket).await? => Err(of_file),
+            None if of_file.is_missing() || self.may_know_of_file(call).await? => Err(of_file),
             None => Err(S3Error::new(ErrorCode::NoSuchKey).field("Key", &self.key).into()),
         }
     }
 
-    /// Whether an object has this key. The caller's permission is not checked.
-    pub(super) async fn has_file(&self, call: &Call<'_>, bucket: &Bucket) -> Result<bool, Failure> {
-        let found = call.fresh.object(bucket.record.id, &self.key, None).await?;
-        Ok(!self.is_folder() && found.is_some_and(|object| !object.is_delete_marker()))
+    /// The grant to learn whether the folder has any keys.
+    pub(super) async fn stat_folder(&self, call: &Call<'_>) -> Result<Granted<Bucket>, Failure> {
+        Step::listing(call, &self.bucket, &self.prefix(), false)?
+            .intending(Intent::Stat)
+            .authorise()
+            .await?
+            .2
+            .bucket()
     }
 
-    /// Lists up to `max` objects of the folder's whole tree. The caller's permission is not checked.
+    /// Whether the caller may list a file with this path. One who may list only the folder is told that nothing is
+    /// there, whether or not such a file exists.
+    async fn may_know_of_file(&self, call: &Call<'_>) -> Result<bool, Failure> {
+        match Step::listing(call, &self.bucket, &self.key, false)?.authorise().await {
+            Err(failure) if !failure.is_denial() => Err(failure),
+            listed => Ok(listed.is_ok() && !self.is_folder()),
+        }
+    }
+
+    /// Lists up to `max` objects of the folder's whole tree.
     pub(super) async fn first_keys(
         &self,
         call: &Call<'_>,
-        bucket: &Bucket,
+        bucket: &Granted<Bucket>,
         max: usize,
     ) -> Result<ListPage, Failure> {
         let query =

@@ -29,7 +29,8 @@ pub(crate) async fn delete(
     key: Granted<Key>,
     request: DeleteObject,
 ) -> Result<Answer, Failure> {
-    let condition = conditions::of_delete(&request.condition)?;
+    let condition =
+        DeleteCondition { current: call.only_version, ..conditions::of_delete(&request.condition)? };
     let delete = checked_delete(call, &key, request.bypass_governance, condition).await?;
     let deleted = call.store().delete_object(delete, call.origin(), call.deadline()).await?;
     let mut answer = Answer::no_content();
@@ -130,8 +131,7 @@ async fn checked_delete(
         call.fresh.check_has_come(&bucket.record, Some(order)).await?;
     }
     if condition.if_match.as_ref().is_some_and(|tags| !tags.is_empty()) {
-        let object = call.fresh.object(bucket.record.id, &key.name, key.version).await?;
-        call.require_read(key, object.filter(|object| !object.is_delete_marker()).as_ref())?;
+        call.require_read(key, key.find(&call.fresh, key.version).await?.as_ref())?;
     }
     Ok(Delete {
         bucket: bucket.record.id,

@@ -19,6 +19,10 @@ use crate::request::call::Call;
 /// of the site.
 pub(crate) async fn of_new(call: &Call<'_>, bucket: &Bucket) -> Result<Option<SealWith>, Failure> {
     let requested = match SseHeaders::from_head(&call.facts.head)?.for_object()? {
+        SseRequest::SseC(_) if call.is_link_visitor() => {
+            let message = "Access Denied: the owner of a drop box could not read a file that is encrypted with your key.";
+            return Err(S3Error::with_message(ErrorCode::AccessDenied, message).into());
+        }
         SseRequest::SseC(key) => return Ok(Some(seal_with_customer_key(&key)?)),
         SseRequest::None => of_bucket(call, bucket).await?.map(|configuration| configuration.default),
         SseRequest::SseS3 => Some(DefaultEncryption::S3),

@@ -6,14 +6,14 @@ use mucura_metadata::{Attributes, Ownership};
 use mucura_s3_wire::acl::AclRequest;
 use mucura_s3_wire::config::lock::LockHeaders;
 use mucura_s3_wire::request::{ObjectAttributes, UploadSettings};
-use mucura_store::SealWith;
+use mucura_store::{ANONYMOUS_USER, SealWith};
 use mucura_types::{CannedAcl, UserId};
 
 use crate::access::grant::{Granted, Key};
 use crate::bucket::Bucket;
 use crate::bucket::acl;
 use crate::errors::Failure;
-use crate::object::{attributes, conditions, encryption, put_object, settings, storage_class};
+use crate::object::{attributes, conditions, encryption, settings, storage_class};
 use crate::request::call::Call;
 
 /// The name under which an object's redirect of a website is stored.
@@ -38,7 +38,7 @@ impl NewObject {
     ) -> Result<Self, Failure> {
         let bucket = &key.bucket;
         let must_be_new = !call.limits().allows_overwriting(&key.name);
-        if must_be_new && put_object::current(call, key).await?.is_some() {
+        if must_be_new && key.find(&call.fresh, None).await?.is_some() {
             return Err(conditions::may_not_overwrite());
         }
         call.fresh.check_write(&bucket.record, must_be_new).await?;
@@ -90,7 +90,7 @@ fn owner_of_new(call: &Call<'_>, bucket: &Bucket, acl: &AclRequest) -> UserId {
         Some(Ownership::BucketOwnerPreferred) => acl::gives_to_bucket_owner(acl),
         Some(Ownership::ObjectWriter) | None => false,
     };
-    if is_given_to_bucket_owner || call.signer.is_none() { bucket.record.owner } else { call.user }
+    if is_given_to_bucket_owner || call.user == ANONYMOUS_USER { bucket.record.owner } else { call.user }
 }
 
 /// Clients such as rclone send the ACL `private` with every upload. It grants nothing, so the members of a
@@ -102,7 +102,7 @@ fn effective_acl<'a>(
     requested: &'a AclRequest,
 ) -> &'a AclRequest {
     let is_exempt = is_shared
-        || call.limits().link.is_some()
+        || call.is_link_visitor()
         || call.requester().role_in(bucket.record.owner).is_some()
         || !call.limits().scope.is_empty()
         || !call.limits().capabilities.is_empty();

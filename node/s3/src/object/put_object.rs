@@ -5,7 +5,7 @@ use mucura_metadata::Checksum;
 use mucura_s3_wire::conditions::WriteCondition;
 use mucura_s3_wire::config::lock::LockHeaders;
 use mucura_s3_wire::request::PutObject;
-use mucura_store::{ObjectInfo, PutObjectRequest};
+use mucura_store::PutObjectRequest;
 
 use crate::access::grant::{Granted, Key};
 use crate::answer::headers::CHECKSUM_TYPE;
@@ -78,7 +78,7 @@ pub(crate) async fn check_early(
         return Ok(());
     }
     call.fresh.check_write(&key.bucket.record, true).await?;
-    let object = current(call, key).await?;
+    let object = key.find(&call.fresh, None).await?;
     if condition.asks_for_tag() {
         call.require_read(key, object.as_ref())?;
     }
@@ -96,13 +96,8 @@ pub(crate) async fn allow_condition(
     if !condition.asks_for_tag() {
         return Ok(());
     }
-    let object = current(call, key).await?;
+    let object = key.find(&call.fresh, None).await?;
     call.require_read(key, object.as_ref())
-}
-
-pub(crate) async fn current(call: &Call<'_>, key: &Key) -> Result<Option<ObjectInfo>, Failure> {
-    let object = call.fresh.object(key.bucket.record.id, &key.name, None).await?;
-    Ok(object.filter(|object| !object.is_delete_marker()))
 }
 
 /// Sets the headers for a checksum.

@@ -3,13 +3,15 @@
 use http::Method;
 use mucura_access::{Intent, RequestFacts};
 use mucura_identity::Principal;
+use mucura_identity::buckets::acts_for;
 use mucura_s3_wire::auth::Verified;
 use mucura_s3_wire::request::RequestBody;
 use mucura_s3_wire::{ErrorCode, RequestHead, S3Error};
 use mucura_store::{
-    ANONYMOUS_USER, Body, Fresh, PartInfo, PutObjectRequest, PutPartRequest, Store, StoreError, Stored,
+    ANONYMOUS_USER, Body, Fresh, PartInfo, PutObjectRequest, PutPartRequest, ROOT_USER, Store, StoreError,
+    Stored,
 };
-use mucura_types::UserId;
+use mucura_types::{GroupRole, Order, UserId};
 use tokio::time::Instant;
 
 use crate::access::policy_facts::{BodyFacts, PolicyFacts};
@@ -27,13 +29,15 @@ pub(crate) struct Call<'a> {
     pub(crate) fresh: Fresh,
     /// Who signed the request; none: nobody did.
     pub(crate) signer: Option<Signer>,
-    /// The user who signed, or [`ANONYMOUS_USER`].
+    /// The user who signed; [`ANONYMOUS_USER`] if nobody did, or the visitor of a link.
     pub(crate) user: UserId,
     /// What the signature covers of the body; none if nothing.
     pub(crate) verified: Option<Verified>,
     /// The account that must own the bucket, if the client insists on one.
     pub(crate) expected_owner: Option<String>,
     pub(crate) intent: Intent<'a>,
+    /// Set if a deletion is to happen only while this is the newest version of its key.
+    pub(crate) only_version: Option<Order>,
     pub(crate) facts: PolicyFacts<'a>,
 }
 
@@ -62,6 +66,7 @@ impl<'a> Call<'a> {
             signer,
             verified: None,
             expected_owner: None,
+            only_version: None,
             intent: if head.method == Method::HEAD { Intent::Stat } else { Intent::Plain },
             facts: PolicyFacts::new(head, request),
             incoming,
@@ -81,6 +86,16 @@ impl<'a> Call<'a> {
     /// The authenticated caller; `None` for an anonymous request.
     pub(crate) fn principal(&self) -> Option<&Principal> {
         self.signer.as_ref().map(|signer| &*signer.principal)
+    }
+
+    pub(crate) fn is_link_visitor(&self) -> bool {
+        self.limits().link.is_some()
+    }
+
+    /// Whether the caller is root, this user, or a member of this group. Only those may learn its quota and usage.
+    pub(crate) fn acts_for(&self, owner: UserId) -> bool {
+        self.user == ROOT_USER
+            || self.principal().is_some_and(|caller| acts_for(caller, owner, GroupRole::Reader))
     }
 
     /// Whether the caller has proved its identity as WebDAV clients do, without a signature.

@@ -7,7 +7,7 @@ use http::Uri;
 use mucura_identity::Principal;
 use mucura_metadata::usage::{Consumer, Traffic};
 use mucura_s3_wire::{ErrorCode, S3Error};
-use mucura_store::{ANONYMOUS_USER, Fresh, NotableRequest, SLOW_REQUEST};
+use mucura_store::{ANONYMOUS_USER, Admitted, Fresh, NotableRequest, SLOW_REQUEST};
 
 use crate::errors::Failure;
 use crate::request::call::Call;
@@ -17,9 +17,19 @@ use crate::request::shared::Shared;
 impl Call<'_> {
     /// Waits until the limits on traffic allow the request. It is charged only now that its sender is verified.
     pub(crate) async fn admit(&mut self, bucket: Option<&str>) -> Result<(), Failure> {
+        let Some(admitted) = self.charge(bucket).await? else { return Ok(()) };
+        if admitted.was_delayed {
+            self.fresh = self.incoming.fresh().await?;
+        }
+        self.incoming.sender.is_paced_by(admitted.pacer);
+        Ok(())
+    }
+
+    /// Charges one request, or one step of an operation on a folder, and waits for its turn. `None` if the site has no limits.
+    pub(crate) async fn charge(&self, bucket: Option<&str>) -> Result<Option<Admitted>, Failure> {
         let (shared, limits) = (self.shared, self.shared.store.rate_limits());
         if limits.is_off() {
-            return Ok(());
+            return Ok(None);
         }
         let consumers = consumers(&self.fresh, self.principal(), bucket).await?;
         let Ok(admitted) = Box::pin(limits.admit(&consumers)).await else {
@@ -30,10 +40,8 @@ impl Call<'_> {
         };
         if admitted.was_delayed {
             shared.metrics.s3.throttled("delayed");
-            self.fresh = self.incoming.fresh().await?;
         }
-        self.incoming.sender.is_paced_by(admitted.pacer);
-        Ok(())
+        Ok(Some(admitted))
     }
 }
 

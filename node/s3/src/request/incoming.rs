@@ -95,7 +95,7 @@ impl<'a> Incoming<'a> {
         if let Some(why) = self.sender.why_anonymous().filter(|_| error.code == ErrorCode::AccessDenied) {
             error.message = format!("Access Denied: {why}.").into();
         }
-        if error.code == ErrorCode::QuotaExceeded && self.sender.is_visitor() {
+        if error.code == ErrorCode::QuotaExceeded && self.sender.is_guest() {
             error.message = "Quota exceeded: the bucket has no space for this upload. Tell its owner.".into();
         }
         // Clients that signed for another region sign again for this one. The body of the error names it too,

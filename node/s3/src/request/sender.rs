@@ -20,6 +20,8 @@ pub(crate) struct Sender {
     is_visitor: OnceLock<bool>,
     /// The first bucket that the request has used, which for a copy is its destination.
     bucket: OnceLock<BucketId>,
+    /// Set if the request has used a bucket for whose owner the sender does not act.
+    is_guest: OnceLock<()>,
     pacer: OnceLock<Option<Pacer>>,
 }
 
@@ -43,8 +45,16 @@ impl Sender {
         self.is_visitor.get() != Some(&false)
     }
 
-    pub(crate) fn uses(&self, bucket: BucketId) {
+    pub(crate) fn uses(&self, bucket: BucketId, acts_for_owner: bool) {
         self.bucket.get_or_init(|| bucket);
+        if !acts_for_owner {
+            self.is_guest.get_or_init(|| ());
+        }
+    }
+
+    /// Whether the quota that a write has met may be that of somebody else.
+    pub(crate) fn is_guest(&self) -> bool {
+        self.is_guest.get().is_some()
     }
 
     pub(crate) fn bucket(&self) -> Option<BucketId> {

@@ -9,6 +9,7 @@ use mucura_access::Intent;
 use mucura_s3_wire::dav::encode_path;
 use mucura_s3_wire::request::{OperationName, Request, Route};
 use mucura_s3_wire::{ErrorCode, RequestHead};
+use mucura_types::Order;
 
 use crate::access::grant::{Subject, Target};
 use crate::answer::set;
@@ -24,6 +25,7 @@ pub(crate) struct Step<'a> {
     uri: Uri,
     headers: HeaderMap,
     intent: Intent<'a>,
+    only_version: Option<Order>,
 }
 
 impl<'a> Step<'a> {
@@ -43,7 +45,7 @@ impl<'a> Step<'a> {
         let mut headers: HeaderMap = inherited.map(|(name, value)| (name.clone(), value.clone())).collect();
         set(&mut headers, header::CONTENT_LENGTH, "0");
         let route = Route { name, bucket: Some(bucket.to_owned()), key: Some(key.to_owned()) };
-        Self { outer, route, method, uri: Uri::default(), headers, intent: Intent::Plain }
+        Self { outer, route, method, uri: Uri::default(), headers, intent: Intent::Plain, only_version: None }
     }
 
     /// A listing of the keys with this prefix: of one folder, or with `is_deep` of its whole tree.
@@ -75,13 +77,24 @@ impl<'a> Step<'a> {
         Self { intent, ..self }
     }
 
+    /// Makes a deletion fail if the key has been written since this version. Unlike `If-Match`, every site decides this.
+    #[must_use]
+    pub(crate) fn only_of_version(self, order: Order) -> Self {
+        Self { only_version: Some(order), ..self }
+    }
+
+    /// Waits until the rate limits allow this step, as they would a request.
+    pub(crate) async fn await_turn(&self) -> Result<(), Failure> {
+        self.begin()?.0.charge(self.route.bucket.as_deref()).await.map(drop)
+    }
+
     fn begin(&self) -> Result<(Call<'_>, Request, Target), Failure> {
         let (outer, route) = (self.outer, &self.route);
         let head = RequestHead { method: &self.method, uri: &self.uri, headers: &self.headers };
         let request = route.clone().parse(&head, outer.shared.runtime.clock.now_ms())?;
         let mut call =
             Call::new(outer.incoming, outer.fresh.fork(outer.deadline()), outer.signer.clone(), head);
-        call.intent = self.intent;
+        (call.intent, call.only_version) = (self.intent, self.only_version);
         let [bucket, key] = [&route.bucket, &route.key].map(|name| name.as_deref().unwrap_or_default());
         Ok((call, request, Target::key(bucket, key)))
     }

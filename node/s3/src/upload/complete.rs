@@ -35,7 +35,7 @@ pub(crate) async fn complete(
     let mut encrypted = None;
     // None if the upload is over: then the store answers as it did the first time, and the object tells the rest.
     let mut size_and_attributes = None;
-    let checksum = match call.fresh.upload(bucket.record.id, &request.key, id).await? {
+    let checksum = match key.find_upload(&call.fresh, id).await? {
         None => None,
         Some(upload) => {
             uploads::check_who_continues(call, bucket, &upload)?;
@@ -78,7 +78,7 @@ pub(crate) async fn complete(
     let mut answer = Answer::xml(document);
     bucket.show_new_version(stored.version, &mut answer.headers);
     if size_and_attributes.is_none()
-        && let Some(object) = call.fresh.object(bucket.record.id, &request.key, Some(stored.version)).await?
+        && let Some(object) = key.find(&call.fresh, Some(stored.version)).await?
         && object.order == stored.order
     {
         let record = object.record;

@@ -160,7 +160,7 @@ pub(crate) async fn list(
         after_id,
         max: usize::try_from(request.max_uploads).unwrap_or(usize::MAX),
     };
-    let found = call.fresh.list_uploads(bucket.record.id, query).await?;
+    let found = bucket.uploads(&call.fresh, query).await?;
     let users = found.uploads.iter().flat_map(|upload| [upload.record.initiator, upload.record.owner]);
     let users = call.owners(users).await?;
     let uploads: Vec<ListedUpload> = found
@@ -197,7 +197,7 @@ pub(crate) struct UploadToContinue {
 
 pub(crate) async fn find(call: &Call<'_>, key: &Granted<Key>, id: &str) -> Result<UploadToContinue, Failure> {
     let id = parse_upload_id(id)?;
-    let record = call.fresh.upload(key.bucket.record.id, &key.name, id).await?;
+    let record = key.find_upload(&call.fresh, id).await?;
     let record = record.ok_or(ErrorCode::NoSuchUpload)?;
     check_who_continues(call, &key.bucket, &record)?;
     Ok(UploadToContinue { id, record })
@@ -211,7 +211,8 @@ pub(crate) fn check_who_continues(
     upload: &UploadRecord,
 ) -> Result<(), Failure> {
     let is_manager = call.requester().role_in(bucket.record.owner) == Some(GroupRole::Manager);
-    if is_manager || may_continue(call.user, upload, bucket.record.owner) {
+    // The visitor of a drop box has a folder of its own.
+    if is_manager || call.is_link_visitor() || may_continue(call.user, upload, bucket.record.owner) {
         return Ok(());
     }
     tracing::debug!("deny: another began the upload");
