@@ -74,7 +74,8 @@ impl RestoreArguments {
             let mut done = page(is_dry_run, None).await?;
             while done.place.is_some() {
                 let next = page(is_dry_run, done.place).await?;
-                done = Undeleted { restored: done.restored + next.restored, place: next.place };
+                let denied = done.denied.into_iter().chain(next.denied).reduce(u64::saturating_add);
+                done = Undeleted { restored: done.restored + next.restored, denied, place: next.place };
             }
             anyhow::Ok(done)
         };
@@ -82,7 +83,8 @@ impl RestoreArguments {
             let found = all(true).await?;
             let plan = format!("{} would be restored in {bucket}.", counted(found.restored, "object"));
             if self.dry_run {
-                return out.print(&found, |_| plan + "\n");
+                out.print(&found, |_| plan + "\n")?;
+                return check_none_denied(&found);
             }
             if found.restored > 0 {
                 confirm(
@@ -91,12 +93,25 @@ impl RestoreArguments {
                 )?;
             }
         }
-        out.print(&all(false).await?, |all| match all.restored {
+        let done = all(false).await?;
+        out.print(&done, |all| match all.restored {
+0 if all.denied.is_some() => "Restored 0 objects.\n".to_owned(),
             0 if self.replaced => "Restored 0 objects: no version was removed within that time.\n".to_owned(),
             0 => "Restored 0 objects: no deleted key was found. To undo overwrites, add --replaced and --within.\n"
                 .to_owned(),
             count => format!("Restored {}.\n", counted(count, "object")),
-        })
+})?;
+        check_none_denied(&done)
+    }
+}
+
+fn check_none_denied(done: &Undeleted) -> anyhow::Result<()> {
+    match done.denied {
+        Some(count) => anyhow::bail!(
+            "the policy of the bucket does not let you restore {}",
+            counted(count, "other object")
+        ),
+        None => Ok(()),
     }
 }
 

@@ -53,12 +53,15 @@ pub(crate) enum UserCommand {
         /// Name or ID of the user or group.
         owner: String,
     },
-    /// Revokes a share or link of a user or group.
+    /// Revokes a share or link of a user or group, or a link by its URL.
+    #[command(
+        after_help = "Examples:\n  mucuractl user revoke-share alice 7be35a689f2c\n  mucuractl user revoke-share https://console.example.org/link/SECRET/"
+    )]
     RevokeShare {
-        /// Name or ID of the user or group that owns the bucket.
+        /// Name or ID of the user or group that owns the bucket, or only the URL of a link.
         owner: String,
         /// The ID that `user shares` shows.
-        id: String,
+        id: Option<String>,
     },
     #[command(flatten)]
     Account(AccountCommand),
@@ -76,10 +79,20 @@ impl UserCommand {
                 })
             }
             Self::Shares { owner } => out.print(&client.call(&ListShares { owner }).await?, shares_text),
-            Self::RevokeShare { owner, id } => out
-                .print(&client.call(&RevokeShare { owner, id }).await?, |revoked| {
+            Self::RevokeShare { owner, id } => {
+                let request = match id {
+                    Some(id) => RevokeShare { owner: Some(owner), id },
+                    None if owner.contains('/') || owner.contains('%') => {
+                        RevokeShare { owner: None, id: owner }
+                    }
+                    None => anyhow::bail!(
+                        "give the owner and the ID that `mucuractl user shares OWNER` shows, or the URL of a link"
+                    ),
+                };
+                out.print(&client.call(&request).await?, |revoked| {
                     format!("{} is revoked.\n", revoked.deleted)
-                }),
+                })
+            }
             Self::List => {
                 let users = client.call(&ListUsers {}).await?;
                 out.print(&users, |answer| table(&answer.users).to_string())

@@ -69,7 +69,7 @@ enum ShareCommand {
     },
     /// Ends a share or link, or declines one that somebody made for you.
     Revoke {
-        /// The ID that `share list` shows.
+        /// The ID that `share list` shows, or the URL of a link.
         id: String,
     },
 }

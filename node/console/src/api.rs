@@ -7,7 +7,7 @@ use axum::response::{IntoResponse as _, Response};
 use futures_util::future::BoxFuture;
 use http::{HeaderName, Method, StatusCode, header};
 use mucura_admin_api::{Call, Role, self_service_openapi_text};
-use mucura_identity::{AccountError, Principal, ROOT_USER, authenticate};
+use mucura_identity::{AccountError, Caller, Principal, ROOT_USER, authenticate};
 use mucura_people::ServiceError;
 use mucura_types::GroupRole;
 use serde::Serialize;
@@ -27,7 +27,7 @@ trait Handler: Call {
     fn handle(
         self,
         console: &Console,
-        caller: Principal,
+        caller: Caller,
     ) -> impl Future<Output = Result<Self::Answer, ServiceError>> + Send;
 }
 
@@ -35,20 +35,32 @@ struct Route {
     name: &'static str,
     method: Method,
     role: Role,
+    /// Whether a body is a request of this call.
+    is_well_formed: fn(&[u8]) -> bool,
     run: for<'a> fn(&'a Visit, Principal) -> BoxFuture<'a, Result<Response, ServiceError>>,
 }
 
 impl Route {
     const fn to<C: Handler>() -> Self {
-        Self { name: C::NAME, method: C::METHOD, role: C::ROLE, run: run::<C> }
+        Self {
+            name: C::NAME,
+            method: C::METHOD,
+            role: C::ROLE,
+            is_well_formed: |body| parse::<C>(body).is_ok(),
+            run: run::<C>,
+        }
     }
+}
+
+fn parse<C: Handler>(body: &[u8]) -> Result<C, AccountError> {
+    serde_json::from_slice(if body.is_empty() { b"{}" } else { body })
+        .map_err(|error| AccountError::Invalid(format!("{}: {error}", C::NAME)))
 }
 
 fn run<C: Handler>(visit: &Visit, caller: Principal) -> BoxFuture<'_, Result<Response, ServiceError>> {
     Box::pin(async move {
-        let body = if visit.body.is_empty() { b"{}" } else { &visit.body[..] };
-        let request: C = serde_json::from_slice(body)
-            .map_err(|error| AccountError::Invalid(format!("{}: {error}", C::NAME)))?;
+        let request: C = parse(&visit.body)?;
+        let caller = Caller { context: visit.policy_context(&caller)?, principal: caller };
         Ok(json(StatusCode::OK, &request.handle(&visit.console, caller).await?))
     })
 }
@@ -89,13 +101,14 @@ pub(crate) async fn serve(visit: &Visit, name: &str) -> Response {
         true => (route.run)(visit, caller.clone()).await,
         false => Err(AccountError::Forbidden("you are not a manager of any group".to_owned()).into()),
     };
-    if route.method != Method::GET {
-        visit.note(
-            route.name,
-            Some(&caller),
-            serde_json::from_slice(&visit.body).ok().map(without_passwords),
-            result.as_ref().err(),
-        );
+    if route.method != Method::GET && (route.is_well_formed)(&visit.body) {
+        let request =
+            serde_json::from_slice(&visit.body).ok().filter(Value::is_object).map(without_passwords);
+        visit.note(route.name, Some(&caller), request, result.as_ref().err());
+    } else if route.method != Method::GET {
+        // A password could be anywhere in such a body, and the parser's error quotes it.
+        let malformed = AccountError::Invalid("the request is malformed".to_owned()).into();
+        visit.note(route.name, Some(&caller), None, Some(&malformed));
     }
     result.unwrap_or_else(|error| failure(&error))
 }

@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 
 use mucura_identity::Principal;
+use mucura_identity::link_urls::{redact, redact_json};
 use mucura_identity::operators::Operator;
 use mucura_people::ServiceError;
 use mucura_s3_wire::time::iso8601;
@@ -53,7 +54,8 @@ impl Visit {
         error: Option<&ServiceError>,
     ) {
         let Some(log) = &self.console.config.audit else { return };
-        let (now_ms, error) = (self.service().now().0, error.map(ToString::to_string));
+        let (now_ms, error) = (self.service().now().0, error.map(|error| redact(&error.to_string())));
+        let request = request.map(redact_json);
         let line =
             Line { time: iso8601(now_ms), address: self.address(), user, user_id, operation, request, error };
         match user {

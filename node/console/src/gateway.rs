@@ -4,13 +4,13 @@
 
 use std::sync::Arc;
 
-use axum::body::Body;
+use axum::body::{Body, to_bytes};
 use axum::extract::Request;
 use axum::response::Response;
-use http::{HeaderMap, HeaderName, HeaderValue, Method, Uri, header};
+use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Uri, header};
 use mucura_identity::{AccountError, Principal, authenticate};
 use mucura_people::ServiceError;
-use mucura_s3::{BrowserUser, Connection};
+use mucura_s3::{BROWSE_PARAMETER, BrowserUser, Connection, FolderPage};
 use mucura_s3_wire::Query;
 use mucura_s3_wire::dav::encode_path;
 
@@ -32,6 +32,7 @@ const RENAMED: [(HeaderName, &str); 6] = [
 ];
 /// No bucket and no web site has this host name, so the path alone names the object.
 const HOST: &str = "console.invalid";
+const PAGE_BYTES_MAX: usize = 16 << 20;
 const PDF: &str = "application/pdf";
 /// The endings of keys that can be shown inline, with their types. None of these runs a script as the page.
 const INLINE_TYPES: [(&str, &str); 10] = [
@@ -88,10 +89,38 @@ impl Gateway {
 
     /// Makes a GET request with this path and query, and without the browser's ranges and conditions.
     pub(crate) async fn get(&self, target: &str) -> Result<Response, ServiceError> {
-        let headers = self.visit.parts.headers.iter();
-        let kept = headers.filter(|(name, _)| [header::USER_AGENT, header::REFERER].contains(name));
-        let kept = kept.map(|(name, value)| (name.clone(), value.clone())).collect();
-        self.send(Method::GET, target, kept, Body::empty()).await
+        self.send(Method::GET, target, self.visit.client_headers(), Body::empty()).await
+    }
+
+    /// Like [`Gateway::get`], for the headers of an object.
+    pub(crate) async fn head(&self, bucket: &str, key: &str) -> Result<Response, ServiceError> {
+        self.send(
+            Method::HEAD,
+            &encode_path(&format!("/{bucket}/{key}")),
+            self.visit.client_headers(),
+            Body::empty(),
+        )
+        .await
+    }
+
+    /// Lists the keys after `after` in one folder, or in its whole tree. The inner error is the status of a refusal.
+    pub(crate) async fn list(
+        &self,
+        bucket: &str,
+        (prefix, after): (&str, &str),
+        is_deep: bool,
+    ) -> Result<Result<FolderPage, StatusCode>, ServiceError> {
+        let (mode, [bucket, prefix, after]) =
+            (if is_deep { "tree" } else { "folder" }, [bucket, prefix, after].map(encode_path));
+        let response =
+            self.get(&format!("/{bucket}?{BROWSE_PARAMETER}={mode}&prefix={prefix}&marker={after}")).await?;
+        if response.status() != StatusCode::OK {
+            return Ok(Err(response.status()));
+        }
+        let body = to_bytes(response.into_body(), PAGE_BYTES_MAX)
+            .await
+            .map_err(|error| AccountError::Internal(error.to_string()))?;
+        Ok(Ok(serde_json::from_slice(&body).map_err(|error| AccountError::Internal(error.to_string()))?))
     }
 
     async fn send(

@@ -7,13 +7,14 @@ use std::time::Duration;
 use axum::body::Body;
 use bytes::Bytes;
 use http::request::Parts;
-use http::{HeaderName, HeaderValue, Method, header};
+use http::{HeaderMap, HeaderName, HeaderValue, Method, Uri, header};
 use http_body_util::{BodyExt as _, Limited};
+use mucura_access::{Context, RequestFacts, context_of};
 use mucura_identity::operators::Power;
 use mucura_identity::{AccountError, Principal, sessions};
 use mucura_people::{AccountService, ServiceError};
 use mucura_s3::Connection;
-use mucura_s3_wire::Query;
+use mucura_s3_wire::{Query, RequestHead};
 use tokio::time::timeout;
 
 use crate::console::Console;
@@ -71,6 +72,30 @@ impl Visit {
 
     pub(crate) fn address(&self) -> Option<IpAddr> {
         self.parts.extensions.get::<Connection>().map(|connection| connection.peer.ip())
+    }
+
+    /// What the conditions of a bucket policy see of a call. The client's other headers have no effect, so they are left out.
+    pub(crate) fn policy_context(&self, caller: &Principal) -> Result<Context, AccountError> {
+        let facts = RequestFacts {
+            source_ip: self.address(),
+            secure: self.parts.extensions.get::<Connection>().is_some_and(|connection| connection.secure),
+            signed: None,
+            now_ms: self.service().now().0,
+        };
+        let head =
+            RequestHead { method: &Method::POST, uri: &Uri::default(), headers: &self.client_headers() };
+        context_of(&head, caller.requester(), &facts)
+            .map_err(|error| AccountError::Invalid(error.message.into_owned()))
+    }
+
+    /// The headers that describe the browser, and not what it asks for.
+    pub(crate) fn client_headers(&self) -> HeaderMap {
+        let kept = self
+            .parts
+            .headers
+            .iter()
+            .filter(|(name, _)| [header::USER_AGENT, header::REFERER].contains(name));
+        kept.map(|(name, value)| (name.clone(), value.clone())).collect()
     }
 
     pub(crate) fn header(&self, name: HeaderName) -> Option<&str> {

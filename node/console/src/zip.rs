@@ -7,14 +7,14 @@ mod format;
 
 use std::collections::VecDeque;
 
-use axum::body::{Body, BodyDataStream, to_bytes};
+use axum::body::{Body, BodyDataStream};
 use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
 use futures_util::{StreamExt as _, stream};
 use http::{StatusCode, header};
 use maud::html;
 use mucura_identity::AccountError;
-use mucura_s3::{BROWSE_PARAMETER, FolderPage};
+
 use mucura_s3_wire::dav::encode_path;
 use mucura_s3_wire::time::parse_http_date;
 use tokio::sync::OwnedSemaphorePermit;
@@ -25,7 +25,6 @@ use crate::gateway::{Gateway, protect};
 /// The directory of an archive stays in memory until its end. All downloads of a node share this many bytes, which
 /// is enough for about two million files.
 pub(crate) const DIRECTORY_BYTES_MAX: usize = 256 << 20;
-const PAGE_BYTES_MAX: usize = 16 << 20;
 
 struct Download {
     gateway: Gateway,
@@ -117,14 +116,10 @@ impl Download {
     }
 
     async fn list(&mut self, folder: String, after: &str) -> Result<(), String> {
-        let query =
-            format!("?{BROWSE_PARAMETER}=tree&prefix={}&marker={}", encode_path(&folder), encode_path(after));
-        let response = self.get(&query).await?;
-        if response.status() != StatusCode::OK {
-            return Err(format!("the folder {folder} cannot be listed ({})", response.status()));
-        }
-        let body = to_bytes(response.into_body(), PAGE_BYTES_MAX).await.map_err(|error| error.to_string())?;
-        let page: FolderPage = serde_json::from_slice(&body).map_err(|error| error.to_string())?;
+        let listed = self.gateway.list(&self.bucket, (&folder, after), true).await;
+        let page = listed
+            .map_err(|error| crate::to_api_error(&error).message)?
+            .map_err(|status| format!("the folder {folder} cannot be listed ({status})"))?;
         self.files.extend(page.files.into_iter().map(|file| file.key));
         if let Some(next) = page.next {
             self.folders.push_front((folder, next));

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use anyhow::Context as _;
 use mucura_admin_api::Role;
 use mucura_admin_api::calls::history::AuditRecords;
+use mucura_identity::link_urls::{redact, redact_json};
 use mucura_s3::RequestAudit;
 use mucura_s3_wire::time::iso8601;
 use mucura_telemetry::AuditLog;
@@ -93,8 +94,9 @@ impl Audit {
             request: act
                 .signed
                 .and_then(|signed| serde_json::from_slice(signed.request).ok())
-                .map(without_secrets),
-            error: act.error.map(str::to_owned),
+                .map(without_secrets)
+                .map(redact_json),
+            error: act.error.map(redact),
         };
         match act.signed {
             Some(_) => self.operators.note(&line),
@@ -113,7 +115,8 @@ impl Audit {
         );
         let has_wanted = |text: &str| text.to_lowercase().contains(&wanted);
         let (records, truncated) = log.read_newest(READ_MAX, |line| {
-            let mut record: Value = has_wanted(line).then(|| serde_json::from_str(line).ok())??;
+            // Earlier releases have logged the URLs of links.
+            let mut record = redact_json(has_wanted(line).then(|| serde_json::from_str(line).ok())??);
             for name in HIDDEN_FIELDS {
                 if let Some(value) = record.pointer_mut(&format!("/request/{name}")) {
                     *value = Value::from("(secret)");

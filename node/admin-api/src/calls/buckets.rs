@@ -145,6 +145,8 @@ object! {
     pub struct Undeleted {
         /// The number of restored objects.
         pub restored: u64,
+        /// The number of objects that the bucket's policy does not let the caller restore; `null` if there are none.
+        pub denied: Option<u64>,
         /// The continuation token for the next call; `null` if there is nothing more.
         pub place: Option<String>,
     }
@@ -165,7 +167,10 @@ impl Call for Undelete {
             dry_run: None,
             place: None,
         };
-        (request, Undeleted { restored: 212, place: Some("removed:2026/run-0911.h5".to_owned()) })
+        (
+            request,
+            Undeleted { restored: 212, denied: None, place: Some("removed:2026/run-0911.h5".to_owned()) },
+        )
     }
 }
 

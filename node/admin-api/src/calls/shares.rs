@@ -94,13 +94,13 @@ object! {
     /// Revokes a share or link of a user or group, at all sites.
     #[serde(deny_unknown_fields)]
     pub struct RevokeShare {
-        /// The name or the ID of the user or group that owns the bucket.
-        pub owner: String,
-        /// The ID of the share or link.
+        /// The name or the ID of the user or group that owns the bucket. A URL needs no owner.
+        pub owner: Option<String>,
+        /// The ID of the share or link, or the URL of a link.
         pub id: String,
     }
 }
 
 call!(RevokeShare => Deleted, POST, Operator, {
-    (Self { owner: "alice".to_owned(), id: Share::example().id }, Deleted { deleted: Share::example().id })
+    (Self { owner: Some("alice".to_owned()), id: Share::example().id }, Deleted { deleted: Share::example().id })
 });

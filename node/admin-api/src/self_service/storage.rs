@@ -99,7 +99,7 @@ object! {
 call!(RestoreOwnObjects => Undeleted, POST, User, {
     let (bucket, prefix) = ("user-alice".to_owned(), Some("thesis/".to_owned()));
     let request = Self { bucket, prefix, since_ms: Some(1_803_902_400_000), replaced: true, dry_run: false, place: None };
-    (request, Undeleted { restored: 12, place: None })
+    (request, Undeleted { restored: 12, denied: Some(1), place: None })
 });
 
 object! {
@@ -118,7 +118,7 @@ object! {
 
 call!(RestoreOwnVersion => Undeleted, POST, User, {
     let TrashedVersion { key, id, .. } = TrashedVersion::example();
-    (Self { bucket: "user-alice".to_owned(), key, id }, Undeleted { restored: 1, place: None })
+    (Self { bucket: "user-alice".to_owned(), key, id }, Undeleted { restored: 1, denied: None, place: None })
 });
 
 object! {
@@ -242,7 +242,7 @@ object! {
     /// Revokes a share or link at all sites. A user can also decline what was shared with them personally.
     #[serde(deny_unknown_fields)]
     pub struct RevokeOwnShare {
-        /// The ID of the share or link.
+        /// The ID of the share or link, or the URL of a link.
         pub id: String,
     }
 }

@@ -11,7 +11,7 @@ use mucura_admin_api::self_service::{
 };
 use mucura_identity::enrolment::{self, Decision};
 use mucura_identity::sessions::{self, NewSession};
-use mucura_identity::{AccountError, Principal, groups, identities, keys, users};
+use mucura_identity::{AccountError, Caller, groups, identities, keys, names, users};
 use mucura_people::ServiceError;
 use mucura_s3_wire::sts::{DEFAULT_DURATION_S, DURATIONS_S};
 use mucura_s3_wire::time::iso8601_seconds;
@@ -38,7 +38,11 @@ pub(super) const ROUTES: &[Route] = &[
 ];
 
 impl Handler for GetAccount {
-    async fn handle(self, console: &Console, caller: Principal) -> Result<Account, ServiceError> {
+    async fn handle(
+        self,
+        console: &Console,
+        Caller { principal: caller, .. }: Caller,
+    ) -> Result<Account, ServiceError> {
         let user = console.service.read(move |accounts| describe::user(accounts, caller.user)).await?;
         let (s3_url, region) = (console.config.s3_url.clone(), console.config.region.clone());
         Ok(Account {
@@ -52,7 +56,11 @@ impl Handler for GetAccount {
 }
 
 impl Handler for GetCredentials {
-    async fn handle(self, console: &Console, caller: Principal) -> Result<Credentials, ServiceError> {
+    async fn handle(
+        self,
+        console: &Console,
+        Caller { principal: caller, .. }: Caller,
+    ) -> Result<Credentials, ServiceError> {
         let lifetime_s = self.lifetime_s.unwrap_or(DEFAULT_DURATION_S);
         if !DURATIONS_S.contains(&lifetime_s) {
             return Err(AccountError::Invalid(
@@ -71,7 +79,11 @@ impl Handler for GetCredentials {
 }
 
 impl Handler for ListOwnKeys {
-    async fn handle(self, console: &Console, caller: Principal) -> Result<Keys, ServiceError> {
+    async fn handle(
+        self,
+        console: &Console,
+        Caller { principal: caller, .. }: Caller,
+    ) -> Result<Keys, ServiceError> {
         console
             .service
             .read(move |accounts| describe::keys(accounts, &users::user(accounts, caller.user)?))
@@ -80,7 +92,11 @@ impl Handler for ListOwnKeys {
 }
 
 impl Handler for CreateOwnKey {
-    async fn handle(self, console: &Console, caller: Principal) -> Result<KeyCreated, ServiceError> {
+    async fn handle(
+        self,
+        console: &Console,
+        Caller { principal: caller, .. }: Caller,
+    ) -> Result<KeyCreated, ServiceError> {
         let request = describe::key_request(self.name, self.lifetime_s, self.scope);
         console
             .service
@@ -90,7 +106,11 @@ impl Handler for CreateOwnKey {
 }
 
 impl Handler for DeleteOwnKey {
-    async fn handle(self, console: &Console, caller: Principal) -> Result<Deleted, ServiceError> {
+    async fn handle(
+        self,
+        console: &Console,
+        Caller { principal: caller, .. }: Caller,
+    ) -> Result<Deleted, ServiceError> {
         let deleted = self.access_key.clone();
         console.service.change(move |plan| keys::delete(plan, caller.user, &self.access_key)).await?;
         Ok(Deleted { deleted })
@@ -98,7 +118,11 @@ impl Handler for DeleteOwnKey {
 }
 
 impl Handler for RevokeOwnCredentials {
-    async fn handle(self, console: &Console, caller: Principal) -> Result<Done, ServiceError> {
+    async fn handle(
+        self,
+        console: &Console,
+        Caller { principal: caller, .. }: Caller,
+    ) -> Result<Done, ServiceError> {
         console
             .service
             .change(move |plan| users::revoke_credentials(plan, &users::user(plan, caller.user)?))
@@ -108,7 +132,11 @@ impl Handler for RevokeOwnCredentials {
 }
 
 impl Handler for UnlinkOwnIdentity {
-    async fn handle(self, console: &Console, caller: Principal) -> Result<Deleted, ServiceError> {
+    async fn handle(
+        self,
+        console: &Console,
+        Caller { principal: caller, .. }: Caller,
+    ) -> Result<Deleted, ServiceError> {
         let deleted = self.identity.clone();
         console.service.change(move |plan| identities::unlink_own(plan, &caller, &self.identity)).await?;
         Ok(Deleted { deleted })
@@ -116,14 +144,22 @@ impl Handler for UnlinkOwnIdentity {
 }
 
 impl Handler for SignOut {
-    async fn handle(self, console: &Console, caller: Principal) -> Result<Done, ServiceError> {
+    async fn handle(
+        self,
+        console: &Console,
+        Caller { principal: caller, .. }: Caller,
+    ) -> Result<Done, ServiceError> {
         console.service.change(move |plan| sessions::sign_out(plan, &caller)).await?;
         Ok(Done {})
     }
 }
 
 impl Handler for ListManagedGroups {
-    async fn handle(self, console: &Console, caller: Principal) -> Result<Groups, ServiceError> {
+    async fn handle(
+        self,
+        console: &Console,
+        Caller { principal: caller, .. }: Caller,
+    ) -> Result<Groups, ServiceError> {
         let read = console.service.read(move |accounts| {
             let mut groups = Vec::new();
             for membership in caller.groups.iter().filter(|membership| membership.role == GroupRole::Manager)
@@ -139,10 +175,19 @@ impl Handler for ListManagedGroups {
 }
 
 impl Handler for SetManagedMember {
-    async fn handle(self, console: &Console, caller: Principal) -> Result<Group, ServiceError> {
+    async fn handle(
+        self,
+        console: &Console,
+        Caller { principal: caller, .. }: Caller,
+    ) -> Result<Group, ServiceError> {
         let change = console.service.change(move |plan| {
-            let group = groups::managed_by(plan, &caller, &self.group)?.id;
-            let user = users::named(plan, &self.user)?.id;
+            let group = groups::describe(plan, &groups::managed_by(plan, &caller, &self.group)?)?;
+            let (group, is_member) = (group.id, group.members.iter().any(|(name, _)| *name == self.user));
+            // An address must not add somebody who is merely named like it.
+            let user = match !is_member && self.user.contains('@') {
+                true => names::resolve(plan, &self.user)?.id,
+                false => users::named(plan, &self.user)?.id,
+            };
             groups::set_member(plan, group, user, self.role.map(describe::role_of_api)).map(|()| group)
         });
         let group = change.await?;
@@ -151,7 +196,11 @@ impl Handler for SetManagedMember {
 }
 
 impl Handler for CreateManagedBucket {
-    async fn handle(self, console: &Console, caller: Principal) -> Result<Group, ServiceError> {
+    async fn handle(
+        self,
+        console: &Console,
+        Caller { principal: caller, .. }: Caller,
+    ) -> Result<Group, ServiceError> {
         let change = console.service.change(move |plan| {
             let group = groups::managed_by(plan, &caller, &self.group)?.id;
             groups::add_bucket(plan, group, &self.bucket).map(|()| group)
@@ -162,7 +211,11 @@ impl Handler for CreateManagedBucket {
 }
 
 impl Handler for ListManagedEnrolments {
-    async fn handle(self, console: &Console, caller: Principal) -> Result<Enrolments, ServiceError> {
+    async fn handle(
+        self,
+        console: &Console,
+        Caller { principal: caller, .. }: Caller,
+    ) -> Result<Enrolments, ServiceError> {
         console
             .service
             .read(move |accounts| enrolment::waiting_for(accounts, &caller).map(describe::enrolments))
@@ -171,7 +224,11 @@ impl Handler for ListManagedEnrolments {
 }
 
 impl Handler for DecideManagedEnrolment {
-    async fn handle(self, console: &Console, caller: Principal) -> Result<EnrolmentDecided, ServiceError> {
+    async fn handle(
+        self,
+        console: &Console,
+        Caller { principal: caller, .. }: Caller,
+    ) -> Result<EnrolmentDecided, ServiceError> {
         let decision = Decision { id: self.id, approve: self.approve, name: self.name };
         console.service.decide_enrolment(decision, Some(caller)).await.map(describe::decided)
     }

@@ -13,14 +13,14 @@ use mucura_admin_api::self_service::storage::{
     ListOwnShares, ListOwnTrash, RestoreOwnObjects, RestoreOwnVersion, RevokeOwnShare, SetOwnTrashPeriod,
 };
 use mucura_identity::links::NewLink;
-use mucura_identity::quotas::{self, Target};
 use mucura_identity::shares::{self, NewShare};
-use mucura_identity::{AccountError, Accounts, Principal, buckets};
+use mucura_identity::trash::{self, TrashGrant};
+use mucura_identity::{AccountError, Accounts, Caller, Principal};
 use mucura_metadata::buckets_of;
 use mucura_metadata::usage::Consumer;
 use mucura_people::ServiceError;
 use mucura_store::Undelete;
-use mucura_types::{GroupRole, Timestamp};
+use mucura_types::Timestamp;
 use tokio::time::Instant;
 
 use super::{Handler, Route};
@@ -46,10 +46,10 @@ pub(super) const ROUTES: &[Route] = &[
 ];
 
 impl Handler for GetOwnUsage {
-    async fn handle(self, console: &Console, caller: Principal) -> Result<Quotas, ServiceError> {
+    async fn handle(self, console: &Console, caller: Caller) -> Result<Quotas, ServiceError> {
         let read = console.service.read(move |accounts| {
             let (describer, mut quotas) = (Describer::new(accounts)?, Vec::new());
-            for owner in caller.ids() {
+            for owner in caller.principal.ids() {
                 quotas.extend(describer.owner(owner)?);
             }
             Ok(Quotas { quotas, defaults: Vec::new() })
@@ -82,9 +82,9 @@ fn own_consumers(
 }
 
 impl Handler for GetOwnUsageReport {
-    async fn handle(self, console: &Console, caller: Principal) -> Result<UsageReport, ServiceError> {
+    async fn handle(self, console: &Console, caller: Caller) -> Result<UsageReport, ServiceError> {
         let read = console.service.read(move |accounts| {
-            let subjects = Subjects::Only(own_consumers(accounts, &caller, self.kind)?);
+            let subjects = Subjects::Only(own_consumers(accounts, &caller.principal, self.kind)?);
             describe::reports::usage(
                 accounts,
                 &subjects,
@@ -96,24 +96,23 @@ impl Handler for GetOwnUsageReport {
 }
 
 impl Handler for ListOwnTrash {
-    async fn handle(self, console: &Console, caller: Principal) -> Result<Trash, ServiceError> {
+    async fn handle(self, console: &Console, caller: Caller) -> Result<Trash, ServiceError> {
         let read = console.service.read(move |accounts| {
-            let bucket = buckets::with_trash_for(accounts, &caller, &self.bucket)?.id;
-            describe::trash::list(accounts, bucket, self.prefix.as_deref(), self.place.as_deref())
+            let grant =
+                TrashGrant::new(accounts, &caller, &self.bucket, self.prefix.as_deref().unwrap_or_default())?;
+            describe::trash::list(accounts, &grant, self.place.as_deref())
         });
         read.await
     }
 }
 
 impl Handler for RestoreOwnObjects {
-    async fn handle(self, console: &Console, caller: Principal) -> Result<Undeleted, ServiceError> {
-        let bucket = console
-            .service
-            .read(move |accounts| buckets::with_trash_for(accounts, &caller, &self.bucket))
-            .await?;
+    async fn handle(self, console: &Console, caller: Caller) -> Result<Undeleted, ServiceError> {
+        let prefix = self.prefix.unwrap_or_default();
+        let grant =
+            console.service.read(move |accounts| TrashGrant::new(accounts, &caller, &self.bucket, &prefix));
         let wanted = Undelete {
-            bucket: bucket.id,
-            prefix: self.prefix.unwrap_or_default(),
+            grant: grant.await?,
             since: Timestamp(self.since_ms.unwrap_or(0)),
             replaced: self.replaced,
             is_dry_run: self.dry_run,
@@ -124,43 +123,39 @@ impl Handler for RestoreOwnObjects {
 }
 
 impl Handler for RestoreOwnVersion {
-    async fn handle(self, console: &Console, caller: Principal) -> Result<Undeleted, ServiceError> {
+    async fn handle(self, console: &Console, caller: Caller) -> Result<Undeleted, ServiceError> {
         let read = console.service.read(move |accounts| {
-            let bucket = buckets::with_trash_for(accounts, &caller, &self.bucket)?.id;
-            Ok((bucket, describe::trash::find(accounts, bucket, &self.key, &self.id)?))
+            let grant = TrashGrant::new(accounts, &caller, &self.bucket, &self.key)?;
+            Ok((describe::trash::find(accounts, &grant, &self.id)?, grant))
         });
-        let (bucket, place) = read.await?;
-        console.service.store().restore_version(bucket, place, Instant::now() + RESTORE_TIMEOUT).await?;
-        Ok(Undeleted { restored: 1, place: None })
+        let (place, grant) = read.await?;
+        console.service.store().restore_version(grant, place, Instant::now() + RESTORE_TIMEOUT).await??;
+        Ok(Undeleted { restored: 1, denied: None, place: None })
     }
 }
 
 impl Handler for SetOwnTrashPeriod {
-    async fn handle(self, console: &Console, caller: Principal) -> Result<Quotas, ServiceError> {
+    async fn handle(self, console: &Console, caller: Caller) -> Result<Quotas, ServiceError> {
         let owner = caller.clone();
-        let change = console.service.change(move |plan| {
-            let bucket = buckets::looked_after(plan, &owner, &self.bucket, GroupRole::Manager)?.id;
-            quotas::change(plan, Target::Bucket(bucket), |settings| settings.trash_days = self.days)
-        });
-        change.await?;
+        console.service.change(move |plan| trash::set_period(plan, &owner, &self.bucket, self.days)).await?;
         GetOwnUsage {}.handle(console, caller).await
     }
 }
 
 impl Handler for ListOwnShares {
-    async fn handle(self, console: &Console, caller: Principal) -> Result<Shares, ServiceError> {
+    async fn handle(self, console: &Console, caller: Caller) -> Result<Shares, ServiceError> {
         let read = console.service.read(move |accounts| {
-            let received = shares::received(accounts, &caller.ids(), None)?;
-            describe::shares::shares(accounts, &shares::given(accounts, &caller)?, &received)
+            let received = shares::received(accounts, &caller.principal.ids(), None)?;
+            describe::shares::shares(accounts, &shares::given(accounts, &caller.principal)?, &received)
         });
         read.await
     }
 }
 
 /// Describes the share or link that the caller has just made.
-async fn made(console: &Console, caller: Principal, id: String) -> Result<Share, ServiceError> {
+async fn made(console: &Console, caller: Caller, id: String) -> Result<Share, ServiceError> {
     let read = console.service.read(move |accounts| {
-        let found = shares::given(accounts, &caller)?.into_iter().find(|known| known.id() == id);
+        let found = shares::given(accounts, &caller.principal)?.into_iter().find(|known| known.id() == id);
         describe::shares::share(
             accounts,
             &found.ok_or_else(|| AccountError::Conflict("it has ended already".to_owned()))?,
@@ -170,7 +165,7 @@ async fn made(console: &Console, caller: Principal, id: String) -> Result<Share,
 }
 
 impl Handler for CreateShare {
-    async fn handle(self, console: &Console, caller: Principal) -> Result<Share, ServiceError> {
+    async fn handle(self, console: &Console, caller: Caller) -> Result<Share, ServiceError> {
         let Self { bucket, folder, recipient, write, lifetime_s } = self;
         let (new, maker) = (
             NewShare { bucket, folder: folder.unwrap_or_default(), recipient, may_write: write, lifetime_s },
@@ -183,7 +178,7 @@ impl Handler for CreateShare {
 
 async fn create_link(
     console: &Console,
-    caller: Principal,
+    caller: Caller,
     mut new: NewLink,
     options: Option<LinkOptions>,
     drop_box_bytes: Option<u64>,
@@ -199,27 +194,27 @@ async fn create_link(
 }
 
 impl Handler for CreateLink {
-    async fn handle(self, console: &Console, caller: Principal) -> Result<LinkCreated, ServiceError> {
+    async fn handle(self, console: &Console, caller: Caller) -> Result<LinkCreated, ServiceError> {
         let new = NewLink { bucket: self.bucket, path: self.path.unwrap_or_default(), ..NewLink::default() };
         create_link(console, caller, new, self.options, None).await
     }
 }
 
 impl Handler for CreateDropBox {
-    async fn handle(self, console: &Console, caller: Principal) -> Result<LinkCreated, ServiceError> {
+    async fn handle(self, console: &Console, caller: Caller) -> Result<LinkCreated, ServiceError> {
         let new = NewLink { bucket: self.bucket, is_drop_box: true, ..NewLink::default() };
         create_link(console, caller, new, self.options, self.bytes).await
     }
 }
 
 impl Handler for RevokeOwnShare {
-    async fn handle(self, console: &Console, caller: Principal) -> Result<Deleted, ServiceError> {
-        let deleted = self.id.clone();
+    async fn handle(self, console: &Console, caller: Caller) -> Result<Deleted, ServiceError> {
+        let caller = caller.principal;
         let change = console.service.change(move |plan| {
             let candidates =
                 [shares::given(plan, &caller)?, shares::received(plan, &[caller.user], None)?].concat();
             shares::revoke(plan, candidates, &self.id)
         });
-        change.await.map(|()| Deleted { deleted })
+        change.await.map(|deleted| Deleted { deleted })
     }
 }

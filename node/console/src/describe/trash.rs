@@ -3,11 +3,12 @@
 use bytes::Bytes;
 use mucura_admin_api::calls::buckets::Undeleted;
 use mucura_admin_api::calls::trash::{Trash, TrashedVersion};
+use mucura_identity::trash::{ListedTrash, TrashGrant};
 use mucura_identity::{AccountError, Accounts};
-use mucura_metadata::{TrashPlace, current_version, list_trash};
+use mucura_metadata::TrashPlace;
 use mucura_people::ServiceError;
-use mucura_store::{Store, Undelete, UndeletePlace};
-use mucura_types::BucketId;
+use mucura_store::{Store, Undelete, UndeletePlace, UndeletedPage};
+
 use tokio::time::Instant;
 
 use super::time;
@@ -32,17 +33,11 @@ fn parse_place(text: &str) -> Option<TrashPlace> {
     })
 }
 
-pub fn list(
-    accounts: &Accounts<'_>,
-    bucket: BucketId,
-    prefix: Option<&str>,
-    place: Option<&str>,
-) -> Result<Trash, AccountError> {
+pub fn list(accounts: &Accounts<'_>, grant: &TrashGrant, place: Option<&str>) -> Result<Trash, AccountError> {
     let after = place.map(|text| parse_place(text).ok_or_else(bad_place)).transpose()?;
-    let found =
-        list_trash(accounts.view, bucket, prefix.unwrap_or_default().as_bytes(), after.as_ref(), PAGE)?;
+    let found = grant.list(accounts, after.as_ref(), PAGE)?;
     let mut trash = Trash { versions: Vec::new(), place: None };
-    for (place, trashed) in &found {
+    for ListedTrash { place, trashed, is_replaced } in &found {
         let key = String::from_utf8_lossy(&place.key).into_owned();
         trash.place = (found.len() == PAGE).then(|| format!("{}:{}:{key}", place.change, place.order));
         trash.versions.push(TrashedVersion {
@@ -50,25 +45,24 @@ pub fn list(
             size: trashed.version.summary.size,
             modified: time(trashed.version.summary.modified),
             removed: time(trashed.removed),
-            replaced: current_version(accounts.view, bucket, &place.key)?.is_some(),
+            replaced: *is_replaced,
             key,
         });
     }
     Ok(trash)
 }
 
-/// Finds the version of a key that has this id in a listing.
+/// Finds the version that has this id in a listing. The prefix of the grant is its key.
 pub(crate) fn find(
     accounts: &Accounts<'_>,
-    bucket: BucketId,
-    key: &str,
+    grant: &TrashGrant,
     id: &str,
 ) -> Result<TrashPlace, AccountError> {
-    let mut after = None;
+    let (key, mut after) = (grant.prefix(), None);
     loop {
-        let page = list_trash(accounts.view, bucket, key.as_bytes(), after.as_ref(), PAGE)?;
+        let page = grant.list(accounts, after.as_ref(), PAGE)?;
         let places =
-            Vec::from_iter(page.into_iter().map(|(place, _)| place).filter(|place| place.key == key));
+            Vec::from_iter(page.into_iter().map(|listed| listed.place).filter(|place| place.key == key));
         if let Some(place) = places.iter().find(|place| id_of(place) == id.trim()) {
             return Ok(place.clone());
         }
@@ -83,6 +77,10 @@ pub fn restore_place(token: Option<&str>) -> Result<UndeletePlace, AccountError>
 }
 
 pub async fn restore(store: &Store, wanted: &Undelete, deadline: Instant) -> Result<Undeleted, ServiceError> {
-    let (restored, next) = store.undelete(wanted, deadline).await?;
-    Ok(Undeleted { restored, place: next.as_ref().map(UndeletePlace::to_token) })
+    let UndeletedPage { restored, denied, next } = store.undelete(wanted, deadline).await?;
+    Ok(Undeleted {
+        restored,
+        denied: (denied > 0).then_some(denied),
+        place: next.as_ref().map(UndeletePlace::to_token),
+    })
 }

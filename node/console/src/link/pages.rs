@@ -1,24 +1,25 @@
 //! The pages that the visitors of a link see. They work without scripts.
 
 use axum::response::Response;
-use bytes::Bytes;
-use http::StatusCode;
+use http::{StatusCode, header};
 use maud::{Markup, html};
+use mucura_identity::AccountError;
 use mucura_identity::links::Link;
-use mucura_metadata::{ListQuery, list_objects};
 use mucura_people::ServiceError;
+use mucura_s3::{FolderPage, ListedFile};
 use mucura_s3_wire::dav::encode_path;
 use mucura_s3_wire::sigv4::sign_form;
+use mucura_s3_wire::time::parse_http_date;
+use mucura_store::StoreError;
 use mucura_types::Timestamp;
 use mucura_types::units::SizeUnits;
 
 use super::Opened;
 use crate::app;
 use crate::describe::time;
+use crate::gateway::Gateway;
 use crate::pages::Page;
 use crate::visit::Visit;
-
-const PAGE_ENTRIES: usize = 1000;
 
 fn minute(at: Timestamp) -> String {
     format!("{} UTC", time(at).replace('T', " ").get(..16).unwrap_or_default())
@@ -57,53 +58,75 @@ pub(super) fn gate(visit: &Visit, link: &Link, base: &str, error: Option<&Servic
     response
 }
 
-pub(super) async fn listing(opened: &Opened<'_>) -> Page {
-    let (visit, limit, prefix) = (opened.request, opened.link.limit.clone(), opened.key());
-    let after =
-        Bytes::from(opened.request.query("after").map(|name| format!("{prefix}{name}")).unwrap_or_default());
-    let is_folder = limit.is_folder();
-    let query = ListQuery {
-        prefix: prefix.clone().into(),
-        delimiter: "/".into(),
-        after,
-        max: if is_folder { PAGE_ENTRIES } else { 1 },
+/// What a page lists. It comes from the S3 front end, which authorises it like any request of the visitor.
+async fn entries(opened: &Opened<'_>, prefix: &str) -> Result<FolderPage, ServiceError> {
+    let (gateway, bucket) = (Gateway::of_visitor(opened.request, &opened.token), &opened.link.bucket);
+    let found = if opened.link.limit.is_folder() {
+        let after = opened.request.query("after").map(|name| format!("{prefix}{name}")).unwrap_or_default();
+        gateway.list(bucket, (prefix, &after), false).await?
+    } else {
+        only_file(&gateway.head(bucket, prefix).await?, prefix)
     };
-    let mut found = opened
-        .request
-        .service()
-        .read(move |accounts| Ok(list_objects(accounts.view, limit.bucket, &query)?))
-        .await?;
-    found.objects.retain(|object| (object.key == prefix) != is_folder);
-    found.common_prefixes.retain(|_| is_folder);
+    found.map_err(|status| match status {
+        StatusCode::FORBIDDEN => {
+            AccountError::Forbidden("the owner does not allow you to see these files".to_owned()).into()
+        }
+        status => StoreError::Unavailable {
+            reason: format!("the files cannot be listed now ({status}); try again later"),
+        }
+        .into(),
+    })
+}
 
+fn only_file(response: &Response, key: &str) -> Result<FolderPage, StatusCode> {
+    let text = |name| response.headers().get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    let files = match response.status() {
+        StatusCode::OK => vec![ListedFile {
+            key: key.to_owned(),
+            size: text(header::CONTENT_LENGTH).parse().unwrap_or_default(),
+            modified_ms: parse_http_date(text(header::LAST_MODIFIED)).unwrap_or_default(),
+            etag: text(header::ETAG).to_owned(),
+            copies: None,
+        }],
+        StatusCode::NOT_FOUND => Vec::new(),
+        status => return Err(status),
+    };
+    Ok(FolderPage { files, ..FolderPage::default() })
+}
+
+pub(super) async fn listing(opened: &Opened<'_>) -> Page {
+    let (visit, is_folder, prefix) = (opened.request, opened.link.limit.is_folder(), opened.key());
+    let mut found = entries(opened, &prefix).await?;
+    found.files.retain(|file| !is_folder || file.key != prefix);
+    let is_empty = found.files.is_empty() && found.folders.is_empty();
     let folder_len = prefix.rfind('/').map_or(0, |slash| slash + 1);
-    let name = |key: &Bytes| String::from_utf8_lossy(key.get(folder_len..).unwrap_or_default()).into_owned();
+    let name = |key: &str| key.get(folder_len..).unwrap_or_default().to_owned();
     let here = format!("{}{}", opened.base, encode_path(&opened.rest));
-    let entry = |key: &Bytes| html! { a href={ (here) (encode_path(&name(key))) } { (name(key)) } };
+    let entry = |key: &str| html! { a href={ (here) (encode_path(&name(key))) } { (name(key)) } };
     let content = html! {
         @if !opened.rest.is_empty() { p { a href={ (here) "../" } { (visit.say("Up one folder", "Dossier parent", "上一级文件夹")) } } }
-        @if found.objects.is_empty() && found.common_prefixes.is_empty() {
+        @if is_empty {
             p { (visit.say("There are no files here.", "Il n’y a aucun fichier ici.", "这里没有文件。")) }
         } @else {
             table {
                 thead { tr { th { (visit.say("Name", "Nom", "名称")) } th.number { (visit.say("Size", "Taille", "大小")) } th { (visit.say("Modified", "Modifié", "修改时间")) } } }
                 tbody {
-                    @for folder in &found.common_prefixes { tr { td colspan="3" { (entry(folder)) } } }
-                    @for object in &found.objects {
+                    @for folder in &found.folders { tr { td colspan="3" { (entry(folder)) } } }
+                    @for file in &found.files {
                         tr {
-                            td { (entry(&object.key)) }
-                            td.number { (SizeUnits::Binary.format(object.summary.size)) }
-                            td.time { (minute(object.summary.modified)) }
+                            td { (entry(&file.key)) }
+                            td.number { (SizeUnits::Binary.format(file.size)) }
+                            td.time { (minute(Timestamp(file.modified_ms))) }
                         }
                     }
                 }
             }
         }
-        @if is_folder && !(found.objects.is_empty() && found.common_prefixes.is_empty()) {
+        @if is_folder && !is_empty {
             a.button href={ (here) "?zip" } { (visit.say("Download as zip", "Télécharger en zip", "下载为 zip")) }
         }
-        @if is_folder && found.truncated {
-            a.button.plain href={ (here) "?after=" (encode_path(&name(&found.last))) } { (visit.say("Next page", "Page suivante", "下一页")) }
+        @if let Some(last) = &found.next {
+            a.button.plain href={ (here) "?after=" (encode_path(&name(last))) } { (visit.say("Next page", "Page suivante", "下一页")) }
         }
     };
     let title = prefix

@@ -9,6 +9,8 @@ use mucura_admin_api::calls::buckets::{
 };
 use mucura_admin_api::calls::copies::CopyState;
 use mucura_console::describe::trash;
+use mucura_identity::Caller;
+use mucura_identity::trash::TrashGrant;
 use mucura_metadata::{ConflictVersion, CopyNote, Rejection, VersionPlace};
 use mucura_people::ServiceError;
 use mucura_s3_wire::time::iso8601;
@@ -87,12 +89,14 @@ impl Handler for ReleaseBucket {
 impl Handler for Undelete {
     async fn handle(self, node: &Node, deadline: Instant) -> Result<Undeleted, AdminError> {
         let place = trash::restore_place(self.place.as_deref())?;
-        let bucket =
-            node.store.fresh(deadline).await?.bucket(&self.bucket).await?.ok_or(Rejection::NoSuchBucket)?;
+        node.store.fresh(deadline).await?.bucket(&self.bucket).await?.ok_or(Rejection::NoSuchBucket)?;
+        let prefix = self.prefix.unwrap_or_default();
+        let grant = node.store.read_accounts(move |accounts| {
+            TrashGrant::new(accounts, &Caller::root(accounts), &self.bucket, &prefix)
+        });
         let within = node.runtime.clock.now_ms().saturating_sub(u64::from(self.minutes) * 60_000);
         let wanted = mucura_store::Undelete {
-            bucket: bucket.id,
-            prefix: self.prefix.unwrap_or_default(),
+            grant: grant.await??,
             since: Timestamp(self.since_ms.unwrap_or(within)),
             replaced: self.replaced.unwrap_or(false),
             is_dry_run: self.dry_run.unwrap_or(false),

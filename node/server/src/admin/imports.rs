@@ -10,15 +10,13 @@ use mucura_admin_api::calls::imports::{
     CancelImport, EventsImported, FinishImport, GetImport, Import, ImportEvents, ImportProblem, ImportReport,
     ImportState, ImportUser, ImportedKey, Imports, ListImports, ProblemKind, StartImport, UserImported,
 };
-use mucura_identity::users::{check_email, check_name};
+use mucura_identity::users::check_email;
 use mucura_import::{IMPORT_JOB, ImportRequest};
 use mucura_metadata::imports::{self, ImportProgress, Severity};
 use mucura_metadata::{Rejection, bucket_by_id, bucket_name};
 use mucura_s3_wire::request::check_bucket_name;
 use mucura_s3_wire::time::iso8601;
-use mucura_store::{
-    Fresh, ImportPass, ImportSecrets, KeyPair, KeyToImport, ROOT_NAME, StoreError, UserToImport,
-};
+use mucura_store::{Fresh, ImportPass, ImportSecrets, KeyPair, KeyToImport, StoreError, UserToImport};
 use mucura_types::units::parse_time;
 use mucura_types::{BucketId, Timestamp, UserId};
 use tokio::time::Instant;
@@ -26,6 +24,7 @@ use tokio::time::Instant;
 use crate::admin::backends::s3_endpoint;
 use crate::admin::error::AdminError;
 use crate::admin::handler::{CALL_TIMEOUT, Handler, Route};
+use crate::admin::users::check_name;
 use crate::serve::Node;
 
 pub(super) const ROUTES: &[Route] = &[
@@ -149,12 +148,10 @@ impl Handler for CancelImport {
 
 impl Handler for ImportUser {
     async fn handle(self, node: &Node, _: Instant) -> Result<UserImported, AdminError> {
-        check_name(&self.name)?;
+        check_name(node, &self.name, None).await?;
         let email = self.email.unwrap_or_default();
         check_email(&email)?;
-        if [ROOT_NAME, "anonymous"].contains(&&*self.name) {
-            return Err(AdminError::invalid(format!("the name {} is reserved", self.name)));
-        }
+
         if self.keys.len() > ITEMS_MAX {
             return Err(AdminError::invalid(format!(
                 "a user can be imported with at most {ITEMS_MAX} keys at once"

@@ -5,7 +5,7 @@ use mucura_access::policy::{Action, Resource, Verdict};
 use mucura_admin_api::calls::policy::{AccessExplained, ExplainAccess, ObjectState, Owner as OwnerAnswer};
 use mucura_console::describe;
 use mucura_identity::keys::KeyInfo;
-use mucura_identity::{Principal, authenticate};
+use mucura_identity::{ANONYMOUS_NAME, Principal, authenticate};
 use mucura_s3::{AccessAnswer, AccessQuestion, ExplainError, ObjectPart};
 use mucura_s3_wire::xml::Owner;
 use mucura_store::{ROOT_NAME, ROOT_USER};
@@ -20,13 +20,11 @@ use crate::serve::Node;
 pub(super) const ROUTES: &[Route] = &[Route::to::<ExplainAccess>()];
 
 const ARN: &str = "arn:aws:s3:::";
-/// The user name that means a request without a signature.
-const ANONYMOUS: &str = "anonymous";
 
 impl Handler for ExplainAccess {
     async fn handle(self, node: &Node, deadline: Instant) -> Result<AccessExplained, AdminError> {
         let user = match self.user.as_str() {
-            ANONYMOUS => None,
+            ANONYMOUS_NAME => None,
             ROOT_NAME => Some(ROOT_USER),
             name if name == ROOT_USER.to_string() => Some(ROOT_USER),
             name => Some(find_user(node, name).await?),

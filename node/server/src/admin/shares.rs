@@ -3,7 +3,7 @@
 use mucura_admin_api::calls::Deleted;
 use mucura_admin_api::calls::shares::{ListShares, RevokeShare, Shares};
 use mucura_console::describe;
-use mucura_identity::{AccountError, Accounts, shares, users};
+use mucura_identity::{AccountError, Accounts, links, shares, users};
 use mucura_types::UserId;
 use tokio::time::Instant;
 
@@ -33,12 +33,13 @@ impl Handler for ListShares {
 
 impl Handler for RevokeShare {
     async fn handle(self, node: &Node, _deadline: Instant) -> Result<Deleted, AdminError> {
-        let deleted = self.id.clone();
         let change = node.accounts.change(move |plan| {
-            let candidates = shares::of_owner(plan, owner(plan, &self.owner)?)?;
+            let candidates = match &self.owner {
+                Some(name) => shares::of_owner(plan, owner(plan, name)?)?,
+                None => Vec::from_iter(links::with_url(plan, &self.id)?),
+            };
             shares::revoke(plan, candidates, &self.id)
         });
-        change.await?;
-        Ok(Deleted { deleted })
+        Ok(Deleted { deleted: change.await? })
     }
 }

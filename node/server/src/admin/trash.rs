@@ -2,7 +2,8 @@
 
 use mucura_admin_api::calls::trash::{ListTrash, Trash};
 use mucura_console::describe::trash;
-use mucura_identity::quotas::bucket_named;
+use mucura_identity::Caller;
+use mucura_identity::trash::TrashGrant;
 use tokio::time::Instant;
 
 use crate::admin::error::AdminError;
@@ -14,10 +15,10 @@ pub(super) const ROUTES: &[Route] = &[Route::to::<ListTrash>()];
 impl Handler for ListTrash {
     async fn handle(self, node: &Node, _deadline: Instant) -> Result<Trash, AdminError> {
         let read = node.accounts.read(move |accounts| {
+            let prefix = self.prefix.as_deref().unwrap_or_default();
             trash::list(
                 accounts,
-                bucket_named(accounts, &self.bucket)?.id,
-                self.prefix.as_deref(),
+                &TrashGrant::new(accounts, &Caller::root(accounts), &self.bucket, prefix)?,
                 self.place.as_deref(),
             )
         });

@@ -5,7 +5,9 @@ use mucura_admin_api::calls::users::{
     CreateUser, DeleteUser, ListUsers, RenameUser, User, UserCreated, UserRenamed, Users,
 };
 use mucura_console::describe;
-use mucura_identity::users::{self, check_email, check_name};
+use mucura_identity::AccountError;
+use mucura_identity::names::{self, Bearer};
+use mucura_identity::users::{self, check_email};
 use mucura_s3_wire::time::iso8601;
 use mucura_types::UserId;
 use tokio::time::Instant;
@@ -39,7 +41,7 @@ impl Handler for ListUsers {
 
 impl Handler for CreateUser {
     async fn handle(self, node: &Node, deadline: Instant) -> Result<UserCreated, AdminError> {
-        check_name(&self.name)?;
+        check_name(node, &self.name, None).await?;
         let email = self.email.unwrap_or_default();
         check_email(&email)?;
         let created = node.store.create_user(&self.name, &email, deadline).await?;
@@ -55,8 +57,9 @@ impl Handler for CreateUser {
 
 impl Handler for RenameUser {
     async fn handle(self, node: &Node, deadline: Instant) -> Result<UserRenamed, AdminError> {
-        check_name(&self.name)?;
+        names::check_form(&self.name)?;
         let id = find_user(node, &self.user).await?;
+        check_name(node, &self.name, Some(id)).await?;
         node.store.rename_user(id, &self.name, deadline).await?;
         Ok(UserRenamed { id: id.canonical(node.store.site()).to_string(), name: self.name })
     }
@@ -68,6 +71,18 @@ impl Handler for DeleteUser {
         node.store.delete_user(id, deadline).await?;
         Ok(Deleted { deleted: id.canonical(node.store.site()).to_string() })
     }
+}
+
+/// Applies the rules for names to a new user, or to the one with this id. The command itself rejects a name that is taken.
+pub(super) async fn check_name(node: &Node, name: &str, id: Option<UserId>) -> Result<(), AdminError> {
+    let name = name.to_owned();
+    let check = node.accounts.read(move |accounts| {
+        match names::check(accounts, &name, Bearer::UserWithoutBucket(id)) {
+            Err(AccountError::NameTaken(_)) => Ok(()),
+            checked => checked,
+        }
+    });
+    Ok(check.await?)
 }
 
 /// Finds a user by name or by id.
@@ -83,10 +98,10 @@ mod tests {
     #[test]
     fn a_name_has_no_capitals_and_is_no_id() {
         for name in ["alice", "a.b-c_d@e", "0"] {
-            assert!(check_name(name).is_ok(), "{name}");
+            assert!(names::check_form(name).is_ok(), "{name}");
         }
         for name in ["", "Alice", "a/b", "a b", "0123456789abcdef", &"a".repeat(65)] {
-            assert!(check_name(name).is_err(), "{name}");
+            assert!(names::check_form(name).is_err(), "{name}");
         }
     }
 }

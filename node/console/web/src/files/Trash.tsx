@@ -59,6 +59,7 @@ interface Props {
 
 function restoreMany({ bucket, prefix }: Props): Action {
   let sinceMs = 0;
+  let denied = 0;
   const restore = async (
     values: Values,
     isDryRun: boolean,
@@ -73,10 +74,12 @@ function restoreMany({ bucket, prefix }: Props): Action {
       dry_run: isDryRun,
     };
     let total = 0;
+    denied = 0;
     await allPages(async (place) => {
       signal.throwIfAborted();
       const page = await own("RestoreOwnObjects", { ...wanted, place });
       total += page.restored;
+      denied += page.denied ?? 0;
       report?.(total);
       return page;
     }, RESTORED_PAGES_MAX);
@@ -102,7 +105,15 @@ function restoreMany({ bucket, prefix }: Props): Action {
     plan: async (values, signal) => {
       sinceMs = Date.now() - Number(values("within")) * 1000;
       planned = await restore(values, true, signal);
-      return t("This restores {count, plural, one {# file} other {# files}}.", { count: planned });
+      const restores = t("This restores {count, plural, one {# file} other {# files}}.", { count: planned });
+      if (denied === 0) return restores;
+      const skips = t(
+        "The access rules do not let you restore {count, plural, one {# other file} other {# other files}}.",
+        {
+          count: denied,
+        },
+      );
+      return `${restores} ${skips}`;
     },
     run: (values, { signal, report }) => restore(values, false, signal, (done) => report(done, planned)),
   };

@@ -445,6 +445,10 @@ export const forUsers = {
       "Il faut rclone 1.66 ou plus récent. Conservez les versions dans l’espace, et utilisez le même site sur tous les ordinateurs. En cas de conflit, les deux fichiers sont conservés.",
       "需要 rclone 1.66 或更高版本。请在空间中保留版本，并让所有计算机使用同一站点。发生冲突时两个文件都会保留。",
     ],
+  "The access rules do not let you restore {count, plural, one {# other file} other {# other files}}.": [
+    "Les règles d’accès ne vous permettent pas de restaurer {count, plural, one {# autre fichier} other {# autres fichiers}}.",
+    "访问规则不允许您恢复另外 {count, number} 个文件。",
+  ],
   "This restores {count, plural, one {# file} other {# files}}.": [
     "Cela restaure {count, plural, one {# fichier} other {# fichiers}}.",
     "将恢复 {count, number} 个文件。",
