@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep};
 
 pub(crate) use client::Client;
 pub(crate) use other_store::{Call, OtherStore, Reply};
-pub(crate) use request::Request;
+pub(crate) use request::{Request, Response};
 pub(crate) use site::Site;
 pub(crate) use user::User;
 pub(crate) use world::World;

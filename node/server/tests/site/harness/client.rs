@@ -1,7 +1,10 @@
 //! A client of S3 and WebDAV with one access key.
 
 use axum::Router;
-use mucura_s3_wire::sigv4::{Credentials, Expected};
+use mucura_runtime::{Clock as _, SystemClock};
+use mucura_s3_wire::sigv4::{Credentials, Expected, sign_form};
+
+use serde_json::{Value, json};
 
 use super::request::Request;
 
@@ -27,6 +30,49 @@ impl Client {
 
     pub(crate) fn anonymous(&self, method: &str, path: &str) -> Request {
         Request::new(&self.router, method, &format!("{}{path}", self.url))
+    }
+
+    /// An upload of one byte with an HTML form, which `signer` has signed.
+    pub(crate) fn form(&self, signer: Option<&Self>, bucket: &str, key: &str) -> Request {
+        let now_ms = SystemClock.now_ms();
+        let fields = match signer {
+            Some(signer) => {
+                sign_form(&signer.key, SIGNED_FOR, (bucket, ""), Vec::new(), (now_ms, now_ms + 60_000))
+            }
+            None => vec![("key", "${filename}".to_owned())],
+        };
+        let part = |(name, value): (&str, String)| {
+            format!("--b\r\nContent-Disposition: form-data; name=\"{name}\"\r\n\r\n{value}\r\n")
+        };
+        let fields = fields
+            .into_iter()
+            .map(|(name, value)| part((name, if name == "key" { key.to_owned() } else { value })));
+        let body = fields.chain([part(("file", "x".to_owned())), "--b--\r\n".to_owned()]).collect::<String>();
+        self.anonymous("POST", &format!("/{bucket}"))
+            .header("content-type", "multipart/form-data; boundary=b")
+            .body(body)
+    }
+
+    /// A request to STS with these parameters.
+    pub(crate) fn sts(&self, parameters: &str) -> Request {
+        let request = self.anonymous("POST", "/").header("content-type", "application/x-www-form-urlencoded");
+        request.body(parameters).signed(&self.key, Expected { service: "sts", ..SIGNED_FOR })
+    }
+
+    /// Sets a policy of one statement that denies something. `{}` in the statement stands for the ARN of the bucket.
+    pub(crate) async fn deny(&self, bucket: &str, mut statement: Value) {
+        statement["Effect"] = "Deny".into();
+        if statement.get("NotPrincipal").is_none() && statement.get("Principal").is_none() {
+            statement["Principal"] = "*".into();
+        }
+        let policy = json!({ "Version": "2012-10-17", "Statement": statement })
+            .to_string()
+            .replace("{}", &format!("arn:aws:s3:::{bucket}"));
+        self.s3("PUT", &format!("/{bucket}?policy")).body(policy).await.expect(204);
+    }
+
+    pub(crate) async fn delete(&self, path: &str) {
+        self.s3("DELETE", path).await.expect(204);
     }
 
     pub(crate) async fn create_bucket(&self, bucket: &str) {

@@ -12,6 +12,8 @@ use http::{HeaderMap, HeaderName, Method, Uri, header};
 use http_body_util::BodyExt as _;
 use mucura_runtime::{Clock as _, SystemClock};
 use mucura_s3::Connection;
+use mucura_s3_wire::RequestHead;
+use mucura_s3_wire::request::route;
 use mucura_s3_wire::sigv4::{Credentials, Expected, PayloadMode, sign};
 use mucura_s3_wire::xml::foreign::parse_error;
 use ring::digest::{SHA256, digest};
@@ -51,6 +53,20 @@ impl Request {
 
     pub(crate) fn body(self, body: impl AsRef<[u8]>) -> Self {
         Self { body: Bytes::copy_from_slice(body.as_ref()), ..self }
+    }
+
+    /// Adds the checksum of the body, which S3 requires for settings.
+    pub(crate) fn checked(self) -> Self {
+        let sum = BASE64_STANDARD.encode(digest(&SHA256, &self.body));
+        self.header("x-amz-checksum-sha256", &sum)
+    }
+
+    /// The S3 operation that the request is routed to.
+    pub(crate) fn operation(&self) -> &'static str {
+        route(&RequestHead { method: &self.method, uri: &self.url, headers: &self.headers }, &[])
+            .unwrap()
+            .name
+            .as_str()
     }
 
     pub(super) fn signed(self, key: &Credentials, target: Expected<'static>) -> Self {

@@ -154,7 +154,7 @@ impl Site {
         format!("http://{}", self.host())
     }
 
-    pub(super) fn console_url(&self) -> String {
+    pub(crate) fn console_url(&self) -> String {
         format!("https://console.{}", self.host())
     }
 
@@ -188,6 +188,35 @@ impl Site {
         Request::new(if url.starts_with(&self.console_url()) { &node.console } else { &node.s3 }, method, url)
     }
 
+    /// Opens a link as a program does. Returns a client with the credentials of the visit, and what the site says of it.
+    pub(crate) async fn open_link(&self, url: &str) -> (Client, Value) {
+        let visit = self.visit("POST", url).header("accept", "application/json").await.expect(200).json();
+        (self.client(&visit), visit)
+    }
+
+    /// Requests a URL of a link, and follows its redirect to the S3 endpoint.
+    pub(crate) async fn follow(&self, method: &str, url: &str) -> Response {
+        match self.visit(method, url).await {
+            response if response.status == 307 => self.visit(method, response.header("location")).await,
+            response => response,
+        }
+    }
+
+    /// A client of this site with the key of a client of another.
+    pub(crate) fn client_like(&self, other: &Client) -> Client {
+        Client { key: other.key.clone(), ..self.root() }
+    }
+
+    pub(crate) async fn set_quota(&self, kind: &str, name: Option<&str>, limits: Value) {
+        self.admin("SetQuota", json!({ "kind": kind, "name": name, "set": limits })).await;
+    }
+
+    /// A request to the admin API that is signed with the key of a client.
+    pub(crate) fn admin_request(&self, client: &Client, method: &str, path: &str) -> Request {
+        Request::new(&self.any_node().admin, method, &format!("https://admin.test{PATH_PREFIX}{path}"))
+            .signed(&client.key, SIGNED_FOR)
+    }
+
     /// Makes a call of the admin API as root, which must succeed.
     pub(crate) async fn admin(&self, name: &str, request: Value) -> Value {
         self.try_admin(name, request).await.expect(200).json()
@@ -204,6 +233,18 @@ impl Site {
         }
         let nonce = call("GetNonce", "").await.expect(200).json()["nonce"].as_str().unwrap().to_owned();
         call(name, &format!("?nonce={nonce}")).body(request.to_string()).await
+    }
+
+    /// How many requests the rate limits of the first running node have delayed.
+    pub(crate) async fn delayed_requests(&self) -> u64 {
+        let metrics = Request::new(&self.any_node().health, "GET", "http://health.test/metrics")
+            .await
+            .expect(200)
+            .text();
+        let line = metrics
+            .lines()
+            .find(|line| line.starts_with("mucura_s3_throttled_requests_total") && line.contains("delayed"));
+        line.and_then(|line| line.rsplit(' ').next()?.parse().ok()).unwrap_or(0)
     }
 
     /// Links this site with another one of the same world.

@@ -57,6 +57,43 @@ impl User {
         self.try_call(name, request).await.expect(200).json()
     }
 
+    /// Makes a link, and returns its URL.
+    pub(crate) async fn link(&self, bucket: &str, path: &str) -> String {
+        self.call("CreateLink", json!({ "bucket": bucket, "path": path })).await["url"]
+            .as_str()
+            .unwrap()
+            .to_owned()
+    }
+
+    pub(crate) async fn share(&self, bucket: &str, folder: &str, recipient: &str, write: bool) -> Value {
+        self.call(
+            "CreateShare",
+            json!({ "bucket": bucket, "folder": folder, "recipient": recipient, "write": write }),
+        )
+        .await
+    }
+
+    /// The keys of the versions in the trash.
+    pub(crate) async fn trash(&self, bucket: &str) -> Vec<String> {
+        let listed = self.call("ListOwnTrash", json!({ "bucket": bucket })).await;
+        listed["versions"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|it| it["key"].as_str().unwrap().to_owned())
+            .collect()
+    }
+
+    /// Restores the version of a key that was removed last.
+    pub(crate) async fn restore(&self, bucket: &str, key: &str) -> Response {
+        let listed = self.call("ListOwnTrash", json!({ "bucket": bucket, "prefix": key })).await;
+        self.try_call(
+            "RestoreOwnVersion",
+            json!({ "bucket": bucket, "key": key, "id": listed["versions"][0]["id"] }),
+        )
+        .await
+    }
+
     pub(crate) async fn try_call(&self, name: &str, request: Value) -> Response {
         self.session.call(name, &request).await
     }
