@@ -46,6 +46,19 @@ def s3_of(demo, visit):
     return client("s3", demo, visit | {"SessionToken": visit["session_token"]})
 
 
+def test_an_operator_and_the_owner_revoke_a_link_by_its_url(demo, ada):
+    for revoke in (
+        lambda url: demo.ctl().run("user", "revoke-share", url),
+        lambda url: ada.run("share", "revoke", url),
+    ):
+        made = ada.json("share", "link", f"{ada.bucket}/plots/mass.pdf")
+        assert revoke(made["url"]) == f"{made['link']['id']} is revoked.\n"
+        assert Browser().open(made["url"]).status_code == 404
+    assert (
+        "give the owner and the ID" in demo.ctl().attempt("user", "revoke-share", made["link"]["id"]).stderr
+    )
+
+
 def test_a_link_to_a_file_works_with_curl_until_it_is_revoked(ada):
     made = ada.json("share", "link", f"{ada.bucket}/plots/mass.pdf")
     assert made["url"].endswith("/mass.pdf") and curl(made["url"]) == "mass"

@@ -1,5 +1,6 @@
 """The trash of every bucket: listing, restoring, its ceiling, and downloads that are running."""
 
+import json
 import os
 from datetime import UTC, datetime
 
@@ -130,3 +131,24 @@ def test_a_running_download_finishes_although_its_object_and_bucket_are_deleted(
     for job in ("trash", "garbage"):
         ctl.run("work", "run", job)
     assert first + download.read() == body
+
+
+def test_a_restore_that_the_policy_denies_in_part_restores_the_rest_and_fails(invite):
+    ada = invite("ada")
+    s3, bucket = ada.s3(), ada.bucket
+    for key in ("frozen/a", "open/b"):
+        s3.put_object(Bucket=bucket, Key=key, Body=b"x")
+        s3.delete_object(Bucket=bucket, Key=key)
+    deny = {
+        "Effect": "Deny",
+        "Principal": "*",
+        "Action": "s3:PutObject",
+        "Resource": f"arn:aws:s3:::{bucket}/frozen/*",
+    }
+    s3.put_bucket_policy(Bucket=bucket, Policy=json.dumps({"Statement": deny}))
+
+    done = ada.attempt("trash", "restore", bucket)
+
+    assert (done.returncode, done.stdout) == (1, "Restored 1 object.\n")
+    assert "does not let you restore 1 other object" in done.stderr
+    assert contents(s3, bucket) == {"open/b": b"x"}
