@@ -47,6 +47,10 @@ LEFT_TO_THE_SIMULATION = {
     "FoundVersionOnTop": "a key must be written while the site still searches for an older version that no other site has",
     "DeletionDuringSearchForgotten": "the same, with a deletion",
     "TrashNotHeld": "the clients of drills restore nothing from the trash",
+    "LinkOutlivesRole": "the clients of drills make no links",
+    "TrashCheckedBeforeDeletion": "the buckets of drills have no trash period",
+    "CeilingRefusesRestore": "the buckets of drills have no quota",
+    "OldestTrashDroppedFirst": "the buckets of drills have no quota",
     "StaleMarkerAccepted": "no drill starts a second copy of a site",
 }
 # The model in node/identity/tests catches these. The clients of drills use no tokens and revoke nothing.

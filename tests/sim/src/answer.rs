@@ -30,7 +30,7 @@ use crate::node::Machine;
 use crate::requests::{Ask, Failure, Got, Reply, SiteState, failure_of};
 pub(crate) use moves::MoveAsk;
 pub(crate) use recovery::{RecoveryAsk, RecoveryState};
-pub(crate) use tenants::TenantAsk;
+pub(crate) use tenants::{RESTORED, StorageAsk, TRASH_IS_FULL, TenantAsk};
 
 /// The bucket that all clients use.
 pub(crate) const BUCKET: &str = "bucket";

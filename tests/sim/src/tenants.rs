@@ -1,5 +1,7 @@
 //! In some runs buckets have a quota, and users share folders, race for a link and flood the site.
 
+mod guarantees;
+
 use std::ops::Range;
 use std::time::Duration;
 
@@ -13,8 +15,15 @@ use crate::console::Console;
 use crate::requests::{Ask, Reply};
 
 /// What many runs must meet.
-pub(crate) const OPERATIONS: [&str; 3] =
-    ["link that was used up", "share that was revoked", "flood under a limit"];
+pub(crate) const OPERATIONS: [&str; 7] = [
+    "link that was used up",
+    "share that was revoked",
+    "flood under a limit",
+    "link of a removed manager",
+    "bucket deletion that raced with a write",
+    "restore that raced with a write",
+    "deleted file kept by a full trash",
+];
 
 const OPENINGS: u64 = 12;
 const VISITORS: usize = 3;
@@ -86,8 +95,8 @@ impl Tenants {
     /// Sets the tenants up, if there are any, and lets them work until all faults are over.
     pub(crate) async fn start(tenants: Option<Self>) -> Result<Working, String> {
         let Some(tenants) = tenants else { return Ok(Working(None)) };
-        let secret = tenants.set_up().await?;
-        Ok(Working(Some((tenants.clone(), tokio::spawn(tenants.work(secret))))))
+        let secrets = [tenants.set_up().await?, tenants.set_up_guarantees().await?];
+        Ok(Working(Some((tenants.clone(), tokio::spawn(tenants.work(secrets))))))
     }
 
     /// Sets the quota and creates the users. Returns the secret of a link.
@@ -95,15 +104,17 @@ impl Tenants {
         self.at_every_site(TenantAsk::CreateKeys).await?;
         self.at_every_site(TenantAsk::LimitBytes(Some(QUOTA_BYTES))).await?;
         for name in ["ada", "bo", "eve"] {
-            self.ask(0, TenantAsk::CreateUser(name)).await?;
+            self.ask(0, TenantAsk::CreateUser(name, true)).await?;
         }
         Ok(self.ask(0, TenantAsk::CreateLink(OPENINGS)).await?.concat())
     }
 
     /// Works until all faults are over, and then lifts the quota. Returns the ids of the revoked shares.
-    async fn work(self, secret: String) -> Result<Vec<String>, String> {
+    async fn work(self, [secret, of_manager]: [String; 2]) -> Result<Vec<String>, String> {
         let visitors = join_all((0..VISITORS).map(|number| self.visit(number, &secret)));
-        let (openings, revoked) = tokio::join!(visitors, self.share_and_revoke());
+        let (openings, revoked, raced) =
+            tokio::join!(visitors, self.share_and_revoke(), self.race(&of_manager));
+        raced?;
         let openings: u64 = openings.into_iter().sum();
         if openings > OPENINGS {
             return Err(format!("a link for {OPENINGS} openings was opened {openings} times"));
@@ -162,6 +173,7 @@ impl Tenants {
             };
             self.console.until("nobody sees a share that is revoked or meant for another", check).await?;
         }
+        self.check_full_trash().await?;
         self.flood().await
     }
 
