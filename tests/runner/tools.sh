@@ -31,7 +31,7 @@ FULL_TIER_PROGRAMS=(
     /usr/aarch64-linux-gnu/lib/libc.so:libc6-dev-arm64-cross
     # The disks, networks and clocks of a testbed.
     mkfs.ext4:e2fsprogs xfs_io:xfsprogs ip:iproute2 nft:nftables nbdkit:nbdkit nbdfuse:libnbd-bin
-    faketime:faketime ssh:openssh-client /usr/sbin/sshd:openssh-server
+    faketime:faketime strace:strace ssh:openssh-client /usr/sbin/sshd:openssh-server
 )
 
 # Selects the pinned Rust version if rustup has it, and never downloads one. Any other version runs the tests
