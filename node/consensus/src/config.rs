@@ -2,6 +2,8 @@
 //! them.
 
 use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use mucura_types::{GroupId, MIB, NodeId};
@@ -26,12 +28,15 @@ pub struct ConsensusConfig {
     /// this, and more than half of the state.
     pub snapshot_log_bytes: u64,
     /// A snapshot is also made when the log since the last one has more entries than this, because each takes memory.
+    /// A large state raises this limit (snapshot_policy.rs).
     pub snapshot_log_entries: u64,
     /// The size of one file of the log, in bytes. An entry may take a quarter
     /// of it.
     pub log_segment_bytes: u64,
     /// Replaces the boot id of the operating system, for tests.
     pub boot_id: Option<String>,
+    /// Counts the records that queries read, for simulations.
+    pub records_read: Option<Arc<AtomicU64>>,
 }
 
 impl ConsensusConfig {
@@ -48,6 +53,7 @@ impl ConsensusConfig {
             snapshot_log_entries: 500_000,
             log_segment_bytes: 64 * MIB as u64,
             boot_id: None,
+            records_read: None,
         }
     }
 }
@@ -72,7 +78,7 @@ pub struct Timing {
     /// `election_min` and `election_max` starts an election.
     pub election_min: Duration,
     pub election_max: Duration,
-    /// How long a follower may take to install a snapshot.
+    /// How long a follower may take to install a small snapshot.
     pub install: Duration,
     /// How often a node checks whether a snapshot is due.
     pub snapshot_check: Duration,

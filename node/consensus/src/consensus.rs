@@ -19,6 +19,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::clocks::{ClockStatus, read_clock};
 use crate::config::ConsensusConfig;
+use crate::counted_view::CountedView;
 use crate::error::{ConsensusError, FatalError};
 use crate::incoming::Incoming;
 use crate::long_read::ReadError;
@@ -295,9 +296,13 @@ impl Consensus {
             // waits for it any more.
             let caller = Arc::new(());
             let waiting = Arc::downgrade(&caller);
+            let counter = self.shared.parts.config.records_read.clone();
             let work = move || {
                 let is_wanted = || waiting.strong_count() > 0;
-                state.read(&is_wanted, |view, index| read(view, LogIndex(index.unwrap_or(0))))
+                state.read(&is_wanted, |view, index| match &counter {
+                    Some(records) => read(&CountedView { view, records }, LogIndex(index.unwrap_or(0))),
+                    None => read(view, LogIndex(index.unwrap_or(0))),
+                })
             };
             let readers = &self.shared.parts.readers;
             let done = match if may_run_inline { readers.inline.try_run(work) } else { Err(work) } {

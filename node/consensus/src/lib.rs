@@ -20,11 +20,13 @@
 mod batcher;
 mod boot_mark;
 mod buffered_store;
+mod catch_up;
 mod check_quorum;
 mod clocks;
 mod config;
 mod consensus;
 mod copy;
+mod counted_view;
 mod dump;
 mod encoding;
 mod error;

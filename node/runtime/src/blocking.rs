@@ -26,6 +26,10 @@ enum Mode {
         /// The directory that the work is on, if it is that of a drive.
         dir: Option<Arc<Path>>,
     },
+    Charged {
+        threads: Arc<Semaphore>,
+        cost: Arc<dyn Fn() -> Duration + Send + Sync>,
+    },
 }
 
 /// How long a piece of work takes in a simulation.
@@ -72,12 +76,21 @@ impl Blocking {
         Self(Mode::Paced { pace: Arc::new(pace), dir: None })
     }
 
+    /// Runs work on the one thread of a simulation, and then keeps one of `limit` simulated threads busy for as long as
+    /// `cost` says that the work would have taken.
+    pub fn charged(limit: usize, cost: impl Fn() -> Duration + Send + Sync + 'static) -> Self {
+        Self(Mode::Charged { threads: Arc::new(Semaphore::new(limit.max(1))), cost: Arc::new(cost) })
+    }
+
     /// Runs work in the same way, but with `limit` threads of its own, so that
     /// this work never waits for other work.
     #[must_use]
     pub fn separate(&self, limit: usize) -> Self {
         match &self.0 {
             Mode::Threads(_) => Self::threads(limit),
+            Mode::Charged { cost, .. } => {
+                Self(Mode::Charged { threads: Arc::new(Semaphore::new(limit.max(1))), cost: cost.clone() })
+            }
             Mode::Inline | Mode::Paced { .. } => self.clone(),
         }
     }
@@ -87,7 +100,7 @@ impl Blocking {
     pub fn for_directory(&self, dir: &Path, limit: usize) -> Self {
         match &self.0 {
             Mode::Paced { pace, .. } => Self(Mode::Paced { pace: pace.clone(), dir: Some(dir.into()) }),
-            Mode::Threads(_) | Mode::Inline => self.separate(limit),
+            Mode::Threads(_) | Mode::Inline | Mode::Charged { .. } => self.separate(limit),
         }
     }
 
@@ -141,6 +154,19 @@ impl Blocking {
                     });
                     job.await.map_err(ended)
                 }
+                Mode::Charged { threads, cost } => {
+                    let permit = threads.clone().acquire_owned().await.map_err(|_| BlockingError::Ending)?;
+                    let (result, cost) = (work(), cost());
+                    if !cost.is_zero() {
+                        // The thread stays busy even if the caller drops this future.
+                        let busy = tokio::spawn(async move {
+                            wait(cost).await;
+                            drop(permit);
+                        });
+                        busy.await.map_err(ended)?;
+                    }
+                    Ok(result)
+                }
                 Mode::Threads(limit) => {
                     let permit = limit.clone().acquire_owned().await.map_err(|_| BlockingError::Ending)?;
                     let job = tokio::task::spawn_blocking(move || {
@@ -193,6 +219,15 @@ mod tests {
         let error = blocking.run(|| panic!("boom")).await.unwrap_err();
         assert!(error.to_string().contains("boom"), "{error}");
         assert_eq!(blocking.run(|| 7).await.unwrap(), 7);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn charged_work_waits_for_a_simulated_thread() {
+        let (blocking, begun) =
+            (Blocking::charged(2, || Duration::from_secs(1)), tokio::time::Instant::now());
+        let other = blocking.separate(1);
+        let done = tokio::join!(blocking.run(|| 1), blocking.run(|| 2), blocking.run(|| 3), other.run(|| 4));
+        assert_eq!((done.2.unwrap(), begun.elapsed()), (3, Duration::from_secs(2)));
     }
 
     #[tokio::test(start_paused = true)]

@@ -80,6 +80,8 @@ pub(crate) struct Machine {
     /// The name and the addresses by which the site knows the machine's node.
     pub(crate) record: KnownNode,
     pub(crate) backends: Option<SimBackends>,
+    /// Changes the configuration of the node at each start.
+    pub(crate) configure: Option<Arc<dyn Fn(&mut MemberConfig) + Send + Sync>>,
 }
 
 /// The wall clock of a machine: the true time plus an error that faults can set.
@@ -144,6 +146,7 @@ impl Machine {
             added,
             record,
             backends: None,
+            configure: None,
         }
     }
 
@@ -176,8 +179,9 @@ impl Machine {
         self.format_drives(&**disk).await?;
         self.plug.pull();
         let dir = LockedDir::open(&self.runtime, dir).await.map_err(text)?;
-        let member =
-            Member::start(self.config(&dir), dir, &self.runtime, &self.plug.sockets()).await.map_err(text)?;
+        let mut config = self.config(&dir);
+        self.configure.iter().for_each(|configure| configure(&mut config));
+        let member = Member::start(config, dir, &self.runtime, &self.plug.sockets()).await.map_err(text)?;
         if let Some(backends) = &self.backends {
             member.store.use_backends(backends.for_node(self.number));
         }
@@ -251,6 +255,8 @@ impl Machine {
             gateway_buffer_bytes: 32 << 20,
             keeper_buffer_bytes: 32 << 20,
             session_life: SESSION_LIFE,
+            audit_period: 2 * SESSION_LIFE,
+            packs_small_shards: true,
             part_bytes_min: 1000,
             lifecycle_day: DAY,
             settings: settings(),

@@ -181,7 +181,7 @@ const BUG_LINES_MAX: usize = 4;
 
 /// Sets up the log. `RUST_LOG=info` prints what nodes log, with simulated times. Messages of rare code paths
 /// are counted in any case.
-fn tell_logs(coverage: &Coverage) {
+pub(crate) fn tell_logs(coverage: &Coverage) {
     let directives = std::env::var("RUST_LOG").unwrap_or_else(|_| "off".to_owned());
     let filter: Targets = directives.parse().unwrap_or_default();
     let lines = tracing_subscriber::fmt::layer().with_timer(SimulatedTime).with_ansi(false);

@@ -139,6 +139,8 @@ impl Site {
             gateway_buffer_bytes: 64 << 20,
             keeper_buffer_bytes: 32 << 20,
             session_life: self.plan.session_life,
+            audit_period: Duration::from_secs(86_400),
+            packs_small_shards: true,
             part_bytes_min: PART_BYTES_MIN,
             lifecycle_day: self.plan.lifecycle_day,
             settings: SiteSettings::default()
