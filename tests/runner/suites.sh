@@ -103,7 +103,7 @@ fetch_advisories() {
 suite_seeds() {
     MUCURA_ALL_CASES=1 run_rust_tests --only node/metadata/tests/model/main.rs &&
         simulate --coverage && simulate --sites --seeds 1..61 && simulate --moves --coverage &&
-        simulate --recovery --coverage
+        simulate --recovery --coverage && simulate --scale check
 }
 
 suite_bugs() {

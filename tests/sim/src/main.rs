@@ -31,6 +31,7 @@ mod recovery;
 mod register;
 mod report;
 mod requests;
+mod scale;
 mod scenario;
 mod seeds;
 mod shape;
@@ -66,6 +67,9 @@ struct Arguments {
     /// Simulates two linked sites with all features in use, of which one is rebuilt from a backup.
     #[arg(long, conflicts_with_all = ["sites", "moves"])]
     recovery: bool,
+    /// Simulates a large site on spinning disks, and prints how long its jobs take.
+    #[arg(long, exclusive = true, num_args = 0.., value_name = "WHAT", long_help = scale::HELP)]
+    scale: Option<Vec<String>>,
     /// Replays one seed, and logs what happens.
     #[arg(long)]
     seed: Option<u64>,
@@ -94,8 +98,11 @@ struct Arguments {
 const SEEDS_FOR_A_BUG: std::ops::Range<u64> = 1..301;
 
 fn main() -> ExitCode {
-    let Arguments { sites, moves, recovery, seed, seeds, coverage, twice, quiet, bug, bugs } =
+    let Arguments { sites, moves, recovery, scale, seed, seeds, coverage, twice, quiet, bug, bugs } =
         Arguments::parse();
+    if let Some(words) = scale {
+        return scale::run(&words);
+    }
     let bug = bug.as_deref();
     let scenario = match bug {
         None if sites => Scenario::LinkedSites,
