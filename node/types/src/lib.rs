@@ -23,7 +23,10 @@ pub use ids::{
     StoreId, TableId, UserId, WriteId,
 };
 pub use permissions::{GroupRole, Membership, ScopePart};
-pub use placement::{DriveSeat, PLACEMENT_GROUPS, PlacementGroup, PlacementTable, plan_table};
+pub use placement::{
+    DriveSeat, PLACEMENT_GROUPS, PLACEMENT_GROUPS_MAX, PlacementGroup, PlacementTable, SPLIT_TABLES_FORMAT,
+    plan_split_table, plan_table,
+};
 #[cfg(feature = "planted-bugs")]
 pub use planted::plant;
 pub use planted::{CAN_HAVE_PLANTED_BUGS, PlantedBug, is_planted};

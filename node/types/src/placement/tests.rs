@@ -226,3 +226,72 @@ fn old_chunks_fit_on_fewer_drives_than_they_have_shards_and_spread_again_when_th
     let widened = plan(profile, &large, Some(&squeezed));
     assert!(widened.groups.iter().all(|group| group.iter().collect::<BTreeSet<_>>().len() == 11));
 }
+
+const WIDE: Profile = Profile::new(8, 3);
+
+fn split(drives: &[DriveSeat], previous: Option<&PlacementTable>) -> PlacementTable {
+    plan_split_table(TableId(1), WIDE, drives, previous).unwrap()
+}
+
+fn percent_above_the_mean(table: &PlacementTable) -> u64 {
+    let loads = loads(table);
+    loads.values().max().unwrap() * 100 * table.made_for.len() as u64 / loads.values().sum::<u64>() - 100
+}
+
+#[test]
+fn twelve_hundred_drives_fill_evenly_and_many_share_the_rebuild_of_one() {
+    let drives = site(&vec![vec![1; 12]; 100]);
+    let table = split(&drives, None);
+    assert_eq!(table.groups.len(), 8192);
+    assert!(percent_above_the_mean(&table) < 3);
+    let moved = moves(&table, &split(&drives[1..], Some(&table)));
+    assert!(moved.iter().map(|(_, to)| to).collect::<BTreeSet<_>>().len() >= 50);
+    assert!(moved.iter().filter(|(from, _)| *from != drives[0].drive).count() <= 8);
+}
+
+#[test]
+fn an_existing_table_is_split_when_its_drives_change_and_few_other_shards_move() {
+    let drives = site(&vec![vec![1; 12]; 12]);
+    let old = plan(WIDE, &drives, None);
+    assert_eq!(split(&drives, Some(&old)), old);
+    let new = split(&drives[1..], Some(&old));
+    assert_eq!(new.groups.len(), 2048);
+    assert!(percent_above_the_mean(&new) < 1);
+    let chunks = (0..20_000).map(|number| ChunkId { number, ..ChunkId::default() });
+    let places = chunks.flat_map(|chunk| old.drives(chunk).iter().zip(new.drives(chunk)));
+    let needless = places.filter(|(from, to)| from != to && **from != drives[0].drive).count();
+    assert!(needless < 20_000 * 11 / 100, "{needless}");
+    assert_eq!(split(&drives[1..], Some(&new)), new);
+    assert_eq!(split(&drives[100..], Some(&new)).groups.len(), 2048, "groups are never merged");
+}
+
+#[test]
+fn an_uneven_table_is_split_although_its_drives_are_the_same() {
+    let drives = site(&vec![vec![1; 12]; 20]);
+    let drives = &drives[..230];
+    let old = plan(WIDE, drives, None);
+    assert!(percent_above_the_mean(&old) > 3);
+    assert!(percent_above_the_mean(&split(drives, Some(&old))) < 3);
+}
+
+#[test]
+fn a_table_of_256_groups_uses_the_first_byte_of_the_hash() {
+    let table = plan(ROOMY, &site(&vec![vec![1]; 3]), None);
+    for chunk in (0..100).map(|number| ChunkId { number, ..ChunkId::default() }) {
+        assert_eq!(table.group_of(chunk).0, u16::from(blake3::hash(&chunk.to_bytes()).as_bytes()[0]));
+    }
+}
+
+#[test]
+fn a_site_that_grows_by_many_nodes_moves_little_more_than_their_share() {
+    for (before, after, each) in [(1, 24, 12), (5, 6, 24)] {
+        let drives = site(&vec![vec![1; each]; after]);
+        let old = split(&drives[..before * each], None);
+        let new = split(&drives, Some(&old));
+        assert!(percent_above_the_mean(&new) < 3);
+        let places = old.groups.iter().cycle().zip(&new.groups).flat_map(|(old, new)| old.iter().zip(new));
+        let moved = places.filter(|(from, to)| from != to).count();
+        let share = new.groups.len() * WIDE.shards() * (after - before) / after;
+        assert!(moved * 100 <= share * 105, "{moved} places have moved, for a share of {share}");
+    }
+}
