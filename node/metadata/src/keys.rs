@@ -207,6 +207,11 @@ pub(crate) fn table(id: TableId) -> Vec<u8> {
     key(TABLE, &[&id.0.to_be_bytes()])
 }
 
+/// The record with further groups of a placement table. Pages count from 1.
+pub(crate) fn table_page(id: TableId, page: u8) -> Vec<u8> {
+    key(TABLE, &[&id.0.to_be_bytes(), &[page]])
+}
+
 pub(crate) fn user(id: UserId) -> NotedKey {
     NotedKey::new(key(USER, &[&id.0.to_be_bytes()]))
 }

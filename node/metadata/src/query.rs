@@ -67,6 +67,7 @@ pub use topology::{
     drives, format_version, maintenance, node, node_labels, nodes, removed_nodes, session, sessions,
     shared_keys, site, table, tables,
 };
+pub(crate) use topology::{last_table, mapped_drive};
 pub use trash::{
     HiddenVersion, ReplacedVersion, all_trash, hiding_markers, last_removed, list_trash, replaced_versions,
     trashed, trashed_at,

@@ -1,12 +1,14 @@
 //! Changes where the shards of a chunk belong, and notes where they are.
 
+use std::collections::btree_map::{BTreeMap, Entry};
+
 use mucura_types::{ChunkId, DriveId, StoreId, TableId};
 
 use crate::decide::Decided;
 use crate::keys;
 use crate::overlay::Overlay;
 use crate::query;
-use crate::record::ChunkRecord;
+use crate::record::{ChunkRecord, DriveRecord};
 use crate::reply::{MalformedCommand, Rejection};
 
 /// The most chunks that one command moves to another table.
@@ -17,8 +19,8 @@ pub(crate) fn move_to_table(chunks: &[ChunkId], to: TableId, rows: &Overlay<'_>)
     if chunks.len() > MOVED_CHUNKS_MAX {
         return Err(Rejection::Malformed(MalformedCommand::TooManyChunks).into());
     }
-    let (drives, tables) = (query::drives(rows)?, query::tables(rows)?);
-    let Some(table) = tables.get(&to) else {
+    let (drives, mut old_tables) = (query::drives(rows)?, BTreeMap::new());
+    let Some(table) = &query::table(rows, to)? else {
         return Err(Rejection::Malformed(MalformedCommand::TableDrives).into());
     };
     for &chunk in chunks {
@@ -27,7 +29,11 @@ pub(crate) fn move_to_table(chunks: &[ChunkId], to: TableId, rows: &Overlay<'_>)
         if record.table >= to || record.profile != table.profile {
             continue;
         }
-        let before = tables.get(&record.table).map_or(&[][..], |table| table.drives(chunk));
+        let old_table = match old_tables.entry(record.table) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(unknown) => unknown.insert(query::table(rows, record.table)?),
+        };
+        let before = old_table.as_ref().map_or(&[][..], |table| table.drives(chunk));
         put(chunk, &record.placed_by(table, chunk, before, |drive| drives.contains_key(&drive)), rows);
     }
     Ok(())
@@ -52,12 +58,9 @@ pub(crate) fn shard_home(
     let Some(mut record) = query::chunk(rows, chunk)? else {
         return Err(Rejection::NoSuchChunk.into());
     };
-    if query::drives(rows)?.get(&drive).is_none_or(|d| d.store != store) {
-        return Err(Rejection::NoSuchDrive.into());
-    }
-    let mapped =
-        query::table(rows, record.table)?.and_then(|t| t.drives(chunk).get(usize::from(position)).copied());
-    if mapped != Some(drive) {
+    if query::get::<DriveRecord>(rows, &keys::drive(drive))?.is_none_or(|known| known.store != store)
+        || query::mapped_drive(rows, record.table, chunk, position)? != Some(drive)
+    {
         return Err(Rejection::NoSuchDrive.into());
     }
     let before = record.exceptions.len();

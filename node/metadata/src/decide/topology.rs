@@ -2,7 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use mucura_types::{DriveId, NodeId, PlacementTable, StoreId, TableId, Timestamp};
+use mucura_types::{
+    DriveId, NodeId, PLACEMENT_GROUPS, PLACEMENT_GROUPS_MAX, PlacementTable, SPLIT_TABLES_FORMAT, StoreId,
+    TableId, Timestamp,
+};
 
 use crate::command::SiteSeed;
 use crate::decide::{Decided, TEXT_MAX, check_text, next_number, rebuild, session};
@@ -201,11 +204,12 @@ pub(crate) fn set_table(
     let Some(site) = query::site(rows)? else {
         return Err(Rejection::NotInitialised.into());
     };
-    let tables = query::tables(rows)?;
-    if tables.get(&table.id) == Some(table) && (site.table == Some(table.id)) == for_new_chunks {
+    if query::table(rows, table.id)?.as_ref() == Some(table)
+        && (site.table == Some(table.id)) == for_new_chunks
+    {
         return Ok(table.id);
     }
-    let last = tables.keys().next_back().copied();
+    let last = query::last_table(rows)?;
     if last != replaces || table.id != TableId(last.map_or(1, |last| last.0 + 1)) {
         return Err(Rejection::StaleEpoch { current: site.epoch }.into());
     }
@@ -215,9 +219,12 @@ pub(crate) fn set_table(
         true => table.profile.shards(),
         false => table.profile.shards().min(drives.len()),
     };
+    let groups_max =
+        if rows.format_version() >= SPLIT_TABLES_FORMAT { PLACEMENT_GROUPS_MAX } else { PLACEMENT_GROUPS };
     let sound = table.profile.data > 0
         && drives.iter().eq(&table.made_for)
-        && table.groups.len() == usize::from(mucura_types::PLACEMENT_GROUPS)
+        && table.groups.len().is_power_of_two()
+        && (PLACEMENT_GROUPS.into()..=groups_max.into()).contains(&table.groups.len())
         && table.groups.iter().all(|group| {
             group.len() == table.profile.shards()
                 && group.iter().collect::<BTreeSet<_>>().len() >= distinct
@@ -226,7 +233,13 @@ pub(crate) fn set_table(
     if !sound {
         return Err(Rejection::Malformed(MalformedCommand::TableDrives).into());
     }
-    rows.put(keys::table(table.id), table);
+    for (page, groups) in (0..).zip(table.groups.chunks(PLACEMENT_GROUPS.into())) {
+        let (key, made_for) = match page {
+            0 => (keys::table(table.id), table.made_for.clone()),
+            _ => (keys::table_page(table.id, page), Vec::new()),
+        };
+        rows.put(key, &PlacementTable { groups: groups.to_vec(), made_for, ..*table });
+    }
     placement::note_pool_of_table(table.id, pool, rows);
     let current = if for_new_chunks { Some(table.id) } else { site.table };
     rows.put(keys::SITE, &SiteRecord { table: current, epoch: site.epoch + 1, ..site });

@@ -3,7 +3,10 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
-use mucura_types::{DriveId, NodeId, PlacementTable, SessionId, TableId, Timestamp};
+use mucura_types::{
+    ChunkId, DriveId, NodeId, PLACEMENT_GROUPS_MAX, PlacementGroup, PlacementTable, SessionId, TableId,
+    Timestamp,
+};
 
 use super::{Found, each, get, number};
 use crate::codec::{Record, decode};
@@ -106,7 +109,36 @@ pub fn drives(view: &dyn View) -> Found<BTreeMap<DriveId, DriveRecord>> {
 /// # Errors
 /// Rows cannot be read.
 pub fn table(view: &dyn View, id: TableId) -> Found<Option<PlacementTable>> {
-    get(view, &keys::table(id))
+    Ok(tables_below(view, &keys::table(id))?.remove(&id))
+}
+
+/// The drive that a table gives to one shard. This reads only the record that has the chunk's group.
+pub(crate) fn mapped_drive(
+    view: &dyn View,
+    id: TableId,
+    chunk: ChunkId,
+    position: u8,
+) -> Found<Option<DriveId>> {
+    let [mut page, _] = PlacementGroup::of(chunk, PLACEMENT_GROUPS_MAX).0.to_be_bytes();
+    loop {
+        let key = if page == 0 { keys::table(id) } else { keys::table_page(id, page) };
+        match (get::<PlacementTable>(view, &key)?, page.checked_ilog2()) {
+            (Some(groups), _) => return Ok(groups.drives(chunk).get(usize::from(position)).copied()),
+            // The table has fewer groups, so it does not use this bit of the hash.
+            (None, Some(highest_bit)) => page ^= 1 << highest_bit,
+            (None, None) => return Ok(None),
+        }
+    }
+}
+
+/// The id of the newest placement table.
+pub(crate) fn last_table(view: &dyn View) -> Found<Option<TableId>> {
+    let mut last = None;
+    each(view, keys::all(keys::ALL_TABLES), |_, value| {
+        last = Some(value.to_vec());
+        Ok(ControlFlow::Continue(()))
+    })?;
+    Ok(last.as_deref().map(decode::<PlacementTable>).transpose()?.map(|page| page.id))
 }
 
 /// All placement tables.
@@ -114,9 +146,18 @@ pub fn table(view: &dyn View, id: TableId) -> Found<Option<PlacementTable>> {
 /// # Errors
 /// Rows cannot be read.
 pub fn tables(view: &dyn View) -> Found<BTreeMap<TableId, PlacementTable>> {
-    let mut all = BTreeMap::new();
-    each(view, keys::all(keys::ALL_TABLES), |key, value| {
-        all.insert(TableId(u32::from_be_bytes(number("table", key)?)), decode(value)?);
+    tables_below(view, keys::ALL_TABLES)
+}
+
+/// Reads the tables whose keys begin with `prefix`, and joins the records of each.
+fn tables_below(view: &dyn View, prefix: &[u8]) -> Found<BTreeMap<TableId, PlacementTable>> {
+    let mut all = BTreeMap::<TableId, PlacementTable>::new();
+    each(view, keys::all(prefix), |_, value| {
+        let page: PlacementTable = decode(value)?;
+        match all.get_mut(&page.id) {
+            Some(table) => table.groups.extend(page.groups),
+            None => drop(all.insert(page.id, page)),
+        }
         Ok(ControlFlow::Continue(()))
     })?;
     Ok(all)

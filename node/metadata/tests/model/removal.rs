@@ -59,6 +59,40 @@ fn set_table(rows: &mut Rows, id: u32, for_new_chunks: bool) -> Vec<Vec<DriveId>
     groups
 }
 
+#[test]
+fn a_table_with_many_groups_needs_format_version_10_and_is_stored_in_several_records() {
+    let (mut rows, bucket, session) = site();
+    crate::usage::upgrade(&mut rows, 10, 9);
+    for store in 1..=200 {
+        add_drive(&mut rows, 1, store).unwrap();
+    }
+    let seats = drives(&rows).unwrap().into_iter();
+    let seats: Vec<_> =
+        seats.map(|(drive, d)| DriveSeat { drive, node: d.node, rack: None, weight: 1 }).collect();
+    let table = mucura_types::plan_split_table(TableId(1), Profile::new(8, 3), &seats, None).unwrap();
+    assert_eq!(table.groups.len(), 2048);
+    let command = || SetTable { table: table.clone(), replaces: None, for_new_chunks: true };
+    assert!(matches!(rows.one(11, command()), Err(Rejection::Malformed(_))));
+    crate::usage::upgrade(&mut rows, 12, 10);
+    for _ in 0..2 {
+        rows.one(13, command()).unwrap();
+    }
+    assert_eq!(mucura_metadata::table(&rows, TableId(1)).unwrap().as_ref(), Some(&table));
+    let epoch = mucura_metadata::site(&rows).unwrap().unwrap().epoch;
+    for counter in 1..=50 {
+        let chunk = ChunkId { write: WriteId { session, counter }, number: 0 };
+        rows.one(14, put(bucket, chunk, epoch)).unwrap();
+        let drive = table.drives(chunk)[1];
+        let store = drives(&rows).unwrap()[&drive].store;
+        let home = |position| mucura_metadata::ShardHome { chunk, position, drive, store };
+        assert_eq!(
+            (rows.one(15, home(0)), rows.one(15, home(1))),
+            (Err(Rejection::NoSuchDrive), Ok(Reply::Done))
+        );
+    }
+    assert_eq!(mucura_metadata::tables(&rows).unwrap(), [(TableId(1), table)].into());
+}
+
 fn put(bucket: BucketId, chunk: ChunkId, epoch: u64) -> Command {
     let record = ChunkRecord { start: 0, len: 100, profile: PROFILE, table: TableId(1), exceptions: vec![] };
     let body = Written::Chunks { write: chunk.write, chunks: vec![record], epoch };

@@ -3,7 +3,10 @@
 use std::collections::BTreeSet;
 
 use mucura_metadata::placement::{ClassTarget, DEFAULT_POOL, STANDARD_CLASS};
-use mucura_types::{DriveId, DriveSeat, PlacementTable, Profile, TableId, choose_profile, plan_table};
+use mucura_types::{
+    DriveId, DriveSeat, PlacementTable, Profile, SPLIT_TABLES_FORMAT, TableId, choose_profile,
+    plan_split_table, plan_table,
+};
 
 use crate::site::topology::{Topology, Weakness};
 
@@ -104,7 +107,15 @@ impl Topology {
         // When a drain is cancelled, the table from before it comes back, so that nothing moves that has not moved yet.
         let earlier = of_profile().filter(is_for_seats).rfind(|table| self.planned_for(table.id) == pool);
         let newest = self.newest_table(pool, profile);
-        let table = plan_table(id, profile, &seats, earlier.or(newest))?;
+        // A site that has grown keeps tables for the codes of its first days. They place few chunks, and stay small.
+        let is_for_new_data =
+            is_current || self.class_codes().any(|(_, of, code)| (of, code) == (pool, profile));
+        let plan = if is_for_new_data && self.format_version >= SPLIT_TABLES_FORMAT {
+            plan_split_table
+        } else {
+            plan_table
+        };
+        let table = plan(id, profile, &seats, earlier.or(newest))?;
         let in_force = if is_current { self.table().filter(is_for_seats) } else { newest };
         // Chunks only ever get a later table, so those of a dissolved pool need one that is later than theirs.
         let last = of_profile().rfind(|table| self.pool_of_table(table.id) == pool);

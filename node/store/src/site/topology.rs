@@ -17,6 +17,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Topology {
     pub(crate) epoch: u64,
+    pub(crate) format_version: u32,
     /// The table that new chunks are placed by.
     pub(crate) current: Option<TableId>,
     pub(crate) tables: BTreeMap<TableId, PlacementTable>,
@@ -69,7 +70,7 @@ pub(crate) struct Weakness {
 /// Why a chunk should have other places. The most urgent reason comes first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) enum Reason {
-    /// Drives of it have left the site, or one node holds more of its shards than the chunk can lose.
+    /// Drives of it have left the site or are presumed lost, or one node holds more of its shards than the chunk can lose.
     Endangered,
     /// Drives of it are being emptied.
     Emptied,
@@ -169,8 +170,9 @@ impl Topology {
             return None;
         }
         let (own, new) = (self.weakness_in(pool, places), self.weakness_in(pool, others));
+        let is_given_up = |drive| self.drives.get(drive).is_some_and(|record| record.given_up);
         let reason = match own {
-            _ if own.is_serious(record.profile) => Reason::Endangered,
+            _ if own.is_serious(record.profile) || places.iter().any(is_given_up) => Reason::Endangered,
             _ if own.leaving > 0 => Reason::Emptied,
             _ => Reason::Uneven,
         };
@@ -199,7 +201,7 @@ impl Topology {
     }
 }
 
-/// The last topology that was read. It is read anew only when the epoch has changed.
+/// The last topology that was read. It is read anew only when the epoch or the format version has changed.
 #[derive(Default)]
 pub(crate) struct TopologyCache(Mutex<Arc<Topology>>);
 
@@ -214,12 +216,13 @@ impl TopologyCache {
             return Ok(self.last());
         };
         let last = self.last();
-        if last.epoch == site.epoch {
+        if (last.epoch, last.format_version) == (site.epoch, site.level) {
             return Ok(last);
         }
         let placement = placement::placement(view)?;
         let mut topology = Topology {
             epoch: site.epoch,
+            format_version: site.level,
             current: site.table,
             tables: tables(view)?,
             drives: drives(view)?,
@@ -240,7 +243,7 @@ impl TopologyCache {
         topology.find_class_tables();
         let topology = Arc::new(topology);
         let mut last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if last.epoch < topology.epoch {
+        if (last.epoch, last.format_version) < (topology.epoch, topology.format_version) {
             *last = topology.clone();
         }
         Ok(topology)

@@ -33,8 +33,8 @@ pub(crate) struct PlanPlacement {
     blocking: Blocking,
     /// The drives that take new data, and the moment since when they have been the same.
     seats: (Vec<DriveSeat>, Instant),
-    /// The epoch and the profile for which the tables were last planned.
-    laid_out: Option<(u64, Profile)>,
+    /// The epoch, the format version and the profile for which the tables were last planned.
+    laid_out: Option<(u64, u32, Profile)>,
 }
 
 impl PlanPlacement {
@@ -110,11 +110,11 @@ impl Work for PlanPlacement {
         let serving: BTreeSet<DriveId> = serving.map(|target| target.drive).collect();
         let wait = if seats.iter().all(|seat| serving.contains(&seat.drive)) { SETTLED } else { PATIENCE };
         if let Some(profile) = profile_for(&topology, wanted, |drive| serving.contains(&drive))
-            && self.laid_out != Some((topology.epoch, profile))
+            && self.laid_out != Some((topology.epoch, topology.format_version, profile))
             && self.seats.1.elapsed() >= wait
         {
             self.lay_out(&topology, profile).await?;
-            self.laid_out = Some((topology.epoch, profile));
+            self.laid_out = Some((topology.epoch, topology.format_version, profile));
         }
         Ok(Next::after(PERIOD))
     }
