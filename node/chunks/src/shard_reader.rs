@@ -6,12 +6,12 @@ use std::path::Path;
 use std::sync::Arc;
 
 use mucura_runtime::{Disk, File, OpenMode, read_exact_at};
-use mucura_types::{HASH_GROUP_BYTES, PlantedBug, is_planted};
+use mucura_types::{CELL_BYTES, HASH_GROUP_BYTES, PlantedBug, is_planted};
 
 use crate::direct_reads::DirectReads;
 use crate::hashing::hash_group;
 use crate::shard::{HASH_BYTES, HEADER_BYTES_MAX, ShardHeader, ShardName};
-use crate::shard_file::SINGLE_SYNC_BYTES_MAX;
+
 use crate::trailer::FileLayout;
 
 const GROUP: u64 = HASH_GROUP_BYTES as u64;
@@ -56,6 +56,28 @@ impl ShardReader {
 
     /// As [`ShardReader::open`], for a file that is open already.
     pub(crate) fn of_file(file: Arc<dyn File>, shard: ShardName) -> Result<Self, ReadFault> {
+        let (mut reader, header_hash) = Self::read_header(file, shard)?;
+        reader.read_table(&header_hash).map(|()| reader)
+    }
+
+    /// As [`ShardReader::open`]. If the shard has exactly `len` bytes, this also reads and checks all of them, and returns
+    /// true. The file is then read from front to back, which saves a spinning disk two seeks.
+    pub(crate) fn open_and_read(
+        disk: &dyn Disk,
+        path: &Path,
+        shard: ShardName,
+        len: u64,
+        memory: &mut [u8],
+    ) -> Result<(Self, bool), ReadFault> {
+        let (mut reader, header_hash) = Self::read_header(disk.open(path, OpenMode::Read)?, shard)?;
+        let is_whole = len == reader.shard_len();
+        let hashes = if is_whole { reader.read_groups(&(0..len), memory)? } else { Vec::new() };
+        reader.read_table(&header_hash)?;
+        reader.check(0, &hashes).map(|()| (reader, is_whole))
+    }
+
+    /// Returns a reader without its hash table, and the hash of the header.
+    fn read_header(file: Arc<dyn File>, shard: ShardName) -> Result<(Self, [u8; HASH_BYTES]), ReadFault> {
         let file_len = file.len()?;
         let mut head = vec![0; usize::try_from(file_len).unwrap_or(usize::MAX).min(HEADER_BYTES_MAX)];
         read_exact_at(&*file, &mut head, 0)?;
@@ -69,10 +91,14 @@ impl ShardReader {
         }
         let mut header_hash = [0; HASH_BYTES];
         header_hash.copy_from_slice(&head[header_len - HASH_BYTES..header_len]);
-        let mut tail = vec![0; layout.tail_len()];
-        read_exact_at(&*file, &mut tail, layout.table_offset())?;
-        let table = layout.decode_tail(&header_hash, &tail).map_err(ReadFault::Corrupt)?;
-        Ok(Self { file, header, layout, table, direct: DirectReads::default() })
+        Ok((Self { file, header, layout, table: Vec::new(), direct: DirectReads::default() }, header_hash))
+    }
+
+    fn read_table(&mut self, header_hash: &[u8; HASH_BYTES]) -> Result<(), ReadFault> {
+        let mut tail = vec![0; self.layout.tail_len()];
+        read_exact_at(&*self.file, &mut tail, self.layout.table_offset())?;
+        self.table = self.layout.decode_tail(header_hash, &tail).map_err(ReadFault::Corrupt)?;
+        Ok(())
     }
 
     pub(crate) fn header(&self) -> &ShardHeader {
@@ -88,16 +114,15 @@ impl ShardReader {
         self.file.sync()
     }
 
-    /// Checks the cells of a short shard that was found after an unclean stop.
-    /// The system may have written its trailer to the disk before its cells, so
-    /// the trailer alone proves nothing. Longer shards were synced before their
-    /// trailer was written.
+    /// Checks the cells of a shard that was found after an unclean stop. The system may have written its trailer to the
+    /// disk before its cells, so the trailer alone proves nothing.
     pub(crate) fn check_found_cells(&self) -> Result<(), ReadFault> {
-        if self.layout.shard_len > SINGLE_SYNC_BYTES_MAX {
-            return Ok(());
-        }
-        let mut memory = vec![0; index(self.layout.shard_len)];
-        self.read(&(0..self.layout.shard_len), &mut memory).map(drop)
+        let len = self.layout.shard_len;
+        let mut memory = vec![0; index(len).min(CELL_BYTES)];
+        let mut starts = (0..len).step_by(CELL_BYTES);
+        starts.try_for_each(|start| {
+            self.read(&(start..len.min(start + CELL_BYTES as u64)), &mut memory).map(drop)
+        })
     }
 
     /// Reads every hash group that `range` touches into the front of `memory`
@@ -107,23 +132,34 @@ impl ShardReader {
     pub(crate) fn read(&self, range: &Range<u64>, memory: &mut [u8]) -> Result<Range<usize>, ReadFault> {
         let touched = touched(range, self.layout.shard_len);
         let start = index(range.start - touched.start);
-        let memory = &mut memory[..index(touched.end - touched.start)];
-        let is_filled =
-            self.direct.try_read(&*self.file, memory, self.layout.cells_offset() + touched.start)?;
-        for (offset, step) in (touched.start..).step_by(STEP_BYTES).zip(memory.chunks_mut(STEP_BYTES)) {
-            if !is_filled {
-                read_exact_at(&*self.file, step, self.layout.cells_offset() + offset)?;
-            }
-            if is_planted(PlantedBug::UncheckedCells) {
-                continue;
-            }
-            let hashes = &self.table[index(offset / GROUP)..];
-            let differs = |(group, hash): (&[u8], &[u8; HASH_BYTES])| hash_group(group).as_bytes() != hash;
-            if step.chunks(HASH_GROUP_BYTES).zip(hashes).any(differs) {
-                return Err(ReadFault::Corrupt("a cell does not match its hash"));
-            }
-        }
+        self.check(touched.start, &self.read_groups(&touched, memory)?)?;
         Ok(start..start + index(range.end - range.start))
+    }
+
+    /// Reads whole hash groups into the front of `memory`, and returns their hashes.
+    fn read_groups(&self, groups: &Range<u64>, memory: &mut [u8]) -> io::Result<Vec<[u8; HASH_BYTES]>> {
+        let memory = &mut memory[..index(groups.end - groups.start)];
+        let start = self.layout.cells_offset() + groups.start;
+        let is_filled = self.direct.try_read(&*self.file, memory, start)?;
+        let mut hashes = Vec::with_capacity(memory.len().div_ceil(HASH_GROUP_BYTES));
+        for (offset, step) in (start..).step_by(STEP_BYTES).zip(memory.chunks_mut(STEP_BYTES)) {
+            if !is_filled {
+                read_exact_at(&*self.file, step, offset)?;
+            }
+            hashes.extend(step.chunks(HASH_GROUP_BYTES).map(|group| *hash_group(group).as_bytes()));
+        }
+        Ok(hashes)
+    }
+
+    /// Compares the hashes of the groups from `offset` on with the table.
+    fn check(&self, offset: u64, hashes: &[[u8; HASH_BYTES]]) -> Result<(), ReadFault> {
+        if is_planted(PlantedBug::UncheckedCells) {
+            return Ok(());
+        }
+        match self.table.get(index(offset / GROUP)..).is_some_and(|table| table.starts_with(hashes)) {
+            true => Ok(()),
+            false => Err(ReadFault::Corrupt("a cell does not match its hash")),
+        }
     }
 }
 
@@ -159,7 +195,7 @@ pub(crate) mod tests {
         for piece in cells(header.layout.shard_len()).chunks(50_000) {
             writer.write(piece).ok().unwrap();
         }
-        writer.seal().ok().unwrap();
+        writer.seal(true).ok().unwrap();
         path
     }
 
@@ -173,9 +209,13 @@ pub(crate) mod tests {
 
     fn read_all(path: &Path, shard: ShardName) -> Result<Vec<u8>, ReadFault> {
         let reader = ShardReader::open(&RealDisk, path, shard)?;
-        let mut memory = vec![0; reader.shard_len() as usize];
-        reader.read(&(0..reader.shard_len()), &mut memory)?;
-        Ok(memory)
+        let (len, mut memory) = (reader.shard_len(), vec![0; reader.shard_len() as usize]);
+        let in_one_pass = ShardReader::open_and_read(&RealDisk, path, shard, len, &mut memory)
+            .map(|(_, is_read)| (is_read, memory.clone()));
+        memory.fill(0);
+        let read = reader.read(&(0..len), &mut memory).map(|_| memory);
+        assert!(in_one_pass.ok() == read.as_ref().ok().map(|bytes| (true, bytes.clone())));
+        read
     }
 
     proptest! {
