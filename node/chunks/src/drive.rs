@@ -1,6 +1,6 @@
 //! One drive as the rest of the node uses it: an async interface to its shards.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use mucura_runtime::{BoxFuture, DIRECT_IO_ALIGN, Runtime, Space, Timing};
-use mucura_types::{CHUNK_BYTES_MAX, DriveId, HASH_GROUP_BYTES, MIB, SiteId, StoreId};
+use mucura_types::{CHUNK_BYTES_MAX, DriveId, HASH_GROUP_BYTES, MIB, SessionId, SiteId, StoreId};
 use tokio::time::Instant;
 
 use crate::abandoned::AbandonedWrites;
@@ -19,16 +19,13 @@ use crate::identity::DriveIdentity;
 use crate::reads::ShardPage;
 use crate::reports::Reports;
 use crate::shard::{ShardHeader, ShardName};
-use crate::shard_write::{ShardWrite, ShardWriter};
+use crate::shard_write::{ShardWrite, ShardWriter, WriteKind};
 use crate::volume::{DriveState, Volume};
 use crate::watchdog::Direction;
 use crate::workers::{Workers, run};
 
 /// The most bytes that one call of [`Drive::read`] may ask for.
 pub const READ_BYTES_MAX: usize = 4 * MIB;
-
-/// [`Drive::verify`] reads a shard in steps of this many bytes.
-const VERIFY_BYTES: usize = MIB;
 
 /// An open drive. Clones share it. Its directory stays locked until the last
 /// clone and the last [`ShardWrite`] are dropped.
@@ -127,7 +124,7 @@ impl Drive {
         let DriveOptions { pool, reserve_bytes, abandoned, inventory_entries_max } = options;
         let open =
             move || Volume::open(disk, &dir, expected, reserve_bytes, abandoned, inventory_entries_max);
-        let volume = run(&runtime.blocking, open).await?;
+        let volume = workers.untimed(open).await?;
         Ok(Self { volume: Arc::new(volume), workers, pool })
     }
 
@@ -160,6 +157,30 @@ impl Drive {
     /// `NoSpace`, `Failed`, `Busy`. The drive goes on writing files.
     pub async fn begin_packing(&self) -> Result<(), ChunkError> {
         self.timed("create", |volume| volume.begin_packing()).await
+    }
+
+    /// Makes the drive sync each new shard only once. The site must have [`crate::SINGLE_SYNC_FORMAT`].
+    pub fn sync_shards_once(&self) {
+        self.volume.syncs_once.store(true, Ordering::Relaxed);
+    }
+
+    /// Makes the drive check every shard again before it relies on it. This is for a disk that was restored from an
+    /// image, in which committed shards may be incomplete.
+    ///
+    /// # Errors
+    /// `Failed`, `Busy`.
+    pub async fn distrust_names(&self) -> Result<(), ChunkError> {
+        self.run(|volume| volume.distrust_names()).await
+    }
+
+    /// Returns the sessions whose uploads have stored shards here since the last call.
+    pub fn take_written_sessions(&self) -> BTreeSet<SessionId> {
+        std::mem::take(&mut self.volume.written_sessions())
+    }
+
+    /// The number of shards on the drive. Does no I/O.
+    pub fn shards(&self) -> u64 {
+        self.volume.shards.load(Ordering::Relaxed)
     }
 
     /// The id file as it was when the drive was opened.
@@ -198,7 +219,7 @@ impl Drive {
         self.volume.reports().take()
     }
 
-    /// Begins to write a shard.
+    /// Begins to write a shard of an upload.
     ///
     /// # Errors
     /// `Exists`: the drive has the whole shard already; `NoSpace`; `Failed`;
@@ -206,8 +227,21 @@ impl Drive {
     /// position is not in the profile, the key is too long, or the drive has
     /// another shard under this name.
     pub fn begin_write(&self, header: ShardHeader) -> BoxFuture<'_, Result<ShardWrite, ChunkError>> {
+        self.begin_write_as(header, WriteKind::Upload)
+    }
+
+    /// As [`Drive::begin_write`], for any kind of write.
+    ///
+    /// # Errors
+    /// As [`Drive::begin_write`].
+    pub fn begin_write_as(
+        &self,
+        header: ShardHeader,
+        kind: WriteKind,
+    ) -> BoxFuture<'_, Result<ShardWrite, ChunkError>> {
         Box::pin(async move {
-            let writer = self.timed("create", move |volume| ShardWriter::begin(volume, &header)).await?;
+            let writer =
+                self.timed("create", move |volume| ShardWriter::begin(volume, &header, kind)).await?;
             Ok(ShardWrite::new(writer, self.workers.clone()))
         })
     }
@@ -241,7 +275,7 @@ impl Drive {
                 .map_err(|_| ChunkError::invalid("the range is outside the shard"))?;
             let buffer = self.pool.acquire(len, deadline).await;
             let buffer = buffer.map_err(|_| ChunkError::Busy { what: "timed out waiting for a buffer" })?;
-            self.timed("read", move |volume| volume.read(shard, range, buffer)).await
+            self.read_timed(len, move |volume| volume.read(shard, range, buffer)).await
         })
     }
 
@@ -271,10 +305,26 @@ impl Drive {
     /// # Errors
     /// `Failed`, `Busy`.
     pub async fn lacking(&self, shards: Vec<ShardName>) -> Result<Vec<ShardName>, ChunkError> {
+        self.lacking_by(shards, Volume::contains).await
+    }
+
+    /// As [`Drive::lacking`], for shards that the metadata places on this drive. It opens no files, even after a crash.
+    ///
+    /// # Errors
+    /// `Failed`, `Busy`.
+    pub async fn lacking_committed(&self, shards: Vec<ShardName>) -> Result<Vec<ShardName>, ChunkError> {
+        self.lacking_by(shards, Volume::contains_committed).await
+    }
+
+    async fn lacking_by(
+        &self,
+        shards: Vec<ShardName>,
+        contains: fn(&Volume, ShardName) -> Result<bool, ChunkError>,
+    ) -> Result<Vec<ShardName>, ChunkError> {
         self.run(move |volume| {
             let mut lacking = Vec::new();
             for shard in shards {
-                match volume.contains(shard) {
+                match contains(volume, shard) {
                     Ok(true) => {}
                     Ok(false) | Err(ChunkError::Corrupt { .. }) => lacking.push(shard),
                     Err(error) => return Err(error),
@@ -320,13 +370,15 @@ impl Drive {
                 })
                 .await?;
             // With aligned memory the read bypasses the page cache, so it checks the disk and evicts nothing.
-            let mut memory = vec![0; VERIFY_BYTES + DIRECT_IO_ALIGN];
+            let step =
+                usize::try_from(open.reader.shard_len()).unwrap_or(usize::MAX).clamp(1, READ_BYTES_MAX);
+            let mut memory = vec![0; step + DIRECT_IO_ALIGN];
             let aligned = memory.as_ptr().addr().wrapping_neg() % DIRECT_IO_ALIGN;
-            for start in (0..open.reader.shard_len()).step_by(VERIFY_BYTES) {
-                let range = start..open.reader.shard_len().min(start + VERIFY_BYTES as u64);
+            for start in (0..open.reader.shard_len()).step_by(step) {
+                let range = start..open.reader.shard_len().min(start + step as u64);
                 let open = open.clone();
                 memory = self
-                    .timed("read", move |volume| {
+                    .read_timed(step, move |volume| {
                         volume.ready()?;
                         volume.read_checked(&open, &range, &mut memory[aligned..]).map(|_| memory)
                     })
@@ -355,7 +407,8 @@ impl Drive {
                 self.space()
             } else {
                 let watched = self.workers.watchdog.watch(Direction::Read);
-                let check = self.run(move |volume| {
+                let volume = self.volume.clone();
+                let check = run(&self.workers.checks, move || {
                     // The check can be answered from caches, so its success does not show that reads work.
                     let _watched = watched;
                     volume.check().inspect(|_| volume.sweep())
@@ -364,7 +417,7 @@ impl Drive {
             };
             DriveStats {
                 state: self.volume.state(),
-                shards: self.volume.shards.load(Ordering::Relaxed),
+                shards: self.shards(),
                 space_total_bytes: space.map_or(0, |space| space.total),
                 space_free_bytes: space.map_or(0, |space| space.free),
                 quarantined: self.volume.quarantined() as u64,
@@ -379,6 +432,15 @@ impl Drive {
     {
         let volume = self.volume.clone();
         self.workers.untimed(move || work(&volume)).await
+    }
+
+    async fn read_timed<T, W>(&self, bytes: usize, work: W) -> Result<T, ChunkError>
+    where
+        T: Send + 'static,
+        W: FnOnce(&Arc<Volume>) -> Result<T, ChunkError> + Send + 'static,
+    {
+        let (volume, mib) = (self.volume.clone(), u32::try_from(bytes / MIB).unwrap_or(u32::MAX));
+        self.workers.timed("read", mib, move || work(&volume)).await
     }
 
     async fn timed<T, W>(&self, operation: &'static str, work: W) -> Result<T, ChunkError>

@@ -87,7 +87,7 @@ impl Inventory {
     fn list(&mut self, verified: bool, entries_max: usize) -> io::Result<()> {
         let (place, mut entries) = (&self.place, Entries::new(entries_max));
         IndexFile::remove(&*place.disk, &place.dir)?;
-        place.for_each_shard(|shard, record| {
+        place.for_each_shard(&self.claimed, |shard, record| {
             if self.claimed.contains(&shard) {
                 return Ok(());
             }
@@ -143,6 +143,22 @@ impl Inventory {
             }
             _ => Ok(()),
         })
+    }
+
+    /// Marks every entry as not verified.
+    pub(crate) fn forget_checks(&mut self) -> io::Result<()> {
+        let mut after = None;
+        loop {
+            let page = self.page(after, INVENTORY_ENTRIES_MAX)?;
+            let Some((last, _)) = page.last() else { return Ok(()) };
+            after = Some(*last);
+            for (shard, _) in page {
+                self.run(|entries, place| {
+                    let old = entries.get(shard)?;
+                    entries.replace(place, shard, old, old.map(|old| Entry { verified: false, ..old }))
+                })?;
+            }
+        }
     }
 
     pub(crate) fn get(&mut self, shard: ShardName) -> io::Result<Option<Entry>> {

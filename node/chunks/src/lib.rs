@@ -61,6 +61,7 @@ pub use reads::ShardPage;
 pub use reports::{Report, ReportKind, Reports};
 pub use segment::PACKED_BYTES_MAX;
 pub use shard::{KEY_BYTES_MAX, NOTE_BYTES_MAX, ShardHeader, ShardName};
-pub use shard_write::ShardWrite;
+pub use shard_file::SINGLE_SYNC_FORMAT;
+pub use shard_write::{ShardWrite, WriteKind};
 pub use volume::{DriveState, default_reserve};
 pub use watchdog::HUNG_AFTER;

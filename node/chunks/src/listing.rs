@@ -1,5 +1,6 @@
 //! Finds the shards of a drive on its disk: the files in its directories, and the records in its segments.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -12,6 +13,9 @@ use crate::segments::{Segments, ignore_missing};
 use crate::shard::ShardName;
 use crate::shard_reader::{ReadFault, ShardReader};
 
+/// Ends the name of a shard's file while the shard is being rebuilt.
+pub(crate) const TEMPORARY_SUFFIX: &str = ".new";
+
 /// Where the shards of a drive are.
 pub(crate) struct Place {
     pub(crate) disk: Arc<dyn Disk>,
@@ -21,14 +25,24 @@ pub(crate) struct Place {
 }
 
 impl Place {
-    /// Visits the shard files, and then the records from the oldest to the newest.
+    /// Visits the shard files, and then the records from the oldest to the newest. Removes the temporary files of shards
+    /// that are not being written.
     pub(crate) fn for_each_shard(
         &self,
+        being_written: &BTreeSet<ShardName>,
         mut visit: impl FnMut(ShardName, Option<Record>) -> io::Result<()>,
     ) -> io::Result<()> {
         let Self { disk, dir, identity, segments } = self;
         for leaf in identity.leaf_dirs(dir) {
             for file in disk.list(&leaf)?.into_iter().filter(|file| !file.is_dir) {
+                if let Some(shard) =
+                    file.name.strip_suffix(TEMPORARY_SUFFIX).and_then(|name| name.parse().ok())
+                {
+                    if !being_written.contains(&shard) {
+                        ignore_missing(disk.remove_file(&leaf.join(&file.name)))?;
+                    }
+                    continue;
+                }
                 match file.name.parse().ok().filter(|shard| identity.leaf_dir(dir, *shard) == leaf) {
                     Some(shard) => visit(shard, None)?,
                     None => {

@@ -44,7 +44,8 @@ impl Volume {
         self.open_shards().remove(shard);
         tracing::warn!(drive = %self.identity.drive, %shard, what, "corrupt shard moved to quarantine; it will be repaired");
         self.reports().push(Report { shard, kind: ReportKind::Corrupt });
-        match self.move_to_quarantine(shard, record) {
+        // A damaged shard that came back after a power cut would be trusted by its name.
+        match self.move_to_quarantine(shard, record).and_then(|()| self.sync_quarantined(shard, record)) {
             Ok(()) => corrupt,
             Err(error) => self.disk_error("move shard into quarantine", error),
         }
@@ -65,6 +66,13 @@ impl Volume {
                 *count += 1;
                 Ok(())
             }
+        }
+    }
+
+    fn sync_quarantined(&self, shard: ShardName, record: Option<Record>) -> io::Result<()> {
+        match record {
+            Some(_) => self.segments.sync_removals(),
+            None => self.dir_syncs.sync(&*self.disk, &self.leaf(shard)),
         }
     }
 

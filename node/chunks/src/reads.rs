@@ -34,7 +34,25 @@ impl Volume {
         mut memory: Buffer,
     ) -> Result<Bytes, ChunkError> {
         self.ready()?;
-        let open = self.open_shard(shard)?;
+        let entry = self.entry(shard)?.ok_or(ChunkError::NotFound { shard })?;
+        let cached = self.open_shards().get(shard, entry.stamp);
+        let open = match cached {
+            Some(open) => open,
+            None if range.start == 0 && entry.verified && entry.record.is_none() => {
+                let (disk, path) = (&*self.disk, self.path(shard));
+                let opened = self.read_with_retry(shard, || {
+                    ShardReader::open_and_read(disk, &path, shard, range.end, &mut memory)
+                });
+                let (reader, is_read) = opened.map_err(|fault| self.drop_unreadable(shard, entry, fault))?;
+                let open = OpenShard { shard, stamp: entry.stamp, reader: Arc::new(reader) };
+                self.open_shards().put(open.clone());
+                if is_read {
+                    return Ok(memory.freeze().slice(..usize::try_from(range.end).unwrap_or(0)));
+                }
+                open
+            }
+            None => self.open_shard(shard)?,
+        };
         if range.end > open.reader.shard_len() {
             return Err(ChunkError::invalid("the range is past the end of the shard"));
         }
@@ -125,6 +143,24 @@ impl Volume {
                 Err(ChunkError::NotFound { .. }) => Ok(false),
                 Err(error) => Err(error),
             },
+        }
+    }
+
+    /// As [`Volume::contains`], for a shard that the metadata places on this drive. It was synced before the metadata
+    /// said so, and a rebuilt one gets its name only when it is whole. So its file need not be opened.
+    pub(crate) fn contains_committed(&self, shard: ShardName) -> Result<bool, ChunkError> {
+        self.ready()?;
+        match self.entry(shard)? {
+            Some(Entry { verified: false, stamp, record }) if self.trusts_names() => {
+                if self.unsynced_start && record.is_none() {
+                    self.sync_found_dir(self.leaf(shard))
+                        .map_err(|error| self.disk_error("sync shard", error))?;
+                }
+                self.with_inventory(|inventory| inventory.set_verified(shard, stamp)).map(|()| true)
+            }
+            Some(Entry { verified: true, .. }) => Ok(true),
+            Some(_) => self.contains(shard),
+            None => Ok(false),
         }
     }
 

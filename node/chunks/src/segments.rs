@@ -22,7 +22,7 @@ const UNSYNCED_MAX: usize = 64;
 pub(crate) struct Segments {
     disk: Arc<dyn Disk>,
     dir: PathBuf,
-    /// Held while a record or an entry of the active segment is written, but not while it is synced.
+    /// Held while a record or an entry of the active segment is written, and during the first sync of an atomic record.
     tail: Mutex<Tail>,
     /// The segments from which records were removed since their last sync, oldest first.
     unsynced: Mutex<VecDeque<u32>>,
@@ -113,8 +113,9 @@ impl Segments {
         }))
     }
 
-    /// Stores `bytes` as the record of `shard`. Once this returns, the record survives a power cut.
-    pub(crate) fn append(&self, shard: ShardName, mut bytes: Vec<u8>) -> io::Result<Record> {
+    /// Stores `bytes` as the record of `shard`. Once this returns, the record survives a power cut. With
+    /// `is_atomic`, a power cut never leaves the entry without the whole record.
+    pub(crate) fn append(&self, shard: ShardName, mut bytes: Vec<u8>, is_atomic: bool) -> io::Result<Record> {
         let len = u32::try_from(bytes.len()).map_err(io::Error::other)?;
         let pages = u16::try_from(len.div_ceil(PAGE_BYTES)).map_err(io::Error::other)?;
         bytes.resize(bytes.len().next_multiple_of(PAGE_BYTES as usize), 0);
@@ -125,6 +126,7 @@ impl Segments {
         let written = active
             .file
             .write_at(&bytes, record.offset())
+            .and_then(|()| if is_atomic { active.sync() } else { Ok(()) })
             .and_then(|()| active.file.write_at(&record.encode_entry(shard), record.entry_offset()));
         drop(tail);
         written.and_then(|()| active.sync()).map(|()| record).inspect_err(|_| {

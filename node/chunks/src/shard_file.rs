@@ -12,11 +12,10 @@ use crate::layout::ChunkLayout;
 use crate::shard::{HASH_BYTES, ShardHeader, UNCACHED_BYTES_MIN};
 use crate::trailer::FileLayout;
 
-/// Shards longer than this are synced once before their trailer is written, so
-/// that after a power cut a valid trailer proves all cells. Shorter shards save
-/// that sync; if one is found after an unclean stop, its cells are read and
-/// checked before it counts.
-pub(crate) const SINGLE_SYNC_BYTES_MAX: u64 = 256 << 10;
+/// The format version from which a shard is synced once. Older programs take the valid trailer of a shard that is longer
+/// than [`SINGLE_SYNC_BYTES_MAX`] as proof of its cells, so for them it is also synced before its trailer is written.
+pub const SINGLE_SYNC_FORMAT: u32 = 10;
+const SINGLE_SYNC_BYTES_MAX: u64 = 256 << 10;
 
 /// Writes one shard file from front to back. The file is not a shard before
 /// [`ShardFile::seal`] has returned.
@@ -87,12 +86,12 @@ impl ShardFile {
 
     /// Appends hash table and trailer, and makes the contents survive a power
     /// cut. The caller must still sync the directory to make the name durable.
-    pub(crate) fn seal(mut self) -> Result<(), WriteFault> {
+    pub(crate) fn seal(mut self, syncs_once: bool) -> Result<(), WriteFault> {
         if self.written != self.layout.shard_len {
             return Err(WriteFault::Caller(ChunkError::invalid("fewer bytes than the shard has")));
         }
         self.end_group();
-        if self.layout.shard_len > SINGLE_SYNC_BYTES_MAX {
+        if !syncs_once && self.layout.shard_len > SINGLE_SYNC_BYTES_MAX {
             self.file.sync().map_err(WriteFault::Disk)?;
         }
         let tail = self.layout.encode_tail(&self.header_hash, &self.table);

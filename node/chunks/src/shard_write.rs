@@ -2,6 +2,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use mucura_runtime::{File, OpenMode};
@@ -16,6 +17,17 @@ use crate::shard_reader::ReadFault;
 use crate::trailer::FileLayout;
 use crate::volume::Volume;
 use crate::workers::Workers;
+
+/// Why a shard is written.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum WriteKind {
+    /// It belongs to a chunk that is not committed yet.
+    Upload,
+    /// The metadata will place it on this drive once it is durable.
+    Move,
+    /// The metadata places it on this drive already, so it gets its name only when it is whole.
+    Repair,
+}
 
 /// A shard that is being written. If it is dropped before
 /// [`ShardWrite::finish`] has returned, no shard exists, and the next call to
@@ -100,6 +112,7 @@ impl ShardWrite {
 pub(crate) struct ShardWriter {
     volume: Arc<Volume>,
     shard: ShardName,
+    kind: WriteKind,
     file: ShardFile,
     /// What `file` writes to, if the shard will be packed.
     packed: Option<Arc<MemoryFile>>,
@@ -122,9 +135,12 @@ impl Drop for Unfinished {
 }
 
 impl ShardWriter {
-    /// Creates the file under its final name, unless the shard will be packed. An incomplete shard of that name is
-    /// replaced.
-    pub(crate) fn begin(volume: &Arc<Volume>, header: &ShardHeader) -> Result<Self, ChunkError> {
+    /// Creates the file, unless the shard will be packed. An incomplete shard of that name is replaced.
+    pub(crate) fn begin(
+        volume: &Arc<Volume>,
+        header: &ShardHeader,
+        kind: WriteKind,
+    ) -> Result<Self, ChunkError> {
         volume.ready()?;
         volume.sweep();
         let shard = header.shard;
@@ -146,12 +162,12 @@ impl ShardWriter {
         });
         let file = match &packed {
             Some(memory) => memory.clone(),
-            None => create_file(volume, header)?,
+            None => create_file(volume, header, kind)?,
         };
         claim.leave_claimed();
         let unfinished = Unfinished { volume: volume.clone(), shard, armed: true };
         match ShardFile::begin(file, header, &encoded) {
-            Ok(file) => Ok(Self { volume: volume.clone(), shard, file, packed, unfinished }),
+            Ok(file) => Ok(Self { volume: volume.clone(), shard, kind, file, packed, unfinished }),
             Err(error) => {
                 drop(unfinished);
                 Err(fail_write(volume, "write shard", WriteFault::Disk(error)))
@@ -178,13 +194,19 @@ impl ShardWriter {
     }
 
     fn finish(self) -> Result<(), ChunkError> {
-        let Self { volume, shard, file, packed, mut unfinished } = self;
+        let Self { volume, shard, kind, file, packed, mut unfinished } = self;
         volume.ready()?;
         let store = || match packed {
-            Some(memory) => volume.segments.append(shard, memory.take()).map(Some),
-            None => volume.dir_syncs.sync(&*volume.disk, &volume.leaf(shard)).map(|()| None),
+            Some(memory) => volume.segments.append(shard, memory.take(), kind == WriteKind::Repair).map(Some),
+            None => {
+                if kind == WriteKind::Repair {
+                    volume.disk.rename(&volume.temporary_path(shard), &volume.path(shard))?;
+                }
+                volume.dir_syncs.sync(&*volume.disk, &volume.leaf(shard)).map(|()| None)
+            }
         };
-        let record = match file.seal().and_then(|()| store().map_err(WriteFault::Disk)) {
+        let syncs_once = kind == WriteKind::Repair || volume.syncs_once.load(Ordering::Relaxed);
+        let record = match file.seal(syncs_once).and_then(|()| store().map_err(WriteFault::Disk)) {
             Ok(record) => record,
             Err(fault) => {
                 drop(unfinished);
@@ -200,12 +222,19 @@ impl ShardWriter {
             let inserted = inventory.insert(shard, record);
             inventory.release(shard);
             inserted
-        })
+        })?;
+        volume.written_sessions().extend((kind == WriteKind::Upload).then_some(shard.chunk.write.session));
+        Ok(())
     }
 }
 
-fn create_file(volume: &Volume, header: &ShardHeader) -> Result<Arc<dyn File>, ChunkError> {
-    let create = || volume.disk.open(&volume.path(header.shard), OpenMode::CreateNew);
+fn create_file(volume: &Volume, header: &ShardHeader, kind: WriteKind) -> Result<Arc<dyn File>, ChunkError> {
+    let create = || match kind {
+        WriteKind::Repair => volume.disk.open(&volume.temporary_path(header.shard), OpenMode::Truncate),
+        WriteKind::Upload | WriteKind::Move => {
+            volume.disk.open(&volume.path(header.shard), OpenMode::CreateNew)
+        }
+    };
     let created = match create() {
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
             remove_incomplete(volume, header)?;

@@ -24,21 +24,32 @@ pub(crate) enum StopMark {
 }
 
 impl StopMark {
-    pub(crate) fn read(disk: &dyn Disk, dir: &Path, boot: &str) -> io::Result<Self> {
-        match read_file(disk, &dir.join(FILE), 1024) {
-            Ok(text) if text == b"clean\n" => Ok(Self::Clean),
-            Ok(text) if text.starts_with(b"in use, boot ") && text != in_use_text(boot).as_bytes() => {
-                Ok(Self::OtherBoot)
-            }
-            // A missing or unreadable mark counts as the worst case.
-            Ok(_) => Ok(Self::SameBoot),
-            Err(error) if error.kind() == ErrorKind::NotFound => Ok(Self::SameBoot),
-            Err(error) => Err(error),
+    /// Also returns whether the names of committed shards can be trusted: each of them is then a whole shard. Programs
+    /// before 0.14.0 rebuilt shards under their final names.
+    pub(crate) fn read(disk: &dyn Disk, dir: &Path, boot: &str) -> io::Result<(Self, bool)> {
+        let text = match read_file(disk, &dir.join(FILE), 1024) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
+            text => text?,
+        };
+        if text == b"clean\n" {
+            return Ok((Self::Clean, true));
         }
+        // A missing or unreadable mark counts as the worst case.
+        let found =
+            [true, false].into_iter().find(|trusts| text.starts_with(in_use_prefix(*trusts).as_bytes()));
+        Ok(match found {
+            Some(trusts) if text != in_use_text(boot, trusts).as_bytes() => (Self::OtherBoot, trusts),
+            _ => (Self::SameBoot, found == Some(true)),
+        })
     }
 
-    pub(crate) fn write_in_use(disk: &dyn Disk, dir: &Path, boot: &str) -> io::Result<()> {
-        write(disk, dir, in_use_text(boot).as_bytes())
+    pub(crate) fn write_in_use(
+        disk: &dyn Disk,
+        dir: &Path,
+        boot: &str,
+        trusts_names: bool,
+    ) -> io::Result<()> {
+        write(disk, dir, in_use_text(boot, trusts_names).as_bytes())
     }
 
     pub(crate) fn write_clean(disk: &dyn Disk, dir: &Path) -> io::Result<()> {
@@ -58,6 +69,10 @@ fn write(disk: &dyn Disk, dir: &Path, text: &[u8]) -> io::Result<()> {
     }
 }
 
-fn in_use_text(boot: &str) -> String {
-    format!("in use, boot {boot}\n")
+fn in_use_prefix(trusts_names: bool) -> &'static str {
+    if trusts_names { "open, boot " } else { "in use, boot " }
+}
+
+fn in_use_text(boot: &str, trusts_names: bool) -> String {
+    format!("{}{boot}\n", in_use_prefix(trusts_names))
 }

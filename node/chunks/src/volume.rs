@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use mucura_runtime::{Disk, Space};
-use mucura_types::StoreId;
+use mucura_types::{SessionId, StoreId};
 
 use crate::abandoned::AbandonedWrites;
 use crate::bad_sectors::BadSectors;
@@ -15,7 +15,7 @@ use crate::error::ChunkError;
 use crate::identity::{DriveIdentity, PACKING_FORMAT, quarantine_dir};
 use crate::index_mark;
 use crate::inventory::{Entry, Inventory};
-use crate::listing::Place;
+use crate::listing::{Place, TEMPORARY_SUFFIX};
 use crate::open_shards::OpenShards;
 use crate::reports::ReportQueue;
 use crate::segment::Record;
@@ -50,6 +50,12 @@ pub(crate) struct Volume {
     /// Whether the files found at the start may not be on stable storage yet,
     /// because the process was killed while the machine went on.
     pub(crate) unsynced_start: bool,
+    /// Whether a shard that the metadata places on this drive is whole if its name exists.
+    trusts_names: AtomicBool,
+    /// Whether a shard is synced only after its trailer, and not also before.
+    pub(crate) syncs_once: AtomicBool,
+    /// The sessions of the uploads that were written since [`crate::Drive::take_written_sessions`].
+    written_sessions: Mutex<BTreeSet<SessionId>>,
     pub(crate) dir_syncs: DirSyncs,
     pub(crate) segments: Arc<Segments>,
     /// Whether new small shards go into segments.
@@ -107,10 +113,10 @@ impl Volume {
                 .map_err(io("remove an unfinished shard from"))?;
         }
         let boot = disk.boot_id().map_err(io("read boot id for"))?;
-        let mark = StopMark::read(&*disk, dir, &boot).map_err(io("read stop mark of"))?;
+        let (mark, mut trusts_names) = StopMark::read(&*disk, dir, &boot).map_err(io("read stop mark of"))?;
         let saved = index_mark::take(&*disk, dir, &identity).map_err(io("read index mark of"))?;
         let quarantined = disk.list(&quarantine_dir(dir)).map_err(io("list quarantine of"))?.len();
-        StopMark::write_in_use(&*disk, dir, &boot).map_err(io("write stop mark of"))?;
+        StopMark::write_in_use(&*disk, dir, &boot, trusts_names).map_err(io("write stop mark of"))?;
         let segments = Arc::new(Segments::open(disk.clone(), dir).map_err(io("list segments of"))?);
         let place = Place {
             disk: disk.clone(),
@@ -127,6 +133,10 @@ impl Volume {
             });
             removed.map_err(io("remove an unfinished shard from"))?;
         }
+        if !trusts_names && inventory.shared_len().load(Ordering::Relaxed) == 0 {
+            trusts_names = true;
+            StopMark::write_in_use(&*disk, dir, &boot, true).map_err(io("write stop mark of"))?;
+        }
         abandoned.take();
         Ok(Self {
             disk,
@@ -137,6 +147,9 @@ impl Volume {
             identity,
             reserve_bytes,
             unsynced_start: mark == StopMark::SameBoot,
+            trusts_names: trusts_names.into(),
+            syncs_once: AtomicBool::default(),
+            written_sessions: Mutex::default(),
             dir_syncs: DirSyncs::default(),
             bad_sectors: BadSectors::default(),
             last_space: Mutex::default(),
@@ -177,6 +190,24 @@ impl Volume {
             std::mem::take(&mut *self.unsynced_removals.lock().unwrap_or_else(PoisonError::into_inner));
         dirs.iter().try_for_each(|leaf| self.disk.sync_dir(leaf))?;
         self.segments.sync_removals()
+    }
+
+    pub(crate) fn trusts_names(&self) -> bool {
+        self.trusts_names.load(Ordering::Acquire)
+    }
+
+    /// Makes every shard count as unchecked, also after the next start unless the drive is closed cleanly.
+    pub(crate) fn distrust_names(&self) -> Result<(), ChunkError> {
+        self.ready()?;
+        self.trusts_names.store(false, Ordering::Release);
+        let mark =
+            self.disk.boot_id().and_then(|boot| StopMark::write_in_use(&*self.disk, &self.dir, &boot, false));
+        mark.map_err(|error| self.disk_error("write stop mark", error))?;
+        self.with_inventory(Inventory::forget_checks)
+    }
+
+    pub(crate) fn written_sessions(&self) -> MutexGuard<'_, BTreeSet<SessionId>> {
+        self.written_sessions.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) fn packs(&self) -> bool {
@@ -229,6 +260,11 @@ impl Volume {
 
     pub(crate) fn path(&self, shard: ShardName) -> PathBuf {
         self.leaf(shard).join(shard.to_string())
+    }
+
+    /// The name of a shard's file while the shard is being rebuilt.
+    pub(crate) fn temporary_path(&self, shard: ShardName) -> PathBuf {
+        self.leaf(shard).join(format!("{shard}{TEMPORARY_SUFFIX}"))
     }
 
     /// Returns an error if the drive is out of service.
@@ -373,6 +409,8 @@ impl Volume {
     pub(crate) fn sweep(&self) {
         let has_failed = self.ready().is_err();
         for shard in self.abandoned.take() {
+            // If this fails, the next listing of the drive removes the file.
+            drop(self.disk.remove_file(&self.temporary_path(shard)));
             if has_failed {
                 drop(self.unlink(shard, None));
                 self.abandoned.push(shard);

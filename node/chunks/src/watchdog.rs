@@ -25,8 +25,8 @@ pub(crate) struct Watchdog(Arc<Mutex<Operations>>);
 #[derive(Default)]
 struct Operations {
     next: u64,
-    /// When each unfinished operation was submitted.
-    open: BTreeMap<(Direction, u64), Instant>,
+    /// Since when each unfinished operation has been waiting, and whether it still waits for a thread.
+    open: BTreeMap<(Direction, u64), (Instant, bool)>,
     last_finished: BTreeMap<Direction, Instant>,
 }
 
@@ -39,18 +39,27 @@ pub(crate) struct Watched {
 
 impl Watchdog {
     pub(crate) fn watch(&self, direction: Direction) -> Watched {
+        let watched = self.watch_queued(direction);
+        watched.start();
+        watched
+    }
+
+    /// Watches an operation that waits for a thread. That is no hang while operations of any direction finish.
+    pub(crate) fn watch_queued(&self, direction: Direction) -> Watched {
         let mut operations = self.operations();
         operations.next += 1;
         let key = (direction, operations.next);
-        operations.open.insert(key, Instant::now());
+        operations.open.insert(key, (Instant::now(), true));
         Watched { watchdog: self.clone(), key }
     }
 
     pub(crate) fn is_hung(&self) -> bool {
         let operations = self.operations();
         let is_old = |at: &Instant| at.elapsed() >= HUNG_AFTER;
-        operations.open.iter().any(|((direction, _), submitted)| {
-            is_old(submitted) && operations.last_finished.get(direction).is_none_or(is_old)
+        operations.open.iter().any(|((direction, _), (since, is_queued))| {
+            let mut finished =
+                operations.last_finished.iter().filter(|(other, _)| *is_queued || *other == direction);
+            is_old(since) && finished.all(|(_, at)| is_old(at))
         })
     }
 
@@ -60,6 +69,10 @@ impl Watchdog {
 }
 
 impl Watched {
+    pub(crate) fn start(&self) {
+        self.watchdog.operations().open.insert(self.key, (Instant::now(), false));
+    }
+
     pub(crate) fn finish(self) {
         self.watchdog.operations().last_finished.insert(self.key.0, Instant::now());
     }
@@ -76,6 +89,21 @@ mod tests {
     use tokio::time::advance;
 
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_read_that_waits_behind_many_writes_is_no_hang() {
+        let watchdog = Watchdog::default();
+        let read = watchdog.watch_queued(Direction::Read);
+        advance(HUNG_AFTER).await;
+        assert!(watchdog.is_hung(), "nothing finishes");
+        watchdog.watch(Direction::Write).finish();
+        assert!(!watchdog.is_hung());
+        read.start();
+        assert!(!watchdog.is_hung());
+        advance(HUNG_AFTER).await;
+        watchdog.watch(Direction::Write).finish();
+        assert!(watchdog.is_hung(), "the read has a thread, and does not finish");
+    }
 
     #[tokio::test(start_paused = true)]
     async fn a_drive_hangs_while_an_operation_waits_and_none_like_it_finishes() {

@@ -23,6 +23,8 @@ const RECENT: Duration = Duration::from_secs(600);
 #[derive(Clone)]
 pub(crate) struct Workers {
     blocking: Blocking,
+    /// Checks of the drive have a thread of their own, so that they do not wait behind reads and writes.
+    pub(crate) checks: Blocking,
     meter: Arc<Meter>,
     pub(crate) watchdog: Watchdog,
 }
@@ -38,6 +40,7 @@ impl Workers {
     pub(crate) fn new(blocking: &Blocking, dir: &Path) -> Self {
         Self {
             blocking: blocking.for_directory(dir, THREADS),
+            checks: blocking.for_directory(dir, 1),
             meter: Arc::default(),
             watchdog: Watchdog::default(),
         }
@@ -65,12 +68,13 @@ impl Workers {
         W: FnOnce() -> Result<T, ChunkError> + Send + 'static,
     {
         let meter = self.meter.clone();
-        let watched = self.watchdog.watch(match operation {
+        let watched = self.watchdog.watch_queued(match operation {
             "read" => Direction::Read,
             "sync" => Direction::Sync,
             _ => Direction::Write,
         });
         let measured = move || {
+            watched.start();
             let begun = Instant::now();
             let result = work();
             // A refusal may come from memory, for example because a write that hangs still holds the shard.

@@ -52,8 +52,7 @@ enum Expected {
 
 const NAMES: u64 = 4;
 
-/// Most shards fill a few sectors; one is long enough to be synced before its
-/// trailer is written.
+/// Most shards fill a few sectors; one is too long to be packed.
 fn len(counter: u64) -> u64 {
     if counter == 0 { 600_000 } else { 900 * counter }
 }

@@ -74,7 +74,8 @@ impl Machine {
     }
 
     pub async fn try_open(&self) -> Result<Drive, ChunkError> {
-        Drive::open(&self.sim.runtime, Path::new(DIR), self.store, self.options()).await
+        let drive = Drive::open(&self.sim.runtime, Path::new(DIR), self.store, self.options()).await;
+        drive.inspect(Drive::sync_shards_once)
     }
 
     pub async fn open(&self) -> Drive {
