@@ -280,7 +280,7 @@ pub const KEYS: [Key; 56] = [
         "buffers_mib",
         "0",
         "MiB of memory for transfer buffers, 32 to 65536. 0: an eighth of the machine's or the container's \
-         memory, from 128 to 4096. When this memory is used up, new uploads and downloads wait.",
+         memory, from 128 to 16384. When this memory is used up, new uploads and downloads wait.",
     ),
     key(
         "lifecycle",

@@ -8,7 +8,7 @@ use crate::machine_memory::machine_memory;
 const SHARE: u64 = 8;
 /// Enough for two stripes of the widest profile, reads and recovery.
 const BYTES_MIN: u64 = 128 * MIB as u64;
-const BYTES_MAX: u64 = 4096 * MIB as u64;
+const BYTES_MAX: u64 = 16_384 * MIB as u64;
 
 /// The memory for bodies in transfer by the memory of the machine, or of the container.
 pub(super) fn usual_bytes() -> usize {
@@ -26,7 +26,7 @@ mod tests {
     #[test]
     fn it_grows_with_the_machine_within_bounds() {
         let gib = 1 << 30;
-        for (memory, share) in [(gib / 2, gib / 8), (24 * gib, 3 * gib), (1024 * gib, 4 * gib)] {
+        for (memory, share) in [(gib / 2, gib / 8), (24 * gib, 3 * gib), (1024 * gib, 16 * gib)] {
             assert_eq!(share_of(memory), share);
         }
         assert!(usual_bytes() >= 128 * MIB);

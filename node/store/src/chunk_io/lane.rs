@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use mucura_chunks::ShardHeader;
+use mucura_chunks::{ShardHeader, WriteKind};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout, timeout_at};
 use tokio_util::task::AbortOnDropHandle;
@@ -82,7 +82,7 @@ async fn carry(
     mut steps: mpsc::Receiver<Step>,
 ) -> Result<(), ShardFault> {
     let deadline = Instant::now() + SHARD_TIMEOUT;
-    let opening = client.write(target, header, deadline);
+    let opening = client.write(target, header, WriteKind::Upload, deadline);
     let mut sink = timeout(CELL_TIMEOUT, opening).await.map_err(|_| ShardFault::Unreachable)??;
     while let Some(step) = steps.recv().await {
         match step {

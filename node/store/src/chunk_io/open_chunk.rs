@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::future::join_all;
 use futures_util::stream::{FuturesUnordered, StreamExt};
-use mucura_chunks::{ChunkLayout, ShardHeader, ShardName};
+use mucura_chunks::{ChunkLayout, ShardHeader, ShardName, WriteKind};
 use mucura_metadata::{ChunkRecord, ShardException};
 use mucura_types::{ChunkId, DriveId, PlacementTable, PlantedBug, Profile, is_planted};
 use tokio::time::timeout;
@@ -177,7 +177,7 @@ async fn complete_chunk(
             };
             shards.began(target, place.chunk, number);
             let header = header(place.chunk, number, place.layout, label);
-            match io.rebuild(&place, header, target).await {
+            match io.rebuild(&place, header, target, WriteKind::Upload).await {
                 Ok(()) => {
                     tracing::debug!(chunk = %place.chunk, position, drive = %target.drive, "shard written to another drive");
                     durable[position] = Some(target);

@@ -53,8 +53,8 @@ impl GrowingMemory {
 pub(crate) enum Received<'a> {
     /// As long as few bytes have come, or they come slowly, their memory grows with them.
     Growing { bytes: Vec<u8>, permit: Option<SemaphorePermit<'a>> },
-    /// A client that sends fast fills the memory of a stripe, which has room for parity too.
-    Stripe { memory: Buffer, len: usize },
+    /// The memory of a stripe, which has room for parity too. `is_slow` says that it is from the pool for slow uploads.
+    Stripe { memory: Buffer, len: usize, is_slow: bool },
 }
 
 impl Default for Received<'_> {
@@ -79,7 +79,7 @@ impl<'a> Received<'a> {
                 bytes.extend_from_slice(&piece[..count]);
                 piece.advance(count);
             }
-            Self::Stripe { memory, len } => {
+            Self::Stripe { memory, len, .. } => {
                 let count = piece.len().min(most.saturating_sub(*len));
                 piece.copy_to_slice(&mut memory[*len..*len + count]);
                 *len += count;
@@ -138,7 +138,7 @@ impl<'a> Received<'a> {
     /// Moves the bytes out of the memory of a stripe, so that others can have it. Returns `false` if there is no other
     /// memory for them.
     pub(crate) fn move_out(&mut self, all: &'a GrowingMemory) -> bool {
-        let Self::Stripe { memory, len } = self else { return true };
+        let Self::Stripe { memory, len, .. } = self else { return true };
         let mut moved = Self::default();
         while moved.capacity() < *len {
             if !moved.grow(all) {
@@ -160,12 +160,17 @@ impl<'a> Received<'a> {
     }
 
     /// Moves the bytes into the memory of a stripe.
-    pub(crate) fn move_into(&mut self, mut memory: Buffer) {
-        if let Self::Growing { bytes, .. } = self {
-            let len = bytes.len();
-            memory[..len].copy_from_slice(bytes);
-            *self = Self::Stripe { memory, len };
-        }
+    pub(crate) fn move_into(&mut self, mut memory: Buffer, is_slow: bool) {
+        let len = self.len();
+        memory[..len].copy_from_slice(match self {
+            Self::Growing { bytes, .. } => bytes,
+            Self::Stripe { memory, .. } => &memory[..len],
+        });
+        *self = Self::Stripe { memory, len, is_slow };
+    }
+
+    pub(crate) fn is_in_slow_stripe(&self) -> bool {
+        matches!(self, Self::Stripe { is_slow: true, .. })
     }
 }
 
@@ -227,7 +232,7 @@ mod tests {
             async move {
                 let mut memory = memory.await.unwrap();
                 memory[..len].fill(7);
-                Received::Stripe { memory, len }
+                Received::Stripe { memory, len, is_slow: false }
             }
         };
         let none = GrowingMemory::new(0);

@@ -30,14 +30,16 @@ const TURN_TIMEOUT: Duration = Duration::from_secs(20);
 const STRIPE_TIME: Duration = Duration::from_secs(10);
 /// The same while uploads wait for each other.
 const STRIPE_TIME_WHEN_SHORT: Duration = Duration::from_millis(250);
+/// A slower client loses the memory of its stripe if other slow uploads need it.
+const SLOW_BYTES_PER_S: f64 = 128.0 * 1024.0;
 /// How often an upload looks whether it has to give back what it holds, while it waits for its client.
 pub(crate) const LOOK_EVERY: Duration = Duration::from_millis(250);
 
 /// A body on its way into chunks.
 ///
-/// The first bytes are held in memory that grows with them. If the client sends fast, they move to the memory of
-/// a stripe, and further stripes follow in the same chunk, up to 64 MiB. If it sends slowly, each MiB becomes a
-/// chunk of its own, and between two chunks the upload holds only what has come since.
+/// The first bytes are held in memory that grows with them. Then they move to the memory of a stripe, which slow clients
+/// take from a pool of their own. Further stripes follow in the same chunk, up to 64 MiB, while they arrive in time.
+/// Only if there is no memory for a stripe does each MiB become a chunk of its own.
 pub(crate) struct Upload<'a> {
     io: &'a ChunkIo,
     label: &'a Label,
@@ -53,6 +55,8 @@ pub(crate) struct Upload<'a> {
     waited: Duration,
     /// The turn to write a chunk, from before there is memory for its first stripe until its end.
     turn: Option<SemaphorePermit<'a>>,
+    /// Whether the upload has waited in vain for the pool of slow uploads. It does not wait again.
+    has_timed_out: bool,
     open: Option<OpenChunk<'a>>,
     chunks: Vec<ChunkRecord>,
     /// Bytes of the body in `chunks`.
@@ -80,6 +84,7 @@ impl<'a> Upload<'a> {
             received: Received::default(),
             waited: Duration::ZERO,
             turn: None,
+            has_timed_out: false,
             open: None,
             chunks: Vec::new(),
             stored: 0,
@@ -100,7 +105,9 @@ impl<'a> Upload<'a> {
             self.received.take_from(&mut piece, stripe);
             if self.received.len() == stripe {
                 let len = self.open.as_ref().map_or(0, OpenChunk::len) + stripe as u64;
-                match self.is_fast(stripe) && len + stripe as u64 <= CHUNK_BYTES_MAX as u64 {
+                match self.is_faster_than(stripe, self.stripe_time())
+                    && len + stripe as u64 <= CHUNK_BYTES_MAX as u64
+                {
                     true => self.store_received(false).await?,
                     false => self.end_chunk().await?,
                 }
@@ -121,6 +128,20 @@ impl<'a> Upload<'a> {
     pub(crate) async fn look(&mut self) -> Result<(), StoreError> {
         let memory = &self.io.pools.received;
         let is_worth_storing = self.received.is_worth_storing(self.chunks.len());
+        if self.turn.is_some()
+            && self.waited >= self.stripe_time()
+            && self.take_slow_stripe(Instant::now()).await?
+        {
+            self.close_chunk().await?;
+        }
+        if self.received.is_in_slow_stripe() {
+            let is_stalled = self.waited >= STRIPE_TIME
+                && (self.received.len() as f64) < self.waited.as_secs_f64() * SLOW_BYTES_PER_S;
+            if is_stalled && self.io.pools.slow_uploads_are_short() && !self.received.move_out(memory) {
+                self.end_chunk().await?;
+            }
+            return Ok(());
+        }
         if self.turn.is_some() && self.waited >= self.stripe_time() {
             return match !is_worth_storing && self.received.move_out(memory) {
                 true => self.close_chunk().await,
@@ -151,16 +172,13 @@ impl<'a> Upload<'a> {
         if self.io.pools.uploads_are_short() { STRIPE_TIME_WHEN_SHORT } else { STRIPE_TIME }
     }
 
-    /// Whether the client sends so fast that a stripe will be full in time.
-    fn is_fast(&self, stripe: usize) -> bool {
+    /// Whether the client sends so fast that a stripe will be full within `time`.
+    fn is_faster_than(&self, stripe: usize, time: Duration) -> bool {
         let received = self.received.len();
         match received {
             // The stripe before was full in time, or the chunk would have ended.
             0 => self.open.is_some(),
-            _ => {
-                self.waited.as_secs_f64() * stripe as f64 / received as f64
-                    <= self.stripe_time().as_secs_f64()
-            }
+            _ => self.waited.as_secs_f64() * stripe as f64 / received as f64 <= time.as_secs_f64(),
         }
     }
 
@@ -171,9 +189,22 @@ impl<'a> Upload<'a> {
         if !goes_on && self.received.grow(&self.io.pools.received) {
             return Ok(());
         }
-        if self.is_fast(stripe) {
+        let is_fast = self.is_faster_than(stripe, self.stripe_time());
+        if !self.is_faster_than(stripe, STRIPE_TIME_WHEN_SHORT)
+            && self.received.is_worth_storing(self.chunks.len())
+        {
+            let waits = !(self.has_timed_out || is_fast && self.io.pools.uploads_are_idle());
+            if self
+                .take_slow_stripe(Instant::now() + if waits { MEMORY_TIMEOUT } else { Duration::ZERO })
+                .await?
+            {
+                return Ok(());
+            }
+            self.has_timed_out |= waits;
+        }
+        if is_fast {
             let memory = self.stripe_memory(CELL_BYTES).await?;
-            self.received.move_into(memory);
+            self.received.move_into(memory, false);
             return Ok(());
         }
         let deadline = Instant::now() + MEMORY_TIMEOUT;
@@ -185,16 +216,30 @@ impl<'a> Upload<'a> {
         self.end_chunk().await
     }
 
-    /// Memory for a stripe with cells of `cell` bytes, parity included.
-    async fn stripe_memory(&mut self, cell: usize) -> Result<Buffer, StoreError> {
-        let pools = &self.io.pools;
+    /// Moves the received bytes to a stripe from the pool of slow uploads. Returns whether they are in one now.
+    async fn take_slow_stripe(&mut self, deadline: Instant) -> Result<bool, StoreError> {
+        if self.received.len() == 0 || self.received.is_in_slow_stripe() {
+            return Ok(self.received.is_in_slow_stripe());
+        }
+        let len = CELL_BYTES * table_of(&self.topology, self.label)?.profile.shards();
+        let memory = self.io.pools.slow_uploads.acquire(len, deadline).await;
+        Ok(memory.map(|memory| self.received.move_into(memory, true)).is_ok())
+    }
+
+    async fn take_turn(&mut self) -> Result<(), StoreError> {
         if self.turn.is_none() {
-            let turn = timeout(TURN_TIMEOUT, pools.open_chunks.acquire()).await;
+            let turn = timeout(TURN_TIMEOUT, self.io.pools.open_chunks.acquire()).await;
             self.turn = Some(turn.map_err(|_| StoreError::Busy)?.map_err(StoreError::internal)?);
         }
-        let len = cell * table_of(&self.topology, self.label)?.profile.shards();
         self.io.clients.seen();
-        let memory = pools.uploads.acquire(len, Instant::now() + MEMORY_TIMEOUT).await;
+        Ok(())
+    }
+
+    /// Memory for a stripe with cells of `cell` bytes, parity included.
+    async fn stripe_memory(&mut self, cell: usize) -> Result<Buffer, StoreError> {
+        self.take_turn().await?;
+        let len = cell * table_of(&self.topology, self.label)?.profile.shards();
+        let memory = self.io.pools.uploads.acquire(len, Instant::now() + MEMORY_TIMEOUT).await;
         memory.map_err(|_| StoreError::Busy)
     }
 
@@ -210,8 +255,9 @@ impl<'a> Upload<'a> {
         let cell = layout.cell_bytes();
         if let Received::Growing { .. } = self.received {
             let memory = self.stripe_memory(cell).await?;
-            self.received.move_into(memory);
+            self.received.move_into(memory, false);
         }
+        self.take_turn().await?;
         let Received::Stripe { mut memory, .. } = std::mem::take(&mut self.received) else {
             return Err(StoreError::internal("a stripe has no buffer"));
         };
