@@ -4,6 +4,7 @@
 
 mod hash_lane;
 mod lane;
+pub(crate) mod latency;
 mod local_parity;
 pub(crate) mod md5_batches;
 mod open_chunk;
@@ -11,6 +12,7 @@ pub(crate) mod pools;
 mod read;
 pub(crate) mod rebuild;
 mod received;
+pub(crate) mod stripe_span;
 mod upload;
 pub(crate) mod write;
 pub(crate) mod written_shards;
@@ -20,6 +22,7 @@ use std::time::Duration;
 
 use mucura_runtime::Blocking;
 
+use crate::chunk_io::latency::ReadLatency;
 use crate::chunk_io::md5_batches::Md5Batches;
 use crate::chunk_io::pools::Pools;
 use crate::chunk_io::written_shards::Cleanup;
@@ -42,6 +45,7 @@ pub(crate) struct ChunkIo {
     pub(crate) health: HealthBoard,
     pub(crate) pools: Pools,
     pub(crate) clients: Arc<ClientLoad>,
+    pub(crate) latency: ReadLatency,
     pub(crate) cleanup: Cleanup,
     /// The background job that refreshes `health`.
     pub(crate) health_poll: StepWaiter,

@@ -14,12 +14,14 @@ use mucura_types::{BackendId, CHUNK_BYTES_MAX, ChunkId, WriteId};
 use crate::backends::blobs::read_steps;
 use crate::body::remote::{Location, RemoteBody};
 use crate::body::write::BODY_PURPOSE;
+use crate::chunk_io::ChunkIo;
 use crate::chunk_io::rebuild::ChunkPlace;
+use crate::chunk_io::stripe_span::StripeSpan;
 use crate::error::StoreError;
 use crate::objects::Objects;
 use crate::site::topology::Topology;
 
-/// Stripes that are read ahead of the client.
+/// Steps that are read ahead of the client.
 const READ_AHEAD: usize = 2;
 
 /// The bytes of an object, in order. Every item was verified before it is given.
@@ -45,10 +47,10 @@ pub(crate) struct BlobPlace {
     pub(crate) record: BlobRecord,
 }
 
-/// What is read in one go: a range of one stripe, of one blob, of an inline body or of a remote body.
+/// What is read in one go: a range of one chunk, of one blob, of an inline body or of a remote body.
 enum Step {
     Inline { sealed: Bytes, range: Range<u64> },
-    Stripe { place: Arc<ChunkPlace>, range: Range<u64> },
+    Stripes { place: Arc<ChunkPlace>, range: Range<u64> },
     Blob { place: BlobPlace, range: Range<u64> },
     Remote { body: Arc<dyn RemoteBody>, range: Range<u64> },
 }
@@ -121,8 +123,8 @@ impl Objects {
     }
 
     async fn open_extents(self: &Arc<Self>, extents: Vec<Extent>) -> Result<ObjectStream, StoreError> {
-        let objects = self.clone();
-        let stream = stream::iter(extents.into_iter().flat_map(steps))
+        let (objects, chunks) = (self.clone(), self.chunks.clone());
+        let stream = stream::iter(extents.into_iter().flat_map(move |extent| steps(extent, chunks.clone())))
             .map(move |step| {
                 let objects = objects.clone();
                 async move { objects.take_step(step).await }
@@ -150,7 +152,7 @@ impl Objects {
                     None => Err(StoreError::internal("an inline object is shorter than its metadata says")),
                 }
             }
-            Step::Stripe { place, range } => self.chunks.read_range(&place, range).await,
+            Step::Stripes { place, range } => self.chunks.read_range(&place, range).await,
             Step::Blob { place, range } => {
                 Box::pin(self.backends.get(place.backend)?.read_blob(place.id, &place.record, range)).await
             }
@@ -242,13 +244,13 @@ fn lay_out_blobs(
 }
 
 /// Cuts an extent into the ranges that are read in one go.
-fn steps(extent: Extent) -> impl Iterator<Item = Step> + Send {
+fn steps(extent: Extent, chunks: Arc<ChunkIo>) -> impl Iterator<Item = Step> + Send {
     let steps: Box<dyn Iterator<Item = Step> + Send> = match extent {
         Extent::Inline { sealed, range } => Box::new(std::iter::once(Step::Inline { sealed, range })),
-        Extent::Chunk { place, range } => Box::new((0..place.layout.stripes()).filter_map(move |stripe| {
-            let stripe = place.layout.stripe_range(stripe);
-            let within = range.start.max(stripe.start)..range.end.min(stripe.end);
-            (within.start < within.end).then(|| Step::Stripe { place: place.clone(), range: within })
+        Extent::Chunk { place, mut range } => Box::new(std::iter::from_fn(move || {
+            let read = StripeSpan::first_read(&place.layout, &range, chunks.pools.stripes_per_read())?;
+            range.start = read.end;
+            Some(Step::Stripes { place: place.clone(), range: read })
         })),
         Extent::Blob { place, range } => {
             Box::new(read_steps(range).map(move |range| Step::Blob { place, range }))

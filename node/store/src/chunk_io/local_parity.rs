@@ -1,70 +1,30 @@
-//! Reads a whole stripe with this node's parity cells in place of other nodes' data cells. Decoding a cell costs far
+//! Reads whole stripes with this node's parity cells in place of other nodes' data cells. Decoding a cell costs far
 //! less than receiving it.
 
 use std::ops::Range;
 
 use bytes::Bytes;
 use futures_util::future::try_join_all;
-use mucura_chunks::{Buffer, ChunkError, ErasureCode, Piece};
+use mucura_chunks::{Buffer, ChunkError, ErasureCode};
 use mucura_types::Profile;
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 
 use crate::chunk_io::ChunkIo;
-use crate::chunk_io::read::{READ_TIMEOUT, SLOW};
+use crate::chunk_io::read::{BUSY_READ_TIMEOUT, READ_TIMEOUT};
 use crate::chunk_io::rebuild::ChunkPlace;
+use crate::chunk_io::stripe_span::StripeSpan;
 use crate::error::StoreError;
 use crate::shards::ShardRef;
 use crate::site::topology::Target;
 
-/// Which cells of a stripe are read.
-pub(super) struct ParityPlan {
-    /// The range of the stripe's cell in every shard.
-    cell: Range<u64>,
-    /// The bytes of each data cell, with the parity shard that is read in its place, if any.
-    pieces: Vec<(Piece, Option<(u8, Target)>)>,
-}
-
 impl ChunkIo {
-    /// Returns `None` if `range` is not a whole stripe, or if no parity shard on this node would save a transfer.
-    pub(super) fn plan_local_parity(&self, place: &ChunkPlace, range: &Range<u64>) -> Option<ParityPlan> {
-        let (layout, node) = (&place.layout, self.metadata.node);
-        let stripe = layout.pieces(range.clone()).next()?.stripe;
-        // Decoding needs more memory than reading does.
-        if layout.stripe_range(stripe) != *range || self.pools.reads_are_short() {
-            return None;
-        }
-        let is_usable = |target: Target| {
-            target.node == node && self.health.readable(target) && !self.health.is_slow(target)
-        };
-        let parity = (0u8..).zip(&place.targets).skip(layout.profile().data());
-        let mut parity =
-            parity.filter_map(|(position, target)| Some((position, target.filter(|at| is_usable(*at))?)));
-        let mut pieces: Vec<_> = layout.pieces(range.clone()).map(|piece| (piece, None)).collect();
-        let target_of = |piece: &Piece| place.targets.get(usize::from(piece.position)).copied().flatten();
-        let mut remote: Vec<_> = pieces
-            .iter_mut()
-            .filter(|(piece, _)| target_of(piece).is_none_or(|target| target.node != node))
-            .collect();
-        // Another cell is left out in each stripe, so that all remote drives are read alike. Unreadable ones come first.
-        let first = usize::try_from(stripe).ok()?.checked_rem(remote.len())?;
-        remote.rotate_left(first);
-        remote.sort_by_key(|(piece, _)| target_of(piece).is_some_and(|target| self.health.readable(target)));
-        remote.into_iter().for_each(|(_, instead)| *instead = parity.next());
-        let start = layout.cell_offset(stripe);
-        let saves =
-            pieces.len() == layout.profile().data() && pieces.iter().any(|(_, instead)| instead.is_some());
-        saves.then(|| ParityPlan { cell: start..start + layout.cell_len(stripe) as u64, pieces })
-    }
-
-    pub(super) async fn read_with_parity(
+    pub(super) async fn read_span(
         &self,
         place: &ChunkPlace,
-        plan: ParityPlan,
+        span: StripeSpan,
     ) -> Result<Vec<Bytes>, StoreError> {
-        let ParityPlan { cell, pieces } = plan;
-        let reads = pieces
-            .iter()
-            .map(|(piece, instead)| self.read_either(place, piece.position, *instead, cell.clone()));
+        let reads = (0..).zip(self.choose_local_parity(place, &span));
+        let reads = reads.map(|(data, parity)| self.read_either(place, data, parity, span.cells.clone()));
         let cells = try_join_all(reads).await?;
         let len = cells.first().map_or(0, |(_, bytes)| bytes.len());
         let mut missing = Vec::new();
@@ -72,16 +32,40 @@ impl ChunkIo {
             let memory = self.pools.reads.acquire(len, Instant::now() + READ_TIMEOUT).await;
             missing.push((position, memory.map_err(|_| StoreError::Busy)?));
         }
-        let (profile, work) = (place.layout.profile(), len * cells.len() * missing.len());
-        let decoded = self.blocking.compute(work, move || decode(profile, cells, missing)).await;
-        let mut cells = decoded.map_err(StoreError::internal)?.map_err(StoreError::internal)?;
-        for (bytes, (piece, _)) in cells.iter_mut().zip(pieces) {
-            // The last cells of a chunk end in padding.
-            bytes.truncate(
-                usize::try_from(piece.in_shard.end - piece.in_shard.start).map_err(StoreError::internal)?,
-            );
+        let shards = if missing.is_empty() {
+            cells.into_iter().map(|(_, bytes)| bytes).collect()
+        } else {
+            let (profile, work) = (place.layout.profile(), len * cells.len() * missing.len());
+            let decoded = self.blocking.compute(work, move || decode(profile, cells, missing)).await;
+            decoded.map_err(StoreError::internal)?.map_err(StoreError::internal)?
+        };
+        span.arrange(&shards).ok_or_else(|| StoreError::internal("a shard is shorter than its layout"))
+    }
+
+    /// For each data shard, the parity shard on this node that is read in its place, if any.
+    fn choose_local_parity(&self, place: &ChunkPlace, span: &StripeSpan) -> Vec<Option<(u8, Target)>> {
+        let (data, node) = (place.layout.profile().data(), self.metadata.node);
+        let mut chosen = vec![None; data];
+        let target_of = |position: usize| place.targets.get(position).copied().flatten();
+        let mut remote: Vec<_> = (0..data)
+            .filter(|position| target_of(*position).is_none_or(|target| target.node != node))
+            .collect();
+        // Decoding needs more memory than reading does.
+        if remote.is_empty() || self.pools.reads_are_short() {
+            return chosen;
         }
-        Ok(cells)
+        // Another shard is left out in each stripe, so that all remote drives are read alike. Unreadable ones come first.
+        let first = span.first_stripe as usize % remote.len();
+        remote.rotate_left(first);
+        remote
+            .sort_by_key(|position| target_of(*position).is_some_and(|target| self.health.readable(target)));
+        let is_usable = |target: &Target| {
+            target.node == node && self.health.readable(*target) && !self.health.is_slow(*target)
+        };
+        let parity = (0u8..).zip(&place.targets).skip(data);
+        let parity = parity.filter_map(|(position, target)| Some((position, target.filter(is_usable)?)));
+        remote.into_iter().zip(parity).for_each(|(position, parity)| chosen[position] = Some(parity));
+        chosen
     }
 
     /// Reads the cell of the shard `parity`, or else that of the data shard. Returns the position that was read.
@@ -95,13 +79,14 @@ impl ChunkIo {
         if let Some((position, target)) = parity {
             self.clients.seen();
             let (shard, deadline) =
-                (ShardRef { chunk: place.chunk, position }, Instant::now() + READ_TIMEOUT);
-            match timeout(SLOW, self.shards.read(target, shard, cell.clone(), &self.pools.reads, deadline))
+                (ShardRef { chunk: place.chunk, position }, Instant::now() + BUSY_READ_TIMEOUT);
+            match self
+                .unless_hedged(self.read_shard(target, shard, cell.clone(), &self.pools.reads, deadline))
                 .await
             {
-                Ok(Ok(bytes)) => return Ok((position.into(), bytes)),
-                Ok(Err(fault)) => self.health.blame(target, fault),
-                Err(_) => {}
+                Some(Ok(bytes)) => return Ok((position.into(), bytes)),
+                Some(Err(fault)) => self.health.blame(target, fault),
+                None => {}
             }
             tracing::debug!(chunk = %place.chunk, position, "a parity shard was not read; using the data shard instead");
         }

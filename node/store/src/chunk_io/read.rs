@@ -1,32 +1,36 @@
 //! Reads a range of a chunk from its data shards, and reconstructs what a drive does not deliver.
 
 use std::ops::Range;
+use std::pin::pin;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::{BoxFuture, try_join_all};
 
+use mucura_chunks::BufferPool;
 use tokio::time::{Instant, timeout};
 
 use crate::chunk_io::ChunkIo;
 use crate::chunk_io::rebuild::ChunkPlace;
+use crate::chunk_io::stripe_span::StripeSpan;
 use crate::error::StoreError;
 use crate::shards::{ShardFault, ShardRef};
+use crate::site::topology::Target;
 
-/// If a drive takes longer than this to send its bytes, they are computed from other shards.
-pub(super) const SLOW: Duration = Duration::from_secs(1);
-/// If a drive takes longer than this to send its bytes, reading from it has failed.
+/// How long a read waits for memory, and for a drive that is its last resort.
 pub(super) const READ_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a drive may take while all drives of the site are slow. Otherwise the read is hedged much sooner.
+pub(super) const BUSY_READ_TIMEOUT: Duration = Duration::from_secs(20);
 
 impl ChunkIo {
-    /// Reads a range of a chunk that lies within one stripe.
+    /// Reads a range of a chunk that [`StripeSpan::first_read`] has chosen.
     pub(crate) fn read_range<'a>(
         &'a self,
         place: &'a ChunkPlace,
         range: Range<u64>,
     ) -> BoxFuture<'a, Result<Vec<Bytes>, StoreError>> {
         Box::pin(async move {
-            match self.read_stripe(place, range.clone()).await {
+            match self.read_stripes(place, range.clone()).await {
                 // Shards may have been moved to the drives where they belong since the place was looked up.
                 // Look it up again, and read from where they are now.
                 Err(StoreError::NotEnoughShards { available, needed }) => {
@@ -34,7 +38,7 @@ impl ChunkIo {
                         Some((topology, record)) => {
                             tracing::debug!(chunk = %place.chunk, "look up a chunk again");
                             let place = ChunkPlace::new(place.chunk, &record, &topology)?;
-                            self.read_stripe(&place, range).await
+                            self.read_stripes(&place, range).await
                         }
                         None => Err(StoreError::NotEnoughShards { available, needed }),
                     }
@@ -44,9 +48,9 @@ impl ChunkIo {
         })
     }
 
-    async fn read_stripe(&self, place: &ChunkPlace, range: Range<u64>) -> Result<Vec<Bytes>, StoreError> {
-        if let Some(plan) = self.plan_local_parity(place, &range) {
-            return Box::pin(self.read_with_parity(place, plan)).await;
+    async fn read_stripes(&self, place: &ChunkPlace, range: Range<u64>) -> Result<Vec<Bytes>, StoreError> {
+        if let Some(span) = StripeSpan::of(&place.layout, &range) {
+            return Box::pin(self.read_span(place, span)).await;
         }
         let pieces = place.layout.pieces(range);
         let reads = pieces.map(|piece| self.read_piece(place, usize::from(piece.position), piece.in_shard));
@@ -66,31 +70,54 @@ impl ChunkIo {
         };
         let shard =
             ShardRef { chunk: place.chunk, position: u8::try_from(position).map_err(StoreError::internal)? };
-        let deadline = Instant::now() + READ_TIMEOUT;
         self.clients.seen();
-        let direct = self.shards.read(target, shard, range.clone(), &self.pools.reads, deadline);
+        let (begun, deadline) = (Instant::now(), Instant::now() + BUSY_READ_TIMEOUT);
+        let mut direct = pin!(self.read_shard(target, shard, range.clone(), &self.pools.reads, deadline));
         if !self.health.readable(target) {
             // The drive may be back although this node has not heard of it yet, so it is the last resort.
             return match self.recover_piece(place, position, range).await {
-                Err(error @ StoreError::NotEnoughShards { .. }) => direct.await.map_err(|_| error),
+                Err(error @ StoreError::NotEnoughShards { .. }) => last_resort(direct, begun, error).await,
                 other => other,
             };
         }
-        tokio::pin!(direct);
-        match timeout(SLOW, &mut direct).await {
-            Ok(Ok(bytes)) => Ok(bytes),
+        match self.unless_hedged(&mut direct).await {
+            Some(Ok(bytes)) => Ok(bytes),
             // All memory is in use, and to read k other shards instead would take more of it.
-            Ok(Err(ShardFault::Busy)) => Err(StoreError::Busy),
-            Ok(Err(fault)) => {
+            Some(Err(ShardFault::Busy)) => Err(StoreError::Busy),
+            Some(Err(fault)) => {
                 self.health.blame(target, fault);
                 let (chunk, drive) = (place.chunk, target.drive);
                 tracing::debug!(%chunk, position, %drive, %fault, "read a shard; using parity instead");
                 self.recover_piece(place, position, range).await
             }
-            Err(_) => match self.recover_piece(place, position, range).await {
+            None => match self.recover_piece(place, position, range).await {
                 Ok(bytes) => Ok(bytes),
-                Err(error) => direct.await.map_err(|_| error),
+                Err(error) => last_resort(direct, begun, error).await,
             },
+        }
+    }
+
+    /// Reads a range of a shard, and notes how long that took.
+    pub(super) async fn read_shard(
+        &self,
+        target: Target,
+        shard: ShardRef,
+        range: Range<u64>,
+        pool: &BufferPool,
+        deadline: Instant,
+    ) -> Result<Bytes, ShardFault> {
+        let begun = Instant::now();
+        let read = self.shards.read(target, shard, range, pool, deadline).await;
+        read.inspect(|_| self.latency.add(target.drive, begun))
+    }
+
+    /// Waits for a read. Returns none if it is so slow that other shards should be read instead.
+    pub(super) async fn unless_hedged<T>(&self, read: impl Future<Output = T>) -> Option<T> {
+        let begun = Instant::now();
+        tokio::select! {
+            biased;
+            result = read => Some(result),
+            _ = timeout(BUSY_READ_TIMEOUT, self.latency.time_to_hedge(begun)) => None,
         }
     }
 
@@ -108,4 +135,14 @@ impl ChunkIo {
         memory.copy_from_slice(&recovered);
         Ok(memory.freeze())
     }
+}
+
+/// Waits for the direct read of a shard after its reconstruction has failed with `error`.
+async fn last_resort(
+    direct: impl Future<Output = Result<Bytes, ShardFault>>,
+    begun: Instant,
+    error: StoreError,
+) -> Result<Bytes, StoreError> {
+    let limit = READ_TIMEOUT.saturating_sub(begun.elapsed()).max(READ_TIMEOUT / 5);
+    timeout(limit, direct).await.ok().and_then(Result::ok).ok_or(error)
 }

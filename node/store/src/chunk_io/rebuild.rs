@@ -1,14 +1,15 @@
 //! Computes a lost shard, or a range of one, from the other shards of its chunk.
 
+use std::cmp::Reverse;
 use std::ops::Range;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{FuturesUnordered, StreamExt};
-use mucura_chunks::{ChunkLayout, ErasureCode, ShardHeader};
+use mucura_chunks::{ChunkLayout, ErasureCode, ShardHeader, WriteKind};
 use mucura_metadata::ChunkRecord;
-use mucura_types::{ChunkId, PlantedBug, is_planted};
+use mucura_types::{CELL_BYTES, ChunkId, PlantedBug, is_planted};
 use tokio::time::{Instant, timeout};
 
 use crate::chunk_io::ChunkIo;
@@ -20,6 +21,10 @@ use crate::site::topology::{Target, Topology};
 const CELL_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a recovery waits while others use up the number that may run at once.
 const TURN_TIMEOUT: Duration = Duration::from_secs(20);
+/// Drives whose latencies differ by less than a few seeks count as equally busy.
+const LATENCY_STEP_MS: u128 = 25;
+/// If a drive has needed this long for a read, shards that move away from it are computed from less busy drives.
+const BUSY_SOURCE_LATENCY: Duration = Duration::from_millis(500);
 /// How long one shard may take to be rebuilt.
 const SHARD_TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -39,6 +44,14 @@ impl ChunkPlace {
     }
 }
 
+/// The shards from which another can be had, each with its position.
+pub(crate) struct Sources {
+    /// A copy of the shard itself, which costs one read instead of k.
+    pub(crate) copy: Option<(usize, Target)>,
+    /// The other shards of the chunk, the best last.
+    pub(crate) others: Vec<(usize, Target)>,
+}
+
 impl ChunkIo {
     /// Writes the shard that `header` names to `target`, computed from the other shards that `place` lists.
     /// The shard is durable when this returns.
@@ -47,27 +60,33 @@ impl ChunkIo {
         place: &'a ChunkPlace,
         header: ShardHeader,
         target: Target,
+        kind: WriteKind,
     ) -> BoxFuture<'a, Result<(), StoreError>> {
         Box::pin(async move {
             let position = usize::from(header.shard.position);
             let deadline = Instant::now() + SHARD_TIMEOUT;
-            let opened = self.shards.write(target, header, deadline).await;
+            let opened = self.shards.write(target, header, kind, deadline).await;
             let mut sink = opened.map_err(StoreError::unavailable)?;
-            for stripe in 0..place.layout.stripes() {
-                let start = place.layout.cell_offset(stripe);
-                let cell = start..start + place.layout.cell_len(stripe) as u64;
-                let mut bytes = self.recover(place, position, cell, Some(target)).await?;
+            // The code works byte by byte, so a range may span stripes. Each source then needs one seek for several cells.
+            let (len, step) = (place.layout.shard_len(), self.pools.rebuild_cells * CELL_BYTES);
+            for start in (0..len).step_by(step) {
+                let mut bytes =
+                    self.recover(place, position, start..len.min(start + step as u64), Some(target)).await?;
                 if is_planted(PlantedBug::BadRepair) {
                     bytes = bytes.iter().map(|byte| !byte).collect();
                 }
-                sink.push(bytes).await.map_err(StoreError::unavailable)?;
+                while !bytes.is_empty() {
+                    sink.push(bytes.split_to(bytes.len().min(CELL_BYTES)))
+                        .await
+                        .map_err(StoreError::unavailable)?;
+                }
             }
             sink.finish(place.layout.len()).await.map_err(StoreError::unavailable)
         })
     }
 
-    /// Returns a range of the shard at position `wanted`, computed from the same range of k other shards. The
-    /// range must lie in one cell. A rebuild names the drive that it writes to as `except`: the shard is not
+    /// Returns a range of the shard at position `wanted`, computed from the same range of k other shards.
+    /// A rebuild names the drive that it writes to as `except`: the shard is not
     /// there. Others of the chunk can be, if the site has few drives.
     pub(crate) fn recover<'a>(
         &'a self,
@@ -78,33 +97,16 @@ impl ChunkIo {
     ) -> BoxFuture<'a, Result<Bytes, StoreError>> {
         Box::pin(async move {
             let profile = place.layout.profile();
-            let turn = timeout(TURN_TIMEOUT, self.pools.recoveries.acquire()).await;
+            let cells = u32::try_from((range.end - range.start).div_ceil(CELL_BYTES as u64))
+                .map_err(StoreError::internal)?;
+            let turn = timeout(TURN_TIMEOUT, self.pools.recoveries.acquire_many(cells.max(1))).await;
             let _turn = turn.map_err(|_| StoreError::Busy)?.map_err(StoreError::internal)?;
-            let all = (0..).zip(&place.targets).filter_map(|(p, target)| target.map(|target| (p, target)));
-            let all = all.filter(|(position, target)| *position != wanted || Some(*target) != except);
-            let (copies, mut others): (Vec<_>, Vec<_>) = all.partition(|(position, _)| *position == wanted);
-            // A rebuild first looks for a copy of the shard itself, which a hand-off drive may hold: that
-            // costs one read instead of k. Reads of objects do not, as the drive of the shard has just failed
-            // them or does not answer.
-            let is_fast = |target: Target| self.health.readable(target) && !self.health.is_slow(target);
-            let can_compute =
-                || others.iter().filter(|(_, other)| self.health.is_whole(*other)).count() >= profile.data();
-            let is_worth_a_try = |target| is_fast(target) || (self.health.readable(target) && !can_compute());
-            for copy in copies.into_iter().filter(|(_, target)| except.is_some() && is_worth_a_try(*target)) {
-                if let (_, _, Ok(bytes)) = self.read_cell(place, copy, range.clone()).await {
-                    return Ok(bytes);
-                }
+            let Sources { copy, mut others } = self.sources(place, wanted, except);
+            if let Some(copy) = copy
+                && let (_, _, Ok(bytes)) = self.read_cell(place, copy, range.clone()).await
+            {
+                return Ok(bytes);
             }
-            // `pop` takes from the end: drives that answer come before the others, fast before slow, and
-            // this node's own before those of other nodes.
-            others.sort_by_key(|(position, target)| {
-                (
-                    self.health.readable(*target),
-                    is_fast(*target),
-                    target.node == self.metadata.node,
-                    *position,
-                )
-            });
             let mut reads = FuturesUnordered::new();
             let mut got: Vec<(usize, Bytes)> = Vec::new();
             while got.len() < profile.data() {
@@ -133,6 +135,40 @@ impl ChunkIo {
         })
     }
 
+    /// Chooses where [`ChunkIo::recover`] reads.
+    pub(crate) fn sources(&self, place: &ChunkPlace, wanted: usize, except: Option<Target>) -> Sources {
+        let all = (0..).zip(&place.targets).filter_map(|(p, target)| target.map(|target| (p, target)));
+        let (copies, mut others): (Vec<_>, Vec<_>) = all.partition(|(position, _)| *position == wanted);
+        let is_fast = |target: Target| self.health.readable(target) && !self.health.is_slow(target);
+        let can_compute = || {
+            others.iter().filter(|(_, other)| self.health.is_whole(*other)).count()
+                >= place.layout.profile().data()
+        };
+        let is_bottleneck = |target: Target| {
+            let latency = self.latency.of_drive(target.drive);
+            let idler = others.iter().filter(|(_, other)| self.latency.of_drive(other.drive) < latency / 4);
+            latency >= BUSY_SOURCE_LATENCY && idler.count() >= place.layout.profile().data()
+        };
+        // Only a rebuild looks for a copy. If an object is being read, the drive of the shard has just failed.
+        let copy = copies.into_iter().find(|&(_, target)| {
+            except.is_some_and(|except| except != target)
+                && ((is_fast(target) && !is_bottleneck(target))
+                    || (self.health.readable(target) && !can_compute()))
+        });
+        // The drives with the shortest queues are preferred, so that a rebuild is not limited by the busiest one.
+        others.sort_by_cached_key(|&(position, target)| {
+            let (is_own, latency) = (target.node == self.metadata.node, self.latency.of_drive(target.drive));
+            (
+                self.health.readable(target),
+                is_fast(target),
+                Reverse(latency.as_millis() / LATENCY_STEP_MS),
+                is_own,
+                position,
+            )
+        });
+        Sources { copy, others }
+    }
+
     /// Reads a range of one shard. Returns its position and drive too, as the reads of a recovery end in any
     /// order.
     async fn read_cell(
@@ -143,7 +179,7 @@ impl ChunkIo {
     ) -> (usize, Target, Result<Bytes, ShardFault>) {
         let shard = ShardRef { chunk: place.chunk, position: u8::try_from(position).unwrap_or(u8::MAX) };
         let deadline = Instant::now() + CELL_TIMEOUT;
-        (position, target, self.shards.read(target, shard, range, &self.pools.recovery, deadline).await)
+        (position, target, self.read_shard(target, shard, range, &self.pools.recovery, deadline).await)
     }
 
     async fn compute(
