@@ -1,4 +1,4 @@
-//! Finds the bodies that are not stored where their storage class says.
+//! Finds the bodies that are not stored where their storage class says, or that were cut into many small chunks.
 
 use bytes::Bytes;
 use mucura_metadata::placement::{
@@ -19,6 +19,9 @@ type Found<T> = Result<T, ExecuteError>;
 const PAGE: usize = 256;
 /// A page ends early once its versions have this many parts.
 const PAGE_PARTS: usize = 4096;
+
+/// A body is rewritten if its chunks, apart from one, are shorter than this on average.
+const SMALL_CHUNK_BYTES: u64 = 4 << 20;
 
 /// The body of a version or of one of its parts.
 #[derive(Clone, Debug)]
@@ -86,11 +89,20 @@ impl Rules<'_> {
                 (false, true) => {
                     piece.copy.backend.is_some_and(|backend| !self.is_used(Destination::Backend(backend)))
                 }
-                (false, false) => !self.is_in_place(piece.copy, class, target)?,
+                (false, false) => {
+                    !self.is_in_place(piece.copy, class, target)? || self.is_fragmented(&piece)?
+                }
             };
             misplaced.extend(must_move.then_some(piece));
         }
         Ok((target.map_or(Destination::Drives, ClassTarget::destination), misplaced))
+    }
+
+    /// A body that was moved before does not count. Otherwise a node that is short of memory could rewrite it for ever.
+    fn is_fragmented(&self, piece: &StoredPiece) -> Found<bool> {
+        let number = u32::try_from(piece.stored_bytes() / SMALL_CHUNK_BYTES + 1).unwrap_or(u32::MAX);
+        Ok(piece.copy == BodyCopy { write: piece.body, backend: None }
+            && chunk(self.view, ChunkId { write: piece.body, number })?.is_some())
     }
 
     fn is_replicated(&self, bucket: BucketId) -> Found<bool> {

@@ -19,6 +19,8 @@ use crate::site::settings::LOOKS_PER_S;
 use crate::site::topology::TopologyCache;
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
+/// From this format version on, a site without storage classes is scanned too, for bodies with many small chunks.
+const MERGING_FORMAT: u32 = 10;
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const FULL_SCAN_INTERVAL_MS: u64 = 86_400_000;
 const NOTE_INTERVAL: Duration = Duration::from_secs(5);
@@ -103,6 +105,10 @@ impl ScanForMoves {
         progress: &mut ScanProgress,
     ) -> Result<Next, StoreError> {
         let (page, next) = self.page(position).await?;
+        if !page.found.is_empty() && !self.metadata.topology().await?.has_placement {
+            // This creates the placement record. Readers look for moved bodies only if it exists.
+            self.end_reencoding().await?;
+        }
         let bytes = bytes + page.found.iter().map(|(_, bytes, _)| (*bytes).max(1)).sum::<u64>();
         self.stage = match page.next {
             Some(position) => Stage::Counting { position, bytes },
@@ -158,6 +164,13 @@ impl ScanForMoves {
         Ok(next)
     }
 
+    async fn end_reencoding(&self) -> Result<(), StoreError> {
+        self.metadata
+            .gateway
+            .repeatable(SetReencoding { profile: None }, Instant::now() + PROPOSE_TIMEOUT)
+            .await
+    }
+
     /// Updates the total and the progress bar, and ends a re-encoding that has nothing left to move.
     async fn report(&mut self, progress: &mut ScanProgress, run: &WorkRun) -> Result<(), StoreError> {
         let queues = self.metadata.read(move_sums).await?;
@@ -177,10 +190,7 @@ impl ScanForMoves {
             && self.metadata.topology.last().reencoding.is_some()
             && !queues.contains_key(&Destination::Drives)
         {
-            self.metadata
-                .gateway
-                .repeatable(SetReencoding { profile: None }, Instant::now() + PROPOSE_TIMEOUT)
-                .await?;
+            self.end_reencoding().await?;
             tracing::info!("re-encoding has ended");
         }
         Ok(())
@@ -196,7 +206,8 @@ impl Work for ScanForMoves {
     };
 
     async fn step(&mut self, run: &WorkRun) -> Result<Next, StepFailed> {
-        if !self.metadata.topology.last().has_placement {
+        let topology = self.metadata.topology.last();
+        if !topology.has_placement && topology.format_version < MERGING_FORMAT {
             return Ok(Next::after(POLL_INTERVAL));
         }
         let cache = self.metadata.topology.clone();
