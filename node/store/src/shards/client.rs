@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use mucura_chunks::{BufferPool, ShardHeader, ShardWrite};
+use mucura_chunks::{BufferPool, ShardHeader, ShardWrite, WriteKind};
 use mucura_mesh::{BulkRecv, BulkSend, CallError, Mesh};
 use mucura_types::NodeId;
 use tokio::time::{Instant, timeout};
@@ -46,18 +46,19 @@ impl ShardClient {
     }
 
     /// Begins to write a shard. The whole of it must be written before `deadline`. The header has the longest
-    /// length that the chunk may get.
+    /// length that the chunk may get. Only uploads write to other nodes, so `kind` is not sent.
     pub(crate) fn write(
         &self,
         target: Target,
         header: ShardHeader,
+        kind: WriteKind,
         deadline: Instant,
     ) -> BoxFuture<'_, Result<ShardSink, ShardFault>> {
         Box::pin(async move {
             let drive = DriveRef { drive: target.drive, store: target.store };
             if target.node == self.node {
                 let drive = self.keeper.drive(drive)?;
-                let write = drive.begin_write(header).await.map_err(|e| ShardFault::from(&e))?;
+                let write = drive.begin_write_as(header, kind).await.map_err(|e| ShardFault::from(&e))?;
                 return Ok(ShardSink::Own(Box::new(write)));
             }
             let head = encode(&WriteHeader::new(drive, &header));

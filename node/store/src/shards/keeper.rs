@@ -8,26 +8,29 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::join_all;
-use mucura_chunks::{AbandonedWrites, BufferPool, ChunkError, Drive, DriveIdentity, DriveState};
+use mucura_chunks::{
+    AbandonedWrites, BufferPool, ChunkError, Drive, DriveIdentity, DriveState, READ_BYTES_MAX,
+};
 use mucura_mesh::{BulkRecv, BulkSend, CallError};
 use mucura_types::{CELL_BYTES, DriveId};
 use tokio::time::{Instant, timeout};
 
+use super::drive_audit::DriveAudit;
 use super::protocol::{
     DriveDetails, DriveHealth, DriveRef, DriveServiceState, ReadHeader, RemoveRequest, ShardFault,
     ShardNames, ShardRef, WriteHeader, WritePart, decode, encode,
 };
 use crate::work::Bell;
 
-/// Bytes of a shard that are sent to a peer at a time.
-const STEP: u64 = 1 << 20;
-/// The most shards of a drive that wait to be removed because other drives have taken them over. Beyond it, the
-/// whole drive is compared with the metadata.
-const MOVED_MAX: usize = 1 << 14;
+/// Bytes of a shard that are read and sent to a peer at a time.
+const STEP: u64 = READ_BYTES_MAX as u64;
+
 /// The most shards that a drive lists at once.
 const NAMES_MAX: usize = 4096;
-/// How long a drive may take to report its statistics.
-const STATS_TIMEOUT: Duration = Duration::from_secs(1);
+/// The drives are checked at most this often, however many nodes ask for their health.
+const CHECK_INTERVAL: Duration = Duration::from_millis(750);
+/// How long a report waits for the check of a drive. After that it has the drive's last figures.
+const CHECK_TIMEOUT: Duration = Duration::from_millis(250);
 /// The longest encoded [`WritePart`], bytes.
 const PART_BYTES_MAX: usize = 16;
 /// How long a peer may take to send a shard: longer than any chunk is kept open.
@@ -43,6 +46,7 @@ pub(crate) struct Keeper {
     /// Memory for the shards that peers send or read. It is apart from the memory for this node's own
     /// uploads: those wait for peers, and peers must never wait for them in turn.
     pool: BufferPool,
+    next_check: Mutex<Instant>,
     /// Wakes the repair of drives when damage was found.
     pub(crate) found_damage: Bell,
 }
@@ -61,26 +65,15 @@ pub(crate) struct FailedDrive {
     pub(crate) abandoned: AbandonedWrites,
 }
 
-/// How the shards on a drive compare with those that the metadata lists for it.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct DriveAudit {
-    /// Whether the whole drive was compared since it was opened.
-    pub(crate) complete: bool,
-    /// Whether the drive must be compared again.
-    pub(crate) due: bool,
-    /// Shards that should be on the drive and are missing or damaged, or are suspected to be.
-    pub(crate) missing: BTreeSet<ShardRef>,
-    /// How many further shards the last comparison found missing.
-    pub(crate) unlisted: u64,
-    /// The next comparison lists missing shards that come after this one.
-    pub(crate) list_after: Option<ShardRef>,
-    /// Shards on the drive that other drives have taken over, and that are to be removed.
-    pub(crate) moved: BTreeSet<ShardRef>,
-}
-
 impl Keeper {
     pub(crate) fn new(pool: BufferPool, found_damage: Bell) -> Self {
-        Self { drives: Mutex::default(), failed: Mutex::default(), pool, found_damage }
+        Self {
+            drives: Mutex::default(),
+            failed: Mutex::default(),
+            next_check: Instant::now().into(),
+            pool,
+            found_damage,
+        }
     }
 
     /// Memory for the shards that peers send or read.
@@ -89,10 +82,10 @@ impl Keeper {
     }
 
     /// Takes a drive into service. It replaces the one that had the same number.
-    pub(crate) fn install(&self, drive: Drive) {
+    pub(crate) fn install(&self, drive: Drive, audit: DriveAudit) {
         let id = drive.identity().drive;
         self.failed().remove(&id);
-        self.in_service().insert(id, ServedDrive { drive, audit: DriveAudit::default() });
+        self.in_service().insert(id, ServedDrive { drive, audit });
         self.found_damage.ring();
     }
 
@@ -155,6 +148,17 @@ impl Keeper {
         self.in_service().get_mut(&id).map(|served| change(&mut served.audit))
     }
 
+    /// As [`Keeper::with_audit`], unless another disk has replaced this one.
+    pub(crate) fn with_audit_of<T>(
+        &self,
+        drive: &Drive,
+        change: impl FnOnce(&mut DriveAudit) -> T,
+    ) -> Option<T> {
+        let mut drives = self.in_service();
+        let served = drives.get_mut(&drive.identity().drive)?;
+        (served.drive.identity().store == drive.identity().store).then(|| change(&mut served.audit))
+    }
+
     /// Reads a range of a shard into memory of `pool`. A shard that is missing or damaged is noted for
     /// repair.
     pub(crate) async fn read(
@@ -194,10 +198,7 @@ impl Keeper {
     /// Notes shards that other drives have taken over. The next repair of the drive removes them.
     pub(crate) fn release(&self, request: &RemoveRequest) -> Result<(), ShardFault> {
         self.drive(request.drive)?;
-        self.with_audit(request.drive.drive, |audit| match audit.moved.len() < MOVED_MAX {
-            true => audit.moved.extend(&request.shards),
-            false => audit.due = true,
-        });
+        self.with_audit(request.drive.drive, |audit| audit.add_unwanted(&request.shards));
         self.found_damage.ring();
         Ok(())
     }
@@ -309,34 +310,40 @@ impl Keeper {
         Ok(ShardNames { shards, next })
     }
 
-    /// The health of this node's drives, without those that do not answer in time.
+    /// The health of this node's drives. A drive that is too busy for its check is still reported.
     pub(crate) async fn health(&self) -> Vec<DriveHealth> {
         let drives = self.drives();
+        let is_due = {
+            let mut next = self.next_check.lock().unwrap_or_else(PoisonError::into_inner);
+            (*next <= Instant::now()).then(|| *next = Instant::now() + CHECK_INTERVAL).is_some()
+        };
+        let checks = drives.iter().filter(|drive| is_due || drive.space().is_none());
+        join_all(checks.map(|drive| timeout(CHECK_TIMEOUT, drive.stats()))).await;
         let mut all: Vec<DriveHealth> = self.failed().values().map(FailedDrive::health).collect();
-        // Disks that hang must not hold back the report on the others.
-        let stats = join_all(drives.iter().map(|drive| timeout(STATS_TIMEOUT, drive.stats()))).await;
-        for (drive, stats) in drives.iter().zip(stats) {
-            let audit = self.with_audit(drive.identity().drive, |audit| {
-                (audit.missing.len() as u64 + audit.unlisted, audit.complete)
-            });
-            let (Ok(stats), Some((missing, audited))) = (stats, audit) else { continue };
-            all.push(DriveHealth {
-                drive: drive.identity().drive,
-                store: drive.identity().store,
-                state: match stats.state {
-                    DriveState::Online => DriveServiceState::Online,
-                    DriveState::Full => DriveServiceState::Full,
-                    DriveState::Failed { .. } => DriveServiceState::Failed,
-                },
-                shards: stats.shards,
-                bytes_total: stats.space_total_bytes,
-                bytes_free: stats.space_free_bytes,
-                missing,
-                audited,
-                latency: drive.latency(),
-            });
-        }
+        all.extend(drives.iter().filter_map(|drive| self.health_of(drive)));
         all
+    }
+
+    /// Returns none if the drive has left, or has not finished its first check.
+    fn health_of(&self, drive: &Drive) -> Option<DriveHealth> {
+        let (state, space) = match drive.state() {
+            DriveState::Online => (DriveServiceState::Online, Some(drive.space()?)),
+            DriveState::Full => (DriveServiceState::Full, drive.space()),
+            DriveState::Failed { .. } => (DriveServiceState::Failed, None),
+        };
+        let (missing, audited) =
+            self.with_audit_of(drive, |audit| (audit.missing.len() as u64 + audit.unlisted, audit.complete))?;
+        Some(DriveHealth {
+            drive: drive.identity().drive,
+            store: drive.identity().store,
+            state,
+            shards: drive.shards(),
+            bytes_total: space.map_or(0, |space| space.total),
+            bytes_free: space.map_or(0, |space| space.free),
+            missing,
+            audited,
+            latency: drive.latency(),
+        })
     }
 
     /// The details of the drives that are in service. Does no I/O.
@@ -353,10 +360,10 @@ impl Keeper {
         self.drives().iter().map(details).collect()
     }
 
-    /// Has every drive compared with the metadata again.
+    /// Has every shard checked again, because the machine was rolled back.
     pub(crate) fn audit_all(&self) {
         for served in self.in_service().values_mut() {
-            (served.audit.complete, served.audit.due) = (false, true);
+            (served.audit.complete, served.audit.due, served.audit.was_rolled_back) = (false, true, true);
         }
         self.found_damage.ring();
     }

@@ -5,9 +5,10 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use futures_util::future::BoxFuture;
+use futures_util::future::{BoxFuture, join_all};
 use mucura_chunks::{
     AbandonedWrites, ChunkError, Drive, DriveIdentity, DriveOptions, DriveState, PACKING_FORMAT,
+    SINGLE_SYNC_FORMAT,
 };
 use mucura_mesh::{CallError, Mesh};
 use mucura_metadata::{
@@ -20,7 +21,7 @@ use tokio::time::Instant;
 
 use crate::error::StoreError;
 use crate::shards::{
-    DriveHealth, DriveServiceState, FailedDrive, Keeper, Method, NodeHealth, decode, encode,
+    DriveAudit, DriveHealth, DriveServiceState, FailedDrive, Keeper, Method, NodeHealth, decode, encode,
 };
 use crate::site::metadata::SiteMetadata;
 use crate::store::Store;
@@ -51,6 +52,8 @@ pub(crate) struct LocalDrives {
     pub(crate) dirs: Vec<PathBuf>,
     /// Bytes that are left free on each drive; `None`: the default.
     pub(crate) reserve_bytes: Option<u64>,
+    /// Whether the drives may pack small shards.
+    pub(crate) packs: bool,
     /// Why one of the drives is not in service, as [`ServeDrives`] has last found.
     pub(crate) problem: Mutex<Option<String>>,
 }
@@ -217,15 +220,11 @@ impl Work for ServeDrives {
         let served = self.drives.keeper.drives();
         self.waiting.retain(|dir, _| !served.iter().any(|drive| drive.dir() == dir));
         drop(served);
-        for dir in self.waiting.keys().cloned().collect::<Vec<_>>() {
-            match self.drives.take_into_service(&dir).await {
-                Ok(drive) => {
-                    tracing::info!(%drive, dir = %dir.display(), "drive in service");
+        for (dir, result) in self.drives.take_all_into_service(self.waiting.keys().cloned().collect()).await {
+            match result {
+                Ok(()) => {
                     self.waiting.remove(&dir);
                 }
-                // In the first moments of a new site, the metadata does not list its nodes yet. The later drives wait,
-                // too, so that they get their numbers in order.
-                Err(StoreError::Rejected(Rejection::NoSuchNode)) => break,
                 // A node that starts may not have caught up with the metadata.
                 Err(StoreError::TimedOut) => {}
                 Err(error) => {
@@ -240,7 +239,7 @@ impl Work for ServeDrives {
         }
         self.drives.let_go_of_removed().await?;
         let failed = self.take_back(run).await;
-        self.drives.begin_packing(self.drives.keeper.drives()).await?;
+        self.drives.use_format_version(self.drives.keeper.drives()).await?;
         let left = (self.waiting.len() + self.drives.keeper.failed_drives().len()) as u64;
         let served = self.drives.keeper.drives().len() as u64;
         run.begin("drives", served, Some(served + left));
@@ -268,8 +267,35 @@ pub(crate) fn weight_of(bytes: u64) -> u64 {
 }
 
 impl LocalDrives {
-    /// Opens a drive. If it is new, the site gives it a number first.
-    fn take_into_service<'a>(&'a self, dir: &'a Path) -> BoxFuture<'a, Result<DriveId, StoreError>> {
+    /// Opens drives concurrently, because listing a full one takes minutes. New ones get their numbers in order.
+    async fn take_all_into_service(&self, dirs: Vec<PathBuf>) -> Vec<(PathBuf, Result<(), StoreError>)> {
+        let mut numbered = Vec::new();
+        for dir in dirs {
+            match self.numbered(&dir).await {
+                // In the first moments of a new site, the metadata does not list its nodes yet.
+                Err(StoreError::Rejected(Rejection::NoSuchNode)) => break,
+                identity => numbered.push((dir, identity)),
+            }
+        }
+        let opens = numbered.into_iter().map(|(dir, identity)| async move {
+            let opened = match identity {
+                Ok(identity) => self.serve(&dir, &identity).await.inspect(|()| {
+                    tracing::info!(drive = %identity.drive, dir = %dir.display(), "drive in service");
+                }),
+                Err(error) => Err(error),
+            };
+            (dir, opened)
+        });
+        join_all(opens).await
+    }
+
+    async fn take_into_service(&self, dir: &Path) -> Result<DriveId, StoreError> {
+        let identity = self.numbered(dir).await?;
+        self.serve(dir, &identity).await.map(|()| identity.drive)
+    }
+
+    /// Identifies a drive. If it is new, the site gives it a number first.
+    fn numbered<'a>(&'a self, dir: &'a Path) -> BoxFuture<'a, Result<DriveIdentity, StoreError>> {
         Box::pin(async move {
             let unusable = |error: ChunkError| StoreError::unavailable(error);
             let mut identity = Drive::identify(&self.runtime, dir).await.map_err(unusable)?;
@@ -289,11 +315,20 @@ impl LocalDrives {
                 identity =
                     Drive::number(&self.runtime, dir, identity.store, number).await.map_err(unusable)?;
             }
-            match self.seat_of(&identity).await? {
-                Seat::Here => self.open_drive(dir, &identity, AbandonedWrites::default()).await?,
-                Seat::Free => self.adopt_drive(dir, &identity).await?,
+            Ok(identity)
+        })
+    }
+
+    fn serve<'a>(
+        &'a self,
+        dir: &'a Path,
+        identity: &'a DriveIdentity,
+    ) -> BoxFuture<'a, Result<(), StoreError>> {
+        Box::pin(async move {
+            match self.seat_of(identity).await? {
+                Seat::Here => self.open_drive(dir, identity, AbandonedWrites::default()).await,
+                Seat::Free => self.adopt_drive(dir, identity).await,
             }
-            Ok(identity.drive)
         })
     }
 
@@ -311,7 +346,7 @@ impl LocalDrives {
         };
         self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
         tracing::info!(drive = %identity.drive, dir = %dir.display(), "the drive belongs to this node now");
-        self.keeper.install(drive);
+        self.keeper.install(drive, DriveAudit::default());
         Ok(())
     }
 
@@ -420,7 +455,9 @@ impl LocalDrives {
         identity: &DriveIdentity,
         abandoned: AbandonedWrites,
     ) -> Result<(), StoreError> {
-        self.keeper.install(self.opened(dir, identity, abandoned).await?);
+        let begun = Instant::now();
+        let drive = self.opened(dir, identity, abandoned).await?;
+        self.keeper.install(drive, DriveAudit::after_opening(begun.elapsed()));
         Ok(())
     }
 
@@ -440,14 +477,16 @@ impl LocalDrives {
         let drive = Drive::open(&self.runtime, dir, identity.store, options)
             .await
             .map_err(StoreError::unavailable)?;
-        self.begin_packing(vec![drive.clone()]).await?;
+        self.use_format_version(vec![drive.clone()]).await?;
         Ok(drive)
     }
 
-    /// Makes drives pack small shards once no node of the site can go back to a program that would not find them.
-    async fn begin_packing(&self, mut drives: Vec<Drive>) -> Result<(), StoreError> {
+    /// Makes drives write in newer ways once no node of the site can go back to a program that does not know them.
+    async fn use_format_version(&self, mut drives: Vec<Drive>) -> Result<(), StoreError> {
+        let version = self.metadata.look_up(format_version).await?;
+        drives.iter().filter(|_| version >= SINGLE_SYNC_FORMAT).for_each(Drive::sync_shards_once);
         drives.retain(|drive| !drive.packs() && !drive.is_hung() && drive.state() == DriveState::Online);
-        if drives.is_empty() || self.metadata.look_up(format_version).await? < PACKING_FORMAT {
+        if !self.packs || version < PACKING_FORMAT {
             return Ok(());
         }
         for drive in drives {

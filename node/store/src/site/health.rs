@@ -113,6 +113,8 @@ impl HealthBoard {
     /// Decides by the fault of a request whether its drive, or its node, is to be passed over.
     pub(crate) fn blame(&self, target: Target, fault: ShardFault) {
         match fault {
+            // A node that still reports on its drives is only busy, or this one drive hangs.
+            ShardFault::Unreachable if self.has_reported_lately(target) => self.suspect(target.drive),
             ShardFault::Unreachable => self.suspect_node(target.node),
             ShardFault::Failed | ShardFault::NoSpace | ShardFault::WrongDrive => self.suspect(target.drive),
             // These faults are no sign of a broken drive: it is busy, or only this shard is damaged.
@@ -122,6 +124,16 @@ impl HealthBoard {
             | ShardFault::Exists
             | ShardFault::Malformed => {}
         }
+    }
+
+    fn has_reported_lately(&self, target: Target) -> bool {
+        self.board().get(&target.drive).is_some_and(|entry| entry.heard.elapsed() < SUSPECT)
+    }
+
+    /// Whether its node reports a drive as working. Unlike [`HealthBoard::readable`], this ignores requests that have
+    /// failed, as they do when the site is overloaded.
+    pub(crate) fn responds(&self, target: Target) -> bool {
+        self.health(target).is_some_and(|health| is_readable(health.state)) && !self.is_hung(target)
     }
 
     fn board(&self) -> MutexGuard<'_, BTreeMap<DriveId, Entry>> {
@@ -287,6 +299,19 @@ mod tests {
         assert_ne!(drives(&board.choose(&topology, "default", &mapped))[0], Some(1));
         tokio::time::advance(SUSPECT).await;
         assert_eq!(drives(&board.choose(&topology, "default", &mapped))[0], Some(1));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_timeout_on_a_node_that_still_reports_concerns_one_drive_and_is_no_silence() {
+        let (topology, board) = site();
+        let [one, other] = [1, 2].map(|drive| topology.target(DriveId(drive)).unwrap());
+        board.blame(one, ShardFault::Unreachable);
+        assert!(!board.readable(one) && board.responds(one) && board.readable(other));
+        tokio::time::advance(SUSPECT).await;
+        board.blame(one, ShardFault::Unreachable);
+        assert!(!board.readable(other));
+        tokio::time::advance(STALE).await;
+        assert!(!board.responds(one));
     }
 
     #[tokio::test(start_paused = true)]
