@@ -17,6 +17,7 @@ use crate::activity::Activity;
 use crate::backends::Backends;
 use crate::body::remote::RemoteSources;
 use crate::chunk_io::ChunkIo;
+use crate::chunk_io::latency::ReadLatency;
 use crate::chunk_io::md5_batches::Md5Batches;
 use crate::chunk_io::pools::Pools;
 use crate::chunk_io::written_shards::{GivenUp, cleanup};
@@ -87,6 +88,10 @@ pub struct StoreConfig {
     /// How long a session is used before the next one begins. Shards that were written under a session, but
     /// neither committed nor removed, can be collected only after its end.
     pub session_life: Duration,
+    /// The longest time between two comparisons of a drive with the metadata.
+    pub audit_period: Duration,
+    /// Whether small shards share files. A simulation turns this off, so that they can stand for large ones.
+    pub packs_small_shards: bool,
     /// The smallest size in bytes of a part that is not the last of its upload; S3's is
     /// [`crate::PART_BYTES_MIN`].
     pub part_bytes_min: u64,
@@ -163,6 +168,7 @@ impl Store {
             // recovery of shards, and a recovery waits for neither.
             pools: Pools::new(config.gateway_buffer_bytes),
             clients: Arc::default(),
+            latency: ReadLatency::default(),
             cleanup,
             health_poll: works.waiter(PollDrives::KIND.name),
         });
@@ -198,6 +204,7 @@ impl Store {
             keeper: keeper.clone(),
             dirs: config.drives.clone(),
             reserve_bytes: config.drive_reserve_bytes,
+            packs: config.packs_small_shards,
         });
         let has_drives = !config.drives.is_empty();
         let nodes = Nodes { metadata: metadata.clone(), mesh, keys: keys.clone(), keeper, has_drives };
@@ -351,8 +358,7 @@ impl Parts {
         self.start((metadata(), health(), self.runtime.blocking.clone()), |(metadata, health, blocking)| {
             PlanPlacement::new(metadata, health, blocking)
         });
-        let chunks = self.chunks.clone();
-        let repairer = Repairer { metadata: metadata(), chunks, keeper: keeper(), throttle: throttle() };
+        let repairer = Repairer::new(self.chunks.clone(), keeper(), throttle(), self.config.audit_period);
         self.start(Arc::new(repairer), RepairDrives::new);
         self.start((metadata(), health()), |(metadata, health)| Rebalance::new(metadata, health));
         self.start((metadata(), health(), self.survey.clone()), |(metadata, health, survey)| {

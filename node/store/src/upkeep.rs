@@ -1,6 +1,5 @@
 //! What a node does by itself to keep its site whole: repair, scrub, collection of garbage, and the like.
 
-pub(crate) mod audit;
 pub(crate) mod backend_garbage;
 pub(crate) mod backend_marker;
 pub(crate) mod backend_probe;
@@ -15,7 +14,7 @@ pub(crate) mod found_bodies;
 pub(crate) mod lifecycle;
 pub(crate) mod lost_drives;
 mod lost_versions;
-mod missing_window;
+
 pub(crate) mod move_scan;
 pub(crate) mod mover;
 pub(crate) mod pace;

@@ -15,6 +15,7 @@ use crate::serve::listeners::address;
 /// How long a gateway writes under one session. Bytes that an unfinished write left behind can be collected
 /// only after the end of its session.
 const SESSION_LIFE: Duration = Duration::from_secs(3600);
+const AUDIT_PERIOD: Duration = Duration::from_secs(86_400);
 
 pub(super) fn member_config(
     settings: &Settings,
@@ -75,6 +76,8 @@ fn store_config(settings: &Settings, membership: &Membership, root: &RootKey) ->
         gateway_buffer_bytes: buffers / 2,
         keeper_buffer_bytes: buffers / 2,
         session_life: SESSION_LIFE,
+        audit_period: AUDIT_PERIOD,
+        packs_small_shards: true,
         part_bytes_min: PART_BYTES_MIN,
         lifecycle_day: Duration::from_secs(u64::from(settings.lifecycle.day_s)),
         settings: SiteSettings::default(),

@@ -34,7 +34,7 @@ impl Bell {
         self.0.requested.swap(false, Ordering::AcqRel)
     }
 
-    pub(super) async fn rung(&self) {
+    pub(crate) async fn rung(&self) {
         self.0.notify.notified().await;
     }
 
