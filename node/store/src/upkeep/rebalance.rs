@@ -2,7 +2,9 @@
 //! site, or are being emptied. It changes only the records: repair then brings the shards to the drives that the new table
 //! gives.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+mod under_way;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,22 +18,19 @@ use crate::site::chunk_records::PAGE;
 use crate::site::health::HealthBoard;
 use crate::site::metadata::SiteMetadata;
 use crate::site::topology::{Reason, Topology};
+use crate::upkeep::rebalance::under_way::{Admission, UnderWay};
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
 /// Time between two looks whether the drives of the site or its tables have changed.
 const LOOK: Duration = Duration::from_secs(2);
-/// Chunks whose shards may be on their way at once. Repair takes them in any order, so this is also how many
-/// chunks may come before a more endangered one.
-const UNDER_WAY_MAX: usize = 1024;
-/// Time between two looks whether shards have arrived, while enough are on their way.
-const ARRIVALS: Duration = Duration::from_millis(500);
+/// The shortest time between two checks whether shards have arrived.
+const ARRIVALS: Duration = Duration::from_millis(200);
 /// How long a chunk in danger counts as being on its way. One that cannot be rebuilt now must not hold up the others.
 const GIVEN_UP: Duration = Duration::from_secs(120);
 /// The same of other chunks. They wait for each other, so that never many are between two places: repair looks at all of these
 /// in any order.
 const GIVEN_UP_LATE: Duration = Duration::from_secs(3600);
-/// The most chunks that are no longer waited for, and whose arrival still counts as progress.
-const LATE_MAX: usize = 1 << 20;
+
 /// Time between two notes in the metadata of how far the walk is.
 const NOTE_PERIOD: Duration = Duration::from_secs(10);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -40,15 +39,18 @@ pub(crate) struct Rebalance {
     metadata: Arc<SiteMetadata>,
     health: HealthBoard,
     walk: Option<Walk>,
-    /// The chunks that got another table and whose shards are not all at home yet, and until when they are waited for.
-    under_way: BTreeMap<ChunkId, Instant>,
-    /// The chunks that are no longer waited for. If they were never counted, slow repair would show far too much time left.
-    late: VecDeque<ChunkId>,
+    under_way: UnderWay,
+    next_arrivals: Instant,
+    /// Set if the walk has left out chunks, and must be repeated. That is worth it when one of these drives can take
+    /// chunks again, or at once if none is known.
+    skipped: Option<BTreeSet<DriveId>>,
     /// Whether chunks were left to repair whose shards could not go to their drives.
     left_any: bool,
     /// The epoch of the last walk that came to its end. A write that began before is placed anew when it is
     /// committed, so that no other walk is needed until the next epoch.
     finished: Option<u64>,
+    /// The epoch of the last walk that came to its end, even if it left out chunks.
+    walked: Option<u64>,
     noted: Instant,
 }
 
@@ -75,7 +77,7 @@ type Turn = (Reason, Spare);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Step {
     GoesOn,
-    /// The drives of the next chunk cannot take it now.
+    /// A drive of the next chunk has enough to do.
     Waits,
     Over,
 }
@@ -105,15 +107,16 @@ enum Spare {
 
 impl Rebalance {
     pub(crate) fn new(metadata: Arc<SiteMetadata>, health: HealthBoard) -> Self {
-        let (under_way, late) = Default::default();
         Self {
             metadata,
             health,
             walk: None,
-            under_way,
-            late,
+            under_way: UnderWay::default(),
+            next_arrivals: Instant::now(),
+            skipped: None,
             left_any: false,
             finished: None,
+            walked: None,
             noted: Instant::now(),
         }
     }
@@ -126,13 +129,28 @@ impl Rebalance {
             return Ok(Some(walk));
         }
         if (self.finished == Some(epoch) && !run.is_requested()) || !topology.has_old_places() {
+            self.skipped = None;
             return Ok(None);
         }
-        self.left_any = false;
-        self.late.clear();
         let new = Walk { epoch, found: BTreeMap::new(), moved: 0, moves: None, after: None };
+        if let Some(drives) =
+            self.skipped.as_ref().filter(|_| self.walked == Some(epoch) && !run.is_requested())
+        {
+            let is_ready =
+                |drive: &DriveId| self.admission(topology, *drive, Reason::Uneven) != Admission::Stalled;
+            if !drives.is_empty() && !drives.iter().any(is_ready) {
+                return Ok(None);
+            }
+        }
+        self.left_any = false;
+        self.under_way.forget_late();
+        if self.skipped.take().is_some() {
+            return Ok(Some(new));
+        }
         match self.metadata.noted_or_anew(Self::KIND.name).await? {
             Some(Noted::UnderWay(walk)) if walk.epoch == epoch => {
+                // The last leader may have left out chunks.
+                self.skipped = Some(BTreeSet::new());
                 walk.show(run);
                 Ok(Some(walk))
             }
@@ -147,13 +165,15 @@ impl Rebalance {
     /// Counts the chunks that have arrived or were deleted, and forgets them. It also leaves to repair those whose
     /// shards cannot go to their drives now, so that they do not hold up others.
     async fn count_arrivals(&mut self, run: &WorkRun) -> Result<(), StoreError> {
-        if self.under_way.is_empty() && self.late.is_empty() {
+        let (ids, begun) = (
+            if self.next_arrivals <= Instant::now() { self.under_way.to_check() } else { Vec::new() },
+            Instant::now(),
+        );
+        if ids.is_empty() {
             return Ok(());
         }
-        let late: Vec<ChunkId> = self.late.iter().take(PAGE).copied().collect();
-        let ids: Vec<ChunkId> = self.under_way.keys().chain(&late).copied().collect();
         let (cache, health) = (self.metadata.topology.clone(), self.health.clone());
-        let look = self.metadata.read(move |view| {
+        let look = self.metadata.scan(move |view| {
             let topology = cache.of(view)?;
             let (mut arrived, mut stuck) = (BTreeSet::new(), BTreeSet::new());
             for id in ids {
@@ -173,16 +193,8 @@ impl Rebalance {
         });
         let (arrived, stuck) = look.await?;
         run.advance(arrived.len() as u64);
-        self.late.drain(..late.len());
-        self.late.extend(late.into_iter().filter(|id| !arrived.contains(id)));
-        self.under_way.retain(|id, _| !arrived.contains(id));
-        for (id, _) in
-            self.under_way.extract_if(.., |id, until| stuck.contains(id) || *until <= Instant::now())
-        {
-            self.left_any = true;
-            self.late.push_back(id);
-        }
-        self.late.truncate(LATE_MAX);
+        self.left_any |= self.under_way.update(&arrived, &stuck);
+        self.next_arrivals = Instant::now() + ARRIVALS.max(begun.elapsed() * 4);
         Ok(())
     }
 
@@ -190,8 +202,8 @@ impl Rebalance {
     async fn go_on(&mut self, walk: &mut Walk) -> Result<Step, StoreError> {
         let rows = self.metadata.chunk_rows(walk.after).await?;
         let mut is_last = rows.chunks.len() < PAGE;
-        let room = UNDER_WAY_MAX.saturating_sub(self.under_way.len());
-        let mut moved: BTreeMap<(Reason, TableId), Vec<ChunkId>> = BTreeMap::new();
+
+        let mut moved: BTreeMap<TableId, Vec<ChunkId>> = BTreeMap::new();
         let (mut taken, mut after, mut waits) = (0, walk.after, false);
         for (id, record) in &rows.chunks {
             if let Some((reason, table)) = rows.topology.better_table(*id, record) {
@@ -199,15 +211,17 @@ impl Rebalance {
                 match walk.moves {
                     None => *walk.found.entry(turn).or_default() += 1,
                     Some(now) if turn <= now || walk.is_at_last() => {
-                        // A healthy chunk stays where it is until its new drives can take it.
-                        waits =
-                            reason == Reason::Uneven && !self.can_move(&rows.topology, (*id, record), table);
-                        if taken == room || waits {
-                            is_last = false;
-                            break;
+                        match self.admit(&rows.topology, (*id, record), reason, table) {
+                            Admission::Now => {
+                                taken += 1;
+                                moved.entry(table.id).or_default().push(*id);
+                            }
+                            Admission::Soon => {
+                                (waits, is_last) = (true, false);
+                                break;
+                            }
+                            Admission::Stalled => {}
                         }
-                        taken += 1;
-                        moved.entry((reason, table.id)).or_default().push(*id);
                     }
                     Some(_) => {}
                 }
@@ -225,16 +239,16 @@ impl Rebalance {
         Ok(if walk.moves.is_none() { Step::Over } else { Step::GoesOn })
     }
 
-    async fn move_chunks(
-        &mut self,
-        moved: BTreeMap<(Reason, TableId), Vec<ChunkId>>,
-    ) -> Result<(), StoreError> {
-        for ((reason, table), ids) in moved {
-            let patience = if reason == Reason::Endangered { GIVEN_UP } else { GIVEN_UP_LATE };
+    /// If a command fails, the walk tries all these chunks again, so they are no longer under way.
+    async fn move_chunks(&mut self, moved: BTreeMap<TableId, Vec<ChunkId>>) -> Result<(), StoreError> {
+        for (table, ids) in &moved {
             for chunks in ids.chunks(MOVED_CHUNKS_MAX) {
-                let command = MoveChunks { chunks: chunks.to_vec(), table };
-                self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
-                self.under_way.extend(chunks.iter().map(|id| (*id, Instant::now() + patience)));
+                let command = MoveChunks { chunks: chunks.to_vec(), table: *table };
+                let result =
+                    self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await;
+                result.inspect_err(|_| {
+                    moved.values().flatten().for_each(|id| self.under_way.remove(*id, false))
+                })?;
             }
         }
         Ok(())
@@ -278,15 +292,12 @@ impl Work for Rebalance {
             if !self.under_way.is_empty() {
                 return Ok(Next::More(Instant::now() + ARRIVALS));
             }
-            if !self.left_any && self.finished.is_some() {
+            if !self.left_any && self.skipped.is_none() && self.finished.is_some() {
                 run.completed(self.metadata.clock.now_ms());
             }
             return Ok(Next::after(LOOK));
         };
-        if self.under_way.len() > UNDER_WAY_MAX / 2 {
-            self.walk = Some(walk);
-            return Ok(Next::More(Instant::now() + ARRIVALS));
-        }
+
         let was_counting = walk.moves.is_none();
         let step = self.go_on(&mut walk).await;
         if was_counting && walk.moves.is_some() {
@@ -295,6 +306,11 @@ impl Work for Rebalance {
             walk.show(run);
         }
         if matches!(step, Ok(Step::Over)) {
+            self.walked = Some(walk.epoch);
+            if self.skipped.is_some() {
+                self.finished = None;
+                return Ok(Next::More(Instant::now() + LOOK));
+            }
             self.finished = Some(walk.epoch);
             self.note(Noted::Finished { epoch: walk.epoch }).await?;
             return Ok(Next::now());
@@ -303,21 +319,47 @@ impl Work for Rebalance {
             self.note(Noted::UnderWay(walk.clone())).await?;
         }
         self.walk = Some(walk);
-        Ok(if step? == Step::Waits { Next::after(LOOK) } else { Next::now() })
+        Ok(if step? == Step::Waits { Next::More(Instant::now() + ARRIVALS) } else { Next::now() })
     }
 }
 
 impl Rebalance {
-    /// Whether all drives can be written now that would get a shard of a chunk by another table.
-    fn can_move(
-        &self,
+    /// Counts a chunk as being under way if all drives that get its shards by another table can take them now.
+    fn admit(
+        &mut self,
         topology: &Topology,
         (id, record): (ChunkId, &ChunkRecord),
+        reason: Reason,
         table: &PlacementTable,
-    ) -> bool {
+    ) -> Admission {
         let places = topology.mapped(id, record).iter().zip(table.drives(id));
-        let mut new = places.filter(|(old, new)| old != new).map(|(_, new)| topology.target(*new));
-        new.all(|target| target.is_some_and(|target| self.health.writable(target)))
+        let drives: Vec<DriveId> = places.filter(|(old, new)| old != new).map(|(_, new)| *new).collect();
+        let admissions = drives.iter().map(|drive| (self.admission(topology, *drive, reason), *drive));
+        match admissions.max() {
+            Some((Admission::Stalled, drive)) => {
+                self.skipped.get_or_insert_default().insert(drive);
+                Admission::Stalled
+            }
+            Some((Admission::Soon, _)) => Admission::Soon,
+            _ => {
+                self.under_way.add(
+                    id,
+                    drives,
+                    if reason == Reason::Endangered { GIVEN_UP } else { GIVEN_UP_LATE },
+                );
+                Admission::Now
+            }
+        }
+    }
+
+    fn admission(&self, topology: &Topology, drive: DriveId, reason: Reason) -> Admission {
+        // A healthy chunk stays where it is until its new drives can take it.
+        let is_writable = topology.target(drive).is_some_and(|target| self.health.writable(target));
+        if reason == Reason::Uneven && !is_writable {
+            Admission::Stalled
+        } else {
+            self.under_way.admission(drive)
+        }
     }
 
     /// What a chunk could still lose, of its shards on drives that serve now.
