@@ -155,6 +155,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no up-to-date metadata copy on its drives"
           runbook: docs/runbooks/failing-work.md
+      - alert: MucuraScrubOverdue
+        expr: mucura_work_completed_age_seconds{work="scrub"} > ignoring (work) mucura_scrub_period_seconds
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} has not verified all its data within storage.scrub_days"
+          runbook: docs/runbooks/failing-work.md
       - alert: MucuraEventsLost
         expr: delta(mucura_site_lost_events[1h]) > 0
         labels: {severity: ticket}

@@ -33,6 +33,8 @@ pub struct NodeSample {
     pub clock_ahead_s: Option<i64>,
     /// By how much clocks differ of which nobody can say which is right.
     pub clock_disputed_s: u64,
+    /// Within how many seconds the scrub must verify all data; `None` if the settings cannot be read.
+    pub scrub_period_s: Option<u64>,
     /// Lines of the audit log that could not be written.
     pub audit_lines_lost: u64,
     /// Whether the node's certificate for the other nodes is valid by its dates.
@@ -153,6 +155,7 @@ pub(crate) struct NodeGauges {
     s3_certificate_left: IntGaugeVec,
     clock_jumped: IntGaugeVec,
     hold: IntGaugeVec,
+    scrub_period: IntGaugeVec,
     quotas_near_limit: IntGaugeVec,
     audit_lines_lost: IntGauge,
     at_risk: IntGaugeVec,
@@ -218,6 +221,12 @@ impl NodeGauges {
                 "mucura_mesh_peers",
                 "Number of other nodes that are known, and that are connected.",
                 "state",
+            )?,
+            scrub_period: define::gauges(
+                registry,
+                "mucura_scrub_period_seconds",
+                "Time within which the scrub must verify all data.",
+                &[],
             )?,
             clock_disputed: one(
                 "mucura_clock_disputed_seconds",
@@ -410,6 +419,7 @@ impl NodeGauges {
             (&self.s3_certificate_left, now.s3_certificate_left_s),
             (&self.clock_jumped, now.site.as_ref().map(|site| u64::from(site.clock_jumped))),
             (&self.hold, now.has_hold.map(u64::from)),
+            (&self.scrub_period, now.scrub_period_s),
             (&self.quotas_near_limit, now.site.as_ref().map(|site| site.quotas_near_limit)),
             (&self.metadata_disk, now.metadata_disk.map(|disk| disk.size_bytes)),
             (&self.metadata_free, now.metadata_disk.map(|disk| disk.free_bytes)),

@@ -77,6 +77,7 @@ async fn sample(node: &Node) -> NodeSample {
             .s3_certificate()
             .map(|dates| dates.until_ms.saturating_sub(now_ms) / 1000),
         site: node.counted(),
+        scrub_period_s: node.store.scrub_period().await.ok().map(|period| period.as_secs()),
         has_hold: node.store.hold().await.ok().map(|hold| hold.is_some()),
         other_sites: if raft.leads { other_sites(node).await } else { Vec::new() },
         drive_operations: node

@@ -1,69 +1,84 @@
-//! Background work that reads and verifies every shard of this node once in the configured time, so that
-//! damage is found also in data that nobody reads.
+//! The background job that reads and verifies every shard of this node once in the configured time, so that damage is
+//! found also in data that nobody reads. All drives are scrubbed concurrently.
 
-use std::collections::VecDeque;
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use mucura_chunks::{ChunkError, Drive, DriveState, ShardName};
 use mucura_metadata::{Record, Version};
 use mucura_types::DriveId;
 use serde::{Deserialize, Serialize};
-use tokio::time::Instant;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use crate::shards::{Keeper, ShardRef};
-use crate::site::chunk_records::expected_on;
+use crate::shards::{DriveRef, Keeper, ShardRef};
+use crate::site::chunk_records::{PAGE, expected_on};
 use crate::site::metadata::SiteMetadata;
 use crate::site::settings::SCRUB_DAYS;
 use crate::upkeep::pace::Throttle;
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
-/// Shards that a drive lists at once.
-const PAGE: usize = 1024;
-/// The longest wait between two shards. Without it, a node with few shards would wait for days between them.
+/// The longest time between two shards of a drive. Without it, a drive with few shards would wait for days between them.
 const WAIT_MAX: Duration = Duration::from_secs(60);
-/// Time between two notes in the metadata of how far the round is.
+/// How much of a delay a drive makes up for by reading faster.
+const CATCH_UP_MAX: Duration = Duration::from_secs(3600);
+/// A pass is planned to take this share of `storage.scrub_days`, because drives fill meanwhile.
+const PLANNED_PERCENT: u64 = 90;
+/// How often the progress is saved in the metadata.
 const NOTE_PERIOD: Duration = Duration::from_secs(60);
+/// The most drives whose progress fits one note. Others begin again after a restart.
+const NOTED_DRIVES_MAX: usize = 64;
 const DAY_MS: u64 = 86_400_000;
-/// Time between two looks whether a drive is in service.
-const NO_DRIVES_PERIOD: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(crate) struct Scrub {
+    scrubber: Arc<Scrubber>,
+    pass: Option<Pass>,
+}
+
+struct Scrubber {
     metadata: Arc<SiteMetadata>,
     keeper: Arc<Keeper>,
     throttle: Throttle,
-    round: Option<Round>,
-    /// How many drives could be read at the last step.
-    usable: usize,
 }
 
-/// One round over all shards of this node.
-struct Round {
-    /// The drive that is read now. Drives with lower numbers are done.
-    drive: DriveId,
-    /// Shards of this drive that were listed and not verified yet.
-    page: VecDeque<ShardName>,
-    /// The next page of the drive's shards begins after this one.
-    after: Option<ShardName>,
-    /// Whether the drive has listed its last page.
-    is_listed: bool,
-    /// How many shards the node had when the round began.
-    shards: u64,
-    /// Time between two shards. None if an operator asked for the round: then it goes as fast as the drives
-    /// and the clients allow.
-    pace: Option<Duration>,
+/// One pass over all shards of this node.
+struct Pass {
+    /// A pass that an operator has started goes as fast as the drives and the clients allow.
+    is_paced: bool,
+    cursors: Arc<Mutex<Cursors>>,
+    /// The drives that have had a task in this pass.
+    started: BTreeSet<DriveId>,
+    tasks: JoinSet<()>,
     begun: Instant,
-    verified: u64,
-    /// When the metadata was last told how far the round is.
     noted: Instant,
 }
 
-/// What a node notes in the metadata, to continue from there after a restart.
+/// How far a pass is. The node saves this in the metadata, to continue from there after a restart.
+#[derive(Clone, Default, Serialize, Deserialize)]
+struct Cursors {
+    drives: BTreeMap<DriveId, Cursor>,
+    verified: u64,
+}
+
+#[derive(Clone, Copy, Serialize, Deserialize)]
+enum Cursor {
+    After(ShardRef),
+    Done,
+}
+
+impl Record for Cursors {
+    const NAME: &str = "scrub cursors";
+    const VERSIONS: &[Version<Self>] = &[Version::current(1)];
+}
+
+/// What a node saves when it has finished a pass.
 #[derive(Default, Serialize, Deserialize)]
 struct Note {
-    /// When a round was last finished, milliseconds since 1970.
+    /// Milliseconds since 1970.
     completed_ms: Option<u64>,
-    /// How far the present round is.
+    /// Only releases before 0.14.0 write this. They scrubbed one drive after another.
     place: Option<Place>,
 }
 
@@ -83,50 +98,42 @@ struct Place {
 
 impl Scrub {
     pub(crate) fn new(metadata: Arc<SiteMetadata>, keeper: Arc<Keeper>, throttle: Throttle) -> Self {
-        Self { metadata, keeper, throttle, round: None, usable: 0 }
+        Self { scrubber: Arc::new(Scrubber { metadata, keeper, throttle }), pass: None }
     }
 
-    /// Begins a round, or continues the one that the node was in when it stopped. A round that an operator
-    /// asked for always begins at the first shard.
-    async fn begin(&self, run: &WorkRun) -> Round {
-        let noted: Option<Note> = self.metadata.noted_or_anew(&self.note_name()).await.ok().flatten();
-        let note = noted.unwrap_or_default();
+    /// Begins a pass, or continues the one that the node was in when it stopped. A pass that an operator asked for always
+    /// begins at the first shard.
+    async fn begin(&self, run: &WorkRun) -> Pass {
+        let metadata = &self.scrubber.metadata;
+        let note: Note = metadata.noted_or_anew(&self.note_name()).await.ok().flatten().unwrap_or_default();
         note.completed_ms.into_iter().for_each(|at_ms| run.completed(at_ms));
-        let place = note.place.filter(|_| !run.is_requested());
-        let shards: u64 = self.keeper.health().await.iter().map(|drive| drive.shards).sum();
-        let verified = place.as_ref().map_or(0, |place| place.verified);
-        run.begin("shards", verified, Some(shards));
-
-        let pace = self.pace(shards).await;
-        Round {
-            drive: place.as_ref().map_or(DriveId(0), |place| place.drive),
-            page: VecDeque::new(),
-            after: place.map(|place| place.after.into()),
-            is_listed: false,
-            shards,
-            pace: (!run.is_requested()).then_some(pace),
-            begun: Instant::now(),
-            verified,
-            noted: Instant::now(),
-        }
+        let saved = metadata.noted_or_anew(&self.cursors_name()).await.ok().flatten().or_else(|| {
+            let Place { drive, after, verified } = note.place?;
+            let done = self.scrubber.keeper.numbers().into_iter().filter(|other| *other < drive);
+            let drives =
+                done.map(|other| (other, Cursor::Done)).chain([(drive, Cursor::After(after))]).collect();
+            Some(Cursors { drives, verified })
+        });
+        let cursors = saved.filter(|_| !run.is_requested()).unwrap_or_default();
+        run.begin("shards", cursors.verified, Some(0));
+        let (is_paced, now) = (!run.is_requested(), Instant::now());
+        let cursors = Arc::new(Mutex::new(cursors));
+        Pass { is_paced, cursors, started: BTreeSet::new(), tasks: JoinSet::new(), begun: now, noted: now }
     }
 
-    /// The time between two shards with which a node that has so many verifies all of them in the time that the site sets.
-    async fn pace(&self, shards: u64) -> Duration {
-        let days = self.metadata.settings().await.unwrap_or_default().get(&SCRUB_DAYS);
-        Duration::from_millis(days.saturating_mul(DAY_MS) / shards.max(1)).min(WAIT_MAX)
-    }
-
-    /// Notes how far the round is. If a note is lost, some shards are verified twice after a restart.
-    async fn note(&self, note: Note) {
-        if let Err(error) = self.metadata.note(&self.note_name(), &note).await {
+    /// If a note is lost, some shards are verified twice after a restart.
+    async fn save(&self, name: String, note: &(impl Record + Sync)) {
+        if let Err(error) = self.scrubber.metadata.note(&name, note).await {
             tracing::debug!(%error, "save the progress of scrub");
         }
     }
 
-    /// Names the note after the node, as each node has a round of its own.
     fn note_name(&self) -> String {
-        format!("scrub of node {}", self.metadata.node)
+        format!("scrub of node {}", self.scrubber.metadata.node)
+    }
+
+    fn cursors_name(&self) -> String {
+        format!("scrub cursors of node {}", self.scrubber.metadata.node)
     }
 }
 
@@ -135,91 +142,112 @@ impl Work for Scrub {
         WorkKind { name: "scrub", runs_on: RunsOn::EveryNode, pausing: Pausing::Allowed, rest_max: WAIT_MAX };
 
     async fn step(&mut self, run: &WorkRun) -> Result<Next, StepFailed> {
-        let drives = self.keeper.drives();
-        let usable =
-            drives.iter().filter(|drive| !matches!(drive.state(), DriveState::Failed { .. })).count();
-        if usable == 0 {
-            self.round = None;
-            return Ok(Next::after(NO_DRIVES_PERIOD));
+        let mut drives = self.scrubber.keeper.drives();
+        drives.retain(|drive| !matches!(drive.state(), DriveState::Failed { .. }));
+        if drives.is_empty() {
+            self.pass = None;
+            return Ok(Next::after(POLL_INTERVAL));
         }
-        let is_ordered = run.is_requested() || self.round.as_ref().is_some_and(|round| round.pace.is_none());
-        if std::mem::replace(&mut self.usable, usable) != usable && !is_ordered {
-            // A node opens its drives one after another. A round that began before the last is there would have
-            // the pace of too few shards, and would miss the drive on which the last round stopped.
-            self.round = None;
-            return Ok(Next::after(WAIT_MAX));
-        }
-        let Some(mut round) = self.round.take().filter(|_| !run.is_requested()) else {
-            let round = self.round.insert(self.begin(run).await);
-            return Ok(round.next(Duration::ZERO));
+        let mut pass = match self.pass.take().filter(|_| !run.is_requested()) {
+            Some(pass) => pass,
+            None => self.begin(run).await,
         };
-        let Some((drive, shard)) = round.shard(&self.keeper).await else {
-            if round.pace.is_none() {
-                tracing::info!(seconds = round.begun.elapsed().as_secs_f64(), "scrub finished");
+        // A node opens its drives at different times.
+        for drive in drives.into_iter().filter(|drive| pass.started.insert(drive.identity().drive)) {
+            run.expect(drive.shards());
+            let (scrubber, cursors, run, is_paced) =
+                (self.scrubber.clone(), pass.cursors.clone(), run.clone(), pass.is_paced);
+            pass.tasks.spawn(async move { scrubber.scrub_drive(drive, &cursors, is_paced, &run).await });
+        }
+        while let Ok(Some(ended)) = timeout(POLL_INTERVAL / 4, pass.tasks.join_next()).await {
+            ended?;
+        }
+        if pass.tasks.is_empty() {
+            if !pass.is_paced {
+                tracing::info!(seconds = pass.begun.elapsed().as_secs_f64(), "scrub finished");
             }
-            let now_ms = self.metadata.clock.now_ms();
+            let now_ms = self.scrubber.metadata.clock.now_ms();
             run.completed(now_ms);
-            self.note(Note { completed_ms: Some(now_ms), place: None }).await;
+            self.save(self.note_name(), &Note { completed_ms: Some(now_ms), place: None }).await;
+            self.save(self.cursors_name(), &Cursors::default()).await;
             return Ok(Next::after(WAIT_MAX));
+        }
+        if pass.noted.elapsed() >= NOTE_PERIOD {
+            let mut cursors = pass.cursors.lock().unwrap_or_else(PoisonError::into_inner).clone();
+            cursors.drives = cursors.drives.into_iter().take(NOTED_DRIVES_MAX).collect();
+            self.save(self.cursors_name(), &cursors).await;
+            pass.noted = Instant::now();
+        }
+        let pause = if pass.is_paced { POLL_INTERVAL } else { Duration::ZERO };
+        self.pass = Some(pass);
+        Ok(Next::More(Instant::now() + pause))
+    }
+}
+
+/// When the shard after one that was due at `due` is due. The time to read a shard is part of the interval.
+fn next_due(due: Instant, days: u64, shards: u64) -> Instant {
+    let interval_ms = days.saturating_mul(DAY_MS / 100 * PLANNED_PERCENT) / shards.max(1);
+    let earliest = Instant::now().checked_sub(CATCH_UP_MAX).unwrap_or(due);
+    due.max(earliest) + Duration::from_millis(interval_ms).min(WAIT_MAX)
+}
+
+impl Scrubber {
+    /// Verifies the shards of a drive from its cursor on.
+    async fn scrub_drive(&self, drive: Drive, cursors: &Mutex<Cursors>, is_paced: bool, run: &WorkRun) {
+        let id = drive.identity().drive;
+        let cursors = || cursors.lock().unwrap_or_else(PoisonError::into_inner);
+
+        // The task must not keep the files of a failed drive open while it waits.
+        let reference = DriveRef { drive: id, store: drive.identity().store };
+        drop(drive);
+        if is_paced {
+            // Otherwise a pass could end before the node has opened its other drives.
+            sleep(WAIT_MAX).await;
+        }
+        let cursor = cursors().drives.get(&id).copied();
+        let mut after = match cursor {
+            Some(Cursor::Done) => return,
+            Some(Cursor::After(shard)) => Some(shard.into()),
+            None => None,
         };
-        let begun = Instant::now();
-        self.scrub_shard(&drive, shard).await;
-        let rest = self.throttle.rest_for_clients(begun.elapsed(), run).await;
-        run.advance(1);
-        round.verified += 1;
-        if round.pace.is_some() && round.noted.elapsed() >= NOTE_PERIOD {
-            let place =
-                Place { drive: drive.identity().drive, after: shard.into(), verified: round.verified };
-            self.note(Note { completed_ms: run.completed_ms(), place: Some(place) }).await;
-            round.noted = Instant::now();
-            round.pace = Some(self.pace(round.shards).await);
-        }
-        let next = round.next(rest);
-        self.round = Some(round);
-        Ok(next)
-    }
-}
-
-impl Round {
-    fn next(&self, rest: Duration) -> Next {
-        Next::More(Instant::now() + self.pace.unwrap_or_default().max(rest))
-    }
-
-    /// Returns the next shard to verify, and its drive; none if the round is over.
-    async fn shard(&mut self, keeper: &Keeper) -> Option<(Drive, ShardName)> {
+        let (mut due, mut page) = (Instant::now(), VecDeque::new());
         loop {
-            let drive = keeper.drives().into_iter().find(|drive| drive.identity().drive >= self.drive)?;
-            let id = drive.identity().drive;
-            if id != self.drive {
-                self.begin_drive(id);
+            if due > Instant::now() {
+                sleep_until(due).await;
             }
-            let is_done = self.page.is_empty() && self.is_listed;
-            if is_done || matches!(drive.state(), DriveState::Failed { .. }) {
-                self.begin_drive(DriveId(id.0.checked_add(1)?));
-                continue;
-            }
-            if let Some(shard) = self.page.pop_front() {
-                return Some((drive, shard));
-            }
-            match drive.list(self.after, PAGE).await {
-                Ok(page) => {
-                    self.page = page.shards.into();
-                    self.is_listed = page.next.is_none();
-                    self.after = page.next;
+            let Ok(drive) = self.keeper.drive(reference) else { return };
+            let Some(shard) = page.pop_front() else {
+                let Ok(listed) = drive.list(after, PAGE).await else { return };
+                if listed.shards.is_empty() && listed.next.is_none() {
+                    cursors().drives.insert(id, Cursor::Done);
+                    return;
                 }
-                Err(_) => self.is_listed = true,
+                (after, page) = (listed.next.or(listed.shards.last().copied()), listed.shards.into());
+                continue;
+            };
+            let begun = Instant::now();
+            self.scrub_shard(&drive, shard).await;
+            run.advance(1);
+            {
+                let mut cursors = cursors();
+                cursors.drives.insert(id, Cursor::After(shard.into()));
+                cursors.verified += 1;
+            }
+            let (rest, shards) = (self.throttle.rest_for_clients(begun.elapsed(), run).await, drive.shards());
+            drop(drive);
+            if is_paced {
+                due = next_due(
+                    due,
+                    self.metadata.settings().await.unwrap_or_default().get(&SCRUB_DAYS),
+                    shards,
+                );
+            }
+            if !rest.is_zero() {
+                sleep(rest).await;
             }
         }
     }
 
-    fn begin_drive(&mut self, drive: DriveId) {
-        self.drive = drive;
-        self.page.clear();
-        (self.after, self.is_listed) = (None, false);
-    }
-}
-
-impl Scrub {
     async fn scrub_shard(&self, drive: &Drive, shard: ShardName) {
         let Err(error) = drive.verify(shard).await else { return };
         let id = drive.identity().drive;
@@ -238,5 +266,22 @@ impl Scrub {
             }
             other => tracing::info!(drive = %id, error = %other, "scrub a shard"),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_pass_ends_in_time_although_reading_takes_most_of_it() {
+        let (begun, shards) = (Instant::now(), 2_000);
+        let mut due = begun;
+        for shard in 0..shards {
+            sleep_until(due).await;
+            sleep(Duration::from_secs(if shard % 100 == 0 { 600 } else { 30 })).await;
+            due = next_due(due, 1, shards);
+        }
+        assert!((20..24).contains(&(begun.elapsed().as_secs() / 3600)), "{:?}", begun.elapsed());
     }
 }
