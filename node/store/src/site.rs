@@ -2,6 +2,7 @@
 
 pub(crate) mod backends;
 pub(crate) mod chunk_records;
+pub(crate) mod chunk_sets;
 pub(crate) mod classes;
 pub(crate) mod clock;
 pub(crate) mod drives;

@@ -33,7 +33,7 @@ impl SiteMetadata {
         after: Option<ChunkId>,
     ) -> Result<ChunkRows, StoreError> {
         let metadata = self.clone();
-        self.read(move |view| {
+        self.scan(move |view| {
             let topology = metadata.topology.of(view)?;
             ChunkRows::new(view, topology, chunks_from(view, after, PAGE)?)
         })
@@ -62,7 +62,7 @@ impl SiteMetadata {
         after: Option<ChunkId>,
     ) -> Result<ChunkRows, StoreError> {
         let metadata = self.clone();
-        self.read(move |view| {
+        self.scan(move |view| {
             let mut chunks = Vec::new();
             for id in chunks_at_risk(view, after, PAGE)? {
                 chunks.extend(chunk(view, id)?.map(|record| (id, record)));
@@ -143,6 +143,11 @@ impl ChunkRows {
             deleted.extend(garbage_of_write(view, id.write)?.map(|_| *id));
         }
         Ok(Self { topology, chunks, deleted })
+    }
+
+    /// The chunks that are not known to be deleted.
+    pub(crate) fn live(&self) -> impl Iterator<Item = &(ChunkId, ChunkRecord)> {
+        self.chunks.iter().filter(|(chunk, _)| !self.deleted.contains(chunk))
     }
 
     /// The chunk behind which the next page begins; none if this is the last page.

@@ -6,14 +6,15 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use mucura_chunks::default_reserve;
 use mucura_metadata::placement::DEFAULT_POOL;
-use mucura_metadata::{ChunkRecord, DriveRecord, Rejection, nodes};
-use mucura_types::{ChunkId, DriveId, NodeId, Profile, StoreId};
+use mucura_metadata::{DriveRecord, Rejection, nodes};
+use mucura_types::{DriveId, NodeId, Profile, StoreId};
 use tokio::time::Instant;
 
 use crate::error::StoreError;
 use crate::shards::ShardRef;
+use crate::site::chunk_sets::{ChunkSet, ChunkSets};
 use crate::site::drives::weight_of;
-use crate::site::safety::shard_bytes;
+
 use crate::site::settings::SettingError;
 use crate::site::survey::Survey;
 use crate::site::topology::Topology;
@@ -142,8 +143,13 @@ impl Survey {
                 unsuitable: wanted.filter(|wanted| *wanted != profile),
                 ..Plan::default()
             };
-            let mut moves = Moves { plan, after, damage: self.damage().await?, ..Moves::default() };
-            self.metadata.each_chunk(|chunk, record, _| moves.add(chunk, record, &before)).await?;
+            let damage = self.damage().await?;
+            let (mut moves, mut sets) = (Moves { plan, ..Moves::default() }, ChunkSets::new(&after, &damage));
+            let mut add = |set: ChunkSet| moves.add(&set, &before, &after, &damage);
+            self.metadata
+                .each_chunk(|chunk, record, _| sets.add(chunk, record).into_iter().for_each(&mut add))
+                .await?;
+            sets.finish().for_each(add);
 
             let Moves { mut plan, read, freed, written, exposed, .. } = moves;
             plan.endangered_by_rack =
@@ -227,11 +233,9 @@ impl Change {
 }
 
 /// A plan while chunks are added to it.
-#[derive(Default)]
+#[derive(Debug, Default, PartialEq, Eq)]
 struct Moves {
     plan: Plan,
-    after: Topology,
-    damage: Damage,
     /// For each profile: whether any chunk depends on one rack now, and how many would afterwards.
     exposed: BTreeMap<Profile, (bool, u64)>,
     /// How many bytes each drive gives away, reads, and gets.
@@ -241,19 +245,20 @@ struct Moves {
 }
 
 impl Moves {
-    fn add(&mut self, chunk: ChunkId, record: &ChunkRecord, before: &Topology) {
-        let Self { plan, after, damage, exposed, freed, read, written } = self;
+    fn add(&mut self, set: &ChunkSet, before: &Topology, after: &Topology, damage: &Damage) {
+        let Self { plan, exposed, freed, read, written } = self;
+        let &ChunkSet { chunk, ref record, count, shard_bytes: len } = set;
         if !before.tables.contains_key(&record.table) {
             // The chunk was placed by a table that is newer than this plan.
             return;
         }
-        let (homes, len) = (after.destination(chunk, record), shard_bytes(record));
+        let homes = after.destination(chunk, record);
         let readable = damage.places_of(chunk, record, after);
         for (position, home) in (0..).zip(homes) {
             let from = after.location(chunk, record, usize::from(position)).map(|target| target.drive);
             let from = from.filter(|_| !damage.shards.contains(&ShardRef { chunk, position }));
             if from != Some(*home) {
-                (plan.shards, plan.bytes) = (plan.shards + 1, plan.bytes + len);
+                (plan.shards, plan.bytes) = (plan.shards + count, plan.bytes + len);
                 *written.entry(*home).or_default() += len;
                 from.into_iter().for_each(|drive| *freed.entry(drive).or_default() += len);
                 // A shard that cannot be copied is computed from k others.
@@ -268,12 +273,42 @@ impl Moves {
         // A shard is copied before its old place is given up, so a chunk has the fewest shards at the beginning.
         let spare = readable.len().checked_sub(record.profile.data());
         plan.least_spare = plan.least_spare.into_iter().chain([spare.unwrap_or(0)]).min();
-        plan.unreadable += u64::from(spare.is_none());
+        plan.unreadable +=
+            count * u64::from(spare.is_none() && !damage.may_be_readable(chunk, record, &readable, after));
         let was_safe = !before.weakness(before.mapped(chunk, record)).is_serious(record.profile);
-        plan.endangered += u64::from(was_safe && after.weakness(homes).is_serious(record.profile));
+        plan.endangered += count * u64::from(was_safe && after.weakness(homes).is_serious(record.profile));
         let (now, afterwards) = exposed.entry(record.profile).or_default();
         *now |= before.depends_on_a_rack(before.destination(chunk, record), record.profile);
-        *afterwards += u64::from(after.depends_on_a_rack(homes, record.profile));
-        plan.crowded += u64::from(BTreeSet::from_iter(homes).len() < homes.len());
+        *afterwards += count * u64::from(after.depends_on_a_rack(homes, record.profile));
+        plan.crowded += count * u64::from(BTreeSet::from_iter(homes).len() < homes.len());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::site::chunk_sets::tests::{gathered, troubled_site};
+
+    fn planned(sets: impl IntoIterator<Item = ChunkSet>, topology: &Topology, damage: &Damage) -> Moves {
+        let mut moves = Moves::default();
+        sets.into_iter().for_each(|set| moves.add(&set, topology, topology, damage));
+        moves
+    }
+
+    #[test]
+    fn a_plan_by_groups_equals_one_chunk_by_chunk() {
+        let (topology, damage, chunks) = troubled_site();
+        let singly =
+            planned(chunks.iter().map(|(chunk, record)| ChunkSet::of(*chunk, record)), &topology, &damage);
+        assert!(singly.plan.shards > 1000 && singly.plan.unreadable > 0);
+        assert_eq!(planned(gathered(&topology, &damage, &chunks), &topology, &damage), singly);
+    }
+
+    #[test]
+    fn drives_that_are_not_compared_yet_do_not_make_chunks_unreadable() {
+        let (topology, _, chunks) = troubled_site();
+        let all: BTreeSet<DriveId> = topology.drives.keys().copied().collect();
+        let damage = Damage { drives: all.clone(), unchecked: all, ..Damage::default() };
+        assert_eq!(planned(gathered(&topology, &damage, &chunks), &topology, &damage).plan.unreadable, 0);
     }
 }

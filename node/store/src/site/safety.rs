@@ -3,20 +3,22 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use mucura_chunks::ChunkLayout;
-use mucura_metadata::ChunkRecord;
 use mucura_types::{ChunkId, DriveId};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use crate::error::StoreError;
 use crate::site::chunk_records::ChunkRows;
+use crate::site::chunk_sets::{ChunkSet, ChunkSets};
 use crate::site::survey::Survey;
 use crate::site::topology::Topology;
 use crate::site::unreadable::Damage;
 
-/// How long a count of all chunks is used while nothing fails and no drive comes or goes.
+/// How long a count of all chunks is used at least while nothing fails and no drive comes or goes. A large site uses it
+/// for a hundred times as long as it took.
 const COUNT_PERIOD: Duration = Duration::from_secs(600);
+/// The same while the number of shards stays the same.
+const IDLE_COUNT_PERIOD: Duration = Duration::from_secs(86_400);
 /// How long one caller counts. On a large site the next caller goes on from there, so that none waits for minutes.
 const TURN: Duration = Duration::from_secs(4);
 
@@ -54,6 +56,8 @@ pub(crate) struct Counts {
 struct Count {
     epoch: u64,
     damage: Damage,
+    /// How many shards the drives reported.
+    shards: u64,
     safety: DataSafety,
     /// The last chunk that was counted, and when.
     after: Option<ChunkId>,
@@ -62,10 +66,11 @@ struct Count {
 }
 
 impl Count {
-    fn new(epoch: u64, damage: Damage) -> Self {
+    fn new(epoch: u64, damage: Damage, shards: u64) -> Self {
         Self {
             epoch,
             damage,
+            shards,
             safety: DataSafety::default(),
             after: None,
             at: Instant::now(),
@@ -75,9 +80,43 @@ impl Count {
 
     /// Whether the count still holds, but for chunks that were written or displaced since. While something is wrong, a site of many
     /// chunks counts again after ten times as long as it took.
-    fn holds(&self, epoch: u64, damage: &Damage) -> bool {
-        let period = if self.is_calm() { COUNT_PERIOD } else { Duration::ZERO };
+    fn holds(&self, epoch: u64, damage: &Damage, shards: u64) -> bool {
+        let period = match self.is_calm() {
+            true if self.shards == shards => IDLE_COUNT_PERIOD,
+            true => COUNT_PERIOD.max(self.took * 100),
+            false => Duration::ZERO,
+        };
         self.epoch == epoch && self.damage == *damage && self.at.elapsed() < period.max(self.took * 10)
+    }
+
+    /// Counts pages until the last one, a change of the drives, or `until`.
+    async fn go_on<F>(
+        &mut self,
+        until: Instant,
+        page: impl Fn(Option<ChunkId>) -> F,
+    ) -> Result<(), StoreError>
+    where
+        F: Future<Output = Result<ChunkRows, StoreError>>,
+    {
+        let begun = Instant::now();
+        let mut rows = page(self.after).await?;
+        let topology = rows.topology.clone();
+        let mut sets = ChunkSets::new(&topology, &self.damage);
+        let result = loop {
+            let single = rows.live().filter_map(|(chunk, record)| sets.add(*chunk, record));
+            single.for_each(|set| self.safety.add(&set, &self.damage, &topology));
+            self.after = rows.next();
+            if self.after.is_none() || Instant::now() >= until {
+                break Ok(());
+            }
+            match page(self.after).await {
+                Ok(next) if next.topology.epoch == topology.epoch => rows = next,
+                other => break other.map(drop),
+            }
+        };
+        sets.finish().for_each(|set| self.safety.add(&set, &self.damage, &topology));
+        (self.at, self.took) = (Instant::now(), self.took + begun.elapsed());
+        result
     }
 
     fn is_calm(&self) -> bool {
@@ -96,22 +135,19 @@ impl Counts {
     /// Goes on counting pages, if the last count does not hold, until all are counted or the time is over. Gives what is known then.
     async fn update<F>(
         &mut self,
-        (epoch, damage): (u64, &Damage),
+        (epoch, damage, shards): (u64, &Damage, u64),
         until: Instant,
         page: impl Fn(Option<ChunkId>) -> F,
     ) -> Result<DataSafety, StoreError>
     where
         F: Future<Output = Result<ChunkRows, StoreError>>,
     {
-        let mut is_due = !self.last.as_ref().is_some_and(|last| last.holds(epoch, damage));
+        let mut is_due = !self.last.as_ref().is_some_and(|last| last.holds(epoch, damage, shards));
         // A count that has begun goes on to its end: with a drive that comes and goes, none would ever finish otherwise.
         self.next.take_if(|_| !is_due);
         while is_due && Instant::now() < until {
-            let (count, begun) =
-                (self.next.get_or_insert_with(|| Count::new(epoch, damage.clone())), Instant::now());
-            let rows = page(count.after).await?;
-            count.safety.add_page(&rows, &count.damage);
-            (count.after, count.at, count.took) = (rows.next(), Instant::now(), count.took + begun.elapsed());
+            let count = self.next.get_or_insert_with(|| Count::new(epoch, damage.clone(), shards));
+            count.go_on(until, &page).await?;
             if count.after.is_none() {
                 is_due = !count.covers(epoch, damage);
                 self.last = self.next.take();
@@ -129,19 +165,15 @@ impl Counts {
     }
 }
 
-/// The length of each shard of a chunk.
-pub(crate) fn shard_bytes(record: &ChunkRecord) -> u64 {
-    ChunkLayout::new(u64::from(record.len), record.profile).map_or(0, |layout| layout.shard_len())
-}
-
 impl DataSafety {
     fn add_page(&mut self, rows: &ChunkRows, damage: &Damage) {
-        for (chunk, record) in rows.chunks.iter().filter(|(chunk, _)| !rows.deleted.contains(chunk)) {
-            self.add(*chunk, record, damage, &rows.topology);
+        for (chunk, record) in rows.live() {
+            self.add(&ChunkSet::of(*chunk, record), damage, &rows.topology);
         }
     }
 
-    fn add(&mut self, chunk: ChunkId, record: &ChunkRecord, damage: &Damage, topology: &Topology) {
+    fn add(&mut self, set: &ChunkSet, damage: &Damage, topology: &Topology) {
+        let &ChunkSet { chunk, ref record, count, shard_bytes } = set;
         let places = &damage.places_of(chunk, record, topology)[..];
         let is_settled = |&(position, home): &(usize, &DriveId)| {
             record.location(position, topology.mapped(chunk, record)) == Some(*home)
@@ -149,18 +181,18 @@ impl DataSafety {
                 && topology.drives.get(home).is_some_and(|drive| !drive.leaves)
         };
         let waiting = topology.destination(chunk, record).iter().enumerate().filter(|home| !is_settled(home));
-        self.bytes_waiting += waiting.count() as u64 * shard_bytes(record);
+        self.bytes_waiting += waiting.count() as u64 * shard_bytes;
         let profile = record.profile;
         let is_at_risk = places.len() < profile.shards() || topology.weakness(places).is_serious(profile);
-        self.at_risk += u64::from(is_at_risk);
+        self.at_risk += count * u64::from(is_at_risk);
         let Some(spare) = places.len().checked_sub(profile.data()) else {
             match damage.may_be_readable(chunk, record, places, topology) {
                 true => self.is_outdated = true,
-                false => self.unreadable += 1,
+                false => self.unreadable += count,
             }
             return;
         };
-        *self.by_spare.entry(u8::try_from(spare).unwrap_or(u8::MAX)).or_default() += 1;
+        *self.by_spare.entry(u8::try_from(spare).unwrap_or(u8::MAX)).or_default() += count;
         self.allow(places, spare, topology);
     }
 
@@ -194,7 +226,13 @@ impl Survey {
     pub(crate) async fn safety(&self, damage: Damage) -> Result<DataSafety, StoreError> {
         let (until, topology) = (Instant::now() + TURN, self.metadata.topology().await?);
         let page = |after| self.metadata.chunk_rows(after);
-        let mut safety = self.counted.lock().await.update((topology.epoch, &damage), until, page).await?;
+        let shards = topology
+            .targets()
+            .filter_map(|target| self.health.health(target))
+            .map(|drive| drive.shards)
+            .sum();
+        let mut safety =
+            self.counted.lock().await.update((topology.epoch, &damage, shards), until, page).await?;
         if damage == Damage::default() && safety.at_risk == 0 {
             // Since the count, chunks were written and shards handed off.
             let displaced = self.count_displaced().await?;
@@ -234,10 +272,12 @@ impl Survey {
 mod tests {
     use std::sync::Arc;
 
+    use mucura_metadata::ChunkRecord;
     use mucura_types::{Profile, TableId};
 
     use super::*;
     use crate::site::chunk_records::PAGE;
+    use crate::site::chunk_sets::tests::{gathered, troubled_site};
 
     #[tokio::test(start_paused = true)]
     async fn a_long_count_takes_several_turns_and_says_until_then_that_it_is_not_finished() {
@@ -260,11 +300,23 @@ mod tests {
             [(1, true), (1, true), (1, false), (2, true), (3, true), (3, true), (3, true), (3, false)]
         {
             let until = Instant::now() + TURN;
-            let safety = counts.update((epoch, &damage), until, &page).await.unwrap();
+            let safety = counts.update((epoch, &damage, 0), until, &page).await.unwrap();
             assert!(Instant::now() <= until && safety.at_risk > 0);
             assert_eq!(safety.is_outdated, is_outdated);
             assert!(is_outdated || safety.unreadable == u64::from(chunks), "each chunk counts once");
         }
+    }
+
+    #[test]
+    fn a_count_by_groups_equals_one_chunk_by_chunk() {
+        let (topology, damage, chunks) = troubled_site();
+        let (mut singly, mut by_groups) = (DataSafety::default(), DataSafety::default());
+        chunks
+            .iter()
+            .for_each(|(chunk, record)| singly.add(&ChunkSet::of(*chunk, record), &damage, &topology));
+        gathered(&topology, &damage, &chunks).iter().for_each(|set| by_groups.add(set, &damage, &topology));
+        assert!(singly.at_risk > 1000 && singly.unreadable > 0 && singly.bytes_waiting > 0);
+        assert_eq!(by_groups, singly);
     }
 
     #[test]
