@@ -1,10 +1,11 @@
 //! Background work of the leader that removes garbage: shards that nothing refers to any more, and the rows
 //! that list them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use futures_util::stream::{self, StreamExt};
 use mucura_metadata::hold::hold;
 use mucura_metadata::{
@@ -12,24 +13,26 @@ use mucura_metadata::{
     chunks_of_write, garbage, site_clock,
 };
 use mucura_types::{HybridTime, Timestamp, WriteId};
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::error::StoreError;
-use crate::shards::{ShardClient, ShardRef};
+use crate::shards::{ShardClient, ShardFault, ShardRef};
 use crate::site::chunk_records::{due_before, is_held};
 use crate::site::health::HealthBoard;
 use crate::site::metadata::SiteMetadata;
-use crate::site::topology::Target;
+use crate::site::topology::{Target, Topology};
 use crate::upkeep::pace::Throttle;
 use crate::work::{Bell, Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
 /// Time between two looks for garbage. Ringing the bell of this job begins one at once.
 const PERIOD: Duration = Duration::from_secs(2);
 pub(super) const HELD_PERIOD_MAX: Duration = Duration::from_secs(600);
-/// Garbage items that one read of the metadata returns at most.
+/// The fewest and the most garbage items of a page. It grows with the site, so that all drives have enough to do.
 const PAGE: usize = 256;
-/// Garbage items that are removed side by side.
-const AT_ONCE: usize = 16;
+const PAGE_MAX: usize = 16_384;
+const ITEMS_PER_DRIVE: usize = 16;
+const SHARDS_PER_CALL: usize = 32;
+const COMMANDS_AT_ONCE: usize = 256;
 /// The longest rest after a look that left garbage behind, because its shards are on drives that do not
 /// answer.
 const REST_MAX: Duration = Duration::from_secs(20);
@@ -86,20 +89,50 @@ impl Work for CollectGarbage {
     }
 }
 
-/// A page of the garbage that is due and not held, and the item after which the next page begins.
+/// A page of the garbage that is due and not held.
+#[derive(Default)]
+struct DuePage {
+    items: Vec<GarbageItem>,
+    /// The shards on each drive, each with the index of its item.
+    shards: BTreeMap<Target, Vec<(usize, ShardRef)>>,
+    /// The item after which the next page begins.
+    last: Option<GarbageItem>,
+}
+
 fn due_page(
     view: &dyn View,
+    topology: &Topology,
     class: GarbageClass,
     after: Option<GarbageItem>,
     before: HybridTime,
-) -> Result<(Vec<GarbageItem>, Option<GarbageItem>), ExecuteError> {
-    let (items, hold, mut due) = (garbage(view, class, after, before, PAGE)?, hold(view)?, Vec::new());
-    for item in &items {
-        if !item.garbage.chunks().map_or(Ok(false), |write| is_held(view, hold.as_ref(), write))? {
-            due.push(*item);
+) -> Result<DuePage, ExecuteError> {
+    let size = (ITEMS_PER_DRIVE * topology.drives.len()).clamp(PAGE, PAGE_MAX);
+    let (items, hold) = (garbage(view, class, after, before, size)?, hold(view)?);
+    let (mut page, mut chunks) = (DuePage { last: items.get(size - 1).copied(), ..DuePage::default() }, 0);
+    for item in items {
+        if let Some(write) = item.garbage.chunks() {
+            if is_held(view, hold.as_ref(), write)? {
+                continue;
+            }
+            for (chunk, record) in chunks_of_write(view, write)? {
+                chunks += 1;
+                for position in 0..record.profile.data + record.profile.parity {
+                    if let Some(target) = topology.location(chunk, &record, usize::from(position)) {
+                        page.shards
+                            .entry(target)
+                            .or_default()
+                            .push((page.items.len(), ShardRef { chunk, position }));
+                    }
+                }
+            }
+        }
+        page.items.push(item);
+        if chunks >= size {
+            page.last = Some(item);
+            break;
         }
     }
-    Ok((due, items.get(PAGE - 1).copied()))
+    Ok(page)
 }
 
 impl CollectGarbage {
@@ -118,27 +151,34 @@ impl CollectGarbage {
         loop {
             // An operator may have decided meanwhile to keep it for longer.
             let before = due_before(class, settled, &self.metadata.settings().await?);
-            let (items, last) = self.metadata.read(move |view| due_page(view, class, after, before)).await?;
+            let topology = self.metadata.topology.clone();
+            let page = self
+                .metadata
+                .scan(move |view| due_page(view, &*topology.of(view)?, class, after, before))
+                .await?;
+            let last = page.last;
             if after.is_none() {
-                run.expect(items.len() as u64 + self.count_garbage_behind(last, before).await?);
+                run.expect(page.items.len() as u64 + self.count_garbage_behind(last, before).await?);
             }
             let begun = Instant::now();
-            let mut collected =
-                stream::iter(items).map(|item| self.collect_item(item)).buffer_unordered(AT_ONCE);
-            while let Some(is_gone) = collected.next().await {
-                run.advance(1);
-                match is_gone? {
-                    true => run.count("remove_garbage"),
-                    false => left += 1,
-                }
-            }
+            let (gone, left_here) = self.remove_page(page).await;
+            left += u32::try_from(left_here).unwrap_or(u32::MAX);
+            run.advance(left_here as u64);
+            // While a drive is full, clients need the space more than the speed.
+            let rests = last.is_some()
+                && self.metadata.topology().await?.targets().all(|target| self.health.writable(target));
+            let rest = if rests {
+                self.throttle.rest_for_clients(begun.elapsed(), run).await
+            } else {
+                Duration::ZERO
+            };
+            // The records are deleted while the drives rest.
+            let resume_at = Instant::now() + rest;
+            self.forget_all(gone, run).await?;
+            sleep_until(resume_at).await;
             match last {
                 Some(last) => after = Some(last),
                 None => return Ok(left),
-            }
-            // While a drive is full, clients need the space more than the speed.
-            if self.metadata.topology().await?.targets().all(|target| self.health.writable(target)) {
-                tokio::time::sleep(self.throttle.rest_for_clients(begun.elapsed(), run).await).await;
             }
         }
     }
@@ -173,11 +213,28 @@ impl CollectGarbage {
         Ok(())
     }
 
-    /// Removes the shards of an item, and its row once all of them are gone. Returns whether they are.
-    async fn collect_item(&self, item: GarbageItem) -> Result<bool, StoreError> {
-        if !self.remove_shards(item).await? {
-            return Ok(false);
+    /// Removes the shards of items from all drives at once. Returns the items whose shards are all gone, and how many
+    /// are left.
+    async fn remove_page(&self, page: DuePage) -> (Vec<GarbageItem>, usize) {
+        let removals = page.shards.into_iter().map(|(target, shards)| self.remove_shards(target, shards));
+        let left: BTreeSet<usize> = join_all(removals).await.into_iter().flatten().collect();
+        let gone = page.items.into_iter().enumerate().filter(|(index, _)| !left.contains(index));
+        (gone.map(|(_, item)| item).collect(), left.len())
+    }
+
+    async fn forget_all(&self, items: Vec<GarbageItem>, run: &WorkRun) -> Result<(), StoreError> {
+        let gone: Vec<_> = items.into_iter().map(|item| self.forget(item)).collect();
+        // The leader puts commands that wait together into one log entry.
+        let mut forgotten = stream::iter(gone).buffer_unordered(COMMANDS_AT_ONCE);
+        while let Some(result) = forgotten.next().await {
+            result?;
+            run.advance(1);
+            run.count("remove_garbage");
         }
+        Ok(())
+    }
+
+    async fn forget(&self, item: GarbageItem) -> Result<(), StoreError> {
         let command = ForgetGarbage { item };
         if self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?
             == Completion::More
@@ -185,41 +242,26 @@ impl CollectGarbage {
             self.garbage.ring();
         }
         tracing::debug!(?item, "garbage removed");
-        Ok(true)
+        Ok(())
     }
 
-    /// Removes the shards of an item from every drive that answers. Returns whether all of them are gone.
-    async fn remove_shards(&self, item: GarbageItem) -> Result<bool, StoreError> {
-        let Some(write) = item.garbage.chunks() else {
-            return Ok(true);
-        };
-        let cache = self.metadata.topology.clone();
-        let by_target = self
-            .metadata
-            .read(move |view| {
-                let topology = cache.of(view)?;
-                let mut by_target: BTreeMap<Target, Vec<ShardRef>> = BTreeMap::new();
-                for (chunk, record) in chunks_of_write(view, write)? {
-                    for position in 0..record.profile.data + record.profile.parity {
-                        if let Some(target) = topology.location(chunk, &record, usize::from(position)) {
-                            by_target.entry(target).or_default().push(ShardRef { chunk, position });
-                        }
-                    }
-                }
-                Ok(by_target)
-            })
-            .await?;
-        let mut all = true;
-        for (target, shards) in by_target {
-            if !self.health.readable(target) {
-                all = false;
-                continue;
-            }
-            if let Err(fault) = self.shards.remove(target, shards, Instant::now() + REMOVE_TIMEOUT).await {
+    /// Removes shards from a drive. Returns the items of those that may be left.
+    async fn remove_shards(&self, target: Target, shards: Vec<(usize, ShardRef)>) -> Vec<usize> {
+        let (mut left, mut is_reachable) = (Vec::new(), true);
+        for batch in shards.chunks(SHARDS_PER_CALL) {
+            if is_reachable && self.health.readable(target) {
+                let names = batch.iter().map(|(_, shard)| *shard).collect();
+                // A drive of this node that hangs would not notice the deadline.
+                let removal = timeout(
+                    REMOVE_TIMEOUT,
+                    self.shards.remove(target, names, Instant::now() + REMOVE_TIMEOUT),
+                );
+                let Err(fault) = removal.await.unwrap_or(Err(ShardFault::Unreachable)) else { continue };
                 tracing::info!(drive = %target.drive, %fault, "remove garbage; retrying soon");
-                all = false;
+                is_reachable = fault == ShardFault::Busy;
             }
+            left.extend(batch.iter().map(|(item, _)| *item));
         }
-        Ok(all)
+        left
     }
 }
