@@ -1,16 +1,16 @@
-//! Starts imports, and runs their passes as a background job of the leader.
+//! Starts imports, and runs their passes as a background job. The nodes divide the buckets among themselves.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use mucura_backends::Drivers;
-use mucura_metadata::imports::ImportState;
+use mucura_metadata::imports::{ImportProgress, ImportState};
 use mucura_metadata::{Rejection, user_by_key};
 
 use mucura_store::{
-    ImportPass, ImportSecrets, Next, Pausing, ROOT_USER, RunsOn, StepFailed, Store, StoreError, Work,
-    WorkKind, WorkRun,
+    Division, IMPORT_TRANSFERS, ImportPass, ImportSecrets, Next, Pausing, ROOT_USER, RunsOn, StepFailed,
+    Store, StoreError, Work, WorkKind, WorkRun,
 };
 use mucura_types::{BucketId, S3Endpoint, UserId};
 use tokio::sync::Semaphore;
@@ -26,8 +26,8 @@ pub const IMPORT_JOB: &str = "import";
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const BUCKETS_AT_ONCE: usize = 4;
-/// Objects and parts in transfer, for all buckets together.
-const TRANSFERS_MAX: usize = 12;
+/// After the buckets were divided anew, a node starts no pass for this long, so that the former node has stopped it.
+const HANDOVER_DELAY: Duration = Duration::from_secs(3);
 /// The pause before an interrupted pass is resumed.
 const RETRY_DELAY: Duration = Duration::from_secs(5);
 pub(crate) const READ_TIMEOUT: Duration = Duration::from_secs(10);
@@ -58,7 +58,10 @@ impl Importer {
         let importer = self.clone();
         self.store.run(move || ImportJob {
             importer: importer.clone(),
-            transfers: Arc::new(Semaphore::new(TRANSFERS_MAX)),
+            transfers: Arc::new(Semaphore::new(0)),
+            transfers_max: 0,
+            division: Division::default(),
+            next_start: Instant::now(),
             tasks: JoinSet::new(),
             running: BTreeMap::new(),
             last_started: BucketId::default(),
@@ -82,7 +85,7 @@ impl Importer {
         let ImportRequest { bucket, endpoint, secrets, users, skips_policy, .. } = request;
         tracing::info!(bucket, source = %endpoint, "an operator starts a pass of an import");
         self.store.start_import((&bucket, owner), endpoint, &secrets, users, skips_policy).await?;
-        // The leader also looks by itself.
+        // The nodes also look by themselves.
         self.store.run_work(IMPORT_JOB, Instant::now() + POLL_INTERVAL).await.ok();
         Ok(())
     }
@@ -104,13 +107,54 @@ impl Importer {
 
 struct ImportJob {
     importer: Importer,
+    /// Permits for objects and parts in transfer, for all buckets together.
     transfers: Arc<Semaphore>,
+    transfers_max: usize,
+    division: Division,
+    next_start: Instant,
     tasks: JoinSet<()>,
     running: BTreeMap<BucketId, (u32, AbortHandle)>,
     last_started: BucketId,
 }
 
 impl ImportJob {
+    /// The imports that are copying, and that this node is to run.
+    async fn own_imports(&mut self) -> Result<Vec<(BucketId, ImportProgress)>, StoreError> {
+        let store = &self.importer.store;
+        let mut imports = Vec::new();
+        if store.is_leader() || !store.division(IMPORT_JOB).await?.is_empty() {
+            imports = store.imports().await?;
+            imports.retain(|(_, progress)| {
+                matches!(progress.state, ImportState::Settings | ImportState::Objects { .. })
+            });
+        }
+        if store.is_leader() {
+            store.divide(IMPORT_JOB, !imports.is_empty()).await?;
+        }
+        let before = std::mem::replace(&mut self.division, store.division(IMPORT_JOB).await?);
+        if !before.is_empty() && !self.division.is_empty() && before != self.division {
+            self.next_start = Instant::now() + HANDOVER_DELAY;
+        }
+        imports.retain(|(bucket, _)| self.division.node_of(*bucket) == Some(store.node()));
+        Ok(imports)
+    }
+
+    /// Follows the setting. Permits that are in use are withdrawn by later calls.
+    async fn limit_transfers(&mut self) -> Result<(), StoreError> {
+        let settings = self.importer.store.fresh(Instant::now() + READ_TIMEOUT).await?.settings().await?;
+        let wanted = usize::try_from(settings.get(&IMPORT_TRANSFERS)).unwrap_or(1);
+        self.transfers.add_permits(wanted.saturating_sub(self.transfers_max));
+        self.transfers_max = self.transfers_max.max(wanted);
+        if self.transfers_max > wanted
+            && let Ok(Ok(permit)) = timeout(POLL_INTERVAL, self.transfers.acquire()).await
+        {
+            permit.forget();
+            self.transfers_max -= 1;
+            self.transfers_max -= self.transfers.forget_permits(self.transfers_max - wanted);
+        }
+        Ok(())
+    }
+
     fn spawn(&mut self, id: ImportPass, run: &WorkRun) {
         let (importer, transfers, run) = (self.importer.clone(), self.transfers.clone(), run.clone());
         let task = self.tasks.spawn(async move {
@@ -132,7 +176,7 @@ impl ImportJob {
 impl Work for ImportJob {
     const KIND: WorkKind = WorkKind {
         name: IMPORT_JOB,
-        runs_on: RunsOn::Leader,
+        runs_on: RunsOn::EveryNode,
         pausing: Pausing::Allowed,
         rest_max: RETRY_DELAY,
     };
@@ -141,10 +185,7 @@ impl Work for ImportJob {
         while let Some(ended) = self.tasks.try_join_next() {
             ended.err().filter(tokio::task::JoinError::is_panic).map_or(Ok(()), Err)?;
         }
-        let mut imports = self.importer.store.imports().await?;
-        imports.retain(|(_, progress)| {
-            matches!(progress.state, ImportState::Settings | ImportState::Objects { .. })
-        });
+        let mut imports = self.own_imports().await?;
         self.running.retain(|bucket, (pass, task)| {
             let goes_on = !task.is_finished()
                 && imports.iter().any(|(id, progress)| id == bucket && progress.pass == *pass);
@@ -153,6 +194,10 @@ impl Work for ImportJob {
             }
             goes_on
         });
+        if imports.is_empty() || Instant::now() < self.next_start {
+            return Ok(Next::after(POLL_INTERVAL));
+        }
+        self.limit_transfers().await?;
         // A bucket whose source keeps failing must not keep its place for ever, so the buckets take turns.
         let first = imports.iter().position(|(id, _)| *id > self.last_started).unwrap_or(0);
         imports.rotate_left(first);

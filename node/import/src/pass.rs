@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
+use futures_util::future::{OptionFuture, join};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use mucura_metadata::imports::{self, ImportProblem, ImportSource, ImportState, Severity};
 use mucura_metadata::{
@@ -211,8 +212,12 @@ impl Pass {
     async fn copy_objects(&self, mut done: String, run: &WorkRun) -> Result<(), ImportError> {
         let mut marker: Option<Marker> = Some((done.clone(), None)).filter(|_| !done.is_empty());
         let mut histories: BTreeMap<String, Vec<ListedEntry>> = BTreeMap::new();
+        let mut listed_ahead = None;
         loop {
-            let listing = self.source.list("", marker.as_ref(), PAGE).await?;
+            let listing = match listed_ahead.take() {
+                Some(listing) => listing,
+                None => self.source.list("", marker.as_ref(), PAGE).await?,
+            };
             // The history of the marker's key may continue on the next page. Its entries need not be the last of this one.
             let open = listing.next.as_ref().and_then(|(next, _)| {
                 let named = listing.entries.iter().find(|entry| entry.key == *next);
@@ -236,12 +241,14 @@ impl Pass {
             let compared = (sizes().count() as u64, sizes().fold(0, u64::saturating_add));
             let keys: Vec<_> =
                 whole.into_iter().map(|(key, history)| self.copy_listed(key, history, run)).collect();
-            stream::iter(keys).buffer_unordered(KEYS_AT_ONCE).try_collect::<()>().await?;
+            let copying = stream::iter(keys).buffer_unordered(KEYS_AT_ONCE).try_collect::<()>();
+            let listing =
+                OptionFuture::from(marker.as_ref().map(|marker| self.source.list("", Some(marker), PAGE)));
+            let (copied, next) = join(copying, listing).await;
+            copied?;
             self.checkpoint(&done, end, compared).await?;
-            if end.is_none() {
-                return Ok(());
-            }
-            done = last;
+            let Some(next) = next else { return Ok(()) };
+            (listed_ahead, done) = (Some(next?), last);
         }
     }
 

@@ -72,12 +72,14 @@ pub use site::plan::{Change, Growth, Plan};
 pub use site::rebuilt::{HoldStatus, NamedFinding, RebuildReport};
 pub use site::removal::{Removal, RemovalError};
 pub use site::safety::DataSafety;
-pub use site::settings::{SETTINGS, Setting, SettingError, SiteSettings, Values, parse_profile};
+pub use site::settings::{
+    IMPORT_TRANSFERS, SETTINGS, Setting, SettingError, SiteSettings, Values, parse_profile,
+};
 pub use site::status::{DriveStatus, NodeStatus, RaftStatus, SiteStatus};
 pub use site::unreadable::UnreadableObject;
 pub use store::{Store, StoreConfig};
 pub use upkeep::rewrap::RewrapStatus;
 pub use work::{
-    Next, NodeWorks, Pausing, RunsOn, StepFailed, Work, WorkError, WorkFault, WorkKind, WorkProgress,
-    WorkRun, WorkState, WorkStatus,
+    Division, Next, NodeWorks, Pausing, RunsOn, StepFailed, Work, WorkError, WorkFault, WorkKind,
+    WorkProgress, WorkRun, WorkState, WorkStatus,
 };

@@ -13,6 +13,7 @@
 
 mod bell;
 mod control;
+mod division;
 mod note;
 mod permit;
 mod rests;
@@ -24,6 +25,7 @@ pub(crate) mod walk;
 pub(crate) use bell::Bell;
 pub(crate) use control::SiteLog;
 pub use control::{NodeWorks, WorkError};
+pub use division::Division;
 pub(crate) use runner::{Log, StepWaiter, Works};
 pub use status::{WorkFault, WorkProgress, WorkState, WorkStatus};
 pub use step::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};

@@ -146,8 +146,15 @@ pub(crate) const ORPHAN_DAYS: Setting = Setting {
     about: "Days after which the scrub deletes a blob that an interrupted move has left on a back end.",
 };
 
+pub const IMPORT_TRANSFERS: Setting = Setting {
+    name: "import.transfers",
+    values: Values::Number { min: 1, max: 256 },
+    default: 12,
+    about: "The objects and parts that each node fetches at once from the sources of imports.",
+};
+
 /// All settings, in the order in which operators see them.
-pub const SETTINGS: [Setting; 16] = [
+pub const SETTINGS: [Setting; 17] = [
     ENCRYPT_ALL,
     PROFILE,
     GC_GRACE_S,
@@ -164,6 +171,7 @@ pub const SETTINGS: [Setting; 16] = [
     SCRUB_GIB,
     BLOB_LOST_AFTER_S,
     ORPHAN_DAYS,
+    IMPORT_TRANSFERS,
 ];
 
 /// Why a setting is not changed.
@@ -298,6 +306,14 @@ impl SiteMetadata {
 }
 
 impl Store {
+    /// The time within which the scrub must verify all data.
+    ///
+    /// # Errors
+    /// `Unavailable`: this node's metadata cannot be read.
+    pub async fn scrub_period(&self) -> Result<Duration, StoreError> {
+        Ok(Duration::from_secs(self.metadata().settings().await?.get(&SCRUB_DAYS).saturating_mul(DAY_S)))
+    }
+
     /// Gives a setting another value; `None`: its default. It holds on all nodes at once.
     ///
     /// # Errors
