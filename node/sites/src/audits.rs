@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use bytes::Bytes;
+use mucura_mesh::CallError;
 use mucura_metadata::{NoteProgress, Replication, buckets_from, is_accepted_by, progress};
 use mucura_store::{Next, Pausing, RunsOn, StepFailed, StoreError, Work, WorkKind, WorkRun};
 use mucura_types::{Order, SiteId, Timestamp};
@@ -60,6 +61,10 @@ impl AuditBuckets {
     }
 }
 
+fn concerns_every_bucket(error: &SitesError) -> bool {
+    matches!(error, SitesError::Unreachable(CallError::Unreachable { .. }) | SitesError::Recovering)
+}
+
 impl Work for AuditBuckets {
     const KIND: WorkKind =
         WorkKind { name: "site-audit", runs_on: RunsOn::Leader, pausing: Pausing::Allowed, rest_max: LOOK };
@@ -80,10 +85,10 @@ impl Work for AuditBuckets {
             }
             // The bucket is gone, or shared no more.
             Err(SitesError::NoSuchSite | SitesError::Store(StoreError::Rejected(_))) => {}
-            // It is away, or behind. The others are compared all the same, and this one tomorrow.
+            // This bucket is compared tomorrow. The others are compared all the same, unless the site cannot be reached.
             Err(error) => {
                 run.note_failure(format!("{bucket} at site {site}: {error}"));
-                self.left.retain(|(_, other, _)| *other != site);
+                self.left.retain(|(_, other, _)| *other != site || !concerns_every_bucket(&error));
             }
         }
         run.begin("versions", self.versions, self.left.is_empty().then_some(self.versions));

@@ -22,20 +22,25 @@ const LOOK: Duration = Duration::from_millis(500);
 const REST_MAX: Duration = Duration::from_secs(10);
 /// A version whose bytes could not be had is left alone for so long.
 const RETRY: Duration = Duration::from_secs(10);
-/// Versions that one read of the metadata returns at most.
+/// Versions of one bucket that are read at a time, and about how many of all buckets.
 const PAGE: usize = 256;
+const RECORDS_PER_LOOK: usize = 16 * PAGE;
 /// Versions that a node gets at once: enough that small ones keep a long line full.
 const SMALL_AT_ONCE: usize = 32;
 /// Large ones have places of their own, so that small ones need not wait for hours behind them.
 const LARGE_AT_ONCE: usize = 8;
 const LARGE_BYTES: u64 = 16 << 20;
+/// Further places of each kind for buckets that have no transfer running.
+const SPARE_PLACES: usize = 2;
 /// How long one node is to get the bytes of a version, before it is the turn of another.
 const TURN_MS: u64 = 5 * 60 * 1000;
 
 pub(crate) struct FetchBodies {
     sites: Sites,
-    /// The version behind which the next step goes on; none: at the first.
-    after: Option<(BucketId, Order)>,
+    /// The buckets take turns, so that the backlog of one does not delay the others. The next step begins after this one.
+    last_bucket: Option<BucketId>,
+    /// The version after which each bucket with a long backlog goes on.
+    cursors: BTreeMap<BucketId, Order>,
     /// They end when this is dropped.
     tasks: JoinSet<Result<(), SitesError>>,
     under_way: HashMap<task::Id, Fetched>,
@@ -47,54 +52,84 @@ pub(crate) struct FetchBodies {
 
 #[derive(Clone, Copy)]
 struct Fetched {
+    bucket: BucketId,
     order: Order,
     is_large: bool,
+}
+
+/// Versions of one bucket whose bytes are at other sites.
+struct MissingPage {
+    bucket: BucketId,
+    missing: Vec<MissingBody>,
+    /// The version after which the next page begins.
+    next: Option<Order>,
 }
 
 impl FetchBodies {
     pub(crate) fn new(sites: Sites) -> Self {
         let (tasks, under_way, resting) = (JoinSet::new(), HashMap::new(), BTreeMap::new());
-        Self { sites, after: None, tasks, under_way, resting, failure: String::new() }
+        Self {
+            sites,
+            last_bucket: None,
+            cursors: BTreeMap::new(),
+            tasks,
+            under_way,
+            resting,
+            failure: String::new(),
+        }
     }
 
     /// Begins to get versions whose turn it is, as far as there are places. Returns whether there may be more of them.
     async fn begin(&mut self) -> Result<bool, SitesError> {
-        let (missing, next) = self.sites.missing(self.after).await?;
+        let (pages, next_bucket) = self.sites.missing(self.last_bucket, self.cursors.clone()).await?;
         let nodes: Vec<NodeId> = self.sites.read(nodes).await?.into_keys().collect();
         let now_ms = self.sites.now().0;
         let mut taken = self.sites.inner().store.fetched_by_others();
         taken.extend(self.under_way.values().map(|fetched| fetched.order));
         self.resting.retain(|_, until| *until > Instant::now());
-        let (mut places, mut has_left) = (self.places(), false);
-        for (bucket, missing) in missing {
+        let is_ours = |missing: &MissingBody| {
             let is_free = !taken.contains(&missing.order) && !self.resting.contains_key(&missing.order);
-            if !is_free || whose_turn(&nodes, &missing, now_ms) != Some(self.sites.node()) {
-                continue;
-            }
-            let fetched = Fetched { order: missing.order, is_large: missing.bytes >= LARGE_BYTES };
-            let place = &mut places[usize::from(fetched.is_large)];
-            if *place == 0 {
+            is_free && whose_turn(&nodes, missing, now_ms) == Some(self.sites.node())
+        };
+        let (mut candidates, mut next_pages) = (Vec::new(), BTreeMap::new());
+        for MissingPage { bucket, missing, next } in pages {
+            next_pages.insert(bucket, next);
+            let running = self.under_way.values().filter(|fetched| fetched.bucket == bucket).count();
+            candidates.extend(
+                (running..)
+                    .zip(missing.into_iter().filter(is_ours))
+                    .map(|(rank, missing)| (rank, bucket, missing)),
+            );
+        }
+        // The buckets with the fewest transfers come first.
+        candidates.sort_by_key(|(rank, _, _)| *rank);
+        let mut has_left = false;
+        for (rank, bucket, missing) in candidates {
+            let fetched = Fetched { bucket, order: missing.order, is_large: missing.bytes >= LARGE_BYTES };
+            let running = self.under_way.values().filter(|other| other.is_large == fetched.is_large).count();
+            let most = if fetched.is_large { LARGE_AT_ONCE } else { SMALL_AT_ONCE };
+            if running >= most + if rank == 0 { SPARE_PLACES } else { 0 } {
                 has_left = true;
+                next_pages.remove(&bucket);
                 continue;
             }
-            *place -= 1;
             let sites = self.sites.clone();
             let task = self.tasks.spawn(async move { sites.fetch(bucket, missing).await });
             self.under_way.insert(task.id(), fetched);
         }
         self.note();
         // What cannot be had now must not keep the others from coming.
-        if !has_left {
-            self.after = next;
+        let has_pages = next_pages.values().any(Option::is_some);
+        for (bucket, next) in next_pages {
+            self.cursors.remove(&bucket);
+            self.cursors.extend(next.map(|order| (bucket, order)));
         }
-        Ok(has_left || self.after.is_some())
+        self.last_bucket = next_bucket;
+        Ok(has_left || has_pages || next_bucket.is_some())
     }
 
-    /// How many small and large versions more can be got at once.
-    fn places(&self) -> [usize; 2] {
-        let large = self.under_way.values().filter(|fetched| fetched.is_large).count();
-        let small = self.under_way.len() - large;
-        [SMALL_AT_ONCE.saturating_sub(small), LARGE_AT_ONCE.saturating_sub(large)]
+    fn small_under_way(&self) -> usize {
+        self.under_way.values().filter(|fetched| !fetched.is_large).count()
     }
 
     /// Tells the other nodes what this one is getting.
@@ -122,7 +157,7 @@ impl FetchBodies {
             }
             self.resting.extend(failed.map(|fetched| (fetched.order, Instant::now() + RETRY)));
             next = match self.tasks.try_join_next_with_id() {
-                None if self.places()[0] < SMALL_AT_ONCE / 2 => {
+                None if self.small_under_way() > SMALL_AT_ONCE / 2 => {
                     timeout_at(look, self.tasks.join_next_with_id()).await.ok().flatten()
                 }
                 more => more,
@@ -178,35 +213,37 @@ fn whose_turn(nodes: &[NodeId], missing: &MissingBody, now_ms: u64) -> Option<No
 }
 
 impl Sites {
-    /// Versions whose bytes can be had from other sites, and behind which one to look for more; none: that was all.
+    /// A page of each of the next buckets after `last_bucket` whose bytes can be had from other sites, and the bucket
+    /// after which to go on; none: that was the last.
     async fn missing(
         &self,
-        after: Option<(BucketId, Order)>,
-    ) -> Result<(Vec<(BucketId, MissingBody)>, Option<(BucketId, Order)>), SitesError> {
+        mut last_bucket: Option<BucketId>,
+        cursors: BTreeMap<BucketId, Order>,
+    ) -> Result<(Vec<MissingPage>, Option<BucketId>), SitesError> {
+        let end = Order { site: SiteId(u16::MAX), sequence: u64::MAX, ..Order::default() };
         let read = move |view: &dyn View| {
-            let mut missing = missing_bodies(view, after, PAGE)?;
-            let last = missing.last().filter(|_| missing.len() == PAGE);
-            let mut last = last.map(|(bucket, missing)| (*bucket, missing.order));
-            let mut shared = BTreeMap::new();
-            for (bucket, _) in &missing {
-                if !shared.contains_key(bucket) {
-                    let replication = bucket_by_id(view, *bucket)?.and_then(|bucket| bucket.replication);
-                    shared.insert(*bucket, replication.filter(Replication::has_peers));
-                }
+            let (mut pages, mut records) = (Vec::new(), 0);
+            while records < RECORDS_PER_LOOK {
+                let before = last_bucket.map(|bucket| (bucket, end));
+                let Some((bucket, _)) = missing_bodies(view, before, 1)?.pop() else {
+                    return Ok((pages, None));
+                };
+                (last_bucket, records) = (Some(bucket), records + 1);
+                let replication = bucket_by_id(view, bucket)?.and_then(|bucket| bucket.replication);
+                // The bytes of other buckets were only at a site that is lost. There may be millions.
+                let Some(replication) = replication.filter(Replication::has_peers) else { continue };
+                let after = cursors.get(&bucket).map(|order| (bucket, *order)).or(before);
+                let found = missing_bodies(view, after, PAGE)?;
+                records += found.len();
+                let mut missing: Vec<_> =
+                    found.into_iter().filter(|(of, _)| *of == bucket).map(|(_, missing)| missing).collect();
+                let next = missing.get(PAGE - 1).map(|missing| missing.order);
+                missing.retain(|missing| !missing.is_given_up || replication.includes(missing.order.site));
+                pages.push(MissingPage { bucket, missing, next });
             }
-            // The bytes of the others were only at a site that is lost. There may be millions, which are passed over.
-            if let Some((bucket, order)) = &mut last
-                && !matches!(shared.get(bucket), Some(Some(_)))
-            {
-                *order = Order { site: SiteId(u16::MAX), sequence: u64::MAX, ..Order::default() };
-            }
-            missing.retain(|(bucket, missing)| match shared.get(bucket) {
-                Some(Some(replication)) => !missing.is_given_up || replication.includes(missing.order.site),
-                _ => false,
-            });
-            Ok((missing, last))
+            Ok((pages, last_bucket))
         };
-        self.read(read).await
+        self.scan(read).await
     }
 
     /// Gets the bytes of a version from the site that made it, or else from any other that has the bucket.

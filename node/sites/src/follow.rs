@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::future::try_join_all;
 use mucura_consensus::PROPOSAL_BYTES_MAX;
 use mucura_mesh::{CallError, Refused};
 use mucura_metadata as metadata;
 use mucura_metadata::{
-    Command, CopyNote, Exchanged, HoldChanges, NoteCopies, NoteInStep, NotePeer, PeerRecord, Rejection,
-    ReplicationCommand, Scope, TakeChanges, TakeDirectory, TakePage, View, bucket_by_id, copy_notes_from,
-    followed_directory, format_version, has_objects, peers, shared_with, shortened,
+    Command, CopyNote, Exchanged, ExecuteError, HoldChanges, NoteCopies, NoteInStep, NotePeer, PeerRecord,
+    Rejection, ReplicationCommand, Scope, TakeChanges, TakeDirectory, TakePage, View, bucket_by_id,
+    copy_notes_from, followed_directory, format_version, has_objects, peers, shared_with, shortened,
 };
 use mucura_store::{Next, Pausing, RunsOn, StepFailed, StoreError, Work, WorkKind, WorkRun};
 use mucura_types::{BucketId, NodeId, SiteId};
@@ -47,6 +48,8 @@ const ENVELOPE_BYTES: usize = 1 << 10;
 
 /// A position in the changes of another site moves at least by so many, if none of them concerns the bucket.
 const MOVED_MAX: u64 = 10_000;
+/// How many such positions are advanced at once.
+const IDLE_AT_ONCE: usize = 128;
 /// Deletions pass if they empty no more than this part of the keys: one of so many.
 const HELD_SHARE: u64 = 20;
 /// How long it counts how many keys a bucket had.
@@ -332,17 +335,55 @@ impl Follower {
 
     /// Gives whether all was taken over. If not, what comes after it in the same bucket cannot be either.
     async fn take_answer(&mut self, news: Vec<(BucketId, BucketNews)>) -> Result<bool, SitesError> {
-        let mut refused = BTreeSet::new();
+        let (mut refused, mut idle) = (BTreeSet::new(), Vec::new());
         for (bucket, news) in news {
-            if refused.contains(&bucket) || !self.sites.is_new(self.site, bucket, &news).await? {
+            if refused.contains(&bucket) {
                 continue;
             }
+            let news = match news {
+                // This is the last that an answer says of its bucket.
+                BucketNews::Changes { changes, acknowledged } if changes.versions.is_empty() => {
+                    idle.push(TakeChanges {
+                        bucket,
+                        from: self.site,
+                        changes,
+                        acknowledged,
+                        deletions_max: u64::MAX,
+                    });
+                    continue;
+                }
+                news => news,
+            };
             match self.take_news(bucket, news).await? {
                 true => self.run.count("take_versions"),
                 false => drop(refused.insert(bucket)),
             }
         }
-        Ok(refused.is_empty())
+        Ok(self.advance_idle(idle).await? && refused.is_empty())
+    }
+
+    /// Advances the positions of buckets without changes, where that is worth it. The commands are sent together, so that
+    /// they share log entries. Returns whether all were applied.
+    async fn advance_idle(&self, idle: Vec<TakeChanges>) -> Result<bool, SitesError> {
+        if idle.is_empty() {
+            return Ok(true);
+        }
+        let own = self.sites.inner().site;
+        let read = move |view: &dyn View| {
+            let mut due = Vec::new();
+            for take in idle {
+                due.extend(is_worth_a_command(view, own, &take)?.then(|| Command::from(take)));
+            }
+            Ok(due)
+        };
+        let mut is_all = true;
+        for commands in self.sites.scan(read).await?.chunks(IDLE_AT_ONCE) {
+            for is_taken in try_join_all(commands.iter().map(|command| self.take(command.clone()))).await? {
+                is_all &= is_taken;
+                is_taken.then(|| self.run.count("take_versions"));
+            }
+        }
+        Ok(is_all)
     }
 
     /// Has the metadata take over what came of a bucket. If that deletes so much that it may be a mistake, the changes of the
@@ -489,20 +530,20 @@ impl Sites {
         let called = self.mesh().call(self.node_in_turn(site, turn).await?, method, request, deadline);
         called.await.map_err(SitesError::Unreachable)
     }
+}
 
-    /// Whether something of a bucket is worth a command: versions, or that the other site has more of this one's changes.
-    async fn is_new(&self, from: SiteId, bucket: BucketId, news: &BucketNews) -> Result<bool, SitesError> {
-        let BucketNews::Changes { changes, acknowledged } = news else { return Ok(true) };
-        if !changes.versions.is_empty() || changes.through - changes.after > MOVED_MAX {
-            return Ok(true);
-        }
-        let (Some(new), own) = (acknowledged.clone(), self.inner().site) else { return Ok(false) };
-        let known = self.read(move |view| metadata::acknowledged(view, Scope::Bucket(bucket), from)).await?;
-        Ok(new.whole > known.whole
-            || new.missing != known.missing
-            || new.is_comparing != known.is_comparing
-            || new.context.last(own) > known.context.last(own))
+/// Whether news without versions is worth a command: the position has moved far, or the other site has more of this one's
+/// changes.
+fn is_worth_a_command(view: &dyn View, own: SiteId, take: &TakeChanges) -> Result<bool, ExecuteError> {
+    if take.changes.through.saturating_sub(take.changes.after) > MOVED_MAX {
+        return Ok(true);
     }
+    let Some(new) = &take.acknowledged else { return Ok(false) };
+    let known = metadata::acknowledged(view, Scope::Bucket(take.bucket), take.from)?;
+    Ok(new.whole > known.whole
+        || new.missing != known.missing
+        || new.is_comparing != known.is_comparing
+        || new.context.last(own) > known.context.last(own))
 }
 
 fn wait_ms() -> u32 {

@@ -227,9 +227,9 @@ impl ServeSites {
         let consensus = &self.0.inner().consensus;
         let end = Instant::now() + Duration::from_millis(wait_ms.into()).min(WAIT_MAX);
         loop {
-            let now = read.clone();
+            let (now, begun) = (read.clone(), Instant::now());
             let (found, index) = consensus.read(move |view, index| (now(view), index)).await?;
-            let found = found?;
+            let (found, took) = (found?, begun.elapsed());
             if has_news(&found) {
                 return Ok(found);
             }
@@ -240,7 +240,8 @@ impl ServeSites {
             }
             // It returns with the next change of any kind, or when the time is over.
             consensus.wait_applied(LogIndex(index.0 + 1), end - Instant::now()).await.ok();
-            sleep(GATHER).await;
+            // With thousands of buckets, reading takes at most a tenth of the time.
+            sleep(GATHER.max((took * 10).min(end.saturating_duration_since(Instant::now())))).await;
         }
     }
 }

@@ -1,0 +1,103 @@
+"""Idle buckets cost replication little, and a bucket with a backlog does not delay the others."""
+
+import os
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from cluster.test_sites import arrives, client, far_apart, link, user_of
+from harness.metrics import metric
+from harness.site_log import Provoked
+from harness.waiting import wait_for
+
+pytestmark = pytest.mark.full
+
+
+def replicate(home, here, there, buckets):
+    def start(bucket):
+        here.create_bucket(Bucket=bucket)
+        home.ctl().run("bucket", "replicate", bucket, "--to", "beijing")
+
+    with ThreadPoolExecutor(4) as pool:
+        list(pool.map(start, buckets))
+    arrives(
+        "the buckets are at both sites", lambda: all(there.head_bucket(Bucket=bucket) for bucket in buckets)
+    )
+
+
+def behind(demo):
+    return demo.ctl().json("site", "list")["sites"][0]["behind"]
+
+
+def test_the_positions_of_idle_buckets_share_log_entries(new_demo):
+    lyon, beijing = (new_demo(nodes=1, drives=2, options=["--name", name]) for name in ("lyon", "beijing"))
+    link(lyon, beijing)
+    keys = user_of(lyon)
+    here, buckets = client(lyon, keys), [f"idle-{number}" for number in range(80)]
+    replicate(lyon, here, client(beijing, keys), buckets)
+    here.create_bucket(Bucket="busy")
+    here.put_bucket_versioning(Bucket="busy", VersioningConfiguration={"Status": "Enabled"})
+    wait_for(lambda: behind(lyon)["changes"] == 0, 60, "the sites are in sync")
+
+    def counters():
+        commands = metric(
+            beijing.health[0], "mucura_work_actions_total", work="sites", action="take_versions"
+        )
+        return commands, metric(beijing.health[0], "mucura_raft_index", kind="applied")
+
+    commands, entries = counters()
+    for batch in range(11):
+        here.delete_objects(
+            Bucket="busy", Delete={"Objects": [{"Key": f"{batch}/{number}"} for number in range(1000)]}
+        )
+    wait_for(lambda: counters()[0] >= commands + len(buckets), 60, "the idle buckets have advanced")
+    assert counters()[1] - entries < len(buckets) / 2
+
+
+def test_a_new_object_does_not_wait_behind_the_backlog_of_another_bucket(folder):
+    with far_apart(folder, nodes=1) as (lyon, beijing, _):
+        keys = user_of(lyon)
+        here, there, body = client(lyon, keys), client(beijing, keys), os.urandom(256 << 10)
+        for bucket in ("backlog", "quiet"):
+            replicate(lyon, here, there, [bucket])
+        beijing.ctl().run("jobs", "pause", "site-bytes")
+        with ThreadPoolExecutor(8) as pool:
+            list(
+                pool.map(
+                    lambda number: here.put_object(Bucket="backlog", Key=str(number), Body=body), range(700)
+                )
+            )
+        here.put_object(Bucket="quiet", Key="new", Body=body)
+        arrives("the metadata is at both sites", lambda: bool(there.head_object(Bucket="quiet", Key="new")))
+        beijing.ctl().run("jobs", "resume", "site-bytes")
+        arrives(
+            "the new object is copied",
+            lambda: here.head_object(Bucket="quiet", Key="new")["ReplicationStatus"] == "COMPLETED",
+        )
+        assert behind(lyon)["bytes"] > 350 * len(body)
+
+
+def test_a_bucket_that_cannot_be_audited_does_not_keep_the_others_from_it(new_demo):
+    lyon, beijing = (new_demo(nodes=1, drives=2, options=["--name", name]) for name in ("lyon", "beijing"))
+    link(lyon, beijing)
+    keys = user_of(lyon)
+    here, there = client(lyon, keys), client(beijing, keys)
+    replicate(lyon, here, there, ["a-behind", "b-in-sync"])
+    here.put_object(Bucket="b-in-sync", Key="key", Body=b"")
+    arrives("the object is at both sites", lambda: bool(there.head_object(Bucket="b-in-sync", Key="key")))
+
+    def job(demo, name):
+        return next(job for job in demo.ctl().json("jobs")["works"] if job["name"] == name)
+
+    beijing.ctl().run("jobs", "pause", "sites")
+    wait_for(lambda: job(beijing, "sites")["state"] == "paused", 60, "replication is paused")
+    here.put_object(Bucket="a-behind", Key="key", Body=b"")
+
+    def audited():
+        counters = (job(demo, "site-audit")["progress"] or {} for demo in (lyon, beijing))
+        return sum(progress.get("done", 0) for progress in counters)
+
+    for demo in (lyon, beijing):
+        demo.log.announce(Provoked("replication is paused, so one bucket differs"))
+        demo.ctl().run("jobs", "run", "site-audit")
+    wait_for(lambda: audited() == 1, 150, "the second bucket is audited", 1)
