@@ -32,6 +32,9 @@ const PIECE_BYTES: usize = MIB / 2;
 /// How long the receiver may take for one piece. The last piece, after which it
 /// installs the snapshot, has openraft's time-out instead.
 const PIECE_TIMEOUT: Duration = Duration::from_secs(15);
+/// A node may take longer to install a large snapshot: a tenth of the usual speed is allowed for. If the node dies
+/// meanwhile, its connection ends.
+const INSTALL_BYTES_PER_S: u64 = 4 << 20;
 
 /// How long a follower may take to write entries to its disk. A busy disk can
 /// take half a second for a sync; with openraft's time-out, which is the time
@@ -123,7 +126,12 @@ impl Peer {
             let last = offset + bytes.len() as u64 == length;
             let piece =
                 SnapshotPiece { vote: vote.into(), meta: (&snapshot.meta).into(), length, offset, bytes };
-            let timeout = if last { install_timeout } else { PIECE_TIMEOUT };
+            let timeout = if last {
+                install_timeout + Duration::from_secs(length / INSTALL_BYTES_PER_S)
+            } else {
+                PIECE_TIMEOUT
+            };
+            self.snapshots.catch_up.sending(self.target, snapshot.snapshot.index().unwrap_or(0), timeout);
             let reply = self.call(Method::Snapshot, RPCTypes::InstallSnapshot, &piece, timeout).await?;
             match reply {
                 SnapshotReply::Continue { offset: next } if next < length => offset = next,

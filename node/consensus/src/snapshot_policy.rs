@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use mucura_types::NodeId;
 use openraft::async_runtime::watch::WatchReceiver;
 use tokio::time::sleep;
 
@@ -13,6 +14,16 @@ use crate::snapshots::SnapshotsError;
 
 /// The pause after a snapshot that failed.
 const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(30);
+
+/// A large state gets a snapshot only after one log entry for so many of its records, so that the bytes of snapshots per
+/// entry do not grow with the state.
+const RECORDS_PER_ENTRY: u64 = 20;
+/// That raises the configured number of entries by at most this factor, because each entry of the log takes memory.
+const ENTRIES_FACTOR_MAX: u64 = 8;
+/// The log is kept for a node that catches up while it has at most this many times the entries that make a snapshot due.
+const KEPT_ENTRIES_FACTOR: u64 = 3;
+/// And while one part in so many of its disk is free.
+const FREE_SHARE_MIN: u64 = 10;
 
 /// Makes a snapshot when the log since the last one has grown enough, and
 /// purges the log up to the older of the two snapshots that are kept.
@@ -57,7 +68,8 @@ impl SnapshotPolicy {
             snapshots.announce();
             running.raft.trigger().snapshot().await.ok();
         }
-        if let Some(upto) = snapshots.may_purge()
+        let needed = Self::kept_for_others(parts, running).await;
+        if let Some(upto) = snapshots.may_purge().map(|upto| upto.min(needed.unwrap_or(u64::MAX)))
             && Some(upto) > purged
             && Some(upto) <= announced
         {
@@ -65,6 +77,20 @@ impl SnapshotPolicy {
         }
         Ok(())
     }
+    /// The index after which nodes that catch up need the log, unless the log has become too long or its disk too full.
+    async fn kept_for_others(parts: &Parts, running: &Running) -> Option<u64> {
+        let replication = running.raft.metrics().borrow_watched().replication.clone().unwrap_or_default();
+        let replicated = |node: NodeId| replication.get(&node.0)?.as_ref().map(LogId::index);
+        let newest = parts.snapshots.newest()?.index()?;
+        let needed = parts.snapshots.catch_up.purge_limit(replicated, newest, parts.config.timing.install)?;
+        let entries = running.state.applied().index().unwrap_or(0).saturating_sub(needed);
+        let (disk, dir) = (parts.runtime.disk.clone(), parts.config.dir.clone());
+        let space = parts.runtime.blocking.run(move || disk.space(&dir)).await.ok()?.ok()?;
+        (entries <= entries_max(parts).saturating_mul(KEPT_ENTRIES_FACTOR)
+            && space.free > space.total / FREE_SHARE_MIN)
+            .then_some(needed)
+    }
+
     async fn is_due(&self, parts: &Parts, running: &Running) -> Result<bool, SnapshotsError> {
         let snapshots = &parts.snapshots;
         // After the leader has sent a snapshot, the log begins behind it. If that file were damaged before there is
@@ -72,7 +98,7 @@ impl SnapshotPolicy {
         let purged = parts.wal.state(parts.config.group).purged.map(|(index, _)| index);
         let covered = snapshots.newest().and_then(|snapshot| snapshot.index()).unwrap_or(0);
         let entries = running.state.applied().index().unwrap_or(0).saturating_sub(covered);
-        if snapshots.may_purge() < purged || entries > parts.config.snapshot_log_entries {
+        if snapshots.may_purge() < purged || entries > entries_max(parts) {
             return Ok(true);
         }
         if snapshots.applied_bytes() <= self.log_bytes {
@@ -82,4 +108,11 @@ impl SnapshotPolicy {
         let size = parts.runtime.blocking.run(move || state.size()).await??;
         Ok(snapshots.applied_bytes() > size / 2)
     }
+}
+
+/// After how many log entries a snapshot is due.
+fn entries_max(parts: &Parts) -> u64 {
+    let (least, records) =
+        (parts.config.snapshot_log_entries, parts.snapshots.newest().map_or(0, |newest| newest.rows()));
+    (records / RECORDS_PER_ENTRY).clamp(least, least.saturating_mul(ENTRIES_FACTOR_MAX))
 }

@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use mucura_runtime::{BlockingError, Runtime};
 use mucura_types::GroupId;
 
+use crate::catch_up::CatchUp;
 use crate::dump::{DumpError, WhenSlow};
 use crate::encoding::{self, WireSnapshotMeta};
 use crate::raft_types::{LogId, SnapshotMeta};
@@ -104,6 +105,7 @@ pub(crate) struct Snapshots {
     /// The snapshot that openraft will be given when it next asks for one.
     announced: Mutex<Option<StoredSnapshot>>,
     applied_bytes: AtomicU64,
+    pub(crate) catch_up: CatchUp,
 }
 
 impl Snapshots {
@@ -124,6 +126,7 @@ impl Snapshots {
             complete: Mutex::default(),
             announced: Mutex::default(),
             applied_bytes: AtomicU64::new(0),
+            catch_up: CatchUp::default(),
         };
         for entry in list_snapshots(&*disk, &this.dir, group)? {
             match StoredSnapshot::open(&this.runtime, entry.path.clone(), group) {

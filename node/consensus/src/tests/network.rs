@@ -31,6 +31,8 @@ struct Links {
     hears_nothing: BTreeSet<u64>,
     /// How long a node takes over calls that carry something.
     slow: Duration,
+    /// How long calls of a method take to arrive.
+    delays: BTreeMap<u16, Duration>,
 }
 
 /// A call with less is a sign of life only.
@@ -87,6 +89,10 @@ impl Network {
         self.0.lock().unwrap().slow = by;
     }
 
+    pub(crate) fn delay(&self, method: u16, by: Duration) {
+        self.0.lock().unwrap().delays.insert(method, by);
+    }
+
     pub(crate) fn calls(&self, method: u16) -> u64 {
         self.0.lock().unwrap().calls.get(&method).copied().unwrap_or(0)
     }
@@ -114,7 +120,8 @@ impl Transport for Port {
         let unreachable = move || TransportError::Unreachable { node: to, reason: "the link is cut".into() };
         let call = async move {
             *network.0.lock().unwrap().calls.entry(method).or_default() += 1;
-            sleep(LATENCY).await;
+            let delay = network.0.lock().unwrap().delays.get(&method).copied();
+            sleep(delay.unwrap_or(LATENCY)).await;
             let node = network.whole(from, to.0).ok_or_else(unreachable)?;
             if network.0.lock().unwrap().unknown.contains(&method) {
                 return Err(TransportError::Refused { node: to, reason: "no such method".into() });

@@ -149,6 +149,49 @@ async fn a_node_behind_the_purged_log_gets_a_snapshot() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_slow_node_needs_one_snapshot_although_others_are_made_meanwhile() {
+    let mut cluster = busy(26).await;
+    let down = cluster.follower().await;
+    cluster.kill(down).await;
+    let through = cluster.leader().await;
+    write_until_purged(&cluster, through, "a").await;
+    cluster.network.delay(Method::Snapshot.number(), std::time::Duration::from_secs(30));
+    cluster.start(down).await;
+
+    let (before, begun) = (cluster.node(through).status().await.snapshot, tokio::time::Instant::now());
+    let calls = cluster.network.calls(Method::Snapshot.number());
+    while begun.elapsed().as_secs() < 100 {
+        cluster.put(through, "a-0").await.1.unwrap_err();
+        tokio::time::sleep(std::time::Duration::from_millis(50)).await;
+    }
+    let status = cluster.node(through).status().await;
+    assert!(status.purged > before, "the log is purged once the node has caught up: {status:?}");
+    assert!(cluster.network.calls(Method::Snapshot.number()) - calls <= 2);
+    assert!(cluster.node(down).status().await.applied > status.purged);
+}
+
+#[tokio::test(start_paused = true)]
+async fn snapshots_cost_no_more_per_entry_when_the_state_grows() {
+    let mut records_per_entry = Vec::new();
+    for buckets in [200, 800] {
+        let mut cluster = Cluster::simulated(1, 27);
+        cluster.snapshot_log_entries = 20;
+        cluster.begin().await;
+        cluster.put_many(1, (0..buckets).map(|n| format!("bucket-{n}"))).await;
+        let mut made = std::collections::BTreeMap::new();
+        for _ in 0..600 {
+            cluster.put(1, "bucket-0").await.1.unwrap_err();
+            tokio::time::sleep(std::time::Duration::from_millis(500)).await;
+            made.extend(
+                cluster.node(1).shared.parts.snapshots.newest().map(|newest| (newest.index(), newest.rows())),
+            );
+        }
+        records_per_entry.push(made.values().sum::<u64>() / 600);
+    }
+    assert!(records_per_entry.iter().all(|records| (10..=26).contains(records)), "{records_per_entry:?}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_node_that_got_a_snapshot_soon_has_a_second_one() {
     let (mut cluster, down) = caught_up(25).await;
     let through = cluster.leader().await;
