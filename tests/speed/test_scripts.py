@@ -66,3 +66,8 @@ def test_the_comparison_runs_with_the_packets_of_ethernet(folder):
 def test_the_import_benchmark_runs_both_tools(folder):
     report = output_of("imports", "--objects=2", "--size-mb=5", "--rounds=1", f"--dir={folder}")
     assert re.search(r"The import takes [\d.]+ of the time of rclone", report)
+
+
+@pytest.mark.full
+def test_the_idle_benchmark_prints_a_ratio():
+    assert re.search(r"^Ratio of the mean loads: [\d.]+$", output_of("idle", "1", "2", "--settle-s=0"), re.M)

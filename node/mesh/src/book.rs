@@ -190,6 +190,12 @@ impl Peer {
         u8::try_from(turn).unwrap_or(0)
     }
 
+    /// How many bulk streams were opened so far. `None` while any is open.
+    pub(crate) fn ended_streams(&self, limits: &Limits) -> Option<usize> {
+        (self.bulk_streams.available_permits() == limits.bulk_streams)
+            .then(|| self.turn.load(Ordering::Relaxed))
+    }
+
     /// Allows dialling the peer again at once, because it has just connected to
     /// this node.
     pub(crate) fn reset_backoff(&self) {

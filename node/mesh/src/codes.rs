@@ -17,6 +17,7 @@ pub(crate) const TOO_MANY: VarInt = VarInt::from_u32(8);
 pub(crate) const NOT_A_PEER: VarInt = VarInt::from_u32(9);
 pub(crate) const WRONG_KEY: VarInt = VarInt::from_u32(10);
 pub(crate) const REMOVED: VarInt = VarInt::from_u32(11);
+pub(crate) const UNUSED: VarInt = VarInt::from_u32(12);
 
 /// Codes that reset or stop a stream. Code 0, which quinn sends when a stream
 /// is merely dropped, means the same as [`STREAM_CANCELLED`].

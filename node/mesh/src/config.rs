@@ -72,6 +72,8 @@ pub struct Limits {
     pub idle_timeout: Duration,
     /// How often an idle connection sends a keep-alive packet.
     pub keep_alive: Duration,
+    /// Bulk connections are closed when no stream has used them for this long, which saves their keep-alive packets.
+    pub unused_bulk_timeout: Option<Duration>,
     /// How long a message or a bulk stream may make no progress.
     pub stall_timeout: Duration,
     /// The pause after the first failed attempt to connect. It doubles with
@@ -107,8 +109,10 @@ impl Default for Limits {
             bulk_connections: 2,
             connections: 1024,
             connect_timeout: Duration::from_secs(2),
-            idle_timeout: Duration::from_millis(2500),
-            keep_alive: Duration::from_millis(800),
+            idle_timeout: Duration::from_millis(2300),
+            // Nodes ask each other for the health of their drives every second, which makes keep-alive packets unnecessary.
+            keep_alive: Duration::from_millis(1100),
+            unused_bulk_timeout: Some(Duration::from_secs(30)),
             stall_timeout: Duration::from_secs(10),
             backoff_min: Duration::from_millis(50),
             backoff_max: Duration::from_secs(1),
@@ -131,6 +135,8 @@ impl Limits {
             connect_timeout: Duration::from_secs(10),
             idle_timeout: Duration::from_secs(30),
             keep_alive: Duration::from_secs(5),
+            // A new connection needs many round trips to reach its speed.
+            unused_bulk_timeout: None,
             stall_timeout: Duration::from_secs(60),
             backoff_max: Duration::from_secs(5),
             mtu: ETHERNET_MTU,

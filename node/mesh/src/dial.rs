@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mucura_types::{Backoff, NodeId};
-use quinn::Connection;
+use quinn::{Connection, ConnectionError};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout, timeout_at};
 use tracing::{debug, warn};
@@ -77,9 +77,28 @@ async fn run(shared: Arc<Shared>, peer: Arc<Peer>, kind: Kind, lane: u8, outcome
             let _registration = Registration { connections: shared.connections.clone(), id };
             link.connected(&connection);
             outcome.send_replace(Some(Ok(connection.clone())));
-            let reason = connection.closed().await;
+            let reason = wait_until_closed(&shared, &peer, link, &connection).await;
             debug!(node = %peer.node, ?kind, %reason, "connection ended");
         }
+    }
+}
+
+/// Waits until a connection ends, and closes a bulk connection that is no longer used.
+async fn wait_until_closed(
+    shared: &Shared,
+    peer: &Peer,
+    link: &Link,
+    connection: &Connection,
+) -> ConnectionError {
+    let Some(period) = shared.limits.unused_bulk_timeout.filter(|_| link.kind == Kind::Bulk) else {
+        return connection.closed().await;
+    };
+    loop {
+        let before = peer.ended_streams(&shared.limits);
+        if let Ok(reason) = timeout(period, connection.closed()).await {
+            return reason;
+        }
+        link.close_if(|| before.is_some() && before == peer.ended_streams(&shared.limits));
     }
 }
 

@@ -107,6 +107,15 @@ impl Link {
         }
     }
 
+    /// Closes the connection if `is_unused` holds. No caller can take the connection in between.
+    pub(crate) fn close_if(&self, is_unused: impl FnOnce() -> bool) {
+        if let State::Up(connection) = &*lock(&self.state)
+            && is_unused()
+        {
+            connection.close(codes::UNUSED, b"unused");
+        }
+    }
+
     /// Closes the connection for good, because the peer was removed.
     pub(crate) fn retire(&self) {
         if let State::Up(connection) = std::mem::replace(&mut *lock(&self.state), State::Retired) {

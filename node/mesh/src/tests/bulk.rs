@@ -60,6 +60,27 @@ async fn bulk_has_connections_of_its_own() {
 }
 
 #[tokio::test]
+async fn a_bulk_connection_is_closed_only_while_it_is_unused_and_is_dialled_again() {
+    let site = Site::new(1);
+    let (a, _) = site.node(1, |limits| {
+        (limits.unused_bulk_timeout, limits.bulk_connections) = (Some(Duration::from_millis(20)), 1);
+    });
+    let (b, _) = site.node(2, |_| {});
+    know(&a, &[(2, &b)]);
+    know(&b, &[(1, &a)]);
+    for _ in 0..2 {
+        let (mut send, mut recv) = a.open(TWO, ECHO, pattern(1, 1), within(60_000)).await.unwrap();
+        recv.recv_message(10).await.unwrap().unwrap();
+        let closed = tokio::time::timeout(Duration::from_millis(200), until_reachable(&a, 2, false)).await;
+        assert!(closed.is_err(), "a stream is open");
+        send.finish().unwrap();
+        assert_eq!(recv.recv().await.unwrap(), None);
+        drop((send, recv));
+        soon(10_000, until_reachable(&a, 2, false)).await;
+    }
+}
+
+#[tokio::test]
 async fn a_stream_that_was_dropped_is_never_taken_for_whole() {
     let site = Site::new(1);
     let (a, _b, _) = site.pair();
