@@ -26,6 +26,7 @@ pub struct Drill {
     pub shuffle: bool,
     pub sites: usize,
     pub nodes: u8,
+    pub drives: u8,
     pub line: Preset,
     pub rate: u16,
     pub hold_s: u16,
@@ -82,6 +83,7 @@ impl Default for Drill {
             shuffle,
             sites: 1,
             nodes: 3,
+            drives: 3,
             line,
             rate: 6,
             hold_s: 15,
@@ -181,14 +183,14 @@ impl DrillPlan {
     }
 
     fn validated(self) -> anyhow::Result<Self> {
-        let Drill { name, sites, nodes, rate, hold_s, .. } = &self.drill;
+        let Drill { name, sites, nodes, drives, rate, hold_s, .. } = &self.drill;
         ensure!(
             !name.is_empty() && name.chars().all(|sign| sign.is_ascii_alphanumeric() || sign == '-'),
             "a drill needs a name of letters, digits and dashes"
         );
         ensure!(
-            (1..=2).contains(sites) && (3..=9).contains(nodes),
-            "a drill has 1 or 2 sites, of 3 to 9 nodes"
+            (1..=2).contains(sites) && (3..=24).contains(nodes) && (3..=12).contains(drives),
+            "a drill has 1 or 2 sites, of 3 to 24 nodes with 3 to 12 drives each"
         );
         ensure!(
             (1..=200).contains(rate) && (1..=3600).contains(hold_s),

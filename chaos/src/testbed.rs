@@ -31,7 +31,7 @@ pub(crate) const PROFILE: &str = "4+2";
 /// How long a step may take that needs seconds on an idle machine.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(120);
 const SITE_NAMES: [&str; 2] = ["lyon", "beijing"];
-const DRIVES: usize = 3;
+
 /// The images are sparse, and take only the room of what was written.
 const VOLUME_MIB: u64 = 4096;
 const SITES_PORT: u16 = 7500;
@@ -128,7 +128,7 @@ impl Testbed {
 
         let (s3, admin) = (format!("http://{ip}:9000"), format!("https://{ip}:9400"));
         let addresses = Addresses { mesh: SocketAddr::from((ip, 7400)), s3, admin };
-        let drives = (1..=DRIVES).map(|number| dir.join(format!("disk{number}"))).collect();
+        let drives = (1..=plan.drill.drives).map(|number| dir.join(format!("disk{number}"))).collect();
         let entry = vec!["nsenter".to_owned(), format!("--net={}/net", dir.display())];
         let machine = Machine::new(name, addresses, drives, entry, &definitions);
         try_join_all(self.mounts(&machine).iter().map(|folder| insert_disk(folder))).await?;
@@ -293,7 +293,8 @@ pub(crate) async fn pause_work(site: &Site, name: &str) -> anyhow::Result<()> {
 pub(crate) async fn wait_until_laid_out(site: &Site) -> anyhow::Result<()> {
     let is_laid_out = async || {
         let drives = site.status().await?.placement.map_or(0, |placement| placement.drives);
-        ensure!(drives == DRIVES * site.members().len(), "it goes to {drives}");
+        let all: usize = site.members().iter().map(|machine| machine.drives.len()).sum();
+        ensure!(drives == all, "it goes to {drives}");
         Ok(())
     };
     Ok(wait_until("new data goes to all drives", PATIENCE, is_laid_out).await?)

@@ -42,7 +42,7 @@ def test_systemd_takes_the_units_and_would_hold_the_drill_once_a_month(folder: P
         ("run lose-keys", "there is no drill lose-keys"),
         ("run lose-node --faults flood", "there is no fault flood"),
         ("run lose-node --faults site-cut", "needs two sites"),
-        ("run lose-node --nodes 2", "3 to 9 nodes"),
+        ("run lose-node --nodes 2", "3 to 24 nodes"),
         ("run power-cut --inventory INVENTORY", "cannot be used on real sites"),
         ("run partitions --inventory INVENTORY --confirm lyon", "blast_radius in the inventory allows only one node"),
         ("run lose-node --inventory INVENTORY --site paris", "has no site paris"),

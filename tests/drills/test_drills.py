@@ -38,6 +38,10 @@ def test_a_linked_site_is_rebuilt_under_load(seed: int) -> None:
     assert "the site has recovered objects that are newer than the backup" in report["faults"][0]["evidence"]
 
 
+def test_a_site_of_24_nodes_with_12_drives_each_survives_the_loss_of_a_node(seed: int) -> None:
+    hold(KEPT_REPORTS, "run", "lose-node", "--nodes=24", "--drives=12", "--rate=1", f"--seed={seed}")
+
+
 @pytest.mark.long
 @pytest.mark.parametrize("name", [name for name in DRILLS if name not in ("mix", "random", "restore-linked")])
 def test_every_drill_passes(name: str, seed: int) -> None:

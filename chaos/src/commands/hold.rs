@@ -67,6 +67,9 @@ pub(crate) struct RunArguments {
     /// Nodes of each site [default: the drill's]
     #[arg(long, help_heading = "Testbed")]
     nodes: Option<u8>,
+    /// Drives of each node [default: the drill's]
+    #[arg(long, help_heading = "Testbed")]
+    drives: Option<u8>,
     /// The type of WAN link between the sites [default: the drill's]
     #[arg(long, visible_alias = "wan", value_name = "TYPE", help_heading = "Testbed")]
     line: Option<Preset>,
@@ -245,6 +248,7 @@ impl RunArguments {
         drill.hold_s = self.hold_s.unwrap_or(drill.hold_s);
         drill.rate = self.rate.unwrap_or(drill.rate);
         drill.nodes = self.nodes.unwrap_or(drill.nodes);
+        drill.drives = self.drives.unwrap_or(drill.drives);
         drill.line = self.line.unwrap_or(drill.line);
         drill.limits.recovery_s = self.recovery_s.unwrap_or(drill.limits.recovery_s);
         DrillPlan::new(drill, self.seed.unwrap_or_else(fresh_seed), self.rounds, self.options.programs()?)
