@@ -25,6 +25,8 @@ pub(super) struct Records {
     /// When a site was to lose its copy of the bucket, or to get another, or an old one: what it had before need not be there
     /// after.
     pub(super) breaks: Vec<(usize, u64)>,
+    /// When the copy of a site was being detached. It then drops the versions whose data has not arrived.
+    pub(super) detachments: Vec<(usize, std::ops::Range<u64>)>,
     /// Those of them at which a site got an old copy.
     pub(super) set_backs: Vec<(usize, u64)>,
 }

@@ -66,6 +66,10 @@ impl Judge<'_> {
         self.known.get(&(site, copy, version)).is_some_and(|since| *since < time)
     }
 
+    fn is_of_detached_copy(&self, look: &Look) -> bool {
+        self.records.detachments.iter().any(|(site, time)| *site == look.site && time.contains(&look.start))
+    }
+
     /// The acknowledged changes that made a version, with that version.
     fn makers(&self) -> impl Iterator<Item = (&Change, Order)> {
         let acknowledged = self.records.changes.iter().filter(|change| change.is_acknowledged());
@@ -118,7 +122,7 @@ impl Judge<'_> {
             }
             let whole = self.records.looks.iter().filter(|look| look.is_whole && look.end < removed_from);
             let gap = whole
-                .filter(|look| !look.found.contains(&version))
+                .filter(|look| !look.found.contains(&version) && !self.is_of_detached_copy(look))
                 .find(|look| self.had_before(look.site, version, look.start));
             if let Some(look) = gap {
                 let (site, start, story) = (look.site + 1, look.start, self.story(key));
