@@ -1,6 +1,7 @@
 """A site with many objects restarts, sends its snapshot to a new node, and is rebuilt. `-s` shows times and memory."""
 
 import hashlib
+import json
 import re
 import time
 from collections.abc import Iterator
@@ -40,7 +41,12 @@ def test_many_objects_survive_restart_snapshot_and_rebuild(folder: Path, objects
         client.request("PUT", "/ballast")
 
         def has_two_snapshots() -> bool:
-            assert all(client.put("ballast", "ballast", bytes(8000)).status == 200 for _ in range(100))
+            # A policy fills only the log. Objects would stay in the trash, and larger metadata gets fewer snapshots.
+            for number in range(100):
+                resource = f"arn:aws:s3:::ballast/{number:0>900}"
+                statement = {"Effect": "Deny", "Principal": "*", "Action": "s3:GetObject", "Resource": [resource] * 16}
+                policy = json.dumps({"Version": "2012-10-17", "Statement": [statement]}).encode()
+                assert client.request("PUT", "/ballast", [("policy", "")], body=policy).status == 204
             return len(layout.snapshots(first.folder)) >= 2
 
         wait_for(has_two_snapshots, 4 * PATIENCE_S, "the beginning of the log is gone", poll_s=0)
