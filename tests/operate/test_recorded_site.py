@@ -32,7 +32,7 @@ DRIVES = 6
 # Bytes that repeat keep the archive small.
 BODY = bytes(range(256)) * 40
 # Every version is started from its own disks in the default tier. The other ways are tried there with the first and the last.
-VERSIONS = ["v1", "v2", "v3", "v4", "v5", "v6", "v7", "v8", "v9"]
+VERSIONS = ["v1", "v2", "v3", "v4", "v5", "v6", "v7", "v8", "v9", "v10"]
 CASES = [
     pytest.param(version, source, marks=[] if source == "rows" or version in (VERSIONS[0], VERSIONS[-1]) else pytest.mark.full)
     for version in VERSIONS
@@ -80,7 +80,7 @@ def test_a_recorded_site_is_served_and_repaired(folder: Path, version: str, sour
         assert checked["counter"] == checked["recount"]
         fleet.assert_holds(fleet.fill(2))
         stamp = machine.folder / "format"
-        wait_for(lambda: stamp.read_text() == "mucura node directory, format version 9\n", 30, "the directory is stamped")
+        wait_for(lambda: stamp.read_text() == "mucura node directory, format version 10\n", 30, "the directory is stamped")
 
 
 def shards_of(drives: list[Path]) -> dict[tuple[Path, str], bytes]:
