@@ -6,8 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use mucura_metadata::placement::{Destination, is_queued, move_sums, placement};
-use mucura_metadata::{ExecuteError, QueueMoves, Record, SetReencoding, Version, View};
+use mucura_metadata::placement::{DEFAULT_POOL, Destination, is_queued, move_sums, placement};
+use mucura_metadata::{ExecuteError, LabelDrives, QueueMoves, Record, SetReencoding, Version, View};
 use mucura_types::{TableId, Timestamp};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
@@ -106,8 +106,7 @@ impl ScanForMoves {
     ) -> Result<Next, StoreError> {
         let (page, next) = self.page(position).await?;
         if !page.found.is_empty() && !self.metadata.topology().await?.has_placement {
-            // This creates the placement record. Readers look for moved bodies only if it exists.
-            self.end_reencoding().await?;
+            self.create_placement_record().await?;
         }
         let bytes = bytes + page.found.iter().map(|(_, bytes, _)| (*bytes).max(1)).sum::<u64>();
         self.stage = match page.next {
@@ -162,6 +161,13 @@ impl ScanForMoves {
         };
         self.stage = Stage::Feeding { position, waits_since, has_skipped };
         Ok(next)
+    }
+
+    /// Readers look for moved bodies only if this record exists. The command creates it and changes no setting, so it
+    /// cannot undo one that an operator makes at the same time.
+    async fn create_placement_record(&self) -> Result<(), StoreError> {
+        let command = LabelDrives { drives: Vec::new(), pool: DEFAULT_POOL.to_owned() };
+        self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await
     }
 
     async fn end_reencoding(&self) -> Result<(), StoreError> {
