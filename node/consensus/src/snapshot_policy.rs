@@ -77,6 +77,7 @@ impl SnapshotPolicy {
         }
         Ok(())
     }
+
     /// The index after which nodes that catch up need the log, unless the log has become too long or its disk too full.
     async fn kept_for_others(parts: &Parts, running: &Running) -> Option<u64> {
         let replication = running.raft.metrics().borrow_watched().replication.clone().unwrap_or_default();
@@ -85,7 +86,9 @@ impl SnapshotPolicy {
         let needed = parts.snapshots.catch_up.purge_limit(replicated, newest, parts.config.timing.install)?;
         let entries = running.state.applied().index().unwrap_or(0).saturating_sub(needed);
         let (disk, dir) = (parts.runtime.disk.clone(), parts.config.dir.clone());
-        let space = parts.runtime.blocking.run(move || disk.space(&dir)).await.ok()?.ok()?;
+        let space = parts.runtime.blocking.run(move || disk.space(&dir)).await.ok()?
+.inspect_err(|error| tracing::warn!(%error, "cannot read the free space of the metadata disk; the log is not kept for nodes that catch up"))
+.ok()?;
         (entries <= entries_max(parts).saturating_mul(KEPT_ENTRIES_FACTOR)
             && space.free > space.total / FREE_SHARE_MIN)
             .then_some(needed)
