@@ -53,7 +53,7 @@ impl GrowingMemory {
 pub(crate) enum Received<'a> {
     /// As long as few bytes have come, or they come slowly, their memory grows with them.
     Growing { bytes: Vec<u8>, permit: Option<SemaphorePermit<'a>> },
-    /// The memory of a stripe, which has room for parity too. `is_slow` says that it is from the pool for slow uploads.
+    /// The memory of a stripe, including its parity. `is_slow` says that it is from the pool for slow uploads.
     Stripe { memory: Buffer, len: usize, is_slow: bool },
 }
 

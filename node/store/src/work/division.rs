@@ -10,7 +10,7 @@ use crate::store::Store;
 
 /// Before this format version, the leader may run a program that does all the work itself.
 const DIVISION_FORMAT: u32 = 10;
-/// A note has room for so many nodes.
+/// The most nodes that fit into the record of a job's progress.
 const NODES_MAX: usize = 200;
 
 /// The nodes that share a job. There are none while the job has nothing to do.
