@@ -16,11 +16,12 @@ pub(crate) const HELP: &str = "\
 Simulates a large site on spinning disks, and prints how long its jobs take. WHAT is one of:
 
   reference [ROW]...  the table for 12 nodes with 12 drives each (the default)
-  large [ROW]...      the table for 100 nodes with 12 drives each
+  small [ROW]...      the table for 4 nodes with 12 drives each
+  large [ROW]...      the table for 100 nodes with 12 drives each; name one row at a time, to save memory
   check [NAME]...     the tests that count operations
   system-calls        the opens, reads and syncs of a PUT, a GET, a scrub and a repair, as JSON
 
-The rows are: imbalance, scrub, power-cut, read, write, garbage, disk, node, drain.";
+The rows are: imbalance, scrub, power-cut, read, write, write-slow-syncs, garbage, disk, node, drain.";
 
 pub(crate) fn run(words: &[String]) -> ExitCode {
     crate::report::tell_logs(&crate::coverage::Coverage::default());
@@ -28,6 +29,7 @@ pub(crate) fn run(words: &[String]) -> ExitCode {
     let result = match words.as_slice() {
         [] => table::print(table::REFERENCE, &[]),
         ["reference", rows @ ..] => table::print(table::REFERENCE, rows),
+        ["small", rows @ ..] => table::print(table::SMALL, rows),
         ["large", rows @ ..] => table::print(table::LARGE, rows),
         ["check", names @ ..] => checks::run(names),
         ["system-calls"] => system_calls::print(),

@@ -4,6 +4,8 @@ use super::entropy::SplitMix;
 
 /// A disk writes each sector of this many bytes either whole or not at all.
 const SECTOR: usize = 512;
+/// A large simulated site has hundreds of thousands of files up to this size, so they keep no spare capacity.
+const SMALL_FILE: usize = 16 << 10;
 
 /// The bytes of one file: `live` is what reads return, `durable` is what the
 /// last sync left on the disk, and `pending` are the changes between the two.
@@ -49,8 +51,12 @@ impl Contents {
     }
 
     pub(super) fn sync(&mut self) {
-        for change in self.pending.drain(..) {
+        for change in std::mem::take(&mut self.pending) {
             change.apply(&mut self.durable);
+        }
+        if self.live.len() <= SMALL_FILE {
+            self.live.shrink_to_fit();
+            self.durable.shrink_to_fit();
         }
     }
 

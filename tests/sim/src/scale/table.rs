@@ -19,8 +19,8 @@ pub(crate) const USUAL_SHARDS: Scale = Scale {
     discards_shards: false,
 };
 const SHARDS_OF_PARTS: Scale = Scale { bytes: MIB as f64 / SHARD_BYTES as f64, ..USUAL_SHARDS };
-/// A power cut is simulated with this fraction of the real names and records, to save time.
-const POWER_CUT_DIVISOR: f64 = 10.0;
+/// A power cut is simulated with the names and records of so many chunks, to save time.
+const POWER_CUT_CHUNKS: f64 = 1e7;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Size {
@@ -32,6 +32,8 @@ pub(crate) struct Size {
     tick: Duration,
 }
 
+pub(crate) const SMALL: Size =
+    Size { nodes: 4, real_chunks: 2.7e7, simulated_chunks: 8000, extra_chunks: 2000, ..REFERENCE };
 pub(crate) const REFERENCE: Size = Size {
     nodes: 12,
     real_chunks: 1e8,
@@ -54,12 +56,16 @@ enum Row {
     Rebuild(Loss, &'static str),
 }
 
-const ROWS: [(&str, Row); 9] = [
+const ROWS: [(&str, Row); 10] = [
     ("imbalance", Row::Job(imbalance)),
     ("scrub", Row::Job(scrub)),
     ("power-cut", Row::Job(power_cut)),
     ("read", Row::Job(read)),
-    ("write", Row::Job(write)),
+    ("write", Row::Job(|site, _| write(site, "Clients write, in parts of 8 MiB", false))),
+    (
+        "write-slow-syncs",
+        Row::Job(|site, _| write(site, "Clients write, if every directory sync takes 15 ms", true)),
+    ),
     ("garbage", Row::Job(garbage)),
     ("disk", Row::Rebuild(Loss::DeadDisk, "Rebuild of a dead disk")),
     ("node", Row::Rebuild(Loss::DeadNode, "Rebuild of a node")),
@@ -141,9 +147,10 @@ fn scrub(site: &mut Site, factor: f64) -> Result<(), String> {
 fn power_cut(site: &mut Site, factor: f64) -> Result<(), String> {
     // Starting the nodes and electing a leader take the same time with any amount of data.
     let fixed = site.recover_from_power_cut(0.0)?.time;
-    let measured = site.recover_from_power_cut(factor / POWER_CUT_DIVISOR)?;
+    let entries = POWER_CUT_CHUNKS / site.objects as f64;
+    let measured = site.recover_from_power_cut(entries)?;
     let time =
-        duration((fixed + measured.time.saturating_sub(fixed).mul_f64(POWER_CUT_DIVISOR)).as_secs_f64());
+        duration((fixed + measured.time.saturating_sub(fixed).mul_f64(factor / entries)).as_secs_f64());
     let opened = measured.opens as f64 / (site.objects as f64 * site.table()?.profile.shards() as f64);
     let result = format!("{time}, plus opening {:.0} % of the shards", 100.0 * opened);
     print_row("All drives compared after a power cut", &result, measured);
@@ -170,15 +177,11 @@ fn read(site: &mut Site, _: f64) -> Result<(), String> {
     site.pass(Duration::from_secs(4))
 }
 
-fn write(site: &mut Site, _: f64) -> Result<(), String> {
-    for (what, charges_every_sync) in
-        [("Clients write, in parts of 8 MiB", false), ("The same if every directory sync takes 15 ms", true)]
-    {
-        site.charge(Scale { charges_every_sync, ..SHARDS_OF_PARTS });
-        let measured = site.saturate(Operation::Put, 48, Duration::from_secs(4))?;
-        print_row(what, &format!("{:.1} GB/s", measured.per_second() * 8.0 * MIB as f64 / 1e9), measured);
-        site.pass(Duration::from_secs(4))?;
-    }
+fn write(site: &mut Site, what: &str, charges_every_sync: bool) -> Result<(), String> {
+    site.charge(Scale { charges_every_sync, ..SHARDS_OF_PARTS });
+    let measured = site.saturate(Operation::Put, 48, Duration::from_secs(4))?;
+    print_row(what, &format!("{:.1} GB/s", measured.per_second() * 8.0 * MIB as f64 / 1e9), measured);
+    site.pass(Duration::from_secs(4))?;
     site.charge(USUAL_SHARDS);
     Ok(())
 }
