@@ -1,11 +1,12 @@
 //! Background work of the leader that removes garbage: shards that nothing refers to any more, and the rows
 //! that list them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::future::{join_all, try_join};
 use futures_util::stream::{self, StreamExt};
 use mucura_metadata::hold::hold;
 use mucura_metadata::{
@@ -13,7 +14,8 @@ use mucura_metadata::{
     chunks_of_write, garbage, site_clock,
 };
 use mucura_types::{HybridTime, Timestamp, WriteId};
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::sync::mpsc;
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::error::StoreError;
 use crate::shards::{ShardClient, ShardFault, ShardRef};
@@ -160,22 +162,21 @@ impl CollectGarbage {
             if after.is_none() {
                 run.expect(page.items.len() as u64 + self.count_garbage_behind(last, before).await?);
             }
-            let begun = Instant::now();
-            let (gone, left_here) = self.remove_page(page).await;
-            left += u32::try_from(left_here).unwrap_or(u32::MAX);
-            run.advance(left_here as u64);
-            // While a drive is full, clients need the space more than the speed.
-            let rests = last.is_some()
-                && self.metadata.topology().await?.targets().all(|target| self.health.writable(target));
-            let rest = if rests {
-                self.throttle.rest_for_clients(begun.elapsed(), run).await
-            } else {
-                Duration::ZERO
+            let (begun, count) = (Instant::now(), page.items.len());
+            let (gone, to_forget) = mpsc::channel(count.max(1));
+            let remove = async {
+                self.remove_page(page, gone).await;
+                // While a drive is full, clients need the space more than the speed.
+                if last.is_some()
+                    && self.metadata.topology().await?.targets().all(|target| self.health.writable(target))
+                {
+                    sleep(self.throttle.rest_for_clients(begun.elapsed(), run).await).await;
+                }
+                Ok(())
             };
-            // The records are deleted while the drives rest.
-            let resume_at = Instant::now() + rest;
-            self.forget_all(gone, run).await?;
-            sleep_until(resume_at).await;
+            let ((), forgotten) = try_join(remove, self.forget_all(to_forget, run)).await?;
+            left += u32::try_from(count - forgotten).unwrap_or(u32::MAX);
+            run.advance((count - forgotten) as u64);
             match last {
                 Some(last) => after = Some(last),
                 None => return Ok(left),
@@ -213,25 +214,39 @@ impl CollectGarbage {
         Ok(())
     }
 
-    /// Removes the shards of items from all drives at once. Returns the items whose shards are all gone, and how many
-    /// are left.
-    async fn remove_page(&self, page: DuePage) -> (Vec<GarbageItem>, usize) {
-        let removals = page.shards.into_iter().map(|(target, shards)| self.remove_shards(target, shards));
-        let left: BTreeSet<usize> = join_all(removals).await.into_iter().flatten().collect();
-        let gone = page.items.into_iter().enumerate().filter(|(index, _)| !left.contains(index));
-        (gone.map(|(_, item)| item).collect(), left.len())
+    /// Removes the shards of a page from all drives at once, and sends each item to `gone` when its last shard is removed.
+    async fn remove_page(&self, page: DuePage, gone: mpsc::Sender<GarbageItem>) {
+        let mut shards_left = vec![0_usize; page.items.len()];
+        page.shards.values().flatten().for_each(|(item, _)| shards_left[*item] += 1);
+        // The channel holds a whole page. It is closed only if the page has failed.
+        let send = |item: usize| gone.try_send(page.items[item]).unwrap_or_default();
+        (0..shards_left.len()).filter(|item| shards_left[*item] == 0).for_each(send);
+        let shards_left: Vec<_> = shards_left.into_iter().map(AtomicUsize::new).collect();
+        let on_removed = |item: usize| {
+            if shards_left[item].fetch_sub(1, Ordering::Relaxed) == 1 {
+                send(item);
+            }
+        };
+        join_all(page.shards.iter().map(|(target, shards)| self.remove_shards(*target, shards, &on_removed)))
+            .await;
     }
 
-    async fn forget_all(&self, items: Vec<GarbageItem>, run: &WorkRun) -> Result<(), StoreError> {
-        let gone: Vec<_> = items.into_iter().map(|item| self.forget(item)).collect();
+    /// Returns how many items were forgotten.
+    async fn forget_all(
+        &self,
+        mut items: mpsc::Receiver<GarbageItem>,
+        run: &WorkRun,
+    ) -> Result<usize, StoreError> {
+        let commands = stream::poll_fn(|context| items.poll_recv(context)).map(|item| self.forget(item));
         // The leader puts commands that wait together into one log entry.
-        let mut forgotten = stream::iter(gone).buffer_unordered(COMMANDS_AT_ONCE);
-        while let Some(result) = forgotten.next().await {
+        let (mut results, mut forgotten) = (commands.buffer_unordered(COMMANDS_AT_ONCE), 0);
+        while let Some(result) = results.next().await {
             result?;
+            forgotten += 1;
             run.advance(1);
             run.count("remove_garbage");
         }
-        Ok(())
+        Ok(forgotten)
     }
 
     async fn forget(&self, item: GarbageItem) -> Result<(), StoreError> {
@@ -245,23 +260,30 @@ impl CollectGarbage {
         Ok(())
     }
 
-    /// Removes shards from a drive. Returns the items of those that may be left.
-    async fn remove_shards(&self, target: Target, shards: Vec<(usize, ShardRef)>) -> Vec<usize> {
-        let (mut left, mut is_reachable) = (Vec::new(), true);
+    /// Removes shards from a drive, and calls `on_removed` with the item of each.
+    async fn remove_shards(
+        &self,
+        target: Target,
+        shards: &[(usize, ShardRef)],
+        on_removed: &(dyn Fn(usize) + Sync),
+    ) {
         for batch in shards.chunks(SHARDS_PER_CALL) {
-            if is_reachable && self.health.readable(target) {
-                let names = batch.iter().map(|(_, shard)| *shard).collect();
-                // A drive of this node that hangs would not notice the deadline.
-                let removal = timeout(
-                    REMOVE_TIMEOUT,
-                    self.shards.remove(target, names, Instant::now() + REMOVE_TIMEOUT),
-                );
-                let Err(fault) = removal.await.unwrap_or(Err(ShardFault::Unreachable)) else { continue };
-                tracing::info!(drive = %target.drive, %fault, "remove garbage; retrying soon");
-                is_reachable = fault == ShardFault::Busy;
+            if !self.health.readable(target) {
+                return;
             }
-            left.extend(batch.iter().map(|(item, _)| *item));
+            let names = batch.iter().map(|(_, shard)| *shard).collect();
+            // A drive of this node that hangs would not notice the deadline.
+            let removal =
+                timeout(REMOVE_TIMEOUT, self.shards.remove(target, names, Instant::now() + REMOVE_TIMEOUT));
+            match removal.await.unwrap_or(Err(ShardFault::Unreachable)) {
+                Ok(_) => batch.iter().for_each(|(item, _)| on_removed(*item)),
+                Err(fault) => {
+                    tracing::info!(drive = %target.drive, %fault, "remove garbage; retrying soon");
+                    if fault != ShardFault::Busy {
+                        return;
+                    }
+                }
+            }
         }
-        left
     }
 }
