@@ -23,8 +23,8 @@ const CELL_TIMEOUT: Duration = Duration::from_secs(5);
 const TURN_TIMEOUT: Duration = Duration::from_secs(20);
 /// Drives whose latencies differ by less than a few seeks count as equally busy.
 const LATENCY_STEP_MS: u128 = 25;
-/// If a drive has needed this long for a read, shards that move away from it are computed from less busy drives.
-const BUSY_SOURCE_LATENCY: Duration = Duration::from_millis(500);
+/// A site with fewer drives in use copies all shards from a drive that it drains, because computing them would gain little.
+const SHARED_DRAIN_DRIVES_MIN: usize = 32;
 /// How long one shard may take to be rebuilt.
 const SHARD_TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -50,6 +50,22 @@ pub(crate) struct Sources {
     pub(crate) copy: Option<(usize, Target)>,
     /// The other shards of the chunk, the best last.
     pub(crate) others: Vec<(usize, Target)>,
+}
+
+/// Whether a shard should be computed from the others although it can be copied from `source`. Copying alone would limit a drain to
+/// the speed of the drained drives, while computing reads k shards from the rest of the site. The chunks are divided so that
+/// both kinds of drive have the same work.
+fn is_computed_in_drain(topology: &Topology, place: &ChunkPlace, source: Target) -> bool {
+    if !topology.drives.get(&source.drive).is_some_and(|drive| drive.leaves) {
+        return false;
+    }
+    let drained = topology.drives.values().filter(|drive| drive.leaves).count();
+    let (staying, reads) = (topology.drives.len() - drained, drained * place.layout.profile().data());
+    // The multiplication spreads consecutive chunks evenly.
+    let number =
+        place.chunk.write.counter.wrapping_add(place.chunk.number.into()).wrapping_mul(0x9e37_79b9_7f4a_7c15)
+            >> 32;
+    staying >= SHARED_DRAIN_DRIVES_MIN && number % ((staying + reads) as u64) < staying as u64
 }
 
 impl ChunkIo {
@@ -144,15 +160,10 @@ impl ChunkIo {
             others.iter().filter(|(_, other)| self.health.is_whole(*other)).count()
                 >= place.layout.profile().data()
         };
-        let is_bottleneck = |target: Target| {
-            let latency = self.latency.of_drive(target.drive);
-            let idler = others.iter().filter(|(_, other)| self.latency.of_drive(other.drive) < latency / 4);
-            latency >= BUSY_SOURCE_LATENCY && idler.count() >= place.layout.profile().data()
-        };
         // Only a rebuild looks for a copy. If an object is being read, the drive of the shard has just failed.
         let copy = copies.into_iter().find(|&(_, target)| {
             except.is_some_and(|except| except != target)
-                && ((is_fast(target) && !is_bottleneck(target))
+                && ((is_fast(target) && !is_computed_in_drain(&self.metadata.topology.last(), place, target))
                     || (self.health.readable(target) && !can_compute()))
         });
         // The drives with the shortest queues are preferred, so that a rebuild is not limited by the busiest one.

@@ -20,7 +20,7 @@ use crate::scale::table::USUAL_SHARDS;
 type Verdict = Result<(bool, String), String>;
 type Check = fn() -> Verdict;
 
-const CHECKS: [(&str, Check); 12] = [
+const CHECKS: [(&str, Check); 13] = [
     ("slow-uploads", slow_uploads_are_not_cut_into_small_chunks),
     ("one-sync", a_shard_costs_one_sync),
     ("large-reads", a_download_reads_several_stripes_with_one_seek),
@@ -30,6 +30,7 @@ const CHECKS: [(&str, Check); 12] = [
     ("power-cut", a_power_cut_opens_no_old_shards_and_drives_are_listed_concurrently),
     ("scrub", all_drives_are_scrubbed_concurrently),
     ("rebuild", a_rebuild_keeps_the_busiest_disk_busy),
+    ("drain", a_drain_is_faster_than_the_drained_disk),
     ("stalled-target", a_stalled_target_stops_no_other),
     ("overload", overload_does_not_look_like_failure),
     ("garbage", garbage_collection_grows_with_the_drives),
@@ -176,6 +177,16 @@ fn a_rebuild_keeps_the_busiest_disk_busy() -> Verdict {
     // Each shard needs 8 sources and its new file.
     let has_passed = measured.time < 2 * measured.busiest_disk && measured.opens * 10 <= measured.units * 92;
     Ok((has_passed, format!("{measured:.1?}")))
+}
+
+fn a_drain_is_faster_than_the_drained_disk() -> Verdict {
+    let mut site = loaded(four_nodes(), 4000)?;
+    let drained = site.drives_of(0, 1)?;
+    let drives = drained.clone();
+    site.call(0, async move |node| node.store.empty_drives(&drives, true).await)?;
+    let rate = site.empty(&drained)?.per_second();
+    // One disk reads and removes about 30 shards a second.
+    Ok((rate > 60.0, format!("{rate:.0} shards a second")))
 }
 
 fn a_stalled_target_stops_no_other() -> Verdict {
