@@ -1,16 +1,25 @@
-"""Idle buckets cost replication little, and a bucket with a backlog does not delay the others."""
+"""Idle buckets cost replication little, and a bucket with a backlog does not delay the others.
+
+`MUCURA_FULL_SIZE=1 tests/run cluster -- -k 'many_buckets and backlog' -s` has 5,000 idle buckets.
+"""
 
 import os
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from cluster.test_sites import arrives, client, far_apart, link, user_of
 from harness.metrics import metric
+from harness.site import Keys
 from harness.site_log import Provoked
 from harness.waiting import wait_for
 
 pytestmark = pytest.mark.full
+
+FULL = os.environ.get("MUCURA_FULL_SIZE") == "1"
+BUCKETS_PER_USER = 1000 if FULL else 4
+BACKLOG_OBJECTS = 5000 if FULL else 700
 
 
 def replicate(home, here, there, buckets):
@@ -20,9 +29,16 @@ def replicate(home, here, there, buckets):
 
     with ThreadPoolExecutor(4) as pool:
         list(pool.map(start, buckets))
-    arrives(
-        "the buckets are at both sites", lambda: all(there.head_bucket(Bucket=bucket) for bucket in buckets)
-    )
+    for bucket in buckets:
+        arrives(f"{bucket} is at both sites", lambda bucket=bucket: bool(there.head_bucket(Bucket=bucket)))
+
+
+def add_idle_buckets(lyon, beijing):
+    for name in (f"idle{number}" for number in range(5)):
+        user = lyon.ctl().create_user(name)
+        keys = Keys(user["access_key"], user["secret_key"])
+        buckets = [f"{name}-{number}" for number in range(BUCKETS_PER_USER)]
+        replicate(lyon, client(lyon, keys), client(beijing, keys), buckets)
 
 
 def behind(demo):
@@ -58,23 +74,35 @@ def test_a_new_object_does_not_wait_behind_the_backlog_of_another_bucket(folder)
     with far_apart(folder, nodes=1) as (lyon, beijing, _):
         keys = user_of(lyon)
         here, there, body = client(lyon, keys), client(beijing, keys), os.urandom(256 << 10)
+        add_idle_buckets(lyon, beijing)
         for bucket in ("backlog", "quiet"):
             replicate(lyon, here, there, [bucket])
         beijing.ctl().run("jobs", "pause", "site-bytes")
         with ThreadPoolExecutor(8) as pool:
             list(
                 pool.map(
-                    lambda number: here.put_object(Bucket="backlog", Key=str(number), Body=body), range(700)
+                    lambda number: here.put_object(Bucket="backlog", Key=str(number), Body=body),
+                    range(BACKLOG_OBJECTS),
                 )
             )
         here.put_object(Bucket="quiet", Key="new", Body=body)
         arrives("the metadata is at both sites", lambda: bool(there.head_object(Bucket="quiet", Key="new")))
         beijing.ctl().run("jobs", "resume", "site-bytes")
+        begun = time.monotonic()
         arrives(
             "the new object is copied",
             lambda: here.head_object(Bucket="quiet", Key="new")["ReplicationStatus"] == "COMPLETED",
         )
-        assert behind(lyon)["bytes"] > 350 * len(body)
+        print(f"the waiting object arrived after {time.monotonic() - begun:.1f} s")
+        assert behind(lyon)["bytes"] > BACKLOG_OBJECTS / 2 * len(body)
+
+        begun = time.monotonic()
+        here.put_object(Bucket="quiet", Key="later", Body=body)
+        arrives(
+            "an object that is written meanwhile is copied",
+            lambda: here.head_object(Bucket="quiet", Key="later")["ReplicationStatus"] == "COMPLETED",
+        )
+        print(f"its lag was {time.monotonic() - begun:.1f} s; the backlog has {behind(lyon)['bytes']} bytes")
 
 
 def test_a_bucket_that_cannot_be_audited_does_not_keep_the_others_from_it(new_demo):
