@@ -50,7 +50,11 @@ def test_the_positions_of_idle_buckets_share_log_entries(new_demo):
     link(lyon, beijing)
     keys = user_of(lyon)
     here, buckets = client(lyon, keys), [f"idle-{number}" for number in range(80)]
-    replicate(lyon, here, client(beijing, keys), buckets)
+    there = client(beijing, keys)
+    replicate(lyon, here, there, buckets)
+    # The counter of commands appears with the first version that is replicated.
+    here.put_object(Bucket=buckets[0], Key="first", Body=b"")
+    arrives("the object is at both sites", lambda: bool(there.head_object(Bucket=buckets[0], Key="first")))
     here.create_bucket(Bucket="busy")
     here.put_bucket_versioning(Bucket="busy", VersioningConfiguration={"Status": "Enabled"})
     wait_for(lambda: behind(lyon)["changes"] == 0, 60, "the sites are in sync")
