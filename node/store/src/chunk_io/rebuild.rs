@@ -23,7 +23,7 @@ const CELL_TIMEOUT: Duration = Duration::from_secs(5);
 const TURN_TIMEOUT: Duration = Duration::from_secs(20);
 /// Drives whose latencies differ by less than a few seeks count as equally busy.
 const LATENCY_STEP_MS: u128 = 25;
-/// A site with fewer drives in use copies all shards from a drive that it drains, because computing them would gain little.
+/// A pool with fewer drives in use copies all shards from a drive that it drains, because computing them would gain little.
 const SHARED_DRAIN_DRIVES_MIN: usize = 32;
 /// How long one shard may take to be rebuilt.
 const SHARD_TIMEOUT: Duration = Duration::from_secs(120);
@@ -50,17 +50,21 @@ pub(crate) struct Sources {
     pub(crate) copy: Option<(usize, Target)>,
     /// The other shards of the chunk, the best last.
     pub(crate) others: Vec<(usize, Target)>,
+    /// A copy on a slow or drained drive, which is read only if too few other shards can be.
+    pub(crate) fallback: Option<(usize, Target)>,
 }
 
 /// Whether a shard should be computed from the others although it can be copied from `source`. Copying alone would limit a drain to
-/// the speed of the drained drives, while computing reads k shards from the rest of the site. The chunks are divided so that
+/// the speed of the drained drives, while computing reads k shards from the rest of the pool. The chunks are divided so that
 /// both kinds of drive have the same work.
 fn is_computed_in_drain(topology: &Topology, place: &ChunkPlace, source: Target) -> bool {
     if !topology.drives.get(&source.drive).is_some_and(|drive| drive.leaves) {
         return false;
     }
-    let drained = topology.drives.values().filter(|drive| drive.leaves).count();
-    let (staying, reads) = (topology.drives.len() - drained, drained * place.layout.profile().data());
+    let pool = topology.pool_of_drive(source.drive);
+    let drives = || topology.drives.iter().filter(|(drive, _)| topology.pool_of_drive(**drive) == pool);
+    let drained = drives().filter(|(_, record)| record.leaves).count();
+    let (staying, reads) = (drives().count() - drained, drained * place.layout.profile().data());
     // The multiplication spreads consecutive chunks evenly.
     let number =
         place.chunk.write.counter.wrapping_add(place.chunk.number.into()).wrapping_mul(0x9e37_79b9_7f4a_7c15)
@@ -117,7 +121,7 @@ impl ChunkIo {
                 .map_err(StoreError::internal)?;
             let turn = timeout(TURN_TIMEOUT, self.pools.recoveries.acquire_many(cells.max(1))).await;
             let _turn = turn.map_err(|_| StoreError::Busy)?.map_err(StoreError::internal)?;
-            let Sources { copy, mut others } = self.sources(place, wanted, except);
+            let Sources { copy, mut others, fallback } = self.sources(place, wanted, except);
             if let Some(copy) = copy
                 && let (_, _, Ok(bytes)) = self.read_cell(place, copy, range.clone()).await
             {
@@ -139,6 +143,11 @@ impl ChunkIo {
                         tracing::debug!(%chunk, position, %drive, %fault, "read for recovery");
                     }
                     None => {
+                        if let Some(copy) = fallback
+                            && let (_, _, Ok(bytes)) = self.read_cell(place, copy, range.clone()).await
+                        {
+                            return Ok(bytes);
+                        }
                         return Err(StoreError::NotEnoughShards {
                             available: got.len(),
                             needed: profile.data(),
@@ -161,10 +170,12 @@ impl ChunkIo {
                 >= place.layout.profile().data()
         };
         // Only a rebuild looks for a copy. If an object is being read, the drive of the shard has just failed.
-        let copy = copies.into_iter().find(|&(_, target)| {
-            except.is_some_and(|except| except != target)
-                && ((is_fast(target) && !is_computed_in_drain(&self.metadata.topology.last(), place, target))
-                    || (self.health.readable(target) && !can_compute()))
+        let readable = copies.into_iter().find(|&(_, target)| {
+            except.is_some_and(|except| except != target) && self.health.readable(target)
+        });
+        let copy = readable.filter(|&(_, target)| {
+            (is_fast(target) && !is_computed_in_drain(&self.metadata.topology.last(), place, target))
+                || !can_compute()
         });
         // The drives with the shortest queues are preferred, so that a rebuild is not limited by the busiest one.
         others.sort_by_cached_key(|&(position, target)| {
@@ -177,7 +188,7 @@ impl ChunkIo {
                 position,
             )
         });
-        Sources { copy, others }
+        Sources { copy, others, fallback: readable.filter(|_| copy.is_none()) }
     }
 
     /// Reads a range of one shard. Returns its position and drive too, as the reads of a recovery end in any
@@ -211,5 +222,37 @@ impl ChunkIo {
             Ok::<_, mucura_chunks::ChunkError>(memory.freeze())
         };
         self.blocking.run(compute).await.map_err(StoreError::internal)?.map_err(StoreError::internal)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use mucura_metadata::DriveRecord;
+    use mucura_types::{DriveId, NodeId, Profile, StoreId};
+
+    use super::*;
+
+    /// The percentage of shards that are computed when one drive of a pool with so many drives is drained.
+    fn computed_percent(in_pool: u32, elsewhere: u32) -> usize {
+        let mut topology = Topology::default();
+        for number in 0..in_pool + elsewhere {
+            let (node, store, path, leaves) = (NodeId(1), StoreId([0; 16]), String::new(), number == 0);
+            let record = DriveRecord { node, store, weight: 1, path, epoch: 1, leaves, given_up: false };
+            topology.drives.insert(DriveId(number), record);
+            topology.drive_pools.extend((number < in_pool).then(|| (DriveId(number), "fast".to_owned())));
+        }
+        let layout = ChunkLayout::new(1 << 20, Profile::new(8, 2)).unwrap();
+        let is_computed = |number: &u32| {
+            let chunk = ChunkId { number: *number, ..ChunkId::default() };
+            let place = ChunkPlace { chunk, layout, targets: Vec::new() };
+            is_computed_in_drain(&topology, &place, topology.target(DriveId(0)).unwrap())
+        };
+        (0..10_000).filter(is_computed).count() / 100
+    }
+
+    #[test]
+    fn only_the_drives_of_its_pool_share_the_drain_of_a_drive() {
+        assert_eq!(computed_percent(12, 200), 0);
+        assert!((78..=81).contains(&computed_percent(33, 200)), "{}", computed_percent(33, 200));
     }
 }

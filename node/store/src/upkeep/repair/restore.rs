@@ -154,7 +154,7 @@ impl Repairer {
     ) -> Result<ShardHeader, StoreError> {
         let mut last = ShardFault::NotFound;
         let sources = self.chunks.sources(place, shard.position.into(), Some(target));
-        let all = sources.copy.into_iter().chain(sources.others.into_iter().rev());
+        let all = sources.copy.into_iter().chain(sources.others.into_iter().rev()).chain(sources.fallback);
         for (position, target) in all.filter(|(_, target)| self.chunks.health.readable(*target)) {
             let other = ShardRef { chunk: shard.chunk, position: u8::try_from(position).unwrap_or(u8::MAX) };
             match self.chunks.shards.header(target, other, Instant::now() + HEADER_TIMEOUT).await {
