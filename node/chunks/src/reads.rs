@@ -92,10 +92,19 @@ impl Volume {
     }
 
     /// Opens a shard as [`Volume::open_shard`] does, but always reads the
-    /// file's header and trailer again.
+    /// file's header and trailer again, and the table entry of a packed shard.
     pub(crate) fn reopen_shard(&self, shard: ShardName) -> Result<OpenShard, ChunkError> {
         let entry = self.entry(shard)?.ok_or(ChunkError::NotFound { shard })?;
-        self.open_uncached(shard, entry)
+        let open = self.open_uncached(shard, entry)?;
+        if let Some(record) = entry.record {
+            let check = || match self.segments.is_listed(shard, record)? {
+                true => Ok(()),
+                false => Err(ReadFault::Corrupt("its entry in the table of the segment is damaged")),
+            };
+            let entry = Entry { verified: true, ..entry };
+            self.read_with_retry(shard, check).map_err(|fault| self.drop_unreadable(shard, entry, fault))?;
+        }
+        Ok(open)
     }
 
     fn open_uncached(&self, shard: ShardName, entry: Entry) -> Result<OpenShard, ChunkError> {

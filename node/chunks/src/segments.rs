@@ -106,6 +106,12 @@ impl Segments {
         Ok(shards)
     }
 
+    /// Whether the table of its segment still lists a record, so that a listing of the drive would find it.
+    pub(crate) fn is_listed(&self, shard: ShardName, record: Record) -> io::Result<bool> {
+        let file = self.disk.open(&self.path(record.segment), OpenMode::Read)?;
+        Ok(Table::read(&*file, record.segment)?.get(record.slot) == Some((shard, record)))
+    }
+
     pub(crate) fn open_record(&self, record: Record) -> io::Result<Arc<dyn File>> {
         Ok(Arc::new(RecordFile {
             segment: self.disk.open(&self.path(record.segment), OpenMode::Read)?,

@@ -120,6 +120,19 @@ async fn a_damaged_table_costs_only_the_shards_that_it_no_longer_lists() {
 }
 
 #[tokio::test]
+async fn a_scrub_finds_a_damaged_entry_of_the_table() {
+    let machine = Machine::packing(1).await;
+    let drive = filled(&machine, &names(1..=2)).await;
+    machine.sim.disk.flip(&machine.segments()[0], 22, 1).unwrap();
+    assert!(matches!(drive.verify(name(1, 0)).await, Err(ChunkError::Corrupt { .. })));
+    drive.verify(name(2, 0)).await.unwrap();
+    let reports = drive.take_reports().reports;
+    assert!(reports.iter().map(|report| (report.shard, report.kind)).eq([(name(1, 0), ReportKind::Corrupt)]));
+    machine.write(&drive, name(1, 0), LEN).await.unwrap();
+    assert_holds(&machine.reopen(drive).await, &names(1..=2)).await;
+}
+
+#[tokio::test]
 async fn no_shard_is_appended_to_a_segment_that_was_deleted() {
     let machine = Machine::packing(1).await;
     let drive = filled(&machine, &names([1])).await;
