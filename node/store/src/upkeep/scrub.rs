@@ -50,10 +50,15 @@ struct Pass {
     cursors: Arc<Mutex<Cursors>>,
     /// The drives that have had a task in this pass.
     started: BTreeSet<DriveId>,
-    tasks: JoinSet<()>,
+    /// The drives that went out of service during their task. They continue from their cursors when they are back.
+    interrupted: BTreeSet<DriveId>,
+    tasks: JoinSet<Result<(), Interrupted>>,
     begun: Instant,
     noted: Instant,
 }
+
+/// The drive cannot be read now.
+struct Interrupted(DriveId);
 
 /// How far a pass is. The node saves this in the metadata, to continue from there after a restart.
 #[derive(Clone, Default, Serialize, Deserialize)]
@@ -118,7 +123,8 @@ impl Scrub {
         run.begin("shards", cursors.verified, Some(0));
         let (is_paced, now) = (!run.is_requested(), Instant::now());
         let cursors = Arc::new(Mutex::new(cursors));
-        Pass { is_paced, cursors, started: BTreeSet::new(), tasks: JoinSet::new(), begun: now, noted: now }
+        let (started, interrupted) = (BTreeSet::new(), BTreeSet::new());
+        Pass { is_paced, cursors, started, interrupted, tasks: JoinSet::new(), begun: now, noted: now }
     }
 
     /// If a note is lost, some shards are verified twice after a restart.
@@ -153,14 +159,19 @@ impl Work for Scrub {
             None => self.begin(run).await,
         };
         // A node opens its drives at different times.
-        for drive in drives.into_iter().filter(|drive| pass.started.insert(drive.identity().drive)) {
-            run.expect(drive.shards());
+        for drive in drives {
+            let id = drive.identity().drive;
+            if pass.started.insert(id) {
+                run.expect(drive.shards());
+            } else if !pass.interrupted.remove(&id) {
+                continue;
+            }
             let (scrubber, cursors, run, is_paced) =
                 (self.scrubber.clone(), pass.cursors.clone(), run.clone(), pass.is_paced);
             pass.tasks.spawn(async move { scrubber.scrub_drive(drive, &cursors, is_paced, &run).await });
         }
         while let Ok(Some(ended)) = timeout(POLL_INTERVAL / 4, pass.tasks.join_next()).await {
-            ended?;
+            pass.interrupted.extend(ended?.err().map(|Interrupted(drive)| drive));
         }
         if pass.tasks.is_empty() {
             if !pass.is_paced {
@@ -193,7 +204,13 @@ fn next_due(due: Instant, days: u64, shards: u64) -> Instant {
 
 impl Scrubber {
     /// Verifies the shards of a drive from its cursor on.
-    async fn scrub_drive(&self, drive: Drive, cursors: &Mutex<Cursors>, is_paced: bool, run: &WorkRun) {
+    async fn scrub_drive(
+        &self,
+        drive: Drive,
+        cursors: &Mutex<Cursors>,
+        is_paced: bool,
+        run: &WorkRun,
+    ) -> Result<(), Interrupted> {
         let id = drive.identity().drive;
         let cursors = || cursors.lock().unwrap_or_else(PoisonError::into_inner);
 
@@ -206,7 +223,7 @@ impl Scrubber {
         }
         let cursor = cursors().drives.get(&id).copied();
         let mut after = match cursor {
-            Some(Cursor::Done) => return,
+            Some(Cursor::Done) => return Ok(()),
             Some(Cursor::After(shard)) => Some(shard.into()),
             None => None,
         };
@@ -215,18 +232,18 @@ impl Scrubber {
             if due > Instant::now() {
                 sleep_until(due).await;
             }
-            let Ok(drive) = self.keeper.drive(reference) else { return };
+            let drive = self.keeper.drive(reference).map_err(|_| Interrupted(id))?;
             let Some(shard) = page.pop_front() else {
-                let Ok(listed) = drive.list(after, PAGE).await else { return };
+                let listed = drive.list(after, PAGE).await.map_err(|_| Interrupted(id))?;
                 if listed.shards.is_empty() && listed.next.is_none() {
                     cursors().drives.insert(id, Cursor::Done);
-                    return;
+                    return Ok(());
                 }
                 (after, page) = (listed.next.or(listed.shards.last().copied()), listed.shards.into());
                 continue;
             };
             let begun = Instant::now();
-            self.scrub_shard(&drive, shard).await;
+            self.scrub_shard(&drive, shard).await?;
             run.advance(1);
             {
                 let mut cursors = cursors();
@@ -248,8 +265,8 @@ impl Scrubber {
         }
     }
 
-    async fn scrub_shard(&self, drive: &Drive, shard: ShardName) {
-        let Err(error) = drive.verify(shard).await else { return };
+    async fn scrub_shard(&self, drive: &Drive, shard: ShardName) -> Result<(), Interrupted> {
+        let Err(error) = drive.verify(shard).await else { return Ok(()) };
         let id = drive.identity().drive;
         let is_wanted = self.metadata.wanted_chunk(shard.chunk).await.map(|found| {
             found.is_some_and(|(topology, record)| {
@@ -264,8 +281,10 @@ impl Scrubber {
                 self.keeper.with_audit(id, |audit| audit.missing.insert(ShardRef::from(shard)));
                 self.keeper.found_damage.ring();
             }
+            ChunkError::Failed { .. } => return Err(Interrupted(id)),
             other => tracing::info!(drive = %id, error = %other, "scrub a shard"),
         }
+        Ok(())
     }
 }
 
