@@ -18,13 +18,14 @@ use mucura_metadata::{
     BucketChange, DeleteCondition, DeleteObject, ListQuery, Rejection, VersionId, WriteCondition,
 };
 use mucura_store::{
-    Body, BodySize, CompleteRequest, CopySource, Deleted, Fresh, LeavingError, NewUpload, ObjectInfo,
-    ObjectReader, PutObjectRequest, PutPartRequest, ROOT_USER, Removal, RemovalError, Store, StoreError,
-    Stored, WorkError,
+    Body, BodySize, CompleteRequest, CopySource, Deleted, DriveServiceState, Fresh, LeavingError, NewUpload,
+    ObjectInfo, ObjectReader, PutObjectRequest, PutPartRequest, ROOT_USER, Removal, RemovalError, Store,
+    StoreError, Stored, WorkError, WorkState,
 };
 use mucura_types::BucketId;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
+use crate::console::LOOK;
 use crate::inventory;
 use crate::node::Machine;
 use crate::requests::{Ask, Failure, Got, Reply, SiteState, failure_of};
@@ -199,6 +200,7 @@ impl Handler {
                 })?;
                 Ok(Reply::Done)
             }
+            Ask::FinishScrub => self.finish_scrub().await,
             Ask::AddDrive { dir } => {
                 self.fresh().await?;
                 self.machine
@@ -292,6 +294,23 @@ impl Handler {
         let stream = reader.open(0..u64::MAX).await.map_err(failure_of)?;
         let mut source = CopySource::new(stream, None);
         self.put(to, info.record.summary.size, WriteCondition::default(), &mut source).await
+    }
+
+    async fn finish_scrub(&self) -> Result<Reply, Failure> {
+        let scrub = || self.store.own_works().into_iter().find(|work| work.name == "scrub");
+        let before = scrub().and_then(|scrub| scrub.completed_ms);
+        self.store.run_own_work("scrub");
+        while Instant::now() < self.deadline {
+            if self.store.own_drives().await.iter().any(|drive| drive.state == DriveServiceState::Failed) {
+                return Err(Failure::Refused("a drive is out of service".to_owned()));
+            }
+            if scrub().is_some_and(|scrub| scrub.state == WorkState::Waiting && scrub.completed_ms != before)
+            {
+                return Ok(Reply::Done);
+            }
+            sleep(LOOK).await;
+        }
+        Err(Failure::Refused("the scrub has not ended".to_owned()))
     }
 
     async fn status(&self) -> Result<Reply, Failure> {

@@ -103,6 +103,8 @@ pub(crate) enum Ask {
     Inventory,
     /// Have all nodes verify their shards.
     Scrub,
+    /// Have this node verify its shards, and wait until it has done so on all its drives.
+    FinishScrub,
     /// Format a directory of the node and add it as a drive.
     AddDrive {
         dir: PathBuf,

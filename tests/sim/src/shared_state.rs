@@ -1,5 +1,6 @@
 //! What the machines, the faults and the clients of a run have to know of each other.
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 
 use tokio::sync::Notify;
@@ -44,6 +45,8 @@ struct State {
     /// Whether each node may end with an error, because a fault hits its log.
     excused: Vec<bool>,
     orders: Vec<Order>,
+    /// The nodes whose drives were damaged, and have not been scrubbed completely since.
+    damaged: BTreeSet<usize>,
     /// The token with which each machine can join the site.
     tokens: Vec<Option<String>>,
     /// Whether clients are at work, so that faults may happen.
@@ -149,6 +152,20 @@ impl SharedState {
 
     pub(crate) fn is_open(&self, order: Order) -> bool {
         self.with(|state| state.orders.contains(&order))
+    }
+
+    /// Notes silent damage on a drive of this node, and orders a scrub.
+    pub(crate) fn note_damage(&self, node: usize) {
+        self.with(|state| state.damaged.insert(node));
+        self.order(Order::Scrub);
+    }
+
+    pub(crate) fn note_scrubbed(&self, node: usize) {
+        self.with(|state| state.damaged.remove(&node));
+    }
+
+    pub(crate) fn is_damaged(&self, node: usize) -> bool {
+        self.with(|state| state.damaged.contains(&node))
     }
 
     pub(crate) fn note_added(&self, node: usize) {

@@ -31,6 +31,9 @@ const PROBE: &str = "probe";
 pub(crate) const DAYS_FAR: u32 = 1_000_000;
 /// How long the site may take for each step of its start and of its recovery.
 pub(crate) const SETTLE: Duration = Duration::from_secs(60);
+const SCRUB_LIMIT: Duration = Duration::from_secs(20);
+/// After this time all nodes know of the damage that one has found.
+const HEALTH_SPREADS: Duration = Duration::from_secs(2);
 
 /// The clients and the operator of a run, and the checks at its end.
 #[derive(Clone)]
@@ -175,11 +178,19 @@ impl Workload {
         }
     }
 
-    /// Checks that all drives that are left serve, and no chunk is at risk.
+    /// Checks that all drives that are left serve, that no damage is undetected, and that no chunk is at risk.
     async fn whole(&self) -> Result<(), String> {
         let left = self.console.shared.left();
         let drives = left.len() * self.shape.drives + self.console.shared.added_and_left();
-        self.console.check_whole(left, drives).await
+        self.console.check_whole(left.clone(), drives).await?;
+        // The scrub that was ordered after the damage may be slow, or may have been interrupted.
+        let Some(node) = left.into_iter().find(|node| self.console.shared.is_damaged(*node)) else {
+            return Ok(());
+        };
+        self.console.ask_within(node, Ask::FinishScrub, SCRUB_LIMIT).await?;
+        self.console.shared.note_scrubbed(node);
+        sleep(HEALTH_SPREADS).await;
+        Err(format!("node{} has just been scrubbed", node + 1))
     }
 
     /// Carries out the operator's tasks, each again and again until it succeeds.

@@ -6,7 +6,6 @@ use mucura_runtime::{Disk, OpenMode};
 
 use super::World;
 use crate::node::drive_dir;
-use crate::shared_state::Order;
 
 impl World<'_> {
     /// Flips a byte in about half of the shards on a drive, and orders a scrub.
@@ -23,7 +22,7 @@ impl World<'_> {
             }
         }
         self.history.trace.event(self.sim.elapsed(), &format!("--- {hit} shards have a wrong byte"));
-        self.shared.order(Order::Scrub);
+        self.shared.note_damage(node);
     }
 
     /// Makes a sector unreadable in a few shards on a drive, and orders a scrub.
@@ -36,7 +35,7 @@ impl World<'_> {
                 disk.break_sector(&path, self.choices.within(0..len)).ok();
             }
         }
-        self.shared.order(Order::Scrub);
+        self.shared.note_damage(node);
     }
 
     /// Stops the machine and empties the directory of one of its drives, for the node to find when it comes
