@@ -64,8 +64,8 @@ pub use query::{
     queues, rebuild, recallable_versions, recovery, refusal_of_write, removed_nodes, replaced_versions,
     replication_document, return_reports, scope, session, sessions, settings, shared_keys, shared_with,
     shortened, site, site_clock, table, tables, target_users, trashed, trashed_at, unended_rebuild, upload,
-    user, user_by_key, user_by_name, users, version, version_at, version_modified, versions_from,
-    visit_versions, was_set_back, webhook, webhooks, whole_through,
+    uploads_of_site, user, user_by_key, user_by_name, users, version, version_at, version_modified,
+    versions_from, visit_versions, was_set_back, webhook, webhooks, whole_through,
 };
 pub use record::{
     APPROVE_INCOMING, AccessKeyRecord, Acknowledged, Acl, Admission, Attributes, Body, Brake, BucketDocument,

@@ -74,7 +74,7 @@ pub use trash::{
 };
 pub use uploads::{
     ListedPart, ListedUpload, PartPage, PartPlace, UploadPage, UploadQuery, completed_upload, list_parts,
-    list_uploads, part, parts_of_upload, parts_within, upload,
+    list_uploads, part, parts_of_upload, parts_within, upload, uploads_of_site,
 };
 pub use users::{keys_of_user, user, user_by_key, user_by_name, users};
 pub(crate) use version_rows::{each_version, newest_in};

@@ -10,7 +10,7 @@ mod recover;
 
 pub use findings::{Fate, FateGroup, Finding, FindingCounts, finding_counts, findings};
 pub(crate) use findings::{note_findings, note_removed_again};
-pub use history::versions_since;
+pub use history::{date_above_recovered, versions_since};
 pub use notes::has_obsolete_notes;
 pub(crate) use notes::{
     LastRemoval, ReachedPeer, forget_notes, note_reached, note_removal, note_removed_version,

@@ -11,6 +11,7 @@ pub(crate) mod deliver;
 pub(crate) mod find_shards;
 mod found_blobs;
 pub(crate) mod found_bodies;
+mod found_uploads;
 pub(crate) mod lifecycle;
 pub(crate) mod lost_drives;
 mod lost_versions;

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use mucura_types::{BucketId, WriteId};
 
 use super::listing::common_prefix;
-use super::{Found, each, get};
+use super::{Found, each, get, records};
 use crate::codec::decode;
 use crate::execute::ExecuteError;
 use crate::keys;
@@ -191,6 +191,24 @@ pub fn list_uploads(view: &dyn View, bucket: BucketId, query: &UploadQuery) -> F
             None => return Ok(page),
         }
     }
+}
+
+/// Lists up to `max` open uploads of all buckets, beginning after the upload `after`.
+///
+/// # Errors
+/// Records cannot be read.
+pub fn uploads_of_site(
+    view: &dyn View,
+    after: Option<&(BucketId, ListedUpload)>,
+    max: usize,
+) -> Found<Vec<(BucketId, ListedUpload)>> {
+    let (first, end) = keys::all(&[keys::UPLOAD]);
+    let from = after.map_or(first, |(bucket, last)| keys::after(&keys::upload(*bucket, &last.key, last.id)));
+    let parse = |row: &[u8]| {
+        Some((BucketId(u64::from_be_bytes(*row.get(1..)?.first_chunk()?)), keys::parse_upload(row)?))
+    };
+    let listed = |((bucket, (key, id)), record)| (bucket, ListedUpload { key: Bytes::from(key), id, record });
+    Ok(records(view, (from, end), max, parse)?.into_iter().map(listed).collect())
 }
 
 /// The row at which a page begins. If `after` lies in a common prefix, the page begins behind that whole prefix.

@@ -157,6 +157,18 @@ pub fn findings(
     records(view, (from, keys::after(&prefix)), max, |key| Some(key.get(prefix.len()..)?.to_vec()))
 }
 
+/// Whether a search of this rebuild has made the body a version.
+pub(super) fn is_recovered(
+    view: &dyn View,
+    rebuild: Timestamp,
+    (bucket, key): (BucketId, &[u8]),
+    write: WriteId,
+) -> Found<bool> {
+    let key = Bytes::copy_from_slice(key);
+    let finding = Finding { fate: Fate::Current, bucket, key, write, size: None, written: None };
+    Ok(get::<Finding>(view, &key_of(rebuild, FateGroup::Recovered, &finding))?.is_some())
+}
+
 /// The ranges of records that a search replaces: those of other rebuilds, and what it will find again.
 pub(super) fn replaced_by_search(rebuild: Timestamp) -> [(Range<Vec<u8>>, Option<FateGroup>); 4] {
     let ((first, end), (own, behind)) = (keys::all(&[FINDING]), keys::all(&of_rebuild(rebuild)));

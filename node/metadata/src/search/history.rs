@@ -4,12 +4,13 @@ use std::ops::ControlFlow;
 
 use mucura_types::{BucketId, HybridTime, Order, PlantedBug, SiteId, Timestamp, is_planted};
 
+use super::findings::is_recovered;
 use crate::codec::decode;
 use crate::execute::ExecuteError;
 use crate::imports::{self, ImportState};
 use crate::keys::{self, VersionTable};
-use crate::query::{Found, each_version};
-use crate::record::{RebuildRecord, VersionRecord};
+use crate::query::{Found, each_version, rebuild};
+use crate::record::{Body, RebuildRecord, VersionRecord};
 use crate::view::View;
 
 /// The clock of a node that serves clients differs from the site's time by less than this.
@@ -31,6 +32,32 @@ pub fn versions_since(
         Ok(if is_last { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
     })?;
     Ok(found)
+}
+
+/// The date that places a found body above the recovered versions of its key whose uploads began before `written`.
+///
+/// An upload that began before the metadata copy was made is recovered at the time of the copy. It would otherwise count as
+/// later than the next upload, if that also began before the copy.
+pub fn date_above_recovered(
+    view: &dyn View,
+    bucket: BucketId,
+    key: &[u8],
+    written: Timestamp,
+) -> Found<Timestamp> {
+    let Some(rebuild) = rebuild(view)? else { return Ok(written) };
+    let (dates, mut latest) = (Dates::in_bucket(view, bucket)?, rebuild.copied);
+    for (order, version) in versions_since(view, bucket, key, written)? {
+        let date = dates.of(order, &version);
+        if let Body::Chunks(body) = version.body
+            && version.summary.modified <= written
+            && is_recovered(view, rebuild.begun, (bucket, key), body)?
+        {
+            return Ok(written.max(order.time.timestamp().min(latest)));
+        }
+        // The versions above the recovered one stay above the found body.
+        latest = latest.min(Timestamp(date.0.saturating_sub(1)));
+    }
+    Ok(written)
 }
 
 /// Tells when the versions of a bucket took their places.

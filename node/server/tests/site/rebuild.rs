@@ -2,6 +2,7 @@
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
+use mucura_runtime::{Clock as _, SystemClock};
 use mucura_s3_wire::checksum::{BodyHasher, BodyPlan};
 use serde_json::json;
 
@@ -179,6 +180,69 @@ async fn found_versions_keep_their_place_however_often_the_search_runs() {
     root.s3("DELETE", &format!("/locked/ledger?versionId={locked}")).await.expect(403);
     site.undelete("plain").await;
     assert!(has(&root, "/plain/deleted", "deleted").await);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn uploads_that_began_before_the_backup_are_recovered_in_their_order() {
+    let mut site = Site::start().await;
+    let root = site.root();
+    root.create_bucket("plain").await;
+    root.create_bucket("versioned").await;
+    root.enable_versioning("versioned").await;
+    let mut uploads = Vec::new();
+    for name in ["first", "second"] {
+        for path in ["/plain/key", "/versioned/key"] {
+            uploads.push(root.s3("PUT", path).body(body(name)).begin().await);
+        }
+        // The next uploads, and the last change of the backup, get later dates.
+        let begun_ms = SystemClock.now_ms();
+        wait_for("the clock advances", async || SystemClock.now_ms() > begun_ms + 1).await;
+        root.put("/plain/other", name).await;
+    }
+    let backup = site.back_up().await;
+    for upload in uploads {
+        upload.await.expect(200);
+    }
+    drop(root);
+    site.rebuild(&backup).await;
+
+    assert_eq!(site.findings().await, ["key: recovered current"; 4]);
+    let (root, names) = (site.root(), ["second", "first"]);
+    assert!(has(&root, "/plain/key", "second").await);
+    assert_eq!(history(&root, "versioned", "key", &names).await, names);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_multipart_upload_that_was_completed_after_the_backup_is_reported() {
+    let mut site = Site::start().await;
+    let root = site.root();
+    root.create_bucket("runs").await;
+    let create = async |root: &Client, key: &str| {
+        root.s3("POST", &format!("/runs/{key}?uploads")).await.expect(200).elements("UploadId").remove(0)
+    };
+    // The uploads without parts fill the first page of the search.
+    for _ in 0..100 {
+        create(&root, "empty").await;
+    }
+    let upload = create(&root, "whole").await;
+    let part =
+        root.s3("PUT", &format!("/runs/whole?partNumber=1&uploadId={upload}")).body(body("part")).await;
+    let part = format!("<Part><PartNumber>1</PartNumber><ETag>{}</ETag></Part>", part.header("etag"));
+    let list = format!("<CompleteMultipartUpload>{part}</CompleteMultipartUpload>");
+    let backup = site.back_up().await;
+    let complete = format!("/runs/whole?uploadId={upload}");
+    root.s3("POST", &complete).body(&list).await.expect(200);
+    drop(root);
+    site.rebuild(&backup).await;
+    assert_eq!(site.findings().await, ["whole: not-stored multipart"]);
+
+    let root = site.root();
+    let newer = create(&root, "newer").await;
+    root.put(&format!("/runs/newer?partNumber=1&uploadId={newer}"), body("part")).await;
+    root.s3("POST", &complete).body(&list).await.expect(200);
+    assert!(has(&root, "/runs/whole", "part").await);
+    site.search_again().await;
+    assert_eq!(site.findings().await, [""; 0]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -23,6 +23,7 @@ use crate::shards::{ShardFault, ShardRef, encode};
 use crate::site::metadata::SiteMetadata;
 use crate::site::topology::Topology;
 use crate::upkeep::found_bodies::{FoundBody, Strays, sort_for_recovery};
+use crate::upkeep::found_uploads::OpenUpload;
 use crate::upkeep::recover_body::Attempt;
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
@@ -94,6 +95,8 @@ struct Search {
     is_again: bool,
     /// The back end and the folder that are searched next; none once all were.
     next_folder: Option<(BackendId, u8)>,
+    /// The last open upload that was examined.
+    last_upload: Option<OpenUpload>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -135,6 +138,7 @@ impl FindShards {
             more_from: None,
             is_again: false,
             next_folder: Some((BackendId(0), 0)),
+            last_upload: None,
         })
     }
 }
@@ -197,7 +201,7 @@ impl Work for FindShards {
         let done = match search.stage {
             Stage::Compares => self.finder.compare(&mut search, &state, &topology, run).await,
             Stage::SearchesBackends => self.finder.search_next_folder(&mut search, &state, &topology).await,
-            Stage::BringsBack | Stage::Done => self.finder.bring_next_back(&mut search).await,
+            Stage::BringsBack | Stage::Done => self.finder.bring_next_back(&mut search, &state).await,
         };
         self.search = Some(search);
         done.map(|()| Next::now())
@@ -326,7 +330,7 @@ impl ShardFinder {
     }
 
     /// Brings the next object back, or ends the search if there is none.
-    async fn bring_next_back(&self, search: &mut Search) -> Result<(), StepFailed> {
+    async fn bring_next_back(&self, search: &mut Search, state: &RebuildRecord) -> Result<(), StepFailed> {
         let Some(body) = search.bodies.last_mut() else {
             if !search.later.is_empty() {
                 search.bodies = search.later.drain(..).rev().collect();
@@ -344,7 +348,11 @@ impl ShardFinder {
                 (search.stage, search.after, search.is_again) = (Stage::Compares, Some(from), true);
                 return Ok(());
             }
-            return Ok(self.finish(search).await?);
+            search.last_upload = self.report_open_uploads(search.last_upload.clone(), state).await?;
+            if search.last_upload.is_none() {
+                self.finish(search).await?;
+            }
+            return Ok(());
         };
         let attempt = self.recover(body).await?;
         search.later.extend(search.bodies.pop().filter(|_| attempt == Attempt::Later));

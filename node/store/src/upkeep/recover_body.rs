@@ -7,7 +7,7 @@ use std::sync::Arc;
 use futures_util::StreamExt as _;
 use mucura_metadata::imports::{self, ImportState};
 use mucura_metadata::placement::is_live;
-use mucura_metadata::search::{Fate, Finding, versions_since};
+use mucura_metadata::search::{Fate, Finding, date_above_recovered, versions_since};
 use mucura_metadata::{
     Attributes, ChunkRecord, ETag, EncryptionMethod, ExecuteError, NewCopy, NoteFindings, Origin,
     RecoverVersion, Rejection, Seal, VersionRecord, VersionSummary, View, Written, bucket_name,
@@ -77,7 +77,7 @@ fn obstacle_of_moved(
 }
 
 /// Whether a linked site or an import has sent a version that fits the note of a body whose checksum is not known.
-fn was_sent_again(view: &dyn View, own: SiteId, label: &Label) -> Result<bool, ExecuteError> {
+pub(super) fn was_sent_again(view: &dyn View, own: SiteId, label: &Label) -> Result<bool, ExecuteError> {
     let (note, recovery) = (&label.note, recovery(view)?);
     let lost = note.after.unwrap_or(0).max(recovery.last).saturating_add(1)..=recovery.through;
     let is_import = imports::progress(view, label.bucket)?.is_some();
@@ -187,6 +187,9 @@ impl ShardFinder {
         let summary = self.summarise(plain, label, (size, attributes)).await?;
         let seal = note.salt.map(|salt| Seal { salt, stored: body.stored_bytes() });
         let attributes = self.with_active_key(attributes, label)?;
+        let (bucket, key, begun) = (label.bucket, label.key.clone(), body.written);
+        let written =
+            self.metadata.scan(move |view| date_above_recovered(view, bucket, key.as_bytes(), begun)).await?;
         let command = |copy| RecoverVersion {
             bucket: label.bucket,
             key: label.key.clone().into(),
@@ -195,7 +198,7 @@ impl ShardFinder {
             summary: summary.clone(),
             seal,
             attributes: attributes.clone(),
-            written: body.written,
+            written,
             after: note.after,
         };
         let (topology, class) = (self.metadata.topology().await?, attributes.storage_class.clone());

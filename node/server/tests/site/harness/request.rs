@@ -1,13 +1,16 @@
 //! An HTTP request to one of a node's routers, and its response.
 
+use std::convert::Infallible;
 use std::net::Ipv4Addr;
 use std::pin::Pin;
+use std::sync::Arc;
 
 use axum::Router;
 use axum::body::Body;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
+use futures_util::stream::{self, StreamExt as _};
 use http::{HeaderMap, HeaderName, Method, Uri, header};
 use http_body_util::BodyExt as _;
 use mucura_runtime::{Clock as _, SystemClock};
@@ -18,6 +21,7 @@ use mucura_s3_wire::sigv4::{Credentials, Expected, PayloadMode, sign};
 use mucura_s3_wire::xml::foreign::parse_error;
 use ring::digest::{SHA256, digest};
 use serde_json::Value;
+use tokio::sync::Barrier;
 use tower_service::Service as _;
 
 /// Awaiting a request sends it. To the node, it comes from loopback over TLS.
@@ -29,6 +33,8 @@ pub(crate) struct Request {
     headers: HeaderMap,
     body: Bytes,
     signer: Option<(Credentials, Expected<'static>)>,
+    /// The last byte of the body is held back between two waits at this barrier.
+    pause: Option<Arc<Barrier>>,
 }
 
 impl Request {
@@ -42,6 +48,7 @@ impl Request {
             headers: HeaderMap::from_iter([(header::HOST, host)]),
             body: Bytes::new(),
             signer: None,
+            pause: None,
         }
     }
 
@@ -59,6 +66,17 @@ impl Request {
     pub(crate) fn checked(self) -> Self {
         let sum = BASE64_STANDARD.encode(digest(&SHA256, &self.body));
         self.header("x-amz-checksum-sha256", &sum)
+    }
+
+    /// Sends all but the last byte. Returns when the node asks for that byte, with a future that completes the request.
+    pub(crate) async fn begin(self) -> impl Future<Output = Response> + use<> {
+        let pause = Arc::new(Barrier::new(2));
+        let sending = tokio::spawn(Self { pause: Some(pause.clone()), ..self }.send());
+        pause.wait().await;
+        async move {
+            pause.wait().await;
+            sending.await.unwrap()
+        }
     }
 
     /// The S3 operation that the request is routed to.
@@ -79,7 +97,7 @@ impl Request {
     }
 
     async fn send(self) -> Response {
-        let Self { mut router, method, url, mut headers, body, signer } = self;
+        let Self { mut router, method, url, mut headers, mut body, signer, pause } = self;
         headers.insert(header::CONTENT_LENGTH, body.len().into());
         if let Some((key, target)) = signer {
             let payload = PayloadMode::Signed(digest(&SHA256, &body).as_ref().try_into().unwrap());
@@ -87,7 +105,19 @@ impl Request {
         }
         let request = http::Request::builder().method(&method).uri(url.path_and_query().unwrap().as_str());
         let connection = Connection { peer: (Ipv4Addr::LOCALHOST, 0).into(), secure: true };
-        let mut request = request.extension(connection).body(Body::from(body)).unwrap();
+        let body = match pause {
+            None => Body::from(body),
+            Some(pause) => {
+                let first = body.split_to(body.len() - 1);
+                let last = async move {
+                    pause.wait().await;
+                    pause.wait().await;
+                    body
+                };
+                Body::from_stream(stream::iter([first]).chain(stream::once(last)).map(Ok::<_, Infallible>))
+            }
+        };
+        let mut request = request.extension(connection).body(body).unwrap();
         *request.headers_mut() = headers;
         let (head, body) = router.call(request).await.unwrap().into_parts();
         let collected = body.collect().await;
