@@ -20,7 +20,7 @@ use mucura_metadata::{
 use mucura_store::{
     Body, BodySize, CompleteRequest, CopySource, Deleted, DriveServiceState, Fresh, LeavingError, NewUpload,
     ObjectInfo, ObjectReader, PutObjectRequest, PutPartRequest, ROOT_USER, Removal, RemovalError, Store,
-    StoreError, Stored, WorkError, WorkState,
+    StoreError, Stored, WorkError,
 };
 use mucura_types::BucketId;
 use tokio::time::{Instant, sleep};
@@ -297,15 +297,18 @@ impl Handler {
     }
 
     async fn finish_scrub(&self) -> Result<Reply, Failure> {
-        let scrub = || self.store.own_works().into_iter().find(|work| work.name == "scrub");
-        let before = scrub().and_then(|scrub| scrub.completed_ms);
+        // The job reads the date of its last pass when it begins a new one.
+        let completed = || {
+            let scrub = self.store.own_works().into_iter().find(|work| work.name == "scrub")?;
+            scrub.progress.map(|_| scrub.completed_ms)
+        };
+        let before = completed().ok_or_else(|| Failure::Refused("the scrub has not started".to_owned()))?;
         self.store.run_own_work("scrub");
         while Instant::now() < self.deadline {
             if self.store.own_drives().await.iter().any(|drive| drive.state == DriveServiceState::Failed) {
                 return Err(Failure::Refused("a drive is out of service".to_owned()));
             }
-            if scrub().is_some_and(|scrub| scrub.state == WorkState::Waiting && scrub.completed_ms != before)
-            {
+            if completed().is_some_and(|now| now != before) {
                 return Ok(Reply::Done);
             }
             sleep(LOOK).await;
