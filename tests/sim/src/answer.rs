@@ -297,13 +297,14 @@ impl Handler {
     }
 
     async fn finish_scrub(&self) -> Result<Reply, Failure> {
-        // The job reads the date of its last pass when it begins a new one.
+        // The job reads the date of its last pass when it begins a new one. Without shards, it shows no progress.
         let completed = || {
             let scrub = self.store.own_works().into_iter().find(|work| work.name == "scrub")?;
-            scrub.progress.map(|_| scrub.completed_ms)
+            (scrub.progress.is_some() || scrub.completed_ms.is_some()).then_some(scrub.completed_ms)
         };
-        let before = completed().ok_or_else(|| Failure::Refused("the scrub has not started".to_owned()))?;
+        let before = completed();
         self.store.run_own_work("scrub");
+        let before = before.ok_or_else(|| Failure::Refused("the scrub has not started".to_owned()))?;
         while Instant::now() < self.deadline {
             if self.store.own_drives().await.iter().any(|drive| drive.state == DriveServiceState::Failed) {
                 return Err(Failure::Refused("a drive is out of service".to_owned()));
