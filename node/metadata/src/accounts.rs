@@ -12,6 +12,7 @@ mod decide;
 mod entry;
 mod exchange;
 mod keys;
+mod places;
 mod query;
 mod value;
 
@@ -20,13 +21,15 @@ pub(crate) use entry::StoredEntry;
 pub use entry::{Entry, EntryId, EntryRecord, Kind, site_subject};
 pub(crate) use exchange::{EntryCursor, forget_cursor, take};
 pub use exchange::{EntryPage, entries_after, followed_entries};
+pub(crate) use places::{FileEvent, end_empty_shares, move_shares, update_links};
+pub use places::{is_shared_path, share_place};
 pub use query::{
     entries_from, entries_named, entries_of, entry, indexed, indexed_by_prefix, is_known_site,
     is_managed_here, is_reserved_key, standing_entries,
 };
 pub use value::{
     Account, AdminKey, AdminRole, Asserted, Audience, BucketSettings, Enrolment, Generations, Issuer,
-    IssuerMetadata, Key, KeyForm, NewAccount, Rule, Share, SignIn, Value, Vo,
+    IssuerMetadata, Key, KeyForm, NewAccount, Rule, Share, SharePlace, SignIn, Value, Vo,
 };
 
 /// The format version from which a site has account entries.

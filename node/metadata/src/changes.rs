@@ -15,7 +15,6 @@ use crate::execute::ExecuteError;
 use crate::keys::{self, VersionTable};
 use crate::merge::Dot;
 use crate::overlay::Overlay;
-use crate::query;
 use crate::record::{
     AccessKeyRecord, BucketDocument, BucketRecord, ChangeRecord, DirectoryChange, DirectoryItem, ETag,
     LastDirectoryChange, ObjectAction, Origin, OriginKind, Replication, Scope, TouchedKey, UserOfName,
@@ -23,6 +22,7 @@ use crate::record::{
 };
 use crate::site_clock::Stamps;
 use crate::view::View;
+use crate::{query, rename};
 
 /// The most bytes of a document in one row, so that rows stay under 32 KiB.
 const DOCUMENT_PAGE_BYTES: usize = 24 << 10;
@@ -106,6 +106,27 @@ pub(crate) fn close(
     stamps: &mut Stamps,
     rows: &Overlay<'_>,
 ) -> Result<(), ExecuteError> {
+    publish(origin, is_lost, None, stamps, rows)
+}
+
+/// Ends the rename of one version, whose data the change `body_of` first stored. The source must have been written
+/// first. Its events are those of a deletion and a copy.
+pub(crate) fn close_rename(
+    origin: &Origin,
+    body_of: Dot,
+    stamps: &mut Stamps,
+    rows: &Overlay<'_>,
+) -> Result<(), ExecuteError> {
+    publish(&Origin { kind: OriginKind::Copy, ..origin.clone() }, false, Some(body_of), stamps, rows)
+}
+
+fn publish(
+    origin: &Origin,
+    is_lost: bool,
+    renamed: Option<Dot>,
+    stamps: &mut Stamps,
+    rows: &Overlay<'_>,
+) -> Result<(), ExecuteError> {
     let Changes { directory, objects, .. } = rows.changes.take();
     if directory.is_empty() && objects.is_empty() {
         return Ok(());
@@ -118,9 +139,9 @@ pub(crate) fn close(
     let mut feeds: BTreeMap<BucketId, ChangeRecord> = BTreeMap::new();
     for object in objects.into_iter().filter(|object| object.has_peers) {
         let ObjectChange { bucket, key, touched: versions, size, .. } = object;
-        let new = || ChangeRecord { at, bytes: 0, by_rule, keys: Vec::new() };
+        let new = || ChangeRecord { at, bytes: 0, by_rule, keys: Vec::new(), renamed };
         let change = feeds.entry(bucket).or_insert_with(new);
-        change.bytes += size.unwrap_or(0);
+        change.bytes += size.filter(|_| renamed.is_none()).unwrap_or(0);
         change.keys.push(TouchedKey { key, versions });
     }
     for (bucket, change) in feeds {
@@ -262,6 +283,7 @@ impl Overlay<'_> {
         ended: Vec<Dot>,
     ) {
         self.restate_version(table, object, (order, record));
+        rename::index_version(object, (order, record), self);
         let mut changes = self.changes.borrow_mut();
         let change = changes.object(object);
         change.action = action;
@@ -327,6 +349,7 @@ impl Overlay<'_> {
         ended: Vec<Dot>,
     ) {
         self.delete(keys::version(table, object.bucket.id, object.key, order).0);
+        rename::unindex_version(object, (order, record), self);
         let mut changes = self.changes.borrow_mut();
         let change = changes.object(object);
         change.touched.push((order, ended));

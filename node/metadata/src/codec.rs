@@ -25,6 +25,15 @@ pub trait Record: Sized + 'static {
     const VERSIONS: &'static [Version<Self>];
 }
 
+/// A record with a field that its serde layout skips, so that the types which nest the record keep their bytes.
+pub trait Extended: Serialize + DeserializeOwned {
+    type Extension: Serialize + DeserializeOwned;
+
+    fn extension(&self) -> &Self::Extension;
+
+    fn set_extension(&mut self, extension: Self::Extension);
+}
+
 /// One version of the record type `R`.
 pub struct Version<R> {
     /// The lowest format version of a site that may hold this version.
@@ -41,6 +50,22 @@ impl<R> Version<R> {
         R: Serialize + DeserializeOwned,
     {
         Self { since, write: append::<R>, read: take::<R> }
+    }
+
+    /// The version that has the serde layout of `R`, followed by its extension.
+    pub const fn extended(since: u32) -> Self
+    where
+        R: Extended,
+    {
+        Self {
+            since,
+            write: |record, bytes| append(&(record, record.extension()), bytes),
+            read: |bytes| {
+                let ((mut record, extension), rest) = take::<(R, R::Extension)>(bytes)?;
+                record.set_extension(extension);
+                Ok((record, rest))
+            },
+        }
     }
 
     /// An older version, whose fields are frozen in the type `Old`.
@@ -108,18 +133,10 @@ pub fn decode<R: Record>(bytes: &[u8]) -> Result<R, DecodeError> {
     }
 }
 
-/// Decodes only the fields `P` with which version 1 of `R` begins. Later versions are decoded completely, and
-/// `prefix_of` extracts these fields.
-pub(crate) fn decode_prefix<R: Record, P: DeserializeOwned>(
-    bytes: &[u8],
-    prefix_of: fn(R) -> P,
-) -> Result<P, DecodeError> {
-    match bytes.split_first() {
-        Some((&FIRST_BYTE, body)) => {
-            take(body).map(|(prefix, _)| prefix).map_err(|error| malformed(R::NAME, &error))
-        }
-        _ => decode(bytes).map(prefix_of),
-    }
+/// Decodes only the fields `P` with which every version of `R` begins.
+pub(crate) fn decode_prefix<R: Record, P: DeserializeOwned>(bytes: &[u8]) -> Result<P, DecodeError> {
+    let (_, body) = split_version(R::NAME, R::VERSIONS.len(), bytes)?;
+    take(body).map(|(prefix, _)| prefix).map_err(|error| malformed(R::NAME, &error))
 }
 
 /// The size of a value in postcard, plus one byte for a version. Size limits are checked against this.

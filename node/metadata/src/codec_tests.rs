@@ -140,6 +140,6 @@ fn damaged_records_are_refused() {
 #[test]
 fn the_prefix_of_version_1_is_found_in_every_version() {
     for bytes in [V1, V2, V3] {
-        assert_eq!(decode_prefix(bytes, |account: Account| account.name).unwrap(), "ada");
+        assert_eq!(decode_prefix::<Account, String>(bytes).unwrap(), "ada");
     }
 }

@@ -9,11 +9,13 @@ mod copies;
 mod declaration;
 mod events;
 mod imports;
+mod lineages;
 mod maintenance;
 mod objects;
 mod peers;
 mod placement;
 mod rebuild;
+mod renames;
 mod replication;
 mod sessions;
 mod site;
@@ -37,11 +39,13 @@ pub(crate) use declaration::Execution;
 pub use declaration::{Returning, TypedCommand};
 pub use events::*;
 pub use imports::*;
+pub use lineages::{HoldsVersions, WithLineages};
 pub use maintenance::*;
 pub use objects::*;
 pub use peers::*;
 pub use placement::*;
 pub use rebuild::*;
+pub use renames::*;
 pub use replication::*;
 pub use sessions::*;
 pub use site::*;
@@ -72,8 +76,9 @@ domains! {
         Copy(CopyCommand),
         Account(AccountCommand),
         Usage(UsageCommand),
-Placement(PlacementCommand),
-Import(ImportCommand),
+        Placement(PlacementCommand),
+        Import(ImportCommand),
+        Rename(RenameCommand),
     }
 }
 

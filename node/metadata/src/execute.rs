@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use mucura_types::{SessionId, SiteId};
+use mucura_types::{PlantedBug, SessionId, SiteId, is_planted};
 
 use crate::batch::{Batch, Envelope, SEQUENCE_WINDOW};
 use crate::codec::{DecodeError, decode, encode};
+use crate::command::{Command, RenameCommand, ReplicationCommand};
 use crate::decide::{Refused, decide};
 use crate::format_version::FIRST_LEVEL;
 use crate::overlay::Overlay;
@@ -16,7 +17,7 @@ use crate::reply::{Outcome, Rejection};
 use crate::site_clock::Stamps;
 use crate::usage;
 use crate::view::{View, ViewError};
-use crate::{keys, placement};
+use crate::{folders, keys, placement};
 
 /// Physical writes by key; `None` deletes the row.
 pub type WriteSet = BTreeMap<Bytes, Option<Bytes>>;
@@ -109,6 +110,7 @@ fn carry_out(envelope: &Envelope, stamps: &mut Stamps, rows: &Overlay<'_>) -> Re
     let (own, clock) = (rows.nested(), stamps.clock());
     let decided = decide(envelope, stamps, &own).and_then(|reply| {
         usage::account_for(envelope, stamps.site(), rows, &own)?;
+        update_folders(&envelope.command, stamps, rows, &own)?;
         placement::queue_changed_versions(stamps, rows, &own)?;
         Ok(reply)
     });
@@ -123,5 +125,25 @@ fn carry_out(envelope: &Envelope, stamps: &mut Stamps, rows: &Overlay<'_>) -> Re
             Ok(Err(rejection))
         }
         Err(Refused::Broken(error)) => Err(error),
+    }
+}
+
+fn update_folders(
+    command: &Command,
+    stamps: &mut Stamps,
+    before: &Overlay<'_>,
+    after: &Overlay<'_>,
+) -> Result<(), ExecuteError> {
+    if is_planted(PlantedBug::ReplicationSkipsFolders)
+        && matches!(command, Command::Replication(ReplicationCommand::TakeChangesV2(_)))
+    {
+        return Ok(());
+    }
+    match command {
+        // These have done it already.
+        Command::Rename(RenameCommand::BeginFolderRename(_) | RenameCommand::ContinueFolderRename(_)) => {
+            Ok(())
+        }
+        _ => folders::account_for(stamps, before, after),
     }
 }

@@ -22,6 +22,7 @@ mod codec_tests;
 mod command;
 mod decide;
 mod execute;
+pub mod folders;
 mod format_version;
 pub mod hold;
 pub mod imports;
@@ -31,6 +32,7 @@ mod overlay;
 pub mod placement;
 mod query;
 mod record;
+pub mod rename;
 mod reply;
 mod reply_type;
 pub mod search;
@@ -55,17 +57,18 @@ pub use query::{
     changes_after, chunk, chunk_at, chunks_at_risk, chunks_from, chunks_of_write, completed_upload,
     conflicts, copy_note, copy_notes_for, copy_notes_from, current_version, directory_after, directory_of,
     directory_page, drives, entries, events, exchange, first_untaken, followed_directory, format_version,
-    found_objects, garbage, garbage_of_write, has_conflict, has_objects, hiding_markers, incoming_buckets,
-    is_accepted_by, is_handed_over, is_incomplete, is_invited, is_searching, is_shared, keys_of_user, lag,
-    last_directory_change, last_removed, last_start, list_folders, list_objects, list_parts, list_trash,
-    list_uploads, list_versions, losses, lost_sites, lost_versions, maintenance, missing_bodies,
-    missing_body, missing_bytes, newest_version, node, node_labels, nodes, notification_rules,
-    overlong_feeds, page, part, parts_of_upload, parts_within, paused_works, peers, places, progress, queue,
-    queues, rebuild, recallable_versions, recovery, refusal_of_write, removed_nodes, replaced_versions,
-    replication_document, return_reports, scope, session, sessions, settings, shared_keys, shared_with,
-    shortened, site, site_clock, table, tables, target_users, trashed, trashed_at, unended_rebuild, upload,
-    uploads_of_site, user, user_by_key, user_by_name, users, version, version_at, version_modified,
-    versions_from, visit_versions, was_set_back, webhook, webhooks, whole_through,
+    found_objects, garbage, garbage_of_write, has_conflict, has_keys, has_objects, hiding_markers,
+    incoming_buckets, is_accepted_by, is_handed_over, is_incomplete, is_invited, is_searching, is_shared,
+    keys_of_user, lag, last_directory_change, last_removed, last_start, list_files, list_files_within,
+    list_folders, list_objects, list_parts, list_trash, list_uploads, list_versions, losses, lost_sites,
+    lost_versions, maintenance, missing_bodies, missing_body, missing_bytes, newest_version, node,
+    node_labels, nodes, notification_rules, overlong_feeds, page, part, parts_of_upload, parts_within,
+    paused_works, peers, places, progress, queue, queues, rebuild, recallable_versions, recovery,
+    refusal_of_write, removed_nodes, replaced_versions, replication_document, return_reports, scope, session,
+    sessions, settings, shared_keys, shared_with, shortened, site, site_clock, table, tables, target_users,
+    trashed, trashed_at, unended_rebuild, upload, uploads_of_site, user, user_by_key, user_by_name, users,
+    version, version_at, version_modified, versions_from, visit_versions, was_set_back, webhook, webhooks,
+    whole_through,
 };
 pub use record::{
     APPROVE_INCOMING, AccessKeyRecord, Acknowledged, Acl, Admission, Attributes, Body, Brake, BucketDocument,
@@ -73,18 +76,19 @@ pub use record::{
     CompletedRecord, CopyNote, DefaultRetention, DirectoryItem, DriveRecord, ETag, Encryption,
     EncryptionMethod, Event, EventRecord, EventTarget, ExchangeRecord, Exchanged, FollowedDirectory,
     FoundObject, FoundShards, FoundWhat, Garbage, GarbageClass, GarbageItem, Grant, Grantee, IncomingBucket,
-    Lock, Loss, LossRecord, LostVersion, MergeState, MissingBody, MissingBytes, NamedBucket, NewSiteKey,
-    NodeLabel, NodeLabels, NodeRecord, NotAVersionId, NotificationRule, ObjectAction, ObjectEvent,
-    ObjectLock, Origin, OriginKind, OtherUsers, Ownership, PartRecord, PeerRecord, Permission,
-    PublicAccessBlock, QueueRecord, RebuildRecord, RecoveryRecord, Replication, ReplicationDocument,
-    RequestIds, Retention, RetentionMode, RetentionPeriod, ReturnReport, RootKeyRecord, Scope, ScopeRecord,
-    Seal, Seen, SentItem, SentVersion, SessionRecord, ShardException, SharedKeysRecord, SiteRecord, Software,
-    TargetUsers, TrashPlace, TrashedVersion, UploadRecord, UserRecord, VersionId, VersionPlace,
-    VersionRecord, VersionSummary, Versioning, VotePreference, WebhookRecord, WritingSites,
+    Lineage, Lock, Loss, LossRecord, LostVersion, MTIME_METADATA, MergeState, MissingBody, MissingBytes,
+    NamedBucket, NewSiteKey, NodeLabel, NodeLabels, NodeRecord, NotAVersionId, NotificationRule,
+    ObjectAction, ObjectEvent, ObjectLock, Origin, OriginKind, OtherUsers, Ownership, PartRecord, PeerRecord,
+    Permission, PublicAccessBlock, QueueRecord, RebuildRecord, RecoveryRecord, Renamed, Replication,
+    ReplicationDocument, RequestIds, Retention, RetentionMode, RetentionPeriod, ReturnReport, RootKeyRecord,
+    Scope, ScopeRecord, Seal, Seen, SentItem, SentVersion, SessionRecord, ShardException, SharedKeysRecord,
+    SiteRecord, Software, TargetUsers, TrashPlace, TrashedVersion, UploadRecord, UserRecord, VersionId,
+    VersionPlace, VersionRecord, VersionSummary, Versioning, VotePreference, WebhookRecord, WritingSites,
+    parse_mtime,
 };
 pub use reply::{MalformedCommand, Outcome, Rejection, Reply};
 pub use reply_type::{
-    Accepted, CompletedUpload, Completion, Deleted, ReplyType, StoredVersion, UnexpectedReply,
+    Accepted, CompletedUpload, Completion, Deleted, RenamedPage, ReplyType, StoredVersion, UnexpectedReply,
 };
 pub use site_clock::{ClockAgreement, ClockReading, SiteClock};
 pub use view::{View, ViewError};

@@ -44,7 +44,9 @@ pub use directory::{
 pub(crate) use directory::{directory_changed_since, items_from};
 pub use entries::{Entry, EntryKind, entries};
 pub use lag::{COUNTED_CHANGES_MAX, Lag, exchange, first_untaken, lag, missing_bytes, return_reports};
-pub use listing::{ListPage, ListQuery, ListedObject, list_folders, list_objects};
+pub use listing::{
+    ListPage, ListQuery, ListedObject, has_keys, list_files, list_files_within, list_folders, list_objects,
+};
 pub use losses::{losses, lost_versions, recallable_versions};
 pub(crate) use notification::{count_queues_of, waiting_of_bucket};
 pub use notification::{events, notification_rules, queue, queues, target_users, webhook, webhooks};

@@ -8,6 +8,7 @@ mod encryption;
 mod etag;
 mod exchange;
 mod garbage;
+mod lineage;
 mod lock;
 mod losses;
 mod notification;
@@ -30,6 +31,7 @@ pub use encryption::{Encryption, EncryptionMethod, Seal};
 pub use etag::ETag;
 pub use exchange::{Brake, ExchangeRecord, Exchanged, MissingBytes, RecoveryRecord, ReturnReport};
 pub use garbage::{Garbage, GarbageClass, GarbageItem};
+pub use lineage::{Lineage, MTIME_METADATA, Renamed, parse_mtime};
 pub use lock::Lock;
 pub use losses::{Loss, LossRecord, LostVersion};
 pub use mucura_types::{

@@ -49,6 +49,11 @@ pub enum Reply {
     },
     /// A part of the work was done. The same command must be sent again for the rest.
     More,
+    /// A page of a folder was renamed.
+    Renamed {
+        is_complete: bool,
+        left: u64,
+    },
 }
 
 /// Why a command was rejected. It has then changed nothing.
@@ -286,6 +291,10 @@ pub enum Rejection {
     /// The bucket has a trash period, and its trash is not empty.
     #[error("the trash of the bucket is not empty, and would be lost")]
     TrashProtected,
+    #[error("the version is locked, has a customer's key or has not arrived yet, so it cannot be renamed")]
+    NotRenamable,
+    #[error("another rename of this folder, or of one above or below it, is still running")]
+    RenameInProgress,
 }
 
 /// How a command contradicts itself.

@@ -59,6 +59,14 @@ pub enum Completion {
     More,
 }
 
+/// How far the rename of a folder has come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RenamedPage {
+    pub is_complete: bool,
+    /// How many keys have stayed under the old name so far.
+    pub left: u64,
+}
+
 /// Any reply, for a caller that does not need its content.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Accepted;
@@ -109,5 +117,6 @@ wire_forms! {
         [Self { order, modified, null, etag, checksum }] =
             [Reply::Completed { order, modified, null, etag, checksum }]
     }
+    RenamedPage { [Self { is_complete, left }] = [Reply::Renamed { is_complete, left }] }
     Completion { [Self::Done] = [Reply::Done], [Self::More] = [Reply::More] }
 }

@@ -41,7 +41,9 @@ use mucura_types::{PlantedBug, SiteId, is_planted};
 
 use self::check::Writer;
 use crate::batch::Envelope;
-use crate::command::{AccountCommand, AccountStep, BucketCommand, Command, ObjectCommand, UploadCommand};
+use crate::command::{
+    AccountCommand, AccountStep, BucketCommand, Command, ObjectCommand, RenameCommand, UploadCommand,
+};
 use crate::decide::Decided;
 use crate::overlay::Overlay;
 use crate::query::upload;
@@ -66,6 +68,9 @@ pub(crate) fn account_for(
     counters::update(before, after)?;
     let (bucket, writer) = match &envelope.command {
         Command::Object(ObjectCommand::PutObject(put)) => (put.bucket, Writer::Client(envelope.origin.user)),
+        Command::Rename(RenameCommand::PutMovedObject(moved)) => {
+            (moved.put.bucket, Writer::Client(envelope.origin.user))
+        }
         Command::Object(ObjectCommand::RestoreVersion(restore)) => (restore.bucket, Writer::Restore),
         Command::Object(ObjectCommand::RestoreOver(restore)) => (restore.bucket, Writer::Restore),
         Command::Upload(UploadCommand::CreateUpload(create)) => {

@@ -91,10 +91,16 @@ pub enum PlantedBug {
     CeilingRefusesRestore,
     /// A trash above its ceiling drops its oldest versions first, whatever they are.
     OldestTrashDroppedFirst,
+    /// A rename also puts its source into the trash, so two records own one body.
+    RenamedSourceTrashed,
+    /// The body that a rename from another site takes over stays in the trash too.
+    ClaimedBodyStaysInTrash,
+    /// The changes of another site do not update the folder records.
+    ReplicationSkipsFolders,
 }
 
 impl PlantedBug {
-    pub const ALL: [Self; 42] = [
+    pub const ALL: [Self; 45] = [
         Self::LogAckBeforeSync,
         Self::ShardAckBeforeSync,
         Self::VoteNotSynced,
@@ -137,6 +143,9 @@ impl PlantedBug {
         Self::TrashCheckedBeforeDeletion,
         Self::CeilingRefusesRestore,
         Self::OldestTrashDroppedFirst,
+        Self::RenamedSourceTrashed,
+        Self::ClaimedBodyStaysInTrash,
+        Self::ReplicationSkipsFolders,
     ];
 
     /// Those that need a rebuild or a stale copy of a site.

@@ -54,6 +54,9 @@ pub(crate) fn change(command: &ChangeAccounts, cx: &mut Execution<'_>) -> Decide
                 }
             }
             AccountStep::GiveBucket { bucket, owner } => bucket::give(*bucket, *owner, cx.stamps, rows)?,
+            AccountStep::ReinstateShare { subject, name } => {
+                super::places::reinstate(*subject, name, cx.stamps, rows)?;
+            }
             AccountStep::SetUpBucket { name, settings, lifecycle } => {
                 let bucket = query::bucket(rows, name)?.ok_or(Rejection::NoSuchBucket)?.id;
                 let rules = BucketChange::Document {
@@ -84,7 +87,7 @@ pub(crate) fn revoke_shares(bucket: &BucketRecord, stamps: &mut Stamps, rows: &O
                 id,
                 value: Some(Value::ShareRevoked),
                 sealed_secret: Bytes::new(),
-                keep_until: share.expires,
+                keep_until: entry.record.keep_until,
             };
             let position = stamps.end_change();
             put(&revocation, u64::MAX, position, stamps, rows)?;

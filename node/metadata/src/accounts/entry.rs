@@ -99,12 +99,15 @@ kinds! {
     QuotaWarning = 28, Local, true;
     /// From format version 9. The subject owns a replicated bucket, and the name is the id of the bucket.
     HomeQuota = 29, Home, false;
+    /// From format version 11. Named like the share or link that was moved or has ended.
+    SharePlace = 30, AnySite, false;
 }
 
 impl Kind {
     /// The lowest format version of a site that can read entries of this kind.
     pub(crate) fn since(self) -> u32 {
         match self {
+            Self::SharePlace => crate::rename::FORMAT_VERSION,
             Self::HomeQuota => crate::usage::CEILINGS_FORMAT_VERSION,
             _ if self >= Self::Quota => crate::usage::FORMAT_VERSION,
             _ => super::FORMAT_VERSION,

@@ -29,7 +29,8 @@ use crate::view::View;
 /// The most entries that are read for one page, unless a single command wrote more.
 const PAGE_ENTRIES_MAX: usize = 1000;
 /// The format versions whose cursors a site may still have after an upgrade.
-const EARLIER_CURSORS: [u32; 2] = [super::FORMAT_VERSION, crate::usage::FORMAT_VERSION];
+const EARLIER_CURSORS: [u32; 3] =
+    [super::FORMAT_VERSION, crate::usage::FORMAT_VERSION, crate::usage::CEILINGS_FORMAT_VERSION];
 
 /// The entries that a site has stored in a range of its changes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -63,8 +64,9 @@ pub fn followed_entries(view: &dyn View, peer: SiteId) -> Found<Option<u64>> {
     match get::<EntryCursor>(view, &keys::cursor(peer, query::format_version(view)?))? {
         Some(cursor) => Ok(Some(if cursor.recovery == recovery { cursor.through } else { 0 })),
         None => {
-            let [first, second] = EARLIER_CURSORS.map(|version| view.get(&keys::cursor(peer, version)));
-            Ok(first?.or(second?).map(|_| 0))
+            let [first, second, third] =
+                EARLIER_CURSORS.map(|version| view.get(&keys::cursor(peer, version)));
+            Ok(first?.or(second?).or(third?).map(|_| 0))
         }
     }
 }

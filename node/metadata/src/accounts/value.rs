@@ -65,6 +65,7 @@ pub enum Value {
     LinkOpenings(u64),
     QuotaWarning,
     HomeQuota(HomeQuota),
+    SharePlace(SharePlace),
 }
 
 impl Value {
@@ -99,6 +100,7 @@ impl Value {
             Self::LinkOpenings(_) => Kind::LinkOpenings,
             Self::QuotaWarning => Kind::QuotaWarning,
             Self::HomeQuota(_) => Kind::HomeQuota,
+            Self::SharePlace(_) => Kind::SharePlace,
         }
     }
 }
@@ -264,6 +266,25 @@ pub struct Share {
     pub audience: Audience,
     pub created: Timestamp,
     pub expires: Option<Timestamp>,
+}
+
+/// Where a share or link is after a rename or a deletion. This overrides its own path and expiry.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SharePlace {
+    pub path: String,
+    pub expires: Option<Timestamp>,
+    /// When its folder or file was deleted. It allows nothing from then on, unless its owner reinstates it.
+    pub ended: Option<Timestamp>,
+    /// The path before the last rename, and the time of that rename.
+    pub former: Option<(String, Timestamp)>,
+}
+
+impl SharePlace {
+    /// The share as sites below format version 11 must see it. For them, one that has ended is expired.
+    pub(super) fn for_older_sites(&self, share: &Share) -> Share {
+        let expires = if self.ended.is_some() { Some(share.created) } else { self.expires };
+        Share { path: self.path.clone(), expires, ..share.clone() }
+    }
 }
 
 /// Who a share is for, and what they may do.

@@ -65,6 +65,11 @@ pub enum AccountStep {
         settings: BucketSettings,
         lifecycle: Bytes,
     },
+    /// Puts a share or link back in force that has ended with its folder or file.
+    ReinstateShare {
+        subject: UserId,
+        name: String,
+    },
 }
 
 impl AccountStep {
@@ -72,6 +77,7 @@ impl AccountStep {
         match self {
             Self::Put(PutEntry { id, .. }) | Self::Drop(id) => id.kind.since(),
             Self::SetUpBucket { .. } => Kind::BucketSettings.since(),
+            Self::ReinstateShare { .. } => Kind::SharePlace.since(),
             _ => accounts::FORMAT_VERSION,
         }
     }

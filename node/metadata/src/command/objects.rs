@@ -14,7 +14,7 @@ commands! {
         PutObject {
             number: 15, since: 1, reply: StoredVersion,
             stores_data: true,
-            decide: |c, cx| object::put(c, None, cx.stamps, cx.rows),
+            decide: |c, cx| object::put(c, (None, None), cx.stamps, cx.rows),
         }
         DeleteObject {
             number: 16, since: 1, reply: Deleted,

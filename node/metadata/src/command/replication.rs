@@ -4,8 +4,8 @@ use bytes::Bytes;
 use mucura_types::{BucketId, Order, SiteId, Timestamp, WriteId};
 use serde::{Deserialize, Serialize};
 
-use super::Written;
 use super::declaration::commands;
+use super::{WithLineages, Written};
 use crate::decide::{directory, exchange, feed, merger, missing, object};
 use crate::merge::{Context, Dot};
 use crate::record::{Acknowledged, DirectoryItem, PartRecord, Scope, SentItem, SentVersion, VersionPlace};
@@ -24,7 +24,7 @@ commands! {
         }
         TakeChanges {
             number: 44, since: 1, reply: (),
-            decide: |c, cx| merger::take_changes(c, cx.stamps, cx.rows),
+            decide: |c, cx| merger::take_changes(c, false, cx.stamps, cx.rows),
         }
         TakeBody {
             number: 45, since: 1, reply: (),
@@ -32,7 +32,7 @@ commands! {
         }
         TakePage {
             number: 46, since: 1, reply: (),
-            decide: |c, cx| merger::take_page(c, cx.stamps, cx.rows),
+            decide: |c, cx| merger::take_page(c, false, cx.stamps, cx.rows),
         }
         HoldChanges {
             number: 51, since: 1, reply: (),
@@ -50,8 +50,24 @@ commands! {
             number: 61, since: 1, reply: (),
             decide: |c, cx| missing::give_up(c.bucket, &c.version, &c.asked, cx.stamps, cx.rows),
         }
+        TakeChangesV2 {
+            number: 121, since: 11, reply: (),
+            decide: |c, cx| merger::take_changes(&c.0.0, true, cx.stamps, cx.rows),
+        }
+        TakePageV2 {
+            number: 122, since: 11, reply: (),
+            decide: |c, cx| merger::take_page(&c.0.0, true, cx.stamps, cx.rows),
+        }
     }
 }
+
+/// As [`TakeChanges`], and the versions keep their lineage.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct TakeChangesV2(pub WithLineages<TakeChanges>);
+
+/// As [`TakePage`], and the versions keep their lineage.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct TakePageV2(pub WithLineages<TakePage>);
 
 /// Removes the changes of this site up to `through` from a feed, though not all other sites have taken them.
 /// These will compare the whole scope. Answers [`Completion::More`] while some are left.

@@ -13,7 +13,7 @@ use crate::reply_type::Completion;
 use crate::site_clock::Stamps;
 use crate::usage;
 use crate::view::View;
-use crate::{imports, keys, placement};
+use crate::{imports, keys, placement, rename};
 
 /// The most parts of an upload that one command forgets.
 const STEP: usize = 256;
@@ -139,8 +139,11 @@ fn forget_bucket(bucket: BucketId, stamps: &mut Stamps, rows: &Overlay<'_>) -> R
     }
     let others =
         [keys::lost_versions_of(bucket), keys::replication_document(bucket), keys::locks_in_copy(bucket)];
-    let prefixes =
-        keys::ids_of_versions(bucket).into_iter().chain(others).chain(imports::prefixes_of(bucket));
+    let prefixes = keys::ids_of_versions(bucket)
+        .into_iter()
+        .chain(others)
+        .chain(imports::prefixes_of(bucket))
+        .chain(rename::prefixes_of(bucket));
     for prefix in prefixes.chain(keys::exchange_of(Scope::Bucket(bucket))) {
         let (first, end) = keys::all(&prefix);
         let mut found = Vec::new();

@@ -17,15 +17,15 @@ use crate::execute::ExecuteError;
 use crate::keys;
 use crate::merge::{Context, Dot, Taken};
 use crate::overlay::Overlay;
-use crate::query;
 use crate::record::{
-    Acknowledged, Body, BucketRecord, ComparisonRecord, Exchanged, MergeState, ObjectAction, Scope,
+    Acknowledged, Body, BucketRecord, ComparisonRecord, Exchanged, Lineage, MergeState, ObjectAction, Scope,
     ScopeRecord, SentVersion, VersionPlace, VersionRecord,
 };
 use crate::reply::{MalformedCommand, Rejection};
 use crate::search::{self, Fate};
 use crate::site_clock::Stamps;
 use crate::view::View;
+use crate::{query, rename};
 
 /// The most versions of this site that one page of a comparison may cover, so that a command stays short.
 pub const COMPARED_VERSIONS_MAX: usize = 4000;
@@ -52,11 +52,17 @@ fn taken_so_far(record: &ScopeRecord, early_removals: BTreeSet<Dot>, stamps: &St
 }
 
 /// Takes over changes that another site made in a bucket.
-pub(crate) fn take_changes(take: &TakeChanges, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn take_changes(
+    take: &TakeChanges,
+    has_lineages: bool,
+    stamps: &mut Stamps,
+    rows: &Overlay<'_>,
+) -> Decided {
     let TakeChanges { bucket, from, changes, acknowledged, deletions_max } = take;
     check_known(&changes.versions, acknowledged.as_ref().map(|known| &known.context), stamps, rows)?;
     let bucket = shared_bucket(*bucket, *from, stamps, rows)?;
     let mut merger = Merger::open(&bucket, &changes.versions, &[], stamps, rows)?;
+    merger.has_lineages = has_lineages;
     let taken = merger.record.context.last(*from);
     // A site that has compared nothing yet takes no changes: it would count older ones as taken.
     if merger.record.comparison.is_some() || merger.record.lost_through > 0 || changes.after > taken {
@@ -73,12 +79,18 @@ pub(crate) fn take_changes(take: &TakeChanges, stamps: &mut Stamps, rows: &Overl
 }
 
 /// Compares a range of the versions with what another site has there.
-pub(crate) fn take_page(take: &TakePage, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn take_page(
+    take: &TakePage,
+    has_lineages: bool,
+    stamps: &mut Stamps,
+    rows: &Overlay<'_>,
+) -> Decided {
     let TakePage { bucket, from, page, deletions_max } = take;
     let bucket = shared_bucket(*bucket, *from, stamps, rows)?;
     let versions: Vec<SentVersion> = page.changes.versions.iter().chain(&page.versions).cloned().collect();
     check_known(&versions, Some(&page.context), stamps, rows)?;
     let mut merger = Merger::open(&bucket, &versions, &page.early_removals, stamps, rows)?;
+    merger.has_lineages = has_lineages;
     let comparison = match (merger.record.comparison.take(), &page.start) {
         (None, None) => None,
         // The other site could not go on, so the comparison begins again.
@@ -162,6 +174,8 @@ struct Merger<'a> {
     emptied: BTreeSet<Bytes>,
     /// The keys that lose the data of a version, by an overwrite or by a deletion that names the version.
     overwritten: BTreeSet<Bytes>,
+    /// Whether the log holds the lineages of the sent versions. Otherwise every node must ignore them.
+    has_lineages: bool,
 }
 
 impl<'a> Merger<'a> {
@@ -184,7 +198,7 @@ impl<'a> Merger<'a> {
         }
         let taken = taken_so_far(&record, noted.clone(), stamps);
         let (sum, conflicts, emptied, overwritten) = <_>::default();
-        Ok(Self { bucket, taken, record, noted, sum, conflicts, emptied, overwritten })
+        Ok(Self { bucket, taken, record, noted, sum, conflicts, emptied, overwritten, has_lineages: false })
     }
 
     fn take(
@@ -240,7 +254,8 @@ impl<'a> Merger<'a> {
                 check_sent(key, theirs)?;
                 let mut state = theirs.merge_state(*order);
                 state.dots.forget_known(&self.taken);
-                (theirs.clone(), state)
+                let lineage = if self.has_lineages { theirs.lineage.clone() } else { Lineage::default() };
+                (VersionRecord { lineage, ..theirs.clone() }, state)
             }
             (None, None) => {
                 ended.iter().for_each(|dot| self.taken.note_removal(*dot));
@@ -297,6 +312,10 @@ impl<'a> Merger<'a> {
                 if before.is_replaceable() {
                     slot.reopened(rows)?.settle_null(rows)?;
                 }
+                if self.has_lineages {
+                    rename::index_trashed((self.bucket.id, key), (order, &before), stamps, rows);
+                    rename::claim_body(self.bucket, before.body_of(order), stamps, rows)?;
+                }
             }
             (Some(before), Some(after)) => {
                 slot.put(order, &after, ObjectAction::Put, Vec::new(), rows);
@@ -307,7 +326,8 @@ impl<'a> Merger<'a> {
             }
             (None, Some(mut after)) => {
                 self.sum.versions += 1;
-                self.sum.bytes += after.summary.size;
+                let renamed = after.lineage.renamed.as_ref().map(|renamed| renamed.body_of);
+                self.sum.bytes += if renamed.is_some() { 0 } else { after.summary.size };
                 if after.body == Body::Elsewhere {
                     let is_changed = after.merge.is_some();
                     let bytes =
@@ -320,6 +340,7 @@ impl<'a> Merger<'a> {
                     }
                 }
                 slot.add(order, after, rows)?;
+                renamed.map_or(Ok(()), |body_of| rename::claim_body(self.bucket, body_of, stamps, rows))?;
             }
         }
         self.conflicts += conflicts(rows)? - conflicts_before;

@@ -19,7 +19,7 @@ use crate::merge::Dot;
 use crate::overlay::Overlay;
 use crate::query;
 use crate::record::{
-    Attributes, Body, BucketRecord, ChunkRecord, ETag, Encryption, EncryptionMethod, NullVersion,
+    Attributes, Body, BucketRecord, ChunkRecord, ETag, Encryption, EncryptionMethod, Lineage, NullVersion,
     ObjectAction, Seal, VersionId, VersionRecord, VersionSummary, Versioning,
 };
 use crate::reply::{MalformedCommand, Rejection};
@@ -59,10 +59,11 @@ pub(crate) fn check_attributes(key: &[u8], attributes: &Attributes) -> Result<()
     if fits { Ok(()) } else { Err(Rejection::Malformed(MalformedCommand::TextLength)) }
 }
 
-/// Adds a version. It counts as written now, unless `written` says when.
+/// Adds a version. It counts as written now, unless `written` says when. It continues the file that it overwrites,
+/// unless `file` names another.
 pub(crate) fn put(
     put: &PutObject,
-    written: Option<Timestamp>,
+    (written, file): (Option<Timestamp>, Option<Dot>),
     stamps: &mut Stamps,
     rows: &Overlay<'_>,
 ) -> Decided<StoredVersion> {
@@ -93,6 +94,7 @@ pub(crate) fn put(
         attributes: Attributes { lock, storage_class: None, ..put.attributes.clone() },
         merge: None,
         seen,
+        lineage: Lineage { file: file.or(slot.inherited(rows).file), renamed: None },
     };
     slot.put(order, &record, ObjectAction::Put, Vec::new(), rows);
     Ok(StoredVersion { order, modified, null })
@@ -115,7 +117,7 @@ pub(crate) fn delete(delete: &DeleteObject, stamps: &mut Stamps, rows: &Overlay<
 }
 
 /// Finds the bucket of a write. Some buckets take writes, or those with a condition, at one site alone.
-pub(super) fn writable_bucket(
+pub(crate) fn writable_bucket(
     id: BucketId,
     is_conditional: bool,
     rows: &Overlay<'_>,
@@ -149,7 +151,7 @@ fn delete_current(
     if bucket.versioning == Versioning::Never && !hides {
         return Ok(Deleted { existed, version: None, marker: false });
     }
-    let (order, marker) = add_marker(slot, delete.by, null, stamps, rows)?;
+    let (order, marker) = add_marker(slot, delete.by, (null, Lineage::default()), stamps, rows)?;
     if null && slot.newest_order() > Some(order) {
         // The marker of another site for the same version sorts above this one, which is found by this row alone.
         rows.put(keys::null_version(bucket.id, &delete.key), &NullVersion(order));
@@ -161,7 +163,7 @@ fn delete_current(
 pub(crate) fn add_marker(
     slot: &Slot<'_>,
     owner: UserId,
-    null: bool,
+    (null, lineage): (bool, Lineage),
     stamps: &mut Stamps,
     rows: &Overlay<'_>,
 ) -> Result<(Order, VersionId), ExecuteError> {
@@ -184,6 +186,7 @@ pub(crate) fn add_marker(
         attributes: Attributes::default(),
         merge: None,
         seen,
+        lineage,
     };
     slot.put(order, &marker, ObjectAction::AddMarker, Vec::new(), rows);
     Ok((order, marker.id(order)))

@@ -142,7 +142,7 @@ pub(crate) fn bring_back(
         Some((order, newest)) if rebuild.is_newer(order, newest.summary.modified, written) => {
             Err(Rejection::PreconditionFailed.into())
         }
-        _ => object::put(put, Some(written), stamps, rows),
+        _ => object::put(put, (Some(written), None), stamps, rows),
     }
 }
 

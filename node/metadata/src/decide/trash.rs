@@ -12,7 +12,6 @@ use crate::execute::ExecuteError;
 use crate::hold::{Hold, hold};
 use crate::keys;
 use crate::overlay::Overlay;
-use crate::query;
 use crate::record::{
     Body, BucketRecord, Lock, ObjectAction, TrashPlace, TrashedVersion, VersionRecord, VersionSummary,
     Versioning,
@@ -21,6 +20,7 @@ use crate::reply::Rejection;
 use crate::reply_type::StoredVersion;
 use crate::site_clock::Stamps;
 use crate::usage::CEILINGS_FORMAT_VERSION;
+use crate::{query, rename};
 
 /// Puts a removed version into the trash, with its bytes.
 pub(super) fn keep(
@@ -88,10 +88,21 @@ fn remove(
     rows: &Overlay<'_>,
 ) -> Result<(), ExecuteError> {
     if let Some(trashed) = query::trashed(rows, bucket, place)? {
-        rows.delete(keys::trash(bucket, place));
+        take_out(bucket, place, &trashed.version, rows)?;
         discard_trashed(&trashed, stamps, rows);
     }
     Ok(())
+}
+
+/// Removes the record of a version in the trash. The caller becomes the owner of its body.
+pub(crate) fn take_out(
+    bucket: BucketId,
+    place: &TrashPlace,
+    version: &VersionRecord,
+    rows: &Overlay<'_>,
+) -> Result<(), ExecuteError> {
+    rows.delete(keys::trash(bucket, place));
+    rename::unindex_trashed(bucket, place, version, rows)
 }
 
 /// Brings a removed version back as a new one, if nothing stands at its key.
@@ -193,7 +204,7 @@ pub(super) fn fall_back(
     };
     if bucket.is_detached() {
         // The version keeps its identity, so that the home site's overwrite removes it if the copy is attached again.
-        rows.delete(keys::trash(bucket.id, &place));
+        take_out(bucket.id, &place, &trashed.version, rows)?;
         return slot.add(place.order, trashed.version, rows);
     }
     add_again(&slot, &place, trashed, stamps, rows).map(drop)
@@ -203,11 +214,14 @@ pub(super) fn fall_back(
 fn add_again(
     slot: &Slot<'_>,
     place: &TrashPlace,
-    TrashedVersion { version, .. }: TrashedVersion,
+    TrashedVersion { mut version, .. }: TrashedVersion,
     stamps: &mut Stamps,
     rows: &Overlay<'_>,
 ) -> Result<(Order, bool), ExecuteError> {
-    rows.delete(keys::trash(slot.bucket().id, place));
+    take_out(slot.bucket().id, place, &version, rows)?;
+    if rows.format_version() >= rename::FORMAT_VERSION {
+        version.lineage.file = Some(version.file(place.order));
+    }
     let order = stamps.version_order(slot.newest_order());
     if slot.bucket().replication.is_none() {
         let null = slot.make_room(stamps, rows)?;
@@ -254,6 +268,6 @@ pub(super) fn take_bytes(
     rows: &Overlay<'_>,
 ) -> Result<Option<Body>, ExecuteError> {
     let Some((place, trashed)) = query::trashed_at(rows, bucket, key, order)? else { return Ok(None) };
-    rows.delete(keys::trash(bucket, &place));
+    take_out(bucket, &place, &trashed.version, rows)?;
     Ok(Some(trashed.version.body))
 }

@@ -129,6 +129,7 @@ pub(crate) fn complete(
         attributes: Attributes { lock, storage_class: None, ..upload.attributes },
         merge: None,
         seen,
+        lineage: slot.inherited(rows),
     };
     slot.put(order, &version, ObjectAction::CompleteUpload, Vec::new(), rows);
     rows.delete(keys::upload(complete.bucket, &complete.key, complete.upload));

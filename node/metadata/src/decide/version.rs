@@ -21,12 +21,12 @@ use crate::merge::{Dot, Dots};
 use crate::overlay::Overlay;
 use crate::query;
 use crate::record::{
-    Attributes, Body, BucketRecord, ETag, GarbageClass, Lock, MergeState, NullVersion, ObjectAction,
+    Attributes, Body, BucketRecord, ETag, GarbageClass, Lineage, Lock, MergeState, NullVersion, ObjectAction,
     Replication, Scope, Seen, VersionId, VersionRecord, Versioning,
 };
 use crate::reply::Rejection;
 use crate::site_clock::Stamps;
-use crate::{search, usage};
+use crate::{rename, search, usage};
 
 /// A key of a bucket with its newest version.
 pub(crate) struct Slot<'a> {
@@ -52,8 +52,19 @@ impl<'a> Slot<'a> {
         Self::open(self.object.bucket, self.object.key, rows)
     }
 
-    pub(super) fn bucket(&self) -> &'a BucketRecord {
+    pub(crate) fn bucket(&self) -> &'a BucketRecord {
         self.object.bucket
+    }
+
+    pub(crate) fn key(&self) -> &'a Bytes {
+        self.object.key
+    }
+
+    /// The lineage of a version that overwrites the current one, and so continues its file.
+    pub(crate) fn inherited(&self, rows: &Overlay<'_>) -> Lineage {
+        let current = self.newest().filter(|(_, version)| !version.summary.delete_marker);
+        let file = current.map(|(order, version)| version.file(*order));
+        Lineage { file: file.filter(|_| rows.format_version() >= rename::FORMAT_VERSION), renamed: None }
     }
 
     /// The order of the newest version. That of the next version must be above it.
@@ -280,11 +291,22 @@ impl<'a> Slot<'a> {
         stamps: &mut Stamps,
         rows: &Overlay<'_>,
     ) -> Result<(), ExecuteError> {
+        self.detach((order, version), stamps, rows)?;
+        self.dispose((order, version), stamps, rows)
+    }
+
+    /// Removes the record of a version. The caller becomes the owner of its body.
+    pub(crate) fn detach(
+        &self,
+        (order, version): (Order, &VersionRecord),
+        stamps: &Stamps,
+        rows: &Overlay<'_>,
+    ) -> Result<(), ExecuteError> {
         if self.object.bucket.replication.is_some() {
             let ended = dots(&version.merge_state(order).dots);
             merger::note_removals(self.object.bucket.id, &ended, stamps, rows)?;
         }
-        self.remove_locally((order, version), stamps, rows)
+        self.remove_record((order, version), rows)
     }
 
     /// As [`Slot::remove`], but another site can still send the version if its change does not count as applied here.
@@ -292,6 +314,15 @@ impl<'a> Slot<'a> {
         &self,
         (order, version): (Order, &VersionRecord),
         stamps: &mut Stamps,
+        rows: &Overlay<'_>,
+    ) -> Result<(), ExecuteError> {
+        self.remove_record((order, version), rows)?;
+        self.dispose((order, version), stamps, rows)
+    }
+
+    fn remove_record(
+        &self,
+        (order, version): (Order, &VersionRecord),
         rows: &Overlay<'_>,
     ) -> Result<(), ExecuteError> {
         let ObjectKey { bucket, key } = self.object;
@@ -310,6 +341,17 @@ impl<'a> Slot<'a> {
         if version.summary.null && !has_one_version(bucket) {
             rows.delete(keys::null_version(bucket.id, key));
         }
+        Ok(())
+    }
+
+    /// Puts a version whose record was removed into the trash, or lists its bytes as garbage.
+    fn dispose(
+        &self,
+        (order, version): (Order, &VersionRecord),
+        stamps: &mut Stamps,
+        rows: &Overlay<'_>,
+    ) -> Result<(), ExecuteError> {
+        let ObjectKey { bucket, key } = self.object;
         let has_trash = rows.format_version() >= usage::FORMAT_VERSION
             || bucket.replication.as_ref().is_some_and(Replication::has_peers);
         if is_planted(PlantedBug::RemovedBytesFreedAtOnce) && version.body != Body::Elsewhere {
@@ -371,7 +413,7 @@ impl<'a> Slot<'a> {
 
     /// Gives the id `null` to the newest of the versions that were written as such. The others are conflicts: clients
     /// know them by their orders.
-    pub(super) fn settle_null(&self, rows: &Overlay<'_>) -> Result<(), ExecuteError> {
+    pub(crate) fn settle_null(&self, rows: &Overlay<'_>) -> Result<(), ExecuteError> {
         let ObjectKey { bucket, key } = self.object;
         let mut all = self.replaceable(rows)?;
         all.sort_by_key(|(order, _)| std::cmp::Reverse(*order));

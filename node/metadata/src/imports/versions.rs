@@ -61,7 +61,15 @@ pub(super) fn add(
         false => stamps.version_order(new.above),
     };
     let attributes = Attributes { storage_class: None, ..new.attributes.clone() };
-    let record = VersionRecord { summary: summary.clone(), body, seal, attributes, merge: None, seen: None };
+    let record = VersionRecord {
+        summary: summary.clone(),
+        body,
+        seal,
+        attributes,
+        merge: None,
+        seen: None,
+        lineage: slot.inherited(rows),
+    };
     slot.put(order, &record, ObjectAction::Put, Vec::new(), rows);
     if !summary.null || former_etag.is_some() {
         rows.put(

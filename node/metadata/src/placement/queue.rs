@@ -1,6 +1,9 @@
 //! The queue of versions whose bodies are to be moved.
 
-use mucura_types::BucketId;
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use mucura_types::{BucketId, WriteId};
 
 use super::record::{ClassTarget, Destination, MoveKey, QueuedMove};
 use super::{FORMAT_VERSION, STANDARD_CLASS, keys, query};
@@ -34,11 +37,18 @@ pub(crate) fn queue_changed_versions(
             .filter(|target: &ClassTarget| target.takes(version, stamps.settled())))
     };
     let has_data = |version: &VersionRecord| matches!(version.body, Body::Chunks(_) | Body::Parts(_));
+    let removed = removed_bodies(&written, before)?;
     for (row, value) in written {
         let new: Option<VersionRecord> = value.as_deref().map(decode).transpose()?;
         let Some(new) = new.filter(has_data) else { continue };
         let in_other_table = if row[0] == CURRENT_VERSION { of_others(&row) } else { of_current(&row) };
         let old: Option<VersionRecord> = get(before, &row)?.or(get(before, &in_other_table)?);
+        if let (None, Some(_), Some(source)) =
+            (&old, &new.lineage.renamed, write_of(&new).and_then(|it| removed.get(&it)))
+        {
+            requeue(source, &row, after)?;
+            continue;
+        }
         let (old, target) = (old.filter(has_data), target_of(&new)?);
         let destination = target.as_ref().map_or(Destination::Drives, ClassTarget::destination);
         let must_move = match &old {
@@ -48,6 +58,39 @@ pub(crate) fn queue_changed_versions(
         if must_move {
             let item = key_of(destination, &row).ok_or(ExecuteError::Key { what: "version" })?;
             push(&item, new.summary.size, old.is_none(), stamps, after)?;
+        }
+    }
+    Ok(())
+}
+
+fn write_of(version: &VersionRecord) -> Option<WriteId> {
+    match version.body {
+        Body::Chunks(write) | Body::Parts(write) => Some(write),
+        Body::Inline(_) | Body::Elsewhere => None,
+    }
+}
+
+/// The keys of the version records that these writes remove, by their bodies.
+fn removed_bodies(
+    written: &[(Bytes, Option<Bytes>)],
+    before: &Overlay<'_>,
+) -> Found<BTreeMap<WriteId, Bytes>> {
+    let mut found = BTreeMap::new();
+    for (row, _) in written.iter().filter(|(_, value)| value.is_none()) {
+        found.extend(get(before, row)?.as_ref().and_then(write_of).map(|write| (write, row.clone())));
+    }
+    Ok(found)
+}
+
+/// Gives the items of a renamed version its new key. Its data is where it was, so nothing else is queued.
+fn requeue(source: &[u8], row: &[u8], rows: &Overlay<'_>) -> Found<()> {
+    for destination in query::move_sums(rows)?.into_keys() {
+        let (Some(old), Some(new)) = (key_of(destination, source), key_of(destination, row)) else {
+            continue;
+        };
+        if let Some(queued) = get(rows, &keys::queued_move(&old))? {
+            replace(&old, None, rows)?;
+            replace(&new, Some(queued), rows)?;
         }
     }
     Ok(())

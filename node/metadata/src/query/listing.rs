@@ -6,9 +6,10 @@ use bytes::Bytes;
 use mucura_types::{BucketId, Order};
 
 use super::{Found, each};
+use crate::codec::{DecodeError, decode};
 use crate::execute::ExecuteError;
 use crate::keys::{self, VersionTable};
-use crate::record::VersionSummary;
+use crate::record::{VersionRecord, VersionSummary};
 use crate::view::View;
 
 /// Which keys a page of a listing shall have.
@@ -27,24 +28,31 @@ pub struct ListQuery {
 
 /// An object in a listing.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ListedObject {
+pub struct ListedObject<T = VersionSummary> {
     pub key: Bytes,
     /// The place of its current version.
     pub order: Order,
-    pub summary: VersionSummary,
+    /// The summary of that version, or its whole record.
+    pub summary: T,
 }
 
 /// A page of a listing.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ListPage {
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ListPage<T = VersionSummary> {
     /// Keys in order of bytes.
-    pub objects: Vec<ListedObject>,
+    pub objects: Vec<ListedObject<T>>,
     /// Common prefixes in order of bytes.
     pub common_prefixes: Vec<Bytes>,
     /// Whether more follows after this page.
     pub truncated: bool,
     /// The last key or common prefix of the page: the next page comes after it.
     pub last: Bytes,
+}
+
+impl<T> Default for ListPage<T> {
+    fn default() -> Self {
+        Self { objects: Vec::new(), common_prefixes: Vec::new(), truncated: false, last: Bytes::new() }
+    }
 }
 
 /// Lists one page of the objects of a bucket. It reads the table of current versions alone, so that delete
@@ -54,6 +62,30 @@ pub struct ListPage {
 /// # Errors
 /// Rows cannot be read.
 pub fn list_objects(view: &dyn View, bucket: BucketId, query: &ListQuery) -> Found<ListPage> {
+    list(view, bucket, query, VersionSummary::decode)
+}
+
+/// As [`list_objects`], with the whole record of each object.
+pub fn list_files(view: &dyn View, bucket: BucketId, query: &ListQuery) -> Found<ListPage<VersionRecord>> {
+    list(view, bucket, query, decode)
+}
+
+/// Whether any object has a key with this prefix.
+pub fn has_keys(view: &dyn View, bucket: BucketId, prefix: &[u8]) -> Found<bool> {
+    let mut found = false;
+    each(view, keys::all(&keys::versions_prefix(VersionTable::Current, bucket, prefix)), |_, _| {
+        found = true;
+        Ok(ControlFlow::Break(()))
+    })?;
+    Ok(found)
+}
+
+fn list<T>(
+    view: &dyn View,
+    bucket: BucketId,
+    query: &ListQuery,
+    read: fn(&[u8]) -> Result<T, DecodeError>,
+) -> Found<ListPage<T>> {
     let mut page = ListPage::default();
     let (first, end) = keys::all(&keys::versions_prefix(VersionTable::Current, bucket, &query.prefix));
     let mut from = match query.after.is_empty() {
@@ -78,7 +110,7 @@ pub fn list_objects(view: &dyn View, bucket: BucketId, query: &ListQuery) -> Fou
                 page.common_prefixes.push(page.last.clone());
                 return Ok(ControlFlow::Break(()));
             }
-            let summary = VersionSummary::decode(value)?;
+            let summary = read(value)?;
             page.last = Bytes::from(key);
             page.objects.push(ListedObject { key: page.last.clone(), order, summary });
             Ok(ControlFlow::Continue(()))
@@ -98,11 +130,31 @@ pub fn list_folders(
     folders: &[String],
     query: &ListQuery,
 ) -> Found<ListPage> {
+    list_within(view, bucket, folders, query, VersionSummary::decode)
+}
+
+/// As [`list_folders`], with the whole record of each object.
+pub fn list_files_within(
+    view: &dyn View,
+    bucket: BucketId,
+    folders: &[String],
+    query: &ListQuery,
+) -> Found<ListPage<VersionRecord>> {
+    list_within(view, bucket, folders, query, decode)
+}
+
+fn list_within<T>(
+    view: &dyn View,
+    bucket: BucketId,
+    folders: &[String],
+    query: &ListQuery,
+    read: fn(&[u8]) -> Result<T, DecodeError>,
+) -> Found<ListPage<T>> {
     let mut folders: Vec<&[u8]> = folders.iter().map(String::as_bytes).collect();
     folders.sort_unstable();
     folders.dedup_by(|inner, outer| inner.starts_with(outer));
     if folders.iter().any(|folder| query.prefix.starts_with(folder)) {
-        return list_objects(view, bucket, query);
+        return list(view, bucket, query, read);
     }
     let mut page = ListPage::default();
     for folder in folders.into_iter().filter(|folder| query.max > 0 && folder.starts_with(&query.prefix)) {
@@ -115,7 +167,7 @@ pub fn list_folders(
             None => {
                 let inner =
                     ListQuery { prefix: Bytes::copy_from_slice(folder), max: free.max(1), ..query.clone() };
-                list_objects(view, bucket, &inner)?
+                list(view, bucket, &inner, read)?
             }
         };
         if part.last.is_empty() {

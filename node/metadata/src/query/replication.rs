@@ -19,6 +19,7 @@ use crate::record::{
     Acknowledged, ChangeRecord, Invitation, LostSites, MissingBody, PeerRecord, Scope, ScopeRecord,
     SentVersion, TouchedKey, VersionPlace, VersionRecord,
 };
+use crate::rename;
 use crate::view::View;
 
 /// All other sites that this one knows.
@@ -364,11 +365,14 @@ pub fn changes_after(
     let range = (keys::change(scope, after.saturating_add(1)), keys::after(&keys::change(scope, u64::MAX)));
     each(view, range, |key, value| {
         let number = keys::parse_change(key).ok_or(ExecuteError::Key { what: "change" })?;
-        let ChangeRecord { by_rule, keys, .. } = decode(value)?;
-        for TouchedKey { key, versions } in keys {
+        let ChangeRecord { by_rule, keys, renamed, .. } = decode(value)?;
+        for TouchedKey { key, versions } in &keys {
             for (order, ended) in versions {
-                sent.add(view, bucket, &key, (order, ended), by_rule)?;
+                sent.add(view, bucket, key, (*order, ended.clone()), by_rule)?;
             }
+        }
+        if let (Some(body_of), Some(source)) = (renamed, keys.first()) {
+            sent.add_rename(view, bucket, body_of, source)?;
         }
         if sent.bytes < max_bytes {
             return Ok(ControlFlow::Continue(()));
@@ -410,6 +414,27 @@ impl Sent {
         // would find nothing at the key.
         if is_gone && let Some((order, _)) = super::newest_version(view, bucket, key)? {
             self.add(view, bucket, key, (order, Vec::new()), by_rule)?;
+        }
+        Ok(())
+    }
+
+    /// Adds the versions that have the data of a rename by now, so that the other site never lacks the file. The removal
+    /// of the source then is no deletion. If the data was deleted since, it counts as one.
+    fn add_rename(
+        &mut self,
+        view: &dyn View,
+        bucket: BucketId,
+        body_of: Dot,
+        source: &TouchedKey,
+    ) -> Found<()> {
+        let owners = rename::versions_with_body(view, bucket, body_of)?;
+        for VersionPlace { key, order } in &owners {
+            self.add(view, bucket, key, (*order, Vec::new()), true)?;
+        }
+        for (order, _) in source.versions.iter().filter(|_| !owners.is_empty()) {
+            if let Some(sent) = self.versions.get_mut(&(source.key.clone(), std::cmp::Reverse(*order))) {
+                sent.by_rule = true;
+            }
         }
         Ok(())
     }

@@ -99,7 +99,7 @@ pub fn replaced_versions(
         }
         (count, last_key) = (count + 1, Some(place.key.clone()));
         let TrashedVersion { removed, version } = decode(value)?;
-        let modified = version.summary.modified;
+        let modified = version.arrived();
         match chosen.last_mut().filter(|(best, _)| best.key == place.key) {
             _ if removed < since => {}
             None => chosen.push((place, modified)),
@@ -116,7 +116,7 @@ pub fn replaced_versions(
     let mut found = Vec::new();
     for (place, modified) in chosen {
         let current = super::current_version(view, bucket, &place.key)?;
-        let written = current.as_ref().map(|(_, version)| version.summary.modified);
+        let written = current.as_ref().map(|(_, version)| version.arrived());
         if written.is_none_or(|written| written >= since && written > modified) {
             found.push(ReplacedVersion { place, current: current.map(|(order, _)| order) });
         }
@@ -165,7 +165,8 @@ pub fn hiding_markers(
             return Ok(ControlFlow::Continue(()));
         }
         let version: VersionRecord = decode(value)?;
-        if version.summary.delete_marker && version.summary.modified >= since {
+        if version.summary.delete_marker && version.summary.modified >= since && !version.is_left_by_rename()
+        {
             markers.push(version.id(order));
         } else {
             is_decided = true;

@@ -118,7 +118,7 @@ pub fn places(
     Ok(found)
 }
 
-/// When the version of this order was written; none if it is gone.
+/// When the version of this order was written or renamed to its key; none if it is gone.
 ///
 /// # Errors
 /// Rows cannot be read.
@@ -128,9 +128,7 @@ pub fn version_modified(
     key: &[u8],
     order: Order,
 ) -> Found<Option<Timestamp>> {
-    let Some(row) = version_row(view, bucket, key, order)? else { return Ok(None) };
-    let summary = VersionSummary::decode(&row)?;
-    Ok(Some(summary.modified))
+    Ok(super::version_at(view, bucket, key, order)?.map(|version| version.arrived()))
 }
 
 /// A version in a listing, or in a walk over all versions.

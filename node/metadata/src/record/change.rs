@@ -5,6 +5,7 @@ use bytes::Bytes;
 use mucura_types::{BucketId, Order, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
+use crate::codec::Extended;
 use crate::command::Notification;
 use crate::merge::Dot;
 use crate::record::{AccessKeyRecord, BucketDocument, BucketRecord, UserRecord};
@@ -27,6 +28,21 @@ pub(crate) struct ChangeRecord {
     /// Whether a rule of the bucket's lifecycle did it.
     pub by_rule: bool,
     pub keys: Vec<TouchedKey>,
+    /// For a rename, the change that first stored the data. The first key is then the source.
+    #[serde(skip)]
+    pub renamed: Option<Dot>,
+}
+
+impl Extended for ChangeRecord {
+    type Extension = Option<Dot>;
+
+    fn extension(&self) -> &Option<Dot> {
+        &self.renamed
+    }
+
+    fn set_extension(&mut self, renamed: Option<Dot>) {
+        self.renamed = renamed;
+    }
 }
 
 /// The versions of a key that a command made, changed or removed.

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::codec::{DecodeError, decode_prefix};
 use crate::merge::Context;
-use crate::record::{ETag, Encryption, Lock, MergeState, Seal, VersionId};
+use crate::record::{ETag, Encryption, Lineage, Lock, MergeState, Seal, VersionId};
 
 /// A checksum of the algorithms that S3 names: the one that the client asked for, or else CRC64NVME.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -83,7 +83,7 @@ pub struct VersionSummary {
 impl VersionSummary {
     /// Reads the summary from an encoded [`VersionRecord`].
     pub(crate) fn decode(row: &[u8]) -> Result<Self, DecodeError> {
-        decode_prefix(row, |version: VersionRecord| version.summary)
+        decode_prefix::<VersionRecord, _>(row)
     }
 }
 
@@ -99,6 +99,9 @@ pub struct VersionRecord {
     pub merge: Option<Box<MergeState>>,
     /// None if no other site had the bucket when the version was written.
     pub seen: Option<Seen>,
+    /// Not part of the layout that other types nest. Stored records append it, and so does [`crate::WithLineages`].
+    #[serde(skip)]
+    pub lineage: Lineage,
 }
 
 /// What the writer of a version could see. By this, versions are found that somebody replaced without having seen them.

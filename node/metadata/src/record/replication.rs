@@ -199,6 +199,6 @@ pub struct SentVersion {
     pub ended: Vec<Dot>,
     /// The version as it is by now, which may be after later changes; none if it is gone.
     pub version: Option<VersionRecord>,
-    /// Whether only a rule of the bucket's lifecycle touched it.
+    /// Whether only a lifecycle rule touched it, or a rename removed it. Neither counts as a mass deletion.
     pub by_rule: bool,
 }

@@ -5,12 +5,14 @@ use mucura_types::PlacementTable;
 use super::*;
 use crate::accounts::{EntryCursor, StoredEntry};
 use crate::codec::{Record, Version};
+use crate::folders::{FolderCount, FolderRecord};
 use crate::hold::{Hold, NewTrash};
 use crate::imports::{FormerUser, FormerVersion, ImportProblem, ImportProgress, ImportSource};
 use crate::placement::{
     BackendRecord, BlobDamage, BlobRecord, BlobSum, ClassTarget, MarkerRecord, MoveSum, MovedBody,
     PlacementRecord, PoolName, QueuedMove,
 };
+use crate::rename::{BodyOwner, Intent};
 use crate::search::{Finding, FindingCounts, LastRemoval, ReachedPeer};
 use crate::site_clock::SiteClock;
 use crate::usage::{BucketUsage, PeriodUsage, SmallParts, TrashAge, UploadUsage, Usage};
@@ -40,9 +42,10 @@ records! {
     BlobDamage, "blob damage": [Version::current(1)];
     BlobRecord, "blob": [Version::current(1)];
     BlobSum, "blob sum": [Version::current(1)];
+    BodyOwner, "body owner": [Version::current(1)];
     BucketRecord, "bucket": [Version::current(1)];
     BucketUsage, "bucket usage": [Version::current(1)];
-    ChangeRecord, "change": [Version::current(1)];
+    ChangeRecord, "change": [Version::current(1), Version::extended(11)];
     ChunkRecord, "chunk": [Version::current(1)];
     ClassTarget, "storage class": [Version::current(1)];
     CompletedRecord, "completed upload": [Version::current(1)];
@@ -54,6 +57,8 @@ records! {
     ExchangeRecord, "exchange": [Version::current(1)];
     Finding, "finding": [Version::current(1)];
     FindingCounts, "finding counts": [Version::current(1)];
+    FolderCount, "folder count": [Version::current(1)];
+    FolderRecord, "folder": [Version::current(1)];
     FollowedDirectory, "followed directory": [Version::current(1)];
     FormerUser, "former user": [Version::current(1)];
     FormerVersion, "former version": [Version::current(1)];
@@ -63,12 +68,13 @@ records! {
     ImportProgress, "import progress": [Version::current(1)];
     ImportSource, "import source": [Version::current(1)];
     IncomingBucket, "incoming bucket": [Version::current(1)];
+    Intent, "rename intent": [Version::current(1)];
     Invitation, "invitation": [Version::current(1)];
     LastDirectoryChange, "last directory change": [Version::current(1)];
     LastRemoval, "last removal": [Version::current(1)];
     LossRecord, "loss": [Version::current(1)];
     LostSites, "lost sites": [Version::current(1)];
-    LostVersion, "lost version": [Version::current(1)];
+    LostVersion, "lost version": [Version::current(1), Version::extended(11)];
     MaintenanceEnd, "maintenance": [Version::current(1)];
     MarkerRecord, "marker": [Version::current(1)];
     MissingBody, "missing body": [Version::current(1)];
@@ -105,13 +111,13 @@ records! {
     SmallParts, "small parts": [Version::current(1)];
     TargetUsers, "target users": [Version::current(1)];
     TrashAge, "trash age": [Version::current(1)];
-    TrashedVersion, "trashed version": [Version::current(1)];
+    TrashedVersion, "trashed version": [Version::current(1), Version::extended(11)];
     UploadRecord, "upload": [Version::current(1)];
     UploadUsage, "upload usage": [Version::current(1)];
     Usage, "owner usage": [Version::current(1)];
     UserOfName, "user name": [Version::current(1)];
     UserRecord, "user": [Version::current(1)];
-    VersionRecord, "object version": [Version::current(1)];
+    VersionRecord, "object version": [Version::current(1), Version::extended(11)];
     WaitingEvents, "waiting events": [Version::current(1)];
     WebhookRecord, "webhook": [Version::current(1)];
 }

@@ -12,8 +12,8 @@ use crate::decide::{Decided, missing};
 use crate::overlay::Overlay;
 use crate::query::{self, Found};
 use crate::record::{
-    Attributes, Body, BucketRecord, ObjectAction, TrashPlace, TrashedVersion, VersionRecord, VersionSummary,
-    Versioning,
+    Attributes, Body, BucketRecord, Lineage, ObjectAction, TrashPlace, TrashedVersion, VersionRecord,
+    VersionSummary, Versioning,
 };
 use crate::reply::Rejection;
 use crate::site_clock::Stamps;
@@ -109,6 +109,7 @@ fn insert(
         attributes: Attributes { lock, storage_class: None, ..found.attributes.clone() },
         merge: None,
         seen: None,
+        lineage: slot.inherited(rows),
     };
     let is_undeletable = lock
         .retention
@@ -152,7 +153,7 @@ fn insert(
         stamps.end_change();
         let slot = slot.reopened(rows)?;
         slot.retire_newest(rows)?;
-        add_marker(&slot, found.summary.owner, false, stamps, rows)?;
+        add_marker(&slot, found.summary.owner, (false, Lineage::default()), stamps, rows)?;
         return Ok(Fate::Older);
     }
     Ok(Fate::Current)

@@ -577,6 +577,7 @@ pub fn commands_of_sites() -> Vec<Command> {
         attributes: Attributes { tags: vec![("n".into(), sequence.to_string())], ..Attributes::default() },
         merge,
         seen: Some(Seen { has_others: true, changes: Context::default() }),
+        lineage: <_>::default(),
     };
     let dot = |site, sequence| Dot { site, sequence };
     let changed = Box::new(MergeState {

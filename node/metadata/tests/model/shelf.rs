@@ -188,6 +188,7 @@ impl Model {
             attributes: Attributes { lock, storage_class: None, ..attributes },
             merge: None,
             seen: None,
+            lineage: <_>::default(),
         };
         let stack = self.objects.entry((bucket, key.clone())).or_default();
         stack.iter_mut().for_each(|below| below.covered = true);

@@ -1,0 +1,156 @@
+//! Commands that rename files and folders, and that keep the records of folders.
+
+use bytes::Bytes;
+use mucura_types::{BucketId, Order, UserId};
+use serde::{Deserialize, Serialize};
+
+use super::PutObject;
+use super::declaration::commands;
+use crate::decide::object;
+use crate::merge::Dot;
+use crate::rename::{FolderRename, Position};
+use crate::reply_type::{Completion, RenamedPage, StoredVersion};
+use crate::{folders, rename};
+
+commands! {
+    pub enum RenameCommand {
+        RenameVersion {
+            number: 114, since: 11, reply: StoredVersion,
+            decide: |c, cx| rename::rename_file(c, cx),
+        }
+        BeginFolderRename {
+            number: 115, since: 11, reply: RenamedPage,
+            decide: |c, cx| rename::begin(c, cx),
+        }
+        ContinueFolderRename {
+            number: 116, since: 11, reply: RenamedPage,
+            decide: |c, cx| rename::continue_folder(c, cx),
+        }
+        VacatePath {
+            number: 117, since: 11, reply: Completion,
+            decide: |c, cx| rename::vacate(c, cx.stamps, cx.rows),
+        }
+        PutMovedObject {
+            number: 118, since: 11, reply: StoredVersion,
+            stores_data: true,
+            decide: |c, cx| object::put(&c.put, (None, Some(c.file)), cx.stamps, cx.rows),
+        }
+        CountFolders {
+            number: 119, since: 11, reply: Completion,
+            stores_data: true,
+            decide: |c, cx| folders::count_next(c.bucket, cx.stamps, cx.rows),
+        }
+        ForgetFolders {
+            number: 120, since: 11, reply: (),
+            decide: |c, cx| Ok(folders::forget_expired(&c.folders, cx.stamps, cx.rows)?),
+        }
+    }
+}
+
+/// Gives the current version of a key another key in the same bucket.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct RenameVersion {
+    pub bucket: BucketId,
+    pub from: Bytes,
+    pub to: Bytes,
+    /// The version that must be current at `from`.
+    pub source: Order,
+    pub replaces: Replaces,
+    /// Whether the client has set a condition. Only the bucket's home site decides those.
+    pub is_conditional: bool,
+    /// The data key, wrapped for the new name; `None` if the version is not encrypted.
+    pub wrapped_key: Option<Bytes>,
+    /// Stored with the new version, so that a repeated request is recognised.
+    pub token: Option<[u8; 16]>,
+    pub links: Links,
+    /// The owner of the delete marker, if the source needs one.
+    pub by: UserId,
+}
+
+/// What must be current at the destination of a rename.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Replaces {
+    Anything,
+    Nothing,
+    Version(Order),
+}
+
+/// What happens to the links of a file that is renamed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Links {
+    Follow,
+    /// The rename may be a step by which an editor saves a file, whose links then keep their path.
+    FollowUnlessSaved,
+    /// The caller may not read the destination, and must not gain access to it through a link.
+    End,
+}
+
+/// Begins to rename a folder, and moves its shares and links. The destination must not exist.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct BeginFolderRename {
+    pub rename: FolderRename,
+    /// As in [`RenameVersion`].
+    pub is_conditional: bool,
+    /// The stamp that the folder's record must have.
+    pub stamp: Option<u64>,
+    /// If this is false, the shares and links end.
+    pub shares_follow: bool,
+    /// `None` only records the intent.
+    pub page: Option<RenamePage>,
+}
+
+/// Renames the next page of a folder. It is rejected with `OutOfTurn` unless the intent is at this position.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct ContinueFolderRename {
+    pub bucket: BucketId,
+    pub from: Bytes,
+    pub position: Position,
+    pub page: RenamePage,
+}
+
+/// The files of a folder that the sender has read and authorised. It names them by their orders, because a thousand
+/// long keys would not fit a log entry.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct RenamePage {
+    pub files: Vec<(Order, FileAction)>,
+    /// The last key of the page; `None` if the page reaches the end of the folder.
+    pub through: Option<Bytes>,
+    /// Whether a file that was written or locked since rejects the command with `OutOfTurn`. Otherwise that file stays.
+    pub is_strict: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum FileAction {
+    Rename { wrapped_key: Option<Bytes> },
+    Leave,
+}
+
+/// Notes that a person has deleted a file or a folder, or has moved it by copying. Its shares and links end, and the
+/// records of empty folders go. This changes nothing where keys still exist.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct VacatePath {
+    pub bucket: BucketId,
+    /// The path of a folder ends with a slash.
+    pub path: Bytes,
+    /// The key in the same bucket to which a file was copied.
+    pub moved_to: Option<(Bytes, Links)>,
+}
+
+/// Adds the copy of a file that is moved and cannot be renamed. The copy keeps the file's identity.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct PutMovedObject {
+    pub put: PutObject,
+    pub file: Dot,
+}
+
+/// Begins to build the folder records of a bucket, or counts its next keys.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct CountFolders {
+    pub bucket: BucketId,
+}
+
+/// Removes the records of folders that have been empty for long.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct ForgetFolders {
+    pub folders: Vec<(BucketId, Bytes)>,
+}

@@ -1,0 +1,26 @@
+//! Renames files and folders within a bucket, without moving their data.
+//!
+//! Invariants:
+//! - Exactly one record owns a body. A rename removes the source and writes the destination in one change.
+//! - A folder rename that does not fit one command leaves an intent, which any node can complete.
+//!
+//! `docs/formats/renames.md` describes the records.
+
+mod bodies;
+mod file;
+mod folder;
+mod history;
+mod keys;
+
+pub(crate) use bodies::{
+    BodyOwner, claim_body, index_trashed, index_version, unindex_trashed, unindex_version, versions_with_body,
+};
+pub use file::Obstacle;
+pub(crate) use file::{rename_file, vacate};
+pub use folder::{FOLDER_PAGE, FolderRename, Intent, Position, intent, intents};
+pub(crate) use folder::{begin, continue_folder};
+pub use history::earlier_versions;
+pub(crate) use keys::prefixes_of;
+
+/// The format version from which a site renames, and keeps the identity of files and records of folders.
+pub const FORMAT_VERSION: u32 = 11;

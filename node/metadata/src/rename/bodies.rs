@@ -1,0 +1,136 @@
+//! Finds the versions of a replicated bucket that have the same data, so that a rename crosses sites without it.
+//!
+//! The index lists renamed versions, and those that another site's removal has put into the trash, by the change that
+//! first stored their data.
+
+use std::ops::ControlFlow;
+
+use bytes::Bytes;
+use mucura_types::{BucketId, Order, PlantedBug, is_planted};
+use serde::{Deserialize, Serialize};
+
+use super::{FORMAT_VERSION, keys};
+use crate::changes::ObjectKey;
+use crate::codec::decode;
+use crate::decide::version::Slot;
+use crate::decide::{missing, trash};
+use crate::keys::all;
+use crate::merge::Dot;
+use crate::overlay::Overlay;
+use crate::query::{self, Found, each, get};
+use crate::record::{Body, BucketRecord, TrashPlace, VersionPlace, VersionRecord};
+use crate::site_clock::Stamps;
+use crate::view::View;
+
+/// Only concurrent renames of one file give it several owners, so few are read.
+const OWNERS_MAX: usize = 32;
+
+/// Where a version with some data is.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum BodyOwner {
+    Version(VersionPlace),
+    Trashed(TrashPlace),
+}
+
+fn key_of(bucket: BucketId, (order, version): (Order, &VersionRecord)) -> Vec<u8> {
+    keys::owner(bucket, version.body_of(order), Dot::of(order))
+}
+
+fn is_indexed(object: ObjectKey<'_>, version: &VersionRecord) -> bool {
+    object.bucket.replication.is_some() && version.lineage.renamed.is_some() && !version.summary.delete_marker
+}
+
+pub(crate) fn index_version(object: ObjectKey<'_>, version: (Order, &VersionRecord), rows: &Overlay<'_>) {
+    if is_indexed(object, version.1) {
+        let place = VersionPlace { key: object.key.clone(), order: version.0 };
+        rows.put(key_of(object.bucket.id, version), &BodyOwner::Version(place));
+    }
+}
+
+pub(crate) fn unindex_version(object: ObjectKey<'_>, version: (Order, &VersionRecord), rows: &Overlay<'_>) {
+    if is_indexed(object, version.1) {
+        rows.delete(key_of(object.bucket.id, version));
+    }
+}
+
+/// Lists a version that another site's removal has just put into the trash.
+pub(crate) fn index_trashed(
+    (bucket, key): (BucketId, &Bytes),
+    (order, version): (Order, &VersionRecord),
+    stamps: &Stamps,
+    rows: &Overlay<'_>,
+) {
+    if version.body != Body::Elsewhere && !version.summary.delete_marker {
+        let place = TrashPlace { key: key.clone(), change: stamps.next_change(), order };
+        rows.put(key_of(bucket, (order, version)), &BodyOwner::Trashed(place));
+    }
+}
+
+pub(crate) fn unindex_trashed(
+    bucket: BucketId,
+    place: &TrashPlace,
+    version: &VersionRecord,
+    rows: &Overlay<'_>,
+) -> Found<()> {
+    if rows.format_version() >= FORMAT_VERSION {
+        let key = key_of(bucket, (place.order, version));
+        if matches!(get(rows, &key)?, Some(BodyOwner::Trashed(listed)) if listed == *place) {
+            rows.delete(key);
+        }
+    }
+    Ok(())
+}
+
+fn owners(view: &dyn View, bucket: BucketId, body_of: Dot) -> Found<Vec<BodyOwner>> {
+    let mut found = Vec::new();
+    each(view, all(&keys::owners_of(bucket, body_of)), |_, value| {
+        found.push(decode(value)?);
+        Ok(if found.len() < OWNERS_MAX { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
+    })?;
+    Ok(found)
+}
+
+/// The renamed versions that have the data which this change first stored.
+pub(crate) fn versions_with_body(
+    view: &dyn View,
+    bucket: BucketId,
+    body_of: Dot,
+) -> Found<Vec<VersionPlace>> {
+    let place = |owner| if let BodyOwner::Version(place) = owner { Some(place) } else { None };
+    Ok(owners(view, bucket, body_of)?.into_iter().filter_map(place).collect())
+}
+
+/// If the trash has this data and a renamed version needs it, hands it over. The two can arrive in either order.
+pub(crate) fn claim_body(
+    bucket: &BucketRecord,
+    body_of: Dot,
+    stamps: &mut Stamps,
+    rows: &Overlay<'_>,
+) -> Found<()> {
+    let (mut trashed, mut renamed) = (None, None);
+    for owner in owners(rows, bucket.id, body_of)? {
+        match owner {
+            BodyOwner::Trashed(place) => {
+                trashed = query::trashed(rows, bucket.id, &place)?.map(|it| (place, it.version)).or(trashed);
+            }
+            BodyOwner::Version(place) => {
+                let version = query::version_at(rows, bucket.id, &place.key, place.order)?;
+                // An inline body arrives with its version. The source must leave the trash all the same.
+                let needs_body = |it: &VersionRecord| matches!(it.body, Body::Elsewhere | Body::Inline(_));
+                renamed = version.filter(needs_body).map(|version| (place, version)).or(renamed);
+            }
+        }
+    }
+    let (Some((from, source)), Some((to, mut version))) = (trashed, renamed) else { return Ok(()) };
+    let data = |version: &VersionRecord| (version.summary.size, version.summary.etag, version.seal);
+    if data(&source) != data(&version) {
+        return Ok(());
+    }
+    missing::forget(bucket.id, to.order, stamps, rows)?;
+    version.body = source.body.clone();
+    Slot::open(bucket, &to.key, rows)?.restate((to.order, &version), rows);
+    if is_planted(PlantedBug::ClaimedBodyStaysInTrash) {
+        return Ok(());
+    }
+    trash::take_out(bucket.id, &from, &source, rows)
+}

@@ -1,0 +1,28 @@
+//! The keys of the records about renames.
+
+use mucura_types::BucketId;
+
+use crate::keys::{BODY_OWNER, FOLDER, FOLDER_COUNT, RENAME_INTENT, key};
+use crate::merge::Dot;
+
+/// An empty `from` gives the prefix of all intents of the bucket.
+pub(super) fn intent(bucket: BucketId, from: &[u8]) -> Vec<u8> {
+    key(RENAME_INTENT, &[&bucket.0.to_be_bytes(), from])
+}
+
+pub(super) fn owners_of(bucket: BucketId, body_of: Dot) -> Vec<u8> {
+    key(BODY_OWNER, &[&bucket.0.to_be_bytes(), &bytes_of(body_of)])
+}
+
+pub(super) fn owner(bucket: BucketId, body_of: Dot, version: Dot) -> Vec<u8> {
+    [owners_of(bucket, body_of), bytes_of(version)].concat()
+}
+
+fn bytes_of(dot: Dot) -> Vec<u8> {
+    [&dot.site.0.to_be_bytes()[..], &dot.sequence.to_be_bytes()].concat()
+}
+
+/// The prefixes of all records of a bucket about renames and folders.
+pub(crate) fn prefixes_of(bucket: BucketId) -> [Vec<u8>; 4] {
+    [RENAME_INTENT, BODY_OWNER, FOLDER_COUNT, FOLDER].map(|table| key(table, &[&bucket.0.to_be_bytes()]))
+}
