@@ -3,7 +3,7 @@
 use mucura_access::{Capabilities, Limits};
 use mucura_metadata::accounts::{Generations, KeyForm, Kind, Value};
 use mucura_metadata::{UserRecord, shared_keys, user_by_key};
-use mucura_types::{PlantedBug, ScopePart, Timestamp, UserId, is_planted};
+use mucura_types::{PlantedBug, ScopePart, SiteId, Timestamp, UserId, is_planted};
 
 use crate::accounts::{Accounts, to_text};
 use crate::error::{AccountError, Denial};
@@ -171,12 +171,20 @@ pub(crate) fn of_token(
     signed: Signed<Token>,
     kind: CredentialKind,
 ) -> Result<(Principal, Option<Denial>), AccountError> {
-    let Token { user, parent, issued, expires, generations, session_name, policies, asserted, .. } =
-        signed.value;
+    of_contents(accounts, (signed.site, signed.value), kind)
+}
+
+/// As [`of_token`], for the contents of a token that `site` has issued.
+pub(crate) fn of_contents(
+    accounts: &Accounts<'_>,
+    (site, token): (SiteId, Token),
+    kind: CredentialKind,
+) -> Result<(Principal, Option<Denial>), AccountError> {
+    let Token { user, parent, issued, expires, generations, session_name, policies, asserted, .. } = token;
     if expires <= accounts.now {
         return Err(Denial::TokenExpired.into());
     }
-    let (site, expires) = (signed.site, Some(expires));
+    let expires = Some(expires);
     let credential =
         Credential { kind, site, issued, expires, session_name, parent, generations, policies, asserted };
     if user == ROOT_USER {

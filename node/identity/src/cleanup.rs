@@ -56,6 +56,7 @@ pub fn page(
             || is_of_removed_bucket(plan, &entry)?
             || !is_known_site(plan.view, plan.site, subject.site())?
             || (entry.id.kind == Kind::Share && shares::clean_up(plan, &entry)?)
+            || shares::is_unused_place(plan, &entry)?
         {
             dropped.push(entry.id);
         } else if settled != Some(subject)

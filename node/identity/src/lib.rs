@@ -16,6 +16,7 @@ pub mod authenticate;
 pub mod buckets;
 pub mod certificates;
 pub mod cleanup;
+pub mod deferred;
 pub mod device;
 pub mod enrolment;
 mod error;

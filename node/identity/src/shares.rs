@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 
 use mucura_access::{Action, SharedFolder};
 use mucura_metadata::accounts::{
-    Audience, Entry, EntryId, Kind, Share, Value, entries_named, entries_of, indexed_by_prefix,
+    Audience, Entry, EntryId, Kind, Share, Value, entries_named, entries_of, indexed_by_prefix, share_place,
 };
-use mucura_metadata::{BucketRecord, bucket_name, exchange, lost_sites, peers};
+use mucura_metadata::{AccountStep, BucketRecord, bucket_name, exchange, lost_sites, peers};
 use mucura_types::{BucketId, GroupRole, Timestamp, UserId};
 
 use crate::accounts::{Accounts, check_text};
@@ -24,6 +24,8 @@ pub const SHARES_MAX: usize = 1000;
 pub const RECORDS_MAX: usize = 10_000;
 /// For how long a revocation is kept after linked sites have received it, for a site that is restored from a backup.
 const REVOKED_MS: u64 = 180 * DAY_MS;
+/// For how long a share that has ended with its folder can be reinstated. It is revoked then.
+const ENDED_MS: u64 = 90 * DAY_MS;
 const PATH_BYTES_MAX: usize = 900;
 /// The name of an entry ends with the id that people see, which has this many characters.
 const ID_CHARS: usize = 12;
@@ -36,6 +38,8 @@ pub struct KnownShare {
     pub share: Share,
     pub bucket_name: String,
     pub bucket: BucketRecord,
+    /// When its folder or file was deleted. Only [`ended`] returns such shares, which allow nothing.
+    pub ended: Option<Timestamp>,
 }
 
 impl KnownShare {
@@ -57,6 +61,13 @@ pub(crate) fn in_force(
     accounts: &Accounts<'_>,
     entries: Vec<Entry>,
 ) -> Result<Vec<KnownShare>, AccountError> {
+    let mut found = unrevoked(accounts, entries)?;
+    found.retain(|known| known.ended.is_none());
+    Ok(found)
+}
+
+/// As [`in_force`], including the shares that have ended with their folder or file.
+fn unrevoked(accounts: &Accounts<'_>, entries: Vec<Entry>) -> Result<Vec<KnownShare>, AccountError> {
     let mut by_name = BTreeMap::new();
     for entry in entries {
         let name = (entry.id.subject, entry.id.name.clone());
@@ -67,14 +78,16 @@ pub(crate) fn in_force(
     }
     let mut found = Vec::new();
     for entry in by_name.into_values().flatten() {
-        if let Some(Value::Share(share)) = entry.value().cloned()
-            && share.expires.is_none_or(|expires| accounts.now < expires)
+        let Some(Value::Share(share)) = entry.value().cloned() else { continue };
+        let (place, _) = share_place(accounts.view, entry.id.subject, &entry.id.name, &share)?;
+        let share = Share { path: place.path, expires: place.expires, ..share };
+        if share.expires.is_none_or(|expires| accounts.now < expires)
             && let Some(bucket_name) = bucket_name(accounts.view, share.bucket)?
             && let Some(bucket) = mucura_metadata::bucket(accounts.view, &bucket_name)?
             && bucket.owner == entry.id.subject
             && !bucket.is_detached()
         {
-            found.push(KnownShare { entry, share, bucket_name, bucket });
+            found.push(KnownShare { entry, share, bucket_name, bucket, ended: place.ended });
         }
     }
     found.sort_by_key(|known| known.share.created);
@@ -124,11 +137,37 @@ pub fn folders(
 /// The shares and links that the caller may revoke: those of the caller's buckets and managed groups, and those
 /// that the caller has made in other groups.
 pub fn given(accounts: &Accounts<'_>, caller: &Principal) -> Result<Vec<KnownShare>, AccountError> {
+    Ok(revocable(accounts, caller)?.into_iter().filter(|known| known.ended.is_none()).collect())
+}
+
+/// As [`given`], for the shares and links that have ended because their folder or file was deleted.
+pub fn ended(accounts: &Accounts<'_>, caller: &Principal) -> Result<Vec<KnownShare>, AccountError> {
+    Ok(revocable(accounts, caller)?.into_iter().filter(|known| known.ended.is_some()).collect())
+}
+
+/// Puts the share or link with this id back in force after its folder or file was restored. A link keeps its URL.
+pub fn reinstate(plan: &mut Plan<'_>, caller: &Caller, id: &str) -> Result<(), AccountError> {
+    let Some(known) = ended(plan, &caller.principal)?.into_iter().find(|known| known.id() == id.trim())
+    else {
+        return Err(AccountError::NotFound(
+            "no share or link with this ID has ended with a deletion".to_owned(),
+        ));
+    };
+    let is_link = matches!(known.share.audience, Audience::Link { .. });
+    let action = if is_link { Action::CreateLink } else { Action::CreateShare };
+    grant(plan, caller, action, (&known.bucket_name, &known.share.path))?;
+    check_count(plan, known.bucket.owner)?;
+    let EntryId { subject, name, .. } = known.entry.id;
+    plan.step(AccountStep::ReinstateShare { subject, name });
+    Ok(())
+}
+
+fn revocable(accounts: &Accounts<'_>, caller: &Principal) -> Result<Vec<KnownShare>, AccountError> {
     let mut found = Vec::new();
     for owner in caller.ids() {
         let is_manager = buckets::acts_for(caller, owner, GroupRole::Manager);
         found.extend(
-            of_owner(accounts, owner)?
+            unrevoked(accounts, entries_of(accounts.view, owner, Kind::Share)?)?
                 .into_iter()
                 .filter(|known| is_manager || known.share.maker == caller.user),
         );
@@ -261,7 +300,7 @@ pub fn revoke(plan: &mut Plan<'_>, candidates: Vec<KnownShare>, text: &str) -> R
 
 /// Revokes all shares and links of an owner, so that none comes back if a bucket is returned to that owner.
 pub(crate) fn revoke_all(plan: &mut Plan<'_>, owner: UserId) -> Result<(), AccountError> {
-    of_owner(plan, owner)?.iter().for_each(|known| end(plan, known));
+    unrevoked(plan, entries_of(plan.view, owner, Kind::Share)?)?.iter().for_each(|known| end(plan, known));
     Ok(())
 }
 
@@ -279,6 +318,10 @@ pub(crate) fn clean_up(plan: &mut Plan<'_>, entry: &Entry) -> Result<bool, Accou
     let of_all_sites = entries_named(plan.view, *subject, Kind::Share, name)?;
     let revoked = of_all_sites.iter().filter(|entry| entry.value() == Some(&Value::ShareRevoked));
     let Some(last) = revoked.clone().map(|entry| Timestamp(entry.record.version)).max() else {
+        let known = unrevoked(plan, vec![entry.clone()])?.pop();
+        if let Some(known) = known.filter(|it| it.ended.is_some_and(|at| plan.now.since_ms(at) > ENDED_MS)) {
+            end(plan, &known);
+        }
         return Ok(false);
     };
     if entry.value() != Some(&Value::ShareRevoked) && *author == plan.site {
@@ -293,4 +336,11 @@ pub(crate) fn clean_up(plan: &mut Plan<'_>, entry: &Entry) -> Result<bool, Accou
         known_until = known_until.min(Timestamp(in_step.0.saturating_sub(REVOKED_MS)));
     }
     Ok(last < known_until)
+}
+
+/// Whether this entry is the place of a share whose own entries are gone. It may also have arrived before them.
+pub(crate) fn is_unused_place(accounts: &Accounts<'_>, entry: &Entry) -> Result<bool, AccountError> {
+    Ok(entry.id.kind == Kind::SharePlace
+        && accounts.now.since_ms(Timestamp(entry.record.version)) > ENDED_MS
+        && entries_named(accounts.view, entry.id.subject, Kind::Share, &entry.id.name)?.is_empty())
 }

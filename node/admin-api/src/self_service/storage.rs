@@ -25,6 +25,8 @@ pub(super) const SHARING: &[Declaration] = &[
     Declaration::of::<CreateLink>(),
     Declaration::of::<CreateDropBox>(),
     Declaration::of::<RevokeOwnShare>(),
+    Declaration::of::<ListOwnEndedShares>(),
+    Declaration::of::<ReinstateOwnShare>(),
 ];
 
 object! {
@@ -248,3 +250,22 @@ object! {
 }
 
 call!(RevokeOwnShare => Deleted, POST, User, (Self { id: Share::example().id }, Deleted { deleted: Share::example().id }));
+
+object! {
+    /// Lists, under `given`, the shares and links that have ended within 90 days because their folder or file was deleted.
+    #[serde(deny_unknown_fields)]
+    pub struct ListOwnEndedShares {}
+}
+
+call!(ListOwnEndedShares => Shares, GET, User, (Self {}, Shares { given: vec![Share::example()], received: Vec::new() }));
+
+object! {
+    /// Puts a share or link back in force that has ended with its folder or file. A link keeps its URL.
+    #[serde(deny_unknown_fields)]
+    pub struct ReinstateOwnShare {
+        /// The ID of the share or link.
+        pub id: String,
+    }
+}
+
+call!(ReinstateOwnShare => Share, POST, User, (Self { id: Share::example().id }, Share::example()));

@@ -10,7 +10,8 @@ use mucura_admin_api::calls::shares::{Share, Shares};
 use mucura_admin_api::calls::trash::Trash;
 use mucura_admin_api::self_service::storage::{
     CreateDropBox, CreateLink, CreateShare, GetOwnUsage, GetOwnUsageReport, LinkCreated, LinkOptions,
-    ListOwnShares, ListOwnTrash, RestoreOwnObjects, RestoreOwnVersion, RevokeOwnShare, SetOwnTrashPeriod,
+    ListOwnEndedShares, ListOwnShares, ListOwnTrash, ReinstateOwnShare, RestoreOwnObjects, RestoreOwnVersion,
+    RevokeOwnShare, SetOwnTrashPeriod,
 };
 use mucura_identity::links::NewLink;
 use mucura_identity::shares::{self, NewShare};
@@ -43,6 +44,8 @@ pub(super) const ROUTES: &[Route] = &[
     Route::to::<CreateLink>(),
     Route::to::<CreateDropBox>(),
     Route::to::<RevokeOwnShare>(),
+    Route::to::<ListOwnEndedShares>(),
+    Route::to::<ReinstateOwnShare>(),
 ];
 
 impl Handler for GetOwnUsage {
@@ -216,5 +219,22 @@ impl Handler for RevokeOwnShare {
             shares::revoke(plan, candidates, &self.id)
         });
         change.await.map(|deleted| Deleted { deleted })
+    }
+}
+
+impl Handler for ListOwnEndedShares {
+    async fn handle(self, console: &Console, caller: Caller) -> Result<Shares, ServiceError> {
+        let read = console.service.read(move |accounts| {
+            describe::shares::shares(accounts, &shares::ended(accounts, &caller.principal)?, &[])
+        });
+        read.await
+    }
+}
+
+impl Handler for ReinstateOwnShare {
+    async fn handle(self, console: &Console, caller: Caller) -> Result<Share, ServiceError> {
+        let (id, owner) = (self.id.trim().to_owned(), caller.clone());
+        console.service.change(move |plan| shares::reinstate(plan, &owner, &self.id)).await?;
+        made(console, caller, id).await
     }
 }

@@ -80,11 +80,14 @@ async fn entries(opened: &Opened<'_>, prefix: &str) -> Result<FolderPage, Servic
 
 fn only_file(response: &Response, key: &str) -> Result<FolderPage, StatusCode> {
     let text = |name| response.headers().get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    let modified_ms = parse_http_date(text(header::LAST_MODIFIED)).unwrap_or_default();
+    let mtime = mucura_metadata::parse_mtime(text(http::HeaderName::from_static("x-amz-meta-mtime")));
     let files = match response.status() {
         StatusCode::OK => vec![ListedFile {
             key: key.to_owned(),
             size: text(header::CONTENT_LENGTH).parse().unwrap_or_default(),
-            modified_ms: parse_http_date(text(header::LAST_MODIFIED)).unwrap_or_default(),
+            modified_ms,
+            mtime_ms: mtime.map_or(modified_ms, |mtime| mtime.0),
             etag: text(header::ETAG).to_owned(),
             copies: None,
         }],
@@ -116,7 +119,7 @@ pub(super) async fn listing(opened: &Opened<'_>) -> Page {
                         tr {
                             td { (entry(&file.key)) }
                             td.number { (SizeUnits::Binary.format(file.size)) }
-                            td.time { (minute(Timestamp(file.modified_ms))) }
+                            td.time { (minute(Timestamp(file.mtime_ms))) }
                         }
                     }
                 }

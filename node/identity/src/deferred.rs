@@ -1,0 +1,45 @@
+//! Stores a caller's credential for work that outlasts the request, such as the rename of a large folder.
+
+use mucura_types::{SiteId, Timestamp};
+use serde::{Deserialize, Serialize};
+
+use crate::accounts::Accounts;
+use crate::authenticate::of_contents;
+use crate::error::AccountError;
+use crate::principal::{CredentialKind, Principal};
+use crate::sessions::Token;
+
+/// A credential without its secret. Only the site's own metadata may hold it, because nothing signs it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeferredCredential {
+    site: SiteId,
+    token: Token,
+}
+
+impl DeferredCredential {
+    /// The work may finish after a token or a sign-in has expired, because it began in time.
+    pub fn of(caller: &Principal) -> Self {
+        let credential = caller.credential.clone();
+        let token = Token {
+            user: caller.user,
+            parent: credential.parent,
+            issued: credential.issued,
+            expires: Timestamp(u64::MAX),
+            generations: credential.generations,
+            session_name: credential.session_name,
+            policies: credential.policies,
+            asserted: credential.asserted,
+            id: [0; 12],
+        };
+        Self { site: credential.site, token }
+    }
+
+    /// The caller with the present groups and limits; `None` if the credential or the account was revoked since.
+    pub fn principal(self, accounts: &Accounts<'_>) -> Result<Option<Principal>, AccountError> {
+        match of_contents(accounts, (self.site, self.token), CredentialKind::SessionToken) {
+            Ok((principal, None)) => Ok(Some(principal)),
+            Ok((_, Some(_))) | Err(AccountError::Denied(_)) => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+}
