@@ -44,6 +44,7 @@ use crate::upkeep::cleanup::RemoveGivenUp;
 use crate::upkeep::collect::CollectGarbage;
 use crate::upkeep::copies::{CopyMetadata, WholeCopies};
 use crate::upkeep::find_shards::{FindShards, ShardFinder};
+use crate::upkeep::folders::KeepFolders;
 use crate::upkeep::lifecycle::{Lifecycle, RuleRunner};
 use crate::upkeep::lost_drives::GiveUpLostDrives;
 use crate::upkeep::move_scan::ScanForMoves;
@@ -385,6 +386,7 @@ impl Parts {
         self.start(collect, identity);
         self.start((metadata(), garbage()), |(metadata, garbage)| EmptyTrash::new(metadata, garbage));
         self.start(metadata(), CountBuckets::new);
+        self.start(metadata(), KeepFolders::new);
         self.start(KeepHistory { metadata: metadata(), last: String::new() }, identity);
         self.start(SaveTraffic { metadata: metadata(), activity: self.activity.clone() }, identity);
         let (mesh, limits) = (self.nodes.mesh.clone(), self.rate_limits.clone());

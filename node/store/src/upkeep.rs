@@ -16,6 +16,7 @@ pub(crate) mod lifecycle;
 pub(crate) mod lost_drives;
 mod lost_versions;
 
+pub(crate) mod folders;
 pub(crate) mod move_scan;
 pub(crate) mod mover;
 pub(crate) mod pace;
@@ -24,6 +25,7 @@ pub(crate) mod poll;
 pub(crate) mod rates;
 pub(crate) mod rebalance;
 mod recover_body;
+pub(crate) mod renames;
 pub(crate) mod repair;
 pub(crate) mod rewrap;
 pub(crate) mod scrub;

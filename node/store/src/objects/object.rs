@@ -6,9 +6,11 @@ use std::pin::Pin;
 use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
+use mucura_metadata::merge::Dot;
 use mucura_metadata::{
     Attributes, ChangeVersion, Checksum, ChecksumAlgorithm, DeleteObject, Deleted, ETag, Origin, Outcome,
-    PutObject, ReplyType, StoredVersion, VersionId, VersionRecord, WriteCondition, Written,
+    PutMovedObject, PutObject, ReplyType, Returning, StoredVersion, VersionId, VersionRecord, WriteCondition,
+    Written,
 };
 use mucura_s3_wire::checksum::{BodyPlan, Digests};
 use mucura_types::{BucketId, Order, Timestamp, UserId};
@@ -102,10 +104,20 @@ impl Store {
         request: PutObjectRequest,
         body: &'a mut dyn Body,
     ) -> BoxFuture<'a, Result<Stored, StoreError>> {
+        self.put_file(request, None, body)
+    }
+
+    /// As [`Store::put_object`]. The copy of a file that is being moved keeps that file's identity, `file`.
+    pub fn put_file<'a>(
+        &'a self,
+        request: PutObjectRequest,
+        file: Option<Dot>,
+        body: &'a mut dyn Body,
+    ) -> BoxFuture<'a, Result<Stored, StoreError>> {
         Box::pin(async move {
             self.objects().check_quota((request.bucket, &request.key), None, request.size).await?;
             self.objects().check_backlog(request.attributes.storage_class.as_deref(), request.size).await?;
-            self.objects().store_object(request, body).await
+            self.objects().store_object(request, file, body).await
         })
     }
 
@@ -157,6 +169,7 @@ impl Objects {
     fn store_object<'a>(
         &'a self,
         request: PutObjectRequest,
+        file: Option<Dot>,
         body: &'a mut dyn Body,
     ) -> BoxFuture<'a, Result<Stored, StoreError>> {
         Box::pin(async move {
@@ -183,7 +196,7 @@ impl Objects {
             let Sums { md5, sums, checksum } = Sums::of(&digests, body.check(&digests)?)?;
             let etag = ETag { md5, parts: None };
             let size = stored.size;
-            let command = |body: Written| PutObject {
+            let put = |body: Written| PutObject {
                 bucket: request.bucket,
                 key: Bytes::from(request.key.clone()),
                 owner: request.owner,
@@ -195,6 +208,10 @@ impl Objects {
                 body,
                 seal,
                 condition: request.condition.clone(),
+            };
+            let command = |body| match file {
+                Some(file) => Returning::new(PutMovedObject { put: put(body), file }),
+                None => Returning::new(put(body)),
             };
             let StoredVersion { order, modified, null } =
                 self.commit(stored, &request.origin, command).await?;

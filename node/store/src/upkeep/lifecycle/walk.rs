@@ -70,7 +70,7 @@ impl Walk {
             key: listed.key.clone(),
             last: listed.order,
             newer: NewerVersions {
-                modified: listed.version.summary.modified,
+                modified: listed.version.arrived(),
                 stays: newer.filter(|_| goes).map_or(listed.order, |newer| newer.stays),
                 noncurrent: newer.map_or(0, |newer| newer.noncurrent).saturating_add(u32::from(counts)),
             },

@@ -1,0 +1,184 @@
+//! Renames a file without moving its data, and reads what renames and folder records add to a bucket.
+
+use std::collections::BTreeSet;
+
+use bytes::Bytes;
+use mucura_metadata::folders::{self, Folder, has_folders};
+use mucura_metadata::rename::{FORMAT_VERSION, earlier_versions};
+use mucura_metadata::{
+    BucketRecord, Completion, CountFolders, Encryption, Links, ListPage, ListQuery, ListedVersion, Origin,
+    RenameVersion, StoredVersion, VacatePath, VersionPlace, VersionRecord, View, accounts, current_version,
+    format_version, has_keys, list_files, list_files_within, version_at,
+};
+use mucura_types::{BucketId, Order, SiteId, Timestamp};
+use tokio::time::Instant;
+
+use crate::encryption::KeyContext;
+use crate::encryption::node_keys::NodeKeys;
+use crate::error::StoreError;
+use crate::fresh::Fresh;
+use crate::store::Store;
+
+/// A file that hides a folder, or a folder that hides a file, if an object were stored at some key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum NameClash {
+    /// This path above the key is a file.
+    File(String),
+    /// The key is the name of a folder.
+    Folder,
+}
+
+impl NodeKeys {
+    /// Wraps a data key for another object key. The active key of the site wraps it, so a rename never carries an old
+    /// one past a running rewrap job.
+    pub(super) fn wrap_for(
+        &self,
+        encryption: &Encryption,
+        bucket: BucketId,
+        [from, to]: [&[u8]; 2],
+    ) -> Result<Bytes, StoreError> {
+        let text = |key| std::str::from_utf8(key).map_err(StoreError::internal);
+        let data_key = self.data_key(encryption, bucket, text(from)?, None)?;
+        let wrapped =
+            self.encryption.ring().wrap(&data_key, KeyContext { bucket, key: text(to)? }, &*self.entropy);
+        Ok(wrapped.map_err(StoreError::internal)?.to_bytes().into())
+    }
+}
+
+impl Store {
+    /// Renames `source`, the version that the command names. This fills in the command's wrapped key.
+    pub async fn rename_file(
+        &self,
+        mut rename: RenameVersion,
+        source: &VersionRecord,
+        origin: Origin,
+        deadline: Instant,
+    ) -> Result<StoredVersion, StoreError> {
+        if let Some(encryption) = &source.attributes.encryption {
+            let keys = [&rename.from[..], &rename.to];
+            rename.wrapped_key = Some(self.node_keys().wrap_for(encryption, rename.bucket, keys)?);
+        }
+        self.metadata().gateway.once_from(origin, rename, deadline).await
+    }
+
+    /// Ends the shares, links and folder records of a path that a person has deleted. If a file was moved by copying,
+    /// `moved_to` takes its links along. This sends no command if there is nothing to change.
+    pub async fn vacate(
+        &self,
+        bucket: &BucketRecord,
+        path: &str,
+        moved_to: Option<(Bytes, Links)>,
+        deadline: Instant,
+    ) -> Result<(), StoreError> {
+        let (metadata, record, name) = (self.metadata(), bucket.clone(), path.to_owned());
+        let now = Timestamp(metadata.clock.now_ms());
+        let is_needed = move |view: &dyn View| {
+            Ok(format_version(view)? >= FORMAT_VERSION
+                && ((name.ends_with('/') && has_folders(view, record.id)?)
+                    || accounts::is_shared_path(view, &record, &name, now)?))
+        };
+        if metadata.read(is_needed).await? {
+            let vacate = VacatePath { bucket: bucket.id, path: path.to_owned().into(), moved_to };
+            while metadata.gateway.once(vacate.clone(), deadline).await? == Completion::More {}
+        }
+        Ok(())
+    }
+
+    /// Gives a bucket folder records, unless it has them. Those of a small bucket are complete when this returns.
+    pub async fn open_folders(&self, bucket: BucketId, deadline: Instant) -> Result<(), StoreError> {
+        let is_due =
+            move |view: &dyn View| Ok(format_version(view)? >= FORMAT_VERSION && !has_folders(view, bucket)?);
+        if self.metadata().look_up(is_due).await? {
+            self.metadata().gateway.repeatable(CountFolders { bucket }, deadline).await?;
+        }
+        Ok(())
+    }
+}
+
+impl Fresh {
+    pub fn site(&self) -> SiteId {
+        self.store.site()
+    }
+
+    /// Whether all nodes can rename. Until then, a rename is a copy and a deletion.
+    pub async fn can_rename(&self) -> Result<bool, StoreError> {
+        Ok(self.store.metadata().look_up(format_version).await? >= FORMAT_VERSION)
+    }
+
+    /// Lists a page of objects with their whole records. With `folders`, the bucket seems to hold only those.
+    pub async fn list_files(
+        &self,
+        bucket: BucketId,
+        folders: Option<Vec<String>>,
+        query: ListQuery,
+    ) -> Result<ListPage<VersionRecord>, StoreError> {
+        let list = move |view: &dyn View| match folders {
+            Some(folders) => list_files_within(view, bucket, &folders, &query),
+            None => list_files(view, bucket, &query),
+        };
+        self.store.metadata().scan(list).await
+    }
+
+    /// The records of these folders, as far as the bucket has them.
+    pub async fn folder_records(
+        &self,
+        bucket: BucketId,
+        paths: Vec<Bytes>,
+    ) -> Result<Vec<Option<Folder>>, StoreError> {
+        self.read(move |view| paths.iter().map(|path| folders::folder(view, bucket, path)).collect()).await
+    }
+
+    /// The versions that the file at a key has left under its earlier names, the newest first.
+    pub async fn earlier_versions(
+        &self,
+        bucket: BucketId,
+        key: &str,
+    ) -> Result<Vec<ListedVersion<VersionRecord>>, StoreError> {
+        let key = key.to_owned();
+        self.store.metadata().scan(move |view| earlier_versions(view, bucket, key.as_bytes())).await
+    }
+
+    /// Those of these delete markers that only hide the older versions of a renamed file.
+    pub async fn markers_of_renames(
+        &self,
+        bucket: BucketId,
+        markers: Vec<VersionPlace>,
+    ) -> Result<BTreeSet<Order>, StoreError> {
+        let find = move |view: &dyn View| {
+            let mut found = BTreeSet::new();
+            for VersionPlace { key, order } in markers {
+                found.extend(
+                    version_at(view, bucket, &key, order)?
+                        .filter(VersionRecord::is_left_by_rename)
+                        .map(|_| order),
+                );
+            }
+            Ok(found)
+        };
+        self.store.metadata().scan(find).await
+    }
+
+    /// What a new object at this key would hide from a client that sees folders. A clash that exists already is none.
+    pub async fn name_clash(&self, bucket: BucketId, key: &str) -> Result<Option<NameClash>, StoreError> {
+        let key = key.to_owned();
+        let find = move |view: &dyn View| {
+            let is_file =
+                |path: &str| current_version(view, bucket, path.as_bytes()).map(|found| found.is_some());
+            let is_folder = |path: &str| has_keys(view, bucket, format!("{path}/").as_bytes());
+            if !key.ends_with('/') && is_folder(&key)? && !is_file(&key)? {
+                return Ok(Some(NameClash::Folder));
+            }
+            // Everything above an existing folder is a folder already.
+            for path in key.rmatch_indices('/').filter_map(|(end, _)| key.get(..end)) {
+                if is_folder(path)? {
+                    break;
+                }
+                if is_file(path)? {
+                    return Ok(Some(NameClash::File(path.to_owned())));
+                }
+            }
+            Ok(None)
+        };
+        self.read(find).await
+    }
+}
