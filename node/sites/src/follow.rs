@@ -10,8 +10,8 @@ use mucura_mesh::{CallError, Refused};
 use mucura_metadata as metadata;
 use mucura_metadata::{
     Command, CopyNote, Exchanged, ExecuteError, HoldChanges, NoteCopies, NoteInStep, NotePeer, PeerRecord,
-    Rejection, ReplicationCommand, Scope, TakeChanges, TakeDirectory, TakePage, View, bucket_by_id,
-    copy_notes_from, followed_directory, format_version, has_objects, peers, shared_with, shortened,
+    Rejection, Scope, TakeChanges, TakeDirectory, View, bucket_by_id, copy_notes_from, followed_directory,
+    format_version, has_objects, peers, shared_with,
 };
 use mucura_store::{Next, Pausing, RunsOn, StepFailed, StoreError, Work, WorkKind, WorkRun};
 use mucura_types::{BucketId, NodeId, SiteId};
@@ -19,9 +19,10 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use crate::error::SitesError;
+use crate::news::with_deletions;
 use crate::protocol::{
-    AskBuckets, AskDirectory, BUCKETS, BucketNews, DIRECTORY, DIRECTORY_2, DirectoryNews, DirectoryNews2,
-    NODES, Position, ROOM_MAX, decode, encode,
+    AskBuckets, AskDirectory, BucketNews, DIRECTORY, DIRECTORY_2, DirectoryNews, DirectoryNews2, NODES,
+    Position, ROOM_MAX, decode, encode,
 };
 use crate::sites::{PROPOSE, Sites};
 
@@ -330,7 +331,7 @@ impl Follower {
         request: AskBuckets,
     ) -> impl Future<Output = Result<Vec<(BucketId, BucketNews)>, SitesError>> + use<> {
         let (sites, site, turn) = (self.sites.clone(), self.site, self.turn);
-        async move { decode(&sites.ask(site, turn, BUCKETS, encode(&request)).await?) }
+        async move { sites.ask_for_versions(site, turn, encode(&request)).await }
     }
 
     /// Gives whether all was taken over. If not, what comes after it in the same bucket cannot be either.
@@ -394,7 +395,7 @@ impl Follower {
         let usual = self.sites.read(replication).await?.map_or(0, |replication| replication.deletions_max);
         let counted = self.allowed.get(&bucket).filter(|(_, at)| at.elapsed() < COUNT_HOLDS);
         let deletions_max = usual.max(counted.map_or(0, |(allowed, _)| *allowed));
-        let command = self.command(bucket, news, deletions_max).await?;
+        let command = self.sites.command_for(self.site, bucket, news, deletions_max).await?;
         let emptied = match self.take(command.clone()).await {
             Err(SitesError::Store(StoreError::Rejected(Rejection::TooManyDeletions { emptied }))) => emptied,
             done => return done,
@@ -413,35 +414,6 @@ impl Follower {
         tracing::warn!(site = %from, %bucket, name, emptied, "replication is paused after a mass deletion at another site; see `mucuractl bucket release`");
         self.sites.propose(HoldChanges { bucket, from }).await?;
         Ok(false)
-    }
-
-    async fn command(
-        &self,
-        bucket: BucketId,
-        news: BucketNews,
-        deletions_max: u64,
-    ) -> Result<Command, SitesError> {
-        let (store, from) = (self.sites.inner().store.clone(), self.site);
-        let news = match news {
-            BucketNews::Page(page) => {
-                BucketNews::Page(self.sites.read(move |view| shortened(view, bucket, page)).await?)
-            }
-            changes => changes,
-        };
-        let seal = move || {
-            Ok::<_, SitesError>(match news {
-                BucketNews::Changes { mut changes, acknowledged } => {
-                    store.seal_versions(bucket, &mut changes.versions)?;
-                    Command::from(TakeChanges { bucket, from, changes, acknowledged, deletions_max })
-                }
-                BucketNews::Page(mut page) => {
-                    store.seal_versions(bucket, &mut page.versions)?;
-                    store.seal_versions(bucket, &mut page.changes.versions)?;
-                    Command::from(TakePage { bucket, from, page, deletions_max })
-                }
-            })
-        };
-        self.sites.inner().runtime.blocking.run(seal).await.map_err(|_| SitesError::Malformed)?
     }
 
     /// Has the metadata take over what came, and gives whether it did. What does not fit is asked for again.
@@ -484,15 +456,6 @@ impl Follower {
 /// That this site does not answer others for now is no reason not to ask them.
 fn only_failures(error: SitesError) -> Result<(), SitesError> {
     if matches!(error, SitesError::Recovering) { Ok(()) } else { Err(error) }
-}
-
-fn with_deletions(mut command: Command, deletions_max: u64) -> Command {
-    match &mut command {
-        Command::Replication(ReplicationCommand::TakeChanges(take)) => take.deletions_max = deletions_max,
-        Command::Replication(ReplicationCommand::TakePage(take)) => take.deletions_max = deletions_max,
-        _ => {}
-    }
-    command
 }
 
 /// Moves positions on to behind an answer. Gives whether the other site has more.

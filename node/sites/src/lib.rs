@@ -28,6 +28,7 @@ mod limit_feed;
 mod link;
 mod losses;
 mod lost_bodies;
+mod news;
 mod pace;
 mod problems;
 mod protocol;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use mucura_metadata::{
-    Acknowledged, CopyNote, DirectoryChanges, DirectoryItem, Exchanged, FollowedDirectory, PeerRecord,
-    SentItem, SentPage, SiteChanges, VersionPlace,
+    Acknowledged, CopyNote, DirectoryChanges, DirectoryItem, Exchanged, FollowedDirectory, HoldsVersions,
+    PeerRecord, SentItem, SentPage, SentVersion, SiteChanges, VersionPlace,
 };
 use mucura_types::{BucketId, Order, SiteId};
 use serde::de::DeserializeOwned;
@@ -40,6 +40,9 @@ pub(crate) const READ: u16 = 258;
 
 /// Asks for the digest of a range of the versions of a bucket.
 pub(crate) const DIGEST: u16 = 259;
+
+/// As [`BUCKETS`], from a site at format version 11. Each item of the response has the lineages of its versions.
+pub(crate) const BUCKETS_2: u16 = 260;
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct AskOwnDirectory {
@@ -171,6 +174,22 @@ pub(crate) enum BucketNews {
     Page(SentPage),
 }
 
+impl HoldsVersions for BucketNews {
+    fn lists(&self) -> Vec<&Vec<SentVersion>> {
+        match self {
+            Self::Changes { changes, .. } => changes.lists(),
+            Self::Page(page) => page.lists(),
+        }
+    }
+
+    fn lists_mut(&mut self) -> Vec<&mut Vec<SentVersion>> {
+        match self {
+            Self::Changes { changes, .. } => changes.lists_mut(),
+            Self::Page(page) => page.lists_mut(),
+        }
+    }
+}
+
 impl BucketNews {
     /// The position behind this, if there is no more for now.
     pub(crate) fn end(&self) -> Position {
@@ -235,7 +254,7 @@ mod tests {
         mucura_recorded::replay!("sites", Postcard:
             AskOwnDirectory, OwnDirectory, AskVersion, AskRead, AskBody, AskHandedOver, AskDirectory, DirectoryNews,
             AskBuckets, BucketNews, Linked, AskLink, AskDigest, RangeDigest, mucura_store::SentBody, DirectoryNews2,
-            AskAccounts, mucura_metadata::accounts::EntryPage,
+            AskAccounts, mucura_metadata::accounts::EntryPage, mucura_metadata::Lineage,
         );
     }
 }

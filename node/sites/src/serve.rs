@@ -8,9 +8,10 @@ use futures_util::StreamExt as _;
 use mucura_consensus::LogIndex;
 use mucura_mesh::{BoxFuture, BulkRecv, BulkSend, Refusal, Service};
 use mucura_metadata::{
-    Acknowledged, DirectoryChanges, ExecuteError, Recipient, Scope, ScopeRecord, View, changes_after,
-    copy_notes_for, directory_after, directory_page, exchange, followed_directory, is_handed_over,
-    is_searching, missing_body, missing_bytes, page, scope, whole_through,
+    Acknowledged, DirectoryChanges, ExecuteError, HoldsVersions, Recipient, Scope, ScopeRecord, View,
+    WithLineages, changes_after, copy_notes_for, directory_after, directory_page, exchange,
+    followed_directory, is_handed_over, is_searching, missing_body, missing_bytes, page, scope,
+    whole_through,
 };
 use mucura_store::{ObjectStream, SentBody};
 use mucura_types::{BucketId, NodeId, SiteId};
@@ -21,8 +22,8 @@ use crate::audit::AskDigest;
 use crate::error::SitesError;
 use crate::protocol::{
     ACCOUNTS, AskBody, AskBuckets, AskDirectory, AskHandedOver, AskRead, AskVersion, BODY, BUCKETS,
-    BucketNews, DIGEST, DIRECTORY, DIRECTORY_2, DirectoryNews, DirectoryNews2, HANDED_OVER, LACKS_BODY,
-    NODES, OWN_DIRECTORY, Position, READ, ROOM_MAX, TELL_AGAIN, decode, encode,
+    BUCKETS_2, BucketNews, DIGEST, DIRECTORY, DIRECTORY_2, DirectoryNews, DirectoryNews2, HANDED_OVER,
+    LACKS_BODY, NODES, OWN_DIRECTORY, Position, READ, ROOM_MAX, TELL_AGAIN, decode, encode,
 };
 use crate::share::ANSWER;
 use crate::sites::Sites;
@@ -92,7 +93,7 @@ impl ServeSites {
         Ok(DirectoryNews { changes, acknowledged, about, behind_ms, taken })
     }
 
-    async fn buckets(&self, peer: SiteId, request: &[u8]) -> Result<Bytes, SitesError> {
+    async fn buckets(&self, peer: SiteId, request: &[u8], has_lineages: bool) -> Result<Bytes, SitesError> {
         let AskBuckets { positions, all, wait_ms, room } = decode(request)?;
         let seen = positions.iter().map(|(_, position)| match position {
             Position::Changes { after } | Position::Comparison { since: after, .. } => *after,
@@ -119,19 +120,20 @@ impl ServeSites {
             Ok(news)
         };
         let mut news = self.wait_for(read, |news| !news.is_empty(), wait_ms).await?;
-        let store = self.0.inner().store.clone();
+        let (store, own) = (self.0.inner().store.clone(), self.0.inner().site);
         let opened = self.0.inner().runtime.blocking.run(move || {
             for (bucket, news) in &mut news {
-                match news {
-                    BucketNews::Changes { changes, .. } => {
-                        store.open_versions(*bucket, &mut changes.versions)?;
-                    }
-                    BucketNews::Page(page) => {
-                        store.open_versions(*bucket, &mut page.versions)?;
-                        store.open_versions(*bucket, &mut page.changes.versions)?;
-                    }
+                if has_lineages && let BucketNews::Changes { changes, .. } = news {
+                    changes.omit_renamed_data(own);
                 }
+                news.lists_mut()
+                    .into_iter()
+                    .try_for_each(|versions| store.open_versions(*bucket, versions))?;
             }
+            if !has_lineages {
+                return Ok(encode(&news));
+            }
+            let news: Vec<_> = news.into_iter().map(|(bucket, news)| (bucket, WithLineages(news))).collect();
             Ok::<_, SitesError>(encode(&news))
         });
         opened.await.map_err(|_| SitesError::Malformed)?
@@ -297,7 +299,7 @@ impl Service for ServeSites {
                 ACCOUNTS if self.0.has_accounts().await.unwrap_or(false) => {
                     self.accounts(peer, &payload).await
                 }
-                BUCKETS => self.buckets(peer, &payload).await,
+                BUCKETS | BUCKETS_2 => self.buckets(peer, &payload, method == BUCKETS_2).await,
                 HANDED_OVER => self.handed_over(&payload).await,
                 OWN_DIRECTORY => self.own_directory(peer, &payload).await,
                 TELL_AGAIN => self.tell_again(peer, &payload).await,
