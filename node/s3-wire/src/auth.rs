@@ -10,6 +10,7 @@ use crate::{sigv2, sigv4};
 
 /// How policy conditions name Signature Version 2.
 pub(crate) const VERSION_2: &str = "AWS";
+const VERSION_4: &str = "AWS4-HMAC-SHA256";
 /// How they name a signature in the header `Authorization`.
 const IN_HEADER: &str = "REST-HEADER";
 
@@ -63,6 +64,12 @@ pub struct SignatureForm {
 }
 
 impl SignatureForm {
+    /// A signature of this version in a header, made at `signed_ms`.
+    pub fn in_header(version: &str, signed_ms: u64) -> Self {
+        let version = if version == VERSION_2 { VERSION_2 } else { VERSION_4 };
+        Self { version, way: IN_HEADER, signed_ms: Some(signed_ms) }
+    }
+
     /// Whether the signature is in a header, and not in a URL or a form.
     pub fn is_in_header(&self) -> bool {
         self.way == IN_HEADER
@@ -123,7 +130,7 @@ impl Claim {
 
     pub fn form(&self) -> SignatureForm {
         let (version, signed_ms) = match &self.as_sent {
-            Signature::V4(claim) => ("AWS4-HMAC-SHA256", Some(claim.signed_at_ms())),
+            Signature::V4(claim) => (VERSION_4, Some(claim.signed_at_ms())),
             Signature::V2(claim) => (VERSION_2, claim.signed_at_ms()),
         };
         let way = if self.as_sent.is_presigned() { "REST-QUERY-STRING" } else { IN_HEADER };

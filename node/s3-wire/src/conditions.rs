@@ -83,6 +83,18 @@ impl ReadConditions {
         }
     }
 
+    /// A text that differs for different conditions.
+    pub fn to_text(&self) -> String {
+        let tags = [&self.if_match, &self.if_none_match].map(|tags| match tags {
+            None => String::new(),
+            Some(EtagMatch::Any) => "*".to_owned(),
+            Some(EtagMatch::OneOf(tags)) => tags.join(","),
+        });
+        let dates =
+            [self.if_modified_since_ms, self.if_unmodified_since_ms].map(|ms| ms.unwrap_or(0).to_string());
+        [tags, dates].concat().join("\n")
+    }
+
     /// Evaluates the conditions for the source of a copy, where every failure is `PreconditionFailed`.
     pub fn check_source(&self, etag: &str, last_modified_ms: u64) -> Result<(), S3Error> {
         self.check(etag, last_modified_ms).map_err(|error| match error.code {

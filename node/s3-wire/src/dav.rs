@@ -1,5 +1,6 @@
 //! WebDAV (RFC 4918) as grid tools and file managers use it, with HTTP third-party copies and macaroon requests.
 
+mod conditions;
 mod copy;
 mod credential;
 mod macaroon;
@@ -7,8 +8,10 @@ mod method;
 mod multistatus;
 mod propfind;
 
+pub use conditions::{DavConditions, ResourceLists, ResourceState};
 pub use copy::{
     CopyRequest, Direction, Marker, ThirdParty, adler32_of, may_overwrite, outcome_line, redirected,
+    stated_mtime,
 };
 pub use credential::{DirectCredential, is_from_web_page};
 pub use macaroon::{Activity, MacaroonRequest, macaroon_response};

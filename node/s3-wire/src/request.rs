@@ -15,13 +15,15 @@ mod multipart;
 mod name;
 mod object;
 mod refused;
+mod rename;
 mod route;
 mod settings;
 mod upload;
 mod website;
 
-pub(crate) use address::check_new_key;
-pub use address::{Address, bucket_of_host, check_bucket_name, check_key};
+pub use address::{
+    Address, bucket_of_host, check_bucket_name, check_key, check_new_key, with_one_leading_slash,
+};
 pub use attributes::ObjectAttributes;
 pub use body::{BodyLen, OBJECT_PART_LEN_MAX, RequestBody};
 pub use copy::{CopyObject, CopySource, SourcePath, UploadPartCopy};
@@ -36,6 +38,7 @@ pub use name::OperationName;
 pub use object::{CreateBucket, DeleteObject, DeleteObjects, GetObject, GetObjectAttributes, PutObject};
 pub use refused::refuse_what_has_no_effect;
 pub(crate) use refused::refuse_what_we_would_ignore;
+pub use rename::RenameObject;
 #[cfg(test)]
 pub(crate) use route::served_sub_resources;
 pub use route::{Route, route};
@@ -95,6 +98,7 @@ pub enum Operation {
     DeleteObject(DeleteObject),
     DeleteObjects(DeleteObjects),
     CopyObject(CopyObject),
+    RenameObject(RenameObject),
     CreateMultipartUpload(CreateMultipartUpload),
     UploadPart(UploadPart),
     UploadPartCopy(UploadPartCopy),
@@ -123,7 +127,7 @@ impl Route {
             });
         }
         let query = Query::parse(head.query())?;
-        refused::refuse_what_we_would_ignore(head)?;
+        refused::refuse_what_we_would_ignore(name, head)?;
         refused::refuse_version(name, &query)?;
         refused::refuse_conditions(name, head)?;
         refused::refuse_range(name, head)?;
@@ -151,6 +155,7 @@ impl Route {
             OperationName::DeleteObject => Operation::DeleteObject(DeleteObject::parse(target)?),
             OperationName::DeleteObjects => Operation::DeleteObjects(DeleteObjects::parse(target)?),
             OperationName::CopyObject => Operation::CopyObject(CopyObject::parse(target)?),
+            OperationName::RenameObject => Operation::RenameObject(RenameObject::parse(target)?),
             OperationName::CreateMultipartUpload => {
                 Operation::CreateMultipartUpload(CreateMultipartUpload::parse(target)?)
             }

@@ -44,6 +44,7 @@ const SIGNED_PARAMETERS: &[&str] = &[
     "policy",
     "policyStatus",
     "publicAccessBlock",
+    "renameObject",
     "replication",
     "requestPayment",
     "response-cache-control",

@@ -46,9 +46,13 @@ pub(crate) fn read_trust_file(bytes: &[u8]) {
 pub(crate) fn read_webdav(body: &[u8]) {
     MacaroonRequest::parse(body).ok();
     if let Ok(request) = Propfind::parse(body) {
-        let xml =
-            Entry { path: "/bucket/".to_owned(), modified_ms: NOW_MS, file: None, space: Some((1, Some(2))) }
-                .to_xml(&request);
+        let xml = Entry {
+            path: "/bucket/".to_owned(),
+            modified_ms: NOW_MS,
+            space: Some((1, Some(2))),
+            ..Entry::default()
+        }
+        .to_xml(&request);
         assert_eq!(xml.matches('<').count(), xml.matches('>').count());
         assert_eq!(xml.matches("</D:response>").count(), 1);
     }

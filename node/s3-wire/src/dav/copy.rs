@@ -69,7 +69,7 @@ impl CopyRequest {
         let is_here =
             url.authority().is_none_or(|there| head.host().is_some_and(|here| is_same(here, there.as_str())));
         if direction == Direction::Push && is_here && !has_own_credential {
-            return Address::of(&RequestHead { uri: &url, ..*head }, domains).map(Self::Local);
+            return Address::of_webdav(&RequestHead { uri: &url, ..*head }, domains).map(Self::Local);
         }
         if credential.is_some_and(|kind| !kind.eq_ignore_ascii_case("none")) && !has_own_credential {
             return Err(invalid(
@@ -127,6 +127,19 @@ pub fn may_overwrite(head: &RequestHead<'_>) -> Result<bool, S3Error> {
         None | Some("T" | "t") => Ok(true),
         Some("F" | "f") => Ok(false),
         Some(other) => Err(S3Error::invalid_argument("Overwrite must be T or F.", "Overwrite", other)),
+    }
+}
+
+/// Reads `X-OC-Mtime`, the modification time in decimal seconds that sync clients and rclone send.
+pub fn stated_mtime<'a>(head: &RequestHead<'a>) -> Result<Option<&'a str>, S3Error> {
+    let is_number = |text: &str| text.len() <= 32 && text.parse::<f64>().is_ok_and(f64::is_finite);
+    match head.filled_header("x-oc-mtime")? {
+        Some(text) if !is_number(text) => Err(S3Error::invalid_argument(
+            "X-OC-Mtime must be a number of seconds since 1970.",
+            "X-OC-Mtime",
+            text,
+        )),
+        stated => Ok(stated),
     }
 }
 

@@ -16,6 +16,10 @@ const PROPERTIES: [&str; 7] = [
     "quota-available-bytes",
 ];
 
+/// The namespace of ownCloud's and Nextcloud's properties. These and our own are sent only if a client names them.
+const OWNCLOUD: &str = "http://owncloud.org/ns";
+const MUCURA: &str = "urn:x-mucura";
+
 pub fn multistatus_start() -> String {
     format!("{PROLOG}<D:multistatus xmlns:D=\"DAV:\">\n")
 }
@@ -26,13 +30,19 @@ pub fn encode_path(path: &str) -> String {
 }
 
 /// A file or a folder.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Entry {
     /// The path in the URL, not encoded. That of a folder ends with a slash.
     pub path: String,
     pub modified_ms: u64,
-    /// The size and the ETag of a file; `None` for a folder.
-    pub file: Option<(u64, String)>,
+    pub is_file: bool,
+    /// A folder has the following only if its bucket has folder records.
+    pub id: Option<String>,
+    pub etag: Option<String>,
+    /// The size of a file, or of all files below a folder.
+    pub bytes: Option<u64>,
+    /// The number of files below a folder.
+    pub files: Option<u64>,
     /// The bytes that are used, and those that a quota still allows (RFC 4331). Files never have this, because
     /// davix takes it for their size.
     pub space: Option<(u64, Option<u64>)>,
@@ -40,16 +50,19 @@ pub struct Entry {
 
 impl Entry {
     /// The XML of a property's value, if the entry has that property.
-    fn value(&self, name: &str) -> Option<String> {
-        match (name, &self.file) {
-            ("resourcetype", None) => Some("<D:collection/>".to_owned()),
-            ("resourcetype", Some(_)) => Some(String::new()),
-            ("getcontentlength", Some((size, _))) => Some(size.to_string()),
-            ("getetag", Some((_, etag))) => Some(format!("\"{etag}\"")),
-            ("getlastmodified", _) => Some(http_date(self.modified_ms)),
-            ("quota-used-bytes", _) => self.space.map(|(used, _)| used.to_string()),
-            ("quota-available-bytes", _) => self.space?.1.map(|left| left.to_string()),
-            ("creationdate", _) => Some(iso8601_seconds(self.modified_ms)),
+    fn value(&self, namespace: &str, name: &str) -> Option<String> {
+        let number = |number: Option<u64>| number.map(|number| number.to_string());
+        match (namespace, name) {
+            (DAV, "resourcetype") => Some(if self.is_file { "" } else { "<D:collection/>" }.to_owned()),
+            (DAV, "getcontentlength") => number(self.bytes.filter(|_| self.is_file)),
+            (DAV, "getetag") => self.etag.as_ref().map(|etag| format!("\"{etag}\"")),
+            (DAV, "getlastmodified") => Some(http_date(self.modified_ms)),
+            (DAV, "quota-used-bytes") => number(self.space.map(|(used, _)| used)),
+            (DAV, "quota-available-bytes") => number(self.space?.1),
+            (DAV, "creationdate") => Some(iso8601_seconds(self.modified_ms)),
+            (OWNCLOUD, "id") => self.id.clone(),
+            (OWNCLOUD, "size") => number(self.bytes),
+            (MUCURA, "file-count") => number(self.files),
             _ => None,
         }
     }
@@ -64,9 +77,14 @@ impl Entry {
         };
         let (mut found, mut missing) = (String::new(), String::new());
         for (namespace, name) in names {
-            match (self.value(name).filter(|_| namespace == DAV), request) {
+            match (self.value(namespace, name), request) {
                 (Some(_), Propfind::Names) => found.push_str(&format!("<D:{name}/>")),
-                (Some(value), _) => found.push_str(&format!("<D:{name}>{value}</D:{name}>")),
+                (Some(value), _) if namespace == DAV => {
+                    found.push_str(&format!("<D:{name}>{value}</D:{name}>"))
+                }
+                (Some(value), _) => {
+                    found.push_str(&format!("<{name} xmlns=\"{namespace}\">{value}</{name}>"))
+                }
                 (None, Propfind::Listed(_)) => missing.push_str(&format!("<{name} xmlns=\"{namespace}\"/>")),
                 (None, _) => {}
             }

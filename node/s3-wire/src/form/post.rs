@@ -7,7 +7,9 @@ use crate::config::tagging::{TagSet, Tagged};
 use crate::error::{ErrorCode, S3Error};
 use crate::form::{Form, LengthRange, Success, Verified, missing};
 use crate::head::RequestHead;
-use crate::request::{ObjectAttributes, UploadSettings, check_new_key, refuse_what_we_would_ignore};
+use crate::request::{
+    ObjectAttributes, OperationName, UploadSettings, check_new_key, refuse_what_we_would_ignore,
+};
 
 /// Fields with the name and the meaning of a header of `PutObject`.
 const HEADERS: &[&str] = &[
@@ -87,7 +89,7 @@ impl PostObject {
             headers.insert("x-amz-tagging", value);
         }
         let head = RequestHead { method: &Method::PUT, uri: &Uri::default(), headers: &headers };
-        refuse_what_we_would_ignore(&head)?;
+        refuse_what_we_would_ignore(OperationName::PostObject, &head)?;
         Ok(Self {
             bucket: bucket.to_owned(),
             key: key.to_owned(),

@@ -14,6 +14,14 @@ pub struct Address {
 }
 
 impl Address {
+    /// As [`Address::of`], but repeated slashes before the bucket count as one, as in many grid URLs.
+    pub fn of_webdav(head: &RequestHead<'_>, domains: &[String]) -> Result<Self, S3Error> {
+        match with_one_leading_slash(head, domains) {
+            Some(uri) => Self::of(&RequestHead { uri: &uri, ..*head }, domains),
+            None => Self::of(head, domains),
+        }
+    }
+
     pub fn of(head: &RequestHead<'_>, domains: &[String]) -> Result<Self, S3Error> {
         let path = head.uri.path();
         let path =
@@ -41,6 +49,17 @@ impl Address {
         check_key(&key)?;
         Ok(Self { bucket: Some(bucket), key: Some(key) })
     }
+}
+
+/// The URI with a single slash before the bucket; `None` if it has just one, or if the host names the bucket.
+pub fn with_one_leading_slash(head: &RequestHead<'_>, domains: &[String]) -> Option<http::Uri> {
+    let target = head.uri.path_and_query()?.as_str();
+    if !target.starts_with("//") || bucket_of_host(head.host().unwrap_or(""), domains).is_some() {
+        return None;
+    }
+    let mut parts = head.uri.clone().into_parts();
+    parts.path_and_query = format!("/{}", target.trim_start_matches('/')).parse().ok();
+    http::Uri::from_parts(parts).ok()
 }
 
 /// The bucket that a host names in front of one of `domains`. `None` if the host is a domain itself, or in
@@ -100,7 +119,7 @@ pub fn check_key(key: &str) -> Result<(), S3Error> {
 /// Checks the key of a new object: `BadRequest` if it has the form of a path that leads out of its bucket, such
 /// as `a/../../b`, or to the bucket itself, such as `.`. Some clients store each object that they download at
 /// the path of its key, and would write outside the folder that they were told.
-pub(crate) fn check_new_key(key: &str) -> Result<(), S3Error> {
+pub fn check_new_key(key: &str) -> Result<(), S3Error> {
     check_key(key)?;
     let (mut depth, mut dots, mut names) = (0_u32, false, false);
     for segment in key.split('/') {

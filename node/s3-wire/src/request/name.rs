@@ -46,7 +46,7 @@ operations! {
         PutBucketLogging PutBucketNotificationConfiguration PutBucketOwnershipControls
         PutBucketPolicy PutBucketReplication PutBucketRequestPayment PutBucketTagging PutBucketVersioning
         PutBucketWebsite PutObject PutObjectAcl PutObjectLegalHold PutObjectLockConfiguration
-        PutObjectRetention PutObjectTagging PutPublicAccessBlock UploadPart UploadPartCopy ;
+        PutObjectRetention PutObjectTagging PutPublicAccessBlock RenameObject UploadPart UploadPartCopy ;
     known:
         CreateBucketMetadataConfiguration CreateBucketMetadataTableConfiguration CreateSession
         DeleteBucketAnalyticsConfiguration DeleteBucketIntelligentTieringConfiguration
@@ -56,7 +56,7 @@ operations! {
         GetBucketMetadataTableConfiguration PutBucketAbac
         PutBucketAccelerateConfiguration PutBucketAnalyticsConfiguration
         PutBucketIntelligentTieringConfiguration PutBucketInventoryConfiguration
-        PutBucketMetricsConfiguration RenameObject RestoreObject
+        PutBucketMetricsConfiguration RestoreObject
         SelectObjectContent UpdateBucketMetadataInventoryTableConfiguration
         UpdateBucketMetadataJournalTableConfiguration UpdateObjectEncryption
 }

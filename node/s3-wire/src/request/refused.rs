@@ -17,13 +17,13 @@ const REFUSED: &[&str] = &[
     // Asks Snowball and MinIO to store the files of an archive as objects.
     "x-amz-meta-snowball-auto-extract",
     "x-amz-mfa",
-    "x-amz-rename-source",
     "x-amz-write-offset-bytes",
     "x-minio-extract",
     "x-minio-force-delete",
 ];
 
-const REFUSED_PREFIXES: &[&str] = &["x-amz-rename-source-"];
+/// Only `RenameObject` takes headers with this prefix.
+const RENAME_PREFIX: &str = "x-amz-rename-source";
 
 /// Any other header with this prefix asks for a protection that the object would not get, such as an event hold.
 const LOCK_PREFIX: &str = "x-amz-object-lock-";
@@ -33,14 +33,17 @@ const KNOWN_LOCK_HEADERS: &[&str] = &["mode", "retain-until-date", "legal-hold"]
 const CONDITIONS: &[&str] = &["if-match", "if-none-match", "if-modified-since", "if-unmodified-since"];
 
 /// Fails with `NotImplemented` if a request has a header that this store would have to ignore.
-pub(crate) fn refuse_what_we_would_ignore(head: &RequestHead<'_>) -> Result<(), S3Error> {
+pub(crate) fn refuse_what_we_would_ignore(
+    operation: OperationName,
+    head: &RequestHead<'_>,
+) -> Result<(), S3Error> {
     for name in head.headers.keys() {
         let name = name.as_str();
         let is_unknown_lock =
             name.strip_prefix(LOCK_PREFIX).is_some_and(|rest| !KNOWN_LOCK_HEADERS.contains(&rest));
         if is_unknown_lock
             || REFUSED.contains(&name)
-            || REFUSED_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
+            || (name.starts_with(RENAME_PREFIX) && operation != OperationName::RenameObject)
         {
             return Err(S3Error::header_not_implemented(name));
         }
@@ -51,7 +54,7 @@ pub(crate) fn refuse_what_we_would_ignore(head: &RequestHead<'_>) -> Result<(), 
 /// Fails with `NotImplemented` if the request that brings a form has headers which the upload would have to ignore, such
 /// as conditions.
 pub fn refuse_what_has_no_effect(head: &RequestHead<'_>) -> Result<(), S3Error> {
-    refuse_what_we_would_ignore(head)?;
+    refuse_what_we_would_ignore(OperationName::PostObject, head)?;
     refuse_conditions(OperationName::PostObject, head)
 }
 
@@ -59,8 +62,10 @@ pub fn refuse_what_has_no_effect(head: &RequestHead<'_>) -> Result<(), S3Error> 
 /// none: the change would be made whether the condition holds or not.
 pub(super) fn refuse_conditions(name: OperationName, head: &RequestHead<'_>) -> Result<(), S3Error> {
     use OperationName as O;
-    let has_conditions =
-        matches!(name, O::PutObject | O::CopyObject | O::CompleteMultipartUpload | O::DeleteObject);
+    let has_conditions = matches!(
+        name,
+        O::PutObject | O::CopyObject | O::CompleteMultipartUpload | O::DeleteObject | O::RenameObject
+    );
     if has_conditions || matches!(*head.method, Method::GET | Method::HEAD) {
         return Ok(());
     }
@@ -104,6 +109,7 @@ pub(super) fn refuse_version(name: OperationName, query: &Query) -> Result<(), S
         name,
         O::PutObject
             | O::CopyObject
+            | O::RenameObject
             | O::DeleteObjects
             | O::CreateMultipartUpload
             | O::UploadPart
