@@ -4,6 +4,7 @@ pub(crate) mod actions;
 pub(crate) mod decisions;
 pub(crate) mod explain;
 pub(crate) mod grant;
+pub(crate) mod moves;
 pub(crate) mod policy_facts;
 mod reads;
 pub(crate) mod rights;

@@ -2,8 +2,10 @@
 //!
 //! It is authorised as ListObjects, and only the console can ask for it.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
-use mucura_metadata::{ListQuery, ListedObject};
+use mucura_metadata::{ListQuery, ListedObject, VersionRecord};
 use mucura_s3_wire::{ErrorCode, Query, RequestHead, S3Error};
 use mucura_store::{Copies, StoreError};
 use serde::{Deserialize, Serialize};
@@ -13,11 +15,16 @@ use crate::answer::Answer;
 use crate::bucket::Bucket;
 use crate::bucket::listing::text;
 use crate::errors::Failure;
+use crate::folders::{FolderFacts, grant_tree};
 use crate::request::call::Call;
 use crate::request::step::Step;
 
-/// The parameter of a query that asks for this listing. Its value is `folder`, `tree`, `totals` or `conflicts`.
+/// The parameter of a query that asks for this listing. Its value is `folder`, `tree`, `totals`, `conflicts` or `history`.
 pub const BROWSE_PARAMETER: &str = "x-mucura-list";
+/// The parameter of a DELETE that deletes nothing, but ends the shares and links of a path that is empty by now.
+const VACATE_PARAMETER: &str = "x-mucura-vacate";
+/// The most earlier names of a file whose versions are listed.
+const NAMES_MAX: usize = 32;
 const PAGE_ENTRIES: usize = 1000;
 /// A request that returns only some of the objects looks at this many pages.
 const PAGES_MAX: usize = 10;
@@ -28,6 +35,8 @@ enum Mode {
     Tree,
     Totals,
     Conflicts,
+    /// The versions under the earlier names of the file whose key is the prefix.
+    History,
 }
 
 pub(crate) struct Browse {
@@ -42,6 +51,9 @@ pub(crate) struct Browse {
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct FolderPage {
     pub folders: Vec<String>,
+    /// The records of those folders that have one, by their prefixes.
+    #[serde(skip_deserializing)]
+    pub folder_facts: BTreeMap<String, FolderFacts>,
     pub files: Vec<ListedFile>,
     /// The value of `marker` for the next page; `None` at the end.
     pub next: Option<String>,
@@ -57,11 +69,27 @@ pub struct FolderPage {
 pub struct ListedFile {
     pub key: String,
     pub size: u64,
+    /// When the file was uploaded.
     pub modified_ms: u64,
+    /// The modification time that the uploader has stated, or else the same.
+    pub mtime_ms: u64,
     pub etag: String,
     /// `None` if no other site has the bucket.
     #[serde(skip_deserializing)]
     pub copies: Option<Copies>,
+}
+
+/// A version under an earlier name of a file.
+#[derive(Serialize)]
+struct EarlierVersion {
+    key: String,
+    id: String,
+    size: u64,
+    modified_ms: u64,
+}
+
+pub(crate) fn asks_to_vacate(head: &RequestHead<'_>) -> Result<bool, S3Error> {
+    Ok(Query::parse(head.query())?.get(VACATE_PARAMETER).is_some())
 }
 
 /// Sums over files. The empty objects that mark folders are not counted.
@@ -84,8 +112,10 @@ impl Browse {
             Some("tree") => Mode::Tree,
             Some("totals") => Mode::Totals,
             Some("conflicts") => Mode::Conflicts,
+            Some("history") => Mode::History,
             Some(_) => {
-                let message = format!("{BROWSE_PARAMETER} must be folder, tree, totals or conflicts.");
+                let message =
+                    format!("{BROWSE_PARAMETER} must be folder, tree, totals, conflicts or history.");
                 return Err(S3Error::with_message(ErrorCode::InvalidArgument, message));
             }
         };
@@ -100,12 +130,19 @@ impl Browse {
     }
 
     pub(crate) async fn serve(self, call: &Call<'_>, bucket: &str) -> Result<Answer, Failure> {
+        if self.mode == Mode::History {
+            return json(&history(call, bucket, &self.prefix).await?);
+        }
         // Policies must see the prefix and the delimiter that are really used.
         let step = Step::listing(call, bucket, &self.prefix, self.mode != Mode::Folder)?;
         let bucket = step.authorise().await?.2.bucket()?;
         let is_home = match call.fresh.check_write(&bucket.record, true).await {
             Err(StoreError::Rejected(_)) => false,
             checked => checked.map(|()| true)?,
+        };
+        let tree = match self.mode {
+            Mode::Folder if !call.is_link_visitor() => open_tree(call, &bucket.name, &self.prefix).await?,
+            _ => None,
         };
         let mut page = FolderPage {
             next: Some(self.after.clone()),
@@ -120,9 +157,14 @@ impl Browse {
                 break;
             }
         }
-        let json =
-            serde_json::to_vec(&page).map_err(|error| StoreError::Internal { detail: error.to_string() })?;
-        Ok(Answer::typed("application/json", json))
+        if let Some(tree) = tree {
+            let facts = tree
+                .folder_facts(&call.fresh, page.folders.iter().cloned().map(Bytes::from).collect())
+                .await?;
+            page.folder_facts
+                .extend(page.folders.iter().zip(facts).filter_map(|(path, it)| Some((path.clone(), it?))));
+        }
+        json(&page)
     }
 
     async fn add_page(
@@ -140,12 +182,12 @@ impl Browse {
             max: PAGE_ENTRIES,
         };
         let fresh = call.fresh.fork(call.deadline());
-        let mut found = bucket.list(&fresh, query).await?;
+        let mut found = bucket.files(&fresh, query).await?;
         page.next = found.truncated.then(|| text(&found.last));
         page.folders.extend(found.common_prefixes.iter().map(text));
         for object in found.objects.iter().filter(|object| !is_marker(object)) {
             page.totals.files += 1;
-            page.totals.bytes += object.summary.size;
+            page.totals.bytes += object.summary.summary.size;
         }
         found.objects.retain(|object| self.matches(&object.key));
         let versions = found.objects.iter().map(|object| (object.key.clone(), object.order)).collect();
@@ -160,9 +202,10 @@ impl Browse {
             if self.mode == Mode::Totals || (self.mode == Mode::Conflicts && !has_conflict) {
                 continue;
             }
-            let (summary, key) = (object.summary, text(&object.key));
+            let (summary, mtime_ms, key) =
+                (&object.summary.summary, object.summary.mtime().0, text(&object.key));
             let (size, modified_ms, etag) = (summary.size, summary.modified.0, summary.etag.to_string());
-            page.files.push(ListedFile { key, size, modified_ms, etag, copies });
+            page.files.push(ListedFile { key, size, modified_ms, mtime_ms, etag, copies });
         }
         Ok(())
     }
@@ -176,6 +219,47 @@ impl Browse {
     }
 }
 
-fn is_marker(object: &ListedObject) -> bool {
-    object.summary.size == 0 && object.key.ends_with(b"/")
+fn is_marker(object: &ListedObject<VersionRecord>) -> bool {
+    object.summary.summary.size == 0 && object.key.ends_with(b"/")
+}
+
+fn json(value: &impl Serialize) -> Result<Answer, Failure> {
+    let json =
+        serde_json::to_vec(value).map_err(|error| StoreError::Internal { detail: error.to_string() })?;
+    Ok(Answer::typed("application/json", json))
+}
+
+/// Gives the bucket folder records if the caller may know them. The listing does not depend on that.
+async fn open_tree(call: &Call<'_>, bucket: &str, prefix: &str) -> Result<Option<Granted<Bucket>>, Failure> {
+    let tree = grant_tree(call, bucket, prefix).await?;
+    if let Some(tree) = &tree
+        && let Err(error) = call.store().open_folders(tree.record.id, call.deadline()).await
+    {
+        tracing::debug!(%error, "the folder records of a bucket were not begun");
+    }
+    Ok(tree)
+}
+
+/// Leaves out the names whose versions the caller may not list.
+async fn history(call: &Call<'_>, bucket: &str, key: &str) -> Result<Vec<EarlierVersion>, Failure> {
+    let grant = async |key: &str| {
+        let granted = Step::listing(call, bucket, key, true)?.of_versions().authorise().await.map(|it| it.2);
+        granted?.bucket()
+    };
+    let (mut allowed, mut found) = (BTreeMap::new(), Vec::new());
+    for listed in grant(key).await?.history(&call.fresh, key).await? {
+        let (key, summary) = (text(&listed.key), &listed.version.summary);
+        if !allowed.contains_key(&key) && allowed.len() < NAMES_MAX {
+            let is_allowed = match grant(&key).await {
+                Err(failure) if !failure.is_denial() => return Err(failure),
+                granted => granted.is_ok(),
+            };
+            allowed.insert(key.clone(), is_allowed);
+        }
+        if allowed.get(&key) == Some(&true) {
+            let id = listed.version.id(listed.order).to_string();
+            found.push(EarlierVersion { key, id, size: summary.size, modified_ms: summary.modified.0 });
+        }
+    }
+    Ok(found)
 }

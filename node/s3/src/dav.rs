@@ -4,28 +4,34 @@
 //! sign, because WebDAV gives some of them another meaning.
 
 mod change;
+mod conditions;
 mod copy;
 mod macaroon;
+mod moving;
+mod object;
 mod propfind;
 mod resource;
 
 use bytes::BytesMut;
-use http::{HeaderName, StatusCode, header};
-use mucura_s3_wire::dav::{ALLOW, BODY_BYTES_MAX, CopyRequest, DavMethod};
-use mucura_s3_wire::request::{Address, OperationName, Request};
+use http::request::Parts;
+use http::{HeaderName, header};
+use mucura_s3_wire::dav::{ALLOW, BODY_BYTES_MAX, CopyRequest, DavMethod, DirectCredential, Direction};
+use mucura_s3_wire::request::{Address, with_one_leading_slash};
 use mucura_s3_wire::{ErrorCode, RequestHead, S3Error};
 
-use crate::access::grant::Target;
 use crate::answer::Answer;
 use crate::body::payload::Payload;
 use crate::errors::Failure;
 use crate::request::account::Account;
 use crate::request::call::Call;
+use crate::request::connection::ClientChain;
 use crate::request::incoming::Incoming;
 use crate::request::proof::{BASIC_CHALLENGE, Proof};
 use crate::service::note_operation;
-use crate::{operations, transfer};
-pub(crate) use change::TREES_AT_ONCE;
+use crate::transfer;
+pub(crate) use change::{TREE_OBJECTS_MAX, TREES_AT_ONCE, tree_permit, vacate};
+use conditions::Checked;
+pub(crate) use object::perform;
 use resource::Path;
 
 const DAV: HeaderName = HeaderName::from_static("dav");
@@ -78,12 +84,16 @@ async fn dispatch(
         }
     };
     note_operation(account, method.as_str(), Some(&path.bucket));
+    let path = Box::pin(path.resolved(call)).await?;
+    let checked = Box::pin(Checked::of(call, &path, true)).await?;
     match method {
         DavMethod::Propfind => Box::pin(propfind::find(call, &path, payload)).await,
         DavMethod::Mkcol => Box::pin(change::make_folder(call, &path)).await,
         DavMethod::Macaroon => macaroon::issue(call, &path, payload).await,
         _ => match CopyRequest::parse(&call.facts.head, &call.shared.config.domains)? {
-            CopyRequest::Local(to) => Box::pin(copy::copy(call, &path, &to, method == DavMethod::Move)).await,
+            CopyRequest::Local(to) => {
+                Box::pin(copy::copy(call, &path, &to, method == DavMethod::Move, &checked)).await
+            }
             CopyRequest::ThirdParty(_) if method == DavMethod::Move => {
                 Err(invalid("The Destination of a MOVE must be on the same endpoint."))
             }
@@ -94,35 +104,24 @@ async fn dispatch(
                 let name = transfer::operation_name(request.direction);
                 note_operation(account, name, Some(&path.bucket));
                 account.asks_at(name, &address);
+                if request.direction == Direction::Pull {
+                    Box::pin(path.check_upload(call)).await?;
+                }
                 Box::pin(transfer::start(call, &path.bucket, &path.key, request)).await
             }
         },
     }
 }
 
-/// Performs an operation of S3 for a WebDAV client.
-pub(crate) async fn perform(
-    call: &Call<'_>,
-    request: Request,
-    target: Target,
-    payload: &mut Payload,
-) -> Result<Answer, Failure> {
-    let path = Path { bucket: target.bucket.clone(), key: target.key.clone() };
-    let name = Some(request.name).filter(|_| call.facts.head.query().is_empty());
-    if name == Some(OperationName::DeleteObject) {
-        let deleted = match change::delete_folder(call, &path).await? {
-            Some(deleted) => deleted,
-            None => operations::perform(call, request, target, payload).await?,
-        };
-        Box::pin(change::keep_parent(call, &path)).await;
-        return Ok(deleted);
-    }
-    match (name, operations::perform(call, request, target, payload).await) {
-        (Some(OperationName::PutObject), Ok(answer)) => Ok(Answer { status: StatusCode::CREATED, ..answer }),
-        (Some(OperationName::HeadObject), Err(failure)) if failure.is_missing() || failure.is_denial() => {
-            path.folder_or(call, failure).await.map(|_| Answer::ok())
-        }
-        (_, result) => result,
+/// Makes repeated slashes before the bucket one, if the request comes from a WebDAV client.
+pub(crate) fn trim_leading_slashes(parts: &mut Parts, domains: &[String]) {
+    let head = RequestHead::from(&*parts);
+    let Some(uri) = with_one_leading_slash(&head, domains) else { return };
+    if parts.extensions.get::<ClientChain>().is_some()
+        || DavMethod::of(&head, false).is_some()
+        || matches!(DirectCredential::of(&head), Ok(Some(_)))
+    {
+        parts.uri = uri;
     }
 }
 

@@ -254,6 +254,9 @@ fn rejected(rejection: &Rejection) -> S3Error {
         Rejection::BucketExists { by_you: true } => ErrorCode::BucketAlreadyOwnedByYou.into(),
         Rejection::BucketExists { by_you: false } => ErrorCode::BucketAlreadyExists.into(),
         Rejection::BucketNotEmpty | Rejection::TrashProtected => ErrorCode::BucketNotEmpty.into(),
+        Rejection::NotRenamable | Rejection::RenameInProgress => {
+            S3Error::with_message(ErrorCode::OperationAborted, format!("The rename failed: {rejection}."))
+        }
         Rejection::TooManyBuckets => ErrorCode::TooManyBuckets.into(),
         Rejection::NoSuchKey => ErrorCode::NoSuchKey.into(),
         Rejection::NoSuchVersion => ErrorCode::NoSuchVersion.into(),

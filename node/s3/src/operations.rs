@@ -10,6 +10,7 @@ use crate::body::payload::Payload;
 use crate::bucket::{absent_settings, bucket_settings, buckets, listing, versions};
 use crate::errors::Failure;
 use crate::object::{copy, delete, get_object, object_attributes, object_settings, put_object, torrent};
+use crate::rename::operation::rename_object;
 use crate::request::call::Call;
 use crate::transfer;
 use crate::upload::{complete, uploads};
@@ -67,6 +68,7 @@ pub(crate) async fn perform(
             delete::delete_many(call, subject.keys()?, request, payload).await
         }
         Operation::CopyObject(request) => copy::copy_object(call, subject.key()?, request).await,
+        Operation::RenameObject(request) => Box::pin(rename_object(call, request)).await,
         Operation::CreateMultipartUpload(request) => uploads::create(call, subject.key()?, request).await,
         Operation::UploadPart(request) => uploads::put_part(call, subject.key()?, request, payload).await,
         Operation::UploadPartCopy(request) => copy::copy_part(call, subject.key()?, request).await,

@@ -22,12 +22,13 @@ use crate::access::grant::Target;
 use crate::answer::headers::VERSION_ID;
 use crate::answer::{Answer, set};
 use crate::body::payload::Payload;
-use crate::browse::Browse;
+use crate::browse::{Browse, asks_to_vacate};
 use crate::bucket::cors;
 use crate::config::S3Config;
 use crate::errors::Failure;
 use crate::object::post_object;
 use crate::operations::perform;
+use crate::rename::requester::Authority;
 use crate::request::account::Account;
 use crate::request::audit::AuditNote;
 use crate::request::call::Call;
@@ -55,7 +56,9 @@ impl S3 {
         runtime: Runtime,
         metrics: Arc<Metrics>,
     ) -> std::io::Result<Self> {
-        Ok(Self(Arc::new(Shared::new(config, store, accounts, runtime, metrics)?)))
+        let shared = Arc::new(Shared::new(config, store, accounts, runtime, metrics)?);
+        shared.store.resume_renames(Arc::new(Authority(shared.clone())));
+        Ok(Self(shared))
     }
 
     /// A router that answers every request with S3. Paths must reach it as they
@@ -137,7 +140,8 @@ async fn serve(
     sender: Arc<Sender>,
     mut account: Account,
 ) -> Response {
-    let (parts, body) = request.into_parts();
+    let (mut parts, body) = request.into_parts();
+    dav::trim_leading_slashes(&mut parts, &shared.config.domains);
     let mut payload = Payload::new(body, &parts.headers);
     let incoming = Incoming::new(&shared, &id, RequestHead::from(&parts), parts.extensions.get(), &sender);
     let incoming = Incoming { chain: parts.extensions.get(), browser: parts.extensions.get(), ..incoming };
@@ -261,6 +265,11 @@ async fn answer(
         && let Some(browse) = Browse::of(&head)?
     {
         return Box::pin(browse.serve(&call, &target.bucket)).await;
+    }
+    if !is_direct && request.name == OperationName::DeleteObject && asks_to_vacate(&head)? {
+        return Box::pin(dav::vacate(&call, &target.bucket, &target.key))
+            .await
+            .map(|()| Answer::no_content());
     }
     let former_id = call.translate_version(&target.bucket, &target.key, &mut target.version).await?;
     let result = match call.is_dav_client() {

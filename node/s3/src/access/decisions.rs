@@ -5,7 +5,7 @@ use std::borrow::Cow;
 
 use mucura_access::policy::{Action, PolicyQuestion, Verdict};
 use mucura_access::{
-    AclOf, Context, Decision, Limits, ObjectFacts, Question, Reason, Requester, Resource, decide,
+    AclOf, Context, Decision, Intent, Limits, ObjectFacts, Question, Reason, Requester, Resource, decide,
     decide_missing, reaches,
 };
 use mucura_identity::Principal;
@@ -178,6 +178,19 @@ impl Call<'_> {
         grants
     }
 
+    /// Whether the caller may do an action with a key and the object there, for this intent and in this context.
+    pub(super) fn allows(
+        &self,
+        bucket: &Bucket,
+        (action, intent): (Action, Intent<'_>),
+        (key, object): (&str, Option<&ObjectInfo>),
+        context: &Context,
+    ) -> bool {
+        let access = object.map(ObjectAccess::of);
+        decide(&Question { intent, ..self.question(bucket, action, Some(key), access.as_ref(), context) })
+            .allowed
+    }
+
     fn question<'q>(
         &'q self,
         bucket: &'q Bucket,
@@ -204,7 +217,7 @@ impl Call<'_> {
     /// What conditions of the bucket's policy may ask about, with the tags of
     /// the object and the version that is named. Empty if there is no policy or share, and
     /// the credential has no limits.
-    fn context_of(
+    pub(super) fn context_of(
         &self,
         bucket: &Bucket,
         object: Option<&ObjectInfo>,

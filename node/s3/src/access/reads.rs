@@ -3,14 +3,17 @@
 //! Invariant: handlers list and look up objects only through a [`Granted`] value. A repository check keeps the raw
 //! queries within this folder.
 
+use bytes::Bytes;
 use mucura_metadata::{
-    ListPage, ListQuery, UploadPage, UploadQuery, UploadRecord, VersionId, VersionPage, VersionQuery,
+    ListPage, ListQuery, ListedVersion, UploadPage, UploadQuery, UploadRecord, VersionId, VersionPage,
+    VersionQuery, VersionRecord,
 };
 use mucura_store::{Fresh, ObjectInfo, StoreError};
 use mucura_types::WriteId;
 
 use crate::access::grant::{Granted, Key};
 use crate::bucket::Bucket;
+use crate::folders::FolderFacts;
 
 impl Granted<Bucket> {
     /// Lists a page of the objects that the caller may see.
@@ -20,6 +23,39 @@ impl Granted<Bucket> {
             Some(folders) => fresh.list_folders(self.record.id, folders.clone(), query).await,
             None => fresh.list_objects(self.record.id, query).await,
         }
+    }
+
+    /// As [`Self::list`], with the whole record of each object.
+    pub(crate) async fn files(
+        &self,
+        fresh: &Fresh,
+        query: ListQuery,
+    ) -> Result<ListPage<VersionRecord>, StoreError> {
+        fresh.check_is_recovered(&self.record).await?;
+        fresh.list_files(self.record.id, self.only_folders.clone(), query).await
+    }
+
+    /// The records of these folders, as far as the bucket has them. The grant must cover their whole trees.
+    pub(crate) async fn folder_facts(
+        &self,
+        fresh: &Fresh,
+        paths: Vec<Bytes>,
+    ) -> Result<Vec<Option<FolderFacts>>, StoreError> {
+        let records = fresh.folder_records(self.record.id, paths.clone()).await?;
+        Ok(paths
+            .iter()
+            .zip(records)
+            .map(|(path, folder)| Some(FolderFacts::new(fresh.site(), path, folder?)))
+            .collect())
+    }
+
+    /// The versions under the earlier names of the file at a key. Each name needs a grant of its own before it is shown.
+    pub(crate) async fn history(
+        &self,
+        fresh: &Fresh,
+        key: &str,
+    ) -> Result<Vec<ListedVersion<VersionRecord>>, StoreError> {
+        fresh.earlier_versions(self.record.id, key).await
     }
 
     pub(crate) async fn versions(

@@ -59,6 +59,8 @@ pub(crate) fn right_of(operation: OperationName) -> Option<Right> {
         ListParts => Right::Upload(Action::ListMultipartUploadParts),
         DeleteObject => Right::Key(DELETE),
         DeleteObjects => Right::EachKey(DELETE),
+        // The handler checks the source too, and the destination with the settings of the source.
+        RenameObject => Right::EachKey(WRITE),
         other => match absent_settings::action(other) {
             Some(action) => Right::Bucket(action),
             None => return right_to_setting(setting_of(other)?),

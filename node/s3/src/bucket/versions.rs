@@ -27,7 +27,15 @@ pub(crate) async fn list(
         after_id: parse_version(request.version_id_marker.as_deref())?,
         max: usize::try_from(request.max_keys).unwrap_or(usize::MAX),
     };
-    let found = bucket.versions(&call.fresh, query).await?;
+    let mut found = bucket.versions(&call.fresh, query).await?;
+    // The console must not offer a renamed file among the deleted ones.
+    if call.incoming.browser.is_some() {
+        let markers = found.versions.iter().filter(|listed| listed.version.delete_marker);
+        let places =
+            markers.map(|listed| metadata::VersionPlace { key: listed.key.clone(), order: listed.order });
+        let hidden = call.fresh.markers_of_renames(bucket.record.id, places.collect()).await?;
+        found.versions.retain(|listed| !hidden.contains(&listed.order));
+    }
     let owners = call.owners(found.versions.iter().map(|listed| listed.version.owner)).await?;
     let versions = found.versions.iter().map(|listed| to_wire(listed, owners.of(listed.version.owner)));
     let page = VersionsPage {

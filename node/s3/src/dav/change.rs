@@ -11,6 +11,7 @@ use mucura_s3_wire::{ErrorCode, S3Error};
 use tokio::sync::SemaphorePermit;
 use tokio::time::timeout;
 
+use super::conditions::Checked;
 use super::invalid;
 use super::resource::{Path, Resource};
 use crate::access::policy_facts::BodyFacts;
@@ -21,8 +22,8 @@ use crate::errors::Failure;
 use crate::request::call::Call;
 use crate::request::step::Step;
 
-/// The most objects in a folder that one request deletes, moves or copies.
-const TREE_OBJECTS_MAX: usize = 10_000;
+/// The most objects in a folder that one request deletes or copies.
+pub(crate) const TREE_OBJECTS_MAX: usize = 10_000;
 /// How many such requests run on a node at once. Each holds the list of its folder in memory.
 pub(crate) const TREES_AT_ONCE: usize = 8;
 const TURN_TIMEOUT: Duration = Duration::from_secs(30);
@@ -46,7 +47,10 @@ pub(super) async fn make_folder(call: &Call<'_>, path: &Path) -> Result<Answer, 
         }
         Err(failure) => return Err(failure),
     }
-    marker(call, path).perform().await?;
+    let marker = marker(call, path);
+    let key = marker.authorise().await?.2.key()?;
+    path.check_new(call, &key).await?;
+    marker.perform().await?;
     Ok(Answer::created())
 }
 
@@ -88,9 +92,7 @@ pub(super) async fn delete_folder(call: &Call<'_>, path: &Path) -> Result<Option
         // A key that may write but not read can still delete.
         Ok(Resource::File(_)) | Err(_) => return Ok(None),
     }
-    if call.facts.head.headers.contains_key(header::IF_MATCH) {
-        return Err(S3Error::with_message(ErrorCode::PreconditionFailed, "A folder has no ETag.").into());
-    }
+    Checked::of(call, path, true).await?;
     let (objects, _turn) = tree(call, path, Intent::Stat).await?;
     let step = |object: &ListedObject| {
         Step::new(call, OperationName::DeleteObject, &path.bucket, &text(&object.key))
@@ -98,7 +100,25 @@ pub(super) async fn delete_folder(call: &Call<'_>, path: &Path) -> Result<Option
     let steps: Vec<Step<'_>> = objects.iter().map(step).collect();
     authorise_all(&steps).await?;
     perform_all(&steps).await?;
+    vacate(call, &path.bucket, &path.prefix()).await?;
     Ok(Some(Answer::no_content()))
+}
+
+/// Ends the shares and links of a file or folder that the caller has deleted or moved to another bucket. It does nothing
+/// for a caller who may delete only parts of the folder.
+pub(crate) async fn vacate(call: &Call<'_>, bucket: &str, path: &str) -> Result<(), Failure> {
+    let step = Step::new(call, OperationName::DeleteObject, bucket, path);
+    let key = match step.authorise().await {
+        Err(failure) if failure.is_denial() => return Ok(()),
+        granted => granted?.2.key()?,
+    };
+    Ok(call.store().vacate(&key.bucket.record, path, None, call.deadline()).await?)
+}
+
+/// Waits until the node may begin another request that works on a whole folder.
+pub(crate) async fn tree_permit<'a>(call: &Call<'a>) -> Result<SemaphorePermit<'a>, Failure> {
+    let permit = timeout(TURN_TIMEOUT, call.shared.trees.acquire()).await.ok().and_then(Result::ok);
+    Ok(permit.ok_or(ErrorCode::SlowDown)?)
 }
 
 /// Lists all objects below a folder. The caller keeps the permit for as long as it works on them.
@@ -109,8 +129,7 @@ pub(super) async fn tree<'a>(
 ) -> Result<(Vec<ListedObject>, SemaphorePermit<'a>), Failure> {
     let listing = Step::listing(call, &path.bucket, &path.prefix(), true)?.intending(intent);
     let bucket = listing.authorise().await?.2.bucket()?;
-    let turn = timeout(TURN_TIMEOUT, call.shared.trees.acquire()).await.ok().and_then(Result::ok);
-    let turn = turn.ok_or(ErrorCode::SlowDown)?;
+    let turn = tree_permit(call).await?;
     let page = path.first_keys(call, &bucket, TREE_OBJECTS_MAX).await?;
     if page.truncated {
         return Err(invalid(format!(

@@ -1,52 +1,45 @@
-//! The methods MOVE and COPY within the endpoint.
+//! The method COPY within the endpoint, and a MOVE that cannot be a rename.
 //!
-//! S3 has no renaming, so a move copies every object, and deletes the sources only when all copies are stored.
+//! Such a move copies every object, and deletes the sources only when all copies are stored.
 
-use http::HeaderName;
 use mucura_access::Intent;
-use mucura_metadata::{ListedObject, VersionSummary};
-use mucura_s3_wire::dav::{encode_path, may_overwrite};
+use mucura_metadata::ListedObject;
+use mucura_s3_wire::dav::may_overwrite;
 use mucura_s3_wire::request::{Address, OBJECT_PART_LEN_MAX, OperationName, check_key};
 use mucura_s3_wire::{ErrorCode, S3Error};
-use mucura_store::ObjectInfo;
-use mucura_types::Order;
 
-use super::change::{authorise_all, keep_parent, marker, perform_all, tree};
-use super::invalid;
+use super::change::{authorise_all, keep_parent, marker, perform_all, tree, vacate};
+use super::conditions::{Checked, Tested, failed};
 use super::resource::{Path, Resource};
-use crate::answer::{Answer, quoted};
-
+use super::{invalid, moving};
+use crate::answer::Answer;
+use crate::bucket::Bucket;
 use crate::bucket::listing::text;
 use crate::errors::Failure;
+use crate::rename::copying::{Item, intent};
+use crate::rename::{check_destination, destination_exists};
 use crate::request::call::Call;
 use crate::request::step::Step;
-
-const COPY_SOURCE: HeaderName = HeaderName::from_static("x-amz-copy-source");
-const SOURCE_IF_MATCH: HeaderName = HeaderName::from_static("x-amz-copy-source-if-match");
-const STORAGE_CLASS: HeaderName = HeaderName::from_static("x-amz-storage-class");
-const ENCRYPTION: HeaderName = HeaderName::from_static("x-amz-server-side-encryption");
-
-/// One object with its present and its new key.
-struct Item {
-    from: String,
-    to: String,
-    summary: VersionSummary,
-    order: Order,
-    is_encrypted: bool,
-}
 
 pub(super) async fn copy(
     call: &Call<'_>,
     from: &Path,
     to: &Address,
     is_move: bool,
+    checked: &Checked,
 ) -> Result<Answer, Failure> {
-    let to = check_request(call, from, to)?;
+    let to = check_request(call, from, to).await?;
+    if is_move && moving::is_rename(call, from, &to).await? {
+        return Box::pin(moving::rename(call, from, &to, checked)).await;
+    }
     let may_overwrite = may_overwrite(&call.facts.head)?;
     let (items, folder) = match from.find(call).await? {
         Resource::File(info) => {
             read(call, (from, &from.key), intent(is_move, &to.key)).authorise().await?;
-            (vec![Item::new(from.key.clone(), to.key.clone(), *info)], None)
+            if checked.at(from).is_some_and(|tested| !tested.is_file(Some(info.order))) {
+                return Err(failed().into());
+            }
+            (vec![Item::new(from.key.clone(), to.key.clone(), &info)], None)
         }
         Resource::Folder(_) => {
             let (objects, turn) = tree(call, from, intent(is_move, &to.key)).await?;
@@ -59,27 +52,37 @@ pub(super) async fn copy(
             true => vec![marker(call, &to)],
             false => items
                 .iter()
-                .map(|item| item.copy(call, from, &to, is_move).overwriting(may_overwrite))
+                .map(|item| match (item.copy(call, [&from.bucket, &to.bucket], is_move), checked.at(&to)) {
+                    (step, Some(Tested::File { etag, .. })) if may_overwrite => {
+                        step.with(http::header::IF_MATCH, etag)
+                    }
+                    (step, tested) => step.overwriting(may_overwrite && tested.is_none()),
+                })
                 .collect(),
         }
     };
     let deletions: Vec<Step<'_>> = match (is_move, items.is_empty()) {
         (false, _) => Vec::new(),
         (true, true) => vec![Step::new(call, OperationName::DeleteObject, &from.bucket, &from.prefix())],
-        (true, false) => items.iter().map(|item| item.deletion(call, from)).collect(),
+        (true, false) => items.iter().map(|item| item.deletion(call, &from.bucket)).collect(),
     };
     authorise_all(&copy(may_overwrite)).await?;
     authorise_all(&deletions).await?;
 
     let destination = Destination::of(call, &to).await?;
     if destination == Destination::Folder || (destination == Destination::File && folder.is_some()) {
-        let message = "The destination exists. Only a file can replace a file; delete the destination first.";
-        return Err(S3Error::with_message(ErrorCode::PreconditionFailed, message).into());
+        return Err(destination_exists());
     }
+    let (bucket, name) = (
+        Bucket::find(call, &to.bucket, None).await?,
+        if folder.is_some() { to.prefix() } else { to.key.clone() },
+    );
+    check_destination(call.name_clash(&bucket, &name).await?)?;
     // A folder replaces nothing, also where the caller cannot see what is there.
     perform_all(&copy(may_overwrite && (folder.is_none() || destination != Destination::Unknown))).await?;
     perform_all(&deletions).await?;
     if is_move {
+        vacate(call, &from.bucket, &if folder.is_some() { from.prefix() } else { from.key.clone() }).await?;
         Box::pin(keep_parent(call, from)).await;
     }
     Ok(if destination == Destination::File { Answer::no_content() } else { Answer::created() })
@@ -115,18 +118,21 @@ impl Destination {
 }
 
 /// Returns the destination, without a slash at its end.
-fn check_request(call: &Call<'_>, from: &Path, to: &Address) -> Result<Path, Failure> {
+async fn check_request(call: &Call<'_>, from: &Path, to: &Address) -> Result<Path, Failure> {
     let denied = |message: &'static str| Err(S3Error::with_message(ErrorCode::AccessDenied, message).into());
     if call.signer.as_ref().and_then(|signer| signer.form).is_some_and(|form| !form.is_in_header()) {
         return denied("Access Denied: a presigned URL does not cover the Destination.");
     }
-    let to = Path::of(to).map(|to| Path { key: to.key.trim_end_matches('/').to_owned(), ..to });
+    let to = match Path::of(to) {
+        Some(to) => Some(Path { key: to.key.trim_end_matches('/').to_owned(), ..to }.resolved(call).await?),
+        None => None,
+    };
     match to.filter(|to| !to.key.is_empty() && !from.key.is_empty()) {
         None => denied("Access Denied: a bucket cannot be the source or the destination."),
         Some(to) if to.bucket == from.bucket && to.prefix().starts_with(&from.prefix()) => {
             denied("Access Denied: the destination is the source, or lies inside it.")
         }
-        Some(to) => Ok(to),
+        Some(to) => to.check_names().map(|()| to),
     }
 }
 
@@ -150,7 +156,7 @@ async fn items(
             .await
             .and_then(|granted| granted.2.object());
         match found {
-            Ok(object) => items.push(Item::new(key, new_key, object.into_inner().info)),
+            Ok(object) => items.push(Item::new(key, new_key, &object.info)),
             Err(failure) if failure.is_missing() => {}
             Err(failure) => return Err(failure),
         }
@@ -158,42 +164,7 @@ async fn items(
     Ok(items)
 }
 
-fn intent(is_move: bool, to: &str) -> Intent<'_> {
-    if is_move { Intent::Move { to } } else { Intent::Plain }
-}
-
 /// This step is only authorised. The copy itself checks its source too, but only when it runs.
 fn read<'a>(call: &'a Call<'a>, (from, key): (&Path, &str), intent: Intent<'a>) -> Step<'a> {
     Step::new(call, OperationName::GetObject, &from.bucket, key).intending(intent)
-}
-
-impl Item {
-    /// Keeps only the summary, because the record of a small object includes its data.
-    fn new(from: String, to: String, info: ObjectInfo) -> Self {
-        let is_encrypted = info.record.attributes.encryption.is_some();
-        Self { from, to, summary: info.record.summary, order: info.order, is_encrypted }
-    }
-
-    fn etag(&self) -> String {
-        quoted(self.summary.etag)
-    }
-
-    /// Unlike a plain CopyObject, this keeps the storage class and the encryption.
-    fn copy<'a>(&'a self, call: &'a Call<'a>, from: &Path, to: &Path, is_move: bool) -> Step<'a> {
-        let mut step = Step::new(call, OperationName::CopyObject, &to.bucket, &self.to)
-            .intending(intent(is_move, &self.to))
-            .with(COPY_SOURCE, &encode_path(&format!("/{}/{}", from.bucket, self.from)))
-            .with(SOURCE_IF_MATCH, &self.etag());
-        if let Some(class) = &self.summary.storage_class {
-            step = step.with(STORAGE_CLASS, class);
-        }
-        if self.is_encrypted { step.with(ENCRYPTION, "AES256") } else { step }
-    }
-
-    /// Fails if the source was replaced while it was copied, as deleting it would lose that write.
-    fn deletion<'a>(&'a self, call: &'a Call<'a>, from: &Path) -> Step<'a> {
-        Step::new(call, OperationName::DeleteObject, &from.bucket, &self.from)
-            .intending(intent(true, &self.to))
-            .only_of_version(self.order)
-    }
 }

@@ -1,15 +1,17 @@
 //! Finds out whether a path is a file or a folder, as far as the caller may know.
 
 use bytes::Bytes;
+use http::Method;
 use mucura_access::Intent;
 use mucura_metadata::{ListPage, ListQuery};
 use mucura_s3_wire::request::{Address, OperationName};
 use mucura_s3_wire::{ErrorCode, S3Error};
 use mucura_store::ObjectInfo;
 
-use crate::access::grant::Granted;
+use crate::access::grant::{Granted, Key};
 use crate::bucket::Bucket;
 use crate::errors::Failure;
+use crate::rename::clash_error;
 use crate::request::call::Call;
 use crate::request::step::Step;
 
@@ -27,13 +29,60 @@ pub(super) enum Resource {
 
 /// A bucket, or a prefix that at least one key has.
 pub(super) struct Folder {
-    /// Folders have no dates, so this is that of the first object in the tree, or else that of the bucket.
+    /// The date of the first object in the tree, or else that of the bucket. It is shown if the folder has no record.
     pub(super) modified_ms: u64,
 }
 
 impl Path {
     pub(super) fn of(address: &Address) -> Option<Self> {
         Some(Self { bucket: address.bucket.clone()?, key: address.key.clone().unwrap_or_default() })
+    }
+
+    /// The path with repeated slashes as one, unless a file or folder has just this name.
+    pub(super) async fn resolved(self, call: &Call<'_>) -> Result<Self, Failure> {
+        if !self.key.contains("//") && !self.key.starts_with('/') {
+            return Ok(self);
+        }
+        match Box::pin(self.find(call)).await {
+            Ok(_) => return Ok(self),
+            // One who cannot see which of the two names exists must not delete the other.
+            Err(failure) if failure.is_denial() && call.incoming.head.method == Method::DELETE => {
+                return Ok(self);
+            }
+            Err(failure) if failure.is_missing() || failure.is_denial() => {}
+            Err(failure) => return Err(failure),
+        }
+        let names: Vec<&str> = self.key.split('/').filter(|name| !name.is_empty()).collect();
+        let end = if self.is_folder() && !names.is_empty() { "/" } else { "" };
+        Ok(Self { key: names.join("/") + end, bucket: self.bucket })
+    }
+
+    /// Fails if the path has a name that listings leave out.
+    pub(super) fn check_names(&self) -> Result<(), Failure> {
+        match self.key.split('/').any(|name| name == "." || name == "..") {
+            true => {
+                Err(S3Error::with_message(ErrorCode::BadRequest, "A file or folder cannot be named . or ..")
+                    .into())
+            }
+            false => Ok(()),
+        }
+    }
+
+    /// Fails if a listing could not show a new object at this path, or if the object would hide something.
+    pub(super) async fn check_new(&self, call: &Call<'_>, key: &Granted<Key>) -> Result<(), Failure> {
+        if let Err(failure) = self.check_names()
+            && key.find(&call.fresh, None).await?.is_none()
+        {
+            return Err(failure);
+        }
+        call.name_clash(&key.bucket, &key.name).await?.map_or(Ok(()), |clash| Err(clash_error(&clash)))
+    }
+
+    /// As [`Path::check_new`], before the upload is authorised.
+    pub(super) async fn check_upload(&self, call: &Call<'_>) -> Result<(), Failure> {
+        let step = Step::new(call, OperationName::PutObject, &self.bucket, &self.key);
+        let key = step.authorise().await?.2.key()?;
+        self.check_new(call, &key).await
     }
 
     /// Whether the path cannot be a file by its form.

@@ -4,6 +4,7 @@ use http::Method;
 use mucura_access::{Intent, RequestFacts};
 use mucura_identity::Principal;
 use mucura_identity::buckets::acts_for;
+use mucura_metadata::merge::Dot;
 use mucura_s3_wire::auth::Verified;
 use mucura_s3_wire::request::RequestBody;
 use mucura_s3_wire::{ErrorCode, RequestHead, S3Error};
@@ -38,6 +39,8 @@ pub(crate) struct Call<'a> {
     pub(crate) intent: Intent<'a>,
     /// Set if a deletion is to happen only while this is the newest version of its key.
     pub(crate) only_version: Option<Order>,
+    /// Set if a copy is a step of moving this file, and keeps its identity.
+    pub(crate) moved_file: Option<Dot>,
     pub(crate) facts: PolicyFacts<'a>,
 }
 
@@ -67,6 +70,7 @@ impl<'a> Call<'a> {
             verified: None,
             expected_owner: None,
             only_version: None,
+            moved_file: None,
             intent: if head.method == Method::HEAD { Intent::Stat } else { Intent::Plain },
             facts: PolicyFacts::new(head, request),
             incoming,
@@ -112,13 +116,17 @@ impl<'a> Call<'a> {
         self.incoming.metadata_deadline()
     }
 
-    /// Stores an object. Boxed, because the future is large.
+    /// Stores an object.
     pub(crate) async fn store_object(
         &self,
         put: PutObjectRequest,
         body: &mut dyn Body,
     ) -> Result<Stored, StoreError> {
-        Box::pin(self.store().put_object(put, body)).await
+        let file = match self.moved_file {
+            Some(file) if self.fresh.can_rename().await? => Some(file),
+            _ => None,
+        };
+        self.store().put_file(put, file, body).await
     }
 
     /// Stores a part. Boxed, because the future is large.

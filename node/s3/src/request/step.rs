@@ -6,6 +6,7 @@
 use axum::body::Body;
 use http::{HeaderMap, HeaderName, Method, Uri, header};
 use mucura_access::Intent;
+use mucura_metadata::merge::Dot;
 use mucura_s3_wire::dav::encode_path;
 use mucura_s3_wire::request::{OperationName, Request, Route};
 use mucura_s3_wire::{ErrorCode, RequestHead};
@@ -26,6 +27,7 @@ pub(crate) struct Step<'a> {
     headers: HeaderMap,
     intent: Intent<'a>,
     only_version: Option<Order>,
+    moved_file: Option<Dot>,
 }
 
 impl<'a> Step<'a> {
@@ -45,7 +47,16 @@ impl<'a> Step<'a> {
         let mut headers: HeaderMap = inherited.map(|(name, value)| (name.clone(), value.clone())).collect();
         set(&mut headers, header::CONTENT_LENGTH, "0");
         let route = Route { name, bucket: Some(bucket.to_owned()), key: Some(key.to_owned()) };
-        Self { outer, route, method, uri: Uri::default(), headers, intent: Intent::Plain, only_version: None }
+        Self {
+            outer,
+            route,
+            method,
+            uri: Uri::default(),
+            headers,
+            intent: Intent::Plain,
+            only_version: None,
+            moved_file: None,
+        }
     }
 
     /// A listing of the keys with this prefix: of one folder, or with `is_deep` of its whole tree.
@@ -83,6 +94,19 @@ impl<'a> Step<'a> {
         Self { only_version: Some(order), ..self }
     }
 
+    /// Makes a copy keep the identity of the file that is being moved.
+    #[must_use]
+    pub(crate) fn moving_file(self, moved_file: Option<Dot>) -> Self {
+        Self { moved_file, ..self }
+    }
+
+    /// Makes a listing one of versions.
+    #[must_use]
+    pub(crate) fn of_versions(mut self) -> Self {
+        self.route.name = OperationName::ListObjectVersions;
+        self
+    }
+
     /// Waits until the rate limits allow this step, as they would a request.
     pub(crate) async fn await_turn(&self) -> Result<(), Failure> {
         self.begin()?.0.charge(self.route.bucket.as_deref()).await.map(drop)
@@ -94,7 +118,7 @@ impl<'a> Step<'a> {
         let request = route.clone().parse(&head, outer.shared.runtime.clock.now_ms())?;
         let mut call =
             Call::new(outer.incoming, outer.fresh.fork(outer.deadline()), outer.signer.clone(), head);
-        (call.intent, call.only_version) = (self.intent, self.only_version);
+        (call.intent, call.only_version, call.moved_file) = (self.intent, self.only_version, self.moved_file);
         let [bucket, key] = [&route.bucket, &route.key].map(|name| name.as_deref().unwrap_or_default());
         Ok((call, request, Target::key(bucket, key)))
     }

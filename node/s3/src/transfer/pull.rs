@@ -30,7 +30,10 @@ pub(super) async fn prepare(
     peer: Peer,
     may_overwrite: bool,
 ) -> Result<Transfer, Failure> {
-    let step = Step::new(call, OperationName::PutObject, bucket, key).overwriting(may_overwrite);
+    let mut step = Step::new(call, OperationName::PutObject, bucket, key).overwriting(may_overwrite);
+    if let Some(mtime) = mucura_s3_wire::dav::stated_mtime(&call.facts.head)? {
+        step = step.with(http::HeaderName::from_static("x-amz-meta-mtime"), mtime);
+    }
     let (call, request, subject) = step.authorise().await?;
     let Operation::PutObject(request) = request.operation else {
         return Err(ErrorCode::InternalError.into());

@@ -1,0 +1,168 @@
+//! Renames one file.
+
+use std::sync::Arc;
+
+use http::header;
+use mucura_access::Intent;
+use mucura_access::policy::Action;
+use mucura_metadata::{Links, Rejection, RenameVersion, Replaces};
+use mucura_s3_wire::request::check_new_key;
+use mucura_s3_wire::{ErrorCode, S3Error};
+use mucura_store::{ObjectInfo, StoreError};
+
+use super::check_destination;
+use super::copying::Item;
+use super::requester::PlainHead;
+use crate::access::moves::GrantedMove;
+use crate::answer::quoted;
+use crate::bucket::Bucket;
+use crate::errors::Failure;
+use crate::object::conditions::may_not_overwrite;
+use crate::request::call::Call;
+
+/// How often a rename is tried while other clients change its source or destination.
+const ATTEMPTS_MAX: u32 = 8;
+
+/// Evaluates a client's conditions for the source, and for the destination if it exists.
+pub(crate) type Conditions<'a> = &'a (dyn Fn(&ObjectInfo, Option<&ObjectInfo>) -> Result<(), S3Error> + Sync);
+
+pub(crate) struct FileMove<'a> {
+    pub(crate) bucket: &'a str,
+    pub(crate) from: &'a str,
+    pub(crate) to: &'a str,
+    pub(crate) may_overwrite: bool,
+    pub(crate) conditions: Option<Conditions<'a>>,
+    /// Whether the conditions tell the caller more about the destination than that it exists.
+    pub(crate) reveals_destination: bool,
+    /// Whether the caller sees folders, so that the new name must not hide one, or lie below a file.
+    pub(crate) sees_folders: bool,
+    /// The first half identifies the client's token, and the second the rest of its request.
+    pub(crate) token: Option<[u8; 16]>,
+}
+
+impl FileMove<'_> {
+    /// Returns whether a file was replaced. The conditions are evaluated for the versions that the command then names,
+    /// so they hold at the moment of the change.
+    pub(crate) async fn perform(&self, outer: &Call<'_>) -> Result<bool, Failure> {
+        check_new_key(self.to)?;
+        let head = PlainHead::of(&outer.incoming.head);
+        for attempt in 0..ATTEMPTS_MAX {
+            let fresh = if attempt == 0 {
+                outer.fresh.fork(outer.deadline())
+            } else {
+                outer.incoming.fresh().await?
+            };
+            let mut call = Call::new(outer.incoming, fresh, outer.signer.clone(), head.borrow());
+            call.intent = Intent::Move { to: self.to };
+            let bucket = Arc::new(Bucket::find(&call, self.bucket, None).await?);
+            if let Some(is_replaced) = Box::pin(self.attempt(&call, &bucket)).await? {
+                return Ok(is_replaced);
+            }
+        }
+        Err(ErrorCode::ConditionalRequestConflict.into())
+    }
+
+    /// Returns `None` if the source or the destination has changed since they were read.
+    async fn attempt(&self, call: &Call<'_>, bucket: &Arc<Bucket>) -> Result<Option<bool>, Failure> {
+        if self.is_repeated(call, bucket).await? {
+            return Ok(Some(false));
+        }
+        let granted = call.grant_move(bucket, self.from, self.to).await?;
+        let (replaces, is_conditional) = self.check(call, bucket, &granted).await?;
+        let links = match call.may_for_move(bucket, Action::GetObject, self.to, self.to)? {
+            false => Links::End,
+            true if call.incoming.browser.is_some() => Links::Follow,
+            true => Links::FollowUnlessSaved,
+        };
+        let is_replaced = granted.replaced.is_some();
+        if granted.must_copy || !call.fresh.can_rename().await? {
+            self.copy_and_delete(call, &granted, replaces).await?;
+            call.store()
+                .vacate(&bucket.record, self.from, Some((self.to.to_owned().into(), links)), call.deadline())
+                .await?;
+            return Ok(Some(is_replaced));
+        }
+        let rename = RenameVersion {
+            bucket: bucket.record.id,
+            from: self.from.to_owned().into(),
+            to: self.to.to_owned().into(),
+            source: granted.source.order,
+            replaces,
+            is_conditional,
+            wrapped_key: None,
+            token: self.token,
+            links,
+            by: call.user,
+        };
+        match call.store().rename_file(rename, &granted.source.record, call.origin(), call.deadline()).await {
+            Ok(_) => Ok(Some(is_replaced)),
+            Err(StoreError::Rejected(
+                Rejection::PreconditionFailed | Rejection::NoSuchKey | Rejection::NotRenamable,
+            )) => Ok(None),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    async fn is_repeated(&self, call: &Call<'_>, bucket: &Bucket) -> Result<bool, Failure> {
+        let Some(token) = self.token else { return Ok(false) };
+        match call.destination_of_move(bucket, self.to).await?.and_then(|it| it.record.lineage.renamed?.token)
+        {
+            Some(stored) if stored == token => Ok(true),
+            Some(stored) if stored[..8] == token[..8] => Err(ErrorCode::IdempotencyParameterMismatch.into()),
+            _ => Ok(false),
+        }
+    }
+
+    /// Checks the destination and the conditions. Returns what the command must find at the destination, and whether
+    /// only the bucket's home site can decide it.
+    async fn check(
+        &self,
+        call: &Call<'_>,
+        bucket: &Bucket,
+        granted: &GrantedMove,
+    ) -> Result<(Replaces, bool), Failure> {
+        let replaced = granted.replaced.as_ref();
+        if self.sees_folders {
+            check_destination(call.name_clash(bucket, self.to).await?)?;
+        }
+        if replaced.is_some() && !self.may_overwrite {
+            return Err(
+                S3Error::with_message(ErrorCode::PreconditionFailed, "A file of this name exists.").into()
+            );
+        }
+        let is_create_only = !call.limits().allows_overwriting(self.to);
+        if replaced.is_some() && is_create_only {
+            return Err(may_not_overwrite());
+        }
+        if self.reveals_destination
+            && !call.decide_on_key(bucket, Action::GetObject, self.to, None, replaced)?.allowed
+        {
+            return Err(ErrorCode::AccessDenied.into());
+        }
+        self.conditions.map_or(Ok(()), |check| check(&granted.source, replaced))?;
+        if self.may_overwrite && !is_create_only && self.conditions.is_none() {
+            return Ok((Replaces::Anything, false));
+        }
+        // The console only asks before it replaces a file. What another site writes meanwhile stays as a conflict.
+        let is_conditional = call.incoming.browser.is_none();
+        call.fresh.check_write(&bucket.record, is_conditional).await?;
+        Ok((replaced.map_or(Replaces::Nothing, |replaced| Replaces::Version(replaced.order)), is_conditional))
+    }
+
+    async fn copy_and_delete(
+        &self,
+        call: &Call<'_>,
+        granted: &GrantedMove,
+        replaces: Replaces,
+    ) -> Result<(), Failure> {
+        let item = Item::new(self.from.to_owned(), self.to.to_owned(), &granted.source);
+        let copy = item.copy(call, [self.bucket; 2], true);
+        let copy = match &granted.replaced {
+            _ if replaces == Replaces::Anything || call.incoming.browser.is_some() => copy,
+            Some(replaced) => copy.with(header::IF_MATCH, &quoted(replaced.record.summary.etag)),
+            None => copy.overwriting(false),
+        };
+        copy.perform().await?;
+        item.deletion(call, self.bucket).perform().await
+    }
+}
