@@ -13,7 +13,10 @@ export interface Copies {
 export interface ListedFile {
   key: string;
   size: number;
+  /** When the file was uploaded. */
   modified_ms: number;
+  /** When it was last changed, as its uploader has stated. */
+  mtime_ms: number;
   etag: string;
   copies: Copies | null;
 }
@@ -25,9 +28,17 @@ export interface Totals {
   conflicts: number;
 }
 
+/** A folder with everything below it. One that is very deep has no sums. */
+export interface FolderFacts {
+  modified_ms: number;
+  files: number | null;
+  bytes: number | null;
+}
+
 /** The JSON of `FolderPage` in node/s3. */
 export interface FolderPage {
   folders: string[];
+  folder_facts: Record<string, FolderFacts | undefined>;
   files: ListedFile[];
   next: string | null;
   totals: Totals;
@@ -100,4 +111,16 @@ export async function listVersions({ bucket, key }: Place): Promise<{ versions: 
     isDeleteMarker: version.localName === "DeleteMarker",
   }));
   return { versions, isComplete: field(result, "IsTruncated") !== "true" };
+}
+
+/** The versions that a file has left under its earlier names, the newest first. */
+export async function listEarlierVersions({ bucket, key }: Place): Promise<Version[]> {
+  const response = await s3("GET", { bucket, key: "" }, { query: { "x-mucura-list": "history", prefix: key } });
+  const found: Array<{ key: string; id: string; size: number; modified_ms: number }> = await response.json();
+  return found.map(({ modified_ms, ...version }) => ({
+    ...version,
+    modified: new Date(modified_ms).toISOString(),
+    isLatest: false,
+    isDeleteMarker: false,
+  }));
 }

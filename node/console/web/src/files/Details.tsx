@@ -4,7 +4,14 @@ import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { Link } from "wouter";
 import { RequestError } from "../api/errors";
-import { type FolderPage, type ListedFile, listPage, listVersions, type Version } from "../api/listing";
+import {
+  type FolderPage,
+  type ListedFile,
+  listEarlierVersions,
+  listPage,
+  listVersions,
+  type Version,
+} from "../api/listing";
 import { type Place, s3Url } from "../api/s3";
 import { session } from "../session";
 import { Access, sharing } from "../sharing/actions";
@@ -65,7 +72,7 @@ export function Details({
         {({ file, other_sites }) => (
           <>
             <small>
-              {size(file.size)} · {fullTime(file.modified_ms)}
+              {size(file.size)} · {fullTime(file.mtime_ms)}
             </small>
             <div className="row buttons-of-file">
               <ActionButton
@@ -111,7 +118,8 @@ function Properties({ place, file }: { place: Place; file: ListedFile }): ReactN
       facts={[
         [t("Path"), visible(`s3://${pathOf(place)}`)],
         [t("Size in bytes"), count(file.size)],
-        [t("Changed"), fullTime(file.modified_ms)],
+        [t("Changed"), fullTime(file.mtime_ms)],
+        [t("Uploaded"), fullTime(file.modified_ms)],
         ["ETag", file.etag],
       ]}
     />
@@ -127,7 +135,7 @@ export function restoring(place: Place, version: Version, label: string): Action
         time: fullTime(version.modified),
       },
     ),
-    run: () => copy(place, place, { versionId: version.id }),
+    run: () => copy({ ...place, key: version.key }, place, { versionId: version.id }),
   };
 }
 
@@ -140,7 +148,13 @@ function Versions({
   mayWrite: boolean;
   hasConflict: boolean;
 }): ReactNode {
-  const query = useQuery({ queryKey: ["versions", place], queryFn: () => listVersions(place) });
+  const query = useQuery({
+    queryKey: ["history", place],
+    queryFn: async () => {
+      const [{ versions }, earlier] = await Promise.all([listVersions(place), listEarlierVersions(place)]);
+      return [...versions.filter(({ key }) => key === place.key), ...earlier];
+    },
+  });
   const action = (version: Version): Action | false =>
     mayWrite &&
     (hasConflict
@@ -148,34 +162,32 @@ function Versions({
       : !version.isLatest && restoring(place, version, t("Restore")));
   return (
     <Loaded query={query}>
-      {({ versions }) => (
+      {(versions) => (
         <ul className="versions" aria-label={t("Versions")}>
-          {versions
-            .filter(({ key }) => key === place.key)
-            .map((version) => (
-              <li key={version.id} className="row">
-                <span className="grow">
-                  {fullTime(version.modified)}
-                  <small>
-                    {version.isDeleteMarker ? t("Deleted") : size(version.size)}{" "}
-                    {version.isLatest && `· ${t("Current")}`}
-                  </small>
-                </span>
-                {!version.isDeleteMarker && (
-                  <>
-                    <a
-                      className="button small square"
-                      href={s3Url(place, { versionId: version.id })}
-                      download
-                      aria-label={t("Download")}
-                    >
-                      <Icon name="download" />
-                    </a>
-                    <ActionButton action={action(version)} />
-                  </>
-                )}
-              </li>
-            ))}
+          {versions.map((version) => (
+            <li key={`${version.id} ${version.key}`} className="row">
+              <span className="grow">
+                {fullTime(version.modified)}
+                <small>
+                  {version.isDeleteMarker ? t("Deleted") : size(version.size)} {version.isLatest && `· ${t("Current")}`}
+                  {version.key !== place.key && `· ${t("as {name}", { name: visible(version.key) })}`}
+                </small>
+              </span>
+              {!version.isDeleteMarker && (
+                <>
+                  <a
+                    className="button small square"
+                    href={s3Url({ ...place, key: version.key }, { versionId: version.id })}
+                    download
+                    aria-label={t("Download")}
+                  >
+                    <Icon name="download" />
+                  </a>
+                  <ActionButton action={action(version)} />
+                </>
+              )}
+            </li>
+          ))}
         </ul>
       )}
     </Loaded>

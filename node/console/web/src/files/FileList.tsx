@@ -7,7 +7,7 @@ import { useQuery } from "@tanstack/react-query";
 import { useVirtualizer } from "@tanstack/react-virtual";
 import { type KeyboardEvent, type MouseEvent, type ReactNode, useEffect, useMemo, useRef, useState } from "react";
 import { describeError } from "../api/errors";
-import { type ListedFile, listPages, type Totals } from "../api/listing";
+import { type FolderFacts, type ListedFile, listPages, type Totals } from "../api/listing";
 import { queries, REFRESH_MS } from "../api/queries";
 import type { Place } from "../api/s3";
 import { fullTime, shortTime, size, visible } from "../text/format";
@@ -25,6 +25,7 @@ let hasNavigated = false;
 export interface Entry {
   key: string;
   file?: ListedFile;
+  facts?: FolderFacts;
 }
 
 interface Props {
@@ -40,7 +41,7 @@ interface Props {
   onCommand: (command: "delete" | "rename" | "up" | "close", entry?: Entry) => void;
 }
 
-type Order = { by: "key" | "size" | "modified_ms"; sign: 1 | -1 };
+type Order = { by: "key" | "size" | "mtime_ms"; sign: 1 | -1 };
 
 /** Folders come first. The server has sorted the names already. */
 function sorted(entries: Entry[], { by, sign }: Order): Entry[] {
@@ -163,7 +164,7 @@ export function FileList(props: Props): ReactNode {
           </div>
           {heading("key", t("Name"), "name")}
           {heading("size", t("Size"), "number")}
-          {heading("modified_ms", t("Changed"), "number changed")}
+          {heading("mtime_ms", t("Changed"), "number changed")}
           <div role="columnheader" className="copies">
             {t("Copies")}
           </div>
@@ -192,7 +193,7 @@ export function FileList(props: Props): ReactNode {
 }
 
 function Cells({ entry, folder, selected, otherSites, urlOf }: Props & { entry: Entry }): ReactNode {
-  const { key, file } = entry;
+  const { key, file, facts } = entry;
   const name = visible(key.slice(folder.key.length).replace(/\/$/, "")) || "/";
   return (
     <>
@@ -216,15 +217,15 @@ function Cells({ entry, folder, selected, otherSites, urlOf }: Props & { entry: 
           <div role="gridcell" className="number">
             {size(file.size)}
           </div>
-          <div role="gridcell" className="number changed" title={fullTime(file.modified_ms)}>
-            {shortTime(file.modified_ms)}
+          <div role="gridcell" className="number changed" title={fullTime(file.mtime_ms)}>
+            {shortTime(file.mtime_ms)}
           </div>
           <div role="gridcell" className="copies">
             <FileCopies copies={file.copies} otherSites={otherSites} />
           </div>
         </>
       ) : (
-        <FolderCells folder={{ ...folder, key }} />
+        <FolderCells folder={{ ...folder, key }} facts={facts} isReplicated={otherSites.length > 0} />
       )}
     </>
   );
@@ -244,28 +245,37 @@ function totalsQuery(folder: Place): {
   return { queryKey: ["totals", folder], queryFn };
 }
 
-/** The size of a folder takes a walk through its tree, so it is counted only on request. */
-function FolderCells({ folder }: { folder: Place }): ReactNode {
+/** Without a folder record, the size takes a walk through the tree. So does the state of its copies, in any case. */
+function FolderCells(props: { folder: Place; facts?: FolderFacts; isReplicated: boolean }): ReactNode {
+  const { folder, facts, isReplicated } = props;
   const { data, error, isFetching, refetch } = useQuery({
     ...totalsQuery(folder),
     enabled: ({ state }) => state.data !== undefined,
     staleTime: Infinity,
     refetchInterval: ({ state }) => Boolean(state.data?.on_the_way) && REFRESH_MS,
   });
+  const [bytes, files] = [facts?.bytes ?? data?.bytes, facts?.files];
+  const countButton = (label: string): ReactNode => (
+    <button type="button" className="text" tabIndex={-1} aria-keyshortcuts="c" onClick={() => void refetch()}>
+      {isFetching ? t("Counting…") : label}
+    </button>
+  );
   return (
     <>
       <div role="gridcell" className="number">
-        {data ? (
-          size(data.bytes)
-        ) : (
-          <button type="button" className="text" tabIndex={-1} aria-keyshortcuts="c" onClick={() => void refetch()}>
-            {isFetching ? t("Counting…") : t("Count")}
-          </button>
-        )}
+        {bytes === undefined ? countButton(t("Count")) : size(bytes)}
       </div>
-      <div role="gridcell" className="changed" />
+      <div role="gridcell" className="number changed" title={facts && fullTime(facts.modified_ms)}>
+        {facts && shortTime(facts.modified_ms)}
+      </div>
       <div role="gridcell" className="copies">
         {error ? <Status tone="bad">{describeError(error)}</Status> : data && <FolderCopies totals={data} />}
+        {!error && !data && typeof files === "number" && (
+          <span className="quiet">
+            {t("{count, plural, one {# file} other {# files}}", { count: files })}
+            {isReplicated && <> · {countButton(t("Check the copies"))}</>}
+          </span>
+        )}
       </div>
     </>
   );

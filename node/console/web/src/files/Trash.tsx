@@ -8,6 +8,7 @@ import { allPages, own } from "../api/calls";
 import type { TrashedVersion } from "../api/generated";
 import { listVersions } from "../api/listing";
 import { s3 } from "../api/s3";
+import { covers, offerBack } from "../sharing/affected";
 import { DAY_S, days, duration, fullTime, size, visible } from "../text/format";
 import { t } from "../text/language";
 import { type Action, ActionButton, type Values } from "../ui/actions";
@@ -115,7 +116,13 @@ function restoreMany({ bucket, prefix }: Props): Action {
       );
       return `${restores} ${skips}`;
     },
-    run: (values, { signal, report }) => restore(values, false, signal, (done) => report(done, planned)),
+    run: async (values, { signal, report }) => {
+      await restore(values, false, signal, (done) => report(done, planned));
+      const key = values("prefix");
+      return offerBack(
+        (share) => covers(share, { bucket, key }) || (share.bucket === bucket && share.path.startsWith(key)),
+      );
+    },
   };
 }
 
@@ -131,7 +138,10 @@ function Deleted({ bucket, prefix }: Props): ReactNode {
     description: replaced
       ? t("It takes the place of the present file of this name, which can then be restored in turn.")
       : t("It returns to its folder."),
-    run: () => own("RestoreOwnVersion", { bucket, key, id }),
+    run: async () => {
+      await own("RestoreOwnVersion", { bucket, key, id });
+      return offerBack((share) => covers(share, { bucket, key }));
+    },
   });
   const tools = (
     <>
@@ -178,7 +188,10 @@ function Hidden({ bucket, prefix }: Props): ReactNode {
     label: t("Restore"),
     title: t("Restore {name}", { name: visible(key) }),
     description: t("It returns to its folder."),
-    run: () => s3("DELETE", { bucket, key }, { query: { versionId } }),
+    run: async () => {
+      await s3("DELETE", { bucket, key }, { query: { versionId } });
+      return offerBack((share) => covers(share, { bucket, key }));
+    },
   });
   return (
     <Card title={t("Deleted, with earlier versions")}>

@@ -1,19 +1,20 @@
-// What a person can do with the entries of a folder: upload, create, move, rename and delete.
+// What a person can do with the entries of a folder: upload, create and delete.
 
 import type { ReactNode } from "react";
 import { describeError, RequestError } from "../api/errors";
 import { collectFiles, type ListedFile, listPage } from "../api/listing";
 import { type Place, s3 } from "../api/s3";
 import { forEachAtOnce } from "../concurrency";
+import { isWithin, ownShares, ShareList } from "../sharing/affected";
 import { size, visible } from "../text/format";
 import { t } from "../text/language";
 import { type Action, openAction, type Progress } from "../ui/actions";
 import { Table } from "../ui/Table";
 import type { Chosen } from "../uploads/choose";
 import { uploads } from "../uploads/queue";
-import { deleteUnchanged, move } from "./copy";
+import { deleteUnchanged } from "./copy";
 import type { Entry } from "./FileList";
-import { baseName, isFolder, parentOf, pathOf } from "./paths";
+import { baseName, isFolder, pathOf } from "./paths";
 
 const REQUESTS_AT_ONCE = 4;
 const EMPTY_MD5 = "1B2M2Y8AsgTpgAmY7PhCfg==";
@@ -25,13 +26,13 @@ export interface Selection {
   isHome: boolean;
 }
 
-function checkName(name: string): string {
+export function checkName(name: string): string {
   if (["", ".", ".."].includes(name) || name.includes("/"))
     throw new Error(t("A name cannot contain a slash, or be only dots."));
   return name;
 }
 
-async function filesOf(bucket: string, entry: Entry, signal: AbortSignal, files: ListedFile[]): Promise<void> {
+export async function filesOf(bucket: string, entry: Entry, signal: AbortSignal, files: ListedFile[]): Promise<void> {
   if (entry.file) files.push(entry.file);
   else await collectFiles(files, { bucket, key: entry.key }, "tree", signal);
 }
@@ -43,17 +44,17 @@ function amount(files: ListedFile[]): { count: number; size: string } {
   };
 }
 
-function nameOf({ entries }: Selection): string {
+export function nameOf({ entries }: Selection): string {
   return entries.length === 1
     ? visible(baseName(entries[0]?.key ?? ""))
     : t("{count, plural, one {# item} other {# items}}", { count: entries.length });
 }
 
 /** Works on each file. A file that fails is listed at the end, unless the failure would hit all others too. */
-async function forEachFile(
-  files: ListedFile[],
+export async function forEachFile<T extends { key: string }>(
+  files: T[],
   progress: Progress,
-  work: (file: ListedFile) => Promise<void>,
+  work: (file: T) => Promise<void>,
 ): Promise<ReactNode> {
   const failures: Array<[key: string, error: unknown]> = [];
   let done = 0;
@@ -88,6 +89,13 @@ async function forEachFile(
   );
 }
 
+/** Ends the shares and links of entries that are gone. The site keeps those of files that are still there. */
+export function vacate(bucket: string, entries: Entry[]): Promise<void> {
+  return forEachAtOnce(entries, REQUESTS_AT_ONCE, async ({ key }) => {
+    await s3("DELETE", { bucket, key }, { query: { "x-mucura-vacate": "1" } });
+  });
+}
+
 export function newFolder(parent: Place): Action {
   return {
     label: t("New folder"),
@@ -112,6 +120,7 @@ export function deletion(selection: Selection, trashDays?: number | null): Actio
     plan: async (_, signal) => {
       files = [];
       for (const entry of entries) await filesOf(bucket, entry, signal, files);
+      const shares = (await ownShares()).filter((share) => entries.some(({ key }) => isWithin(share, { bucket, key })));
       return (
         <>
           <p>{t("This deletes {count, plural, one {# file} other {# files}} ({size}).", amount(files))}</p>
@@ -122,79 +131,14 @@ export function deletion(selection: Selection, trashDays?: number | null): Actio
                 })
               : t("Do not count on restoring them: this space may keep deleted files only for a short time.")}
           </p>
+          <ShareList intro={t("These shares and links will end:")} shares={shares} />
         </>
       );
     },
     run: (_, progress) =>
-      forEachFile(files, progress, (file) => deleteUnchanged({ bucket, key: file.key }, `"${file.etag}"`, isHome)),
-  };
-}
-
-/** Moves each entry to the key that `target` gives for it. */
-async function moveAll(
-  selection: Selection,
-  toBucket: string,
-  target: (entry: Entry) => string,
-  progress: Progress,
-): Promise<ReactNode> {
-  const { bucket, entries } = selection;
-  const [files, keys]: [ListedFile[], Map<string, string>] = [[], new Map()];
-  for (const entry of entries) {
-    const [to, first] = [target(entry), files.length];
-    if (toBucket === bucket && (to === entry.key || (!entry.file && to.startsWith(entry.key)))) {
-      throw new Error(t("The destination is the same place, or lies inside it."));
-    }
-    await filesOf(bucket, entry, progress.signal, files);
-    for (const { key } of files.slice(first)) keys.set(key, to + key.slice(entry.key.length));
-  }
-  const [anyKey = ""] = keys.values();
-  const isHome = {
-    from: selection.isHome,
-    to: (await listPage({ bucket: toBucket, key: anyKey }, "totals", {})).is_home,
-  };
-  return forEachFile(files, progress, (file) =>
-    move(bucket, file, { bucket: toBucket, key: keys.get(file.key) ?? "" }, isHome),
-  );
-}
-
-export function renaming(selection: Selection): Action {
-  const key = selection.entries[0]?.key ?? "";
-  return {
-    label: t("Rename"),
-    title: t("Rename {name}", { name: nameOf(selection) }),
-    description: t("Each file is copied and then deleted. Shares and links keep pointing to the old name."),
-    fields: [{ name: "name", label: t("New name"), initial: baseName(key) }],
-    run: async (values, progress) => {
-      const to = parentOf(key) + checkName(values("name")) + (isFolder(key) ? "/" : "");
-      return moveAll(selection, selection.bucket, () => to, progress);
-    },
-  };
-}
-
-export function moving(selection: Selection, folder: Place, spaces: string[]): Action {
-  return {
-    label: t("Move"),
-    title: t("Move {name}", { name: nameOf(selection) }),
-    description: t("Each file is copied and then deleted. Shares and links keep pointing to the old name."),
-    fields: [
-      {
-        name: "bucket",
-        label: t("Space"),
-        options: [...new Set([folder.bucket, ...spaces])].map((name) => [name, name]),
-      },
-      {
-        name: "folder",
-        label: t("Folder"),
-        initial: folder.key,
-        isOptional: true,
-        hint: t("For example analysis/2026. It is created if it does not exist."),
-      },
-    ],
-    run: (values, progress) => {
-      const typed = values("folder") === folder.key ? folder.key : values("folder").replace(/^\/+/, "");
-      const prefix = isFolder(typed) ? typed : `${typed}/`;
-      return moveAll(selection, values("bucket"), ({ key }) => prefix + key.slice(parentOf(key).length), progress);
-    },
+      forEachFile(files, progress, (file) =>
+        deleteUnchanged({ bucket, key: file.key }, `"${file.etag}"`, isHome),
+      ).finally(() => vacate(bucket, entries)),
   };
 }
 

@@ -1,4 +1,4 @@
-// Copies and moves objects within the site.
+// Copies objects, and moves those that the site cannot rename.
 
 import { RequestError, statusOf } from "../api/errors";
 import type { ListedFile } from "../api/listing";

@@ -40,8 +40,8 @@ export function useListing(folder: Place, mode: ListMode, search: string = ""): 
   });
   const { data, hasNextPage, isFetching, isError, fetchNextPage } = query;
   const entries = useMemo(() => {
-    const ofPage = ({ folders, files }: FolderPage): Entry[] => [
-      ...folders.map((key) => ({ key })),
+    const ofPage = ({ folders, folder_facts, files }: FolderPage): Entry[] => [
+      ...folders.map((key) => ({ key, facts: folder_facts[key] })),
       ...files
         .filter(({ key }) => key !== folder.key)
         .map((file) => (isFolder(file.key) ? { key: file.key } : { key: file.key, file })),

@@ -83,6 +83,7 @@ export const forUsers = {
   "Change or add": ["Modifier ou ajouter", "修改或添加"],
   Changed: ["Modifié", "修改时间"],
   "Changed at two sites": ["Modifié sur deux sites", "在两个站点被修改"],
+  "Check the copies": ["Vérifier les copies", "检查副本"],
   "Choose a folder": ["Choisir un dossier", "选择文件夹"],
   "Choose a version": ["Choisir une version", "选择版本"],
   "Choose files": ["Choisir des fichiers", "选择文件"],
@@ -127,10 +128,6 @@ export const forUsers = {
   "Download as zip": ["Télécharger en zip", "下载为 zip"],
   Drills: ["Exercices", "演练"],
   "Drop files or folders here": ["Déposez des fichiers ou des dossiers ici", "将文件或文件夹拖到此处"],
-  "Each file is copied and then deleted. Shares and links keep pointing to the old name.": [
-    "Chaque fichier est copié puis supprimé. Les partages et les liens désignent toujours l’ancien nom.",
-    "每个文件会先复制再删除。共享和链接仍指向旧名称。",
-  ],
   Ends: ["Expire", "到期"],
   "Ends after": ["Expire après", "有效期"],
   Errors: ["Erreurs", "错误"],
@@ -253,7 +250,23 @@ export const forUsers = {
   ],
   "Open full size": ["Agrandir", "全尺寸查看"],
   "Open in a new tab": ["Ouvrir dans un nouvel onglet", "在新标签页中打开"],
+  "Restored. These shares and links ended with the deletion:": [
+    "Restauré. Ces partages et liens avaient pris fin avec la suppression :",
+    "已恢复。以下共享和链接在删除时已终止：",
+  ],
+  "Share again": ["Partager de nouveau", "重新共享"],
+  "Shared again": ["De nouveau partagé", "已重新共享"],
   "Some of this could not be read.": ["Une partie de ces données n’a pas pu être lue.", "部分内容无法读取。"],
+  "The destination is shared. These people will get access:": [
+    "La destination est partagée. Ces personnes y auront accès :",
+    "目标位置已共享。以下人员将获得访问权限：",
+  ],
+  "These shares and links will end:": ["Ces partages et liens prendront fin :", "以下共享和链接将终止："],
+  "Within a space, shares, links and versions move along. For another space, the files are copied.": [
+    "Dans un même espace, les partages, les liens et les versions suivent. Vers un autre espace, les fichiers sont copiés.",
+    "在同一空间内移动时，共享、链接和版本会随之移动。移到其他空间时，文件会被复制。",
+  ],
+  "as {name}": ["sous le nom {name}", "原名 {name}"],
   "opened {done, number} of {total, number} times": [
     "ouvert {done, number} fois sur {total, number}",
     "已打开 {done, number} 次，最多 {total, number} 次",
@@ -559,6 +572,10 @@ export const forUsers = {
   "{count, plural, one {# item} other {# items}}": [
     "{count, plural, one {# élément} other {# éléments}}",
     "{count, number} 项",
+  ],
+  "{count, plural, one {This replaces the file} other {This replaces # files, such as}} {name}": [
+    "{count, plural, one {Cela remplace le fichier} other {Cela remplace # fichiers, dont}} {name}",
+    "{count, plural, other {这将替换 # 个文件，例如}} {name}",
   ],
   "{done, number} of {total, number}": ["{done, number} sur {total, number}", "{done, number} / {total, number}"],
   "{done, number} of {total, plural, one {# file} other {# files}}": [

@@ -51,6 +51,8 @@ function ActionForm({ action }: { action: Action }): ReactNode {
     const { signal } = controller;
     try {
       if (needsPlan) return setPlan({ content: await action.plan?.(values, signal) });
+      const content = plan === undefined && (await action.question?.(values, signal));
+      if (content) return setPlan({ content });
       const outcome = await action.run(values, { signal, report: (...counts) => setProgress(counts) }).finally(refresh);
       if (isValidElement(outcome)) setResult(outcome);
       else if (openAction.get() === action) close();

@@ -43,6 +43,8 @@ export interface Action {
   command?: (values: Values) => string;
   /** What the action would do. It is shown before the action can be confirmed. */
   plan?: (values: Values, signal: AbortSignal) => Promise<ReactNode>;
+  /** A warning that the person must confirm first, or nothing. Unlike a plan, it adds no step if there is none. */
+  question?: (values: Values, signal: AbortSignal) => Promise<ReactNode>;
   /** Carries the action out. If it returns an element, that is shown until the person closes the dialog. */
   run: (values: Values, progress: Progress) => Promise<unknown>;
 }

@@ -34,16 +34,19 @@ interface StoredPart {
 export async function send(transfer: Transfer): Promise<void> {
   const { place, file, signal } = transfer;
   const retry = <T>(attempt: () => Promise<T>): Promise<T> => retrying(signal, transfer.onWait, attempt);
-  const type = { "content-type": file.type || "application/octet-stream" };
+  const headers = {
+    "content-type": file.type || "application/octet-stream",
+    "x-amz-meta-mtime": String(file.lastModified / 1000),
+  };
   const sendPiece = pieceSender(transfer);
   if (file.size <= PART_BYTES_MIN) {
-    await retry(() => sendPiece(0, file, s3Url(place), type));
+    await retry(() => sendPiece(0, file, s3Url(place), headers));
     return;
   }
   const earlier = transfer.uploadId;
   const stored = earlier === undefined ? undefined : await retry(() => storedParts(place, earlier, signal));
   const begin = async (): Promise<string> =>
-    field(await s3Xml("POST", place, { query: { uploads: "" }, headers: type }), "UploadId");
+    field(await s3Xml("POST", place, { query: { uploads: "" }, headers }), "UploadId");
   const uploadId = stored && earlier ? earlier : await retry(begin);
   transfer.onBegin(uploadId);
 

@@ -1,0 +1,78 @@
+// Names the shares and links that a deletion or a move ends or opens, and offers ended ones back after a restore.
+
+import { useMutation } from "@tanstack/react-query";
+import type { ReactNode } from "react";
+import { own } from "../api/calls";
+import { describeError } from "../api/errors";
+import type { Share } from "../api/generated";
+import { refresh } from "../api/queries";
+import type { Place } from "../api/s3";
+import { isFolder } from "../files/paths";
+import { session } from "../session";
+import { visible } from "../text/format";
+import { t } from "../text/language";
+import { Icon } from "../ui/Icon";
+import { accessOf, audienceOf } from "./actions";
+
+/** The shares and links that the person manages. Those of other people's spaces are not known here. */
+export async function ownShares(): Promise<Share[]> {
+  return session.user === null ? [] : (await own("ListOwnShares")).given;
+}
+
+/** Whether the share gives access to this file or folder. */
+export function covers(share: Share, { bucket, key }: Place): boolean {
+  return share.bucket === bucket && (isFolder(share.path) ? key.startsWith(share.path) : key === share.path);
+}
+
+/** Whether the share is of this file or folder, or of something in it. */
+export function isWithin(share: Share, { bucket, key }: Place): boolean {
+  return share.bucket === bucket && (isFolder(key) ? share.path.startsWith(key) : key === share.path);
+}
+
+export function ShareList(props: { intro: string; shares: Share[]; action?: (share: Share) => ReactNode }): ReactNode {
+  if (props.shares.length === 0) return null;
+  return (
+    <>
+      <p>{props.intro}</p>
+      <ul className="access">
+        {props.shares.map((share) => (
+          <li key={share.id} className="row">
+            <Icon name={share.recipient ? "people" : "link"} tone="quiet" />
+            <span className="grow">{audienceOf(share)}</span>
+            <span className="quiet">
+              {visible(share.path) || share.bucket} · {accessOf(share)}
+            </span>
+            {props.action?.(share)}
+          </li>
+        ))}
+      </ul>
+    </>
+  );
+}
+
+function ShareAgain({ share }: { share: Share }): ReactNode {
+  const { mutate, isSuccess, isPending, error } = useMutation({
+    mutationFn: () => own("ReinstateOwnShare", { id: share.id }),
+    onSuccess: refresh,
+  });
+  if (isSuccess) return <span>{t("Shared again")}</span>;
+  if (error) return <span className="error">{describeError(error)}</span>;
+  return (
+    <button type="button" className="small" disabled={isPending} onClick={() => mutate()}>
+      {t("Share again")}
+    </button>
+  );
+}
+
+/** Offers the shares and links back that ended with what was just restored. Resolves to nothing if there are none. */
+export async function offerBack(isRestored: (share: Share) => boolean): Promise<ReactNode> {
+  const shares = session.user === null ? [] : (await own("ListOwnEndedShares")).given.filter(isRestored);
+  if (shares.length === 0) return null;
+  return (
+    <ShareList
+      intro={t("Restored. These shares and links ended with the deletion:")}
+      shares={shares}
+      action={(share) => <ShareAgain share={share} />}
+    />
+  );
+}
