@@ -138,8 +138,8 @@ fn damaged_records_are_refused() {
 }
 
 #[test]
-fn the_prefix_of_version_1_is_found_in_every_version() {
-    for bytes in [V1, V2, V3] {
+fn the_prefix_of_version_1_is_found_in_a_version_that_appends_fields() {
+    for bytes in [V1, V2] {
         assert_eq!(decode_prefix::<Account, String>(bytes).unwrap(), "ada");
     }
 }

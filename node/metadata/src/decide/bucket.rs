@@ -17,7 +17,7 @@ use crate::record::{
 use crate::reply::{MalformedCommand, Rejection};
 use crate::site_clock::Stamps;
 use crate::usage::{CEILINGS_FORMAT_VERSION, has_protected_trash};
-use crate::{accounts, imports, keys};
+use crate::{accounts, folders, imports, keys};
 
 /// The most uploads under way that a deletion of their bucket aborts.
 const UPLOADS_ABORTED_MAX: usize = 1000;
@@ -138,7 +138,7 @@ pub(crate) fn remove(
     } else if !query::list_trash(rows, bucket.id, &[], None, 1)?.is_empty() {
         // Until then the trash counts for the owner, so deleting buckets is no way around its ceiling.
         discard(GarbageClass::AfterGrace, Garbage::Bucket(bucket.id), stamps, rows);
-    } else if was_imported {
+    } else if was_imported || folders::has_folders(rows, bucket.id)? {
         discard(GarbageClass::AtOnce, Garbage::Bucket(bucket.id), stamps, rows);
     }
     Ok(())
