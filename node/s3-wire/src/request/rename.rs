@@ -12,7 +12,7 @@ const TOKEN_BYTES_MAX: usize = 64;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RenameObject {
     pub bucket: String,
-    /// The destination.
+    /// The key that the object gets.
     pub key: String,
     /// The key of the source.
     pub source: String,

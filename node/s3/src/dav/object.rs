@@ -17,6 +17,7 @@ use crate::errors::Failure;
 use crate::object::put_object;
 use crate::operations;
 use crate::request::call::Call;
+use crate::request::step::Step;
 
 const MTIME: HeaderName = HeaderName::from_static("x-oc-mtime");
 const FOLDER_TEXT: &str = "This is a folder. List it with PROPFIND.\n";
@@ -52,14 +53,26 @@ async fn read(
     Box::pin(Checked::of(call, path, false)).await?;
     match operations::perform(call, request, target, payload).await {
         Err(failure) if failure.is_missing() || failure.is_denial() => {
+            let is_head = call.facts.head.method == http::Method::HEAD;
+            // A client must not take the text of a folder for a file that it may not read.
+            if !is_head && failure.is_denial() && !Box::pin(is_listable_folder(call, path)).await? {
+                return Err(failure);
+            }
             Box::pin(path.folder_or(call, failure)).await?;
             if call.facts.head.headers.contains_key(header::IF_MATCH) {
                 Box::pin(Checked::of(call, path, true)).await?;
             }
-            let is_head = call.facts.head.method == http::Method::HEAD;
             Ok(if is_head { Answer::ok() } else { Answer::typed("text/plain", FOLDER_TEXT) })
         }
         result => result,
+    }
+}
+
+/// Whether the path cannot be a file, and the caller may list it.
+async fn is_listable_folder(call: &Call<'_>, path: &Path) -> Result<bool, Failure> {
+    match Step::listing(call, &path.bucket, &path.prefix(), false)?.authorise().await {
+        Err(failure) if !failure.is_denial() => Err(failure),
+        listed => Ok(listed.is_ok() && path.is_folder()),
     }
 }
 

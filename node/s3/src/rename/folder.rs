@@ -7,7 +7,7 @@ use mucura_metadata::rename::{FOLDER_PAGE, FolderRename, Obstacle};
 use mucura_metadata::{BeginFolderRename, ListQuery, Rejection};
 use mucura_s3_wire::request::{OBJECT_PART_LEN_MAX, check_new_key};
 use mucura_s3_wire::{ErrorCode, S3Error};
-use mucura_store::{FolderFile, StoreError, Verdict};
+use mucura_store::{FolderFile, NameClash, StoreError, Verdict};
 use mucura_types::Timestamp;
 
 use super::requester::{Authority, PlainHead, StoredRequester};
@@ -96,7 +96,12 @@ impl FolderMove<'_> {
         if self.from.starts_with(self.to) {
             return Err(destination_exists());
         }
-        check_destination(call.name_clash(&bucket, self.to).await?)?;
+        match call.name_clash(&bucket, self.to).await? {
+            Some(NameClash::File(path)) if self.to.strip_suffix('/') == Some(&path) => {
+                return Err(destination_exists());
+            }
+            clash => check_destination(clash)?,
+        }
         let rename = FolderRename {
             bucket: bucket.record.id,
             from: self.from.to_owned().into(),
