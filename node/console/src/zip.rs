@@ -11,9 +11,10 @@ use axum::body::{Body, BodyDataStream};
 use axum::response::{IntoResponse as _, Response};
 use bytes::Bytes;
 use futures_util::{StreamExt as _, stream};
-use http::{StatusCode, header};
+use http::{HeaderName, StatusCode, header};
 use maud::html;
 use mucura_identity::AccountError;
+use mucura_metadata::parse_mtime;
 
 use mucura_s3_wire::dav::encode_path;
 use mucura_s3_wire::time::parse_http_date;
@@ -143,7 +144,10 @@ impl Download {
         }
         let name = format::safe_name(name, is_folder);
         self.reserve(format::directory_bytes(&name))?;
-        let modified_ms = text(header::LAST_MODIFIED).and_then(parse_http_date).unwrap_or_default();
+        let mtime =
+            text(HeaderName::from_static("x-amz-meta-mtime")).and_then(parse_mtime).map(|time| time.0);
+        let modified_ms =
+            mtime.or_else(|| text(header::LAST_MODIFIED).and_then(parse_http_date)).unwrap_or_default();
         self.current = Some(response.into_body().into_data_stream());
         Ok(Some(self.archive.begin_file(name, modified_ms)))
     }
