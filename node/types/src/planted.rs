@@ -148,13 +148,15 @@ impl PlantedBug {
         Self::ReplicationSkipsFolders,
     ];
 
-    /// Those that need a rebuild or a stale copy of a site.
-    pub const OF_RECOVERY: [Self; 5] = [
+    /// Those that need a rebuild, a stale copy of a site, or renames between sites.
+    pub const OF_RECOVERY: [Self; 7] = [
         Self::FoundVersionOnTop,
         Self::PeerRemovalReverted,
         Self::DeletionDuringSearchForgotten,
         Self::TrashNotHeld,
         Self::StaleMarkerAccepted,
+        Self::ClaimedBodyStaysInTrash,
+        Self::ReplicationSkipsFolders,
     ];
 
     /// Those that the model test of `mucura-identity` catches, as the clients of the simulation have no credentials.
