@@ -7,18 +7,21 @@ use bytes::Bytes;
 use mucura_metadata::merge::Dot;
 use mucura_metadata::usage::{Class, Quota, recount};
 use mucura_metadata::{
-    Acknowledged, BucketChange, ChangeVersion, Command, CreateBucket, Envelope, ForgetGarbage, InitSite,
-    LinkPeer, NewBucket, NodeRecord, NoteSetBack, PeerRecord, Recipient, Rejection, Replication, Scope,
-    SiteSeed, Software, TakeChanges, TakeDirectory, TakePage, TrimFeed, VersionChange, VersionRecord,
-    Versioning, WriteCondition, WritingSites, bucket_by_id, changes_after, current_version, directory_after,
-    directory_page, followed_directory, format_version, missing_bytes, newest_version, page, scope, version,
-    versions_from, whole_through,
+    Acknowledged, BucketChange, ChangeVersion, Command, CountFolders, CreateBucket, Envelope, ForgetGarbage,
+    InitSite, Lineage, LinkPeer, NewBucket, NodeRecord, NoteSetBack, PeerRecord, Recipient, Rejection,
+    Replication, Scope, SiteSeed, Software, TakeChanges, TakeChangesV2, TakeDirectory, TakePage, TakePageV2,
+    TrimFeed, VersionChange, VersionRecord, Versioning, WithLineages, WriteCondition, WritingSites,
+    bucket_by_id, changes_after, current_version, directory_after, directory_page, followed_directory,
+    format_version, missing_bytes, newest_version, page, rename, scope, version, versions_from,
+    whole_through,
 };
 use mucura_types::{BucketId, LegalHold, Order, SiteId};
 use proptest::prelude::*;
 
 use crate::agreement::all_garbage;
+use crate::folder_records::check_folders;
 use crate::recovery::is_ready;
+use crate::renames::rename_file;
 use crate::rows::{Node, OWNER, Rows, change_bucket, delete, delete_version, put};
 use crate::usage::{check_counters, set_default_quota};
 
@@ -120,6 +123,7 @@ pub fn ask_for_directory(to: &Site, of: &Site, max_bytes: usize) -> Command {
 
 /// What `to` would get if it asked `of` for news of a bucket.
 pub fn ask(to: &Site, of: &Site, bucket: BucketId, max_bytes: usize) -> Option<Command> {
+    let has_lineages = format_version(&to.rows).unwrap() >= rename::FORMAT_VERSION;
     let known = scope(&to.rows, Scope::Bucket(bucket)).unwrap();
     let from = of.id;
     let next = match known.comparison {
@@ -134,19 +138,19 @@ pub fn ask(to: &Site, of: &Site, bucket: BucketId, max_bytes: usize) -> Option<C
             {
                 let acknowledged = (changes.versions.is_empty()).then(|| taken(of, to, bucket));
                 let deletions_max = u64::MAX;
-                return Some(Command::from(TakeChanges {
-                    bucket,
-                    from,
-                    changes,
-                    acknowledged,
-                    deletions_max,
-                }));
+                let take = TakeChanges { bucket, from, changes, acknowledged, deletions_max };
+                return Some(if has_lineages {
+                    TakeChangesV2(WithLineages(take)).into()
+                } else {
+                    take.into()
+                });
             }
             None
         }
     };
     let page = next.or_else(|| page(&of.rows, to.id, bucket, None, None, max_bytes).unwrap())?;
-    Some(Command::from(TakePage { bucket, from, page, deletions_max: u64::MAX }))
+    let take = TakePage { bucket, from, page, deletions_max: u64::MAX };
+    Some(if has_lineages { TakePageV2(WithLineages(take)).into() } else { take.into() })
 }
 
 /// What `of` says that it has of the changes of `to`.
@@ -167,6 +171,9 @@ pub enum What {
     DeleteVersion(prop::sample::Index),
     Tag(prop::sample::Index),
     Hold(prop::sample::Index),
+    /// Gives the file the key with this number, if the site can rename.
+    Rename(u8),
+    CountFolders,
 }
 
 #[derive(Clone, Debug)]
@@ -207,7 +214,8 @@ enum Step {
 
 const SITES: usize = 3;
 
-fn step() -> impl Strategy<Value = Step> {
+/// `renames` is the weight of a rename among the changes.
+fn step(renames: u32) -> impl Strategy<Value = Step> {
     let index = any::<prop::sample::Index>;
     let what = prop_oneof![
         6 => Just(What::Put),
@@ -215,6 +223,8 @@ fn step() -> impl Strategy<Value = Step> {
         3 => index().prop_map(What::DeleteVersion),
         1 => index().prop_map(What::Tag),
         1 => index().prop_map(What::Hold),
+        renames => (0..3u8).prop_map(What::Rename),
+        renames / 3 => Just(What::CountFolders),
     ];
     let pair = (0..SITES, 1..SITES).prop_map(|(site, further)| (site, (site + further) % SITES));
     prop_oneof![
@@ -327,6 +337,18 @@ impl World {
         let command = match what {
             What::Put => put(bucket, &name, key, WriteCondition::default()),
             What::Delete => delete(bucket, &name, <_>::default()),
+            What::Rename(_) | What::CountFolders
+                if format_version(&site.rows).unwrap() < rename::FORMAT_VERSION =>
+            {
+                return;
+            }
+            What::Rename(to) => {
+                match rename_file(&site.rows, bucket, &name, &[b'a' + to]).filter(|_| to != key) {
+                    Some(rename) => rename.into(),
+                    None => return,
+                }
+            }
+            What::CountFolders => CountFolders { bucket }.into(),
             _ if of_key.is_empty() => return,
             What::DeleteVersion(which) => {
                 let (_, order, version) = which.get(&of_key);
@@ -335,7 +357,13 @@ impl World {
             What::Tag(which) => change(which, VersionChange::Tags(vec![("t".into(), site.wall.to_string())])),
             What::Hold(which) => change(which, VersionChange::LegalHold(LegalHold::On)),
         };
+        let old_rows = site.rows.clone();
         match site.one(command) {
+            Err(Rejection::NotRenamable) if matches!(what, What::Rename(_)) => {
+                return;
+            }
+            // A site that has not compared the whole bucket yet removes nothing.
+            Err(Rejection::BucketRecovers) if !matches!(what, What::Put) => return,
             Ok(_) if matches!(what, What::Put) => {
                 let stored = recount(&site.rows, bucket).unwrap().total().bytes;
                 assert!(
@@ -353,6 +381,7 @@ impl World {
             Err(other) => panic!("{what:?}: {other}"),
         }
         check_counters(&site.rows, [bucket]);
+        check_folders(&old_rows, &site.rows, bucket);
         let after = site.marks(bucket);
         self.added.extend(after.difference(&before).cloned());
         self.removed.extend(before.difference(&after).cloned());
@@ -363,12 +392,13 @@ impl World {
                 .filter(|(of, _, version)| of[..] == name && version.summary.null);
             assert!(left.count() <= 1, "a key has one version `null`");
         }
-        if matches!(what, What::Delete) {
+        if matches!(what, What::Delete | What::Rename(_)) {
             assert_eq!(current_version(&site.rows, bucket, &name).unwrap(), None, "it was deleted");
         }
     }
 
     pub fn deliver(&mut self, to: usize, command: Command) {
+        let old_rows = self.sites[to].rows.clone();
         match self.sites[to].one(command) {
             Ok(_) => {}
             Err(Rejection::SetBack { seen }) => {
@@ -384,6 +414,7 @@ impl World {
             Err(other) => panic!("{other}"),
         }
         self.check_ids(to);
+        check_folders(&old_rows, &self.sites[to].rows, self.bucket);
         check_counters(&self.sites[to].rows, [self.bucket]);
     }
 
@@ -476,10 +507,18 @@ fn play(mut world: World, steps: &[Step]) {
     }
     world.heal();
     let expected: BTreeSet<Mark> = world.added.difference(&world.removed).cloned().collect();
-    let first = without_late_tags(world.sites[0].versions(world.bucket));
+    // An older site neither keeps the lineage of a version nor passes it on.
+    let has_older =
+        world.sites.iter().any(|site| format_version(&site.rows).unwrap() < rename::FORMAT_VERSION);
+    let comparable = |site: &Site| {
+        let mut versions = without_late_tags(site.versions(world.bucket));
+        versions.iter_mut().filter(|_| has_older).for_each(|(.., it)| it.lineage = Lineage::default());
+        versions
+    };
+    let first = comparable(&world.sites[0]);
     for site in &world.sites {
         assert_eq!(site.marks(world.bucket), expected, "site {}", site.id);
-        assert_eq!(without_late_tags(site.versions(world.bucket)), first, "site {}", site.id);
+        assert_eq!(comparable(site), first, "site {}", site.id);
     }
     world.sites.iter().for_each(|site| check_leftovers(site, world.bucket));
 }
@@ -515,7 +554,7 @@ proptest! {
     fn sites_hold_just_what_nobody_removed_who_had_seen_it(
         kind in 0..4,
         formats in [1..=2u32, 1..=2u32, 1..=2u32],
-        steps in proptest::collection::vec(step(), 0..60),
+        steps in proptest::collection::vec(step(0), 0..60),
     ) {
         let (versioning, locks) = match kind {
             0 => (Versioning::Never, false),
@@ -526,13 +565,29 @@ proptest! {
         play(World::at_formats(versioning, locks, formats), &steps);
     }
 
+    /// Format version 7 is that of release 0.11, to which a rename is a deletion and a write.
+    #[test]
+    fn renames_meet_edits_deletions_locks_and_each_other_and_lose_nothing(
+        (versioning, locks) in prop::sample::select(&[
+            (Versioning::Never, false),
+            (Versioning::Suspended, false),
+            (Versioning::Enabled, false),
+            (Versioning::Enabled, true),
+        ][..]),
+        last_format in prop::sample::select(&[7, rename::FORMAT_VERSION][..]),
+        steps in proptest::collection::vec(step(9), 0..60),
+    ) {
+        let formats = [rename::FORMAT_VERSION, rename::FORMAT_VERSION, last_format];
+        play(World::at_formats(versioning, locks, formats), &steps);
+    }
+
     /// Every object has one byte. `deliver` fails if a change from another site is rejected for a quota.
     #[test]
     fn sites_with_quotas_count_exactly_and_converge(
         versioning in prop::sample::select(&[Versioning::Never, Versioning::Suspended, Versioning::Enabled][..]),
         limits in [prop::option::of(1..7u64), prop::option::of(1..7u64)],
         last_format in 4..=5u32,
-        steps in proptest::collection::vec(step(), 0..60),
+        steps in proptest::collection::vec(step(0), 0..60),
     ) {
         let mut world = World::at_formats(versioning, false, [5, 5, last_format]);
         for (site, bytes) in world.sites.iter_mut().zip(limits) {

@@ -27,7 +27,7 @@ use crate::agreement::all_garbage;
 use crate::history::new_site;
 use crate::rows::{Node, Rows, SITE, change_bucket, delete, delete_version, plain_put};
 
-const NAMES: [&str; 3] = ["first", "second", "third"];
+pub const NAMES: [&str; 3] = ["first", "second", "third"];
 
 /// Checks that every finished counter equals a recount, that no other one is too high, and that the counter of each
 /// owner is the sum over the buckets. `known` must include removed buckets, whose trash is still charged.
@@ -69,7 +69,7 @@ pub fn upgrade(rows: &mut Rows, wall: u64, level: u32) {
 }
 
 #[derive(Clone, Debug)]
-enum Step {
+pub enum Step {
     Put {
         key: u16,
         size: u32,
@@ -110,7 +110,7 @@ enum Step {
 }
 
 /// Steps with the number of the bucket that each is about.
-fn steps(keys: std::ops::Range<u16>) -> impl Strategy<Value = Vec<(usize, Step)>> {
+pub fn steps(keys: std::ops::Range<u16>) -> impl Strategy<Value = Vec<(usize, Step)>> {
     let (index, size, key) = (any::<Index>, || 1..1000u32, || keys.clone());
     let step = prop_oneof![
         10 => (key(), size()).prop_map(|(key, size)| Step::Put { key, size }),
@@ -137,19 +137,21 @@ fn key_of(number: u16) -> Bytes {
     format!("{number:04}").into()
 }
 
-fn pick<T: Clone>(index: Index, items: &[T]) -> Option<T> {
+pub fn pick<T: Clone>(index: Index, items: &[T]) -> Option<T> {
     (!items.is_empty()).then(|| index.get(items).clone())
 }
 
 #[derive(Clone)]
-struct Site {
-    rows: Rows,
-    wall: u64,
+pub struct Site {
+    pub rows: Rows,
+    pub wall: u64,
+    /// The key that a step means by a number.
+    pub key_of: fn(u16) -> Bytes,
     session: SessionId,
     writes: u64,
-    buckets: BTreeSet<BucketId>,
+    pub buckets: BTreeSet<BucketId>,
     /// The format version to which the site is upgraded.
-    level: u32,
+    pub level: u32,
     /// The default quotas of users and of buckets.
     quotas: [Quota; 2],
     /// When the bytes of each version were last seen as part of a bucket.
@@ -158,7 +160,7 @@ struct Site {
 
 impl Site {
     /// A site at format version 4 with three buckets, of which the first has so many objects.
-    fn with_objects(count: u16) -> Self {
+    pub fn with_objects(count: u16) -> Self {
         let mut rows = new_site().0;
         upgrade(&mut rows, 1, 4);
         let open = OpenSession { node: NodeId(1), nonce: [0; 16], takes_over: false };
@@ -178,6 +180,7 @@ impl Site {
             rows,
             level: usage::FORMAT_VERSION,
             wall: 10,
+            key_of,
             session,
             writes: 0,
             buckets,
@@ -210,6 +213,7 @@ impl Site {
     fn object_command(&mut self, bucket: BucketId, step: &Step) -> Option<Command> {
         let query = UploadQuery { max: usize::MAX, ..UploadQuery::default() };
         let uploads = list_uploads(&self.rows, bucket, &query).unwrap().uploads;
+        let key_of = self.key_of;
         let upload = |index| pick(index, &uploads).map(|upload| (upload.key, upload.id));
         Some(match *step {
             Step::Put { key, size } => {
@@ -298,7 +302,7 @@ impl Site {
         })
     }
 
-    fn take(&mut self, number: usize, step: &Step) {
+    pub fn take(&mut self, number: usize, step: &Step) {
         self.wall += 100;
         let Some(command) = self.command(number, step) else { return };
         let written = match &command {
@@ -355,7 +359,7 @@ impl Site {
     }
 
     /// Finishes the count, and then removes everything. No chunk and no counter may be left.
-    fn finish(mut self) {
+    pub fn finish(mut self) {
         for number in (0..NAMES.len()).flat_map(|number| [number; 6]) {
             self.take(number, &Step::Count);
         }
@@ -371,7 +375,10 @@ impl Site {
             self.rows.one(self.wall, ForgetGarbage { item }).unwrap();
         }
         assert_eq!(chunks_from(&self.rows, None, usize::MAX).unwrap(), []);
-        assert_eq!(self.rows.keys().find(|key| (0x80..=0x83).contains(&key[0])), None);
+        assert_eq!(
+            self.rows.keys().find(|key| matches!(key[0], 0x4d | 0x4e | 0x80..=0x83 | 0x87 | 0x88)),
+            None
+        );
     }
 }
 
