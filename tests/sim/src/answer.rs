@@ -3,6 +3,7 @@
 mod archive;
 mod moves;
 mod recovery;
+mod renames;
 mod sites;
 mod tenants;
 
@@ -31,6 +32,7 @@ use crate::node::Machine;
 use crate::requests::{Ask, Failure, Got, Reply, SiteState, failure_of};
 pub(crate) use moves::MoveAsk;
 pub(crate) use recovery::{RecoveryAsk, RecoveryState};
+pub(crate) use renames::{AllowAll, Files, RenameAsk};
 pub(crate) use tenants::{RESTORED, StorageAsk, TRASH_IS_FULL, TenantAsk};
 
 /// The bucket that all clients use.
@@ -259,6 +261,7 @@ impl Handler {
             Ask::DropChanges => self.drop_changes().await,
             Ask::Tenant(ask) => self.tenant(ask).await,
             Ask::Recovery(ask) => self.recovery(ask).await,
+            Ask::Rename(ask) => self.rename(ask).await,
             Ask::In(..) => Err(Failure::Wrong("a request names two buckets".into())),
             Ask::Move(ask) => self.placement(ask).await,
         }

@@ -1,15 +1,17 @@
-//! Checks the usage counters, the quota, the trash and the pools in the metadata of every node, throughout a run.
+//! Checks the usage counters, the folder records, the quota, the trash and the pools in the metadata of every node, throughout a run.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use mucura_consensus::Consensus;
+use mucura_metadata::folders::{folder, folders_of};
 use mucura_metadata::merge::Dot;
 use mucura_metadata::placement::{moved_body, pools_of_drives, pools_of_tables};
 use mucura_metadata::usage::{Usage, bucket_usage, owner_usages, quota_of_bucket, recount};
 use mucura_metadata::{
-    Body, ETag, ExecuteError, Garbage, GarbageClass, VersionSummary, View, buckets_from, chunks_from,
-    chunks_of_write, drives, garbage, parts_of_upload, rebuild, site_clock, tables, versions_from,
+    Body, ETag, ExecuteError, Garbage, GarbageClass, ListQuery, VersionSummary, View, all_trash,
+    buckets_from, chunks_from, chunks_of_write, drives, garbage, list_objects, parts_of_upload, rebuild,
+    site_clock, tables, versions_from,
 };
 use mucura_types::{BucketId, HybridTime, Order, SiteId, Timestamp, UserId, WriteId};
 use tokio::time::sleep;
@@ -61,9 +63,57 @@ impl Audit {
         self.check_pools(view)?;
         for bucket in &buckets {
             self.check_quota_and_note_bodies(view, site, bucket.id)?;
+            self.check_folders(view, bucket.id)?;
         }
+        self.check_owners(view, buckets.iter().map(|bucket| bucket.id))?;
         self.bodies.retain(|_, (id, _)| trusts_clocks && buckets.iter().any(|bucket| bucket.id == *id));
         self.check_grace(view)
+    }
+
+    fn check_folders(&mut self, view: &dyn View, bucket: BucketId) -> Result<(), ExecuteError> {
+        if folder(view, bucket, b"")?.is_none() {
+            return Ok(());
+        }
+        let mut counted: BTreeMap<Vec<u8>, (u64, u64)> = BTreeMap::new();
+        for file in
+            list_objects(view, bucket, &ListQuery { max: usize::MAX, ..ListQuery::default() })?.objects
+        {
+            for end in (0..=file.key.len()).filter(|end| *end == 0 || file.key[end - 1] == b'/') {
+                let (keys, bytes) = counted.entry(file.key[..end].to_vec()).or_default();
+                (*keys, *bytes) = (*keys + 1, *bytes + file.summary.size);
+            }
+        }
+        let records = folders_of(view, bucket, (b"", b""), (usize::MAX, |it| it.keys + it.bytes > 0))?;
+        let recorded =
+            BTreeMap::from_iter(records.iter().map(|(path, it)| (path.to_vec(), (it.keys, it.bytes))));
+        if recorded != counted {
+            self.wrong
+                .push(format!("the folders of {bucket:?} are recorded as {records:?}, but hold {counted:?}"));
+        }
+        Ok(())
+    }
+
+    /// No body belongs to two versions, whether they are in a bucket or in the trash.
+    fn check_owners(
+        &mut self,
+        view: &dyn View,
+        buckets: impl Iterator<Item = BucketId>,
+    ) -> Result<(), ExecuteError> {
+        let mut bodies =
+            Vec::from_iter(all_trash(view, None, usize::MAX)?.into_iter().map(|(.., it)| it.version.body));
+        for bucket in buckets {
+            bodies
+                .extend(versions_from(view, bucket, None, usize::MAX)?.into_iter().map(|it| it.version.body));
+        }
+        let mut owned = BTreeSet::new();
+        for body in bodies {
+            if let Body::Chunks(write) | Body::Parts(write) = body
+                && !owned.insert(write)
+            {
+                self.wrong.push(format!("two versions own the bytes of {write:?}"));
+            }
+        }
+        Ok(())
     }
 
     fn check_pools(&mut self, view: &dyn View) -> Result<(), ExecuteError> {

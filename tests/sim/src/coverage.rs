@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 use tracing::field::{Field, Visit};
 use tracing_subscriber::layer::{Context, Layer};
 
-use crate::{faults, sites, tenants};
+use crate::{faults, renames, sites, tenants};
 
 /// What nodes log on code paths that are seldom taken, and the name of each path in the table. The message
 /// without a name counts only if it tells of a torn log: see [`TORN`].
@@ -142,8 +142,8 @@ const MARK: &str = "coverage: ";
 pub(crate) fn of_one_site() -> Vec<String> {
     let faults = faults::KINDS.into_iter().map(|kind| format!("fault: {kind}"));
     let paths = PATHS.into_iter().map(|(_, name)| name).filter(|name| !name.is_empty());
-    let rest =
-        OPERATIONS.into_iter().chain(tenants::OPERATIONS).chain(paths).chain([TORN.1]).map(str::to_owned);
+    let operations = OPERATIONS.into_iter().chain(tenants::OPERATIONS).chain(renames::OPERATIONS);
+    let rest = operations.chain(paths).chain([TORN.1]).map(str::to_owned);
     faults.chain(rest).collect()
 }
 

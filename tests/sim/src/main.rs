@@ -29,6 +29,7 @@ mod page;
 mod planted;
 mod recovery;
 mod register;
+mod renames;
 mod report;
 mod requests;
 mod scale;

@@ -16,6 +16,7 @@ use mucura_runtime::{Clock, Disk, Runtime, SimDisk, Simulated};
 use mucura_store::{SiteSettings, Store, StoreConfig};
 use mucura_types::{NodeId, SiteId};
 
+use crate::answer::AllowAll;
 use crate::backends::SimBackends;
 use crate::choices::Choices;
 use crate::monitor::Monitor;
@@ -185,6 +186,7 @@ impl Machine {
         if let Some(backends) = &self.backends {
             member.store.use_backends(backends.for_node(self.number));
         }
+        member.store.resume_renames(Arc::new(AllowAll(None)));
         Ok(member)
     }
 

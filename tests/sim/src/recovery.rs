@@ -52,7 +52,11 @@ pub(crate) fn to_meet() -> Vec<String> {
         "Part",
         "ObjectRemoved",
     ];
-    let others = script::EVENTS.into_iter().chain(clients::OPERATIONS).map(str::to_owned);
+    let others = script::EVENTS
+        .into_iter()
+        .chain(clients::OPERATIONS)
+        .chain(crate::renames::OPERATIONS)
+        .map(str::to_owned);
     fates.into_iter().map(|fate| format!("finding: {fate}")).chain(others).collect()
 }
 

@@ -16,7 +16,7 @@ use mucura_types::{DriveId, NodeId, Order, Timestamp, WriteId};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep};
 
-use crate::answer::{BUCKET, Handler, MoveAsk, RecoveryAsk, RecoveryState, TenantAsk};
+use crate::answer::{BUCKET, Files, Handler, MoveAsk, RecoveryAsk, RecoveryState, RenameAsk, TenantAsk};
 use crate::inventory::Inventory;
 use crate::node::{Backup, Machine};
 
@@ -174,6 +174,7 @@ pub(crate) enum Ask {
     /// Do something with pools, storage classes or back ends.
     Move(MoveAsk),
     Recovery(RecoveryAsk),
+    Rename(RenameAsk),
     /// Make a request about another bucket than the usual one.
     In(&'static str, Box<Ask>),
 }
@@ -213,6 +214,7 @@ pub(crate) enum Reply {
     /// What a request about tenants has made or found.
     Names(Vec<String>),
     Backup(Backup),
+    Files(Files),
     Recovery(Box<RecoveryState>),
 }
 

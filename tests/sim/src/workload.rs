@@ -9,13 +9,14 @@ use std::time::Duration;
 use mucura_types::StoreId;
 use tokio::time::{Instant, sleep};
 
-use crate::answer::BUCKET;
+use crate::answer::{BUCKET, RenameAsk};
 use crate::archive::{ARCHIVE, Archivist};
 use crate::choices::Choices;
 use crate::client::Client;
 use crate::console::{Console, LOOK};
 use crate::moves::Moves;
 use crate::node::{drive_dir, node_id};
+use crate::renames::Renamer;
 use crate::requests::{Ask, Reply};
 use crate::shape::Shape;
 use crate::shared_state::Order;
@@ -53,6 +54,7 @@ impl Workload {
     /// again.
     pub(crate) async fn run(self) -> Result<(), String> {
         self.set_up().await?;
+        let mut renamer = self.renamer().await?;
         let tenants =
             Tenants::of(self.seed, &self.console, Vec::from_iter(std::iter::once(0..self.shape.nodes)));
         let tenants = Tenants::start(tenants).await?;
@@ -63,7 +65,13 @@ impl Workload {
         let operator = tokio::spawn(self.clone().operator());
         let mover = self.moves.clone().map(|moves| tokio::spawn(moves.work()));
         let mut archivist = Archivist::new(self.somebody("archivist"));
-        archivist.work().await;
+        let renames = async {
+            if let Some(renamer) = &mut renamer {
+                let nodes = Vec::from_iter(0..self.shape.nodes);
+                renamer.work(&nodes, |_| !self.console.shared.is_healed()).await;
+            }
+        };
+        tokio::join!(biased; archivist.work(), renames);
         for client in clients {
             client.await.map_err(|error| format!("a client broke: {error}"))?;
         }
@@ -79,6 +87,9 @@ impl Workload {
         self.final_reads().await;
         recovered?;
         tenants.check().await?;
+        if let Some(renamer) = renamer {
+            renamer.finish(0).await?;
+        }
         self.clear_archive(archivist).await?;
         // While the site cannot tell which clock is right, it dates garbage by the later one, and collects it later.
         let patience = if self.clocks_drift { 4 * SETTLE } else { SETTLE };
@@ -91,6 +102,16 @@ impl Workload {
         self.agree().await?;
         self.console.shared.leave(console.settle(0).await?);
         Ok(())
+    }
+
+    /// A third of the runs have renames, and folder records in the bucket of the other clients.
+    async fn renamer(&self) -> Result<Option<Renamer>, String> {
+        if Choices::new(self.seed, "renames").below(3) > 0 {
+            return Ok(None);
+        }
+        self.console.ask(0, Ask::Rename(RenameAsk::OpenFolders)).await?;
+        let mut renamer = Renamer::new(self.seed, &self.console, false);
+        renamer.set_up(0).await.map(|()| Some(renamer))
     }
 
     fn somebody(&self, name: &str) -> Client {

@@ -26,6 +26,8 @@ impl Handler {
     pub(super) async fn versions(&self) -> Result<Reply, Failure> {
         let fresh = self.fresh().await?;
         let bucket = self.bucket(&fresh).await?;
+        // As the console does. From then on the audit compares the folder records with a recount.
+        self.store.open_folders(bucket, self.deadline).await.ok();
         let query = VersionQuery { max: PAGE, ..VersionQuery::default() };
         Ok(Reply::Versions(fresh.list_versions(bucket, query).await.map_err(nothing_done)?.versions))
     }

@@ -8,21 +8,23 @@ use mucura_metadata::search::Fate;
 use mucura_store::PlacementChange;
 use tokio::time::{Instant, sleep};
 
-use super::clients::{BUCKETS, Client, IMPORTED, LOCKED};
+use super::clients::{BUCKETS, Bucket, Client, IMPORTED, LOCKED};
 use super::ledger::{Kind, Storage};
 use super::{SITES, site_name};
-use crate::answer::{MoveAsk, RecoveryAsk, RecoveryState, TenantAsk};
+use crate::answer::{MoveAsk, RecoveryAsk, RecoveryState, RenameAsk, TenantAsk};
 use crate::backends::BACKENDS;
 use crate::choices::Choices;
 use crate::console::Console;
 use crate::moves::to_backend;
 use crate::node::Backup;
+use crate::renames::{self, Renamer};
 use crate::requests::{Ask, Reply};
 use crate::workload::DAYS_FAR;
 
 const LIMIT: Duration = Duration::from_secs(25);
 /// The buckets with versioning reach this in many runs.
 const QUOTA_BYTES: u64 = 2_000_000;
+const RENAMED: Bucket = Bucket { name: renames::BUCKET, keeps_versions: false, is_replicated: true };
 
 #[derive(Clone)]
 pub(super) struct Operator {
@@ -40,7 +42,7 @@ impl Operator {
         self.insist(self.victim, what, Ask::Recovery(ask)).await
     }
 
-    pub(super) async fn set_up(&self, home: usize) -> Result<(), String> {
+    pub(super) async fn set_up(&self, home: usize, renamer: &mut Renamer) -> Result<(), String> {
         let console = &self.console;
         for site in SITES {
             console.until("the site is healthy", || console.check_whole([site], super::SHAPE.drives)).await?;
@@ -62,6 +64,13 @@ impl Operator {
                 self.insist(home, "a bucket is replicated", share).await?;
             }
         }
+        renamer.set_up(home).await?;
+        self.insist(
+            home,
+            "a bucket is replicated",
+            RENAMED.ask(Ask::Share { with: vec![site_name(1 - home)] }),
+        )
+        .await?;
         self.insist(self.victim, "the import starts", IMPORTED.ask(Ask::Recovery(RecoveryAsk::StartImport)))
             .await?;
         for backend in BACKENDS {
@@ -123,7 +132,15 @@ impl Operator {
     /// Waits until each site has all changes and all data of the other one.
     pub(super) async fn await_replication(&self) -> Result<(), String> {
         let is_in_sync = || async {
-            for bucket in BUCKETS.into_iter().filter(|bucket| bucket.is_replicated) {
+            for site in SITES {
+                if let Reply::Files(files) =
+                    self.console.ask(site, RENAMED.ask(Ask::Rename(RenameAsk::List))).await?
+                    && files.is_renaming
+                {
+                    return Err("a folder is being renamed".to_owned());
+                }
+            }
+            for bucket in BUCKETS.into_iter().chain([RENAMED]).filter(|bucket| bucket.is_replicated) {
                 let mut listings = Vec::new();
                 for site in SITES {
                     self.console.ask(site, bucket.ask(Ask::Recovery(RecoveryAsk::CheckInSync))).await?;

@@ -20,6 +20,7 @@ use crate::choices::Choices;
 use crate::console::Console;
 use crate::moves::to_backend;
 use crate::node::{Backup, GRACE_S};
+use crate::renames::Renamer;
 use crate::requests::Ask;
 use crate::world::elapsed;
 
@@ -57,6 +58,9 @@ pub(super) struct Script {
     remote: Remote,
     backends: SimBackends,
     clients: Vec<Client>,
+    renamer: Renamer,
+    /// The site at which files are renamed.
+    renaming_site: usize,
     choices: Choices,
     /// The objects of the store from which a bucket is imported.
     source: Vec<(String, Bytes)>,
@@ -86,12 +90,24 @@ impl Script {
             client.ledger.changes.push(change);
             source.push((client.key.clone(), bytes));
         }
+        let renamer = Renamer::new(seed, &console, true);
         let (operator, choices) = (Operator { console, victim }, Choices::new(seed, "script"));
-        Self { operator, remote, backends, clients, choices, source, backup: None }
+        Self {
+            operator,
+            remote,
+            backends,
+            clients,
+            renamer,
+            renaming_site: victim,
+            choices,
+            source,
+            backup: None,
+        }
     }
 
     pub(super) async fn run(mut self) -> Result<(), String> {
-        self.operator.set_up(self.choices.below(SITES.len())).await?;
+        let home = self.choices.below(SITES.len());
+        self.operator.set_up(home, &mut self.renamer).await?;
         self.replicate().await?;
         if self.happens(DURING_IMPORT, 3) {
             self.load(1000..4000).await;
@@ -150,13 +166,16 @@ impl Script {
             sleep(delay).await;
             event.await
         };
-        let (_, (), (), result) = join!(biased; clients, moves, sleep_until(until), event);
+        let site = [self.renaming_site];
+        let renames = self.renamer.work(&site, |next| next <= until);
+        let (_, (), (), (), result) = join!(biased; clients, renames, moves, sleep_until(until), event);
         result
     }
 
     /// Waits for the replication, after which each client may move to the other site.
     async fn replicate(&mut self) -> Result<(), String> {
         self.operator.await_replication().await?;
+        self.renaming_site = self.choices.below(SITES.len());
         for client in self.clients.iter_mut().filter(|client| client.bucket.is_replicated) {
             client.ledger.changes.iter_mut().for_each(|change| change.has_second_copy = true);
             (client.site, client.only_writes) = (self.choices.below(SITES.len()), false);
@@ -169,6 +188,9 @@ impl Script {
             for site in SITES.into_iter().filter(|site| client.bucket.is_replicated || *site == client.site) {
                 client.check(site).await?;
             }
+        }
+        for site in SITES {
+            self.renamer.check(site).await?;
         }
         Ok(())
     }
