@@ -9,11 +9,16 @@ const FRONT_ENDS: [&str; 3] = ["node/s3/src", "node/console/src", "node/people/s
 const GRANTS: &str = "node/s3/src/access/";
 
 /// The functions of `mucura-metadata` and `Fresh` that list or look up objects without a decision.
-const QUERIES: [&str; 15] = [
+const QUERIES: [&str; 20] = [
     "all_trash",
     "current_version",
+    "earlier_versions",
+    "folder_records",
+    "has_keys",
     "hiding_markers",
     "last_removed",
+    "list_files",
+    "list_files_within",
     "list_folders",
     "list_objects",
     "list_trash",

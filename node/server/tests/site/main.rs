@@ -17,6 +17,8 @@ mod names;
 mod permissions;
 mod quotas;
 mod rebuild;
+mod renamed_shares;
+mod renames;
 mod routes;
 mod s3;
 mod self_service;

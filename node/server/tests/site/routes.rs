@@ -191,7 +191,7 @@ async fn each_credential_is_refused_where_the_table_says_and_learns_nothing_from
             }
             let present = outcome(&request(&site, &row, credential, KEYS[0]).await);
             let is_allowed = row.allowed == ["*"] || row.allowed.contains(&credential.name);
-            is_changed = ["DeleteObject", "DeleteObjects", "DavMove"].contains(&row.route);
+            is_changed = ["DeleteObject", "DeleteObjects", "DavMove", "RenameObject"].contains(&row.route);
             if is_refusal(&present) == is_allowed {
                 wrong.push(format!("{} with {}: {present:?}", row.route, credential.name));
             } else if !is_allowed {

@@ -65,3 +65,58 @@ async fn a_reader_of_a_shared_folder_can_copy_from_it_but_not_move() {
     assert_eq!(bob.client.get("/user-bob/mass").await, b"91");
     assert_eq!(alice.client.keys("user-alice").await, ["plots/mass"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn nothing_is_stored_that_a_listing_cannot_show() {
+    let site = Site::start().await;
+    let root = site.root();
+    root.create_bucket("runs").await;
+    for key in ["file", "folder/1", "odd//name"] {
+        root.put(&format!("/runs/{key}"), key).await;
+    }
+
+    for (method, path) in [("PUT", "new/"), ("PUT", "folder"), ("PUT", "file/below"), ("MKCOL", "file/below")]
+    {
+        let body = if method == "PUT" { "data" } else { "" };
+        root.dav(method, &format!("/runs/{path}")).body(body).await.expect_error(409, "PathConflict");
+    }
+    transfer(&site, &root, "COPY", "/runs/folder/1", "/runs/file/below").await.expect(409);
+    root.dav("PUT", "//runs//folder///2").body("2").await.expect(201);
+    root.move_to("/runs/folder//1", "/runs//folder//3").await.expect(201);
+
+    assert_eq!(root.keys("runs").await, ["file", "folder/2", "folder/3", "odd//name"]);
+    assert_eq!(root.dav("GET", "/runs/odd//name").await.expect(200).bytes(), b"odd//name");
+    root.dav("GET", "/runs/folder").await.expect(200);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_method_honours_its_conditions() {
+    let site = Site::start().await;
+    let root = site.root();
+    root.create_bucket("runs").await;
+    root.put("/runs/folder/file", "first").await;
+    let etag = root.s3("HEAD", "/runs/folder/file").await.header("etag").to_owned();
+    let request = |method: &str, path: &str| match method {
+        "COPY" | "MOVE" => transfer(&site, &root, method, path, "/runs/other"),
+        "PROPFIND" => root.dav(method, path).header("depth", "0"),
+        _ => root.dav(method, path),
+    };
+
+    for (name, value) in
+        [("if-match", "\"stale\""), ("if", "([\"stale\"])"), ("if", "(<opaquelocktoken:none>)")]
+    {
+        for method in ["GET", "HEAD", "PROPFIND", "PUT", "DELETE", "COPY", "MOVE"] {
+            request(method, "/runs/folder/file").header(name, value).await.expect(412);
+        }
+        for method in ["GET", "PROPFIND", "DELETE", "MOVE"] {
+            request(method, "/runs/folder/").header(name, value).await.expect(412);
+        }
+        request("MKCOL", "/runs/new").header(name, value).await.expect(412);
+    }
+    assert_eq!(root.keys("runs").await, ["folder/file"]);
+    assert_eq!(root.get("/runs/folder/file").await, b"first");
+
+    request("COPY", "/runs/folder/file").header("if-match", &etag).await.expect(201);
+    let of_destination = format!("<{}/runs/other> ([{etag}])", site.s3_url());
+    request("MOVE", "/runs/folder/file").header("if", &of_destination).await.expect(204);
+}

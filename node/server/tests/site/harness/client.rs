@@ -28,6 +28,21 @@ impl Client {
         self.anonymous(method, path).basic(&self.key)
     }
 
+    pub(crate) fn move_to(&self, from: &str, to: &str) -> Request {
+        self.dav("MOVE", from).header("destination", &format!("{}{to}", self.url))
+    }
+
+    /// The values of a WebDAV property of one file or folder.
+    pub(crate) async fn property(&self, path: &str, name: &str) -> String {
+        let body = format!(
+            "<propfind xmlns='DAV:' xmlns:oc='http://owncloud.org/ns'><prop><{name}/></prop></propfind>"
+        );
+        let text = self.dav("PROPFIND", path).header("depth", "0").body(body).await.expect(207).text();
+        let start =
+            text.split_once(name.rsplit(':').next().unwrap()).and_then(|(_, rest)| rest.split_once('>'));
+        start.and_then(|(_, rest)| rest.split_once('<')).unwrap().0.to_owned()
+    }
+
     pub(crate) fn anonymous(&self, method: &str, path: &str) -> Request {
         Request::new(&self.router, method, &format!("{}{path}", self.url))
     }

@@ -13,6 +13,7 @@ use bytes::Bytes;
 use futures_util::stream::{self, StreamExt as _};
 use http::{HeaderMap, HeaderName, Method, Uri, header};
 use http_body_util::BodyExt as _;
+use hyper::body::Frame;
 use mucura_runtime::{Clock as _, SystemClock};
 use mucura_s3::Connection;
 use mucura_s3_wire::RequestHead;
@@ -120,7 +121,9 @@ impl Request {
         let mut request = request.extension(connection).body(body).unwrap();
         *request.headers_mut() = headers;
         let (head, body) = router.call(request).await.unwrap().into_parts();
-        let collected = body.collect().await;
+        // A node sends more only when the earlier pieces of a download have been dropped.
+        let copy = |frame: Frame<Bytes>| frame.map_data(|piece| Bytes::copy_from_slice(&piece));
+        let collected = body.map_frame(copy).collect().await;
         Response {
             request: format!("{method} {url}"),
             status: head.status.as_u16(),
