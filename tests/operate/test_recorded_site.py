@@ -7,6 +7,7 @@ and adds its admin port to `RECORDED_PORTS` in harness/ports.py.
 
 import json
 import os
+import re
 import shutil
 import sys
 import tarfile
@@ -32,7 +33,7 @@ DRIVES = 6
 # Bytes that repeat keep the archive small.
 BODY = bytes(range(256)) * 40
 # Every version is started from its own disks in the default tier. The other ways are tried there with the first and the last.
-VERSIONS = ["v1", "v2", "v3", "v4", "v5", "v6", "v7", "v8", "v9", "v10"]
+VERSIONS = ["v1", "v2", "v3", "v4", "v5", "v6", "v7", "v8", "v9", "v10", "v11"]
 CASES = [
     pytest.param(version, source, marks=[] if source == "rows" or version in (VERSIONS[0], VERSIONS[-1]) else pytest.mark.full)
     for version in VERSIONS
@@ -74,6 +75,8 @@ def test_a_recorded_site_is_served_and_repaired(folder: Path, version: str, sour
             assert quota(fleet) == recorded["quota"]
         if "classes" in recorded:
             assert classes_and_imports(fleet) == recorded["classes"]
+        if "identities" in recorded:
+            assert identities(fleet) == recorded["identities"]
         if "hold" in recorded:
             assert recorded["hold"] in fleet.ctl().json("hold")["hold"]["causes"]
         checked = wait_for(lambda: recount(fleet), 30, "the bucket is counted")
@@ -157,6 +160,14 @@ def place_and_import(fleet: Fleet, s3: Any) -> None:
     ctl.verdict("import", "start", "imported", "--from", f"{fleet.site().endpoints[0]}/recorded", "--keys-file", keys, "--wait")
 
 
+def identities(fleet: Fleet) -> list[str]:
+    """From format version 11 on, the site has renamed files, which keep the identities that they had."""
+    body = b'<propfind xmlns="DAV:"><prop><id xmlns="http://owncloud.org/ns"/></prop></propfind>'
+    paths = [f"/recorded/{prefix}/renamed" for prefix in ("in-snapshot", "in-log")]
+    responses = (fleet.client().request("PROPFIND", path, headers={"Depth": "0"}, body=body) for path in paths)
+    return [re.search(r">([0-9a-f]{16})<", response.body.decode())[1] for response in responses]
+
+
 def recount(fleet: Fleet) -> dict[str, Any] | None:
     checked = fleet.ctl().json("quota", "check", "recorded")
     return checked if checked["counter"] else None
@@ -171,6 +182,9 @@ def write_examples(s3: Any, prefix: str) -> None:
     s3.put_object(**named("múcura"), Body=BODY, ObjectLockLegalHoldStatus="ON")
     s3.put_object(**named("encrypted"), Body=BODY, ServerSideEncryption="AES256")
     s3.delete_object(**named("encrypted"))
+    for _ in range(2):
+        s3.put_object(**named("draft"), Body=BODY, ServerSideEncryption="AES256")
+    s3.rename_object(**named("renamed"), RenameSource=f"{prefix}/draft")
     s3.create_multipart_upload(**named("open"))
     upload = named("parts") | {"UploadId": s3.create_multipart_upload(**named("parts"))["UploadId"]}
     bodies = enumerate((BODY * 512, BODY), 1)
@@ -209,6 +223,7 @@ def record(folder: Path, to: Path) -> None:
         fleet.ctl().run("work", "run", "traffic")
         recorded["quota"] = wait_for(lambda: quota(fleet), 30, "the history has the bucket")
         recorded["classes"] = classes_and_imports(fleet)
+        recorded["identities"] = identities(fleet)
         (recorded["hold"],) = fleet.ctl().json("hold", "start")["hold"]["causes"]
         (folder / "answers.json").write_text(json.dumps(recorded))
         # A back-up waits until the copies on the drives have everything.
