@@ -26,7 +26,6 @@ REFUSED = [(name, method) for name, methods in BUCKET_SETTINGS.items() for metho
 OBJECT_ACTIONS = [
     ("restore", "POST"),
     ("select", "POST"),
-    ("renameObject", "PUT"),
     ("encryption", "PUT"),
 ]
 HEADERS = [

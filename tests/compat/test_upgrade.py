@@ -13,9 +13,8 @@ from botocore.exceptions import ClientError
 
 from harness.demo import binary
 from harness.fleet import Fleet, Machine
+from harness.linked_fleets import linked_fleets
 from harness.pages import Pages
-from harness.ports import PortBlock
-from harness.provoked import LINK_BEGUN, LINK_ENDED
 from harness.raw import RawS3
 from harness.releases import BUILD_TIMEOUT_S, old_programs
 from harness.researcher import client, session_of, works
@@ -113,19 +112,7 @@ def write_with_one_retry(fleet: Fleet, ends: threading.Event) -> dict[str, bytes
 
 @pytest.mark.parametrize("home_is", ["old", "new"])
 def test_an_old_and_a_new_site_replicate_both_ways(folder: Path, old: Path, home_is: str) -> None:
-    ports = PortBlock()
-    with Fleet(folder / "lyon", 1, 2) as home, Fleet(folder / "beijing", 1, 2) as other:
-        (home if home_is == "old" else other).machines[0].program = old
-        for number, fleet in enumerate((home, other)):
-            fleet.log.announce(LINK_BEGUN, LINK_ENDED)
-            (machine,) = fleet.machines
-            machine.environment["MUCURA_SITES_LISTEN"] = f"127.0.0.1:{ports.first + number}"
-            fleet.mount_disks(machine)
-            machine.make_node("init", f"--site={fleet.root.name}")
-            machine.start()
-            fleet.wait_until_laid_out()
-        invitation = home.ctl().json("site", "invite")["invitation"]
-        assert other.ctl().json("site", "accept", "--yes", invitation)["linked"]
+    with linked_fleets(folder, (old, None) if home_is == "old" else (None, old)) as (home, other):
         user = home.ctl().create_user("ada")
         keys = Keys(user["access_key"], user["secret_key"])
         here, there = (RawS3(site.endpoints[0], keys, site.region) for site in (home.site(), other.site()))
@@ -135,6 +122,29 @@ def test_an_old_and_a_new_site_replicate_both_ways(folder: Path, old: Path, home
             assert_the_old_site_allows_no_more(home, other, user)
         assert_replicates(here, there, "from-home")
         assert_replicates(there, here, "to-home")
+
+
+def test_a_rename_reaches_an_old_site_as_a_deletion_and_a_write(folder: Path, old: Path) -> None:
+    with linked_fleets(folder, (None, old)) as (new, other):
+        user = new.ctl().create_user("ada")
+        here, there = (client("s3", fleet.site(), user) for fleet in (new, other))
+        here.create_bucket(Bucket="runs")
+        new.ctl().run("bucket", "replicate", "runs", "--to", "beijing", "--deletions-max", "1")
+        bodies = {str(size): os.urandom(size) for size in (100, 5000, 3 << 20)}
+        for name, body in bodies.items():
+            here.put_object(Bucket="runs", Key=f"old/{name}", Body=body, ServerSideEncryption="AES256")
+
+        def has_only(prefix: str) -> bool:
+            try:
+                keys = [entry["Key"] for entry in there.list_objects_v2(Bucket="runs").get("Contents", [])]
+                found = {key: there.get_object(Bucket="runs", Key=key)["Body"].read() for key in keys}
+            except ClientError:
+                return False
+            return found == {prefix + name: body for name, body in bodies.items()}
+
+        wait_for(lambda: has_only("old/"), 60, "the objects arrive")
+        assert new.client().request("MOVE", "/runs/old/", headers={"Destination": "/runs/new/"}).status == 201
+        wait_for(lambda: has_only("new/"), 60, "the rename arrives")
 
 
 def assert_the_old_site_allows_no_more(new: Fleet, old: Fleet, user: dict[str, str]) -> None:

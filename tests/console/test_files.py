@@ -117,7 +117,6 @@ def test_a_long_folder_is_shown_before_its_end_is_read_and_only_visible_lines_ar
     expect(page.get_by_role("link", name="1049.log")).to_be_in_viewport()
     assert page.get_by_role("row").count() < 60
     page.get_by_role("grid").press("Backspace")
-    press(page, "Count")
     expect(page.get_by_role("row", name="jobs")).to_contain_text("1,050 files")
 
 

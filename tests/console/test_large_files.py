@@ -9,7 +9,7 @@ import zipfile
 import pytest
 from playwright.sync_api import expect
 
-from harness.console import accept_invitation, choose, download, press, upload
+from harness.console import accept_invitation, begin, choose, download, fill_dialog, press, upload
 from harness.ports import PortBlock
 from harness.proxies import proxy_before_console
 from harness.researcher import client
@@ -95,7 +95,7 @@ def test_an_upload_survives_a_reload_a_lost_connection_and_a_killed_node(
 
 
 @pytest.mark.long
-def test_a_file_beyond_the_limits_of_a_copy_and_of_a_plain_zip_is_renamed_and_archived(
+def test_a_file_beyond_the_limits_of_a_copy_and_of_a_plain_zip_is_moved_and_archived(
     new_demo, new_page, folder
 ):
     demo, page, path = new_demo(nodes=1, drives=1), new_page(), folder / "run.root"
@@ -108,16 +108,19 @@ def test_a_file_beyond_the_limits_of_a_copy_and_of_a_plain_zip_is_renamed_and_ar
         "ContentType": "text/x-run",
         "Metadata": {"run": "7"},
     }
-    s3.create_bucket(Bucket="runs")
-    s3.upload_file(str(path), "runs", "a.root", headers | {"Tagging": "a=b"})
+    for bucket in ("incoming", "runs"):
+        s3.create_bucket(Bucket=bucket)
+    s3.upload_file(str(path), "incoming", "b.root", headers | {"Tagging": "a=b"})
     s3.put_object(Bucket="runs", Key="last", Body=b"beyond 4 GiB")
     path.unlink()
     page.goto(demo.described["console_url"])
-    page.get_by_role("main").get_by_role("link", name="runs").click()
-    page.get_by_role("grid").press("F2")
-    page.get_by_label("New name").fill("b.root")
-    press(page, "Rename")
+    page.get_by_role("main").get_by_role("link", name="incoming").click()
+    page.get_by_label("Select b.root").click()
+    begin(page, "Move")
+    fill_dialog(page, {"Space": "runs"})
+    press(page.get_by_role("dialog"), "Move")
     expect(page.get_by_role("dialog")).to_have_count(0, timeout=TRANSFER_MS)
+    page.goto(f"{demo.described['console'][0]}/files/runs/")
     renamed = s3.head_object(Bucket="runs", Key="b.root")
     assert {name: renamed[name] for name in headers} == headers
     assert s3.get_object_tagging(Bucket="runs", Key="b.root")["TagSet"] == [{"Key": "a", "Value": "b"}]

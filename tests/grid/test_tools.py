@@ -116,6 +116,22 @@ def test_gfal2_and_davix_with_a_proxy(site, computer, place):
     assert site.read(f"{place}/by davix") == DATA
 
 
+@pytest.mark.long
+def test_gfal2_renames_a_file_that_is_too_large_for_a_copy(site, computer, place):
+    s3, (_, bucket, key) = site.s3(site.demo.described), f"{place}/upload".split("/", 2)
+    os.truncate(computer.file, 6 * 10**9)
+    s3.upload_file(str(computer.file), bucket, key)
+    url = davs(f"{site.url}{place}/upload")
+    checksum = computer.make_proxy().run("gfal-sum", url, "ADLER32").split()[-1]
+
+    computer.run("gfal-rename", url, f"{url}.done")
+
+    assert computer.run("gfal-sum", f"{url}.done", "ADLER32").split()[-1] == checksum
+    assert "No such file" in computer.fails("gfal-stat", url)
+    got = s3.get_object(Bucket=bucket, Key=f"{key}.done", Range=f"bytes=0-{len(DATA) - 1}")
+    assert got["Body"].read() == DATA and got["ContentRange"].endswith("/6000000000")
+
+
 def test_gfal2_with_a_token_on_the_s3_port(site, issuer, computer, place):
     path = place.removeprefix(AREA)
     del computer.environment["X509_USER_PROXY"]

@@ -249,7 +249,8 @@ def test_rclone_synchronises_moves_and_purges(site, drive, folder):
 
     there = f"dav:{drive.bucket}"
     rclone("sync", "--create-empty-src-dirs", str(folder / "tree"), f"{there}/first")
-    rclone("moveto", f"{there}/first", f"{there}/second")
+    rclone("moveto", f"{there}/first", f"{there}/between")
+    rclone("move", f"{there}/between", f"{there}/second")
     rclone("check", "--download", str(folder / "tree"), f"{there}/second")
     rclone("copyto", f"{there}/second/top", f"{there}/copy")
     assert rclone("lsf", f"{there}/second/sub").splitlines() == [ODD_NAME, "empty/"]
