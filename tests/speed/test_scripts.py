@@ -37,6 +37,14 @@ def test_the_comparison_prints_a_table(peer, folder):
 
 
 @pytest.mark.full
+def test_the_measurement_of_renames_prints_its_figures():
+    figures = output_of("renames", "--objects=1200", "--size-kib=16")
+    assert re.search(r"Shards: (\d+) before and \1 after.*bytes for each object.*quartiles", figures, re.S), (
+        figures
+    )
+
+
+@pytest.mark.full
 @pytest.mark.parametrize("engine", ["sled", "redb"])
 def test_the_growth_benchmark_loads_restarts_joins_and_rebuilds(engine, folder):
     report = output_of(
