@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 use mucura_types::BucketId;
 
 use super::record::{FolderCount, count_key, key_of, parse_key};
-use super::update::{Shown, Update};
+use super::update::{FileFacts, Update};
 use crate::decide::Decided;
 use crate::keys::{FOLDER_COUNT, all};
 use crate::overlay::Overlay;
@@ -47,7 +47,7 @@ pub(crate) fn count_next(bucket: BucketId, stamps: &mut Stamps, rows: &Overlay<'
     for file in &page.objects {
         update.replace(
             &file.key,
-            [None, Some(Shown::of(file.order, &file.summary))],
+            [None, Some(FileFacts::of(file.order, &file.summary))],
             file.summary.arrived(),
         )?;
     }

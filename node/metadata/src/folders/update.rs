@@ -20,14 +20,14 @@ use crate::view::View;
 
 /// What a listing shows of a file. A write that changes none of it leaves the folders as they are.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) struct Shown {
+pub(super) struct FileFacts {
     size: u64,
     etag: ETag,
     file: Dot,
     mtime: Timestamp,
 }
 
-impl Shown {
+impl FileFacts {
     pub(super) fn of(order: Order, version: &VersionRecord) -> Self {
         let (size, etag) = (version.summary.size, version.summary.etag);
         Self { size, etag, file: version.file(order), mtime: version.mtime() }
@@ -89,9 +89,9 @@ impl<'a> Update<'a> {
     }
 
     /// Counts the replacement of the file at a key, where `None` stands for no file.
-    pub(super) fn replace(&mut self, key: &[u8], files: [Option<Shown>; 2], at: Timestamp) -> Found<()> {
-        let amounts = |file: Option<Shown>| match file {
-            Some(Shown { size, .. }) => [1, u64::from(size > 0 || !key.ends_with(b"/")), size],
+    pub(super) fn replace(&mut self, key: &[u8], files: [Option<FileFacts>; 2], at: Timestamp) -> Found<()> {
+        let amounts = |file: Option<FileFacts>| match file {
+            Some(FileFacts { size, .. }) => [1, u64::from(size > 0 || !key.ends_with(b"/")), size],
             None => [0; 3],
         };
         let [old, new] = files.map(amounts);
@@ -147,13 +147,13 @@ pub(crate) fn account_for(stamps: &mut Stamps, before: &Overlay<'_>, after: &Ove
 fn changed_files(
     writes: &[(Bytes, Option<Bytes>)],
     before: &Overlay<'_>,
-) -> Found<BTreeMap<Vec<u8>, [Option<Shown>; 2]>> {
-    let mut files: BTreeMap<Vec<u8>, [Option<Shown>; 2]> = BTreeMap::new();
+) -> Found<BTreeMap<Vec<u8>, [Option<FileFacts>; 2]>> {
+    let mut files: BTreeMap<Vec<u8>, [Option<FileFacts>; 2]> = BTreeMap::new();
     for (row, new) in writes {
         let (key, order) = parse_version(row).ok_or(ExecuteError::Key { what: "version" })?;
         for (file, value) in files.entry(key).or_default().iter_mut().zip([&before.get(row)?, new]) {
             if let Some(value) = value {
-                *file = Some(Shown::of(order, &decode(value)?));
+                *file = Some(FileFacts::of(order, &decode(value)?));
             }
         }
     }
