@@ -52,6 +52,9 @@ LEFT_TO_THE_SIMULATION = {
     "CeilingRefusesRestore": "the buckets of drills have no quota",
     "OldestTrashDroppedFirst": "the buckets of drills have no quota",
     "StaleMarkerAccepted": "no drill starts a second copy of a site",
+    "RenamedSourceTrashed": "the clients of drills rename nothing",
+    "ClaimedBodyStaysInTrash": "the clients of drills rename nothing",
+    "ReplicationSkipsFolders": "the buckets of drills have no folder records",
 }
 # The model in node/identity/tests catches these. The clients of drills use no tokens and revoke nothing.
 LEFT_TO_THE_MODEL = ["TokenWithoutScope", "PeerRevocationIgnored"]

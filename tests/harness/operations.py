@@ -98,6 +98,10 @@ def _others(on: Target) -> dict[str, list[Request]]:
             Request("PUT", path, body=b"theirs", headers={"If-None-Match": "*"}),
             Request("PUT", path, body=b"theirs", headers={"If-Match": f'"{"0" * 32}"'}),
         ],
+        "RenameObject": [
+            Request("PUT", f"{path}-renamed", [("renameObject", "")], headers={"x-amz-rename-source": theirs}),
+            Request("PUT", path, [("renameObject", "")], headers={"x-amz-rename-source": f"{theirs}-missing"}),
+        ],
         "CopyObject": [
             Request("PUT", path, headers={"x-amz-copy-source": mine}),
             Request("PUT", path, headers={"x-amz-copy-source": f"{mine}-missing"}),
