@@ -4,6 +4,7 @@
 
 mod agreement;
 mod commands;
+mod convergence;
 mod copies;
 mod cost;
 mod directories;

@@ -1,19 +1,17 @@
-//! Lets clients of several sites change the same bucket, while the sites exchange their changes over lines that delay,
-//! repeat, reorder and lose. At the end the sites must hold the same: all that nobody removed who had seen it.
+//! Sites that share a bucket and exchange its changes, for the tests of replication.
 
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use mucura_metadata::merge::Dot;
-use mucura_metadata::usage::{Class, Quota, recount};
+use mucura_metadata::usage::{Quota, recount};
 use mucura_metadata::{
     Acknowledged, BucketChange, ChangeVersion, Command, CountFolders, CreateBucket, Envelope, ForgetGarbage,
-    InitSite, Lineage, LinkPeer, NewBucket, NodeRecord, NoteSetBack, PeerRecord, Recipient, Rejection,
-    Replication, Scope, SiteSeed, Software, TakeChanges, TakeChangesV2, TakeDirectory, TakePage, TakePageV2,
-    TrimFeed, VersionChange, VersionRecord, Versioning, WithLineages, WriteCondition, WritingSites,
-    bucket_by_id, changes_after, current_version, directory_after, directory_page, followed_directory,
-    format_version, missing_bytes, newest_version, page, rename, scope, version, versions_from,
-    whole_through,
+    InitSite, LinkPeer, NewBucket, NodeRecord, NoteSetBack, PeerRecord, Recipient, Rejection, Replication,
+    Scope, SiteSeed, Software, TakeChanges, TakeChangesV2, TakeDirectory, TakePage, TakePageV2,
+    VersionChange, VersionRecord, Versioning, WithLineages, WriteCondition, WritingSites, bucket_by_id,
+    changes_after, current_version, directory_after, directory_page, followed_directory, format_version,
+    missing_bytes, newest_version, page, rename, scope, version, versions_from, whole_through,
 };
 use mucura_types::{BucketId, LegalHold, Order, SiteId};
 use proptest::prelude::*;
@@ -23,7 +21,7 @@ use crate::folder_records::check_folders;
 use crate::recovery::is_ready;
 use crate::renames::rename_file;
 use crate::rows::{Node, OWNER, Rows, change_bucket, delete, delete_version, put};
-use crate::usage::{check_counters, set_default_quota};
+use crate::usage::check_counters;
 
 /// A dot of a version. The version exists while it has one.
 pub type Mark = (Bytes, Order, Dot);
@@ -176,70 +174,7 @@ pub enum What {
     CountFolders,
 }
 
-#[derive(Clone, Debug)]
-enum Step {
-    Change {
-        site: usize,
-        key: u8,
-        what: What,
-    },
-    Ask {
-        site: usize,
-        of: usize,
-        small: bool,
-        at_once: bool,
-    },
-    Deliver {
-        which: prop::sample::Index,
-        again: bool,
-    },
-    Lose(prop::sample::Index),
-    /// The clock of a site jumps.
-    Clock {
-        site: usize,
-        wall: u64,
-    },
-    /// A site begins to share the bucket.
-    Join,
-    /// The last site gives the bucket back.
-    Leave,
-    Collect {
-        site: usize,
-    },
-    /// The feed outgrew its bound.
-    Trim {
-        site: usize,
-    },
-}
-
-const SITES: usize = 3;
-
-/// `renames` is the weight of a rename among the changes.
-fn step(renames: u32) -> impl Strategy<Value = Step> {
-    let index = any::<prop::sample::Index>;
-    let what = prop_oneof![
-        6 => Just(What::Put),
-        3 => Just(What::Delete),
-        3 => index().prop_map(What::DeleteVersion),
-        1 => index().prop_map(What::Tag),
-        1 => index().prop_map(What::Hold),
-        renames => (0..3u8).prop_map(What::Rename),
-        renames / 3 => Just(What::CountFolders),
-    ];
-    let pair = (0..SITES, 1..SITES).prop_map(|(site, further)| (site, (site + further) % SITES));
-    prop_oneof![
-        8 => (0..SITES, 0..3u8, what).prop_map(|(site, key, what)| Step::Change { site, key, what }),
-        10 => (pair, any::<bool>(), any::<bool>())
-            .prop_map(|((site, of), small, at_once)| Step::Ask { site, of, small, at_once }),
-        6 => (index(), prop::bool::weighted(0.3)).prop_map(|(which, again)| Step::Deliver { which, again }),
-        1 => index().prop_map(Step::Lose),
-        1 => (0..SITES, 0..100_000u64).prop_map(|(site, wall)| Step::Clock { site, wall }),
-        1 => Just(Step::Join),
-        1 => Just(Step::Leave),
-        1 => (0..SITES).prop_map(|site| Step::Collect { site }),
-        1 => (0..SITES).prop_map(|site| Step::Trim { site }),
-    ]
-}
+pub const SITES: usize = 3;
 
 pub struct World {
     pub sites: Vec<Site>,
@@ -248,7 +183,6 @@ pub struct World {
     pub sharing: usize,
     pub added: BTreeSet<Mark>,
     pub removed: BTreeSet<Mark>,
-    mail: Vec<(usize, Command)>,
 }
 
 impl World {
@@ -274,8 +208,8 @@ impl World {
         if versioning != Versioning::Never && !locks {
             sites[0].one(change_bucket(bucket, BucketChange::Versioning(versioning))).unwrap();
         }
-        let (added, removed, mail) = <_>::default();
-        let mut world = Self { sites, bucket, sharing: 1, added, removed, mail };
+        let (added, removed) = <_>::default();
+        let mut world = Self { sites, bucket, sharing: 1, added, removed };
         // These are there before any other site has the bucket.
         for key in 0..3 {
             world.change(0, key, What::Put);
@@ -470,146 +404,4 @@ impl World {
         }
         panic!("the sites do not come to rest");
     }
-}
-
-fn play(mut world: World, steps: &[Step]) {
-    for step in steps {
-        match *step {
-            Step::Change { site, key, what } => world.change(site, key, what),
-            Step::Ask { site, of, small, at_once } => {
-                let answers = world.exchange(site, of, if small { 1 } else { 100_000 });
-                for answer in answers {
-                    if at_once { world.deliver(site, answer) } else { world.mail.push((site, answer)) }
-                }
-            }
-            Step::Deliver { which, again } if !world.mail.is_empty() => {
-                let place = which.index(world.mail.len());
-                let (to, message) =
-                    if again { world.mail[place].clone() } else { world.mail.swap_remove(place) };
-                world.deliver(to, message);
-            }
-            Step::Lose(which) if !world.mail.is_empty() => {
-                drop(world.mail.swap_remove(which.index(world.mail.len())));
-            }
-            Step::Deliver { .. } | Step::Lose(_) => {}
-            Step::Clock { site, wall } => world.sites[site].wall = wall,
-            Step::Join => world.share(),
-            Step::Leave => world.leave(),
-            Step::Collect { site } => world.sites[site].collect(),
-            Step::Trim { site } => {
-                let trim = Command::from(TrimFeed { scope: Scope::Bucket(world.bucket), through: u64::MAX });
-                world.sites[site].one(trim).unwrap();
-            }
-        }
-    }
-    while world.sharing < SITES {
-        world.share();
-    }
-    world.heal();
-    let expected: BTreeSet<Mark> = world.added.difference(&world.removed).cloned().collect();
-    // An older site neither keeps the lineage of a version nor passes it on.
-    let has_older =
-        world.sites.iter().any(|site| format_version(&site.rows).unwrap() < rename::FORMAT_VERSION);
-    let comparable = |site: &Site| {
-        let mut versions = without_late_tags(site.versions(world.bucket));
-        versions.iter_mut().filter(|_| has_older).for_each(|(.., it)| it.lineage = Lineage::default());
-        versions
-    };
-    let first = comparable(&world.sites[0]);
-    for site in &world.sites {
-        assert_eq!(site.marks(world.bucket), expected, "site {}", site.id);
-        assert_eq!(comparable(site), first, "site {}", site.id);
-    }
-    world.sites.iter().for_each(|site| check_leftovers(site, world.bucket));
-}
-
-/// Leaves out the tags of versions that were locked or brought up. If such a version was deleted at one site meanwhile,
-/// it comes back there with the tags that another site knew.
-fn without_late_tags(mut versions: Vec<(Bytes, Order, VersionRecord)>) -> Vec<(Bytes, Order, VersionRecord)> {
-    for (_, order, record) in &mut versions {
-        let renewed =
-            record.merge.as_mut().filter(|state| !state.dots.iter().any(|(dot, _)| dot == Dot::of(*order)));
-        if let Some(state) = renewed {
-            state.tags = *order;
-            record.attributes.tags.clear();
-        }
-    }
-    versions
-}
-
-/// When all sites have all changes, nothing is left that they kept for each other.
-fn check_leftovers(site: &Site, bucket: BucketId) {
-    let of_bucket = |table: u8| {
-        let prefix = [&[table][..], &bucket.0.to_be_bytes()].concat();
-        site.rows.keys().filter(|key| key.starts_with(&prefix)).count()
-    };
-    assert_eq!(of_bucket(0x06), 0, "the feed of site {}", site.id);
-    assert_eq!(of_bucket(0x09), 0, "the early removals of site {}", site.id);
-}
-
-proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(crate::cases(3000)) })]
-
-    #[test]
-    fn sites_hold_just_what_nobody_removed_who_had_seen_it(
-        kind in 0..4,
-        formats in [1..=2u32, 1..=2u32, 1..=2u32],
-        steps in proptest::collection::vec(step(0), 0..60),
-    ) {
-        let (versioning, locks) = match kind {
-            0 => (Versioning::Never, false),
-            1 => (Versioning::Suspended, false),
-            2 => (Versioning::Enabled, false),
-            _ => (Versioning::Enabled, true),
-        };
-        play(World::at_formats(versioning, locks, formats), &steps);
-    }
-
-    /// Format version 7 is that of release 0.11, to which a rename is a deletion and a write.
-    #[test]
-    fn renames_meet_edits_deletions_locks_and_each_other_and_lose_nothing(
-        (versioning, locks) in prop::sample::select(&[
-            (Versioning::Never, false),
-            (Versioning::Suspended, false),
-            (Versioning::Enabled, false),
-            (Versioning::Enabled, true),
-        ][..]),
-        last_format in prop::sample::select(&[7, rename::FORMAT_VERSION][..]),
-        steps in proptest::collection::vec(step(9), 0..60),
-    ) {
-        let formats = [rename::FORMAT_VERSION, rename::FORMAT_VERSION, last_format];
-        play(World::at_formats(versioning, locks, formats), &steps);
-    }
-
-    /// Every object has one byte. `deliver` fails if a change from another site is rejected for a quota.
-    #[test]
-    fn sites_with_quotas_count_exactly_and_converge(
-        versioning in prop::sample::select(&[Versioning::Never, Versioning::Suspended, Versioning::Enabled][..]),
-        limits in [prop::option::of(1..7u64), prop::option::of(1..7u64)],
-        last_format in 4..=5u32,
-        steps in proptest::collection::vec(step(0), 0..60),
-    ) {
-        let mut world = World::at_formats(versioning, false, [5, 5, last_format]);
-        for (site, bytes) in world.sites.iter_mut().zip(limits) {
-            site.quota = Quota { bytes, objects: bytes.map(|bytes| bytes + 1), buckets: None };
-            site.one(set_default_quota(&site.rows, site.id, Class::Bucket, site.quota)).unwrap();
-        }
-        play(world, &steps);
-    }
-}
-
-#[test]
-fn a_change_costs_a_small_row_if_other_sites_follow_it_and_none_else() {
-    let mut world = World::new(Versioning::Never, false);
-    let name = b"experiment/2026/run-0001.h5";
-    let feed_bytes = |world: &mut World| {
-        let before = world.sites[0].rows.clone();
-        world.sites[0].one(put(world.bucket, name, 1, WriteCondition::default())).unwrap();
-        let new = world.sites[0].rows.iter().filter(|(key, _)| key[0] == 0x06 && !before.contains_key(*key));
-        new.map(|(key, value)| key.len() + value.len()).sum::<usize>()
-    };
-    assert_eq!(feed_bytes(&mut world), 0);
-    world.share();
-    let bytes = feed_bytes(&mut world);
-    assert!((1..=80).contains(&bytes), "{bytes} bytes");
 }
