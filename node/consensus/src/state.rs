@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
-use mucura_metadata::{Batch, ExecuteError, View, ViewError, WriteSet, execute};
+use mucura_metadata::{Batch, ExecuteError, ReadCache, View, ViewError, WriteSet, execute};
 use openraft::EntryPayload;
 use parking_lot::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 use serde::{Deserialize, Serialize};
@@ -181,12 +181,14 @@ impl State {
             return Err(StateError::OutOfOrder { index: entry.log_id.index(), expected });
         }
         let cannot = |detail: String| StateError::Entry { index: entry.log_id.index(), detail };
+        let view = StateView(self);
+        let cache = ReadCache::new(&view);
         let (mut writes, replies, membership) = match &entry.payload {
             EntryPayload::Blank => (WriteSet::new(), Vec::new(), None),
             EntryPayload::Normal(Proposal(bytes)) => {
                 let batch = Batch::decode(bytes).map_err(|e| cannot(e.to_string()))?;
                 // This is the only writer, so the rows do not change meanwhile.
-                let executed = execute(&batch, &StateView(self));
+                let executed = execute(&batch, &cache);
                 self.check()?;
                 // A row could not be decoded, so the store counts as damaged.
                 // If the row is still bad after a rebuild, the supervisor gives
@@ -206,7 +208,7 @@ impl State {
         }
         let mut overwritten = Vec::with_capacity(writes.len());
         for (key, value) in &writes {
-            let old = self.get(key)?;
+            let old = cache.cached(key).map_or_else(|| self.get(key), Ok)?;
             if let Some(old) = &old {
                 applied.digest.remove(key, old);
             }

@@ -31,6 +31,7 @@ pub mod merge;
 mod overlay;
 pub mod placement;
 mod query;
+mod read_cache;
 mod record;
 pub mod rename;
 mod reply;
@@ -70,6 +71,7 @@ pub use query::{
     version, version_at, version_modified, versions_from, visit_versions, was_set_back, webhook, webhooks,
     whole_through,
 };
+pub use read_cache::ReadCache;
 pub use record::{
     APPROVE_INCOMING, AccessKeyRecord, Acknowledged, Acl, Admission, Attributes, Body, Brake, BucketDocument,
     BucketRecord, Checksum, ChecksumAlgorithm, ChecksumKind, ChecksumType, ChunkRecord, ComparisonRecord,

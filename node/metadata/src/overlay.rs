@@ -127,4 +127,8 @@ impl View for Overlay<'_> {
         }
         Ok(())
     }
+
+    fn prefetch(&self, from: &[u8], to: &[u8], max: usize) -> Result<(), ViewError> {
+        self.base.prefetch(from, to, max)
+    }
 }

@@ -31,6 +31,12 @@ pub trait View {
         to: &[u8],
         visit: &mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>,
     ) -> Result<(), ViewError>;
+
+    /// Announces that the first `max` records of a range are about to be read many times. Only a
+    /// [`ReadCache`](crate::ReadCache) acts on it.
+    fn prefetch(&self, _from: &[u8], _to: &[u8], _max: usize) -> Result<(), ViewError> {
+        Ok(())
+    }
 }
 
 /// Rows in memory, for tests and simulations.

@@ -14,7 +14,7 @@ use crate::command::{BeginFolderRename, ContinueFolderRename, Execution, FileAct
 use crate::decide::object::check_attributes;
 use crate::decide::version::Slot;
 use crate::decide::{Decided, Refused};
-use crate::keys::{RENAME_INTENT, all};
+use crate::keys::{RENAME_INTENT, SITE_TABLE, VersionTable, all, versions_prefix};
 use crate::overlay::Overlay;
 use crate::query::{self, Found, ListQuery, each, get};
 use crate::record::{Attributes, BucketRecord};
@@ -177,6 +177,21 @@ fn advance(
     Ok(store(&intent, cx.rows))
 }
 
+/// Reads in a few scans what the renames of a page would look up key by key.
+fn prefetch_page(rename: &FolderRename, after: &[u8], view: &dyn View) -> Found<()> {
+    let name = after.get(rename.from.len()..).unwrap_or_default();
+    for table in [VersionTable::Current, VersionTable::Other] {
+        for folder in [&rename.from, &rename.to] {
+            let first = versions_prefix(table, rename.bucket, &[folder, name].concat());
+            let (_, end) = all(&versions_prefix(table, rename.bucket, folder));
+            // The range begins with the last key of the previous page, and a listing reads one key ahead.
+            view.prefetch(&first, &end, FOLDER_PAGE + 2)?;
+        }
+    }
+    let (first, end) = all(&[SITE_TABLE]);
+    Ok(view.prefetch(&first, &end, FOLDER_PAGE)?)
+}
+
 /// Renames the files of one page, and returns the position after it.
 fn rename_files(
     bucket: &BucketRecord,
@@ -188,6 +203,7 @@ fn rename_files(
     if page.files.len() > FOLDER_PAGE {
         return Err(Rejection::Malformed(MalformedCommand::TooManyVersions).into());
     }
+    prefetch_page(rename, &after, cx.rows)?;
     let actions: BTreeMap<Order, &FileAction> = page.files.iter().map(|(order, it)| (*order, it)).collect();
     let query = ListQuery { prefix: rename.from.clone(), after, max: FOLDER_PAGE, ..ListQuery::default() };
     let listed = query::list_objects(cx.rows, bucket.id, &query)?;

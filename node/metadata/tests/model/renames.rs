@@ -9,18 +9,18 @@ use mucura_metadata::rename::{
     FOLDER_PAGE, FORMAT_VERSION, FolderRename, Intent, Position, earlier_versions, intents,
 };
 use mucura_metadata::{
-    BeginFolderRename, Body, BucketChange, Command, ContinueFolderRename, CountFolders, FileAction, Garbage,
-    Links, ListQuery, Rejection, RenamePage, RenameVersion, Replaces, Reply, UploadQuery, VacatePath,
-    Versioning, all_trash, bucket, chunks_from, current_version, list_files, list_objects, list_uploads,
-    parts_of_upload, versions_from,
+    Batch, BeginFolderRename, Body, BucketChange, ClockReading, Command, ContinueFolderRename, CountFolders,
+    Envelope, FileAction, Garbage, Links, ListQuery, ReadCache, Rejection, RenamePage, RenameVersion,
+    Replaces, Reply, UploadQuery, VacatePath, Versioning, all_trash, bucket, chunks_from, current_version,
+    execute, list_files, list_objects, list_uploads, parts_of_upload, versions_from,
 };
-use mucura_types::{BucketId, WriteId};
+use mucura_types::{BucketId, Timestamp, WriteId};
 use proptest::prelude::*;
 use proptest::sample::Index;
 
 use crate::agreement::all_garbage;
 use crate::folder_records::{bucket_with, check_folders, count_all};
-use crate::rows::{Node, OWNER, Rows, change_bucket, delete, put};
+use crate::rows::{Counted, Node, OWNER, Rows, change_bucket, delete, put};
 use crate::usage::{self, NAMES, Site, check_counters, pick};
 
 const KEYS: [&str; 8] = ["a", "a/1", "a/b/", "a/b/1", "a/b/2", "a/c/1", "d/1", "d/b/1"];
@@ -272,6 +272,20 @@ fn a_thousand_keys_move_in_one_command_and_any_node_can_move_the_rest() {
         }
         check_folders(&before, &rows, bucket);
     }
+}
+
+#[test]
+fn a_page_reads_each_file_from_the_store_once() {
+    let (mut rows, bucket) = bucket_with((0..1000).map(|number| format!("old/{number:04}")));
+    count_all(&mut rows, bucket);
+    let commands = vec![Envelope::repeatable(begin(&rows, bucket, ["old/", "new/"], FOLDER_PAGE))];
+    let (batch, store) =
+        (Batch { clock: ClockReading::agreed(Timestamp(30)), commands }, Counted::new(&rows));
+
+    assert!(execute(&batch, &ReadCache::new(&store)).unwrap().replies[0].is_ok());
+
+    let cost = (store.read.get(), store.seeks.get());
+    assert!(cost.0 < 1100 && cost.1 < 50, "{cost:?} reads and scans");
 }
 
 #[test]

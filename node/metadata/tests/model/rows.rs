@@ -7,8 +7,8 @@ use std::ops::ControlFlow;
 use bytes::Bytes;
 use mucura_metadata::{
     Attributes, Batch, BucketChange, ChangeBucket, ClockReading, Command, CreateBucket, DeleteCondition,
-    DeleteObject, ETag, Envelope, InitSite, NewBucket, NodeRecord, OpenSession, PutObject, Rejection, Reply,
-    SiteSeed, Software, VersionId, View, ViewError, WriteCondition, Written, execute,
+    DeleteObject, ETag, Envelope, InitSite, NewBucket, NodeRecord, OpenSession, PutObject, ReadCache,
+    Rejection, Reply, SiteSeed, Software, VersionId, View, ViewError, WriteCondition, Written, execute,
 };
 use mucura_types::{Adler32, BucketId, NodeId, SessionId, SiteId, StoreId, Timestamp, UserId};
 
@@ -27,7 +27,7 @@ pub trait Node {
 impl Node for Rows {
     fn run(&mut self, wall: u64, commands: Vec<Envelope>) -> Vec<Result<Reply, Rejection>> {
         let batch = Batch { clock: ClockReading::agreed(Timestamp(wall)), commands };
-        let done = execute(&Batch::decode(&batch.encode()).unwrap(), self).unwrap();
+        let done = execute(&Batch::decode(&batch.encode()).unwrap(), &ReadCache::new(self)).unwrap();
         for (key, value) in done.writes {
             match value {
                 Some(value) => self.insert(key, value),
