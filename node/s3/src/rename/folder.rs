@@ -49,6 +49,18 @@ fn invalid(message: String) -> Failure {
     S3Error::with_message(ErrorCode::InvalidRequest, message).into()
 }
 
+/// Fails if a rename has left files under the old name.
+fn check_complete(left: u64) -> Result<(), Failure> {
+    if left == 0 {
+        return Ok(());
+    }
+    let message = format!(
+        "The folder was renamed, but at least {left} of its files kept the old name: they were changed or denied \
+         meanwhile, could not be copied, or their new names were taken."
+    );
+    Err(S3Error::with_message(ErrorCode::PathConflict, message).into())
+}
+
 impl FolderMove<'_> {
     /// Renames the folder. All keys are authorised first, so that a missing permission changes nothing.
     pub(crate) async fn perform(&self, outer: &Call<'_>) -> Result<(), Failure> {
@@ -59,8 +71,8 @@ impl FolderMove<'_> {
         let head = PlainHead::of(&outer.incoming.head);
         for _ in 0..ATTEMPTS_MAX {
             let id = self.grant_listing(outer).await?.record.id;
-            if outer.store().await_renames(id, [self.from, self.to]).await? {
-                return Ok(());
+            if let Some(left) = outer.store().await_renames(id, [self.from, self.to]).await? {
+                return check_complete(left);
             }
             let _permit = tree_permit(outer).await?;
             let call =
@@ -113,14 +125,7 @@ impl FolderMove<'_> {
         let (is_conditional, stamp) = (self.is_conditional, self.stamp);
         let begin = BeginFolderRename { rename, is_conditional, stamp, shares_follow, page: None };
         match call.store().rename_folder(begin, &Authority(call.shared)).await {
-            Ok(0) => Ok(()),
-            Ok(left) => {
-                let message = format!(
-                    "The folder was renamed, but {left} of its files kept the old name: they were changed or denied \
-                     meanwhile, could not be copied, or their new names were taken."
-                );
-                Err(S3Error::with_message(ErrorCode::PathConflict, message).into())
-            }
+            Ok(left) => check_complete(left),
             Err(StoreError::Rejected(Rejection::PreconditionFailed)) if stamp.is_none() => {
                 Err(destination_exists())
             }

@@ -241,11 +241,14 @@ async fn an_interrupted_folder_rename_completes_after_a_restart_with_the_permiss
     site.stop_node(0).await;
     site.start_node(0).await;
 
-    // This waits for the rename of the folder, which overlaps it.
+    // Each of these waits for the interrupted rename that overlaps it.
     let root = site.root();
-    root.move_to("/runs/b/", "/runs/e/").await.expect(201);
-    let expected = ["a/secret", "c/held", "c/plain", "e/held", "e/plain", "e/secret"];
-    wait_for("the rename is complete", async || root.keys("runs").await == expected).await;
+    let (repeated, other) =
+        tokio::join!(root.move_to("/runs/a/", "/runs/c/"), root.move_to("/runs/b/", "/runs/e/"));
+    // The status is 412 if the rename was over before the request arrived.
+    assert!([409, 412].contains(&repeated.status), "a file was left, but the response is {repeated:?}");
+    other.expect(201);
+    assert_eq!(root.keys("runs").await, ["a/secret", "c/held", "c/plain", "e/held", "e/plain", "e/secret"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

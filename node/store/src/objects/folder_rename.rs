@@ -7,7 +7,7 @@ use futures_util::future::{BoxFuture, try_join_all};
 use mucura_metadata::rename::{FOLDER_PAGE, FolderRename, Intent, Obstacle, Position, intent, intents};
 use mucura_metadata::{
     BeginFolderRename, ContinueFolderRename, FileAction, ListQuery, ListedObject, Origin, Rejection,
-    RenamePage, RenamedPage, VersionRecord, list_files,
+    RenamePage, RenamedPage, VersionRecord, list_files, list_objects,
 };
 use mucura_types::{BucketId, Timestamp};
 use tokio::time::{Instant, sleep};
@@ -74,17 +74,24 @@ struct Judged {
 }
 
 impl Store {
-    /// Waits until no running rename overlaps these two prefixes. Returns whether one had just these, as when a client
-    /// repeats its request.
-    pub async fn await_renames(&self, bucket: BucketId, [from, to]: [&str; 2]) -> Result<bool, StoreError> {
+    /// Waits until no running rename overlaps these two prefixes. If one had just these, as when a client repeats its
+    /// request, this returns how many keys have stayed under the old name.
+    pub async fn await_renames(
+        &self,
+        bucket: BucketId,
+        [from, to]: [&str; 2],
+    ) -> Result<Option<u64>, StoreError> {
         let (end, mut is_repeated) = (Instant::now() + OVERLAP_TIMEOUT, false);
         loop {
             let mut running =
                 self.metadata().read(move |view| intents(view, Some(bucket), usize::MAX)).await?;
             running.retain(|other| other.rename.overlaps([from.as_bytes(), to.as_bytes()]));
             is_repeated |= running.iter().any(|other| other.rename.from == from && other.rename.to == to);
+            if running.is_empty() && is_repeated {
+                return self.objects().count_left(bucket, from.to_owned().into()).await.map(Some);
+            }
             if running.is_empty() {
-                return Ok(is_repeated);
+                return Ok(None);
             }
             if Instant::now() >= end {
                 return Err(Rejection::RenameInProgress.into());
@@ -109,7 +116,7 @@ impl Store {
                 progress = match objects.continue_rename((rename.bucket, &rename.from), authority, true).await
                 {
                     Ok(Some(next)) => next,
-                    Ok(None) => return Ok(progress.left),
+                    Ok(None) => return objects.count_left(rename.bucket, rename.from.clone()).await,
                     Err(error) => {
                         let reason = format_args!(
                             "the rename was interrupted, and completes in the background: {error}"
@@ -141,6 +148,12 @@ impl Objects {
                 result => return result,
             }
         }
+    }
+
+    /// Counts up to a page of keys under the old name. Only the node that ends a rename learns its exact result.
+    async fn count_left(&self, bucket: BucketId, from: Bytes) -> Result<u64, StoreError> {
+        let query = ListQuery { prefix: from, max: FOLDER_PAGE, ..ListQuery::default() };
+        Ok(self.metadata.scan(move |view| list_objects(view, bucket, &query)).await?.objects.len() as u64)
     }
 
     /// Renames the next page. Returns `None` if the rename is over, or if it needs copies and `may_copy` is false.
