@@ -18,6 +18,7 @@ from harness.ctl import CtlFailed
 from harness.demo import Demo, binary
 from harness.errors import refused
 from harness.people import client_of
+from harness.raw import RawS3
 from harness.site import Keys, Site
 from harness.waiting import wait_for
 from harness.webhook import Receiver
@@ -87,6 +88,23 @@ def _read(demo: Demo, queue: str, *options: str) -> list[dict[str, Any]]:
 
 def _objects(records: list[dict[str, Any]]) -> list[dict[str, Any]]:
     return [record for record in records if record.get("Event") != "s3:TestEvent"]
+
+
+def test_a_rename_is_reported_as_a_copy_and_a_deletion(s3, site, demo, bucket, queue):
+    s3.put_object(Bucket=bucket, Key="old/a", Body=b"hello")
+    _tell(s3, bucket, _rule(_queue_arn(queue), ALL))
+
+    s3.rename_object(Bucket=bucket, Key="old/b", RenameSource="old/a")
+    moved = RawS3.of(site).request("MOVE", f"/{bucket}/old/", headers={"Destination": f"/{bucket}/new/"})
+
+    assert moved.status == 201
+    reported = [(record["eventName"], record["s3"]["object"]["key"]) for record in _objects(_read(demo, queue))]
+    assert sorted(reported) == [
+        ("ObjectCreated:Copy", "new/b"),
+        ("ObjectCreated:Copy", "old/b"),
+        ("ObjectRemoved:Delete", "old/a"),
+        ("ObjectRemoved:Delete", "old/b"),
+    ]
 
 
 def test_every_change_makes_a_record_as_s3_gives_it(s3: Any, site: Site, demo: Demo, bucket: str, queue: str) -> None:

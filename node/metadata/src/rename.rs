@@ -12,6 +12,7 @@ mod folder;
 mod history;
 mod keys;
 
+pub use bodies::renamed_without_data;
 pub(crate) use bodies::{
     BodyOwner, claim_body, index_trashed, index_version, unindex_trashed, unindex_version, versions_with_body,
 };

@@ -3,10 +3,10 @@
 //! The index lists renamed versions, and those that another site's removal has put into the trash, by the change that
 //! first stored their data.
 
-use std::ops::ControlFlow;
+use std::ops::{ControlFlow, RangeInclusive};
 
 use bytes::Bytes;
-use mucura_types::{BucketId, Order, PlantedBug, is_planted};
+use mucura_types::{BucketId, Order, PlantedBug, SiteId, is_planted};
 use serde::{Deserialize, Serialize};
 
 use super::{FORMAT_VERSION, keys};
@@ -24,6 +24,8 @@ use crate::view::View;
 
 /// Only concurrent renames of one file give it several owners, so few are read.
 const OWNERS_MAX: usize = 32;
+/// A found object is compared with this many renamed ones, from the beginning of its upload on.
+const LOST_OWNERS_MAX: usize = 10_000;
 
 /// Where a version with some data is.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -98,6 +100,40 @@ pub(crate) fn versions_with_body(
 ) -> Found<Vec<VersionPlace>> {
     let place = |owner| if let BodyOwner::Version(place) = owner { Some(place) } else { None };
     Ok(owners(view, bucket, body_of)?.into_iter().filter_map(place).collect())
+}
+
+/// The key of a version that this site had written and renamed before a rebuild, and whose data it now lacks.
+///
+/// Shards hold only the first name of an object. `lost` are the site's changes that may have stored the found data, and
+/// `has_same_data` compares a version with it.
+pub fn renamed_without_data(
+    view: &dyn View,
+    (bucket, site): (BucketId, SiteId),
+    lost: RangeInclusive<u64>,
+    has_same_data: impl Fn(&VersionRecord) -> bool,
+) -> Found<Option<Bytes>> {
+    if lost.is_empty() {
+        return Ok(None);
+    }
+    let first = keys::owners_of(bucket, Dot { site, sequence: *lost.start() });
+    let (_, end) = all(&keys::owners_of(bucket, Dot { site, sequence: *lost.end() }));
+    let mut owners: Vec<BodyOwner> = Vec::new();
+    each(view, (first, end), |_, value| {
+        owners.push(decode(value)?);
+        Ok(if owners.len() < LOST_OWNERS_MAX { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
+    })?;
+    for owner in owners {
+        if let BodyOwner::Version(VersionPlace { key, order }) = owner
+            && order.site == site
+            && lost.contains(&order.sequence)
+            && let Some(version) = query::version_at(view, bucket, &key, order)?
+            && version.body == Body::Elsewhere
+            && has_same_data(&version)
+        {
+            return Ok(Some(key));
+        }
+    }
+    Ok(None)
 }
 
 /// If the trash has this data and a renamed version needs it, hands it over. The two can arrive in either order.

@@ -19,6 +19,7 @@ mod quotas;
 mod rebuild;
 mod renamed_shares;
 mod renames;
+mod renames_with_features;
 mod routes;
 mod s3;
 mod self_service;

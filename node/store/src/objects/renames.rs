@@ -31,7 +31,7 @@ pub enum NameClash {
 impl NodeKeys {
     /// Wraps a data key for another object key. The active key of the site wraps it, so a rename never carries an old
     /// one past a running rewrap job.
-    pub(super) fn wrap_for(
+    pub(crate) fn wrap_for(
         &self,
         encryption: &Encryption,
         bucket: BucketId,

@@ -2,11 +2,13 @@
 //!
 //! The body is read once for its checksums, and stays where it is. The metadata decides on its place among the versions.
 
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use futures_util::StreamExt as _;
 use mucura_metadata::imports::{self, ImportState};
 use mucura_metadata::placement::is_live;
+use mucura_metadata::rename::renamed_without_data;
 use mucura_metadata::search::{Fate, Finding, date_above_recovered, versions_since};
 use mucura_metadata::{
     Attributes, ChunkRecord, ETag, EncryptionMethod, ExecuteError, NewCopy, NoteFindings, Origin,
@@ -76,10 +78,15 @@ fn obstacle_of_moved(
     })
 }
 
+/// The changes of this site that its metadata has lost, and that came after the beginning of an upload.
+fn lost_changes(view: &dyn View, note: &BodyNote) -> Result<RangeInclusive<u64>, ExecuteError> {
+    let recovery = recovery(view)?;
+    Ok(note.after.unwrap_or(0).max(recovery.last).saturating_add(1)..=recovery.through)
+}
+
 /// Whether a linked site or an import has sent a version that fits the note of a body whose checksum is not known.
 pub(super) fn was_sent_again(view: &dyn View, own: SiteId, label: &Label) -> Result<bool, ExecuteError> {
-    let (note, recovery) = (&label.note, recovery(view)?);
-    let lost = note.after.unwrap_or(0).max(recovery.last).saturating_add(1)..=recovery.through;
+    let (note, lost) = (&label.note, lost_changes(view, &label.note)?);
     let is_import = imports::progress(view, label.bucket)?.is_some();
     let fits = |(order, version): &(Order, VersionRecord)| {
         let (summary, was_lost) = (&version.summary, order.site == own && lost.contains(&order.sequence));
@@ -187,6 +194,7 @@ impl ShardFinder {
         let summary = self.summarise(plain, label, (size, attributes)).await?;
         let seal = note.salt.map(|salt| Seal { salt, stored: body.stored_bytes() });
         let attributes = self.with_active_key(attributes, label)?;
+        let (label, attributes) = self.under_present_name(label, attributes, (&summary, seal)).await?;
         let (bucket, key, begun) = (label.bucket, label.key.clone(), body.written);
         let written =
             self.metadata.scan(move |view| date_above_recovered(view, bucket, key.as_bytes(), begun)).await?;
@@ -221,6 +229,29 @@ impl ShardFinder {
         let stored = self.open_stored(body).await?;
         let stored = self.objects.copy_to_drives((body.stored_bytes(), &label), stored, None).await?;
         self.objects.commit(stored, &Origin::default(), |written| command(NewCopy::Drives(written))).await
+    }
+
+    /// Gives a body the name that a linked site knows it by, if the file was renamed and still waits for its data.
+    async fn under_present_name(
+        &self,
+        label: &Label,
+        mut attributes: Attributes,
+        (summary, seal): (&VersionSummary, Option<Seal>),
+    ) -> Result<(Label, Attributes), StoreError> {
+        let (found, own, data) = (label.clone(), self.metadata.site, (summary.size, summary.etag, seal));
+        let read = move |view: &dyn View| {
+            if was_sent_again(view, own, &found)? {
+                return Ok(None);
+            }
+            let has_same_data = |it: &VersionRecord| (it.summary.size, it.summary.etag, it.seal) == data;
+            renamed_without_data(view, (found.bucket, own), lost_changes(view, &found.note)?, has_same_data)
+        };
+        let Some(key) = self.metadata.scan(read).await? else { return Ok((label.clone(), attributes)) };
+        if let Some(encryption) = &mut attributes.encryption {
+            encryption.wrapped_key =
+                self.objects.keys.wrap_for(encryption, label.bucket, [label.key.as_bytes(), &key])?;
+        }
+        Ok((Label { key: String::from_utf8_lossy(&key).into_owned(), ..label.clone() }, attributes))
     }
 
     async fn summarise(
