@@ -134,7 +134,7 @@ def measure_replication(folder, count, size):
         print(f"Between the sites: {(loopback_bytes() - before) / count:.0f} bytes for each object")
 
 
-def measure_folder_records(folder):
+def measure_folder_records(folder, rounds):
     with demo_with_counted_bucket(folder) as (demo, pids, person):
         key = demo.ctl().json("key", "create", person.name)
         s3 = RawS3(demo.endpoints[0], Keys(key["access_key"], key["secret_key"]), demo.site().region)
@@ -146,7 +146,7 @@ def measure_folder_records(folder):
                 assert s3.put(bucket, f"2026/raw/{first}/{number}", bytes(4096)).status == 200
             return processor_s(pids) - before
 
-        firsts = range(0, ROUNDS * REQUESTS, REQUESTS)
+        firsts = range(0, rounds * REQUESTS, REQUESTS)
         low, median, high = statistics.quantiles(cost(person.bucket, it) / cost("plain", it) for it in firsts)
         print(f"PUT with folder records: {median:.3f} times the CPU time (quartiles {low:.3f}, {high:.3f})")
 
@@ -155,13 +155,14 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--objects", type=int, default=100_000, help="by default 100000")
     parser.add_argument("--size-kib", type=int, default=64, help="the size of an object; by default 64")
+    parser.add_argument("--rounds", type=int, default=ROUNDS, help=f"rounds of PUTs; by default {ROUNDS}")
     parser.add_argument("--only", choices=["rename", "replication", "records"], help="one measurement")
     arguments = parser.parse_args()
     shape = (arguments.objects, arguments.size_kib << 10)
     for name, measure, parameters in (
         ("rename", measure_rename, shape),
         ("replication", measure_replication, shape),
-        ("records", measure_folder_records, ()),
+        ("records", measure_folder_records, (arguments.rounds,)),
     ):
         if arguments.only in (None, name):
             with tempfile.TemporaryDirectory() as folder:

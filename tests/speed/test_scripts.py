@@ -38,7 +38,7 @@ def test_the_comparison_prints_a_table(peer, folder):
 
 @pytest.mark.full
 def test_the_measurement_of_renames_prints_its_figures():
-    figures = output_of("renames", "--objects=1200", "--size-kib=16")
+    figures = output_of("renames", "--objects=1200", "--size-kib=16", "--rounds=3")
     assert re.search(r"Shards: (\d+) before and \1 after.*bytes for each object.*quartiles", figures, re.S), (
         figures
     )
