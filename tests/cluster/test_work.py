@@ -60,7 +60,8 @@ def test_operators_see_every_work_and_can_begin_one(new_demo: Callable[..., Demo
 
     def completed() -> bool:
         works = _works(demo, "scrub").values()
-        return all(work["completed_ms"] and work["progress"]["done"] > 0 for work in works)
+        # The next regular pass may begin at once, and then counts the verified shards from 0.
+        return all(work["completed_ms"] and work["progress"]["total"] > 0 for work in works)
 
     begun = demo.ctl().json("work", "run", "scrub")
     assert begun["nodes"] == [1, 2, 3]
