@@ -72,7 +72,8 @@ pub(super) async fn keep_parent(call: &Call<'_>, path: &Path) {
         let bucket = parent.stat_folder(&call).await?;
         // A default retention would lock the marker.
         if bucket.record.lock.is_none() && parent.first_keys(&call, &bucket, 1).await?.objects.is_empty() {
-            marker(&call, &parent).perform().await?;
+            // With a customer's key, the empty folder could not be renamed without that key.
+            marker(&call, &parent).without_customer_key().perform().await?;
         }
         Ok::<(), Failure>(())
     };

@@ -8,16 +8,14 @@ use super::conditions::{Checked, Tested, failed};
 use super::resource::{Path, Resource};
 use crate::answer::Answer;
 use crate::errors::Failure;
-use crate::rename::copying::{ENCRYPTION, STORAGE_CLASS};
+use crate::rename::copying::asks_for_copy;
 use crate::rename::file::{Conditions, FileMove};
 use crate::rename::folder::FolderMove;
 use crate::request::call::Call;
 
 /// Whether the move can be a rename. One that asks for another storage class or encryption needs a copy.
 pub(super) async fn is_rename(call: &Call<'_>, from: &Path, to: &Path) -> Result<bool, Failure> {
-    let has_settings =
-        [STORAGE_CLASS, ENCRYPTION].iter().any(|name| call.facts.head.headers.contains_key(name));
-    Ok(from.bucket == to.bucket && !has_settings && call.fresh.can_rename().await?)
+    Ok(from.bucket == to.bucket && !asks_for_copy(call) && call.fresh.can_rename().await?)
 }
 
 pub(super) async fn rename(

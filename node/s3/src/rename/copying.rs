@@ -1,11 +1,12 @@
 //! The steps that copy an object to another name, and that delete the source of a move afterwards.
 
-use http::HeaderName;
+use http::{HeaderName, HeaderValue};
 use mucura_access::Intent;
-use mucura_metadata::VersionSummary;
 use mucura_metadata::merge::Dot;
+use mucura_metadata::{EncryptionMethod, VersionRecord, VersionSummary};
 use mucura_s3_wire::dav::encode_path;
 use mucura_s3_wire::request::OperationName;
+use mucura_s3_wire::{ErrorCode, S3Error};
 use mucura_store::ObjectInfo;
 use mucura_types::Order;
 
@@ -15,8 +16,20 @@ use crate::request::step::Step;
 
 const COPY_SOURCE: HeaderName = HeaderName::from_static("x-amz-copy-source");
 const SOURCE_IF_MATCH: HeaderName = HeaderName::from_static("x-amz-copy-source-if-match");
-pub(crate) const STORAGE_CLASS: HeaderName = HeaderName::from_static("x-amz-storage-class");
-pub(crate) const ENCRYPTION: HeaderName = HeaderName::from_static("x-amz-server-side-encryption");
+const STORAGE_CLASS: HeaderName = HeaderName::from_static("x-amz-storage-class");
+const ENCRYPTION: HeaderName = HeaderName::from_static("x-amz-server-side-encryption");
+/// Each header of a customer's key, and the one that gives the same for the source of a copy.
+const CUSTOMER_KEY: [(&str, &str); 3] = [
+    (
+        "x-amz-server-side-encryption-customer-algorithm",
+        "x-amz-copy-source-server-side-encryption-customer-algorithm",
+    ),
+    ("x-amz-server-side-encryption-customer-key", "x-amz-copy-source-server-side-encryption-customer-key"),
+    (
+        "x-amz-server-side-encryption-customer-key-md5",
+        "x-amz-copy-source-server-side-encryption-customer-key-md5",
+    ),
+];
 
 /// One object with its present and its new key.
 pub(crate) struct Item {
@@ -26,10 +39,37 @@ pub(crate) struct Item {
     order: Order,
     file: Dot,
     is_encrypted: bool,
+    has_customer_key: bool,
 }
 
 pub(crate) fn intent(is_move: bool, to: &str) -> Intent<'_> {
     if is_move { Intent::Move { to } } else { Intent::Plain }
+}
+
+/// Whether the request names a storage class or an encryption for the destination, which a rename cannot change.
+pub(crate) fn asks_for_copy(call: &Call<'_>) -> bool {
+    let headers = call.facts.head.headers;
+    headers.contains_key(STORAGE_CLASS) || headers.contains_key(ENCRYPTION) || brings_customer_key(call)
+}
+
+fn brings_customer_key(call: &Call<'_>) -> bool {
+    CUSTOMER_KEY.iter().any(|(name, _)| call.facts.head.headers.contains_key(*name))
+}
+
+fn has_customer_key(version: &VersionRecord) -> bool {
+    let encryption = version.attributes.encryption.as_ref();
+    encryption.is_some_and(|encryption| matches!(encryption.method, EncryptionMethod::SseC { .. }))
+}
+
+/// Fails if the version can be copied only with a customer's key, which a rename does not have.
+pub(super) fn refuse_customer_key(key: &str, version: &VersionRecord) -> Result<(), S3Error> {
+    if !has_customer_key(version) {
+        return Ok(());
+    }
+    let message = format!(
+        "{key} is encrypted with a customer's key. Send that key with a WebDAV MOVE, or copy the file with an S3 client."
+    );
+    Err(S3Error::with_message(ErrorCode::InvalidRequest, message))
 }
 
 impl Item {
@@ -43,10 +83,12 @@ impl Item {
             order: *order,
             file: record.file(*order),
             is_encrypted,
+            has_customer_key: has_customer_key(record),
         }
     }
 
     /// Unlike a plain CopyObject, this keeps the storage class and the encryption, and a move keeps the file's identity.
+    /// A customer's key in the request encrypts the copy, and decrypts a source that needs one.
     pub(crate) fn copy<'a>(&'a self, call: &'a Call<'a>, [from, to]: [&str; 2], is_move: bool) -> Step<'a> {
         let mut step = Step::new(call, OperationName::CopyObject, to, &self.to)
             .intending(intent(is_move, &self.to))
@@ -56,7 +98,14 @@ impl Item {
         if let Some(class) = &self.summary.storage_class {
             step = step.with(STORAGE_CLASS, class);
         }
-        if self.is_encrypted { step.with(ENCRYPTION, "AES256") } else { step }
+        for (name, of_source) in CUSTOMER_KEY {
+            if self.has_customer_key
+                && let Some(Ok(value)) = call.facts.head.headers.get(name).map(HeaderValue::to_str)
+            {
+                step = step.with(HeaderName::from_static(of_source), value);
+            }
+        }
+        if self.is_encrypted && !brings_customer_key(call) { step.with(ENCRYPTION, "AES256") } else { step }
     }
 
     /// Fails if the source was replaced while it was copied, as deleting it would lose that write.

@@ -11,7 +11,7 @@ use mucura_s3_wire::{ErrorCode, S3Error};
 use mucura_store::{ObjectInfo, StoreError};
 
 use super::check_destination;
-use super::copying::Item;
+use super::copying::{Item, refuse_customer_key};
 use super::requester::PlainHead;
 use crate::access::moves::GrantedMove;
 use crate::answer::quoted;
@@ -155,6 +155,7 @@ impl FileMove<'_> {
         granted: &GrantedMove,
         replaces: Replaces,
     ) -> Result<(), Failure> {
+        refuse_customer_key(self.from, &granted.source.record)?;
         let item = Item::new(self.from.to_owned(), self.to.to_owned(), &granted.source);
         let copy = item.copy(call, [self.bucket; 2], true);
         let copy = match &granted.replaced {

@@ -3,13 +3,13 @@
 use bytes::Bytes;
 use mucura_access::Intent;
 use mucura_access::policy::Action;
-use mucura_metadata::rename::{FOLDER_PAGE, FolderRename, Obstacle};
+use mucura_metadata::rename::{FOLDER_PAGE, FolderRename};
 use mucura_metadata::{BeginFolderRename, ListQuery, Rejection};
 use mucura_s3_wire::request::{OBJECT_PART_LEN_MAX, check_new_key};
 use mucura_s3_wire::{ErrorCode, S3Error};
 use mucura_store::{FolderFile, NameClash, StoreError, Verdict};
-use mucura_types::Timestamp;
 
+use super::copying::refuse_customer_key;
 use super::requester::{Authority, PlainHead, StoredRequester};
 use super::{check_destination, destination_exists};
 use crate::access::grant::Granted;
@@ -168,11 +168,7 @@ impl FolderMove<'_> {
             Verdict::Denied => return Err(ErrorCode::AccessDenied.into()),
             Verdict::Copy => {}
         }
-        if Obstacle::of(record, Timestamp(u64::MAX)) == Some(Obstacle::CustomerKey) {
-            return Err(invalid(format!(
-                "{key} is encrypted with a customer's key. Copy it with an S3 client."
-            )));
-        }
+        refuse_customer_key(key, record)?;
         survey.copies += 1;
         survey.copied_bytes = survey.copied_bytes.saturating_add(record.summary.size);
         if survey.copies > TREE_OBJECTS_MAX || survey.copied_bytes > OBJECT_PART_LEN_MAX {

@@ -77,6 +77,15 @@ impl<'a> Step<'a> {
         self
     }
 
+    /// Drops the customer's key that the step has inherited.
+    #[must_use]
+    pub(crate) fn without_customer_key(mut self) -> Self {
+        for name in ["algorithm", "key", "key-md5"] {
+            self.headers.remove(format!("x-amz-server-side-encryption-customer-{name}"));
+        }
+        self
+    }
+
     /// Adds the condition that no object has the key, unless it may be overwritten.
     #[must_use]
     pub(crate) fn overwriting(self, may_overwrite: bool) -> Self {

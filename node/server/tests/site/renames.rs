@@ -11,6 +11,18 @@ fn rename(client: &Client, from: &str, to: &str) -> Request {
     client.s3("PUT", &format!("/user-alice/{to}?renameObject")).header("x-amz-rename-source", from)
 }
 
+/// Adds a customer's key that consists of this byte.
+fn with_key(byte: u8, request: Request) -> Request {
+    let mut hasher = BodyHasher::new(BodyPlan::default());
+    hasher.update(&[byte; 32]);
+    let [key, md5] =
+        [&[byte; 32][..], &hasher.finish().md5.unwrap()].map(|bytes| BASE64_STANDARD.encode(bytes));
+    request
+        .header("x-amz-server-side-encryption-customer-algorithm", "AES256")
+        .header("x-amz-server-side-encryption-customer-key", &key)
+        .header("x-amz-server-side-encryption-customer-key-md5", &md5)
+}
+
 async fn header_of(client: &Client, path: &str, name: &str) -> String {
     client.s3("HEAD", path).await.expect(200).header(name).to_owned()
 }
@@ -144,25 +156,44 @@ async fn a_rename_evades_no_deny_on_either_name() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_file_with_a_customers_key_is_not_damaged_by_a_rename_without_the_key() {
+async fn a_file_with_a_customers_key_moves_only_with_that_key() {
     let site = Site::start().await;
     let client = User::invite(&site, "alice").await.client;
-    let mut hasher = BodyHasher::new(BodyPlan::default());
-    hasher.update(&[7; 32]);
-    let [key, md5] = [&[7; 32][..], &hasher.finish().md5.unwrap()].map(|bytes| BASE64_STANDARD.encode(bytes));
-    let with_key = |method| {
-        let request = client.s3(method, "/user-alice/in/file");
-        request
-            .header("x-amz-server-side-encryption-customer-algorithm", "AES256")
-            .header("x-amz-server-side-encryption-customer-key", &key)
-            .header("x-amz-server-side-encryption-customer-key-md5", &md5)
-    };
-    with_key("PUT").body("private").await.expect(200);
+    with_key(7, client.s3("PUT", "/user-alice/in/file")).body("private").await.expect(200);
+    let id = client.property("/user-alice/in/file", "oc:id").await;
+    let move_folder = || client.move_to("/user-alice/in/", "/user-alice/out/");
 
-    rename(&client, "in/file", "out").await.expect(400);
-    client.move_to("/user-alice/in/", "/user-alice/out/").await.expect_error(400, "InvalidRequest");
+    for without_key in [rename(&client, "in/file", "out"), move_folder()] {
+        assert!(without_key.await.expect(400).text().contains("in/file is encrypted with a customer"));
+    }
+    with_key(8, move_folder()).await.expect_error(400, "InvalidRequest");
+    assert_eq!(client.keys("user-alice").await, ["in/file"]);
 
-    assert_eq!(with_key("GET").await.expect(200).bytes(), b"private");
+    with_key(7, move_folder()).await.expect(201);
+    with_key(7, client.move_to("/user-alice/out/file", "/user-alice/moved")).await.expect(201);
+    client.move_to("/user-alice/out/", "/user-alice/emptied/").await.expect(201);
+
+    assert_eq!(client.keys("user-alice").await, ["emptied/", "moved"]);
+    assert_eq!(client.property("/user-alice/moved", "oc:id").await, id);
+    client.s3("GET", "/user-alice/moved").await.expect(400);
+    assert_eq!(with_key(7, client.s3("GET", "/user-alice/moved")).await.expect(200).bytes(), b"private");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_move_with_a_customers_key_encrypts_the_destination() {
+    let site = Site::start().await;
+    let root = site.root();
+    root.create_bucket("runs").await;
+    root.put("/runs/in/plain", "1").await;
+    let upload = root.s3("PUT", "/runs/in/site-key").header("x-amz-server-side-encryption", "AES256");
+    upload.body("1").await.expect(200);
+
+    with_key(7, root.move_to("/runs/in/", "/runs/out/")).await.expect(201);
+
+    for path in ["/runs/out/plain", "/runs/out/site-key"] {
+        root.s3("GET", path).await.expect(400);
+        assert_eq!(with_key(7, root.s3("GET", path)).await.expect(200).bytes(), b"1");
+    }
 }
 
 async fn create_locked_bucket(client: &Client) {
