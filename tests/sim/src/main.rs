@@ -29,6 +29,7 @@ mod page;
 mod planted;
 mod recovery;
 mod register;
+mod rename_steps;
 mod renames;
 mod report;
 mod requests;

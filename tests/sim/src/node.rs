@@ -20,6 +20,7 @@ use crate::answer::AllowAll;
 use crate::backends::SimBackends;
 use crate::choices::Choices;
 use crate::monitor::Monitor;
+use crate::rename_steps::ReachedSteps;
 use crate::shape::{Pace, Shape};
 use crate::shared_state::SharedState;
 use crate::socket::Plug;
@@ -81,6 +82,7 @@ pub(crate) struct Machine {
     /// The name and the addresses by which the site knows the machine's node.
     pub(crate) record: KnownNode,
     pub(crate) backends: Option<SimBackends>,
+    pub(crate) rename_steps: ReachedSteps,
     /// Changes the configuration of the node at each start.
     pub(crate) configure: Option<Arc<dyn Fn(&mut MemberConfig) + Send + Sync>>,
 }
@@ -147,6 +149,7 @@ impl Machine {
             added,
             record,
             backends: None,
+            rename_steps: ReachedSteps::default(),
             configure: None,
         }
     }
@@ -186,7 +189,7 @@ impl Machine {
         if let Some(backends) = &self.backends {
             member.store.use_backends(backends.for_node(self.number));
         }
-        member.store.resume_renames(Arc::new(AllowAll(None)));
+        member.store.resume_renames(Arc::new(AllowAll::for_takeovers(self.rename_steps.clone())));
         Ok(member)
     }
 

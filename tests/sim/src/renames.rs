@@ -43,6 +43,11 @@ pub(crate) struct Renamer {
     may_split: bool,
 }
 
+/// A third of the runs with one site have renames.
+pub(crate) fn has_renames(seed: u64) -> bool {
+    Choices::new(seed, "renames").below(3) == 0
+}
+
 fn in_bucket(ask: Ask) -> Ask {
     Ask::In(BUCKET, Box::new(ask))
 }

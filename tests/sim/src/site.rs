@@ -17,6 +17,7 @@ use crate::history::History;
 use crate::monitor::Monitor;
 use crate::moves::Moves;
 use crate::node::{CERTIFICATE_LIFE, MESH_PORT, Machine, Place, SITE, name, node_id, record};
+use crate::renames::has_renames;
 use crate::scenario::Outcome;
 use crate::shape::Shape;
 use crate::shared_state::SharedState;
@@ -53,7 +54,7 @@ pub(crate) fn simulate(seed: u64, has_moves: bool, trace: &Trace, coverage: &Cov
     let choices = Choices::new(seed, "damage");
     let mut world = World { sim, machines, shared, history: history.clone(), choices, snapshot: None };
     let disturbed = backends.map_or(Ok(()), |backends| world.disturb_moves(&backends));
-    match disturbed.and_then(|()| world.live(&plan)) {
+    match disturbed.and_then(|()| world.live(&plan, has_renames(seed))) {
         Ok(()) => world.inspect(std::iter::once(0..shape.nodes)),
         Err(error) => history.wrong(error),
     }

@@ -16,7 +16,7 @@ use crate::client::Client;
 use crate::console::{Console, LOOK};
 use crate::moves::Moves;
 use crate::node::{drive_dir, node_id};
-use crate::renames::Renamer;
+use crate::renames::{Renamer, has_renames};
 use crate::requests::{Ask, Reply};
 use crate::shape::Shape;
 use crate::shared_state::Order;
@@ -104,9 +104,9 @@ impl Workload {
         Ok(())
     }
 
-    /// A third of the runs have renames, and folder records in the bucket of the other clients.
+    /// The runs with renames also have folder records in the bucket of the other clients.
     async fn renamer(&self) -> Result<Option<Renamer>, String> {
-        if Choices::new(self.seed, "renames").below(3) > 0 {
+        if !has_renames(self.seed) {
             return Ok(None);
         }
         self.console.ask(0, Ask::Rename(RenameAsk::OpenFolders)).await?;

@@ -4,6 +4,7 @@ mod drives;
 mod inflict;
 mod links;
 mod moves;
+mod renames;
 
 use std::ops::Range;
 use std::sync::Arc;

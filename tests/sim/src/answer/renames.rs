@@ -1,5 +1,6 @@
 //! Carries out renames, and stands in for the front end that authorises their pages.
 
+use std::sync::Mutex;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -15,6 +16,7 @@ use tokio::time::{Instant, sleep};
 
 use super::{Handler, refused};
 use crate::client::LIMIT;
+use crate::rename_steps::{ReachedSteps, RenameStep};
 use crate::requests::{Failure, Reply, failure_of};
 
 /// How long the move of one file takes in a rename with several steps, so that faults fall between them.
@@ -35,8 +37,28 @@ pub(crate) struct Files {
     pub(crate) is_renaming: bool,
 }
 
-/// Allows every rename. With a store, it moves the files one by one, as the front end does with those that it copies.
-pub(crate) struct AllowAll(pub(crate) Option<Store>);
+/// Allows every rename, and reports its steps.
+pub(crate) struct AllowAll {
+    mode: Mode,
+    steps: ReachedSteps,
+}
+
+enum Mode {
+    /// Renames all files of a page in one command, which is this step.
+    Rename(RenameStep),
+    /// Moves the files one by one, as the front end does with those that it copies.
+    Copy {
+        store: Store,
+        /// The last key of the folder, once it has been listed.
+        last_key: Mutex<Option<String>>,
+    },
+}
+
+impl AllowAll {
+    pub(crate) fn for_takeovers(steps: ReachedSteps) -> Self {
+        Self { mode: Mode::Rename(RenameStep::Takeover), steps }
+    }
+}
 
 impl RenameAuthority for AllowAll {
     fn judge<'a>(
@@ -44,7 +66,20 @@ impl RenameAuthority for AllowAll {
         _: &'a FolderRename,
         files: &'a [FolderFile],
     ) -> BoxFuture<'a, Result<(Vec<Verdict>, Origin), StoreError>> {
-        let verdict = if self.0.is_some() { Verdict::Copy } else { Verdict::Rename };
+        let verdict = match &self.mode {
+            Mode::Rename(step) => {
+                self.steps.insert(*step);
+                Verdict::Rename
+            }
+            Mode::Copy { last_key, .. } => {
+                if let Some(last) = files.last()
+                    && last_key.lock().unwrap().replace(last.key.clone()).is_none()
+                {
+                    self.steps.insert(RenameStep::Intent);
+                }
+                Verdict::Copy
+            }
+        };
         Box::pin(async move { Ok((vec![verdict; files.len()], Origin::default())) })
     }
 
@@ -55,9 +90,13 @@ impl RenameAuthority for AllowAll {
     ) -> BoxFuture<'a, Result<(), StoreError>> {
         Box::pin(async move {
             // The data of the file has not arrived from the other site yet, so the file stays.
-            let Some(store) = &self.0 else { return Ok(()) };
+            let Mode::Copy { store, last_key } = &self.mode else { return Ok(()) };
             sleep(COPY_TIME).await;
-            rename_file(store, rename.bucket, file, rename.new_key(file.key.as_bytes())).await
+            self.steps.insert(RenameStep::Copy);
+            rename_file(store, rename.bucket, file, rename.new_key(file.key.as_bytes())).await?;
+            let is_last = last_key.lock().unwrap().as_ref() == Some(&file.key);
+            self.steps.insert(if is_last { RenameStep::LastPage } else { RenameStep::Page });
+            Ok(())
         })
     }
 }
@@ -94,10 +133,12 @@ impl Handler {
     pub(super) async fn rename(&self, ask: RenameAsk) -> Result<Reply, Failure> {
         let fresh = self.fresh().await?;
         let (store, bucket) = (&self.store, self.bucket(&fresh).await?);
+        let steps = self.machine.rename_steps.clone();
         let done = match ask {
             RenameAsk::File { from, to } => {
                 let found = fresh.object(bucket, &from, None).await.map_err(failure_of)?;
                 let info = found.ok_or_else(|| Failure::Refused("the file has another name".to_owned()))?;
+                steps.insert(RenameStep::File);
                 rename_file(store, bucket, &FolderFile { key: from, info }, to.into()).await
             }
             RenameAsk::Folder { from, to, in_steps } => {
@@ -110,7 +151,11 @@ impl Handler {
                     shares_follow: true,
                     page: None,
                 };
-                store.rename_folder(begin, &AllowAll(in_steps.then(|| store.clone()))).await.map(drop)
+                let mode = match in_steps {
+                    true => Mode::Copy { store: store.clone(), last_key: Mutex::default() },
+                    false => Mode::Rename(RenameStep::WholeFolder),
+                };
+                store.rename_folder(begin, &AllowAll { mode, steps }).await.map(drop)
             }
             RenameAsk::OpenFolders => store.open_folders(bucket, self.deadline).await,
             RenameAsk::List => {

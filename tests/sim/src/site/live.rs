@@ -16,7 +16,7 @@ const WHOLE: Duration = Duration::from_secs(60);
 impl World<'_> {
     /// Waits until the clients work, lets the faults of the plan happen one after another, and then runs
     /// until the clients have ended.
-    pub(super) fn live(&mut self, plan: &Plan) -> Result<(), String> {
+    pub(super) fn live(&mut self, plan: &Plan, has_renames: bool) -> Result<(), String> {
         self.await_clients()?;
         // By then there are objects and locks that a wrong clock could end.
         self.pass(WEATHER_AFTER)?;
@@ -49,6 +49,9 @@ impl World<'_> {
         self.pass(Duration::from_secs(1))?;
         if let Some(weather) = weather {
             self.end(weather);
+        }
+        if has_renames {
+            self.disturb_renames()?;
         }
         self.shared.heal();
         while !self.step()? {}
