@@ -1,4 +1,4 @@
-//! What a rename costs another site. `sites.rs` has the random histories.
+//! What a rename costs another site. `convergence.rs` has the random histories.
 
 use bytes::Bytes;
 use mucura_metadata::rename::FORMAT_VERSION;
