@@ -165,8 +165,10 @@ async fn wrong_bytes(fault: &Injection<'_>) -> anyhow::Result<()> {
     wait_until("the objects have all of their shards", PATIENCE, are_complete).await?;
     fault.wait_until_healthy().await?;
     let mut originals = Vec::new();
-    for (_, shard) in
-        shards::of_site(fault.site).filter(|(_, shard)| shard.position == 0 && keys.contains(&&*shard.key))
+    // A node reads its own parity in place of the first data shards, so the last one is forged. The others must stay
+    // intact: a node that has read a forged shard takes the restored one for corrupt, and rebuilds it.
+    for (_, shard) in shards::of_site(fault.site)
+        .filter(|(_, shard)| shard.position + 1 == shard.data_shards && keys.contains(&&*shard.key))
     {
         let right = shard.stored.read().context("read a shard")?;
         overwrite(&shard.stored, &shards::forged(&right).context("a shard has an unknown format")?)?;

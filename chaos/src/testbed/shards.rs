@@ -15,7 +15,7 @@ pub(crate) struct ShardFile {
     /// The key of the object when it was written.
     pub(crate) key: String,
     pub(crate) parity_shards: u8,
-    data_shards: u8,
+    pub(crate) data_shards: u8,
     pub(crate) position: u8,
     chunk: Vec<u8>,
 }
