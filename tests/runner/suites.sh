@@ -212,6 +212,7 @@ suite_clients() { pytest_folder clients "$@"; }
 suite_cluster() { pytest_folder cluster "$@"; }
 suite_compat() { pytest_folder compat "$@"; }
 suite_console() { pytest_folder console "$@"; }
+suite_desk() { pytest_folder desk "$@"; }
 suite_operate() { pytest_folder operate "$@"; }
 suite_power_cut() { pytest_folder power_cut "$@"; }
 suite_speed() { pytest_folder speed "$@"; }

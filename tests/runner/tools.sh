@@ -10,13 +10,21 @@ PYTHON=$(realpath -m "$VENV")/bin/python
 OTHER_STORES=${XDG_CACHE_HOME:-$HOME/.cache}/mucura/other-stores
 # Debian's rclone is too old for the recipe that synchronises a folder. All other tests use Debian's.
 RECENT_RCLONE=${XDG_CACHE_HOME:-$HOME/.cache}/mucura/rclone
+# The current Nextcloud desktop client. tests/harness/sync_client.py looks for it here.
+SYNC_CLIENT=${XDG_CACHE_HOME:-$HOME/.cache}/mucura/sync-client
+# The client's package does not depend on all the Qt modules that its windows use.
+SYNC_CLIENT_PACKAGES=(nextcloud-desktop nextcloud-desktop-cmd qt6-qpa-plugins qt6-svg-plugins
+    qml6-module-qtquick-effects qml6-module-qtquick-dialogs)
 
 # Programs or files, each with the Debian package that has it.
 DEFAULT_TIER_PROGRAMS=(git:git rclone:rclone curl:curl node:nodejs npm:npm chromium:chromium
-    chromium-headless-shell:chromium-headless-shell)
+    chromium-headless-shell:chromium-headless-shell nextcloudcmd:nextcloud-desktop-cmd)
 FULL_TIER_PROGRAMS=(
     # Clients.
     fusermount3:fuse3 s3fs:s3fs restic:restic davix-get:davix jq:jq aria2c:aria2
+    litmus:litmus cadaver:cadaver /usr/sbin/mount.davfs:davfs2
+    # The screen of the graphical sync client, and the tools that operate and read it.
+    Xvfb:xvfb xdotool:xdotool import:imagemagick tesseract:tesseract-ocr
     # The tools of the grid.
     voms-proxy-fake:voms-clients grid-proxy-init:globus-proxy-utils xrootd:xrootd-server
     gfal-copy:gfal2-util-scripts /usr/lib/python3/dist-packages/gfal2_util:python3-gfal2-util
@@ -58,7 +66,10 @@ install_packages() {
         [[ " ${DEFAULT_TIER[*]} " == *" $suite "* ]] ||
             programs=("${DEFAULT_TIER_PROGRAMS[@]}" "${FULL_TIER_PROGRAMS[@]}")
     done
-    ((${#programs[@]} == ${#DEFAULT_TIER_PROGRAMS[@]})) || install_other_stores
+    if ((${#programs[@]} > ${#DEFAULT_TIER_PROGRAMS[@]})); then
+        install_other_stores
+        install_sync_client
+    fi
     for program in "${programs[@]}"; do
         command -v "${program%:*}" >/dev/null || [[ $program == /* && -e ${program%:*} ]] ||
             missing+=("${program#*:}")
@@ -78,6 +89,43 @@ install_other_stores() {
             minio-server minio-client garage
     [[ -x $RECENT_RCLONE/bin/rclone ]] ||
         micromamba create --yes --quiet --prefix "$RECENT_RCLONE" --override-channels --channel conda-forge rclone
+}
+
+# Unpacks the Nextcloud client of Debian unstable and all its libraries into the user's cache. apt runs with its own
+# sources and state, so the machine's packages do not change. Remove the folder to get a newer version.
+install_sync_client() {
+    [[ ! -e $SYNC_CLIENT/installed ]] || return 0
+    local state=$SYNC_CLIENT/apt mirror package
+    [[ -n $(debian_mirror) ]] || apt-get update >/dev/null
+    mirror=$(debian_mirror)
+    if [[ -z $mirror ]]; then
+        echo "not installing the current Nextcloud client: the sources of apt name no Debian mirror"
+        return
+    fi
+    echo "installing the Nextcloud client of Debian unstable into $SYNC_CLIENT"
+    rm -rf "$SYNC_CLIENT"
+    mkdir -p "$state"/{lists,archives}/partial
+    touch "$state/status"
+    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror unstable main" >"$state/sources.list"
+    cat >"$state/apt.conf" <<END
+Dir::State "$state";
+Dir::State::status "$state/status";
+Dir::Cache "$state";
+Dir::Etc::SourceList "$state/sources.list";
+Dir::Etc::SourceParts "/dev/null";
+// This directive removes the hooks that would update the machine's own caches.
+#clear APT::Update;
+END
+    apt-get --config-file "$state/apt.conf" update --error-on=any >/dev/null
+    apt-get --config-file "$state/apt.conf" install --yes --download-only --no-install-recommends \
+        "${SYNC_CLIENT_PACKAGES[@]}" >/dev/null
+    for package in "$state"/archives/*.deb; do dpkg --extract "$package" "$SYNC_CLIENT"; done
+    dpkg --field "$state"/archives/nextcloud-desktop_*.deb Version >"$SYNC_CLIENT/installed"
+    rm -rf "$state"
+}
+
+debian_mirror() {
+    apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p
 }
 
 can_make_venv() {
