@@ -69,7 +69,8 @@ export function Connect(): ReactNode {
           {tab === "mount" && (
             <>
               <Copy label={t("Mount the space as a folder on Linux")} text={recipes.mount(bucket)} />
-              <Copy label={t("Unmount it")} text={recipes.UNMOUNT} />
+              <Copy label={t("Errors")} text={recipes.checkUploads(bucket)} />
+              <Copy label={t("Unmount it")} text={recipes.unmount(bucket)} />
               <p>
                 {t(
                   "A file is uploaded a few seconds after it is closed. There are no locks: if two computers change one file, the last upload wins.",
