@@ -15,7 +15,8 @@ pytestmark = pytest.mark.full
 def commands_with_a_new_key(person, tab):
     page = person.page
     page.goto(f"{person.console}/account/connect?for={tab}")
-    perform(page, "Create a key", {"Name of the computer": "server"})
+    servers = page.get_by_role("region", name="Servers and S3 clients")
+    perform(servers, "Create a key", {"Name of the computer": "server"})
     expect(page.locator(".recipe")).not_to_contain_text(re.compile("SECRET_KEY|BUCKET"))
     return page.locator(".recipe code").all_inner_texts()
 

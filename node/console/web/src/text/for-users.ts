@@ -2,17 +2,23 @@
 
 export const forUsers = {
   "(optional)": ["(facultatif)", "（可选）"],
-  "1. Give the computer its own key": ["1. Donnez à l’ordinateur sa propre clé", "1. 为该计算机创建专用密钥"],
-  "2. Run these commands on it": ["2. Exécutez-y ces commandes", "2. 在该计算机上运行以下命令"],
   "3 to 63 lower-case letters, digits and hyphens": [
     "3 à 63 minuscules, chiffres et tirets",
     "3 到 63 个小写字母、数字或连字符",
+  ],
+  "A browser page opens. Sign in there, and approve the computer.": [
+    "Une page s’ouvre dans le navigateur. Connectez-vous et autorisez l’ordinateur.",
+    "在随后打开的浏览器页面中登录，并授权该计算机。",
   ],
   "A copy of the version of {time} becomes the current file. The present one stays among the versions, or goes to “Deleted files”.":
     [
       "Une copie de la version du {time} devient le fichier courant. Le fichier actuel reste parmi les versions, ou passe dans « Fichiers supprimés ».",
       "{time} 的版本将被复制为当前文件。现有文件会保留在版本中，或移入“已删除的文件”。",
     ],
+  "A copy of your files that stays up to date, and that you can use offline. It works with the Nextcloud clients.": [
+    "Une copie de vos fichiers qui reste à jour et s’utilise aussi hors ligne. Elle fonctionne avec les clients Nextcloud.",
+    "在本机保存一份自动更新的文件副本，离线时也能使用。可与 Nextcloud 客户端配合使用。",
+  ],
   "A file is uploaded a few seconds after it is closed. There are no locks: if two computers change one file, the last upload wins.":
     [
       "Un fichier est envoyé quelques secondes après sa fermeture. Il n’y a pas de verrous : si deux ordinateurs modifient un fichier, le dernier envoi l’emporte.",
@@ -68,12 +74,21 @@ export const forUsers = {
   "Audit log": ["Journal d’audit", "审计日志"],
   Auditor: ["Auditeur", "审计员"],
   Automatic: ["Automatique", "自动"],
+  "Back in the client, choose the local folder.": [
+    "De retour dans le client, choisissez le dossier local.",
+    "返回客户端，选择本地文件夹。",
+  ],
   "Back to the list": ["Retour à la liste", "返回列表"],
   "Background jobs": ["Tâches de fond", "后台任务"],
   Bucket: ["Bucket", "存储桶"],
   "Bucket of {name}": ["Bucket de {name}", "{name} 的存储桶"],
   "Bucket policy": ["Politique du bucket", "存储桶策略"],
   Buckets: ["Buckets", "存储桶"],
+  "By default, File Explorer needs HTTPS and downloads files of at most 50 MB. For larger files, use the synchronised folder.":
+    [
+      "Par défaut, l’Explorateur de fichiers exige HTTPS et ne télécharge que les fichiers de 50 Mo au plus. Au-delà, utilisez le dossier synchronisé.",
+      "默认情况下，文件资源管理器要求使用 HTTPS，且只能下载不超过 50 MB 的文件。更大的文件请使用同步文件夹。",
+    ],
   "Can edit": ["Peut modifier", "可编辑"],
   "Can read": ["Peut lire", "可读取"],
   "Can send files": ["Peut envoyer des fichiers", "可发送文件"],
@@ -130,6 +145,14 @@ export const forUsers = {
   "Drop files or folders here": ["Déposez des fichiers ou des dossiers ici", "将文件或文件夹拖到此处"],
   Ends: ["Expire", "到期"],
   "Ends after": ["Expire après", "有效期"],
+  "Enter the access key as the user name, and the secret key as the password.": [
+    "Saisissez la clé d’accès comme nom d’utilisateur, et la clé secrète comme mot de passe.",
+    "用户名填写访问密钥，密码填写私有密钥。",
+  ],
+  "Enter the address in the location bar of your file manager, or mount it with davfs2.": [
+    "Saisissez l’adresse dans la barre d’emplacement de votre gestionnaire de fichiers, ou montez-la avec davfs2.",
+    "在文件管理器的地址栏中输入地址，或使用 davfs2 挂载。",
+  ],
   Errors: ["Erreurs", "错误"],
   "Every change then keeps the earlier version, which counts towards the quota.": [
     "Chaque modification conserve alors la version précédente, qui compte dans le quota.",
@@ -142,6 +165,10 @@ export const forUsers = {
   Everything: ["Tout", "全部"],
   "Explain access": ["Expliquer un accès", "权限分析"],
   File: ["Fichier", "文件"],
+  "File locks apply only at this site, expire, and do not stop S3 clients.": [
+    "Les verrous de fichiers ne valent que sur ce site, expirent et ne bloquent pas les clients S3.",
+    "文件锁仅在本站点有效，会过期，且不限制 S3 客户端。",
+  ],
   Files: ["Fichiers", "文件"],
   "Files that exist already": ["Fichiers qui existent déjà", "已存在的文件"],
   "Files that were deleted before that are removed for good.": [
@@ -157,6 +184,7 @@ export const forUsers = {
     "Par exemple analyse/2026. Il est créé s’il n’existe pas.",
     "例如 analysis/2026。不存在时会自动创建。",
   ],
+  "Give the computer its own key.": ["Donnez à l’ordinateur sa propre clé.", "为该计算机创建专用密钥。"],
   "Grid endpoint": ["Point d’accès de la grille", "网格端点"],
   Group: ["Groupe", "组"],
   "Group {name}": ["Groupe {name}", "组 {name}"],
@@ -168,6 +196,27 @@ export const forUsers = {
   "If the computer is lost, you can then delete just that key.": [
     "Si l’ordinateur est perdu, il suffira de supprimer cette clé.",
     "如果计算机丢失，只需删除这一个密钥。",
+  ],
+  "If the quota is full, the command fails and says so. Never add --resync to it, even if rclone asks for that: it overwrites files. Repeat the commands of the first time instead.":
+    [
+      "Si le quota est atteint, la commande échoue et l’indique. N’y ajoutez jamais --resync, même si rclone le demande : cette option écrase des fichiers. Relancez plutôt les commandes de la première fois.",
+      "配额用尽时，命令会失败并给出提示。即使 rclone 提示，也不要为该命令添加 --resync，否则会覆盖文件。请改为重新运行首次同步的命令。",
+    ],
+  "In File Explorer, right-click “This PC”, choose “Map network drive”, and enter this address.": [
+    "Dans l’Explorateur de fichiers, faites un clic droit sur « Ce PC », choisissez « Connecter un lecteur réseau » et saisissez cette adresse.",
+    "在文件资源管理器中右键单击“此电脑”，选择“映射网络驱动器”，然后输入以下地址。",
+  ],
+  "In the Finder, choose “Go”, then “Connect to Server”, and enter this address.": [
+    "Dans le Finder, choisissez « Aller », puis « Se connecter au serveur », et saisissez cette adresse.",
+    "在访达中依次选择“前往”和“连接服务器”，然后输入以下地址。",
+  ],
+  "Install the Nextcloud desktop client for {system}, from nextcloud.com.": [
+    "Installez le client de bureau Nextcloud pour {system}, depuis nextcloud.com.",
+    "从 nextcloud.com 下载并安装 {system} 版 Nextcloud 桌面客户端。",
+  ],
+  "Install the Nextcloud desktop client. In Debian and Ubuntu, its package is nextcloud-desktop.": [
+    "Installez le client de bureau Nextcloud. Sous Debian et Ubuntu, son paquet est nextcloud-desktop.",
+    "安装 Nextcloud 桌面客户端。在 Debian 和 Ubuntu 中，软件包名为 nextcloud-desktop。",
   ],
   "It is not known which of the files exist already.": [
     "On ne sait pas lesquels des fichiers existent déjà.",
@@ -208,6 +257,7 @@ export const forUsers = {
   "Move {name}": ["Déplacer {name}", "移动 {name}"],
   Name: ["Nom", "名称"],
   "Name of the computer": ["Nom de l’ordinateur", "计算机名称"],
+  "Network drive": ["Lecteur réseau", "网络驱动器"],
   Never: ["Jamais", "从不"],
   "New drop box": ["Nouvelle boîte de dépôt", "新建收件箱"],
   "New folder": ["Nouveau dossier", "新建文件夹"],
@@ -229,6 +279,10 @@ export const forUsers = {
   None: ["Aucun", "无"],
   "Not found": ["Introuvable", "未找到"],
   "Not known here": ["Inconnu ici", "本站点无法得知"],
+  "Not tested on {system}. The tests replay the requests of its file manager and of Office.": [
+    "Non testé sous {system}. Les tests rejouent les requêtes de son gestionnaire de fichiers et d’Office.",
+    "未在 {system} 上测试。测试中重放了其文件管理器和 Office 的请求。",
+  ],
   "Old versions": ["Anciennes versions", "旧版本"],
   "Old versions and unfinished uploads count towards a quota. The trash does not.": [
     "Les anciennes versions et les envois inachevés comptent dans le quota, mais pas la corbeille.",
@@ -254,17 +308,67 @@ export const forUsers = {
     "Restauré. Ces partages et liens avaient pris fin avec la suppression :",
     "已恢复。以下共享和链接在删除时已终止：",
   ],
+  "Server address": ["Adresse du serveur", "服务器地址"],
+  "Servers and S3 clients": ["Serveurs et clients S3", "服务器和 S3 客户端"],
+  "Set up rclone 1.66 or later, once": [
+    "Configurer rclone 1.66 ou plus récent, une seule fois",
+    "配置 rclone 1.66 或更高版本（只需一次）",
+  ],
   "Share again": ["Partager de nouveau", "重新共享"],
   "Shared again": ["De nouveau partagé", "已重新共享"],
+  "Show errors, and files that are not uploaded yet": [
+    "Afficher les erreurs et les fichiers en attente d’envoi",
+    "显示错误和尚未上传的文件",
+  ],
   "Some of this could not be read.": ["Une partie de ces données n’a pas pu être lue.", "部分内容无法读取。"],
+  "Start it, choose to log in, and enter this address.": [
+    "Lancez-le, choisissez de vous connecter et saisissez cette adresse.",
+    "启动客户端，选择登录，然后输入以下地址。",
+  ],
+  "Synchronised folder": ["Dossier synchronisé", "同步文件夹"],
+  "Tested on Linux with the graphical client and nextcloudcmd.": [
+    "Testé sous Linux avec le client graphique et nextcloudcmd.",
+    "已在 Linux 上使用图形客户端和 nextcloudcmd 测试。",
+  ],
+  "Tested with davfs2 and cadaver, not with a file manager.": [
+    "Testé avec davfs2 et cadaver, pas avec un gestionnaire de fichiers.",
+    "已使用 davfs2 和 cadaver 测试，未使用文件管理器测试。",
+  ],
+  "Tested with the Linux clients only, not on {system}.": [
+    "Testé seulement avec les clients Linux, pas sous {system}.",
+    "仅使用 Linux 客户端测试过，未在 {system} 上测试。",
+  ],
+  "The computer gets a key with its name. To disconnect it, delete that key under “Access keys”.": [
+    "L’ordinateur reçoit une clé à son nom. Pour le déconnecter, supprimez cette clé dans « Clés d’accès ».",
+    "该计算机会获得一个以其名称命名的密钥。如需断开连接，请在“访问密钥”中删除该密钥。",
+  ],
   "The destination is shared. These people will get access:": [
     "La destination est partagée. Ces personnes y auront accès :",
     "目标位置已共享。以下人员将获得访问权限：",
   ],
+  "The folder and the drive both show your personal space, with shares and group spaces under “Shared”.": [
+    "Le dossier et le lecteur montrent tous deux votre espace personnel, avec les partages et les espaces de groupe dans « Shared ».",
+    "同步文件夹和网络驱动器都显示您的个人空间，共享内容和组空间位于“Shared”下。",
+  ],
   "These shares and links will end:": ["Ces partages et liens prendront fin :", "以下共享和链接将终止："],
+  "Use the same site on all computers. After a conflict, both files are kept. Deletions reach the other side, however many there are. Files that a run deletes or replaces go to ~/sync-backup on the computer, and to “Deleted files” on the site.":
+    [
+      "Utilisez le même site sur tous les ordinateurs. En cas de conflit, les deux fichiers sont conservés. Les suppressions sont répercutées de l’autre côté, quel que soit leur nombre. Les fichiers supprimés ou remplacés vont dans ~/sync-backup sur l’ordinateur, et dans « Fichiers supprimés » sur le site.",
+      "请让所有计算机使用同一站点。发生冲突时两个文件都会保留。无论删除多少文件，都会同步到另一端。同步时被删除或替换的文件，在计算机上会移至 ~/sync-backup，在站点上会移至“已删除的文件”。",
+    ],
+  "WebDAV address": ["Adresse WebDAV", "WebDAV 地址"],
   "Within a space, shares, links and versions move along. For another space, the files are copied.": [
     "Dans un même espace, les partages, les liens et les versions suivent. Vers un autre espace, les fichiers sont copiés.",
     "在同一空间内移动时，共享、链接和版本会随之移动。移到其他空间时，文件会被复制。",
+  ],
+  "Writing to the mount succeeds even if the quota is full. The file then stays on the computer, so check the uploads.":
+    [
+      "L’écriture dans le dossier monté réussit même si le quota est atteint. Le fichier reste alors sur l’ordinateur : vérifiez donc les envois.",
+      "即使配额已用尽，写入挂载目录仍会成功，但文件只会留在本机，因此请检查上传情况。",
+    ],
+  "Your files stay on the site, and you open them over the network with WebDAV.": [
+    "Vos fichiers restent sur le site, et vous les ouvrez par le réseau avec WebDAV.",
+    "文件保留在站点上，通过 WebDAV 联网打开。",
   ],
   "as {name}": ["sous le nom {name}", "原名 {name}"],
   "opened {done, number} of {total, number} times": [
@@ -335,7 +439,6 @@ export const forUsers = {
   "Select {name}": ["Sélectionner {name}", "选择 {name}"],
   "Send files": ["Envoyer des fichiers", "发送文件"],
   "Set the trash period": ["Régler la durée de la corbeille", "设置回收站保留期"],
-  "Set up rclone, once": ["Configurer rclone, une seule fois", "配置 rclone（只需一次）"],
   Settings: ["Paramètres", "设置"],
   Share: ["Partager", "共享"],
   "Share folder": ["Partager le dossier", "共享文件夹"],
@@ -453,11 +556,6 @@ export const forUsers = {
     "此内容已过时，读取于 {time}。",
   ],
   "This needs a personal account.": ["Il faut un compte personnel pour cela.", "此功能需要个人账户。"],
-  "This needs rclone 1.66 or later. Keep versions in the space, and use the same site on all computers. After a conflict, both files are kept.":
-    [
-      "Il faut rclone 1.66 ou plus récent. Conservez les versions dans l’espace, et utilisez le même site sur tous les ordinateurs. En cas de conflit, les deux fichiers sont conservés.",
-      "需要 rclone 1.66 或更高版本。请在空间中保留版本，并让所有计算机使用同一站点。发生冲突时两个文件都会保留。",
-    ],
   "The access rules do not let you restore {count, plural, one {# other file} other {# other files}}.": [
     "Les règles d’accès ne vous permettent pas de restaurer {count, plural, one {# autre fichier} other {# autres fichiers}}.",
     "访问规则不允许您恢复另外 {count, number} 个文件。",

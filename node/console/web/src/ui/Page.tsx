@@ -120,10 +120,10 @@ export function useFilter(): <T>(items: T[], text: (item: T) => string) => T[] {
   return (items, text) => items.filter((item) => text(item).toLowerCase().includes(wanted));
 }
 
-/** The tab that the parameter names, or else the first. */
-export function useTab<K extends string>(parameter: string, tabs: Record<K, string>): [K, ReactNode] {
+/** The tab that the parameter names, or else `initial`, or else the first. */
+export function useTab<K extends string>(parameter: string, tabs: Record<K, string>, initial?: K): [K, ReactNode] {
   const [names, wanted] = [Object.keys(tabs) as K[], useParameter(parameter)];
-  const current = names.find((name) => name === wanted) ?? (names[0] as K);
+  const current = names.find((name) => name === wanted) ?? initial ?? (names[0] as K);
   const links = (
     <div className="tabs">
       {names.map((name) => (
