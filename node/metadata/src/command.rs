@@ -19,6 +19,7 @@ mod renames;
 mod replication;
 mod sessions;
 mod site;
+mod sync;
 #[cfg(test)]
 mod tests;
 mod topology;
@@ -49,6 +50,7 @@ pub use renames::*;
 pub use replication::*;
 pub use sessions::*;
 pub use site::*;
+pub use sync::*;
 pub use topology::*;
 pub use uploads::*;
 pub use usage::*;
@@ -79,6 +81,7 @@ domains! {
         Placement(PlacementCommand),
         Import(ImportCommand),
         Rename(RenameCommand),
+        Sync(SyncCommand),
     }
 }
 

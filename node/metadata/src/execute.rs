@@ -144,6 +144,10 @@ fn update_folders(
         Command::Rename(RenameCommand::BeginFolderRename(_) | RenameCommand::ContinueFolderRename(_)) => {
             Ok(())
         }
+        Command::Replication(ReplicationCommand::TakeChangesV2(take)) => {
+            folders::account_for(stamps, before, after)?;
+            folders::events::apply(&take.0.0, stamps, before, after)
+        }
         _ => folders::account_for(stamps, before, after),
     }
 }

@@ -9,8 +9,10 @@
 //! `docs/formats/renames.md` describes the records.
 
 mod count;
+pub(crate) mod events;
 mod ids;
 mod record;
+mod subfolders;
 mod update;
 
 pub(crate) use count::count_next;
@@ -19,4 +21,5 @@ pub use ids::{EMPTY_FOLDER_MS, expired_folders};
 pub(crate) use ids::{forget_expired, move_ids, remove_empty};
 pub(crate) use record::FolderCount;
 pub use record::{DEPTH_MAX, Folder, FolderId, FolderRecord, folder, folders_of};
+pub use subfolders::{subfolders, visible_folder};
 pub(crate) use update::account_for;

@@ -15,6 +15,7 @@ use crate::query::{self, Found, get};
 use crate::record::{CounterRecord, RebuildRecord, TrashedVersion};
 use crate::reply::Rejection;
 use crate::site_clock::Stamps;
+use crate::sync::renew_fingerprint;
 use crate::usage::{Amount, CEILINGS_FORMAT_VERSION, Holder};
 use crate::view::View;
 
@@ -86,7 +87,7 @@ pub(crate) fn start(cause: HoldCause, stamps: &Stamps, rows: &Overlay<'_>) -> Fo
     (hold.since, hold.last_session) = (hold.since.max(stamps.timestamp()), SessionId(counters.session));
     hold.causes.insert(cause);
     rows.put(HOLD, &hold);
-    Ok(())
+    renew_fingerprint(stamps, rows)
 }
 
 /// Ends the hold that an operator has seen, and with it a rebuilt site's search.

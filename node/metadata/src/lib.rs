@@ -38,6 +38,7 @@ mod reply;
 mod reply_type;
 pub mod search;
 mod site_clock;
+pub mod sync;
 pub mod usage;
 mod view;
 
@@ -66,10 +67,10 @@ pub use query::{
     node_labels, nodes, notification_rules, overlong_feeds, page, part, parts_of_upload, parts_within,
     paused_works, peers, places, progress, queue, queues, rebuild, recallable_versions, recovery,
     refusal_of_write, removed_nodes, replaced_versions, replication_document, return_reports, scope, session,
-    sessions, settings, shared_keys, shared_with, shortened, site, site_clock, table, tables, target_users,
-    trashed, trashed_at, unended_rebuild, upload, uploads_of_site, user, user_by_key, user_by_name, users,
-    version, version_at, version_modified, versions_from, visit_versions, was_set_back, webhook, webhooks,
-    whole_through,
+    sessions, settings, shared_keys, shared_with, shortened, site, site_clock, site_name, table, tables,
+    target_users, trashed, trashed_at, unended_rebuild, upload, uploads_of_site, user, user_by_key,
+    user_by_name, users, version, version_at, version_modified, versions_from, visit_versions, was_set_back,
+    webhook, webhooks, whole_through,
 };
 pub use read_cache::ReadCache;
 pub use record::{

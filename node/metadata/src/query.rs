@@ -55,11 +55,11 @@ pub(crate) use recovery::{gap_around, number_gaps, unknown_change};
 pub use recovery::{is_incomplete, last_start, recovery, was_set_back};
 pub use replication::{
     acknowledged, changes_after, is_invited, lost_sites, missing_bodies, missing_body, overlong_feeds, page,
-    peers, scope, shared_with, shortened, version_at, whole_through,
+    peers, scope, shared_with, shortened, site_name, version_at, whole_through,
 };
 pub(crate) use replication::{
     bucket_scopes, changes_through, conflicts_of, early_removals_covered, has_peers, invitations,
-    places_between, site_name,
+    places_between,
 };
 pub(crate) use sharing::conflicts_beside;
 pub use sharing::{

@@ -17,7 +17,7 @@ pub(crate) use bodies::{
     BodyOwner, claim_body, index_trashed, index_version, unindex_trashed, unindex_version, versions_with_body,
 };
 pub use file::Obstacle;
-pub(crate) use file::{rename_file, vacate};
+pub(crate) use file::{renamable_bucket, rename_file, rewrapped, vacate};
 pub use folder::{FOLDER_PAGE, FolderRename, Intent, Position, intent, intents};
 pub(crate) use folder::{begin, continue_folder};
 pub use history::earlier_versions;

@@ -295,6 +295,8 @@ pub enum Rejection {
     NotRenamable,
     #[error("another rename of this folder, or of one above or below it, is still running")]
     RenameInProgress,
+    #[error("the bucket or the user holds too many WebDAV locks")]
+    TooManyLocks,
 }
 
 /// How a command contradicts itself.

@@ -42,7 +42,8 @@ use mucura_types::{PlantedBug, SiteId, is_planted};
 use self::check::Writer;
 use crate::batch::Envelope;
 use crate::command::{
-    AccountCommand, AccountStep, BucketCommand, Command, ObjectCommand, RenameCommand, UploadCommand,
+    AccountCommand, AccountStep, BucketCommand, Command, ObjectCommand, RenameCommand, SyncCommand,
+    UploadCommand,
 };
 use crate::decide::Decided;
 use crate::overlay::Overlay;
@@ -70,6 +71,15 @@ pub(crate) fn account_for(
         Command::Object(ObjectCommand::PutObject(put)) => (put.bucket, Writer::Client(envelope.origin.user)),
         Command::Rename(RenameCommand::PutMovedObject(moved)) => {
             (moved.put.bucket, Writer::Client(envelope.origin.user))
+        }
+        Command::Sync(SyncCommand::PutLocally(local)) => {
+            (local.put.bucket, Writer::Client(envelope.origin.user))
+        }
+        // Within a bucket, the parts have been counted already.
+        Command::Sync(SyncCommand::CompleteChunks(chunks))
+            if chunks.upload.bucket != chunks.complete.bucket =>
+        {
+            (chunks.complete.bucket, Writer::Client(envelope.origin.user))
         }
         Command::Object(ObjectCommand::RestoreVersion(restore)) => (restore.bucket, Writer::Restore),
         Command::Object(ObjectCommand::RestoreOver(restore)) => (restore.bucket, Writer::Restore),

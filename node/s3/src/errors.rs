@@ -257,6 +257,9 @@ fn rejected(rejection: &Rejection) -> S3Error {
         Rejection::NotRenamable | Rejection::RenameInProgress => {
             S3Error::with_message(ErrorCode::OperationAborted, format!("The rename failed: {rejection}."))
         }
+        Rejection::TooManyLocks => {
+            S3Error::with_message(ErrorCode::InvalidRequest, format!("The lock was refused: {rejection}."))
+        }
         Rejection::TooManyBuckets => ErrorCode::TooManyBuckets.into(),
         Rejection::NoSuchKey => ErrorCode::NoSuchKey.into(),
         Rejection::NoSuchVersion => ErrorCode::NoSuchVersion.into(),

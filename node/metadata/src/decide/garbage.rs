@@ -143,7 +143,8 @@ fn forget_bucket(bucket: BucketId, stamps: &mut Stamps, rows: &Overlay<'_>) -> R
         .into_iter()
         .chain(others)
         .chain(imports::prefixes_of(bucket))
-        .chain(rename::prefixes_of(bucket));
+        .chain(rename::prefixes_of(bucket))
+        .chain(crate::sync::prefixes_of(bucket));
     for prefix in prefixes.chain(keys::exchange_of(Scope::Bucket(bucket))) {
         let (first, end) = keys::all(&prefix);
         let mut found = Vec::new();

@@ -24,6 +24,7 @@ use crate::record::{
 use crate::reply::{MalformedCommand, Rejection};
 use crate::search::{self, Fate};
 use crate::site_clock::Stamps;
+use crate::sync::conflicts::queue_losers;
 use crate::view::View;
 use crate::{query, rename};
 
@@ -174,6 +175,8 @@ struct Merger<'a> {
     emptied: BTreeSet<Bytes>,
     /// The keys that lose the data of a version, by an overwrite or by a deletion that names the version.
     overwritten: BTreeSet<Bytes>,
+    /// The keys that had a version, and get another.
+    contested: BTreeSet<Bytes>,
     /// Whether the log holds the lineages of the sent versions. Otherwise every node must ignore them.
     has_lineages: bool,
 }
@@ -197,8 +200,19 @@ impl<'a> Merger<'a> {
             }
         }
         let taken = taken_so_far(&record, noted.clone(), stamps);
-        let (sum, conflicts, emptied, overwritten) = <_>::default();
-        Ok(Self { bucket, taken, record, noted, sum, conflicts, emptied, overwritten, has_lineages: false })
+        let (sum, conflicts, emptied, overwritten, contested) = <_>::default();
+        Ok(Self {
+            bucket,
+            taken,
+            record,
+            noted,
+            sum,
+            conflicts,
+            emptied,
+            overwritten,
+            contested,
+            has_lineages: false,
+        })
     }
 
     fn take(
@@ -326,6 +340,7 @@ impl<'a> Merger<'a> {
             }
             (None, Some(mut after)) => {
                 self.sum.versions += 1;
+                self.contested.extend(slot.newest().map(|_| key.clone()));
                 let renamed = after.lineage.renamed.as_ref().map(|renamed| renamed.body_of);
                 self.sum.bytes += if renamed.is_some() { 0 } else { after.summary.size };
                 if after.body == Body::Elsewhere {
@@ -437,6 +452,7 @@ impl<'a> Merger<'a> {
         self.record.brake.count(emptied, deletions_max, stamps.timestamp())?;
         exchange::add(from, self.sum, self.conflicts, rows)?;
         self.store_early_removals(scope, rows);
+        queue_losers(self.bucket.id, self.contested.iter(), stamps, rows)?;
         rows.put(keys::scope(scope), &self.record);
         changes::forget(stamps.site(), rows);
         Ok(())

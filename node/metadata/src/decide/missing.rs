@@ -17,6 +17,7 @@ use crate::query;
 use crate::record::{Body, GarbageClass, MissingBody, MissingSum, PartRecord, VersionPlace};
 use crate::reply::{MalformedCommand, Rejection};
 use crate::site_clock::Stamps;
+use crate::sync::renew_fingerprint;
 
 /// Notes that the bytes of a version are to be fetched.
 pub(super) fn note(
@@ -122,6 +123,10 @@ pub(crate) fn give_up(
         && (is_home || is_gone)
     {
         return Err(refusal.into());
+    }
+    if !missing.is_given_up || is_gone {
+        // A sync client may have read the data from the other site, and hold the last copy.
+        renew_fingerprint(stamps, rows)?;
     }
     let is_from_lost_site =
         is_home && query::lost_sites(rows)?.contains_key(&order.site) && !sites.contains(&order.site);

@@ -18,6 +18,7 @@ use crate::record::{
 use crate::reply::{MalformedCommand, Rejection};
 use crate::reply_type::Completion;
 use crate::site_clock::Stamps;
+use crate::sync::renew_fingerprint;
 use crate::view::View;
 
 /// The most authorities that a peer may have, and the most nodes that are noted of it.
@@ -118,6 +119,7 @@ pub(crate) fn close(site: SiteId, end: LinkEnd, stamps: &mut Stamps, rows: &Over
     let mut lost = query::lost_sites(rows)?;
     if end == LinkEnd::Lost {
         lost.insert(site, false);
+        renew_fingerprint(stamps, rows)?;
         if rows.format_version() >= 2 {
             let in_sync = Some(query::exchange(rows, site)?.in_step).filter(|at| *at != Timestamp::default());
             losses::note(site, Loss::ChangesAfter(in_sync), stamps, rows)?;

@@ -101,11 +101,23 @@ pub(crate) fn complete(
     let Some(upload) = query::upload(rows, complete.bucket, &complete.key, complete.upload)? else {
         return repeated(complete, rows);
     };
-    let (size, adler32) = check_parts(complete, rows)?;
+    let sums = check_parts(complete, rows)?;
     let bucket = writable_bucket(complete.bucket, complete.condition != WriteCondition::default(), rows)?;
-    let slot = Slot::open(&bucket, &complete.key, rows)?;
+    rows.delete(keys::upload(complete.bucket, &complete.key, complete.upload));
+    assemble(&bucket, complete, (upload, sums), stamps, rows)
+}
+
+/// Makes a version of the checked parts of an upload whose record was removed.
+pub(crate) fn assemble(
+    bucket: &BucketRecord,
+    complete: &CompleteUpload,
+    (upload, (size, adler32)): (UploadRecord, (u64, Adler32)),
+    stamps: &mut Stamps,
+    rows: &Overlay<'_>,
+) -> Decided<CompletedUpload> {
+    let slot = Slot::open(bucket, &complete.key, rows)?;
     slot.check_write(&complete.condition)?;
-    let lock = lock_of(&bucket, upload.attributes.lock, stamps.timestamp())?;
+    let lock = lock_of(bucket, upload.attributes.lock, stamps.timestamp())?;
 
     discard_unchosen(complete, stamps, rows)?;
     let null = slot.make_room(stamps, rows)?;
@@ -132,7 +144,6 @@ pub(crate) fn complete(
         lineage: slot.inherited(rows),
     };
     slot.put(order, &version, ObjectAction::CompleteUpload, Vec::new(), rows);
-    rows.delete(keys::upload(complete.bucket, &complete.key, complete.upload));
     let completed = CompletedRecord {
         bucket: complete.bucket,
         key: complete.key.clone(),
@@ -148,7 +159,7 @@ pub(crate) fn complete(
 }
 
 /// Checks that the parts that a Complete lists are there, and gives the size and the sum of the object.
-fn check_parts(complete: &CompleteUpload, rows: &Overlay<'_>) -> Result<(u64, Adler32), Refused> {
+pub(crate) fn check_parts(complete: &CompleteUpload, rows: &Overlay<'_>) -> Result<(u64, Adler32), Refused> {
     if complete.parts.is_empty() || !complete.parts.is_sorted_by(|a, b| a.0 < b.0) {
         return Err(Rejection::InvalidPartOrder.into());
     }

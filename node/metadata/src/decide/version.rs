@@ -26,6 +26,7 @@ use crate::record::{
 };
 use crate::reply::Rejection;
 use crate::site_clock::Stamps;
+use crate::sync::conflicts;
 use crate::{rename, search, usage};
 
 /// A key of a bucket with its newest version.
@@ -82,7 +83,7 @@ impl<'a> Slot<'a> {
         self.newest.as_ref()
     }
 
-    pub(super) fn check_write(&self, condition: &WriteCondition) -> Result<(), Rejection> {
+    pub(crate) fn check_write(&self, condition: &WriteCondition) -> Result<(), Rejection> {
         let current = self.current().map(|version| version.summary.etag);
         if is_planted(PlantedBug::LostUpdate) && condition.if_match.is_some() && current.is_some() {
             return self.check_write(&WriteCondition { if_match: None, ..condition.clone() });
@@ -152,7 +153,9 @@ impl<'a> Slot<'a> {
             replaced.truncate(1);
         }
         for (order, version) in replaced {
-            self.remove((order, &version), stamps, rows)?;
+            if version.summary.null || !conflicts::is_queued(self.object.bucket.id, order, rows)? {
+                self.remove((order, &version), stamps, rows)?;
+            }
         }
         if self.newest().is_some_and(|(_, newest)| !newest.is_replaceable()) {
             self.retire_newest(rows)?;

@@ -15,7 +15,6 @@ use crate::codec::decode;
 use crate::keys::{FOLDER, after};
 use crate::overlay::Overlay;
 use crate::query::{Found, each, get};
-use crate::rename::FolderRename;
 use crate::reply_type::Completion;
 use crate::site_clock::Stamps;
 use crate::view::View;
@@ -29,19 +28,20 @@ const STEP: usize = 2000;
 /// Gives the next folders under the new name the ids that they had under the old one. Returns the last path that was
 /// looked at, unless there are no more.
 pub(crate) fn move_ids(
-    rename: &FolderRename,
+    bucket: BucketId,
+    [from, to]: [&[u8]; 2],
     last: &[u8],
     stamps: &mut Stamps,
     rows: &Overlay<'_>,
 ) -> Found<Option<Bytes>> {
-    if !has_folders(rows, rename.bucket)? {
+    if !has_folders(rows, bucket)? {
         return Ok(None);
     }
-    let page = folders_of(rows, rename.bucket, (&rename.from, last), (STEP, |_| true))?;
-    let mut update = Update::new(rename.bucket, stamps, rows);
+    let page = folders_of(rows, bucket, (from, last), (STEP, |_| true))?;
+    let mut update = Update::new(bucket, stamps, rows);
     for (path, old) in &page {
-        let new_path = rename.new_key(path);
-        let has_moved = old.keys == 0 || rows.get(&key_of(rename.bucket, &new_path))?.is_some();
+        let new_path = [to, path.get(from.len()..).unwrap_or_default()].concat();
+        let has_moved = old.keys == 0 || rows.get(&key_of(bucket, &new_path))?.is_some();
         if has_moved && depth_of(&new_path) <= DEPTH_MAX.into() {
             for above in ancestors(&new_path) {
                 update.touch(above, old.changed)?;

@@ -159,7 +159,7 @@ pub fn lost_sites(view: &dyn View) -> Found<BTreeMap<SiteId, bool>> {
 }
 
 /// The name of a site, or its number if it is not known.
-pub(crate) fn site_name(view: &dyn View, site: SiteId) -> Found<String> {
+pub fn site_name(view: &dyn View, site: SiteId) -> Found<String> {
     let peer: Option<PeerRecord> = get(view, &keys::peer(site))?;
     Ok(peer.map_or_else(|| site.to_string(), |peer| peer.name))
 }

@@ -15,6 +15,10 @@ use crate::placement::{
 use crate::rename::{BodyOwner, Intent};
 use crate::search::{Finding, FindingCounts, LastRemoval, ReachedPeer};
 use crate::site_clock::SiteClock;
+use crate::sync::StateLost;
+use crate::sync::chunked::ChunkedUpload;
+use crate::sync::conflicts::Loser;
+use crate::sync::locks::DavLock;
 use crate::usage::{BucketUsage, PeriodUsage, SmallParts, TrashAge, UploadUsage, Usage};
 
 /// Implements [`Record`] for each type, and tests all its versions against the recorded bytes.
@@ -46,11 +50,13 @@ records! {
     BucketRecord, "bucket": [Version::current(1)];
     BucketUsage, "bucket usage": [Version::current(1)];
     ChangeRecord, "change": [Version::current(1), Version::extended(11)];
+    ChunkedUpload, "chunked upload": [Version::current(1)];
     ChunkRecord, "chunk": [Version::current(1)];
     ClassTarget, "storage class": [Version::current(1)];
     CompletedRecord, "completed upload": [Version::current(1)];
     CopyNote, "copy note": [Version::current(1)];
     CounterRecord, "counters": [Version::current(1)];
+    DavLock, "WebDAV lock": [Version::current(1)];
     DirectoryChange, "directory change": [Version::current(1)];
     DriveRecord, "drive": [Version::current(1)];
     Event, "event": [Version::current(1)];
@@ -72,6 +78,7 @@ records! {
     Invitation, "invitation": [Version::current(1)];
     LastDirectoryChange, "last directory change": [Version::current(1)];
     LastRemoval, "last removal": [Version::current(1)];
+    Loser, "loser": [Version::current(1)];
     LossRecord, "loss": [Version::current(1)];
     LostSites, "lost sites": [Version::current(1)];
     LostVersion, "lost version": [Version::current(1), Version::extended(11)];
@@ -109,6 +116,7 @@ records! {
     SiteClock, "clock": [Version::current(1)];
     SiteRecord, "site": [Version::current(1)];
     SmallParts, "small parts": [Version::current(1)];
+    StateLost, "state lost": [Version::current(1)];
     TargetUsers, "target users": [Version::current(1)];
     TrashAge, "trash age": [Version::current(1)];
     TrashedVersion, "trashed version": [Version::current(1), Version::extended(11)];

@@ -18,6 +18,7 @@ use crate::record::{
 use crate::reply::Rejection;
 use crate::reply_type::{Completion, StoredVersion};
 use crate::site_clock::Stamps;
+use crate::sync::conflicts;
 use crate::{folders, query, search};
 
 /// A record that would pass this size with the name of its history does without, to stay under 32 KiB.
@@ -74,7 +75,7 @@ pub(crate) fn rename_file(rename: &RenameVersion, cx: &mut Execution<'_>) -> Dec
 }
 
 /// Finds the bucket of a rename. As with a deletion, changes that another site is about to send back could undo it.
-pub(super) fn renamable_bucket(
+pub(crate) fn renamable_bucket(
     id: mucura_types::BucketId,
     is_conditional: bool,
     rows: &Overlay<'_>,
@@ -98,7 +99,7 @@ impl FileRename<'_> {
     pub(super) fn apply(&self, cx: &mut Execution<'_>) -> Decided<StoredVersion> {
         let (stamps, rows) = (&mut *cx.stamps, cx.rows);
         let old = self.source.current().ok_or(Rejection::NoSuchKey)?;
-        let mut new = self.rewrapped(old, stamps)?;
+        let mut new = rewrapped(old, self.destination.key(), self.wrapped_key, stamps)?;
         let (file, body_of) = (Some(old.file(self.order)), old.body_of(self.order));
         let marker = self.remove_source(old, stamps, rows)?;
         // Sites know a version by the number of its change, so the marker and the new version each need their own.
@@ -114,18 +115,6 @@ impl FileRename<'_> {
         self.destination.put(order, &new, ObjectAction::Put, Vec::new(), rows);
         changes::close_rename(cx.origin, body_of, stamps, rows)?;
         Ok(StoredVersion { order, modified: new.summary.modified, null: new.summary.null })
-    }
-
-    /// The version with its data key wrapped for the new name.
-    fn rewrapped(&self, old: &VersionRecord, stamps: &Stamps) -> Decided<VersionRecord> {
-        let mut new = old.clone();
-        match (Obstacle::of(old, stamps.settled()), &mut new.attributes.encryption, self.wrapped_key) {
-            (None, Some(encryption), Some(wrapped_key)) => encryption.wrapped_key.clone_from(wrapped_key),
-            (None, None, None) => {}
-            _ => return Err(Rejection::NotRenamable.into()),
-        }
-        check_attributes(self.destination.key(), &new.attributes)?;
-        Ok(new)
     }
 
     /// Removes the source without its body. Returns the delete marker that hides its older versions, if it has any.
@@ -145,9 +134,11 @@ impl FileRename<'_> {
             if bucket.replication.is_none() {
                 return Ok(None);
             }
-            // As with a deletion, the losers of conflicts go to the trash.
+            // As with a deletion, the losers of conflicts go to the trash, unless they are about to become files.
             for (order, conflict) in source.reopened(rows)?.replaceable(rows)? {
-                source.remove((order, &conflict), stamps, rows)?;
+                if !conflicts::is_queued(bucket.id, order, rows)? {
+                    source.remove((order, &conflict), stamps, rows)?;
+                }
             }
         }
         let has_older = source.promote_after(self.order, rows)?.is_some();
@@ -165,12 +156,30 @@ impl FileRename<'_> {
     }
 }
 
+/// The version with its data key wrapped for the new name.
+pub(crate) fn rewrapped(
+    old: &VersionRecord,
+    to: &[u8],
+    wrapped_key: Option<&Bytes>,
+    stamps: &Stamps,
+) -> Decided<VersionRecord> {
+    let mut new = old.clone();
+    match (Obstacle::of(old, stamps.settled()), &mut new.attributes.encryption, wrapped_key) {
+        (None, Some(encryption), Some(wrapped_key)) => encryption.wrapped_key.clone_from(wrapped_key),
+        (None, None, None) => {}
+        _ => return Err(Rejection::NotRenamable.into()),
+    }
+    check_attributes(to, &new.attributes)?;
+    Ok(new)
+}
+
 /// Ends or moves the shares, links and folder records of a path that a person has deleted, or moved by copying.
 pub(crate) fn vacate(vacate: &VacatePath, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided<Completion> {
     let VacatePath { bucket, path, moved_to } = vacate;
     let bucket = query::bucket_by_id(rows, *bucket)?.ok_or(Rejection::NoSuchBucket)?;
     if path.ends_with(b"/") {
         accounts::end_empty_shares(&bucket, path, stamps, rows)?;
+        folders::events::publish(&bucket, &[path], stamps, rows);
         return Ok(folders::remove_empty(bucket.id, path, stamps, rows)?);
     }
     if query::current_version(rows, bucket.id, path)?.is_none() {

@@ -21,7 +21,7 @@ use crate::record::{Attributes, BucketRecord};
 use crate::reply::{MalformedCommand, Rejection};
 use crate::reply_type::RenamedPage;
 use crate::view::View;
-use crate::{accounts, folders};
+use crate::{accounts, folders, sync};
 
 /// The most keys that one command renames. A folder with no more keys than this moves atomically.
 pub const FOLDER_PAGE: usize = 1000;
@@ -122,7 +122,13 @@ pub(crate) fn begin(begin: &BeginFolderRename, cx: &mut Execution<'_>) -> Decide
     }
     let has_keys = query::has_keys(rows, bucket.id, &rename.from)?;
     let has_shares = accounts::move_shares(&bucket, rename, begin.shares_follow, cx.stamps, rows)?;
-    if !has_keys && !has_shares {
+    let is_emptied = || {
+        Found::Ok(
+            rows.format_version() >= sync::FORMAT_VERSION
+                && folders::visible_folder(rows, bucket.id, &rename.from)?.is_some(),
+        )
+    };
+    if !has_keys && !has_shares && !is_emptied()? {
         return Err(Rejection::NoSuchKey.into());
     }
     let intent = Intent { rename: rename.clone(), position: Position::Files(Bytes::new()), left: 0 };
@@ -168,7 +174,9 @@ fn advance(
         cx.rows.apply(own.into_writes());
     }
     if let Position::Folders(after) = &intent.position {
-        let Some(last) = folders::move_ids(&intent.rename, after, cx.stamps, cx.rows)? else {
+        let paths = [&intent.rename.from[..], &intent.rename.to];
+        let Some(last) = folders::move_ids(bucket.id, paths, after, cx.stamps, cx.rows)? else {
+            folders::events::publish(bucket, &paths, cx.stamps, cx.rows);
             cx.rows.delete(keys::intent(bucket.id, &intent.rename.from));
             return Ok(RenamedPage { is_complete: true, left: intent.left });
         };

@@ -1,0 +1,33 @@
+//! The data fingerprint, which tells sync clients that the site may have lost changes.
+//!
+//! A client that sees a new fingerprint uploads the files that the site lacks, instead of deleting its own. The
+//! fingerprint consists of times, because a counter would be rolled back with the site and repeat a value.
+
+use mucura_types::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use super::FORMAT_VERSION;
+use crate::keys::STATE_LOST;
+use crate::overlay::Overlay;
+use crate::query::{self, Found, get};
+use crate::site_clock::Stamps;
+use crate::view::View;
+
+/// When the site last learned that it may have lost changes.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct StateLost(Timestamp);
+
+pub(crate) fn renew_fingerprint(stamps: &Stamps, rows: &Overlay<'_>) -> Found<()> {
+    if rows.format_version() >= FORMAT_VERSION {
+        let StateLost(last) = get(rows, STATE_LOST)?.unwrap_or_default();
+        rows.put(STATE_LOST, &StateLost(stamps.timestamp().max(Timestamp(last.0.saturating_add(1)))));
+    }
+    Ok(())
+}
+
+/// A rebuild counts by its own record, because it may begin from a copy of an earlier format version.
+pub fn data_fingerprint(view: &dyn View) -> Found<String> {
+    let StateLost(lost) = get(view, STATE_LOST)?.unwrap_or_default();
+    let rebuilt = query::rebuild(view)?.map(|rebuild| rebuild.begun).unwrap_or_default();
+    Ok(format!("{:x}-{:x}", lost.0, rebuilt.0))
+}
