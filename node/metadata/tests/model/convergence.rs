@@ -8,6 +8,7 @@ use mucura_metadata::merge::Dot;
 use mucura_metadata::usage::{Class, Quota};
 use mucura_metadata::{
     Command, Lineage, Scope, TrimFeed, VersionRecord, Versioning, WriteCondition, format_version, rename,
+    sync,
 };
 use mucura_types::{BucketId, Order};
 use proptest::prelude::*;
@@ -77,6 +78,11 @@ fn step(renames: u32) -> impl Strategy<Value = Step> {
         1 => (0..SITES).prop_map(|site| Step::Collect { site }),
         1 => (0..SITES).prop_map(|site| Step::Trim { site }),
     ]
+}
+
+fn step_with_sync_clients() -> impl Strategy<Value = Step> {
+    let what = prop_oneof![3 => (0..9u8).prop_map(What::Save), 1 => Just(What::SetMtime), 2 => Just(What::RenameLoser)];
+    prop_oneof![2 => step(3), 1 => (0..SITES, 0..2u8, what).prop_map(|(site, key, what)| Step::Change { site, key, what })]
 }
 
 fn play(mut world: World, steps: &[Step]) {
@@ -186,6 +192,18 @@ proptest! {
     ) {
         let formats = [rename::FORMAT_VERSION, rename::FORMAT_VERSION, last_format];
         play(World::at_formats(versioning, locks, formats), &steps);
+    }
+
+    #[test]
+    fn new_dates_and_renamed_losers_meet_all_other_changes_and_lose_nothing(
+        versioning in prop::sample::select(&[Versioning::Never, Versioning::Suspended, Versioning::Enabled][..]),
+        last_format in prop::sample::select(&[7, rename::FORMAT_VERSION, sync::FORMAT_VERSION][..]),
+        steps in proptest::collection::vec(step_with_sync_clients(), 0..60),
+    ) {
+        let mut world = World::at_formats(versioning, false, [sync::FORMAT_VERSION, sync::FORMAT_VERSION, last_format]);
+        world.share();
+        world.heal();
+        play(world, &steps);
     }
 
     /// Every object has one byte. `deliver` fails if a change from another site is rejected for a quota.

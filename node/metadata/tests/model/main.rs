@@ -31,6 +31,7 @@ mod shelf;
 mod site_examples;
 mod sites;
 mod steps;
+mod sync;
 mod usage;
 mod usage_history;
 mod versions;

@@ -7,11 +7,12 @@ use mucura_metadata::merge::Dot;
 use mucura_metadata::usage::{Quota, recount};
 use mucura_metadata::{
     Acknowledged, BucketChange, ChangeVersion, Command, CountFolders, CreateBucket, Envelope, ForgetGarbage,
-    InitSite, LinkPeer, NewBucket, NodeRecord, NoteSetBack, PeerRecord, Recipient, Rejection, Replication,
-    Scope, SiteSeed, Software, TakeChanges, TakeChangesV2, TakeDirectory, TakePage, TakePageV2,
-    VersionChange, VersionRecord, Versioning, WithLineages, WriteCondition, WritingSites, bucket_by_id,
-    changes_after, current_version, directory_after, directory_page, followed_directory, format_version,
-    missing_bytes, newest_version, page, rename, scope, version, versions_from, whole_through,
+    InitSite, LinkPeer, NewBucket, NodeRecord, NoteSetBack, PeerRecord, PutLocally, Recipient, Rejection,
+    Replication, Scope, SetMtime, SettleConflict, SiteSeed, Software, TakeChanges, TakeChangesV2,
+    TakeDirectory, TakePage, TakePageV2, VersionChange, VersionRecord, Versioning, WithLineages,
+    WriteCondition, WritingSites, bucket_by_id, changes_after, current_version, directory_after,
+    directory_page, followed_directory, format_version, missing_bytes, newest_version, page, rename, scope,
+    sync, version, versions_from, whole_through,
 };
 use mucura_types::{BucketId, LegalHold, Order, SiteId};
 use proptest::prelude::*;
@@ -20,7 +21,7 @@ use crate::agreement::all_garbage;
 use crate::folder_records::check_folders;
 use crate::recovery::is_ready;
 use crate::renames::rename_file;
-use crate::rows::{Node, OWNER, Rows, change_bucket, delete, delete_version, put};
+use crate::rows::{Node, OWNER, Rows, change_bucket, delete, delete_version, plain_put, put};
 use crate::usage::check_counters;
 
 /// A dot of a version. The version exists while it has one.
@@ -172,6 +173,11 @@ pub enum What {
     /// Gives the file the key with this number, if the site can rename.
     Rename(u8),
     CountFolders,
+    /// A sync client writes this content.
+    Save(u8),
+    SetMtime,
+    /// The first loser of a conflict gets a name that all sites choose alike.
+    RenameLoser,
 }
 
 pub const SITES: usize = 3;
@@ -283,7 +289,21 @@ impl World {
                 }
             }
             What::CountFolders => CountFolders { bucket }.into(),
+            What::Save(_) | What::SetMtime if format_version(&site.rows).unwrap() < sync::FORMAT_VERSION => {
+                return;
+            }
+            What::Save(content) => {
+                PutLocally { put: plain_put(bucket, &name, content, <_>::default()), file: None }.into()
+            }
+            What::RenameLoser => {
+                let Some(loser) = sync::conflicts::losers(&site.rows, None, 1).unwrap().pop() else { return };
+                let to = Some(format!("from {} {}", loser.order.site, loser.order.sequence).into());
+                SettleConflict { loser, to, wrapped_key: None }.into()
+            }
             _ if of_key.is_empty() => return,
+            What::SetMtime => {
+                SetMtime { bucket, key: of_key[0].0.clone(), version: of_key[0].1, seconds: 7 }.into()
+            }
             What::DeleteVersion(which) => {
                 let (_, order, version) = which.get(&of_key);
                 delete_version(bucket, &name, version.id(*order), false)
@@ -294,6 +314,11 @@ impl World {
         let old_rows = site.rows.clone();
         match site.one(command) {
             Err(Rejection::NotRenamable) if matches!(what, What::Rename(_)) => {
+                return;
+            }
+            Err(Rejection::NotRenamable | Rejection::PreconditionFailed)
+                if matches!(what, What::SetMtime | What::RenameLoser) =>
+            {
                 return;
             }
             // A site that has not compared the whole bucket yet removes nothing.
@@ -317,6 +342,12 @@ impl World {
         check_counters(&site.rows, [bucket]);
         check_folders(&old_rows, &site.rows, bucket);
         let after = site.marks(bucket);
+        if matches!(what, What::SetMtime | What::RenameLoser) {
+            assert_eq!(
+                recount(&site.rows, bucket).unwrap().total(),
+                recount(&old_rows, bucket).unwrap().total()
+            );
+        }
         self.added.extend(after.difference(&before).cloned());
         self.removed.extend(before.difference(&after).cloned());
         if matches!(what, What::Put | What::Delete) {
