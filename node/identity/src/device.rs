@@ -2,8 +2,8 @@
 //!
 //! The user code is derived from the device code, so nothing is stored until a signed-in person types it.
 
-use mucura_metadata::accounts::{Kind, Value, entries_of, indexed};
-use mucura_types::Timestamp;
+use mucura_metadata::accounts::{Generations, Kind, Value, entries_of, indexed};
+use mucura_types::{Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
 use crate::MINUTE_MS;
@@ -56,10 +56,7 @@ fn with_check_letters(letters: &str) -> String {
 
 /// Lets the program that shows this code collect a login key for the caller.
 pub fn approve(plan: &mut Plan<'_>, caller: &Principal, typed: &str) -> Result<(), AccountError> {
-    if !matches!(caller.credential.kind, CredentialKind::BrowserSession { .. }) {
-        return Err(AccountError::Forbidden("a code must be confirmed in a browser".to_owned()));
-    }
-    caller.check_recent_sign_in(plan)?;
+    check_approver(plan, caller)?;
     let code: String =
         typed.chars().filter(|letter| letter.is_alphanumeric()).collect::<String>().to_uppercase();
     if code.get(..RANDOM_LETTERS).is_none_or(|letters| with_check_letters(letters) != code) {
@@ -67,11 +64,30 @@ pub fn approve(plan: &mut Plan<'_>, caller: &Principal, typed: &str) -> Result<(
             "this is not a valid code; compare it with the one in your terminal".to_owned(),
         ));
     }
-    if !indexed(plan.view, Kind::Device, Some(&code))?.is_empty() {
+    if is_approved(plan, &code)? {
         return Err(AccountError::Conflict(
             "this code was already used; run `mucuractl login` again".to_owned(),
         ));
     }
+    store_approval(plan, caller, &code)
+}
+
+pub(crate) fn check_approver(plan: &Plan<'_>, caller: &Principal) -> Result<(), AccountError> {
+    if !matches!(caller.credential.kind, CredentialKind::BrowserSession { .. }) {
+        return Err(AccountError::Forbidden("a code must be confirmed in a browser".to_owned()));
+    }
+    caller.check_recent_sign_in(plan)
+}
+
+pub(crate) fn is_approved(accounts: &Accounts<'_>, code: &str) -> Result<bool, AccountError> {
+    Ok(!indexed(accounts.view, Kind::Device, Some(code))?.is_empty())
+}
+
+pub(crate) fn store_approval(
+    plan: &mut Plan<'_>,
+    caller: &Principal,
+    code: &str,
+) -> Result<(), AccountError> {
     let entries = entries_of(plan.view, caller.user, Kind::Device)?;
     if entries.iter().filter(|entry| entry.record.keep_until > Some(plan.now)).count() >= APPROVALS_MAX {
         return Err(AccountError::Conflict("you have confirmed too many codes; wait ten minutes".to_owned()));
@@ -79,7 +95,7 @@ pub fn approve(plan: &mut Plan<'_>, caller: &Principal, typed: &str) -> Result<(
     let (generations, expires) = (caller.credential.generations.clone(), plan.after(LIFETIME_MS));
     plan.put_until(
         caller.user,
-        &code,
+        code,
         Value::Device { generations, expires, is_collected: false },
         Some(expires),
     );
@@ -101,8 +117,17 @@ pub fn collect(plan: &mut Plan<'_>, device_code: &str) -> Result<Collected, Acco
     if signed.value.expires <= plan.now {
         return Err(Denial::TokenExpired.into());
     }
-    let code = user_code(&signed);
-    let Some(entry) = indexed(plan.view, Kind::Device, Some(&code))?.pop() else {
+    redeem(plan, &user_code(&signed), &signed.value.label, keys::create_login)
+}
+
+/// Creates a key with this label once, if a person has approved the code.
+pub(crate) fn redeem(
+    plan: &mut Plan<'_>,
+    code: &str,
+    label: &str,
+    create: fn(&mut Plan<'_>, UserId, &str, Generations) -> Result<CreatedKey, AccountError>,
+) -> Result<Collected, AccountError> {
+    let Some(entry) = indexed(plan.view, Kind::Device, Some(code))?.pop() else {
         return Ok(Collected::Pending);
     };
     let Some(Value::Device { generations, expires, is_collected: false }) = entry.record.value else {
@@ -113,7 +138,7 @@ pub fn collect(plan: &mut Plan<'_>, device_code: &str) -> Result<Collected, Acco
     if let Some(denial) = user.denial(plan.now) {
         return Err(denial.into());
     }
-    let key = keys::create_login(plan, user.id, &signed.value.label, generations.clone())?;
-    plan.put_until(user.id, &code, Value::Device { generations, expires, is_collected: true }, Some(expires));
+    let key = create(plan, user.id, label, generations.clone())?;
+    plan.put_until(user.id, code, Value::Device { generations, expires, is_collected: true }, Some(expires));
     Ok(Collected::Key(key))
 }

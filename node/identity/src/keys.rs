@@ -26,6 +26,8 @@ pub const OWN_KEYS_MAX: usize = 20;
 pub const LOGIN_KEY_LIFETIME_MS: u64 = 30 * DAY_MS;
 /// The last use of a key is stored at most once in this time.
 pub const LAST_USE_STEP_MS: u64 = HOUR_MS;
+/// Begins the access keys that the login of a sync client creates.
+pub(crate) const SYNC_KEY_PREFIX: &str = "MUS";
 const SCOPE_PARTS_MAX: usize = 20;
 const LABEL_BYTES_MAX: usize = 100;
 /// An expired key is listed for this long.
@@ -79,7 +81,7 @@ pub fn create_for(plan: &mut Plan<'_>, id: UserId, request: &KeyRequest) -> Resu
     let standing = user(plan, id)?;
     let mut key = describe(plan, request, standing.generations)?;
     if key.expires.is_some() || !key.scope.is_empty() {
-        return store(plan, id, key);
+        return store(plan, id, "MUC", key);
     }
     plan.check_home(id)?;
     let created = draw(plan, "MUC", id)?;
@@ -100,15 +102,32 @@ pub fn create_own(
     request: &KeyRequest,
 ) -> Result<CreatedKey, AccountError> {
     caller.check_recent_sign_in(plan)?;
-    let own = self_made(plan, caller.user, false)?;
+    check_own_count(plan, caller.user)?;
+    // With the caller's generations, the key is void if the caller's own credential was revoked meanwhile.
+    let key = describe(plan, request, caller.credential.generations.clone())?;
+    store(plan, caller.user, "MUC", Key { is_self_made: true, ..key })
+}
+
+pub(crate) fn check_own_count(plan: &mut Plan<'_>, id: UserId) -> Result<(), AccountError> {
+    let own = self_made(plan, id, false)?;
     if own.len() >= OWN_KEYS_MAX {
         return Err(AccountError::Conflict(format!(
             "you have {OWN_KEYS_MAX} access keys, which is the limit; delete one first"
         )));
     }
-    // With the caller's generations, the key is void if the caller's own credential was revoked meanwhile.
-    let key = describe(plan, request, caller.credential.generations.clone())?;
-    store(plan, caller.user, Key { is_self_made: true, ..key })
+    Ok(())
+}
+
+/// Creates the access key of a sync client. It does not expire, because the client would stop without being noticed.
+pub(crate) fn create_for_sync(
+    plan: &mut Plan<'_>,
+    id: UserId,
+    label: &str,
+    generations: Generations,
+) -> Result<CreatedKey, AccountError> {
+    check_own_count(plan, id)?;
+    let key = describe(plan, &KeyRequest { label: label.to_owned(), ..KeyRequest::default() }, generations)?;
+    store(plan, id, SYNC_KEY_PREFIX, Key { is_self_made: true, ..key })
 }
 
 /// Creates the key that `mucuractl login` stores. If the user has too many, the oldest ones are deleted.
@@ -186,8 +205,8 @@ fn keep_until(key: &Key) -> Option<Timestamp> {
     key.expires.map(|expires| Timestamp(expires.0.saturating_add(EXPIRED_KEPT_MS)))
 }
 
-fn store(plan: &mut Plan<'_>, id: UserId, key: Key) -> Result<CreatedKey, AccountError> {
-    let (created, until) = (CreatedKey { expires: key.expires, ..draw(plan, "MUC", id)? }, keep_until(&key));
+fn store(plan: &mut Plan<'_>, id: UserId, prefix: &str, key: Key) -> Result<CreatedKey, AccountError> {
+    let (created, until) = (CreatedKey { expires: key.expires, ..draw(plan, prefix, id)? }, keep_until(&key));
     plan.put_secret(id, &created.access_key, Value::Key(key), created.secret_key.as_bytes(), until)?;
     Ok(created)
 }

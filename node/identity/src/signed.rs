@@ -29,6 +29,9 @@ pub enum Purpose {
     /// Carries the holder of a certificate from the grid port to the console.
     CertificateTicket = 6,
     OperatorSession = 7,
+    /// The two halves of a sync client's login: what the client keeps, and what the browser gets.
+    SyncPoll = 8,
+    SyncRequest = 9,
 }
 
 /// A signed text that has not been verified yet.

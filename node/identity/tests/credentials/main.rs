@@ -3,6 +3,7 @@
 
 mod lifecycle;
 mod model;
+mod mounts;
 mod peers;
 mod sharing;
 mod site;
