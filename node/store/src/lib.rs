@@ -56,7 +56,9 @@ pub use mucura_s3_wire::checksum::{BodyBytes, BodyPlan, Digests};
 pub use objects::copies::Copies;
 pub use objects::folder_rename::{FolderFile, RenameAuthority, Verdict};
 pub use objects::imports::{ImportPass, ImportSecrets, KeyToImport, NewVersion, UserToImport};
-pub use objects::object::{CopySource, DELETES_MAX, ObjectInfo, ObjectStream, PutObjectRequest, Stored};
+pub use objects::object::{
+    CopySource, DELETES_MAX, FileOptions, ObjectInfo, ObjectStream, PutObjectRequest, Stored,
+};
 pub use objects::renames::NameClash;
 pub use objects::replicas::{OtherSites, ReplicationStatus, SentBody, TakenVersion};
 pub use objects::undelete::{Undelete, UndeletePlace, UndeletedPage};

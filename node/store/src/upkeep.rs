@@ -16,6 +16,8 @@ pub(crate) mod lifecycle;
 pub(crate) mod lost_drives;
 mod lost_versions;
 
+pub(crate) mod chunked_uploads;
+pub(crate) mod conflicts;
 pub(crate) mod folders;
 pub(crate) mod move_scan;
 pub(crate) mod mover;

@@ -110,6 +110,12 @@ impl Policy {
         self.statements.iter().any(|statement| statement.may_allow(requester, action))
     }
 
+    /// Whether each statement names either both keys or neither.
+    pub fn treats_alike(&self, bucket: &str, keys: [&str; 2]) -> bool {
+        let [one, other] = keys.map(|key| format!("{bucket}/{key}"));
+        self.statements.iter().all(|statement| statement.names(&one) == statement.names(&other))
+    }
+
     /// Whether the policy names an action on the trash or on sharing. Nodes before format version 9 cannot read it then.
     pub fn names_self_service_action(&self) -> bool {
         self.statements.iter().any(|statement| statement.names_self_service)

@@ -141,6 +141,11 @@ impl Statement {
         of_resources.or_else(|| self.conditions.iter().find_map(Condition::unavailable_key))
     }
 
+    /// Whether the statement names this resource without a policy variable.
+    pub(super) fn names(&self, path: &str) -> bool {
+        self.resources.covers(|pattern| pattern.matches(path, &Context::default()))
+    }
+
     /// Whether the statement allows the action to the requester on some resource, under some conditions.
     pub(super) fn may_allow(&self, requester: Requester<'_>, action: Action) -> bool {
         self.effect == Effect::Allow

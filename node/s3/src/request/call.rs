@@ -9,8 +9,8 @@ use mucura_s3_wire::auth::Verified;
 use mucura_s3_wire::request::RequestBody;
 use mucura_s3_wire::{ErrorCode, RequestHead, S3Error};
 use mucura_store::{
-    ANONYMOUS_USER, Body, Fresh, PartInfo, PutObjectRequest, PutPartRequest, ROOT_USER, Store, StoreError,
-    Stored,
+    ANONYMOUS_USER, Body, FileOptions, Fresh, PartInfo, PutObjectRequest, PutPartRequest, ROOT_USER, Store,
+    StoreError, Stored,
 };
 use mucura_types::{GroupRole, Order, UserId};
 use tokio::time::Instant;
@@ -122,11 +122,13 @@ impl<'a> Call<'a> {
         put: PutObjectRequest,
         body: &mut dyn Body,
     ) -> Result<Stored, StoreError> {
-        let file = match self.moved_file {
+        let moved_file = match self.moved_file {
             Some(file) if self.fresh.can_rename().await? => Some(file),
             _ => None,
         };
-        self.store().put_file(put, file, body).await
+        self.store()
+            .put_file(put, FileOptions { moved_file, decides_locally: false }, body)
+            .await
     }
 
     /// Stores a part. Boxed, because the future is large.

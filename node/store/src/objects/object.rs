@@ -9,8 +9,8 @@ use futures_util::future::BoxFuture;
 use mucura_metadata::merge::Dot;
 use mucura_metadata::{
     Attributes, ChangeVersion, Checksum, ChecksumAlgorithm, DeleteObject, Deleted, ETag, Origin, Outcome,
-    PutMovedObject, PutObject, ReplyType, Returning, StoredVersion, VersionId, VersionRecord, WriteCondition,
-    Written,
+    PutLocally, PutMovedObject, PutObject, ReplyType, Returning, StoredVersion, VersionId, VersionRecord,
+    WriteCondition, Written,
 };
 use mucura_s3_wire::checksum::{BodyPlan, Digests};
 use mucura_types::{BucketId, Order, Timestamp, UserId};
@@ -66,6 +66,15 @@ pub struct PutObjectRequest {
     pub seal: Option<SealWith>,
 }
 
+/// What a write by a WebDAV client can ask for beyond S3.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct FileOptions {
+    /// The identity of the file that is being moved by this copy.
+    pub moved_file: Option<Dot>,
+    /// Whether this site decides the condition even if it is not the bucket's home site.
+    pub decides_locally: bool,
+}
+
 /// A version that was just stored.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stored {
@@ -104,20 +113,20 @@ impl Store {
         request: PutObjectRequest,
         body: &'a mut dyn Body,
     ) -> BoxFuture<'a, Result<Stored, StoreError>> {
-        self.put_file(request, None, body)
+        self.put_file(request, FileOptions::default(), body)
     }
 
-    /// As [`Store::put_object`]. The copy of a file that is being moved keeps that file's identity, `file`.
+    /// As [`Store::put_object`], with the options of WebDAV.
     pub fn put_file<'a>(
         &'a self,
         request: PutObjectRequest,
-        file: Option<Dot>,
+        options: FileOptions,
         body: &'a mut dyn Body,
     ) -> BoxFuture<'a, Result<Stored, StoreError>> {
         Box::pin(async move {
             self.objects().check_quota((request.bucket, &request.key), None, request.size).await?;
             self.objects().check_backlog(request.attributes.storage_class.as_deref(), request.size).await?;
-            self.objects().store_object(request, file, body).await
+            self.objects().store_object(request, options, body).await
         })
     }
 
@@ -169,7 +178,7 @@ impl Objects {
     fn store_object<'a>(
         &'a self,
         request: PutObjectRequest,
-        file: Option<Dot>,
+        options: FileOptions,
         body: &'a mut dyn Body,
     ) -> BoxFuture<'a, Result<Stored, StoreError>> {
         Box::pin(async move {
@@ -209,7 +218,8 @@ impl Objects {
                 seal,
                 condition: request.condition.clone(),
             };
-            let command = |body| match file {
+            let command = |body| match options.moved_file {
+                file if options.decides_locally => Returning::new(PutLocally { put: put(body), file }),
                 Some(file) => Returning::new(PutMovedObject { put: put(body), file }),
                 None => Returning::new(put(body)),
             };

@@ -35,10 +35,19 @@ impl NodeKeys {
         &self,
         encryption: &Encryption,
         bucket: BucketId,
-        [from, to]: [&[u8]; 2],
+        keys: [&[u8]; 2],
+    ) -> Result<Bytes, StoreError> {
+        self.wrap_between(encryption, keys.map(|key| (bucket, key)))
+    }
+
+    /// As [`NodeKeys::wrap_for`], where the new key may be in another bucket.
+    pub(crate) fn wrap_between(
+        &self,
+        encryption: &Encryption,
+        [(old_bucket, from), (bucket, to)]: [(BucketId, &[u8]); 2],
     ) -> Result<Bytes, StoreError> {
         let text = |key| std::str::from_utf8(key).map_err(StoreError::internal);
-        let data_key = self.data_key(encryption, bucket, text(from)?, None)?;
+        let data_key = self.data_key(encryption, old_bucket, text(from)?, None)?;
         let wrapped =
             self.encryption.ring().wrap(&data_key, KeyContext { bucket, key: text(to)? }, &*self.entropy);
         Ok(wrapped.map_err(StoreError::internal)?.to_bytes().into())
@@ -74,7 +83,7 @@ impl Store {
         let now = Timestamp(metadata.clock.now_ms());
         let is_needed = move |view: &dyn View| {
             Ok(format_version(view)? >= FORMAT_VERSION
-                && ((name.ends_with('/') && has_folders(view, record.id)?)
+                && ((name.ends_with('/') && (record.replication.is_some() || has_folders(view, record.id)?))
                     || accounts::is_shared_path(view, &record, &name, now)?))
         };
         if metadata.read(is_needed).await? {

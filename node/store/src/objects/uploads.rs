@@ -25,7 +25,7 @@ use crate::store::Store;
 /// The smallest size in bytes that S3 allows for a part which is not the last (multipart upload limits).
 pub const PART_BYTES_MIN: u64 = 5 << 20;
 /// How long the completion of an upload may take. It reads the rows of all its parts.
-const COMPLETE_TIMEOUT: Duration = Duration::from_secs(30);
+pub(super) const COMPLETE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A multipart upload that is to begin.
 #[derive(Debug)]

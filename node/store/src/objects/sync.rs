@@ -1,0 +1,123 @@
+//! Reads and changes what sync clients and network drives need: folders, locks, modification times and chunked uploads.
+
+use bytes::Bytes;
+use mucura_metadata::folders::{Folder, subfolders, visible_folder};
+use mucura_metadata::sync::FORMAT_VERSION;
+use mucura_metadata::sync::chunked::{ChunkedUpload, chunked_upload};
+use mucura_metadata::sync::locks::{DavLock, locks_around};
+use mucura_metadata::{
+    AbortChunks, CompleteChunks, Encryption, NameChunks, Origin, PutDavLock, RemoveDavLocks, SetMtime,
+    UploadRecord, format_version,
+};
+use mucura_types::{BucketId, Timestamp, UserId, WriteId};
+use tokio::time::Instant;
+
+use crate::body::request_body::BodySize;
+use crate::error::StoreError;
+use crate::fresh::Fresh;
+use crate::objects::uploads::{COMPLETE_TIMEOUT, NewUpload};
+use crate::store::Store;
+
+impl Store {
+    pub async fn put_dav_lock(&self, put: PutDavLock, deadline: Instant) -> Result<(), StoreError> {
+        self.metadata().gateway.once(put, deadline).await
+    }
+
+    pub async fn remove_dav_locks(
+        &self,
+        remove: RemoveDavLocks,
+        deadline: Instant,
+    ) -> Result<(), StoreError> {
+        self.metadata().gateway.once(remove, deadline).await
+    }
+
+    pub async fn set_mtime(
+        &self,
+        set: SetMtime,
+        origin: Origin,
+        deadline: Instant,
+    ) -> Result<(), StoreError> {
+        self.metadata().gateway.once_from(origin, set, deadline).await
+    }
+
+    /// Begins a chunked upload with this name, unless the announced bytes would exceed a quota.
+    pub async fn begin_chunks(
+        &self,
+        new: NewUpload,
+        name: &str,
+        bytes: u64,
+        deadline: Instant,
+    ) -> Result<(), StoreError> {
+        let (user, bucket, key) = (new.initiator, new.bucket, new.key.clone());
+        self.objects()
+            .check_quota((bucket, &key), Some((WriteId::default(), 1)), BodySize::Exact(bytes))
+            .await?;
+        let id = self.create_upload(new, deadline).await?;
+        let upload = ChunkedUpload { user, name: name.to_owned(), bucket, key, id };
+        let named = self.metadata().gateway.once(NameChunks(upload.clone()), deadline).await;
+        if let Err(StoreError::Rejected(_)) = named {
+            self.abort_chunks(upload, deadline).await?;
+        }
+        named
+    }
+
+    /// Completes a chunked upload. This wraps the data key in the command's attributes for the destination.
+    pub async fn complete_chunks(
+        &self,
+        mut chunks: CompleteChunks,
+        origin: Origin,
+    ) -> Result<(), StoreError> {
+        let (from, to) = (&chunks.upload, &chunks.complete);
+        if let Some(encryption) = chunks.attributes.encryption.take() {
+            let places = [(from.bucket, from.key.as_bytes()), (to.bucket, &to.key[..])];
+            let wrapped_key = self.node_keys().wrap_between(&encryption, places)?;
+            chunks.attributes.encryption = Some(Encryption { wrapped_key, ..encryption });
+        }
+        self.metadata().gateway.once_from(origin, chunks, Instant::now() + COMPLETE_TIMEOUT).await.map(drop)
+    }
+
+    pub async fn abort_chunks(&self, upload: ChunkedUpload, deadline: Instant) -> Result<(), StoreError> {
+        self.metadata().gateway.once(AbortChunks(upload), deadline).await?;
+        self.objects().garbage.ring();
+        Ok(())
+    }
+}
+
+impl Fresh {
+    /// Whether all nodes know the commands for sync clients and WebDAV locks.
+    pub async fn can_sync(&self) -> Result<bool, StoreError> {
+        Ok(self.store.metadata().look_up(format_version).await? >= FORMAT_VERSION)
+    }
+
+    /// The WebDAV locks of a path, of the folders above it, and of everything below it.
+    pub async fn dav_locks(&self, bucket: BucketId, path: &str) -> Result<Vec<DavLock>, StoreError> {
+        let (path, now) = (path.to_owned(), Timestamp(self.store.metadata().clock.now_ms()));
+        self.read(move |view| locks_around(view, bucket, &path, now)).await
+    }
+
+    pub async fn chunked_upload(
+        &self,
+        user: UserId,
+        name: &str,
+    ) -> Result<Option<(ChunkedUpload, UploadRecord)>, StoreError> {
+        let name = name.to_owned();
+        self.read(move |view| chunked_upload(view, user, &name)).await
+    }
+
+    /// The record of a folder, if sync clients see that folder.
+    pub async fn visible_folder(&self, bucket: BucketId, path: &str) -> Result<Option<Folder>, StoreError> {
+        let path = path.to_owned();
+        self.read(move |view| visible_folder(view, bucket, path.as_bytes())).await
+    }
+
+    /// All subfolders that sync clients see, at one instant; `None` if there are more than `max`.
+    pub async fn list_subfolders(
+        &self,
+        bucket: BucketId,
+        path: &str,
+        max: usize,
+    ) -> Result<Option<Vec<(Bytes, Folder)>>, StoreError> {
+        let path = path.to_owned();
+        self.store.metadata().scan(move |view| subfolders(view, bucket, path.as_bytes(), max)).await
+    }
+}
