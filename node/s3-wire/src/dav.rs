@@ -3,10 +3,14 @@
 mod conditions;
 mod copy;
 mod credential;
+mod elements;
+mod lock;
 mod macaroon;
 mod method;
 mod multistatus;
 mod propfind;
+mod proppatch;
+pub mod sync;
 
 pub use conditions::{DavConditions, ResourceLists, ResourceState};
 pub use copy::{
@@ -14,10 +18,15 @@ pub use copy::{
     stated_mtime,
 };
 pub use credential::{DirectCredential, is_from_web_page};
+pub use elements::DAV;
+pub use lock::{
+    ActiveLock, LOCK_SECONDS_MAX, LockRequest, lock_response, lock_seconds, lock_token_text, parse_lock_token,
+};
 pub use macaroon::{Activity, MacaroonRequest, macaroon_response};
-pub use method::{ALLOW, DavMethod};
-pub use multistatus::{Entry, MULTISTATUS_END, encode_path, multistatus_start};
+pub use method::{ALLOW, DavMethod, is_dav_agent, is_office};
+pub use multistatus::{Entry, MULTISTATUS_END, NEXTCLOUD, OWNCLOUD, encode_path, multistatus_start};
 pub use propfind::{Depth, Propfind};
+pub use proppatch::Proppatch;
 
-/// The longest body of a PROPFIND or of a macaroon request.
+/// The longest body of PROPFIND, PROPPATCH, LOCK or a macaroon request.
 pub const BODY_BYTES_MAX: usize = 16 << 10;

@@ -3,7 +3,9 @@
 use std::sync::LazyLock;
 
 use mucura_grid::{Trust, TrustFiles, public_key, unverified_attributes};
-use mucura_s3_wire::dav::{Entry, MacaroonRequest, Propfind};
+use mucura_s3_wire::RequestHead;
+use mucura_s3_wire::dav::sync::SyncUrl;
+use mucura_s3_wire::dav::{Entry, LockRequest, MacaroonRequest, Propfind, Proppatch};
 
 const NOW_MS: u64 = 1_800_000_000_000;
 const CA: &[u8] = include_bytes!("../examples/trust/ca.pem");
@@ -45,6 +47,13 @@ pub(crate) fn read_trust_file(bytes: &[u8]) {
 /// The names of requested properties go into the response, where they must not open or close an element.
 pub(crate) fn read_webdav(body: &[u8]) {
     MacaroonRequest::parse(body).ok();
+    SyncUrl::parse(&String::from_utf8_lossy(body)).ok();
+    if let Ok(patch) = Proppatch::parse(body) {
+        assert_eq!(patch.response("/bucket/").matches("</D:response>").count(), 1);
+    }
+    if let Ok(Some(lock)) = LockRequest::parse(&RequestHead::from(&http::Request::new(())), body) {
+        assert!(!lock.owner.trim_start_matches("<D:href>").trim_end_matches("</D:href>").contains('<'));
+    }
     if let Ok(request) = Propfind::parse(body) {
         let xml = Entry {
             path: "/bucket/".to_owned(),

@@ -1,12 +1,16 @@
 //! Writes the response to a PROPFIND, entry by entry.
 
-use super::propfind::{DAV, Propfind};
+use http::StatusCode;
+
+use super::elements::DAV;
+use super::lock::SUPPORTED_LOCKS;
+use super::propfind::Propfind;
 use crate::time::{http_date, iso8601_seconds};
 use crate::uri::encode;
 use crate::xml::PROLOG;
 
 pub const MULTISTATUS_END: &str = "</D:multistatus>\n";
-const PROPERTIES: [&str; 7] = [
+const PROPERTIES: [&str; 9] = [
     "resourcetype",
     "getcontentlength",
     "getlastmodified",
@@ -14,10 +18,13 @@ const PROPERTIES: [&str; 7] = [
     "getetag",
     "quota-used-bytes",
     "quota-available-bytes",
+    "supportedlock",
+    "lockdiscovery",
 ];
 
-/// The namespace of ownCloud's and Nextcloud's properties. These and our own are sent only if a client names them.
-const OWNCLOUD: &str = "http://owncloud.org/ns";
+/// The namespaces of ownCloud's and Nextcloud's properties. These and our own are sent only if a client names them.
+pub const OWNCLOUD: &str = "http://owncloud.org/ns";
+pub const NEXTCLOUD: &str = "http://nextcloud.org/ns";
 const MUCURA: &str = "urn:x-mucura";
 
 pub fn multistatus_start() -> String {
@@ -27,6 +34,10 @@ pub fn multistatus_start() -> String {
 /// Percent-encodes a path. The result needs no further escaping in XML or in a header.
 pub fn encode_path(path: &str) -> String {
     encode(path.as_bytes(), true)
+}
+
+pub(super) fn propstat(properties: &str, status: StatusCode) -> String {
+    format!("<D:propstat><D:prop>{properties}</D:prop><D:status>HTTP/1.1 {status}</D:status></D:propstat>")
 }
 
 /// A file or a folder.
@@ -46,11 +57,20 @@ pub struct Entry {
     /// The bytes that are used, and those that a quota still allows (RFC 4331). Files never have this, because
     /// davix takes it for their size.
     pub space: Option<(u64, Option<u64>)>,
+    /// The locks that cover the entry, as XML.
+    pub locks: String,
+    /// Properties that only the sync endpoint has: namespace, name and XML.
+    pub others: Vec<(&'static str, &'static str, String)>,
+    /// Whether to leave out the list of missing properties, which would triple the size of a sync client's listing.
+    pub is_brief: bool,
 }
 
 impl Entry {
     /// The XML of a property's value, if the entry has that property.
     fn value(&self, namespace: &str, name: &str) -> Option<String> {
+        if let Some((.., value)) = self.others.iter().find(|it| (it.0, it.1) == (namespace, name)) {
+            return Some(value.clone());
+        }
         let number = |number: Option<u64>| number.map(|number| number.to_string());
         match (namespace, name) {
             (DAV, "resourcetype") => Some(if self.is_file { "" } else { "<D:collection/>" }.to_owned()),
@@ -60,6 +80,8 @@ impl Entry {
             (DAV, "quota-used-bytes") => number(self.space.map(|(used, _)| used)),
             (DAV, "quota-available-bytes") => number(self.space?.1),
             (DAV, "creationdate") => Some(iso8601_seconds(self.modified_ms)),
+            (DAV, "supportedlock") => Some(SUPPORTED_LOCKS.to_owned()),
+            (DAV, "lockdiscovery") => Some(self.locks.clone()),
             (OWNCLOUD, "id") => self.id.clone(),
             (OWNCLOUD, "size") => number(self.bytes),
             (MUCURA, "file-count") => number(self.files),
@@ -85,17 +107,14 @@ impl Entry {
                 (Some(value), _) => {
                     found.push_str(&format!("<{name} xmlns=\"{namespace}\">{value}</{name}>"))
                 }
-                (None, Propfind::Listed(_)) => missing.push_str(&format!("<{name} xmlns=\"{namespace}\"/>")),
+                (None, Propfind::Listed(_)) if !self.is_brief => {
+                    missing.push_str(&format!("<{name} xmlns=\"{namespace}\"/>"))
+                }
                 (None, _) => {}
             }
         }
-        let propstat = |properties: &str, status: &str| {
-            format!(
-                "<D:propstat><D:prop>{properties}</D:prop><D:status>HTTP/1.1 {status}</D:status></D:propstat>"
-            )
-        };
-        let missing = if missing.is_empty() { missing } else { propstat(&missing, "404 Not Found") };
-        let (href, found) = (encode_path(&self.path), propstat(&found, "200 OK"));
+        let missing = if missing.is_empty() { missing } else { propstat(&missing, StatusCode::NOT_FOUND) };
+        let (href, found) = (encode_path(&self.path), propstat(&found, StatusCode::OK));
         format!("<D:response><D:href>{href}</D:href>{found}{missing}</D:response>\n")
     }
 }

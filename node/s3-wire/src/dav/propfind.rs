@@ -1,14 +1,10 @@
 //! Reads which properties a PROPFIND asks for, and to which depth.
 
-use quick_xml::NsReader;
-use quick_xml::events::Event;
-use quick_xml::name::ResolveResult;
-
+use super::elements::{self, DAV, Element, children};
 use crate::error::{ErrorCode, S3Error};
 use crate::head::RequestHead;
 use crate::xml::reader::malformed;
 
-pub(super) const DAV: &str = "DAV:";
 /// Each requested name is repeated for every entry of a folder.
 const PROPERTIES_MAX: usize = 64;
 const NAME_BYTES_MAX: usize = 128;
@@ -46,50 +42,36 @@ pub enum Propfind {
 impl Propfind {
     /// An empty body asks for all properties.
     pub fn parse(body: &[u8]) -> Result<Self, S3Error> {
-        let text = std::str::from_utf8(body).map_err(|_| malformed())?.trim_start_matches('\u{feff}');
-        if text.trim().is_empty() {
-            return Ok(Self::All);
-        }
-        let mut reader = NsReader::from_str(text);
-        let (mut found, mut depth, mut is_in_list) = (None, 0_usize, false);
-        loop {
-            let (namespace, event) = reader.read_resolved_event().map_err(|_| malformed())?;
-            let start = match &event {
-                Event::Start(start) | Event::Empty(start) => start,
-                Event::End(_) => {
-                    depth = depth.checked_sub(1).ok_or_else(malformed)?;
-                    continue;
+        let Some(elements) = elements::parse(body, "propfind")? else { return Ok(Self::All) };
+        for (child, inner) in children(&elements).filter(|(child, _)| child.namespace == DAV) {
+            match child.name.as_str() {
+                "allprop" => return Ok(Self::All),
+                "propname" => return Ok(Self::Names),
+                "prop" => {
+                    let mut list = Vec::new();
+                    inner.iter().filter(|it| it.depth == 2).try_for_each(|it| push_name(&mut list, it))?;
+                    return Ok(Self::Listed(list));
                 }
-                Event::Eof if depth == 0 => return found.ok_or_else(malformed),
-                Event::Eof | Event::DocType(_) => return Err(malformed()),
-                _ => continue,
-            };
-            let namespace = match namespace {
-                ResolveResult::Bound(namespace) => namespace.into_inner(),
-                ResolveResult::Unbound => "",
-                ResolveResult::Unknown(_) => return Err(malformed()),
-            };
-            let name = start.local_name().into_inner();
-            is_in_list &= depth > 1;
-            match (depth, namespace, name, &mut found) {
-                (0, DAV, "propfind", None) => {}
-                (0, ..) => return Err(malformed()),
-                (1, DAV, "allprop", None) => found = Some(Self::All),
-                (1, DAV, "propname", None) => found = Some(Self::Names),
-                (1, DAV, "prop", None) => (found, is_in_list) = (Some(Self::Listed(Vec::new())), true),
-                (2, _, _, Some(Self::Listed(list))) if is_in_list => push(list, namespace, name)?,
                 _ => {}
             }
-            depth += usize::from(matches!(event, Event::Start(_)));
         }
+        Err(malformed())
+    }
+
+    /// Whether the response may need a property of this name.
+    pub fn asks_for(&self, name: &str) -> bool {
+        !matches!(self, Self::Listed(names) if names.iter().all(|(_, listed)| listed != name))
     }
 }
 
 /// Accepts only names that can be written into the response as they are.
-fn push(list: &mut Vec<(String, String)>, namespace: &str, name: &str) -> Result<(), S3Error> {
+pub(super) fn push_name(
+    list: &mut Vec<(String, String)>,
+    Element { namespace, name, .. }: &Element,
+) -> Result<(), S3Error> {
     if list.len() == PROPERTIES_MAX || name.len().max(namespace.len()) > NAME_BYTES_MAX {
         let message =
-            format!("A PROPFIND can name {PROPERTIES_MAX} properties of up to {NAME_BYTES_MAX} bytes.");
+            format!("A request can name {PROPERTIES_MAX} properties of up to {NAME_BYTES_MAX} bytes.");
         return Err(S3Error::with_message(ErrorCode::InvalidRequest, message));
     }
     let is_name = name.starts_with(|first: char| first.is_ascii_alphabetic() || first == '_')

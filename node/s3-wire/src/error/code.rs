@@ -77,6 +77,7 @@ error_codes! {
     InvalidUri "InvalidURI" 400 "Couldn't parse the specified URI."
     KeyTooLong "KeyTooLongError" 400 "Your key is too long"
     KmsNotFound "KMS.NotFoundException" 400 "Invalid keyId"
+    Locked "Locked" 423 "The file or folder is locked by a WebDAV client."
     MalformedAcl "MalformedACLError" 400 "The XML you provided was not well-formed or did not validate against our published schema"
     MalformedPolicy "MalformedPolicy" 400 "This policy contains invalid Json"
     MalformedPostRequest "MalformedPOSTRequest" 400 "The body of your POST request is not well-formed multipart/form-data."
@@ -121,6 +122,7 @@ error_codes! {
     Unauthorized "Unauthorized" 401 "The request needs a valid token, certificate or access key."
     UnexpectedContent "UnexpectedContent" 400 "This request contains unsupported content."
     UnresolvableGrantByEmailAddress "UnresolvableGrantByEmailAddress" 400 "The email address you provided does not match any account on record."
+    UnsupportedMediaType "UnsupportedMediaType" 415 "The request must not have a body."
     XAmzContentSha256Mismatch "XAmzContentSHA256Mismatch" 400 "The provided 'x-amz-content-sha256' header does not match what was computed."
 }
 

@@ -1,0 +1,122 @@
+//! The paths, headers and error bodies of the sync endpoint, which speaks the protocol of the Nextcloud clients.
+
+use http::{HeaderMap, header};
+use mucura_types::{Adler32, ChecksumAlgorithm};
+
+use super::elements::escaped;
+use crate::checksum::{BodyChecksum, Checksum, ContentMd5, ExpectedChecksum};
+use crate::error::{ErrorCode, S3Error};
+use crate::head::RequestHead;
+use crate::uri::decode_utf8;
+use crate::xml::PROLOG;
+
+const UPLOAD_NAME_BYTES_MAX: usize = 200;
+
+/// Whether the request comes from the desktop sync client.
+pub fn is_sync_client(headers: &HeaderMap) -> bool {
+    headers
+        .get(header::USER_AGENT)
+        .is_some_and(|agent| agent.as_bytes().windows(6).any(|word| word == b"mirall"))
+}
+
+/// What a URL of the sync endpoint names. The user in the URL is ignored, as each caller has only one tree.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum SyncUrl {
+    Files {
+        /// The decoded path of the tree's root, with a slash at its end.
+        root: String,
+        /// The path in the tree, without empty names or a slash at either end.
+        path: String,
+    },
+    Upload {
+        /// The decoded path of the upload, with a slash at its end.
+        folder: String,
+        name: String,
+        chunk: Option<String>,
+    },
+}
+
+impl SyncUrl {
+    /// Reads a path or an absolute URL. Its host is ignored, because a proxy may have changed that of the request.
+    pub fn parse(url: &str) -> Result<Self, S3Error> {
+        let after_scheme = url.split_once("://").filter(|_| !url.starts_with('/'));
+        let path = after_scheme.map_or(url, |(_, rest)| rest.split_once('/').unwrap_or_default().1);
+        let path = decode_utf8(path, false)?;
+        let names: Vec<&str> = path.split('/').filter(|name| !name.is_empty()).collect();
+        let files = |root, names: &[&str]| Ok(Self::Files { root, path: names.join("/") });
+        match &names[..] {
+            _ if names.contains(&".") || names.contains(&"..") => {
+                Err(S3Error::with_message(ErrorCode::BadRequest, "A file or folder cannot be named . or .."))
+            }
+            ["remote.php", "webdav", rest @ ..] => files("/remote.php/webdav/".to_owned(), rest),
+            ["remote.php", "dav", "files", user, rest @ ..] => {
+                files(format!("/remote.php/dav/files/{user}/"), rest)
+            }
+            ["remote.php", "dav", "uploads", user, name, rest @ ..]
+                if rest.len() < 2 && name.len() <= UPLOAD_NAME_BYTES_MAX =>
+            {
+                let (folder, chunk) = (format!("/remote.php/dav/uploads/{user}/{name}/"), rest.first());
+                Ok(Self::Upload { folder, name: (*name).to_owned(), chunk: chunk.map(|it| (*it).to_owned()) })
+            }
+            _ => Err(S3Error::with_message(ErrorCode::NoSuchKey, "The files are at /remote.php/webdav/.")),
+        }
+    }
+}
+
+/// The checksums in the header `OC-Checksum`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct StatedChecksums {
+    pub adler32: Option<Adler32>,
+    pub md5: Option<ContentMd5>,
+    pub sha: Option<BodyChecksum>,
+}
+
+impl StatedChecksums {
+    pub fn of(head: &RequestHead<'_>) -> Result<Self, S3Error> {
+        let mut stated = Self::default();
+        for text in head.filled_header("oc-checksum")?.unwrap_or_default().split_whitespace() {
+            let rule = "OC-Checksum must be Adler32, MD5, SHA1 or SHA256, a colon, and hexadecimal digits.";
+            stated.add(text).ok_or_else(|| S3Error::invalid_argument(rule, "OC-Checksum", text))?;
+        }
+        Ok(stated)
+    }
+
+    fn add(&mut self, text: &str) -> Option<()> {
+        let (kind, digits) = text.split_once(':')?;
+        let sha = |algorithm| {
+            let value = Checksum::from_bytes(algorithm, &hex::decode(digits).ok()?)?;
+            Some(BodyChecksum { algorithm, expected: ExpectedChecksum::Value(value) })
+        };
+        match kind.to_ascii_lowercase().as_str() {
+            "adler32" => self.adler32 = Some(Adler32(u32::from_str_radix(digits, 16).ok()?)),
+            "md5" => self.md5 = Some(ContentMd5(hex::decode(digits).ok()?.try_into().ok()?)),
+            "sha1" => self.sha = Some(sha(ChecksumAlgorithm::Sha1)?),
+            "sha256" => self.sha = Some(sha(ChecksumAlgorithm::Sha256)?),
+            _ => return None,
+        }
+        Some(())
+    }
+}
+
+pub fn check_adler32(stated: Option<Adler32>, computed: Adler32) -> Result<(), S3Error> {
+    match stated.is_none_or(|stated| stated == computed) {
+        true => Ok(()),
+        false => Err(S3Error::with_message(ErrorCode::BadDigest, "The data does not match its OC-Checksum.")),
+    }
+}
+
+/// The client compares this text with its own, which has this spelling and no leading zeros. It computes no Adler-32 for
+/// an empty file.
+pub fn checksum_text(adler32: Adler32, size: u64) -> Option<String> {
+    (size > 0).then(|| format!("Adler32:{:x}", adler32.0))
+}
+
+/// An error in the form whose message the clients show to the user.
+pub fn error_body(error: &S3Error) -> String {
+    format!(
+        "{PROLOG}<d:error xmlns:d=\"DAV:\" xmlns:s=\"http://sabredav.org/ns\"><s:exception>{}</s:exception>\
+         <s:message>{}</s:message></d:error>\n",
+        error.code.as_str(),
+        escaped(&error.message)
+    )
+}
