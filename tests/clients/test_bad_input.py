@@ -103,7 +103,7 @@ def test_a_broken_escape(raw: RawS3, empty_afterwards: str) -> None:
     assert_refused(raw.request("PUT", path, body=b"x"), 400, "InvalidURI")
 
 
-@pytest.mark.parametrize("method", ["PATCH", "TRACE", "BREW", "LOCK", "PROPPATCH"])
+@pytest.mark.parametrize("method", ["PATCH", "TRACE", "BREW", "REPORT"])
 def test_a_method_that_s3_has_not(raw: RawS3, bucket: str, method: str) -> None:
     # After 405, gfal2 gives up a transfer; after 501 it goes on in another way.
     assert_refused(raw.request(method, object_path(bucket, "k")), 501, "NotImplemented")

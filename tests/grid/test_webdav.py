@@ -215,7 +215,7 @@ def test_clients_are_asked_for_a_password_and_web_pages_cannot_use_it(site, driv
         assert response.status_code == 401 and response.headers["WWW-Authenticate"].startswith("Basic")
     assert site.status("GET", url) == 403 and site.status("GET", url, auth=(f"{key} ", f"{secret} ")) == 200
     options = site.request("OPTIONS", url, headers={"User-Agent": "gvfs/1.50"})
-    assert options.headers["DAV"] == "1" and "COPY" in options.headers["Allow"]
+    assert options.headers["DAV"] == "1, 2" and "COPY" in options.headers["Allow"]
     assert drive.status("OPTIONS", "") == 200 and site.status("OPTIONS", url) == 400
 
     script = {"Sec-Fetch-Site": "same-origin", "Sec-Fetch-Mode": "cors"}

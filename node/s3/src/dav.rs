@@ -6,11 +6,14 @@
 mod change;
 mod conditions;
 mod copy;
+mod locks;
 mod macaroon;
 mod moving;
 mod object;
 mod propfind;
+mod proppatch;
 mod resource;
+pub(crate) mod sync;
 
 use bytes::BytesMut;
 use http::request::Parts;
@@ -26,7 +29,7 @@ use crate::request::account::Account;
 use crate::request::call::Call;
 use crate::request::connection::ClientChain;
 use crate::request::incoming::Incoming;
-use crate::request::proof::{BASIC_CHALLENGE, Proof};
+use crate::request::proof::{Proof, password_challenge};
 use crate::service::note_operation;
 use crate::transfer;
 pub(crate) use change::{TREE_OBJECTS_MAX, TREES_AT_ONCE, tree_permit, vacate};
@@ -35,6 +38,7 @@ pub(crate) use object::perform;
 use resource::Path;
 
 const DAV: HeaderName = HeaderName::from_static("dav");
+const XML: &str = "application/xml; charset=utf-8";
 
 pub(crate) async fn serve(
     incoming: &Incoming<'_>,
@@ -44,14 +48,11 @@ pub(crate) async fn serve(
 ) -> Result<Answer, Failure> {
     note_operation(account, method.as_str(), None);
     if method == DavMethod::Options {
-        return Ok(Answer::ok().with(DAV, "1").with(header::ALLOW, ALLOW));
+        return Ok(options());
     }
     let domains = &incoming.shared.config.domains;
     account.asks_at(method.as_str(), &Address::of(&incoming.head, domains)?);
     let proof = Proof::of(incoming)?;
-    // File managers send their password only when they are asked for it.
-    let can_challenge =
-        matches!(proof, Proof::Nothing) && incoming.secure && incoming.sender.why_anonymous().is_none();
     let mut fresh = incoming.fresh().await?;
     let sender = proof.authenticate(incoming, &mut fresh, None).await?;
     let spaced = sender.respaced(incoming.head.uri);
@@ -59,11 +60,29 @@ pub(crate) async fn serve(
     let (mut call, address) =
         (Call::new(Incoming { head, ..*incoming }, fresh, sender.signer, head), Address::of(&head, domains)?);
     call.admit(address.bucket.as_deref()).await?;
-    match dispatch(&call, method, address, payload, account).await {
-        Err(failure) if can_challenge && failure.is_denial() => {
-            Err(Failure::Challenge { error: ErrorCode::Unauthorized.into(), challenge: BASIC_CHALLENGE })
-        }
-        result => result,
+    dispatch(&call, method, address, payload, account).await.map_err(|failure| challenging(&call, failure))
+}
+
+fn options() -> Answer {
+    Answer::ok()
+        .with(DAV, "1, 2")
+        .with(header::ALLOW, ALLOW)
+        .with(HeaderName::from_static("ms-author-via"), "DAV")
+}
+
+/// Turns the denial of an anonymous request into a request for the password, which file managers send only then.
+pub(crate) fn challenging(call: &Call<'_>, failure: Failure) -> Failure {
+    let could_sign_in =
+        call.signer.is_none() && call.incoming.secure && call.incoming.sender.why_anonymous().is_none();
+    if could_sign_in && failure.is_denial() { password_challenge() } else { failure }
+}
+
+async fn check_format_version(call: &Call<'_>) -> Result<(), Failure> {
+    let message =
+        "Locks and the sync endpoint are available once the operator has completed the upgrade of this site.";
+    match call.fresh.can_sync().await? {
+        true => Ok(()),
+        false => Err(S3Error::with_message(ErrorCode::NotImplemented, message).into()),
     }
 }
 
@@ -86,12 +105,17 @@ async fn dispatch(
     note_operation(account, method.as_str(), Some(&path.bucket));
     let path = Box::pin(path.resolved(call)).await?;
     let checked = Box::pin(Checked::of(call, &path, true)).await?;
+    let href = propfind::bucket_href(call, &path.bucket) + &path.key;
     match method {
+        DavMethod::Lock => Box::pin(locks::lock(call, &path, &href, payload)).await,
+        DavMethod::Unlock => Box::pin(locks::unlock(call, &path)).await,
+        DavMethod::Proppatch => Box::pin(proppatch::patch(call, (&path, &href), &checked, payload)).await,
         DavMethod::Propfind => Box::pin(propfind::find(call, &path, payload)).await,
         DavMethod::Mkcol => Box::pin(change::make_folder(call, &path)).await,
         DavMethod::Macaroon => macaroon::issue(call, &path, payload).await,
         _ => match CopyRequest::parse(&call.facts.head, &call.shared.config.domains)? {
             CopyRequest::Local(to) => {
+                let to = Box::pin(copy::destination(call, &to)).await?;
                 Box::pin(copy::copy(call, &path, &to, method == DavMethod::Move, &checked)).await
             }
             CopyRequest::ThirdParty(_) if method == DavMethod::Move => {
@@ -106,6 +130,7 @@ async fn dispatch(
                 account.asks_at(name, &address);
                 if request.direction == Direction::Pull {
                     Box::pin(path.check_upload(call)).await?;
+                    Box::pin(locks::check(call, &path, locks::Change::Write)).await?;
                 }
                 Box::pin(transfer::start(call, &path.bucket, &path.key, request)).await
             }

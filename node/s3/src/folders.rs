@@ -19,7 +19,7 @@ pub(crate) fn file_id(order: Order, version: &VersionRecord) -> String {
 }
 
 /// A folder with everything below it.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Default, Serialize)]
 pub struct FolderFacts {
     /// Identifies the folder at this site, also after a rename.
     pub id: String,

@@ -51,5 +51,6 @@ pub use folders::FolderFacts;
 pub use operations::operation_names;
 pub use request::audit::RequestAudit;
 pub use request::connection::{BrowserUser, ClientChain, Connection};
+pub use request::proof::BASIC_CHALLENGE;
 pub use service::S3;
 pub use transfer::remote::{Remote, RemoteResponse};

@@ -9,7 +9,7 @@ use futures_util::future::BoxFuture;
 use http::{HeaderMap, HeaderValue, Method, header};
 use mucura_people::AccountService;
 use mucura_runtime::Runtime;
-use mucura_s3_wire::dav::{DavMethod, DirectCredential};
+use mucura_s3_wire::dav::{DavMethod, DirectCredential, is_dav_agent};
 use mucura_s3_wire::request::{OperationName, Route, WebsiteHost, route, with_hoisted};
 use mucura_s3_wire::{ErrorCode, RequestHead, without_empty_headers};
 use mucura_store::Store;
@@ -144,9 +144,15 @@ async fn serve(
     dav::trim_leading_slashes(&mut parts, &shared.config.domains);
     let mut payload = Payload::new(body, &parts.headers);
     let incoming = Incoming::new(&shared, &id, RequestHead::from(&parts), parts.extensions.get(), &sender);
-    let incoming = Incoming { chain: parts.extensions.get(), browser: parts.extensions.get(), ..incoming };
+    let is_sync = parts.extensions.get::<dav::sync::SyncEndpoint>().is_some();
+    let incoming =
+        Incoming { chain: parts.extensions.get(), browser: parts.extensions.get(), is_sync, ..incoming };
     let config = &shared.config;
     let mut answer = match WebsiteHost::of(&incoming.head, &config.domains, &config.website_domains) {
+        _ if is_sync => {
+            let result = Box::pin(dav::sync::serve(&shared, &incoming, &mut payload, &mut account)).await;
+            incoming.answer(result, HeaderMap::new())
+        }
         Some(site) => Box::pin(website::answer(&incoming, &site, &mut account)).await,
         None => {
             let result = Box::pin(answer(&incoming, &mut payload, &mut account)).await;
@@ -276,6 +282,9 @@ async fn answer(
         true => Box::pin(dav::perform(&call, request, target, payload)).await,
         false => perform(&call, request, target, payload).await,
     };
+    // An S3 client expects 403.
+    let result = result
+        .map_err(|failure| if is_dav_agent(&head) { dav::challenging(&call, failure) } else { failure });
     let mut answer = incoming.answer(result, cors);
     if let Some(id) = former_id.filter(|_| answer.headers.contains_key(VERSION_ID)) {
         set(&mut answer.headers, VERSION_ID, &id);

@@ -9,7 +9,7 @@ const FRONT_ENDS: [&str; 3] = ["node/s3/src", "node/console/src", "node/people/s
 const GRANTS: &str = "node/s3/src/access/";
 
 /// The functions of `mucura-metadata` and `Fresh` that list or look up objects without a decision.
-const QUERIES: [&str; 20] = [
+const QUERIES: [&str; 22] = [
     "all_trash",
     "current_version",
     "earlier_versions",
@@ -21,6 +21,7 @@ const QUERIES: [&str; 20] = [
     "list_files_within",
     "list_folders",
     "list_objects",
+    "list_subfolders",
     "list_trash",
     "list_uploads",
     "list_versions",
@@ -29,6 +30,7 @@ const QUERIES: [&str; 20] = [
     "trashed_at",
     "version_at",
     "versions_from",
+    "visible_folder",
     "visit_versions",
 ];
 /// Queries whose names are also ordinary words, as they are called.

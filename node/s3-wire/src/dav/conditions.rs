@@ -1,11 +1,9 @@
 //! Reads the conditions of a WebDAV request: `If-Match`, `If-None-Match`, and `If` (RFC 4918, section 10.4).
 
-use http::Uri;
-
+use super::lock::parse_lock_token;
 use crate::conditions::{EtagMatch, strip_etag};
 use crate::error::S3Error;
 use crate::head::RequestHead;
-use crate::request::Address;
 
 /// Each resource that an `If` header names costs a lookup.
 const RESOURCES_MAX: usize = 8;
@@ -31,30 +29,40 @@ pub struct DavConditions {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ResourceLists {
     /// `None` stands for the URL of the request.
-    pub address: Option<Address>,
+    pub url: Option<String>,
     lists: Vec<Vec<Term>>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Term {
     is_negated: bool,
-    /// `None` for a lock token. There are no locks, so none matches.
-    etag: Option<String>,
+    test: Test,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Test {
+    Etag(String),
+    /// `None` for a token that no lock has.
+    Token(Option<[u8; 16]>),
 }
 
 impl DavConditions {
-    pub fn of(head: &RequestHead<'_>, domains: &[String]) -> Result<Self, S3Error> {
+    pub fn of(head: &RequestHead<'_>) -> Result<Self, S3Error> {
         let text = head.filled_header("if")?;
         let fault = |text| {
             S3Error::invalid_argument("The If header is malformed, or names more than 8 URLs.", "If", text)
         };
-        let resources =
-            text.map(|text| parse_if(text, head, domains).ok_or_else(|| fault(text))).transpose()?;
+        let resources = text.map(|text| parse_if(text).ok_or_else(|| fault(text))).transpose()?;
         Ok(Self {
             if_match: head.filled_header("if-match")?.map(EtagMatch::parse),
             if_none_match: head.filled_header("if-none-match")?.map(EtagMatch::parse),
             resources: resources.unwrap_or_default(),
         })
+    }
+
+    /// The lock tokens that the request submits.
+    pub fn tokens(&self) -> Vec<[u8; 16]> {
+        self.resources.iter().flat_map(ResourceLists::tokens).collect()
     }
 
     pub fn has_http_conditions(&self) -> bool {
@@ -76,29 +84,37 @@ impl DavConditions {
 impl ResourceLists {
     /// Whether the outcome depends on the resource.
     pub fn tests_etag(&self) -> bool {
-        self.lists.iter().flatten().any(|term| term.etag.is_some())
+        self.lists.iter().flatten().any(|term| matches!(term.test, Test::Etag(_)))
     }
 
-    pub fn holds(&self, state: ResourceState<'_>) -> bool {
+    pub fn tokens(&self) -> impl Iterator<Item = [u8; 16]> {
+        self.lists
+            .iter()
+            .flatten()
+            .filter_map(|term| if let Test::Token(token) = term.test { token } else { None })
+    }
+
+    /// `locks` are the tokens of the resource's locks.
+    pub fn holds(&self, state: ResourceState<'_>, locks: &[[u8; 16]]) -> bool {
         let holds = |term: &Term| {
-            let matches =
-                term.etag.as_deref().is_some_and(|etag| state == ResourceState::Exists { etag: Some(etag) });
+            let matches = match &term.test {
+                Test::Etag(etag) => state == ResourceState::Exists { etag: Some(etag) },
+                Test::Token(token) => token.is_some_and(|token| locks.contains(&token)),
+            };
             matches != term.is_negated
         };
         self.lists.iter().any(|list| list.iter().all(holds))
     }
 }
 
-fn parse_if(mut text: &str, head: &RequestHead<'_>, domains: &[String]) -> Option<Vec<ResourceLists>> {
+fn parse_if(mut text: &str) -> Option<Vec<ResourceLists>> {
     let mut resources: Vec<ResourceLists> = Vec::new();
     while !text.is_empty() {
         if let Some((url, rest)) = enclosed(text, '<', '>') {
-            let uri: Uri = url.parse().ok()?;
-            let address = Address::of_webdav(&RequestHead { uri: &uri, ..*head }, domains).ok()?;
-            resources.push(ResourceLists { address: Some(address), lists: Vec::new() });
+            resources.push(ResourceLists { url: Some(url.to_owned()), lists: Vec::new() });
             text = rest;
         } else if resources.is_empty() {
-            resources.push(ResourceLists { address: None, lists: Vec::new() });
+            resources.push(ResourceLists { url: None, lists: Vec::new() });
         }
         let (list, rest) = parse_list(text)?;
         resources.last_mut()?.lists.push(list);
@@ -116,11 +132,13 @@ fn parse_list(text: &str) -> Option<(Vec<Term>, &str)> {
         }
         let after_not = text.split_at_checked(3).filter(|(word, _)| word.eq_ignore_ascii_case("not"));
         let term = after_not.map_or(text, |(_, rest)| rest.trim_start());
-        let (etag, rest) = match enclosed(term, '[', ']') {
-            Some((etag, rest)) => (Some(strip_etag(etag).to_owned()), rest),
-            None => (None, enclosed(term, '<', '>')?.1),
+        let (test, rest) = match enclosed(term, '[', ']') {
+            Some((etag, rest)) => (Test::Etag(strip_etag(etag).to_owned()), rest),
+            None => {
+                enclosed(term, '<', '>').map(|(token, rest)| (Test::Token(parse_lock_token(token)), rest))?
+            }
         };
-        terms.push(Term { is_negated: after_not.is_some(), etag });
+        terms.push(Term { is_negated: after_not.is_some(), test });
         text = rest;
     }
 }
@@ -136,7 +154,7 @@ mod tests {
 
     fn parse(value: &str) -> Result<DavConditions, S3Error> {
         let request = http::Request::builder().uri("/bucket/key").header("if", value).body(()).unwrap();
-        DavConditions::of(&RequestHead::from(&request), &[])
+        DavConditions::of(&RequestHead::from(&request))
     }
 
     #[test]
@@ -147,21 +165,27 @@ mod tests {
             (r#"(["b"])"#, false),
             (r#"(["b"]) (["a"])"#, true),
             (r#"(<urn:uuid:1> ["a"])"#, false),
+            (r#"(<opaquelocktoken:00000000-0000-0000-0000-000000000000> ["a"])"#, true),
+            (r#"(<opaquelocktoken:00000000-0000-0000-0000-000000000001>)"#, false),
             (r#"(Not <DAV:no-lock> ["a"])"#, true),
             (r#"( not["a"] )"#, false),
         ] {
             let [lists] = &parse(value).unwrap().resources[..] else { panic!("{value}") };
-            assert_eq!(lists.holds(ResourceState::Exists { etag: Some("a") }), expected, "{value}");
+            assert_eq!(
+                lists.holds(ResourceState::Exists { etag: Some("a") }, &[[0; 16]]),
+                expected,
+                "{value}"
+            );
         }
-        assert!(!parse(r#"(["a"])"#).unwrap().resources[0].holds(ResourceState::Missing));
+        assert!(!parse(r#"(["a"])"#).unwrap().resources[0].holds(ResourceState::Missing, &[]));
     }
 
     #[test]
     fn a_tagged_list_names_its_resource() {
         let resources =
             parse(r#"<https://host//bucket/a%20b> (["a"]) (["b"]) </bucket/c> (["c"])"#).unwrap().resources;
-        let keys: Vec<_> = resources.iter().map(|it| it.address.clone().unwrap().key.unwrap()).collect();
-        assert_eq!((keys, resources[0].lists.len()), (vec!["a b".to_owned(), "c".to_owned()], 2));
+        let keys: Vec<_> = resources.iter().map(|it| it.url.as_deref().unwrap()).collect();
+        assert_eq!((keys, resources[0].lists.len()), (vec!["https://host//bucket/a%20b", "/bucket/c"], 2));
     }
 
     #[test]

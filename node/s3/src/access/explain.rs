@@ -140,6 +140,7 @@ impl S3 {
             secure,
             chain: None,
             browser: None,
+            is_sync: false,
             sender: &sender,
         };
         let call = Call::new(incoming, fresh, signer, head);

@@ -4,6 +4,7 @@
 //! queries within this folder.
 
 use bytes::Bytes;
+use mucura_metadata::folders::Folder;
 use mucura_metadata::{
     ListPage, ListQuery, ListedVersion, UploadPage, UploadQuery, UploadRecord, VersionId, VersionPage,
     VersionQuery, VersionRecord,
@@ -47,6 +48,21 @@ impl Granted<Bucket> {
             .zip(records)
             .map(|(path, folder)| Some(FolderFacts::new(fresh.site(), path, folder?)))
             .collect())
+    }
+
+    /// The record of the granted folder, if sync clients see that folder.
+    pub(crate) async fn folder(&self, fresh: &Fresh, path: &str) -> Result<Option<Folder>, StoreError> {
+        fresh.visible_folder(self.record.id, path).await
+    }
+
+    /// The subfolders that sync clients see in the granted folder; `None` if there are more than `max`.
+    pub(crate) async fn subfolders(
+        &self,
+        fresh: &Fresh,
+        path: &str,
+        max: usize,
+    ) -> Result<Option<Vec<(Bytes, Folder)>>, StoreError> {
+        fresh.list_subfolders(self.record.id, path, max).await
     }
 
     /// The versions under the earlier names of the file at a key. Each name needs a grant of its own before it is shown.

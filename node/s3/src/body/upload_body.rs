@@ -8,11 +8,12 @@ use bytes::Bytes;
 use mucura_metadata::Checksum;
 use mucura_s3_wire::checksum::{Checksum as WireChecksum, ExpectedChecksum};
 use mucura_s3_wire::chunked::Decoder;
+use mucura_s3_wire::dav::sync::check_adler32;
 use mucura_s3_wire::request::{BodyLen, RequestBody};
 use mucura_s3_wire::sigv4::{ChunkSigner, PayloadMode};
 use mucura_s3_wire::{ErrorCode, S3Error};
 use mucura_store::{Body, BodyFailed, BodyPlan, BodySize, Digests, StoreError, checksum_record};
-use mucura_types::ChecksumAlgorithm;
+use mucura_types::{Adler32, ChecksumAlgorithm};
 
 use crate::body::form_file::FormFile;
 use crate::body::payload::{Payload, PayloadFault};
@@ -29,6 +30,7 @@ pub(crate) struct UploadBody<'a> {
     left: u64,
     /// The checksum to compute though the client gave none.
     wanted: Option<ChecksumAlgorithm>,
+    adler32: Option<Adler32>,
     /// The error that the client is answered with, once the body has failed.
     failure: Option<S3Error>,
 }
@@ -78,6 +80,7 @@ impl<'a> UploadBody<'a> {
             announced,
             framing,
             wanted: None,
+            adler32: None,
             failure: None,
         })
     }
@@ -90,7 +93,16 @@ impl<'a> UploadBody<'a> {
         idle: Duration,
     ) -> Self {
         let framing = Framing::Form(Box::new(file));
-        Self { payload, idle, left: announced.len.most(), announced, framing, wanted: None, failure: None }
+        Self {
+            payload,
+            idle,
+            left: announced.len.most(),
+            announced,
+            framing,
+            wanted: None,
+            adler32: None,
+            failure: None,
+        }
     }
 
     /// Computes a checksum of this algorithm if the client gave none.
@@ -98,6 +110,12 @@ impl<'a> UploadBody<'a> {
     pub(crate) fn wanting(mut self, algorithm: Option<ChecksumAlgorithm>) -> Self {
         self.wanted = algorithm;
         self
+    }
+
+    /// Makes the body fail unless it has this Adler-32.
+    #[must_use]
+    pub(crate) fn expecting(self, adler32: Option<Adler32>) -> Self {
+        Self { adler32, ..self }
     }
 
     /// The answer to an error of the store, which was reading this body.
@@ -176,6 +194,9 @@ impl<'a> UploadBody<'a> {
         }
         if let Some(md5) = self.announced.md5 {
             md5.check(digests.md5.as_ref().ok_or(ErrorCode::InternalError)?)?;
+        }
+        if self.adler32.is_some() {
+            check_adler32(self.adler32, digests.sums.ok_or(ErrorCode::InternalError)?.adler32)?;
         }
         let computed = digests.checksum.as_ref();
         if let Some(expected) = &self.announced.checksum {

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures_util::future::join_all;
 use http::header;
 use mucura_access::Intent;
-use mucura_metadata::ListedObject;
+use mucura_metadata::{ListQuery, ListedObject};
 use mucura_s3_wire::request::OperationName;
 use mucura_s3_wire::{ErrorCode, S3Error};
 use tokio::sync::SemaphorePermit;
@@ -13,6 +14,7 @@ use tokio::time::timeout;
 
 use super::conditions::Checked;
 use super::invalid;
+use super::locks::{self, Change};
 use super::resource::{Path, Resource};
 use crate::access::policy_facts::BodyFacts;
 use crate::answer::Answer;
@@ -24,6 +26,8 @@ use crate::request::step::Step;
 
 /// The most objects in a folder that one request deletes or copies.
 pub(crate) const TREE_OBJECTS_MAX: usize = 10_000;
+/// The same for a deletion at the sync endpoint, whose clients cannot divide the work.
+const SYNC_DELETIONS_MAX: usize = 1_000_000;
 /// How many such requests run on a node at once. Each holds the list of its folder in memory.
 pub(crate) const TREES_AT_ONCE: usize = 8;
 const TURN_TIMEOUT: Duration = Duration::from_secs(30);
@@ -34,7 +38,7 @@ const STEPS_AT_ONCE: usize = 8;
 pub(super) async fn make_folder(call: &Call<'_>, path: &Path) -> Result<Answer, Failure> {
     let headers = call.facts.head.headers;
     if headers.get(header::CONTENT_LENGTH).is_some_and(|length| length != "0") {
-        return Err(invalid("MKCOL takes no body."));
+        return Err(S3Error::with_message(ErrorCode::UnsupportedMediaType, "MKCOL takes no body.").into());
     }
     match path.find(call).await {
         Ok(_) => {
@@ -50,23 +54,27 @@ pub(super) async fn make_folder(call: &Call<'_>, path: &Path) -> Result<Answer, 
     let marker = marker(call, path);
     let key = marker.authorise().await?.2.key()?;
     path.check_new(call, &key).await?;
+    locks::check(call, path, Change::Write).await?;
     marker.perform().await?;
     Ok(Answer::created())
 }
 
 /// The step that stores the marker of a folder.
 pub(super) fn marker<'a>(call: &'a Call<'a>, path: &Path) -> Step<'a> {
-    let step = Step::new(call, OperationName::PutObject, &path.bucket, &path.prefix());
+    empty_object(call, &path.bucket, &path.prefix()).intending(Intent::MakeFolder)
+}
+
+pub(super) fn empty_object<'a>(call: &'a Call<'a>, bucket: &str, key: &str) -> Step<'a> {
     // The MD5 of no bytes, which buckets with a default retention ask for.
-    let step = step.with(http::HeaderName::from_static("content-md5"), "1B2M2Y8AsgTpgAmY7PhCfg==");
-    step.intending(Intent::MakeFolder)
+    Step::new(call, OperationName::PutObject, bucket, key)
+        .with(http::HeaderName::from_static("content-md5"), "1B2M2Y8AsgTpgAmY7PhCfg==")
 }
 
 /// Keeps the folder from which `path` was just removed. A prefix would vanish with its last key, and clients
 /// that delete a tree from the bottom up would then fail. The removal itself has succeeded in any case.
 pub(super) async fn keep_parent(call: &Call<'_>, path: &Path) {
     let Some((key, _)) = path.key.trim_end_matches('/').rsplit_once('/') else { return };
-    let parent = Path { bucket: path.bucket.clone(), key: format!("{key}/") };
+    let parent = Path::new(&path.bucket, &format!("{key}/"));
     let keep = async {
         let call = call.refreshed(BodyFacts::None).await?;
         let bucket = parent.stat_folder(&call).await?;
@@ -94,15 +102,50 @@ pub(super) async fn delete_folder(call: &Call<'_>, path: &Path) -> Result<Option
         Ok(Resource::File(_)) | Err(_) => return Ok(None),
     }
     Checked::of(call, path, true).await?;
-    let (objects, _turn) = tree(call, path, Intent::Stat).await?;
-    let step = |object: &ListedObject| {
-        Step::new(call, OperationName::DeleteObject, &path.bucket, &text(&object.key))
-    };
-    let steps: Vec<Step<'_>> = objects.iter().map(step).collect();
-    authorise_all(&steps).await?;
-    perform_all(&steps).await?;
-    vacate(call, &path.bucket, &path.prefix()).await?;
+    locks::check(call, path, Change::Remove).await?;
+    delete_tree(call, path).await?;
     Ok(Some(Answer::no_content()))
+}
+
+/// Deletes a folder page by page, after a first pass has checked all permissions.
+pub(super) async fn delete_tree(call: &Call<'_>, path: &Path) -> Result<(), Failure> {
+    let (prefix, max) =
+        (path.prefix(), if call.incoming.is_sync { SYNC_DELETIONS_MAX } else { TREE_OBJECTS_MAX });
+    let listing = Step::listing(call, &path.bucket, &prefix, true)?.intending(Intent::Stat);
+    let bucket = listing.authorise().await?.2.bucket()?;
+    let step = |key: &str| Step::new(call, OperationName::DeleteObject, &path.bucket, key);
+    if path.listed.is_some() {
+        step(&prefix).authorise().await?;
+    }
+    let _turn = tree_permit(call).await?;
+    for is_checked in [false, true] {
+        let (mut next, mut count) = (Some(Bytes::new()), 0);
+        while let Some(after) = next.take() {
+            let query = ListQuery {
+                prefix: prefix.clone().into(),
+                after,
+                max: TREE_OBJECTS_MAX,
+                ..ListQuery::default()
+            };
+            let page = bucket.list(&call.fresh, query).await?;
+            count += page.objects.len();
+            if page.truncated && count >= max {
+                return Err(too_many_objects(max));
+            }
+            let steps: Vec<Step<'_>> = page.objects.iter().map(|object| step(&text(&object.key))).collect();
+            if is_checked {
+                perform_all(&steps).await?
+            } else {
+                authorise_all(&steps).await?
+            }
+            next = page.truncated.then_some(page.last);
+        }
+    }
+    vacate(call, &path.bucket, &prefix).await
+}
+
+fn too_many_objects(max: usize) -> Failure {
+    invalid(format!("The folder holds more than {max} objects. Work on its subfolders, or use an S3 client."))
 }
 
 /// Ends the shares and links of a file or folder that the caller has deleted or moved to another bucket. It does nothing
@@ -133,9 +176,7 @@ pub(super) async fn tree<'a>(
     let turn = tree_permit(call).await?;
     let page = path.first_keys(call, &bucket, TREE_OBJECTS_MAX).await?;
     if page.truncated {
-        return Err(invalid(format!(
-            "The folder holds more than {TREE_OBJECTS_MAX} objects. Work on its subfolders, or use an S3 client."
-        )));
+        return Err(too_many_objects(TREE_OBJECTS_MAX));
     }
     Ok((page.objects, turn))
 }

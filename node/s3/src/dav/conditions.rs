@@ -1,10 +1,13 @@
 //! Evaluates `If-Match`, `If-None-Match` and `If` for files and folders.
 
 use mucura_s3_wire::dav::{DavConditions, ResourceState};
-use mucura_s3_wire::{ErrorCode, S3Error};
+use mucura_s3_wire::request::Address;
+use mucura_s3_wire::{ErrorCode, RequestHead, S3Error};
 use mucura_types::Order;
 
+use super::locks::Locks;
 use super::resource::{Path, Resource};
+use super::sync;
 use crate::errors::Failure;
 use crate::folders::facts_of;
 use crate::request::call::Call;
@@ -26,6 +29,9 @@ impl Tested {
         match path.find(call).await {
             Ok(Resource::File(info)) => {
                 Ok(Self::File { etag: info.record.summary.etag.to_string(), order: info.order })
+            }
+            Ok(Resource::Folder(_)) if let Some(listed) = &path.listed => {
+                Ok(Self::Folder(Some((listed.etag.clone(), listed.stamp))))
             }
             Ok(Resource::Folder(_)) => Ok(Self::Folder(
                 facts_of(call, &path.bucket, &path.prefix()).await?.map(|it| (it.etag, it.stamp)),
@@ -62,7 +68,7 @@ impl Checked {
     /// Fails unless the conditions hold. `with_http` is false where the S3 operation evaluates `If-Match` and
     /// `If-None-Match` itself.
     pub(super) async fn of(call: &Call<'_>, path: &Path, with_http: bool) -> Result<Self, Failure> {
-        let conditions = DavConditions::of(&call.facts.head, &call.shared.config.domains)?;
+        let conditions = DavConditions::of(&call.facts.head)?;
         let mut checked = Self::default();
         if with_http
             && conditions.has_http_conditions()
@@ -71,12 +77,16 @@ impl Checked {
             return Err(failed().into());
         }
         for lists in &conditions.resources {
-            let named = match &lists.address {
-                Some(address) => Path::of(address).ok_or_else(failed)?.resolved(call).await?,
+            let named = match &lists.url {
+                Some(url) => Box::pin(path_of_url(call, url)).await?.ok_or_else(failed)?,
                 None => path.clone(),
             };
             let tested = if lists.tests_etag() { checked.test(call, &named).await? } else { Tested::Missing };
-            if lists.holds(tested.state()) {
+            let locks = match lists.tokens().next() {
+                Some(_) => Locks::around(call, &named).await?.tokens(),
+                None => Vec::new(),
+            };
+            if lists.holds(tested.state(), &locks) {
                 return Ok(checked);
             }
         }
@@ -99,6 +109,20 @@ impl Checked {
 
     pub(super) fn is_empty(&self) -> bool {
         self.0.is_empty()
+    }
+}
+
+async fn path_of_url(call: &Call<'_>, url: &str) -> Result<Option<Path>, Failure> {
+    if call.incoming.is_sync {
+        return sync::path_of_url(call, url).await;
+    }
+    let address = url.parse().ok().and_then(|uri| {
+        Address::of_webdav(&RequestHead { uri: &uri, ..call.facts.head }, &call.shared.config.domains).ok()
+    });
+    let invalid = || S3Error::invalid_argument("The If header has an invalid URL.", "If", url);
+    match Path::of(&address.ok_or_else(invalid)?) {
+        Some(path) => path.resolved(call).await.map(Some),
+        None => Ok(None),
     }
 }
 

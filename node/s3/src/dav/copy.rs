@@ -8,8 +8,9 @@ use mucura_s3_wire::dav::may_overwrite;
 use mucura_s3_wire::request::{Address, OBJECT_PART_LEN_MAX, OperationName, check_key};
 use mucura_s3_wire::{ErrorCode, S3Error};
 
-use super::change::{authorise_all, keep_parent, marker, perform_all, tree, vacate};
+use super::change::{authorise_all, keep_parent, marker, perform_all, tree, tree_permit, vacate};
 use super::conditions::{Checked, Tested, failed};
+use super::locks::{self, Change};
 use super::resource::{Path, Resource};
 use super::{invalid, moving};
 use crate::answer::Answer;
@@ -21,17 +22,35 @@ use crate::rename::{check_destination, destination_exists};
 use crate::request::call::Call;
 use crate::request::step::Step;
 
+/// `to` has no slash at its end.
 pub(super) async fn copy(
     call: &Call<'_>,
     from: &Path,
-    to: &Address,
+    to: &Path,
     is_move: bool,
     checked: &Checked,
 ) -> Result<Answer, Failure> {
-    let to = check_request(call, from, to).await?;
-    if is_move && moving::is_rename(call, from, &to).await? {
-        return Box::pin(moving::rename(call, from, &to, checked)).await;
+    check_paths(from, to)?;
+    locks::check(call, to, Change::Write).await?;
+    if !is_move {
+        return Box::pin(copy_objects(call, from, to, false, checked)).await;
     }
+    locks::check(call, from, Change::Remove).await?;
+    let answer = match moving::is_rename(call, from, to).await? {
+        true => Box::pin(moving::rename(call, from, to, checked)).await?,
+        false => Box::pin(copy_objects(call, from, to, true, checked)).await?,
+    };
+    locks::release(call, from).await?;
+    Ok(answer)
+}
+
+async fn copy_objects(
+    call: &Call<'_>,
+    from: &Path,
+    to: &Path,
+    is_move: bool,
+    checked: &Checked,
+) -> Result<Answer, Failure> {
     let may_overwrite = may_overwrite(&call.facts.head)?;
     let (items, folder) = match from.find(call).await? {
         Resource::File(info) => {
@@ -41,18 +60,23 @@ pub(super) async fn copy(
             }
             (vec![Item::new(from.key.clone(), to.key.clone(), &info)], None)
         }
+        Resource::Folder(_)
+            if !is_move && call.facts.head.headers.get("depth").is_some_and(|depth| depth == "0") =>
+        {
+            (Vec::new(), Some(tree_permit(call).await?))
+        }
         Resource::Folder(_) => {
             let (objects, turn) = tree(call, from, intent(is_move, &to.key)).await?;
-            (items(call, from, &to, &objects, is_move).await?, Some(turn))
+            (items(call, from, to, &objects, is_move).await?, Some(turn))
         }
     };
     let copy = |may_overwrite| -> Vec<Step<'_>> {
         match items.is_empty() {
             // A shared folder exists even without keys.
-            true => vec![marker(call, &to)],
+            true => vec![marker(call, to)],
             false => items
                 .iter()
-                .map(|item| match (item.copy(call, [&from.bucket, &to.bucket], is_move), checked.at(&to)) {
+                .map(|item| match (item.copy(call, [&from.bucket, &to.bucket], is_move), checked.at(to)) {
                     (step, Some(Tested::File { etag, .. })) if may_overwrite => {
                         step.with(http::header::IF_MATCH, etag)
                     }
@@ -69,7 +93,7 @@ pub(super) async fn copy(
     authorise_all(&copy(may_overwrite)).await?;
     authorise_all(&deletions).await?;
 
-    let destination = Destination::of(call, &to).await?;
+    let destination = Destination::of(call, to).await?;
     if destination == Destination::Folder || (destination == Destination::File && folder.is_some()) {
         return Err(destination_exists());
     }
@@ -117,23 +141,27 @@ impl Destination {
     }
 }
 
-/// Returns the destination, without a slash at its end.
-async fn check_request(call: &Call<'_>, from: &Path, to: &Address) -> Result<Path, Failure> {
-    let denied = |message: &'static str| Err(S3Error::with_message(ErrorCode::AccessDenied, message).into());
+fn denied(message: &'static str) -> Failure {
+    S3Error::with_message(ErrorCode::AccessDenied, message).into()
+}
+
+/// The path in the header `Destination`, without a slash at its end.
+pub(super) async fn destination(call: &Call<'_>, to: &Address) -> Result<Path, Failure> {
     if call.signer.as_ref().and_then(|signer| signer.form).is_some_and(|form| !form.is_in_header()) {
-        return denied("Access Denied: a presigned URL does not cover the Destination.");
+        return Err(denied("Access Denied: a presigned URL does not cover the Destination."));
     }
-    let to = match Path::of(to) {
-        Some(to) => Some(Path { key: to.key.trim_end_matches('/').to_owned(), ..to }.resolved(call).await?),
-        None => None,
-    };
-    match to.filter(|to| !to.key.is_empty() && !from.key.is_empty()) {
-        None => denied("Access Denied: a bucket cannot be the source or the destination."),
-        Some(to) if to.bucket == from.bucket && to.prefix().starts_with(&from.prefix()) => {
-            denied("Access Denied: the destination is the source, or lies inside it.")
-        }
-        Some(to) => to.check_names().map(|()| to),
+    let [bucket, key] = [&to.bucket, &to.key].map(|name| name.as_deref().unwrap_or_default());
+    Path::new(bucket, key.trim_end_matches('/')).resolved(call).await
+}
+
+fn check_paths(from: &Path, to: &Path) -> Result<(), Failure> {
+    if from.key.is_empty() || to.key.is_empty() {
+        return Err(denied("Access Denied: a bucket cannot be the source or the destination."));
     }
+    if to.bucket == from.bucket && to.prefix().starts_with(&from.prefix()) {
+        return Err(denied("Access Denied: the destination is the source, or lies inside it."));
+    }
+    to.check_names()
 }
 
 /// Looks up each object with the right to read it, so that a missing permission changes nothing.

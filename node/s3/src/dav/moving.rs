@@ -54,7 +54,7 @@ pub(super) async fn rename(
                 Some(Tested::Folder(Some((_, stamp)))) => Some(*stamp),
                 _ => None,
             };
-            let is_conditional = !checked.is_empty();
+            let is_conditional = !checked.is_empty() && !call.incoming.is_sync;
             FolderMove { bucket, from: &from.prefix(), to: &to.prefix(), is_conditional, stamp }
                 .perform(call)
                 .await?;

@@ -4,11 +4,13 @@ use http::{HeaderName, StatusCode, header};
 use mucura_metadata::MTIME_METADATA;
 use mucura_s3_wire::conditions::{EtagMatch, WriteCondition};
 use mucura_s3_wire::dav::stated_mtime;
+use mucura_s3_wire::dav::sync::StatedChecksums;
 use mucura_s3_wire::request::{BodyLen, Operation, OperationName, Request};
 use mucura_s3_wire::{ErrorCode, S3Error};
 
 use super::change::{self, keep_parent, vacate};
 use super::conditions::{Checked, Tested};
+use super::locks::{self, Change};
 use super::resource::Path;
 use crate::access::grant::Target;
 use crate::answer::Answer;
@@ -20,6 +22,7 @@ use crate::request::call::Call;
 use crate::request::step::Step;
 
 const MTIME: HeaderName = HeaderName::from_static("x-oc-mtime");
+const EXPECTED_LENGTH: HeaderName = HeaderName::from_static("x-expected-entity-length");
 const FOLDER_TEXT: &str = "This is a folder. List it with PROPFIND.\n";
 
 /// Performs an operation of S3 for a WebDAV client.
@@ -34,12 +37,29 @@ pub(crate) async fn perform(
     if !is_plain || !matches!(request.name, GetObject | HeadObject | PutObject | DeleteObject) {
         return operations::perform(call, request, target, payload).await;
     }
-    let path = Path { bucket: target.bucket.clone(), key: target.key.clone() }.resolved(call).await?;
-    let target = Target { key: path.key.clone(), ..target };
+    perform_at(call, &Path::new(&target.bucket, &target.key).resolved(call).await?, request, payload).await
+}
+
+pub(super) async fn perform_at(
+    call: &Call<'_>,
+    path: &Path,
+    request: Request,
+    payload: &mut Payload,
+) -> Result<Answer, Failure> {
+    let target = Target::key(&path.bucket, &path.key);
     match request.name {
-        PutObject => Box::pin(put(call, &path, request, target, payload)).await,
-        DeleteObject => Box::pin(delete(call, &path, request, target, payload)).await,
-        _ => read(call, &path, request, target, payload).await,
+        OperationName::PutObject => Box::pin(put(call, path, request, target, payload)).await,
+        OperationName::DeleteObject => Box::pin(delete(call, path, request, target, payload)).await,
+        _ => read(call, path, request, target, payload).await,
+    }
+}
+
+/// The response to GET or HEAD of a folder.
+pub(super) fn folder_answer(call: &Call<'_>) -> Answer {
+    if call.facts.head.method == http::Method::HEAD {
+        Answer::ok()
+    } else {
+        Answer::typed("text/plain", FOLDER_TEXT)
     }
 }
 
@@ -62,7 +82,7 @@ async fn read(
             if call.facts.head.headers.contains_key(header::IF_MATCH) {
                 Box::pin(Checked::of(call, path, true)).await?;
             }
-            Ok(if is_head { Answer::ok() } else { Answer::typed("text/plain", FOLDER_TEXT) })
+            Ok(folder_answer(call))
         }
         result => result,
     }
@@ -77,7 +97,7 @@ async fn is_listable_folder(call: &Call<'_>, path: &Path) -> Result<bool, Failur
 }
 
 /// The condition that makes a write atomic with an `If` header.
-fn unchanged(tested: Option<&Tested>) -> Option<WriteCondition> {
+pub(super) fn unchanged(tested: Option<&Tested>) -> Option<WriteCondition> {
     match tested? {
         Tested::File { etag, .. } => Some(WriteCondition::matches(EtagMatch::OneOf(vec![etag.clone()]))),
         Tested::Missing => Some(WriteCondition { if_match: None, if_none_match: Some(EtagMatch::Any) }),
@@ -105,39 +125,85 @@ async fn put(
         put_object::check_early(call, &key, &put.condition).await?;
         put.condition = condition;
     }
-    let mtime = stated_mtime(&call.facts.head)?;
-    if let Some(mtime) = mtime {
-        let metadata = &mut put.attributes.metadata;
+    locks::check(call, path, Change::Write).await?;
+    set_mtime(call, &mut put.attributes.metadata)?;
+    let stated = if call.incoming.is_sync {
+        StatedChecksums::of(&call.facts.head)?
+    } else {
+        StatedChecksums::default()
+    };
+    put.body.md5 = put.body.md5.or(stated.md5);
+    put.body.checksum = put.body.checksum.or(stated.sha);
+    // The Finder announces the length of a chunked body in a header of its own, and some proxies then drop the body.
+    if let Some(length) =
+        call.facts.head.headers.get(EXPECTED_LENGTH).and_then(|it| it.to_str().ok()?.parse().ok())
+    {
+        put.body.len = match put.body.len {
+            BodyLen::UpTo(most) if length > most => return Err(ErrorCode::EntityTooLarge.into()),
+            BodyLen::Exactly(sent) if length != sent => return Err(ErrorCode::IncompleteBody.into()),
+            _ => BodyLen::Exactly(length),
+        };
+    }
+    let answer = put_object::put(call, key, (put, stated.adler32), payload).await?;
+    Ok(accepting_mtime(call, Answer { status: StatusCode::CREATED, ..answer }))
+}
+
+/// Adds the time in `X-OC-Mtime` to the user metadata of a new object.
+pub(super) fn set_mtime(call: &Call<'_>, metadata: &mut Vec<(String, String)>) -> Result<(), S3Error> {
+    if let Some(mtime) = stated_mtime(&call.facts.head)? {
         metadata.retain(|(name, _)| name != MTIME_METADATA);
         metadata.push((MTIME_METADATA.to_owned(), mtime.to_owned()));
         metadata.sort();
     }
-    let answer = Answer { status: StatusCode::CREATED, ..put_object::put(call, key, put, payload).await? };
-    Ok(if mtime.is_some() { answer.with(MTIME, "accepted") } else { answer })
+    Ok(())
+}
+
+pub(super) fn accepting_mtime(call: &Call<'_>, answer: Answer) -> Answer {
+    if matches!(stated_mtime(&call.facts.head), Ok(Some(_))) {
+        answer.with(MTIME, "accepted")
+    } else {
+        answer
+    }
 }
 
 async fn delete(
     call: &Call<'_>,
     path: &Path,
-    mut request: Request,
+    request: Request,
     target: Target,
     payload: &mut Payload,
 ) -> Result<Answer, Failure> {
     let deleted = match change::delete_folder(call, path).await? {
         Some(deleted) => deleted,
         None => {
-            let checked = Checked::of(call, path, false).await?;
-            if let (Operation::DeleteObject(delete), Some(Tested::File { etag, .. })) =
-                (&mut request.operation, checked.at(path))
-            {
-                delete.condition.check(Some(etag))?;
-                delete.condition = WriteCondition::matches(EtagMatch::OneOf(vec![etag.clone()]));
-            }
-            let deleted = operations::perform(call, request, target, payload).await?;
+            let deleted = delete_file(call, path, request, target, payload).await?;
             vacate(call, &path.bucket, &path.key).await?;
             deleted
         }
     };
+    locks::release(call, path).await?;
     Box::pin(keep_parent(call, path)).await;
     Ok(deleted)
+}
+
+async fn delete_file(
+    call: &Call<'_>,
+    path: &Path,
+    mut request: Request,
+    target: Target,
+    payload: &mut Payload,
+) -> Result<Answer, Failure> {
+    let checked = Checked::of(call, path, call.incoming.is_sync).await?;
+    locks::check(call, path, Change::Remove).await?;
+    if let (Operation::DeleteObject(delete), Some(Tested::File { etag, order })) =
+        (&mut request.operation, checked.at(path))
+    {
+        if call.incoming.is_sync {
+            let step = Step::new(call, request.name, &path.bucket, &path.key).only_of_version(*order);
+            return step.perform().await.map(|()| Answer::no_content());
+        }
+        delete.condition.check(Some(etag))?;
+        delete.condition = WriteCondition::matches(EtagMatch::OneOf(vec![etag.clone()]));
+    }
+    operations::perform(call, request, target, payload).await
 }

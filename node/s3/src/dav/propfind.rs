@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::{StreamExt as _, stream};
+use futures_util::{Stream, StreamExt as _, TryStreamExt as _, stream};
 use http::{StatusCode, header};
 
 use mucura_metadata::{ListQuery, VersionRecord};
@@ -14,8 +14,9 @@ use mucura_store::{Store, StoreError};
 use mucura_types::Order;
 use tokio::time::Instant;
 
-use super::read_body;
+use super::locks::Locks;
 use super::resource::{Path, Resource};
+use super::{XML, read_body};
 use crate::access::grant::{Granted, Target};
 use crate::answer::answer_body::{Incomplete, Piece};
 use crate::answer::{Answer, Content};
@@ -27,8 +28,7 @@ use crate::folders::{FolderFacts, file_id, grant_tree};
 use crate::request::call::Call;
 use crate::request::step::Step;
 
-const CONTENT_TYPE: &str = "application/xml; charset=utf-8";
-const PAGE_ENTRIES: usize = 250;
+pub(super) const PAGE_ENTRIES: usize = 250;
 
 /// Lists the caller's buckets as the folders of the root.
 pub(super) async fn buckets(call: &Call<'_>, body: &[u8]) -> Result<Answer, Failure> {
@@ -47,13 +47,11 @@ pub(super) async fn find(call: &Call<'_>, path: &Path, payload: &mut Payload) ->
     let (head, config) = (&call.facts.head, &call.shared.config);
     let (resource, depth) = (path.find(call).await?, Depth::of(head)?);
     let request = Propfind::parse(&read_body(call, payload).await?)?;
-    let base = match bucket_of_host(head.host().unwrap_or_default(), &config.domains) {
-        Some(_) => "/".to_owned(),
-        None => format!("/{}/", path.bucket),
-    };
+    let (base, locks) = (bucket_href(call, &path.bucket), locks(call, path, &request).await?);
     let (prefix, modified_ms) = match resource {
         Resource::File(info) => {
-            return Ok(whole(&[file(format!("{base}{}", path.key), info.order, &info.record)], &request));
+            let entry = file(format!("{base}{}", path.key), info.order, &info.record);
+            return Ok(whole(&[Entry { locks: locks.describe(&path.key, &entry.path), ..entry }], &request));
         }
         Resource::Folder(found) => (path.prefix(), found.modified_ms),
     };
@@ -65,13 +63,13 @@ pub(super) async fn find(call: &Call<'_>, path: &Path, payload: &mut Payload) ->
     let tree = tree.filter(|_| facts.is_some());
     let itself = Entry {
         space: space(call, &path.bucket).await?,
+        locks: locks.describe(&prefix, &format!("{base}{prefix}")),
         ..folder(format!("{base}{prefix}"), modified_ms, facts)
     };
     if depth == Depth::Itself {
         return Ok(whole(&[itself], &request));
     }
     let bucket = Step::listing(call, &path.bucket, &prefix, false)?.authorise().await?.2.bucket()?;
-    let start = Piece::Text(multistatus_start() + &itself.to_xml(&request));
     let (store, timeout) = (call.store().clone(), config.metadata_timeout);
     let listing = Listing {
         store,
@@ -81,19 +79,45 @@ pub(super) async fn find(call: &Call<'_>, path: &Path, payload: &mut Payload) ->
         base,
         prefix,
         modified_ms,
-        request,
+        request: request.clone(),
+        locks,
         after: Some(Bytes::new()),
     };
-    let pages = stream::try_unfold(listing, Listing::next_page).map(|page| {
-        page.inspect_err(|error| tracing::warn!(%error, "the listing of a folder was aborted"))
-            .map_err(|_| Incomplete)
-    });
-    let content = Content::Live(stream::iter([Ok(start)]).chain(pages).boxed());
-    Ok(Answer { content, ..Answer::bare(StatusCode::MULTI_STATUS) }.with(header::CONTENT_TYPE, CONTENT_TYPE))
+    let pages = stream::try_unfold(listing, Listing::next_page)
+        .inspect_err(|error| tracing::warn!(%error, "the listing of a folder was aborted"));
+    Ok(streamed(&[itself], &request, pages))
+}
+
+/// The path of a bucket in the URL.
+pub(super) fn bucket_href(call: &Call<'_>, bucket: &str) -> String {
+    match bucket_of_host(call.facts.head.host().unwrap_or_default(), &call.shared.config.domains) {
+        Some(_) => "/".to_owned(),
+        None => format!("/{bucket}/"),
+    }
+}
+
+/// A response with these entries and then the pages, the last of which ends the document. An error cuts it off.
+pub(super) fn streamed<E>(
+    first: &[Entry],
+    request: &Propfind,
+    pages: impl Stream<Item = Result<String, E>> + Send + 'static,
+) -> Answer {
+    let start = first.iter().fold(multistatus_start(), |xml, entry| xml + &entry.to_xml(request));
+    let pages = pages.map_ok(Piece::Text).map_err(|_| Incomplete);
+    let content = Content::Live(stream::iter([Ok(Piece::Text(start))]).chain(pages).boxed());
+    Answer { content, ..Answer::bare(StatusCode::MULTI_STATUS) }.with(header::CONTENT_TYPE, XML)
+}
+
+/// The locks around a path, if the request asks for them. They name their holders, so anonymous callers see none.
+pub(super) async fn locks(call: &Call<'_>, path: &Path, request: &Propfind) -> Result<Locks, Failure> {
+    match request.asks_for("lockdiscovery") && call.signer.is_some() {
+        true => Locks::around(call, path).await,
+        false => Ok(Locks::default()),
+    }
 }
 
 /// The space of the whole bucket, if the caller may know it. Rucio asks for it on any folder.
-async fn space(call: &Call<'_>, bucket: &str) -> Result<Option<(u64, Option<u64>)>, Failure> {
+pub(super) async fn space(call: &Call<'_>, bucket: &str) -> Result<Option<(u64, Option<u64>)>, Failure> {
     let bucket = Bucket::find(call, bucket, None).await?;
     if call.acts_for(bucket.record.owner) {
         Ok(Some(call.fresh.space_of_bucket(&bucket.record).await?))
@@ -102,14 +126,14 @@ async fn space(call: &Call<'_>, bucket: &str) -> Result<Option<(u64, Option<u64>
     }
 }
 
-fn folder(path: String, modified_ms: u64, facts: Option<FolderFacts>) -> Entry {
+pub(super) fn folder(path: String, modified_ms: u64, facts: Option<FolderFacts>) -> Entry {
     let Some(FolderFacts { id, etag, modified_ms, files, bytes, .. }) = facts else {
         return Entry { path, modified_ms, ..Entry::default() };
     };
     Entry { path, modified_ms, id: Some(id), etag: Some(etag), bytes, files, ..Entry::default() }
 }
 
-fn file(path: String, order: Order, version: &VersionRecord) -> Entry {
+pub(super) fn file(path: String, order: Order, version: &VersionRecord) -> Entry {
     Entry {
         path,
         modified_ms: version.mtime().0,
@@ -121,10 +145,10 @@ fn file(path: String, order: Order, version: &VersionRecord) -> Entry {
     }
 }
 
-fn whole(entries: &[Entry], request: &Propfind) -> Answer {
+pub(super) fn whole(entries: &[Entry], request: &Propfind) -> Answer {
     let entries: String = entries.iter().map(|entry| entry.to_xml(request)).collect();
     let document = format!("{}{entries}{MULTISTATUS_END}", multistatus_start());
-    Answer { status: StatusCode::MULTI_STATUS, ..Answer::typed(CONTENT_TYPE, document) }
+    Answer { status: StatusCode::MULTI_STATUS, ..Answer::typed(XML, document) }
 }
 
 /// The part of a folder that has not been sent yet.
@@ -140,12 +164,13 @@ struct Listing {
     /// The date that subfolders without a record are given.
     modified_ms: u64,
     request: Propfind,
+    locks: Locks,
     /// `None` after the last page.
     after: Option<Bytes>,
 }
 
 impl Listing {
-    async fn next_page(mut self) -> Result<Option<(Piece, Self)>, StoreError> {
+    async fn next_page(mut self) -> Result<Option<(String, Self)>, StoreError> {
         let Some(after) = self.after.take() else { return Ok(None) };
         let query =
             ListQuery { prefix: self.prefix.clone().into(), delimiter: "/".into(), after, max: PAGE_ENTRIES };
@@ -161,12 +186,17 @@ impl Listing {
         });
         let files =
             page.objects.iter().filter_map(|it| Some(file(self.path_of(&it.key)?, it.order, &it.summary)));
-        let mut xml: String = folders.chain(files).map(|entry| entry.to_xml(&self.request)).collect();
+        let with_locks = |entry: Entry| {
+            let key = entry.path.strip_prefix(&self.base).unwrap_or_default();
+            Entry { locks: self.locks.describe(key, &entry.path), ..entry }
+        };
+        let mut xml: String =
+            folders.chain(files).map(|entry| with_locks(entry).to_xml(&self.request)).collect();
         match page.truncated {
             true => self.after = Some(page.last),
             false => xml.push_str(MULTISTATUS_END),
         }
-        Ok(Some((Piece::Text(xml), self)))
+        Ok(Some((xml, self)))
     }
 
     /// Returns `None` for the folder's own marker, and for names that a file system cannot have.

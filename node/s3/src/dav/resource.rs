@@ -11,15 +11,18 @@ use mucura_store::ObjectInfo;
 use crate::access::grant::{Granted, Key};
 use crate::bucket::Bucket;
 use crate::errors::Failure;
+use crate::folders::FolderFacts;
 use crate::rename::clash_error;
 use crate::request::call::Call;
 use crate::request::step::Step;
 
 /// A path in a bucket. The key is empty for the bucket itself.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub(super) struct Path {
     pub(super) bucket: String,
     pub(super) key: String,
+    /// Set if the sync endpoint lists the path as a folder, which it may do even if no key has that prefix.
+    pub(super) listed: Option<FolderFacts>,
 }
 
 pub(super) enum Resource {
@@ -34,8 +37,12 @@ pub(super) struct Folder {
 }
 
 impl Path {
+    pub(super) fn new(bucket: &str, key: &str) -> Self {
+        Self { bucket: bucket.to_owned(), key: key.to_owned(), listed: None }
+    }
+
     pub(super) fn of(address: &Address) -> Option<Self> {
-        Some(Self { bucket: address.bucket.clone()?, key: address.key.clone().unwrap_or_default() })
+        Some(Self::new(address.bucket.as_deref()?, address.key.as_deref().unwrap_or_default()))
     }
 
     /// The path with repeated slashes as one, unless a file or folder has just this name.
@@ -54,7 +61,7 @@ impl Path {
         }
         let names: Vec<&str> = self.key.split('/').filter(|name| !name.is_empty()).collect();
         let end = if self.is_folder() && !names.is_empty() { "/" } else { "" };
-        Ok(Self { key: names.join("/") + end, bucket: self.bucket })
+        Ok(Self { key: names.join("/") + end, ..self })
     }
 
     /// Fails if the path has a name that listings leave out.
@@ -90,6 +97,11 @@ impl Path {
         self.key.is_empty() || self.key.ends_with('/')
     }
 
+    /// The key without a slash at its end.
+    pub(super) fn name(&self) -> &str {
+        self.key.trim_end_matches('/')
+    }
+
     /// The prefix of the keys in the folder with this path.
     pub(super) fn prefix(&self) -> String {
         if self.is_folder() { self.key.clone() } else { format!("{}/", self.key) }
@@ -117,6 +129,9 @@ impl Path {
             Err(failure) if failure.is_denial() => return Err(of_file),
             granted => granted?,
         };
+        if let Some(listed) = &self.listed {
+            return Ok(Folder { modified_ms: listed.modified_ms });
+        }
         let first = self.first_keys(call, &bucket, 1).await?.objects.pop();
         let is_implied = self.key.is_empty() || bucket.leads_to_share(&self.key);
         match first.map(|object| object.summary.modified).or(is_implied.then_some(bucket.record.created)) {

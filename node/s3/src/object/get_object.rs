@@ -13,6 +13,7 @@ use crate::access::grant::{Granted, Object};
 use crate::answer::headers::CHECKSUM_TYPE;
 use crate::answer::{Answer, Content, quoted, set};
 use crate::bucket::lifecycle::{Current, Lifecycle};
+use crate::dav::sync::describe_download;
 use crate::errors::Failure;
 use crate::object::byte_ranges::ByteRanges;
 use crate::object::part_span::part_span;
@@ -105,6 +106,9 @@ pub(crate) async fn show(
     let summary = &object.record.summary;
     let whole = ByteSpan { start: 0, end: summary.size };
     let mut headers = identity(object);
+    if call.incoming.is_sync {
+        describe_download(&object.record, &mut headers);
+    }
     encryption::show(encryption, &mut headers);
     bucket.show_version(object.version_id(), &mut headers);
     if let Err(error) = request.conditions.check(&summary.etag.to_string(), summary.modified.0) {

@@ -6,6 +6,7 @@ use mucura_s3_wire::conditions::WriteCondition;
 use mucura_s3_wire::config::lock::LockHeaders;
 use mucura_s3_wire::request::PutObject;
 use mucura_store::PutObjectRequest;
+use mucura_types::Adler32;
 
 use crate::access::grant::{Granted, Key};
 use crate::answer::headers::CHECKSUM_TYPE;
@@ -19,21 +20,24 @@ use crate::object::new_object::NewObject;
 use crate::object::{checksums, conditions, encryption};
 use crate::request::call::Call;
 
+/// `adler32` is the checksum that a sync client has stated.
 pub(crate) async fn put(
     call: &Call<'_>,
     key: Granted<Key>,
-    request: PutObject,
+    (request, adler32): (PutObject, Option<Adler32>),
     payload: &mut Payload,
 ) -> Result<Answer, Failure> {
     let bucket = &key.bucket;
     let is_locked = request.settings.lock != LockHeaders::default();
-    check_digest(bucket, is_locked, &request.body, "Put Object")?;
+    if adler32.is_none() && !(call.incoming.is_sync && request.body.len.most() == 0) {
+        check_digest(bucket, is_locked, &request.body, "Put Object")?;
+    }
     let put = prepare(call, &key, &request).await?;
     let lifecycle = Lifecycle::of(call, bucket).await?;
     let attributes = put.attributes.clone();
     let mut answer = Answer::ok();
     encryption::show_new(put.seal.as_ref(), &mut answer.headers);
-    let mut body = call.upload(request.body, payload)?;
+    let mut body = call.upload(request.body, payload)?.expecting(adler32);
     let stored = match call.store_object(put, &mut body).await {
         Ok(stored) => stored,
         Err(error) => return Err(conditions::explain(call, &key, body.explain(error))),
@@ -77,7 +81,7 @@ pub(crate) async fn check_early(
     if *condition == WriteCondition::default() {
         return Ok(());
     }
-    call.fresh.check_write(&key.bucket.record, true).await?;
+    call.fresh.check_write(&key.bucket.record, !call.incoming.is_sync).await?;
     let object = key.find(&call.fresh, None).await?;
     if condition.asks_for_tag() {
         call.require_read(key, object.as_ref())?;

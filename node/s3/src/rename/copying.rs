@@ -56,7 +56,7 @@ fn brings_customer_key(call: &Call<'_>) -> bool {
     CUSTOMER_KEY.iter().any(|(name, _)| call.facts.head.headers.contains_key(*name))
 }
 
-fn has_customer_key(version: &VersionRecord) -> bool {
+pub(crate) fn has_customer_key(version: &VersionRecord) -> bool {
     let encryption = version.attributes.encryption.as_ref();
     encryption.is_some_and(|encryption| matches!(encryption.method, EncryptionMethod::SseC { .. }))
 }

@@ -143,8 +143,8 @@ impl FileMove<'_> {
         if self.may_overwrite && !is_create_only && self.conditions.is_none() {
             return Ok((Replaces::Anything, false));
         }
-        // The console only asks before it replaces a file. What another site writes meanwhile stays as a conflict.
-        let is_conditional = call.incoming.browser.is_none();
+        // The console and the sync endpoint decide at their own site. What another site writes meanwhile stays as a conflict.
+        let is_conditional = call.incoming.browser.is_none() && !call.incoming.is_sync;
         call.fresh.check_write(&bucket.record, is_conditional).await?;
         Ok((replaced.map_or(Replaces::Nothing, |replaced| Replaces::Version(replaced.order)), is_conditional))
     }

@@ -30,13 +30,13 @@ use crate::request::signer::Signer;
 
 /// A head with only those headers that describe the client. Others have no effect on a rename, so they must not
 /// satisfy the conditions of a policy either.
-pub(super) struct PlainHead {
+pub(crate) struct PlainHead {
     uri: Uri,
     headers: HeaderMap,
 }
 
 impl PlainHead {
-    pub(super) fn of(head: &RequestHead<'_>) -> Self {
+    pub(crate) fn of(head: &RequestHead<'_>) -> Self {
         let [user_agent, referer] = client_headers(head);
         Self::new(user_agent.as_deref(), referer.as_deref())
     }
@@ -49,7 +49,7 @@ impl PlainHead {
         Self { uri: Uri::default(), headers }
     }
 
-    pub(super) fn borrow(&self) -> RequestHead<'_> {
+    pub(crate) fn borrow(&self) -> RequestHead<'_> {
         RequestHead { method: &Method::PUT, uri: &self.uri, headers: &self.headers }
     }
 }

@@ -83,7 +83,12 @@ impl Account {
         self.note_target(operation, &address.bucket, &address.key);
     }
 
-    fn note_target(&mut self, operation: &'static str, bucket: &Option<String>, key: &Option<String>) {
+    pub(crate) fn note_target(
+        &mut self,
+        operation: &'static str,
+        bucket: &Option<String>,
+        key: &Option<String>,
+    ) {
         if let Some(note) = &mut self.audit {
             note.operation = Some(operation);
             note.bucket.clone_from(bucket);

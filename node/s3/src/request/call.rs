@@ -127,7 +127,7 @@ impl<'a> Call<'a> {
             _ => None,
         };
         self.store()
-            .put_file(put, FileOptions { moved_file, decides_locally: false }, body)
+            .put_file(put, FileOptions { moved_file, decides_locally: self.incoming.is_sync }, body)
             .await
     }
 

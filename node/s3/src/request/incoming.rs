@@ -10,6 +10,7 @@ use tokio::time::Instant;
 
 use crate::answer::headers::BUCKET_REGION;
 use crate::answer::{Answer, set};
+use crate::dav::sync;
 use crate::errors::Failure;
 use crate::request::connection::{BrowserUser, ClientChain, Connection};
 use crate::request::sender::Sender;
@@ -30,6 +31,8 @@ pub(crate) struct Incoming<'a> {
     pub(crate) secure: bool,
     pub(crate) chain: Option<&'a ClientChain>,
     pub(crate) browser: Option<&'a BrowserUser>,
+    /// Whether it came to the sync endpoint.
+    pub(crate) is_sync: bool,
     pub(crate) sender: &'a Sender,
 }
 
@@ -43,7 +46,22 @@ impl<'a> Incoming<'a> {
     ) -> Self {
         let source_ip = connection.map(|connection| connection.peer.ip());
         let secure = connection.is_some_and(|connection| connection.secure);
-        Self { shared, request_id, head, source_ip, secure, chain: None, browser: None, sender }
+        Self {
+            shared,
+            request_id,
+            head,
+            source_ip,
+            secure,
+            chain: None,
+            browser: None,
+            is_sync: false,
+            sender,
+        }
+    }
+
+    /// Whether passwords and bearer tokens are accepted. The sync endpoint of a demo has no TLS.
+    pub(crate) fn accepts_passwords(&self) -> bool {
+        self.secure || (self.is_sync && self.source_ip.is_some_and(|ip| ip.is_loopback()))
     }
 
     /// `RequestHeaderSectionTooLarge` for a head that is longer than S3 takes.
@@ -106,7 +124,10 @@ impl<'a> Incoming<'a> {
         tracing::debug!(code = error.code.as_str(), message = %error.message, "refuse");
         let is_head = self.head.method == Method::HEAD;
         let (path, host_id) = (self.head.uri.path(), &config.host_id);
-        let mut answer = Answer::refusal(&error, is_head, path, self.request_id, host_id);
+        let mut answer = match self.is_sync {
+            true => sync::refusal(&error, self.head.method),
+            false => Answer::refusal(&error, is_head, path, self.request_id, host_id),
+        };
         answer.headers.extend(headers);
         answer
     }

@@ -16,8 +16,12 @@ use crate::request::connection::{BrowserUser, ClientChain};
 use crate::request::incoming::Incoming;
 use crate::request::signer::{Signer, verify};
 
-pub(crate) const BASIC_CHALLENGE: &str = "Basic realm=\"Mucura\", charset=\"UTF-8\"";
+pub const BASIC_CHALLENGE: &str = "Basic realm=\"Mucura\", charset=\"UTF-8\"";
 const BEARER_CHALLENGE: &str = "Bearer realm=\"Mucura\", error=\"invalid_token\"";
+
+pub(crate) fn password_challenge() -> Failure {
+    Failure::Challenge { error: ErrorCode::Unauthorized.into(), challenge: BASIC_CHALLENGE }
+}
 
 /// What a request offers to prove who sent it. Nothing has been verified yet.
 pub(crate) enum Proof {
@@ -60,7 +64,7 @@ impl Proof {
             return Ok(Self::Nothing);
         }
         let unsigned = match DirectCredential::of(head)? {
-            Some(_) if !incoming.secure => {
+            Some(_) if !incoming.accepts_passwords() => {
                 let message = "Bearer tokens and Basic authentication are accepted only over HTTPS.";
                 return Err(S3Error::with_message(ErrorCode::InvalidRequest, message));
             }

@@ -108,7 +108,7 @@ fn invalid_part(number: u16) -> S3Error {
 }
 
 /// The ETag of an object in parts: the MD5 of their MD5s, and their number.
-fn etag_of(parts: &[(u16, [u8; 16])]) -> ETag {
+pub(crate) fn etag_of(parts: &[(u16, [u8; 16])]) -> ETag {
     let mut md5 = Md5::new();
     for (_, part) in parts {
         md5.update(part);

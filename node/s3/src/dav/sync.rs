@@ -1,0 +1,121 @@
+//! Serves the sync endpoint: WebDAV on one tree for each user, with the extensions of the Nextcloud clients.
+//!
+//! Invariant: a listing is complete or visibly broken, because a sync client deletes the local files that it lacks.
+
+mod chunks;
+mod entries;
+mod listing;
+mod location;
+mod protocol;
+mod writes;
+
+use std::sync::Arc;
+
+use http::Method;
+use mucura_s3_wire::dav::sync::SyncUrl;
+use mucura_s3_wire::dav::{DavMethod, DirectCredential};
+use mucura_s3_wire::request::OperationName;
+use mucura_s3_wire::{ErrorCode, S3Error};
+
+use super::{check_format_version, options};
+use crate::answer::Answer;
+use crate::body::payload::Payload;
+use crate::errors::Failure;
+use crate::request::account::Account;
+use crate::request::call::Call;
+use crate::request::incoming::Incoming;
+use crate::request::proof::{Proof, password_challenge};
+use crate::request::shared::Shared;
+use crate::service::note_operation;
+use location::Location;
+pub(super) use location::path_of_url;
+pub(crate) use protocol::{SyncEndpoint, describe_download, refusal};
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Verb {
+    Dav(DavMethod),
+    Object(OperationName),
+}
+
+impl Verb {
+    fn of(incoming: &Incoming<'_>) -> Option<Self> {
+        Some(match *incoming.head.method {
+            Method::GET => Self::Object(OperationName::GetObject),
+            Method::HEAD => Self::Object(OperationName::HeadObject),
+            Method::PUT => Self::Object(OperationName::PutObject),
+            Method::DELETE => Self::Object(OperationName::DeleteObject),
+            Method::OPTIONS => Self::Dav(DavMethod::Options),
+            Method::POST => return None,
+            _ => Self::Dav(DavMethod::of(&incoming.head, false)?),
+        })
+    }
+
+    fn name(self) -> &'static str {
+        match self {
+            Self::Dav(method) => method.as_str(),
+            Self::Object(operation) => operation.as_str(),
+        }
+    }
+}
+
+pub(crate) async fn serve(
+    shared: &Arc<Shared>,
+    incoming: &Incoming<'_>,
+    payload: &mut Payload,
+    account: &mut Account,
+) -> Result<Answer, Failure> {
+    incoming.check_size()?;
+    let verb = Verb::of(incoming).ok_or(ErrorCode::MethodNotAllowed)?;
+    note_operation(account, verb.name(), None);
+    if verb == Verb::Dav(DavMethod::Options) {
+        return Ok(options());
+    }
+    let url = SyncUrl::parse(incoming.head.uri.path())?;
+    let mut call = authenticate(incoming).await?;
+    check_format_version(&call).await?;
+    let (root, path) = match url {
+        SyncUrl::Files { root, path } => (root, path),
+        SyncUrl::Upload { folder, name, chunk } => {
+            let request = chunks::ChunkRequest { verb, folder, name, chunk };
+            return Box::pin(request.serve(call, payload, account)).await;
+        }
+    };
+    let location = Box::pin(Location::open(&mut call, &root, &path)).await?;
+    admit(&mut call, verb, location.path().ok().map(|path| (&*path.bucket, &*path.key)), payload, account)
+        .await?;
+    match verb {
+        Verb::Dav(DavMethod::Propfind) => Box::pin(listing::find(shared, &call, location, payload)).await,
+        _ => Box::pin(writes::perform(&call, verb, &location, payload)).await,
+    }
+}
+
+/// The endpoint shares its address with the console, whose cookies count for nothing here.
+async fn authenticate<'a>(incoming: &Incoming<'a>) -> Result<Call<'a>, Failure> {
+    let proof @ Proof::Direct(DirectCredential::Basic { .. }) = Proof::of(incoming)? else {
+        return Err(match incoming.accepts_passwords() {
+            true => password_challenge(),
+            false => {
+                S3Error::with_message(ErrorCode::InvalidRequest, "The sync endpoint needs HTTPS.").into()
+            }
+        });
+    };
+    let mut fresh = incoming.fresh().await?;
+    let sender = proof.authenticate(incoming, &mut fresh, None).await?;
+    Ok(Call::new(*incoming, fresh, sender.signer, incoming.head))
+}
+
+/// Notes the bucket and the key for the logs, and applies the rate limits.
+async fn admit(
+    call: &mut Call<'_>,
+    verb: Verb,
+    target: Option<(&str, &str)>,
+    payload: &mut Payload,
+    account: &mut Account,
+) -> Result<(), Failure> {
+    let (bucket, key) = target.unzip();
+    note_operation(account, verb.name(), bucket);
+    account.note_target(verb.name(), &bucket.map(str::to_owned), &key.map(str::to_owned));
+    call.admit(bucket).await?;
+    payload.pace(call.incoming.sender.pacer());
+    Ok(())
+}

@@ -1,0 +1,265 @@
+//! Chunked uploads: MKCOL begins one, PUT adds a chunk, and MOVE of `.file` makes the file.
+
+use http::header;
+use mucura_metadata::sync::chunked::ChunkedUpload;
+use mucura_metadata::{
+    BucketDocument, CompleteChunks, CompleteUpload, PartRecord, UploadRecord, bucket_name,
+};
+use mucura_s3_wire::conditions::WriteCondition;
+use mucura_s3_wire::dav::sync::{StatedChecksums, check_adler32};
+use mucura_s3_wire::dav::{DavMethod, Entry, Propfind, may_overwrite};
+use mucura_s3_wire::request::{Operation, OperationName, Route};
+use mucura_s3_wire::{ErrorCode, S3Error};
+use mucura_store::{NewUpload, PutPartRequest, SealWith};
+use mucura_types::Adler32;
+
+use super::location::{Location, denied, tree_of};
+use super::writes::with_id;
+use super::{Verb, admit};
+use crate::access::grant::{Granted, Key};
+use crate::answer::{Answer, quoted};
+use crate::body::payload::Payload;
+use crate::body::upload_body;
+use crate::dav::conditions::{Checked, Tested};
+use crate::dav::locks::{self, Change};
+use crate::dav::object::{accepting_mtime, set_mtime, unchanged};
+use crate::dav::propfind::whole;
+use crate::dav::resource::Path;
+use crate::dav::{invalid, read_body};
+use crate::errors::Failure;
+use crate::object::new_object::NewObject;
+use crate::object::{checksums, conditions};
+use crate::request::account::Account;
+use crate::request::call::Call;
+use crate::request::step::Step;
+use crate::upload::complete::etag_of;
+
+/// Some clients number their chunks from 0, so a chunk is the part with the next number.
+const CHUNK_NUMBER_MAX: u16 = 9999;
+/// Holds the uploads of clients that name the destination only at the end. No object is ever stored there.
+const STAGING_PREFIX: &str = ".chunked-uploads/";
+
+pub(super) struct ChunkRequest {
+    pub(super) verb: Verb,
+    /// The path of the upload in the URL.
+    pub(super) folder: String,
+    pub(super) name: String,
+    pub(super) chunk: Option<String>,
+}
+
+impl ChunkRequest {
+    pub(super) async fn serve(
+        self,
+        mut call: Call<'_>,
+        payload: &mut Payload,
+        account: &mut Account,
+    ) -> Result<Answer, Failure> {
+        let request = (self.verb, self.chunk.as_deref());
+        let Some((upload, record)) = call.fresh.chunked_upload(call.user, &self.name).await? else {
+            admit(&mut call, self.verb, None, payload, account).await?;
+            return match request {
+                (Verb::Dav(DavMethod::Mkcol), None) => Box::pin(begin(&call, &self.name)).await,
+                _ => Err(ErrorCode::NoSuchUpload.into()),
+            };
+        };
+        let id = upload.bucket;
+        let bucket = call.fresh.read_accounts(move |accounts| Ok(bucket_name(accounts.view, id)?)).await?;
+        let bucket = bucket.ok_or(ErrorCode::NoSuchUpload)?;
+        admit(&mut call, self.verb, Some((&bucket, &upload.key)), payload, account).await?;
+        Step::new(&call, OperationName::PutObject, &bucket, &upload.key).authorise().await?;
+        match request {
+            (Verb::Object(OperationName::PutObject), Some(chunk)) => {
+                let number = part_number(&call, &upload, chunk).await?;
+                put(&call, (bucket, upload, record), number, payload).await
+            }
+            (Verb::Dav(DavMethod::Move), Some(".file")) => {
+                let destination = Location::of_destination(&call).await?;
+                let (mount, path) = destination.creatable(&call).await?;
+                account.note_target(self.verb.name(), &Some(path.bucket.clone()), &Some(path.key.clone()));
+                Ok(with_id(&call, mount, path, Box::pin(complete(&call, (upload, record), path)).await?)
+                    .await)
+            }
+            (Verb::Dav(DavMethod::Propfind), None) => self.list(&call, &upload, payload).await,
+            (Verb::Object(OperationName::DeleteObject), None) => {
+                call.store().abort_chunks(upload, call.deadline()).await?;
+                Ok(Answer::no_content())
+            }
+            _ => Err(ErrorCode::MethodNotAllowed.into()),
+        }
+    }
+
+    /// Tells a client where to resume.
+    async fn list(
+        &self,
+        call: &Call<'_>,
+        upload: &ChunkedUpload,
+        payload: &mut Payload,
+    ) -> Result<Answer, Failure> {
+        let request = Propfind::parse(&read_body(call, payload).await?)?;
+        let mut entries = vec![Entry { path: self.folder.clone(), ..Entry::default() }];
+        entries.extend(parts(call, upload).await?.into_iter().map(|(number, part)| Entry {
+            path: format!("{}{:05}", self.folder, number.saturating_sub(1)),
+            modified_ms: part.modified.0,
+            is_file: true,
+            bytes: Some(part.size),
+            is_brief: true,
+            ..Entry::default()
+        }));
+        Ok(whole(&entries, &request))
+    }
+}
+
+async fn parts(call: &Call<'_>, upload: &ChunkedUpload) -> Result<Vec<(u16, PartRecord)>, Failure> {
+    Ok(call.fresh.parts(upload.id, 0, usize::from(CHUNK_NUMBER_MAX) + 1).await?.parts)
+}
+
+fn total_length(call: &Call<'_>) -> Result<Option<u64>, Failure> {
+    let parse = |value: &http::HeaderValue| value.to_str().ok()?.trim().parse().ok();
+    let value = call.facts.head.headers.get("oc-total-length");
+    value
+        .map(|value| parse(value).ok_or_else(|| invalid("OC-Total-Length must be a number of bytes.")))
+        .transpose()
+}
+
+/// Authorises a PUT to the path, and describes the object that it would create.
+async fn prepare(call: &Call<'_>, path: &Path) -> Result<(Granted<Key>, NewObject), Failure> {
+    let step = Step::new(call, OperationName::PutObject, &path.bucket, path.name());
+    let (writer, request, subject) = step.authorise().await?;
+    let (key, Operation::PutObject(mut put)) = (subject.key()?, request.operation) else {
+        return Err(ErrorCode::InternalError.into());
+    };
+    set_mtime(call, &mut put.attributes.metadata)?;
+    let new = NewObject::prepare(&writer, &key, Some(&put.attributes), &put.settings).await?;
+    Ok((key, new))
+}
+
+async fn begin(call: &Call<'_>, name: &str) -> Result<Answer, Failure> {
+    let (path, may_need_encryption) = if call.facts.head.headers.contains_key("destination") {
+        (Location::of_destination(call).await?.changeable()?.1.clone(), false)
+    } else {
+        let tree = tree_of(call, true).await?;
+        let personal = tree.personal.filter(|mount| mount.is_writable).ok_or_else(|| {
+            denied("this client needs a writable personal bucket to upload large files; use a newer one")
+        })?;
+        let is_encrypted = tree.shared.iter().any(|mount| mount.bucket.has(BucketDocument::Encryption));
+        (Path::new(&personal.bucket_name, &format!("{STAGING_PREFIX}{name}")), is_encrypted)
+    };
+    let (key, NewObject { owner, attributes, seal }) = prepare(call, &path).await?;
+    let (bucket, seal) = (key.bucket.record.id, seal.or(may_need_encryption.then_some(SealWith::Site)));
+    let new = NewUpload {
+        bucket,
+        key: key.name.clone(),
+        initiator: call.user,
+        owner,
+        attributes,
+        checksum: None,
+        seal,
+    };
+    call.store().begin_chunks(new, name, total_length(call)?.unwrap_or(0), call.deadline()).await?;
+    Ok(Answer::created())
+}
+
+/// A chunk is named by its number, or as rclone does by its first and last byte. The latter must come in order.
+async fn part_number(call: &Call<'_>, upload: &ChunkedUpload, chunk: &str) -> Result<u16, Failure> {
+    let number = match chunk.split_once('-').map(|(first, _)| first.parse::<u64>()) {
+        Some(Ok(first)) => {
+            let ends = parts(call, upload).await?.into_iter().scan(0, |end, (number, part)| {
+                *end += part.size;
+                Some((number, *end))
+            });
+            [(0, 0)].into_iter().chain(ends).find(|(_, end)| *end == first).map(|(number, _)| number)
+        }
+        _ => chunk.parse().ok(),
+    };
+    let rule =
+        || format!("A chunk must have a number up to {CHUNK_NUMBER_MAX}, or begin where another one ends.");
+    Ok(number.filter(|number| *number <= CHUNK_NUMBER_MAX).ok_or_else(|| invalid(rule()))? + 1)
+}
+
+async fn put(
+    call: &Call<'_>,
+    (bucket, upload, record): (String, ChunkedUpload, UploadRecord),
+    number: u16,
+    payload: &mut Payload,
+) -> Result<Answer, Failure> {
+    let route = Route { name: OperationName::PutObject, bucket: Some(bucket), key: Some(upload.key.clone()) };
+    let Operation::PutObject(put) =
+        route.parse(&call.facts.head, call.shared.runtime.clock.now_ms())?.operation
+    else {
+        return Err(ErrorCode::InternalError.into());
+    };
+    let part = PutPartRequest {
+        bucket: upload.bucket,
+        key: upload.key,
+        owner: record.owner,
+        upload: upload.id,
+        number,
+        size: upload_body::size_of(&put.body),
+        encryption: record.attributes.encryption,
+        customer_key: None,
+    };
+    let mut body = call.upload(put.body, payload)?;
+    let stored = call.store_part(part, &mut body).await;
+    stored.map(|_| Answer::created()).map_err(|error| body.explain(error))
+}
+
+/// Fails unless the chunks have no gap, and have the length and the Adler-32 that the client has stated.
+fn verify(call: &Call<'_>, key: &Key, parts: &[(u16, PartRecord)]) -> Result<(), Failure> {
+    let size: u64 = parts.iter().map(|(_, part)| part.size).sum();
+    if parts.first().is_none_or(|(number, _)| *number > 2)
+        || !parts.is_sorted_by(|one, next| one.0 + 1 == next.0)
+        || total_length(call)?.is_some_and(|total| total != size)
+    {
+        return Err(
+            S3Error::with_message(ErrorCode::InvalidPart, "The chunks do not add up to the file.").into()
+        );
+    }
+    let stated = StatedChecksums::of(&call.facts.head)?.adler32;
+    if stated.is_none() && key.bucket.record.lock.is_some_and(|lock| lock.default.is_some()) {
+        return Err(invalid("A file for a bucket with a default retention needs an Adler32 in OC-Checksum."));
+    }
+    let computed =
+        parts.iter().fold(Adler32::default(), |sum, (_, part)| sum.followed_by(part.sums.adler32, part.size));
+    Ok(check_adler32(stated, computed)?)
+}
+
+async fn complete(
+    call: &Call<'_>,
+    (upload, record): (ChunkedUpload, UploadRecord),
+    path: &Path,
+) -> Result<Answer, Failure> {
+    let (key, NewObject { owner, mut attributes, seal }) = prepare(call, path).await?;
+    path.check_new(call, &key).await?;
+    let checked = Checked::of(call, path, true).await?;
+    locks::check(call, path, Change::Write).await?;
+    let tested = if may_overwrite(&call.facts.head)? { checked.at(path) } else { Some(&Tested::Missing) };
+    let condition: WriteCondition = unchanged(tested).unwrap_or_default();
+    let stored = parts(call, &upload).await?;
+    attributes.encryption = record.attributes.encryption;
+    let usable = match seal.is_some() && attributes.encryption.is_none() {
+        true => Err(invalid("The folder now encrypts its files. Upload the file again.")),
+        false => verify(call, &key, &stored),
+    };
+    if let Err(failure) = usable {
+        // Otherwise the client would resume this upload for ever.
+        call.store().abort_chunks(upload, call.deadline()).await?;
+        return Err(failure);
+    }
+    let (parts, records): (Vec<_>, Vec<_>) =
+        stored.into_iter().map(|(number, part)| ((number, part.md5), part)).unzip();
+    let etag = etag_of(&parts);
+    let complete = CompleteUpload {
+        bucket: key.bucket.record.id,
+        key: key.name.clone().into(),
+        upload: upload.id,
+        parts,
+        etag,
+        checksum: checksums::of_parts(None, &records),
+        condition: conditions::of_write(call, &key, &condition),
+        part_bytes_min: 0,
+    };
+    call.store()
+        .complete_chunks(CompleteChunks { upload, complete, owner, attributes }, call.origin())
+        .await?;
+    Ok(accepting_mtime(call, Answer::created().with(header::ETAG, &quoted(etag))))
+}

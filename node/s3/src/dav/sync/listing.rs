@@ -1,0 +1,240 @@
+//! The method PROPFIND on the tree.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use futures_util::stream;
+use mucura_identity::mounts::SHARED;
+use mucura_metadata::ListQuery;
+use mucura_metadata::folders::Folder;
+use mucura_s3_wire::dav::{Depth, Entry, MULTISTATUS_END, OWNCLOUD, Propfind};
+use mucura_s3_wire::{ErrorCode, S3Error};
+use mucura_store::ObjectInfo;
+
+use super::entries::{Describer, above_mounts, folder_facts};
+use super::location::{Location, denied};
+use super::protocol::not_ready;
+use crate::access::grant::Granted;
+use crate::answer::Answer;
+use crate::body::payload::Payload;
+use crate::bucket::Bucket;
+use crate::bucket::listing::text;
+use crate::dav::propfind::{PAGE_ENTRIES, streamed, whole};
+use crate::dav::read_body;
+use crate::dav::resource::{Path, Resource};
+use crate::errors::Failure;
+use crate::rename::copying::has_customer_key;
+use crate::rename::requester::PlainHead;
+use crate::request::call::Call;
+use crate::request::incoming::Incoming;
+use crate::request::sender::Sender;
+use crate::request::shared::Shared;
+use crate::request::signer::Signer;
+use crate::request::step::Step;
+
+/// The subfolders are read at one instant, so that a rename between two pages cannot hide one.
+const SUBFOLDERS_MAX: usize = 100_000;
+
+pub(super) async fn find(
+    shared: &Arc<Shared>,
+    call: &Call<'_>,
+    location: Location,
+    payload: &mut Payload,
+) -> Result<Answer, Failure> {
+    let (depth, request) = (Depth::of(&call.facts.head)?, Propfind::parse(&read_body(call, payload).await?)?);
+    let Location { tree, name, href, .. } = &location;
+    let Some((mount, path)) = &location.stored else {
+        location.is_fixed().then_some(()).ok_or(ErrorCode::NoSuchKey)?;
+        let itself = above_mounts(call, tree, href.clone(), name.is_empty());
+        return Ok(whole(&first_entries(call, &location, itself, depth, &request).await?, &request));
+    };
+    if !mount.is_ready {
+        return Ok(not_ready());
+    }
+    let (resource, describer) = (path.find(call).await?, Describer::new(call, mount, path, &request).await?);
+    let mut itself = match (resource, path.listed.clone()) {
+        (Resource::File(file), _) => {
+            return Ok(whole(&[describer.file(call, href.clone(), &path.key, &file)?], &request));
+        }
+        (Resource::Folder(_), facts) => {
+            describer.folder(call, href.clone(), &path.key, facts.ok_or(ErrorCode::NoSuchKey)?)?
+        }
+    };
+    if name.is_empty() {
+        itself.etag = above_mounts(call, tree, String::new(), true).etag;
+    }
+    let first = first_entries(call, &location, itself, depth, &request).await?;
+    if depth == Depth::Itself {
+        return Ok(whole(&first, &request));
+    }
+    let folders = grant(call, path).await?.subfolders(&call.fresh, &path.key, SUBFOLDERS_MAX).await?;
+    let too_many =
+        || denied(&format!("a folder with more than {SUBFOLDERS_MAX} subfolders cannot be listed here"));
+    let listing = Listing {
+        caller: Caller::of(shared, call),
+        describer,
+        path: path.clone(),
+        href: href.clone(),
+        is_root: name.is_empty(),
+        request: request.clone(),
+        folders: folders.ok_or_else(too_many)?,
+    };
+    let pages = stream::try_unfold((listing, Some(Position::Folder(0))), |(listing, position)| async move {
+        let Some(position) = position else { return Ok::<_, S3Error>(None) };
+        let (xml, next) = listing.page(position).await.map_err(Failure::into_s3)?;
+        Ok(Some((xml, (listing, next))))
+    });
+    Ok(streamed(&first, &request, pages))
+}
+
+/// The folder itself, and those of its entries that no bucket holds.
+async fn first_entries(
+    call: &Call<'_>,
+    Location { tree, name, href, .. }: &Location,
+    mut itself: Entry,
+    depth: Depth,
+    request: &Propfind,
+) -> Result<Vec<Entry>, Failure> {
+    itself.others.push((OWNCLOUD, "data-fingerprint", tree.fingerprint.clone()));
+    let mut entries = vec![itself];
+    match (depth, name.as_str()) {
+        (Depth::Children, "") => entries.push(above_mounts(call, tree, format!("{href}{SHARED}/"), false)),
+        (Depth::Children, SHARED) => {
+            for mount in &tree.shared {
+                let describer =
+                    Describer::new(call, mount, &Path::new(&mount.bucket_name, &mount.prefix), request)
+                        .await?;
+                let facts = folder_facts(call, mount, &mount.prefix, mount.folder);
+                entries.push(describer.folder(
+                    call,
+                    format!("{href}{}/", mount.name),
+                    &mount.prefix,
+                    facts,
+                )?);
+            }
+        }
+        _ => {}
+    }
+    Ok(entries)
+}
+
+async fn grant(call: &Call<'_>, path: &Path) -> Result<Granted<Bucket>, Failure> {
+    let bucket = Step::listing(call, &path.bucket, &path.key, false)?.authorise().await?.2.bucket()?;
+    if bucket.only_folders.is_some() { Err(ErrorCode::AccessDenied.into()) } else { Ok(bucket) }
+}
+
+/// What access decisions know of a request, kept for the pages of its response.
+struct Caller {
+    shared: Arc<Shared>,
+    signer: Option<Signer>,
+    head: PlainHead,
+    sender: Sender,
+    source_ip: Option<IpAddr>,
+    secure: bool,
+}
+
+impl Caller {
+    fn of(shared: &Arc<Shared>, call: &Call<'_>) -> Self {
+        let Incoming { head, source_ip, secure, .. } = call.incoming;
+        let (shared, signer) = (shared.clone(), call.signer.clone());
+        Self { shared, signer, head: PlainHead::of(&head), sender: Sender::default(), source_ip, secure }
+    }
+
+    async fn call(&self) -> Result<Call<'_>, Failure> {
+        let incoming = Incoming::new(&self.shared, "", self.head.borrow(), None, &self.sender);
+        let incoming = Incoming { source_ip: self.source_ip, secure: self.secure, ..incoming };
+        Ok(Call::new(incoming, incoming.fresh().await?, self.signer.clone(), incoming.head))
+    }
+}
+
+/// Where the next page of a listing begins.
+enum Position {
+    Folder(usize),
+    FileAfter(Bytes),
+}
+
+struct Listing {
+    caller: Caller,
+    describer: Describer,
+    path: Path,
+    href: String,
+    is_root: bool,
+    request: Propfind,
+    folders: Vec<(Bytes, Folder)>,
+}
+
+impl Listing {
+    async fn page(&self, position: Position) -> Result<(String, Option<Position>), Failure> {
+        let (call, mut xml) = (self.caller.call().await?, String::new());
+        let after = match position {
+            Position::FileAfter(after) => after,
+            Position::Folder(first) => {
+                xml = self.folder_entries(&call, first)?;
+                if first + PAGE_ENTRIES < self.folders.len() {
+                    return Ok((xml, Some(Position::Folder(first + PAGE_ENTRIES))));
+                }
+                Bytes::new()
+            }
+        };
+        let query = ListQuery {
+            prefix: self.path.key.clone().into(),
+            delimiter: "/".into(),
+            after,
+            max: PAGE_ENTRIES,
+        };
+        let page = grant(&call, &self.path).await?.files(&call.fresh, query).await?;
+        for listed in page.objects {
+            let (key, file) = (text(&listed.key), ObjectInfo { order: listed.order, record: listed.summary });
+            let as_folder = format!("{key}/");
+            let is_hidden =
+                self.folders.binary_search_by_key(&as_folder.as_bytes(), |(path, _)| path).is_ok();
+            if let Some(href) = self.href_of(&key).filter(|_| !is_hidden && !has_customer_key(&file.record)) {
+                xml += &self.describer.file(&call, href, &key, &file)?.to_xml(&self.request);
+            }
+        }
+        if page.truncated {
+            return Ok((xml, Some(Position::FileAfter(page.last))));
+        }
+        self.check_still_there(&call).await?;
+        Ok((xml + MULTISTATUS_END, None))
+    }
+
+    fn folder_entries(&self, call: &Call<'_>, first: usize) -> Result<String, Failure> {
+        let mut xml = String::new();
+        for (key, folder) in self.folders.iter().skip(first).take(PAGE_ENTRIES) {
+            let key = text(key);
+            if let Some(href) = self.href_of(&key) {
+                let facts = folder_facts(call, &self.describer.mount, &key, Some(*folder));
+                xml += &self.describer.folder(call, href, &key, facts)?.to_xml(&self.request);
+            }
+        }
+        Ok(xml)
+    }
+
+    /// A folder that was renamed while it was read must not seem to have lost its entries.
+    async fn check_still_there(&self, call: &Call<'_>) -> Result<(), Failure> {
+        let (mount, key) = (&self.describer.mount, &self.path.key);
+        let found = grant(call, &self.path).await?.folder(&call.fresh, key).await?;
+        let id = folder_facts(call, mount, key, found).id;
+        // A mount keeps its id in any case.
+        match (found.is_some() || mount.folder.is_none())
+            && self.path.listed.as_ref().is_some_and(|listed| listed.id == id)
+        {
+            true => Ok(()),
+            false => {
+                Err(S3Error::with_message(ErrorCode::OperationAborted, "The folder was renamed or deleted.")
+                    .into())
+            }
+        }
+    }
+
+    /// Returns `None` for the folder's own marker, and for names that the tree cannot have.
+    fn href_of(&self, key: &str) -> Option<String> {
+        let entry = key.strip_prefix(&self.path.key)?;
+        let name = entry.trim_end_matches('/');
+        let is_left_out =
+            ["", ".", ".."].contains(&name) || name.contains('\0') || (self.is_root && name == SHARED);
+        (!is_left_out).then(|| format!("{}{entry}", self.href))
+    }
+}

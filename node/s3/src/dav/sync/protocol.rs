@@ -1,0 +1,93 @@
+//! Adapts requests and responses to the habits of the sync clients.
+
+use axum::extract::Request;
+use axum::response::{IntoResponse as _, Response};
+use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
+use mucura_metadata::VersionRecord;
+use mucura_s3_wire::dav::multistatus_start;
+use mucura_s3_wire::dav::sync::{SyncUrl, checksum_text, error_body, is_sync_client};
+use mucura_s3_wire::time::http_date;
+use mucura_s3_wire::{ErrorCode, S3Error};
+
+use crate::answer::{Answer, set};
+use crate::dav::XML;
+use crate::service::S3;
+
+/// Marks the response for a mount that cannot be listed yet.
+const NOT_READY: HeaderName = HeaderName::from_static("x-mucura-not-ready");
+
+/// In the extensions of a request, says that it was sent to the sync endpoint.
+#[derive(Clone, Copy)]
+pub(crate) struct SyncEndpoint;
+
+impl S3 {
+    /// Serves a WebDAV request to the sync endpoint.
+    pub async fn serve_sync(&self, mut request: Request) -> Response {
+        normalise(&mut request);
+        let lists_subfolder = is_sync_client(request.headers())
+            && request.method() == "PROPFIND"
+            && request.headers().get("depth").is_none_or(|depth| depth != "0")
+            && matches!(SyncUrl::parse(request.uri().path()), Ok(SyncUrl::Files { path, .. }) if !path.is_empty());
+        let response = self.serve(request).await;
+        // After an error status the client would skip the subfolder, store its parent's ETag, and miss the change.
+        // Unfinished XML makes it fail and try again.
+        if lists_subfolder
+            && response.status().is_server_error()
+            && !response.headers().contains_key(NOT_READY)
+        {
+            let (mut parts, _) = response.into_parts();
+            parts.status = StatusCode::MULTI_STATUS;
+            set(&mut parts.headers, header::CONTENT_TYPE, XML);
+            return (parts, multistatus_start()).into_response();
+        }
+        response
+    }
+}
+
+fn normalise(request: &mut Request) {
+    request.extensions_mut().insert(SyncEndpoint);
+    // Parameters and headers of S3 have no effect here, so they must not satisfy the conditions of a policy either.
+    *request.uri_mut() = request.uri().path().parse().unwrap_or_default();
+    let (is_put, headers) = (request.method() == Method::PUT, request.headers_mut());
+    let of_s3: Vec<_> = headers.keys().filter(|name| name.as_str().starts_with("x-amz-")).cloned().collect();
+    // Last-Modified is the time that a client has stated, which says nothing about which contents are newer.
+    for name in of_s3.into_iter().chain([header::IF_MODIFIED_SINCE]) {
+        headers.remove(name);
+    }
+    // The sync client sets no condition if it knows of no file, and would overwrite one that has just appeared.
+    if is_sync_client(headers) && !headers.contains_key(header::IF_MATCH) && !headers.contains_key("if") {
+        match is_put {
+            true => headers.insert(header::IF_NONE_MATCH, HeaderValue::from_static("*")),
+            false => headers.insert("overwrite", HeaderValue::from_static("F")),
+        };
+    }
+}
+
+/// The response for an error.
+pub(crate) fn refusal(error: &S3Error, method: &Method) -> Answer {
+    let status = match error.code {
+        ErrorCode::QuotaExceeded => StatusCode::INSUFFICIENT_STORAGE,
+        // S3 says this if the file of an If-Match is gone.
+        ErrorCode::NoSuchKey if method == Method::PUT => StatusCode::PRECONDITION_FAILED,
+        _ => error.status(),
+    };
+    let answer =
+        if method == Method::HEAD { Answer::bare(status) } else { Answer::typed(XML, error_body(error)) };
+    Answer { status, error: Some(error.code.as_str()), ..answer }
+}
+
+/// The client skips such a mount and goes on with the others. It comes back, as the mount's ETag changes when it is ready.
+pub(super) fn not_ready() -> Answer {
+    let message =
+        "This folder is still being counted, renamed or copied to this site. Try again in a moment.";
+    refusal(&S3Error::with_message(ErrorCode::ServiceUnavailable, message), &Method::GET)
+        .with(NOT_READY, "true")
+}
+
+/// Sets the headers from which a client takes the date of a downloaded file, and with which it verifies the data.
+pub(crate) fn describe_download(version: &VersionRecord, headers: &mut HeaderMap) {
+    set(headers, header::LAST_MODIFIED, &http_date(version.mtime().0));
+    if let Some(checksum) = checksum_text(version.summary.adler32, version.summary.size) {
+        set(headers, HeaderName::from_static("oc-checksum"), &checksum);
+    }
+}
