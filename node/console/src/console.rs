@@ -19,7 +19,8 @@ use crate::language::{LANGUAGE_COOKIE, Language};
 use crate::operator::AdminApi;
 use crate::visit::Visit;
 use crate::{
-    api, app, assets, certificate, device, gateway, layout, link, operator, pages, session, sign_in, zip,
+    api, app, assets, certificate, device, gateway, layout, link, operator, pages, session, sign_in, sync,
+    zip,
 };
 
 pub(crate) const SECURITY_POLICY: &str = "default-src 'none'; style-src 'self'; img-src data:; form-action 'self'; frame-ancestors 'none'; base-uri 'none'";
@@ -91,6 +92,7 @@ async fn serve(State(console): State<Arc<Console>>, request: Request) -> Respons
     let is_of_program = ["/api/", DEVICE_PATH, TOKEN_PATH].iter().any(|start| path.starts_with(start));
     let mut response = match path.starts_with(gateway::S3_PATH) {
         true => Box::pin(gateway::serve(visit, body)).await,
+        false if sync::is_webdav(&visit) => Box::pin(sync::serve_webdav(visit, body)).await,
         false => match visit.read_body(body).await {
             Ok(()) => Box::pin(route(&visit)).await,
             Err(error) if is_of_program => api::failure(&error),
@@ -118,6 +120,9 @@ async fn route(visit: &Visit) -> Response {
     }
     if path.starts_with(link::LINK_PATH) || path.starts_with(link::VISIT_PATH) {
         return link::serve(visit).await;
+    }
+    if let Some(response) = Box::pin(sync::serve_api(visit)).await {
+        return response;
     }
     let page = match (method, path) {
         ("GET", STORAGE_REPORT_PATH) => return certificate::storage_report(visit).await,
@@ -157,6 +162,7 @@ async fn get(visit: &Visit, path: &str) -> pages::Page {
         CERTIFICATE_PATH => certificate::show(visit).await,
         certificate::RETURN_PATH => certificate::callback(visit).await,
         "/device" => device::form(visit, None).await,
+        sync::login::PAGE_PATH => sync::login::page(visit).await,
         _ => Err(pages::no_such_page()),
     }
 }
@@ -172,6 +178,7 @@ async fn post(visit: &Visit, path: &str) -> pages::Page {
         "/sign-out" => sign_in::sign_out(visit).await,
         "/password" => sign_in::change_password(visit).await,
         "/device" => device::confirm(visit).await,
+        sync::login::PAGE_PATH => sync::login::approve(visit).await,
         _ => Err(pages::no_such_page()),
     }
 }

@@ -67,7 +67,7 @@ pub(crate) async fn token(visit: &Visit) -> Response {
 }
 
 /// The person in this browser, if the sign-in is recent enough to create a key.
-async fn recently_signed_in(visit: &Visit) -> Result<Option<Principal>, ServiceError> {
+pub(crate) async fn recently_signed_in(visit: &Visit) -> Result<Option<Principal>, ServiceError> {
     let Some(person) = visit.person().await? else { return Ok(None) };
     visit
         .service()

@@ -48,7 +48,7 @@ const INLINE_TYPES: [(&str, &str); 10] = [
     ("pdf", PDF),
 ];
 /// The headers of S3 that reach the browser, besides those that begin with `x-amz-` or `x-mucura-`.
-const PASSED: [HeaderName; 8] = [
+const PASSED: [HeaderName; 9] = [
     header::ACCEPT_RANGES,
     header::CONNECTION,
     header::CONTENT_LENGTH,
@@ -57,6 +57,7 @@ const PASSED: [HeaderName; 8] = [
     header::ETAG,
     header::LAST_MODIFIED,
     header::RETRY_AFTER,
+    HeaderName::from_static("oc-checksum"),
 ];
 
 /// Makes S3 requests for one browser. Each of them verifies the session again.
@@ -180,7 +181,7 @@ async fn pass(gateway: Gateway, body: Body) -> Result<Response, ServiceError> {
     Ok(response)
 }
 
-fn decode(path: &str) -> String {
+pub(crate) fn decode(path: &str) -> String {
     let query = Query::parse(&format!("path={}", path.replace('+', "%2B").replace('&', "%26")));
     query.ok().and_then(|query| Some(query.get("path")?.to_owned())).unwrap_or_default()
 }

@@ -25,6 +25,7 @@ mod operator;
 mod pages;
 mod session;
 mod sign_in;
+mod sync;
 mod visit;
 mod zip;
 

@@ -15,10 +15,14 @@ pub(crate) const INVITATION_PATH: &str = "/invitation/";
 /// These are the only pages other than the first that a sign-in can lead to, so no link can redirect elsewhere.
 pub(crate) const NEXT_DEVICE: &str = "device";
 pub(crate) const NEXT_OPERATE: &str = "operate";
+pub(crate) const NEXT_SYNC: &str = "sync-login";
 
 pub(crate) fn next(visit: &Visit) -> &'static str {
     let wanted = visit.query("next");
-    [NEXT_DEVICE, NEXT_OPERATE].into_iter().find(|next| wanted.as_deref() == Some(next)).unwrap_or_default()
+    [NEXT_DEVICE, NEXT_OPERATE, NEXT_SYNC]
+        .into_iter()
+        .find(|next| wanted.as_deref() == Some(next))
+        .unwrap_or_default()
 }
 
 pub(crate) async fn form(visit: &Visit, error: Option<&ServiceError>) -> Page {

@@ -33,6 +33,8 @@ pub(crate) enum Cookie {
     Operator,
     /// A sign-in at an issuer that is under way.
     Flow,
+    /// The request of a sync client that waits for approval.
+    SyncLogin,
 }
 
 #[derive(Clone)]
@@ -140,6 +142,7 @@ impl Visit {
             Cookie::Session => "session",
             Cookie::Operator => "operator",
             Cookie::Flow => "sign-in",
+            Cookie::SyncLogin => "sync-login",
         };
         format!("{prefix}mucura-{kind}-{}", self.console.config.site)
     }

@@ -57,6 +57,9 @@ pub(super) fn welcome(
          \x20 mucuractl login {console}{ca_file}\n\
          \x20 mucuractl client-config aws\n\
          \n\
+         Synchronise her folder (works with the Nextcloud clients):\n\
+         \x20 server address  {console}\n\
+         \n\
          Stop a node, start it again:\n\
          \x20 mucura demo-node {last} kill --dir {dir}\n\
          \x20 mucura demo-node {last} start --dir {dir}\n\
@@ -113,6 +116,7 @@ pub(super) fn welcome_to_sites(sites: &[(&DemoState, &Path)], links: &[&str]) ->
          \x20 secret key  {secret}\n\
          \n\
          {browser}\
+         The server address for sync clients: {sync_urls}\n\
          \n\
          Replicate a bucket, and write to it:\n\
          \x20 export AWS_ACCESS_KEY_ID={access} AWS_SECRET_ACCESS_KEY={secret} AWS_DEFAULT_REGION=us-east-1\n\
@@ -125,6 +129,11 @@ pub(super) fn welcome_to_sites(sites: &[(&DemoState, &Path)], links: &[&str]) ->
          \n\
          Ctrl-C ends the demo; the data stays.\n",
         browser = in_browser(links),
+        sync_urls = sites
+            .iter()
+            .flat_map(|(state, _)| state.console_urls().into_iter().next())
+            .collect::<Vec<_>>()
+            .join(" or "),
         count = sites.len(),
         admin = first.admin_urls().join(","),
         here = endpoint(first),

@@ -71,6 +71,8 @@ pub(super) struct SiteDescription {
     console: Vec<String>,
     /// A link that signs in to the console as root.
     console_url: String,
+    /// The address to give a sync client.
+    sync_url: String,
     health: Vec<String>,
     /// Where each node listens for other sites.
     sites_listen: Vec<SocketAddr>,
@@ -351,6 +353,7 @@ impl Demo {
             admin: self.state.admin_urls(),
             console: self.state.console_urls(),
             console_url: self.sign_in_link(),
+            sync_url: self.running_console(),
             health: self.state.health_urls(),
             sites_listen: self.state.sites_addresses(),
             pids: self.nodes.iter().map(NodeProcess::pid).collect(),
@@ -362,10 +365,15 @@ impl Demo {
         }
     }
 
-    /// The link that signs in at the first node that runs.
-    pub(super) fn sign_in_link(&self) -> String {
+    /// The console of the first node that runs.
+    fn running_console(&self) -> String {
         let running = self.nodes.iter().zip(self.state.console_urls()).find(|(node, _)| node.pid().is_some());
-        let console = running.map(|(_, url)| url).unwrap_or_default();
+        running.map(|(_, url)| url).unwrap_or_default()
+    }
+
+    /// The link that signs in there.
+    pub(super) fn sign_in_link(&self) -> String {
+        let console = self.running_console();
         let until = Timestamp(SystemClock.now_ms() + LINK_LIFETIME_MS);
         mucura_console::sign_in_link(&console, (&self.state.access_key, &self.state.secret_key), until)
     }

@@ -46,7 +46,7 @@ function SynchronisedFolder({ system }: { system: System }): ReactNode {
           <li>{t("A browser page opens. Sign in there, and approve the computer.")}</li>
           <li>{t("Back in the client, choose the local folder.")}</li>
         </ol>
-        <p>{t("The computer gets a key with its name. To disconnect it, delete that key under “Access keys”.")}</p>
+        <p>{t("The computer gets a key of its own. To disconnect it, delete that key under “Access keys”.")}</p>
         <p className="quiet">
           {system === "linux"
             ? t("Tested on Linux with the graphical client and nextcloudcmd.")
