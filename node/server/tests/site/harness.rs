@@ -5,6 +5,7 @@ mod datagrams;
 mod other_store;
 mod request;
 mod site;
+mod tree;
 mod user;
 mod world;
 
@@ -18,6 +19,7 @@ pub(crate) use client::Client;
 pub(crate) use other_store::{Call, OtherStore, Reply};
 pub(crate) use request::{Request, Response};
 pub(crate) use site::Site;
+pub(crate) use tree::Tree;
 pub(crate) use user::User;
 pub(crate) use world::World;
 

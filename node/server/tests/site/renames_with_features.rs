@@ -88,16 +88,7 @@ async fn a_rebuild_keeps_a_renamed_file_whose_data_has_not_reached_the_other_sit
     let (here, there) = (lyon.root(), beijing.root());
     here.create_bucket("runs").await;
     lyon.admin("ReplicateBucket", json!({ "bucket": "runs", "to": ["beijing"] })).await;
-    beijing.admin("PauseWork", json!({ "name": "site-bytes" })).await;
-    wait_for("the transfer of data is paused", async || {
-        let jobs = beijing.admin("ListWorks", json!({})).await;
-        jobs["works"]
-            .as_array()
-            .unwrap()
-            .iter()
-            .any(|job| job["name"] == "site-bytes" && job["state"] == "paused")
-    })
-    .await;
+    beijing.pause("site-bytes").await;
     put_encrypted(&here, "/runs/old/known", "known").await;
     let backup = lyon.back_up().await;
     put_encrypted(&here, "/runs/old/later", "later").await;

@@ -97,12 +97,7 @@ async fn a_version_that_lost_a_conflict_is_restored_from_the_trash_after_the_nex
     let there = beijing.client(&json!({ "access_key": key.access_key, "secret_key": key.secret_key }));
     wait_for("beijing takes writes", async || there.s3("PUT", "/user-alice/first").await.status == 200).await;
 
-    beijing.admin("PauseWork", json!({ "name": "sites" })).await;
-    wait_for("beijing applies no changes", async || {
-        let jobs = beijing.admin("ListWorks", json!({})).await;
-        jobs["works"].as_array().unwrap().iter().any(|job| job["name"] == "sites" && job["state"] == "paused")
-    })
-    .await;
+    beijing.pause("sites").await;
     alice.client.put("/user-alice/k", "loser").await;
     there.put("/user-alice/k", "winner").await;
     beijing.admin("ResumeWork", json!({ "name": "sites" })).await;

@@ -99,7 +99,9 @@ impl Request {
 
     async fn send(self) -> Response {
         let Self { mut router, method, url, mut headers, mut body, signer, pause } = self;
-        headers.insert(header::CONTENT_LENGTH, body.len().into());
+        if !headers.contains_key(header::TRANSFER_ENCODING) {
+            headers.insert(header::CONTENT_LENGTH, body.len().into());
+        }
         if let Some((key, target)) = signer {
             let payload = PayloadMode::Signed(digest(&SHA256, &body).as_ref().try_into().unwrap());
             sign(&key, target, &method, &url, &mut headers, payload, SystemClock.now_ms()).unwrap();

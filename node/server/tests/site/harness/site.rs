@@ -247,6 +247,20 @@ impl Site {
         line.and_then(|line| line.rsplit(' ').next()?.parse().ok()).unwrap_or(0)
     }
 
+    /// Pauses a background job, and waits until it has stopped.
+    pub(crate) async fn pause(&self, name: &str) {
+        self.admin("PauseWork", json!({ "name": name })).await;
+        wait_for("the job is paused", async || {
+            let jobs = self.admin("ListWorks", json!({})).await;
+            jobs["works"]
+                .as_array()
+                .unwrap()
+                .iter()
+                .any(|job| job["name"] == name && job["state"] == "paused")
+        })
+        .await;
+    }
+
     /// Links this site with another one of the same world.
     pub(crate) async fn link(&self, other: &Self) {
         let invitation = &self.admin("InviteSite", json!({})).await["invitation"];
