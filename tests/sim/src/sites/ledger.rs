@@ -26,7 +26,7 @@ pub(super) struct Records {
     /// after.
     pub(super) breaks: Vec<(usize, u64)>,
     /// When the copy of a site was being detached. It then drops the versions whose data has not arrived.
-    pub(super) detachments: Vec<(usize, std::ops::Range<u64>)>,
+    pub(super) detachments: Vec<(usize, std::ops::RangeInclusive<u64>)>,
     /// Those of them at which a site got an old copy.
     pub(super) set_backs: Vec<(usize, u64)>,
 }

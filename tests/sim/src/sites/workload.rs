@@ -222,7 +222,7 @@ impl Workload {
         let settle = || self.console.ask(self.first(site), Ask::SettleCopy { removes });
         self.console.until("the copy of a site is detached", settle).await?;
         self.note_break(site);
-        self.ledger.records().detachments.push((site, begun..self.console.history.now()));
+        self.ledger.records().detachments.push((site, begun..=self.console.history.now()));
         self.console.until("the bucket is shared again", || self.share(1..self.shape.sites())).await?;
         // A listing would not do, because a detached copy can be read too.
         let check = || self.console.ask(self.first(site), Ask::CheckReplicated);
