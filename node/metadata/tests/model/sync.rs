@@ -109,18 +109,20 @@ fn a_folder_keeps_its_id_at_another_site_and_an_older_site_keeps_the_old_folders
             let rename = begin(&world.sites[0].rows, bucket, names, 9);
             world.sites[0].one(rename.into()).unwrap();
         }
-        world.sites[0].one(put(bucket, b"m/sub/new", 1, <_>::default())).unwrap();
+        let mut sent = Vec::new();
         for _ in 0..6 {
             let changes = ask(&world.sites[1], &world.sites[0], bucket, max_bytes).unwrap();
             world.deliver(1, changes.clone());
-            world.deliver(1, changes);
+            sent.push(changes);
         }
+        world.sites[0].one(put(bucket, b"k/sub/new", 1, <_>::default())).unwrap();
         world.heal();
+        sent.into_iter().for_each(|repeated| world.deliver(1, repeated));
 
         assert_eq!(id(&world, "z/sub/"), before, "{max_bytes}");
-        for site in &world.sites {
+        for (site, expected) in world.sites[1..].iter().zip([&["k/", "z/"][..], &["k/", "m/", "z/"]]) {
             let listed = subfolders(&site.rows, bucket, b"", 9).unwrap().unwrap();
-            assert_eq!(Vec::from_iter(listed.into_iter().map(|(path, _)| path)), ["m/", "z/"]);
+            assert_eq!(Vec::from_iter(listed.into_iter().map(|(path, _)| path)), expected);
         }
     }
 }
