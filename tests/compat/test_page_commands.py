@@ -26,9 +26,18 @@ def strings_of_page_tests():
     return strings, whole_pages
 
 
+def pasted_commands():
+    """The tests of the rclone recipes name whole code blocks by their beginnings."""
+    source = (REPOSITORY / "tests/console/test_rclone_recipes.py").read_text()
+    beginnings = tuple(re.findall(r'\.paste\("(.+?)"\)', source))
+    blocks = [code for code in manual.code_blocks("docs/users/mount.md", "") if code.startswith(beginnings)]
+    return {line for code in blocks for line in re.sub(r"\\\n\s*", "", code).splitlines()}
+
+
 def test_every_command_in_a_code_block_is_named_by_a_test():
     """An early warning. The suite `coverage` checks that the tests really run these commands."""
     strings, whole_pages = strings_of_page_tests()
+    strings |= pasted_commands()
     beginnings = tuple(f"{string} " for string in strings if re.search(r" .* | .*-", string))
     left = [
         f"{page}: {command}"
