@@ -141,8 +141,8 @@ def test_histories_at_two_sites_with_a_partition(folder):
             history.play_round()
         for history in histories:
             history.converge(view=lambda files: set(files.values()))
-            # If both sites have renamed a file, the client can miss its second name until the daily change of all
-            # ETags. A change of the bucket's settings has the same effect.
+            # If both sites have renamed a file, the client can miss its second name until the daily
+            # change of all ETags. A change of the bucket's settings has the same effect.
             block = {"BlockPublicAcls": True}
             history.desk.job.put_public_access_block(
                 Bucket=history.desk.bucket, PublicAccessBlockConfiguration=block

@@ -94,8 +94,8 @@ class History(ExitStack):
         self.desk.job.delete_object(Bucket=self.desk.bucket, Key=key)
 
     def play_round(self, fault=None):
-        """Makes some changes, and synchronises one computer. `fault` returns a context, which is entered during that
-        run. Returns the client's exit status if the fault has occurred."""
+        """Makes some changes, and synchronises one computer. `fault` returns a context, which is entered
+        during that run. Returns the client's exit status if the fault has occurred."""
         for _ in range(4):
             self.change()
         number = self.running = self.random.randrange(2)

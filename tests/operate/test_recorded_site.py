@@ -33,7 +33,7 @@ DRIVES = 6
 # Bytes that repeat keep the archive small.
 BODY = bytes(range(256)) * 40
 # Every version is started from its own disks in the default tier. The other ways are tried there with the first and the last.
-VERSIONS = ["v1", "v2", "v3", "v4", "v5", "v6", "v7", "v8", "v9", "v10", "v11"]
+VERSIONS = ["v1", "v2", "v3", "v4", "v5", "v6", "v7", "v8", "v9", "v10", "v11", "v12"]
 CASES = [
     pytest.param(version, source, marks=[] if source == "rows" or version in (VERSIONS[0], VERSIONS[-1]) else pytest.mark.full)
     for version in VERSIONS
@@ -75,6 +75,8 @@ def test_a_recorded_site_is_served_and_repaired(folder: Path, version: str, sour
             assert quota(fleet) == recorded["quota"]
         if "classes" in recorded:
             assert classes_and_imports(fleet) == recorded["classes"]
+        if "mtime" in recorded:
+            assert stated_mtime(fleet) == recorded["mtime"]
         if "identities" in recorded:
             assert identities(fleet) == recorded["identities"]
         if "hold" in recorded:
@@ -160,6 +162,19 @@ def place_and_import(fleet: Fleet, s3: Any) -> None:
     ctl.verdict("import", "start", "imported", "--from", f"{fleet.site().endpoints[0]}/recorded", "--keys-file", keys, "--wait")
 
 
+def stated_mtime(fleet: Fleet) -> str:
+    """From format version 12 on, the site has a file whose time was set under a WebDAV lock."""
+    return boto3_client(fleet.site()).head_object(Bucket="recorded", Key="in-log/renamed")["Metadata"]["mtime"]
+
+
+def lock_and_set_mtime(fleet: Fleet) -> None:
+    path, s3 = "/recorded/in-log/renamed", fleet.client()
+    lock = b'<lockinfo xmlns="DAV:"><lockscope><exclusive/></lockscope><locktype><write/></locktype></lockinfo>'
+    patch = b'<propertyupdate xmlns="DAV:"><set><prop><lastmodified>7</lastmodified></prop></set></propertyupdate>'
+    token = s3.request("LOCK", path, body=lock).headers["lock-token"]
+    assert s3.request("PROPPATCH", path, headers={"If": f"({token})"}, body=patch).status == 207
+
+
 def identities(fleet: Fleet) -> list[str]:
     """From format version 11 on, the site has renamed files, which keep the identities that they had."""
     body = b'<propfind xmlns="DAV:"><prop><id xmlns="http://owncloud.org/ns"/></prop></propfind>'
@@ -206,6 +221,7 @@ def record(folder: Path, to: Path) -> None:
         while not layout.snapshots(fleet.machines[0].folder):
             s3.put_bucket_cors(Bucket="recorded", CORSConfiguration=cors)
         write_examples(s3, "in-log")
+        lock_and_set_mtime(fleet)
         rules = [{"ID": str(n), "Status": "Enabled", "Filter": {"Prefix": "x" * 300}, "Expiration": {"Days": 1}} for n in range(1000)]
         size = {"TransitionDefaultMinimumObjectSize": "varies_by_storage_class"}
         s3.put_bucket_lifecycle_configuration(Bucket="recorded", LifecycleConfiguration={"Rules": rules}, **size)
@@ -224,6 +240,7 @@ def record(folder: Path, to: Path) -> None:
         recorded["quota"] = wait_for(lambda: quota(fleet), 30, "the history has the bucket")
         recorded["classes"] = classes_and_imports(fleet)
         recorded["identities"] = identities(fleet)
+        recorded["mtime"] = stated_mtime(fleet)
         (recorded["hold"],) = fleet.ctl().json("hold", "start")["hold"]["causes"]
         (folder / "answers.json").write_text(json.dumps(recorded))
         # A back-up waits until the copies on the drives have everything.
