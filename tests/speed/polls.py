@@ -30,7 +30,7 @@ def connect(demo, folder):
             person.share(str(share), people[number - share])
         session = requests.Session()
         session.auth, session.verify, session.trust_env = person.login, person.ca_certificate, False
-        session.headers |= {"User-Agent": "mirall", "Depth": "0"}
+        session.headers.update({"User-Agent": "mirall", "Depth": "0"})
         clients.append((session, f"{demo.described['console'][number % demo.nodes]}/remote.php/webdav/"))
     return clients
 

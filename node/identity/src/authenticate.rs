@@ -23,6 +23,15 @@ pub struct Candidate {
 }
 
 impl Candidate {
+    /// The principal, for a client that has sent the secret itself.
+    pub fn with_secret(self, secret: &str) -> Result<Principal, Denial> {
+        // The comparison of two hashes takes constant time.
+        if blake3::hash(self.secret.as_bytes()) != blake3::hash(secret.as_bytes()) {
+            return Err(Denial::UnknownKey);
+        }
+        self.verified()
+    }
+
     /// The principal, once the signature has been verified with the secret. Only then may the caller learn
     /// why a credential is not accepted.
     pub fn verified(self) -> Result<Principal, Denial> {
@@ -66,12 +75,7 @@ pub fn with_secret(
     access_key: &str,
     secret: &str,
 ) -> Result<Principal, AccountError> {
-    let candidate = signer(accounts, access_key, None)?;
-    // The comparison of two hashes takes constant time.
-    if blake3::hash(candidate.secret.as_bytes()) != blake3::hash(secret.as_bytes()) {
-        return Err(Denial::UnknownKey.into());
-    }
-    Ok(candidate.verified()?)
+    Ok(signer(accounts, access_key, None)?.with_secret(secret)?)
 }
 
 fn key_signer(accounts: &Accounts<'_>, standing: &Standing, key: KeyInfo) -> Result<Candidate, AccountError> {

@@ -2,7 +2,7 @@
 
 use mucura_identity::jwt::{JwtError, Unverified};
 use mucura_identity::wlcg::{self, WlcgToken};
-use mucura_identity::{Principal, authenticate, macaroon};
+use mucura_identity::{Principal, macaroon};
 use mucura_store::Fresh;
 
 use crate::error::ServiceError;
@@ -32,15 +32,5 @@ impl AccountService {
         let token = WlcgToken::read(&self.verify(&known, token, None).await?, &known)?;
         let subject = token.person.subject.clone();
         Ok(Some((self.read_with(fresh, move |accounts| token.principal(accounts, &vo)).await?, subject)))
-    }
-
-    /// The principal of an access key whose secret the client has sent.
-    pub async fn key_with_secret(
-        &self,
-        fresh: &Fresh,
-        access_key: String,
-        secret: String,
-    ) -> Result<Principal, ServiceError> {
-        self.read_with(fresh, move |accounts| authenticate::with_secret(accounts, &access_key, &secret)).await
     }
 }

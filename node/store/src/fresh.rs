@@ -129,7 +129,7 @@ impl Fresh {
             return Ok(record.clone());
         }
         let name = name.to_owned();
-        self.read(move |view| metadata::bucket(view, &name)).await
+        self.store.metadata().look_up(move |view| metadata::bucket(view, &name)).await
     }
 
     /// The policy document of a bucket. It costs no read if [`Fresh::look_up`] found it.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use http::{Method, Uri};
+use mucura_identity::authenticate::Candidate;
 use mucura_identity::{AccountError, Denial, Principal};
 use mucura_people::ServiceError;
 use mucura_s3_wire::auth::{Claim, Plus, Verified, with_plus_as_space};
@@ -102,7 +103,10 @@ impl Proof {
         incoming.sender.names_key(access_key);
         let names_version = head.uri.query().is_some_and(|query| query.contains("versionId"));
         let names = Names {
-            access_key,
+            access_key: match &self {
+                Self::Direct(DirectCredential::Basic { access_key, .. }) => Some(access_key),
+                _ => access_key,
+            },
             session_token: claim.and_then(Claim::session_token),
             bucket: route.and_then(|route| route.bucket.as_deref()),
             // A version named by its id is looked up once the id has been parsed.
@@ -119,7 +123,7 @@ impl Proof {
                 (Some(principal), Some(claim.form()), Some(verified))
             }
             Self::Direct(credential) => {
-                (Some(Box::pin(direct(incoming, fresh, credential)).await?), None, None)
+                (Some(Box::pin(direct(incoming, fresh, credential, candidate)).await?), None, None)
             }
             Self::Certificate(chain) => (Box::pin(certificate(incoming, fresh, chain)).await?, None, None),
         };
@@ -134,6 +138,7 @@ async fn direct(
     incoming: &Incoming<'_>,
     fresh: &Fresh,
     credential: DirectCredential,
+    candidate: Option<Result<Candidate, Denial>>,
 ) -> Result<Principal, Failure> {
     let accounts = &incoming.shared.accounts;
     let principal = match credential {
@@ -142,16 +147,16 @@ async fn direct(
         }
         // The key is not noted for the audit log before it is known, as people put passwords into that field.
         DirectCredential::Basic { access_key, secret } => {
-            let found = accounts.key_with_secret(fresh, access_key.clone(), secret).await;
+            let found = candidate.unwrap_or(Err(Denial::UnknownKey)).and_then(|it| it.with_secret(&secret));
             let principal = found.map_err(|error| match error {
-                ServiceError::Account(AccountError::Denied(Denial::UnknownKey)) => Failure::Challenge {
+                Denial::UnknownKey => Failure::Challenge {
                     error: S3Error::with_message(
                         ErrorCode::Unauthorized,
                         "The access key or its secret is wrong.",
                     ),
                     challenge: BASIC_CHALLENGE,
                 },
-                other => to_failure(other, Some(BASIC_CHALLENGE)),
+                other => to_failure(AccountError::from(other).into(), Some(BASIC_CHALLENGE)),
             })?;
             incoming.sender.names_key(Some(&access_key));
             principal
