@@ -53,6 +53,18 @@ def test_unsent_work_survives_a_rename_in_the_console_and_one_by_copying(ada, ve
     assert computer.files() == ada.files() == {"moved/sub0/0.dat": b"second edit"} | UNTOUCHED
 
 
+@pytest.mark.full
+def test_unsent_work_survives_a_rename_to_the_name_of_a_folder_that_s3_has_emptied(ada, version):
+    ada.put({"run/a": b"a", "old/b": b"b"})
+    synchronise(computer := ada.computer(version))
+    ada.job.delete_object(Bucket=ada.bucket, Key="old/b")
+    computer.write("run/a", b"edit")
+    computer.write("run/new", b"new")
+    assert ada.rename("run/", "old/").ok
+    synchronise(computer)
+    assert {b"edit", b"new"} <= set(ada.files().values())
+
+
 def test_a_first_sync_keeps_both_of_two_files_of_equal_size_and_date(ada, version):
     computer = ada.computer(version)
     mtime = computer.write("thesis", b"local")

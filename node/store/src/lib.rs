@@ -61,6 +61,7 @@ pub use objects::object::{
 };
 pub use objects::renames::NameClash;
 pub use objects::replicas::{OtherSites, ReplicationStatus, SentBody, TakenVersion};
+pub use objects::sync::Subfolders;
 pub use objects::undelete::{Undelete, UndeletePlace, UndeletedPage};
 pub use objects::uploads::{CompleteRequest, NewUpload, PART_BYTES_MIN, PartInfo, PutPartRequest};
 pub use objects::users::{KeyPair, NewUser};

@@ -13,7 +13,7 @@ pub(crate) mod object;
 mod quota;
 pub(crate) mod renames;
 pub(crate) mod replicas;
-mod sync;
+pub(crate) mod sync;
 pub(crate) mod undelete;
 pub(crate) mod uploads;
 pub(crate) mod users;

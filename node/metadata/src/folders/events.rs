@@ -7,6 +7,7 @@ use bytes::Bytes;
 use mucura_types::Order;
 
 use super::ids::{move_ids, remove_empty};
+use super::subfolders::visible_folder;
 use crate::accounts::is_shared_path;
 use crate::command::TakeChanges;
 use crate::keys;
@@ -55,6 +56,8 @@ pub(crate) fn apply(
         match paths[..] {
             _ if !paths.iter().all(|path| path.ends_with(b"/")) => {}
             [path] => drop(remove_empty(take.bucket, path, stamps, after)?),
+            // A sync client may know the destination already, and would take the source for deleted.
+            [_, to] if visible_folder(before, take.bucket, to)?.is_some() => {}
             // A share that has not followed yet would seem to have lost its subfolders.
             [from, _]
                 if is_shared_path(after, &bucket, &String::from_utf8_lossy(from), stamps.timestamp())? => {}

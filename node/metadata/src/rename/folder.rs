@@ -122,14 +122,18 @@ pub(crate) fn begin(begin: &BeginFolderRename, cx: &mut Execution<'_>) -> Decide
     }
     let has_keys = query::has_keys(rows, bucket.id, &rename.from)?;
     let has_shares = accounts::move_shares(&bucket, rename, begin.shares_follow, cx.stamps, rows)?;
-    let is_emptied = || {
+    let is_listed = |path: &[u8]| {
         Found::Ok(
             rows.format_version() >= sync::FORMAT_VERSION
-                && folders::visible_folder(rows, bucket.id, &rename.from)?.is_some(),
+                && folders::visible_folder(rows, bucket.id, path)?.is_some(),
         )
     };
-    if !has_keys && !has_shares && !is_emptied()? {
+    if !has_keys && !has_shares && !is_listed(&rename.from)? {
         return Err(Rejection::NoSuchKey.into());
+    }
+    // A sync client that knows the destination already would take the source for deleted, and discard its unsent work.
+    if is_listed(&rename.to)? {
+        rows.put_empty(keys::kept_source(bucket.id, &rename.from));
     }
     let intent = Intent { rename: rename.clone(), position: Position::Files(Bytes::new()), left: 0 };
     match &begin.page {
@@ -146,12 +150,17 @@ pub(crate) fn continue_folder(next: &ContinueFolderRename, cx: &mut Execution<'_
         // The bucket will not take this site's writes again, so the remaining keys stay.
         Err(Refused::Rejection(
             Rejection::NoSuchBucket | Rejection::WrittenElsewhere { .. } | Rejection::Detached,
-        )) => {
-            cx.rows.delete(keys::intent(next.bucket, &next.from));
-            Ok(RenamedPage { is_complete: true, left: intent.left + 1 })
-        }
+        )) => finish(&intent.rename, intent.left + 1, cx.rows),
         Err(refused) => Err(refused),
     }
+}
+
+fn finish(rename: &FolderRename, left: u64, rows: &Overlay<'_>) -> Decided<RenamedPage> {
+    rows.delete(keys::intent(rename.bucket, &rename.from));
+    if rows.format_version() >= sync::FORMAT_VERSION {
+        rows.delete(keys::kept_source(rename.bucket, &rename.from));
+    }
+    Ok(RenamedPage { is_complete: true, left })
 }
 
 fn store(intent: &Intent, rows: &Overlay<'_>) -> RenamedPage {
@@ -174,11 +183,13 @@ fn advance(
         cx.rows.apply(own.into_writes());
     }
     if let Position::Folders(after) = &intent.position {
+        if cx.rows.get(&keys::kept_source(bucket.id, &intent.rename.from))?.is_some() {
+            return finish(&intent.rename, intent.left, cx.rows);
+        }
         let paths = [&intent.rename.from[..], &intent.rename.to];
         let Some(last) = folders::move_ids(bucket.id, paths, after, cx.stamps, cx.rows)? else {
             folders::events::publish(bucket, &paths, cx.stamps, cx.rows);
-            cx.rows.delete(keys::intent(bucket.id, &intent.rename.from));
-            return Ok(RenamedPage { is_complete: true, left: intent.left });
+            return finish(&intent.rename, intent.left, cx.rows);
         };
         intent.position = Position::Folders(last);
     }

@@ -2,7 +2,7 @@
 
 use mucura_types::BucketId;
 
-use crate::keys::{BODY_OWNER, FOLDER, FOLDER_COUNT, RENAME_INTENT, key};
+use crate::keys::{BODY_OWNER, FOLDER, FOLDER_COUNT, KEPT_SOURCE, RENAME_INTENT, key};
 use crate::merge::Dot;
 
 /// An empty `from` gives the prefix of all intents of the bucket.
@@ -25,4 +25,9 @@ fn bytes_of(dot: Dot) -> Vec<u8> {
 /// The prefixes of all records of a bucket about renames and folders.
 pub(crate) fn prefixes_of(bucket: BucketId) -> [Vec<u8>; 4] {
     [RENAME_INTENT, BODY_OWNER, FOLDER_COUNT, FOLDER].map(|table| key(table, &[&bucket.0.to_be_bytes()]))
+}
+
+/// Marks a running rename whose folder records stay under the old name.
+pub(super) fn kept_source(bucket: BucketId, from: &[u8]) -> Vec<u8> {
+    key(KEPT_SOURCE, &[&bucket.0.to_be_bytes(), from])
 }

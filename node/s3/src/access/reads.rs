@@ -9,7 +9,7 @@ use mucura_metadata::{
     ListPage, ListQuery, ListedVersion, UploadPage, UploadQuery, UploadRecord, VersionId, VersionPage,
     VersionQuery, VersionRecord,
 };
-use mucura_store::{Fresh, ObjectInfo, StoreError};
+use mucura_store::{Fresh, ObjectInfo, StoreError, Subfolders};
 use mucura_types::WriteId;
 
 use crate::access::grant::{Granted, Key};
@@ -55,13 +55,13 @@ impl Granted<Bucket> {
         fresh.visible_folder(self.record.id, path).await
     }
 
-    /// The subfolders that sync clients see in the granted folder; `None` if there are more than `max`.
+    /// The subfolders that sync clients see in the granted folder, unless there are more than `max`.
     pub(crate) async fn subfolders(
         &self,
         fresh: &Fresh,
         path: &str,
         max: usize,
-    ) -> Result<Option<Vec<(Bytes, Folder)>>, StoreError> {
+    ) -> Result<Subfolders, StoreError> {
         fresh.list_subfolders(self.record.id, path, max).await
     }
 

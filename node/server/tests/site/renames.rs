@@ -5,7 +5,7 @@ use base64::prelude::BASE64_STANDARD;
 use mucura_s3_wire::checksum::{BodyHasher, BodyPlan};
 use serde_json::json;
 
-use crate::harness::{Client, OtherStore, Request, Site, User, files_below, noise, wait_for};
+use crate::harness::{Client, OtherStore, Request, Site, Tree, User, files_below, noise, wait_for};
 
 fn rename(client: &Client, from: &str, to: &str) -> Request {
     client.s3("PUT", &format!("/user-alice/{to}?renameObject")).header("x-amz-rename-source", from)
@@ -264,6 +264,12 @@ async fn an_interrupted_folder_rename_completes_after_a_restart_with_the_permiss
     for response in futures_util::future::join_all(renames.map(IntoFuture::into_future)).await {
         response.expect(503);
     }
+    // A sync client must not see a folder under both names, and goes on with its other folders.
+    let tree = Tree::of(&site, &alice);
+    tree.listing("/Shared/runs").await.expect(503);
+    tree.dav("PROPFIND", "/Shared/runs").await.expect(207);
+    assert_eq!(tree.names("/").await, ["Shared/"]);
+    drop(tree);
 
     alice.deny("runs", json!({ "Action": "s3:GetObject", "Resource": "{}/a/secret" })).await;
     site.admin("DeleteKey", json!({ "access_key": revoked["access_key"] })).await;

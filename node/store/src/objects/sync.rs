@@ -2,12 +2,13 @@
 
 use bytes::Bytes;
 use mucura_metadata::folders::{Folder, subfolders, visible_folder};
+use mucura_metadata::rename::intents;
 use mucura_metadata::sync::FORMAT_VERSION;
 use mucura_metadata::sync::chunked::{ChunkedUpload, chunked_upload};
 use mucura_metadata::sync::locks::{DavLock, locks_around};
 use mucura_metadata::{
-    AbortChunks, CompleteChunks, Encryption, NameChunks, Origin, PutDavLock, RemoveDavLocks, SetMtime,
-    UploadRecord, format_version,
+    AbortChunks, CompleteChunks, Encryption, ExecuteError, NameChunks, Origin, PutDavLock, RemoveDavLocks,
+    SetMtime, UploadRecord, View, format_version,
 };
 use mucura_types::{BucketId, Timestamp, UserId, WriteId};
 use tokio::time::Instant;
@@ -110,14 +111,37 @@ impl Fresh {
         self.read(move |view| visible_folder(view, bucket, path.as_bytes())).await
     }
 
-    /// All subfolders that sync clients see, at one instant; `None` if there are more than `max`.
+    /// Whether a folder rename is moving keys into or out of this folder's tree.
+    pub async fn is_renaming(&self, bucket: BucketId, path: &str) -> Result<bool, StoreError> {
+        let path = path.to_owned();
+        self.read(move |view| is_renaming(view, bucket, &path)).await
+    }
+
+    /// The subfolders that sync clients see, at one instant.
     pub async fn list_subfolders(
         &self,
         bucket: BucketId,
         path: &str,
         max: usize,
-    ) -> Result<Option<Vec<(Bytes, Folder)>>, StoreError> {
+    ) -> Result<Subfolders, StoreError> {
         let path = path.to_owned();
-        self.store.metadata().scan(move |view| subfolders(view, bucket, path.as_bytes(), max)).await
+        let read = move |view: &dyn View| {
+            Ok(Subfolders {
+                all: subfolders(view, bucket, path.as_bytes(), max)?,
+                is_renaming: is_renaming(view, bucket, &path)?,
+            })
+        };
+        self.store.metadata().scan(read).await
     }
+}
+
+pub struct Subfolders {
+    /// `None` if there are too many.
+    pub all: Option<Vec<(Bytes, Folder)>>,
+    /// As [`Fresh::is_renaming`].
+    pub is_renaming: bool,
+}
+
+fn is_renaming(view: &dyn View, bucket: BucketId, path: &str) -> Result<bool, ExecuteError> {
+    Ok(intents(view, Some(bucket), usize::MAX)?.iter().any(|it| it.rename.overlaps([path.as_bytes(); 2])))
 }

@@ -8,6 +8,7 @@ use futures_util::stream;
 use mucura_identity::mounts::SHARED;
 use mucura_metadata::ListQuery;
 use mucura_metadata::folders::Folder;
+use mucura_s3_wire::dav::sync::is_sync_client;
 use mucura_s3_wire::dav::{Depth, Entry, MULTISTATUS_END, OWNCLOUD, Propfind};
 use mucura_s3_wire::{ErrorCode, S3Error};
 use mucura_store::ObjectInfo;
@@ -69,6 +70,10 @@ pub(super) async fn find(
         return Ok(whole(&first, &request));
     }
     let folders = grant(call, path).await?.subfolders(&call.fresh, &path.key, SUBFOLDERS_MAX).await?;
+    // A sync client that saw a folder under both names would later take the old one for deleted, with its unsent work.
+    if folders.is_renaming && is_sync_client(call.facts.head.headers) {
+        return Ok(not_ready());
+    }
     let too_many =
         || denied(&format!("a folder with more than {SUBFOLDERS_MAX} subfolders cannot be listed here"));
     let listing = Listing {
@@ -78,7 +83,7 @@ pub(super) async fn find(
         href: href.clone(),
         is_root: name.is_empty(),
         request: request.clone(),
-        folders: folders.ok_or_else(too_many)?,
+        folders: folders.all.ok_or_else(too_many)?,
     };
     let pages = stream::try_unfold((listing, Some(Position::Folder(0))), |(listing, position)| async move {
         let Some(position) = position else { return Ok::<_, S3Error>(None) };
@@ -215,10 +220,13 @@ impl Listing {
     /// A folder that was renamed while it was read must not seem to have lost its entries.
     async fn check_still_there(&self, call: &Call<'_>) -> Result<(), Failure> {
         let (mount, key) = (&self.describer.mount, &self.path.key);
+        let is_renaming =
+            is_sync_client(call.facts.head.headers) && call.fresh.is_renaming(mount.bucket.id, key).await?;
         let found = grant(call, &self.path).await?.folder(&call.fresh, key).await?;
         let id = folder_facts(call, mount, key, found).id;
         // A mount keeps its id in any case.
-        match (found.is_some() || mount.folder.is_none())
+        match !is_renaming
+            && (found.is_some() || mount.folder.is_none())
             && self.path.listed.as_ref().is_some_and(|listed| listed.id == id)
         {
             true => Ok(()),

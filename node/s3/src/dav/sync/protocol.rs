@@ -13,7 +13,7 @@ use crate::answer::{Answer, set};
 use crate::dav::XML;
 use crate::service::S3;
 
-/// Marks the response for a mount that cannot be listed yet.
+/// Marks the response for a folder that cannot be listed yet.
 const NOT_READY: HeaderName = HeaderName::from_static("x-mucura-not-ready");
 
 /// In the extensions of a request, says that it was sent to the sync endpoint.
@@ -76,7 +76,7 @@ pub(crate) fn refusal(error: &S3Error, method: &Method) -> Answer {
     Answer { status, error: Some(error.code.as_str()), ..answer }
 }
 
-/// The client skips such a mount and goes on with the others. It comes back, as the mount's ETag changes when it is ready.
+/// The client skips such a folder and goes on with the others. It comes back, as the folder's ETag changes when it is ready.
 pub(super) fn not_ready() -> Answer {
     let message =
         "This folder is still being counted, renamed or copied to this site. Try again in a moment.";
