@@ -110,7 +110,8 @@ def test_one_history_with_the_stable_client(shared_demo, folder):
 @pytest.mark.parametrize(
     ("fault", "seeds"),
     [
-        (None, range(1, 101)),
+        (None, range(1, 51)),
+        (None, range(51, 101)),
         (full_quota, range(101, 141)),
         (killed_node, range(141, 156)),
         (lost_quorum, range(156, 164)),
@@ -137,8 +138,9 @@ def test_histories_at_two_sites_with_a_partition(folder):
         with stage.cut():
             for history in histories * ROUNDS:
                 history.play_round()
+        # The job and the console set no conditions, and could overwrite what is just arriving.
         for history in histories:
-            history.play_round()
+            history.play_round(actors=(0, 1))
         for history in histories:
             history.converge(view=lambda files: set(files.values()))
             # If both sites have renamed a file, the client can miss its second name until the daily

@@ -54,8 +54,7 @@ class History(ExitStack):
         self.saved.add(data)
         return data
 
-    def change(self):
-        who = self.random.choice([0, 1, 0, 1, "job", "console"])
+    def change(self, who):
         computer = self.computers[who] if isinstance(who, int) else None
         files = without_conflict_copies((computer or self.desk).files())
         if not (names := [name for name in files if "/" in name]):
@@ -93,11 +92,11 @@ class History(ExitStack):
     def _delete(self, key):
         self.desk.job.delete_object(Bucket=self.desk.bucket, Key=key)
 
-    def play_round(self, fault=None):
+    def play_round(self, fault=None, actors=(0, 1, 0, 1, "job", "console")):
         """Makes some changes, and synchronises one computer. `fault` returns a context, which is entered
         during that run. Returns the client's exit status if the fault has occurred."""
         for _ in range(4):
-            self.change()
+            self.change(self.random.choice(actors))
         number = self.running = self.random.randrange(2)
         computer, relay, site = self.computers[number], self.relays[number], self.sites[-number]
         local, remote = computer.files(), self.desk.listing(site)
