@@ -58,6 +58,8 @@ pub(crate) fn apply(
             [path] => drop(remove_empty(take.bucket, path, stamps, after)?),
             // A sync client may know the destination already, and would take the source for deleted.
             [_, to] if visible_folder(before, take.bucket, to)?.is_some() => {}
+            // This site has written into the folder meanwhile, so for its clients the folder has not moved.
+            [from, _] if query::has_keys(after, take.bucket, from)? => {}
             // A share that has not followed yet would seem to have lost its subfolders.
             [from, _]
                 if is_shared_path(after, &bucket, &String::from_utf8_lossy(from), stamps.timestamp())? => {}

@@ -127,3 +127,22 @@ fn a_folder_keeps_its_id_at_another_site_and_an_older_site_keeps_the_old_folders
         }
     }
 }
+
+#[test]
+fn a_folder_keeps_its_place_at_a_site_that_wrote_into_it_during_the_rename() {
+    let mut world = World::at_formats(Versioning::Never, false, [FORMAT_VERSION; 3]);
+    let bucket = world.bucket;
+    world.sites[0].one(put(bucket, b"m/file", 1, <_>::default())).unwrap();
+    world.share();
+    world.heal();
+    world.sites[1].one(CountFolders { bucket }.into()).unwrap();
+    let id = |world: &World| folder(&world.sites[1].rows, bucket, b"m/").unwrap().unwrap().record.id;
+    let (before, rename) = (id(&world), begin(&world.sites[0].rows, bucket, ["m/", "z/"], 9));
+
+    world.sites[0].one(rename.into()).unwrap();
+    world.sites[1].one(put(bucket, b"m/file", 2, <_>::default())).unwrap();
+    world.deliver(1, ask(&world.sites[1], &world.sites[0], bucket, 100_000).unwrap());
+
+    assert!(folder(&world.sites[1].rows, bucket, b"z/").unwrap().is_some());
+    assert_eq!(id(&world), before);
+}
