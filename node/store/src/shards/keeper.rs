@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Bound, Range};
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -47,6 +48,8 @@ pub(crate) struct Keeper {
     /// uploads: those wait for peers, and peers must never wait for them in turn.
     pool: BufferPool,
     next_check: Mutex<Instant>,
+    /// A node can learn of its rollback before it has opened its drives.
+    was_rolled_back: AtomicBool,
     /// Wakes the repair of drives when damage was found.
     pub(crate) found_damage: Bell,
 }
@@ -71,6 +74,7 @@ impl Keeper {
             drives: Mutex::default(),
             failed: Mutex::default(),
             next_check: Instant::now().into(),
+            was_rolled_back: AtomicBool::new(false),
             pool,
             found_damage,
         }
@@ -82,10 +86,12 @@ impl Keeper {
     }
 
     /// Takes a drive into service. It replaces the one that had the same number.
-    pub(crate) fn install(&self, drive: Drive, audit: DriveAudit) {
+    pub(crate) fn install(&self, drive: Drive, mut audit: DriveAudit) {
         let id = drive.identity().drive;
         self.failed().remove(&id);
-        self.in_service().insert(id, ServedDrive { drive, audit });
+        let mut in_service = self.in_service();
+        audit.was_rolled_back |= self.was_rolled_back.load(Ordering::SeqCst);
+        in_service.insert(id, ServedDrive { drive, audit });
         self.found_damage.ring();
     }
 
@@ -362,6 +368,7 @@ impl Keeper {
 
     /// Has every shard checked again, because the machine was rolled back.
     pub(crate) fn audit_all(&self) {
+        self.was_rolled_back.store(true, Ordering::SeqCst);
         for served in self.in_service().values_mut() {
             (served.audit.complete, served.audit.due, served.audit.was_rolled_back) = (false, true, true);
         }
