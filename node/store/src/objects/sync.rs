@@ -138,7 +138,6 @@ impl Fresh {
 pub struct Subfolders {
     /// `None` if there are too many.
     pub all: Option<Vec<(Bytes, Folder)>>,
-    /// As [`Fresh::is_renaming`].
     pub is_renaming: bool,
 }
 
