@@ -57,5 +57,6 @@ impl ChunkIo {
     /// be a second old.
     async fn news_of_drives(&self) {
         self.health_poll.next_step(NEWS_TIMEOUT).await;
+        self.health.clear_outdated_suspicions();
     }
 }

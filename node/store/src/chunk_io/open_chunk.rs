@@ -164,6 +164,7 @@ async fn complete_chunk(
 ) -> Result<(), StoreError> {
     let quorum = place.layout.profile().write_quorum();
     let pool = topology.planned_for(table_of(topology, label)?.id);
+    let mut has_polled = false;
     for position in 0..durable.len() {
         let number = u8::try_from(position).map_err(StoreError::internal)?;
         for _ in 0..SUBSTITUTES_MAX {
@@ -173,7 +174,11 @@ async fn complete_chunk(
             let own = mapped.get(position).and_then(|drive| topology.target(*drive));
             let own = own.filter(|target| io.health.writable(*target));
             let Some(target) = own.or_else(|| io.health.substitute(topology, pool, mapped, durable)) else {
-                break;
+                if std::mem::replace(&mut has_polled, true) {
+                    break;
+                }
+                io.news_of_drives().await;
+                continue;
             };
             shards.began(target, place.chunk, number);
             let header = header(place.chunk, number, place.layout, label);

@@ -110,6 +110,14 @@ impl HealthBoard {
         }
     }
 
+    /// Stops passing over the drives that have reported since their last failure, for a write that has too few without
+    /// them. In a rolling restart, the next node may stop while the drives of the previous one are still suspect.
+    pub(crate) fn clear_outdated_suspicions(&self) {
+        for entry in self.board().values_mut() {
+            entry.suspect_until = entry.suspect_until.filter(|until| entry.heard + SUSPECT <= *until);
+        }
+    }
+
     /// Decides by the fault of a request whether its drive, or its node, is to be passed over.
     pub(crate) fn blame(&self, target: Target, fault: ShardFault) {
         match fault {
@@ -312,6 +320,19 @@ mod tests {
         assert!(!board.readable(other));
         tokio::time::advance(STALE).await;
         assert!(!board.responds(one));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_suspicion_is_outdated_only_if_the_drive_has_reported_since() {
+        let (topology, board) = site();
+        let [restarted, silent] = [1, 3].map(|drive| topology.target(DriveId(drive)).unwrap());
+        board.suspect(restarted.drive);
+        board.suspect(silent.drive);
+        tokio::time::advance(SUSPECT / 2).await;
+        board.heard(restarted.node, vec![board.health(restarted).unwrap()]);
+        assert!(!board.writable(restarted));
+        board.clear_outdated_suspicions();
+        assert!(board.writable(restarted) && !board.writable(silent));
     }
 
     #[tokio::test(start_paused = true)]
