@@ -60,7 +60,7 @@ def test_keys_with_dots_stay_inside_a_zip_and_are_not_resolved_by_the_browser(ad
     page = ada.page
     store(ada, {"a/../b": b"inner", "b": b"outer", "a/空/": b""})
     page.reload()
-    assert download_zip(page) == {"a/_../b": b"inner", "a/空/": b"", "b": b"outer"}
+    assert download_zip(page) == {"a/_._/b": b"inner", "a/空/": b"", "b": b"outer"}
     page.get_by_role("grid").press("Delete")
     confirm(page, "Delete")
     assert stored(ada) == {"b": b"outer"}
@@ -93,6 +93,18 @@ def test_a_file_that_changes_after_the_plan_is_not_deleted(ada):
     store(ada, {"result": b"second"})
     assert "It was changed meanwhile" in submit(page)
     assert stored(ada) == {"result": b"second"}
+
+
+def test_a_zip_has_distinct_names_that_windows_accepts(ada):
+    changed = {"run 12:30?.log": "run 12_30_.log", "aux.tex": "_aux.tex", "v1./COM1": "v1_/_COM1"}
+    changed |= {"数" * 100 + ".root": "数" * 83 + ".root", "auxiliary é.tex": "auxiliary é.tex"}
+    alike = ["a\\b.c", "a_b.c", "Plot.png", "plot.png", "d", "d/1", "d/2", "D/1"]
+    store(ada, {key: key.encode() for key in [*changed, *alike]})
+    ada.page.reload()
+    names = {body.decode(): name for name, body in download_zip(ada.page).items()}
+    assert changed.items() <= names.items()
+    assert names["d/2"] == names["d/1"].replace("/1", "/2") and names["plot.png"].endswith(".png")
+    assert len({names[key].split("/")[0].lower() for key in alike}) == len(alike) - 1
 
 
 def test_a_zip_with_a_file_that_cannot_be_read_fails_and_does_not_look_whole(ada):

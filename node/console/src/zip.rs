@@ -4,6 +4,7 @@
 //! breaks the connection, so that an incomplete archive never looks whole.
 
 mod format;
+mod names;
 
 use std::collections::VecDeque;
 
@@ -21,10 +22,11 @@ use mucura_s3_wire::time::parse_http_date;
 use tokio::sync::OwnedSemaphorePermit;
 
 use self::format::Archive;
+use self::names::Names;
 use crate::gateway::{Gateway, protect};
 
 /// The directory of an archive stays in memory until its end. All downloads of a node share this many bytes, which
-/// is enough for about two million files.
+/// is enough for about 1.5 million files.
 pub(crate) const DIRECTORY_BYTES_MAX: usize = 256 << 20;
 
 struct Download {
@@ -38,6 +40,7 @@ struct Download {
     folders: VecDeque<(String, String)>,
     current: Option<BodyDataStream>,
     archive: Archive,
+    names: Names,
     memory: Option<OwnedSemaphorePermit>,
     is_ending: bool,
 }
@@ -63,6 +66,7 @@ pub(crate) async fn download(
         folders: folders.into_iter().map(|folder| (folder, String::new())).collect(),
         current: None,
         archive: Archive::default(),
+        names: Names::default(),
         memory: None,
         is_ending: false,
     };
@@ -142,8 +146,9 @@ impl Download {
         if is_folder && name.is_empty() {
             return Ok(None);
         }
-        let name = format::safe_name(name, is_folder);
-        self.reserve(format::directory_bytes(&name))?;
+        let before = self.names.memory_bytes();
+        let name = self.names.assign(name, is_folder);
+        self.reserve(format::directory_bytes(&name) + self.names.memory_bytes() - before)?;
         let mtime =
             text(HeaderName::from_static("x-amz-meta-mtime")).and_then(parse_mtime).map(|time| time.0);
         let modified_ms =

@@ -36,18 +36,6 @@ struct File {
     crc: Digest,
 }
 
-/// A name that no program unpacks outside its folder, whatever the key is.
-pub(super) fn safe_name(key: &str, is_folder: bool) -> String {
-    let key = key.strip_suffix('/').filter(|_| is_folder).unwrap_or(key);
-    let safe = |(index, part): (usize, &str)| {
-        // Windows reads a backslash as a separator, and `C:` at the beginning as a drive.
-        let part = part.replace(|letter: char| letter == '\\' || letter.is_control(), "_");
-        let is_drive = index == 0 && part.as_bytes().get(1) == Some(&b':');
-        if is_drive || part.trim_matches(['.', ' ']).is_empty() { format!("_{part}") } else { part }
-    };
-    key.split('/').enumerate().map(safe).collect::<Vec<_>>().join("/") + if is_folder { "/" } else { "" }
-}
-
 /// The size of a file's record in the directory.
 pub(super) fn directory_bytes(name: &str) -> usize {
     46 + name.len() + 28 + 9
