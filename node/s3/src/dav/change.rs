@@ -1,7 +1,5 @@
 //! Creates and deletes folders.
 
-use std::time::Duration;
-
 use bytes::Bytes;
 use futures_util::future::join_all;
 use http::header;
@@ -9,12 +7,11 @@ use mucura_access::Intent;
 use mucura_metadata::{ListQuery, ListedObject};
 use mucura_s3_wire::request::OperationName;
 use mucura_s3_wire::{ErrorCode, S3Error};
-use tokio::sync::SemaphorePermit;
-use tokio::time::timeout;
 
 use super::conditions::Checked;
 use super::invalid;
 use super::locks::{self, Change};
+use super::permits::TreePermit;
 use super::resource::{Path, Resource};
 use crate::access::policy_facts::BodyFacts;
 use crate::answer::Answer;
@@ -28,9 +25,6 @@ use crate::request::step::Step;
 pub(crate) const TREE_OBJECTS_MAX: usize = 10_000;
 /// The same for a deletion at the sync endpoint, whose clients cannot divide the work.
 const SYNC_DELETIONS_MAX: usize = 1_000_000;
-/// How many such requests run on a node at once. Each holds the list of its folder in memory.
-pub(crate) const TREES_AT_ONCE: usize = 8;
-const TURN_TIMEOUT: Duration = Duration::from_secs(30);
 /// How many steps of one request run at once.
 const STEPS_AT_ONCE: usize = 8;
 
@@ -160,9 +154,8 @@ pub(crate) async fn vacate(call: &Call<'_>, bucket: &str, path: &str) -> Result<
 }
 
 /// Waits until the node may begin another request that works on a whole folder.
-pub(crate) async fn tree_permit<'a>(call: &Call<'a>) -> Result<SemaphorePermit<'a>, Failure> {
-    let permit = timeout(TURN_TIMEOUT, call.shared.trees.acquire()).await.ok().and_then(Result::ok);
-    Ok(permit.ok_or(ErrorCode::SlowDown)?)
+pub(crate) async fn tree_permit<'a>(call: &Call<'a>) -> Result<TreePermit<'a>, Failure> {
+    Ok(call.shared.trees.acquire(call.user).await?)
 }
 
 /// Lists all objects below a folder. The caller keeps the permit for as long as it works on them.
@@ -170,7 +163,7 @@ pub(super) async fn tree<'a>(
     call: &Call<'a>,
     path: &Path,
     intent: Intent<'_>,
-) -> Result<(Vec<ListedObject>, SemaphorePermit<'a>), Failure> {
+) -> Result<(Vec<ListedObject>, TreePermit<'a>), Failure> {
     let listing = Step::listing(call, &path.bucket, &path.prefix(), true)?.intending(intent);
     let bucket = listing.authorise().await?.2.bucket()?;
     let turn = tree_permit(call).await?;

@@ -14,13 +14,12 @@ use mucura_s3_wire::time::http_date;
 use mucura_s3_wire::{ErrorCode, S3Error};
 use mucura_store::{Store, StoreError};
 use mucura_telemetry::Metrics;
-use tokio::sync::Semaphore;
 
 use crate::answer::set;
 use crate::body::document::DocumentMemory;
 use crate::bucket::parsed::Parsed;
 use crate::config::{OldSignatures, S3Config};
-use crate::dav::TREES_AT_ONCE;
+use crate::dav::TreePermits;
 use crate::errors::Failure;
 use crate::object::torrent::PieceCache;
 use crate::request::request_id::RequestIds;
@@ -43,7 +42,7 @@ pub(crate) struct Shared {
     pub(crate) tasks: Tasks,
     pub(crate) transfers: Slots,
     /// One permit for each WebDAV request that may work on a whole folder.
-    pub(crate) trees: Semaphore,
+    pub(crate) trees: TreePermits,
     pub(crate) pieces: PieceCache,
 }
 
@@ -64,7 +63,7 @@ impl Shared {
             lifecycles: Parsed::default(),
             tasks: Tasks::default(),
             transfers: Slots::default(),
-            trees: Semaphore::new(TREES_AT_ONCE),
+            trees: TreePermits::default(),
             pieces: PieceCache::default(),
             config,
             store,
