@@ -176,6 +176,27 @@ def test_redirects_are_checked_like_the_first_url_and_lose_the_token(site, pki, 
         assert "Authorization" in other.requests[-1][2] and "Authorization" not in pool.requests[0][2]
 
 
+def test_relative_and_unencoded_redirects_are_followed_in_both_modes(site, other, place):
+    path = site.store(f"{place}/a")
+    for location, target in {
+        f"{other.url}/pool/a b?t=x y": "/pool/a%20b?t=x%20y",
+        "/pool/é 100%.%41".encode().decode("latin-1"): "/pool/%C3%A9%20100%25.%41",
+        "pool/12:30#part": "/door/in/pool/12:30",
+        "./../pool?from=https://x/../y": "/door/pool?from=https://x/../y",
+        "../../../../pool": "/pool",
+        "?ticket=1": "/door/in/a?ticket=1",
+        f"//127.0.0.1:{other.port}/signed//../key": "/signed//../key",
+    }.items():
+        for direction in ("Destination", "Source"):
+            assert copy(site, path, **{direction: other.redirect("/door/in/a", location)}, **TOKEN) == SUCCESS
+            assert other.requests[-1][1] == target and "Authorization" in other.requests[-1][2]
+    for location, reason in {
+        f"//127.0.0.2:{other.port}/a b": "private or local",
+        f"//user@127.0.0.1:{other.port}/": "invalid",
+    }.items():
+        assert reason in copy(site, path, Source=other.redirect("/door", location))
+
+
 def test_a_server_with_an_untrusted_certificate_gets_no_request(site, pki, place):
     with OtherStorage(pki.save(Authority("/CN=Own CA", "").issue_host("/CN=localhost"))) as impostor:
         assert "UnknownIssuer" in copy(site, f"{place}/a", Source=f"{impostor.url}/a", **TOKEN)

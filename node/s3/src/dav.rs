@@ -49,6 +49,7 @@ pub(crate) async fn serve(
     account: &mut Account,
 ) -> Result<Answer, Failure> {
     note_operation(account, method.as_str(), None);
+    incoming.sender.uses_webdav();
     if method == DavMethod::Options {
         return Ok(options());
     }

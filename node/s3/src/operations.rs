@@ -52,7 +52,7 @@ pub(crate) async fn perform(
         Operation::ListObjectsV2(request) => listing::list_objects_v2(call, subject.bucket()?, request).await,
         Operation::ListObjectVersions(request) => versions::list(call, subject.bucket()?, request).await,
         Operation::PutObject(request) => {
-            put_object::put(call, subject.key()?, (request, None), payload).await
+            put_object::put(call, subject.key()?, (request, Default::default()), payload).await
         }
         Operation::GetObject(request) => get_object::get(call, subject.object()?, request).await,
         Operation::HeadObject(request) => get_object::head(call, subject.object()?, request).await,

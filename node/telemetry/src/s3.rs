@@ -68,7 +68,8 @@ impl StatusClass {
         match status {
             100..=299 => Self::Success,
             300..=399 => Self::Redirect,
-            400..=499 => Self::Client,
+            // 507 tells a WebDAV client that its quota is full, which is no failure of the site.
+            400..=499 | 507 => Self::Client,
             _ => Self::Server,
         }
     }

@@ -5,7 +5,9 @@ use std::sync::LazyLock;
 use mucura_grid::{Trust, TrustFiles, public_key, unverified_attributes};
 use mucura_s3_wire::RequestHead;
 use mucura_s3_wire::dav::sync::SyncUrl;
-use mucura_s3_wire::dav::{Entry, LockRequest, MacaroonRequest, Propfind, Proppatch};
+use mucura_s3_wire::dav::{
+    Entry, LockRequest, MacaroonRequest, Propfind, Proppatch, StatedChecksums, redirected,
+};
 
 const NOW_MS: u64 = 1_800_000_000_000;
 const CA: &[u8] = include_bytes!("../examples/trust/ca.pem");
@@ -48,6 +50,17 @@ pub(crate) fn read_trust_file(bytes: &[u8]) {
 pub(crate) fn read_webdav(body: &[u8]) {
     MacaroonRequest::parse(body).ok();
     SyncUrl::parse(&String::from_utf8_lossy(body)).ok();
+    if let Ok(value) = http::HeaderValue::from_bytes(body) {
+        let headers = ["location", "digest"]
+            .map(|name| (http::HeaderName::from_static(name), value.clone()))
+            .into_iter()
+            .collect();
+        StatedChecksums::of_response(&headers);
+        if let Some((url, is_same_server)) = redirected(&http::Uri::from_static("https://se/a/b"), &headers) {
+            assert_eq!(url.scheme_str(), Some("https"));
+            assert!(!is_same_server || url.host().is_some_and(|host| host.eq_ignore_ascii_case("se")));
+        }
+    }
     if let Ok(patch) = Proppatch::parse(body) {
         assert_eq!(patch.response("/bucket/").matches("</D:response>").count(), 1);
     }

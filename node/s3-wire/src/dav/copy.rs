@@ -2,8 +2,9 @@
 
 use std::net::SocketAddr;
 
-use http::{HeaderMap, HeaderName, Uri, header};
+use http::{HeaderMap, HeaderName, Uri};
 
+use super::digest::StatedChecksums;
 use crate::error::{ErrorCode, S3Error};
 use crate::head::RequestHead;
 use crate::request::Address;
@@ -47,8 +48,10 @@ pub struct ThirdParty {
     pub url: Uri,
     /// The headers for the other server, which usually hold its token.
     pub headers: HeaderMap,
-    /// Whether the copy must fail if the other server gives no Adler-32.
+    /// Whether the copy must fail if the other server gives no checksum.
     pub needs_checksum: bool,
+    /// What the client says that the file has.
+    pub checksums: StatedChecksums,
 }
 
 fn invalid(message: &'static str) -> S3Error {
@@ -80,12 +83,13 @@ impl CopyRequest {
             .ok_or_else(|| invalid("The other server must have an https:// URL without a user name."))?;
         let required = head.header("requirechecksumverification")?;
         let needs_checksum = required.is_some_and(|flag| flag.eq_ignore_ascii_case("true"));
-        Ok(Self::ThirdParty(ThirdParty { direction, url, headers, needs_checksum }))
+        let checksums = StatedChecksums::of_request(head.headers, &StatedChecksums::OF_FILE)?;
+        Ok(Self::ThirdParty(ThirdParty { direction, url, headers, needs_checksum, checksums }))
     }
 }
 
 /// Compares two hosts, of which one may spell out the default port.
-fn is_same(one: &str, other: &str) -> bool {
+pub(super) fn is_same(one: &str, other: &str) -> bool {
     let [one, other] = [one, other].map(|host| host.strip_suffix(":443").unwrap_or(host));
     one.eq_ignore_ascii_case(other)
 }
@@ -100,25 +104,12 @@ fn transfer_headers(headers: &HeaderMap) -> HeaderMap {
 }
 
 /// Accepts `https://` and its synonym `davs://`.
-fn as_https(url: Uri) -> Option<Uri> {
+pub(super) fn as_https(url: Uri) -> Option<Uri> {
     let is_secure =
         ["https", "davs"].contains(&url.scheme_str()?) && !url.authority()?.as_str().contains('@');
     let mut parts = url.into_parts();
     parts.scheme = Some(http::uri::Scheme::HTTPS);
     Uri::from_parts(parts).ok().filter(|_| is_secure)
-}
-
-/// The URL that a response to `from` redirects to, if it is one of HTTPS. Also says whether it is on the same server.
-pub fn redirected(from: &Uri, response: &HeaderMap) -> Option<(Uri, bool)> {
-    let (location, here) = (response.get(header::LOCATION)?.to_str().ok()?, from.authority()?.as_str());
-    let absolute = match location.as_bytes() {
-        [b'/', b'/', ..] => format!("https:{location}"),
-        [b'/', ..] => format!("https://{here}{location}"),
-        _ => location.to_owned(),
-    };
-    let url = as_https(absolute.parse().ok()?)?;
-    let is_same_server = is_same(here, url.authority()?.as_str());
-    Some((url, is_same_server))
 }
 
 /// Reads the header `Overwrite`, whose default is `T`.
@@ -141,15 +132,6 @@ pub fn stated_mtime<'a>(head: &RequestHead<'a>) -> Result<Option<&'a str>, S3Err
         )),
         stated => Ok(stated),
     }
-}
-
-/// The Adler-32 in the `Digest` header of a response (RFC 3230).
-pub fn adler32_of(response: &HeaderMap) -> Option<u32> {
-    let lines = response.get_all("digest").into_iter().filter_map(|line| line.to_str().ok());
-    lines.flat_map(|line| line.split(',')).find_map(|digest| {
-        let (name, value) = digest.trim().split_once('=')?;
-        u32::from_str_radix(value, 16).ok().filter(|_| name.eq_ignore_ascii_case("adler32"))
-    })
 }
 
 /// A performance marker, by which FTS sees that a copy is alive.

@@ -1,12 +1,10 @@
 //! The paths, headers and error bodies of the sync endpoint, which speaks the protocol of the Nextcloud clients.
 
 use http::{HeaderMap, header};
-use mucura_types::{Adler32, ChecksumAlgorithm};
+use mucura_types::Adler32;
 
 use super::elements::escaped;
-use crate::checksum::{BodyChecksum, Checksum, ContentMd5, ExpectedChecksum};
 use crate::error::{ErrorCode, S3Error};
-use crate::head::RequestHead;
 use crate::uri::decode_utf8;
 use crate::xml::PROLOG;
 
@@ -60,48 +58,6 @@ impl SyncUrl {
             }
             _ => Err(S3Error::with_message(ErrorCode::NoSuchKey, "The files are at /remote.php/webdav/.")),
         }
-    }
-}
-
-/// The checksums in the header `OC-Checksum`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct StatedChecksums {
-    pub adler32: Option<Adler32>,
-    pub md5: Option<ContentMd5>,
-    pub sha: Option<BodyChecksum>,
-}
-
-impl StatedChecksums {
-    pub fn of(head: &RequestHead<'_>) -> Result<Self, S3Error> {
-        let mut stated = Self::default();
-        for text in head.filled_header("oc-checksum")?.unwrap_or_default().split_whitespace() {
-            let rule = "OC-Checksum must be Adler32, MD5, SHA1 or SHA256, a colon, and hexadecimal digits.";
-            stated.add(text).ok_or_else(|| S3Error::invalid_argument(rule, "OC-Checksum", text))?;
-        }
-        Ok(stated)
-    }
-
-    fn add(&mut self, text: &str) -> Option<()> {
-        let (kind, digits) = text.split_once(':')?;
-        let sha = |algorithm| {
-            let value = Checksum::from_bytes(algorithm, &hex::decode(digits).ok()?)?;
-            Some(BodyChecksum { algorithm, expected: ExpectedChecksum::Value(value) })
-        };
-        match kind.to_ascii_lowercase().as_str() {
-            "adler32" => self.adler32 = Some(Adler32(u32::from_str_radix(digits, 16).ok()?)),
-            "md5" => self.md5 = Some(ContentMd5(hex::decode(digits).ok()?.try_into().ok()?)),
-            "sha1" => self.sha = Some(sha(ChecksumAlgorithm::Sha1)?),
-            "sha256" => self.sha = Some(sha(ChecksumAlgorithm::Sha256)?),
-            _ => return None,
-        }
-        Some(())
-    }
-}
-
-pub fn check_adler32(stated: Option<Adler32>, computed: Adler32) -> Result<(), S3Error> {
-    match stated.is_none_or(|stated| stated == computed) {
-        true => Ok(()),
-        false => Err(S3Error::with_message(ErrorCode::BadDigest, "The data does not match its OC-Checksum.")),
     }
 }
 

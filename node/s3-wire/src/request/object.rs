@@ -88,8 +88,6 @@ pub struct GetObject {
     pub conditions: ReadConditions,
     /// Whether the response is to include the stored checksum.
     pub checksum_mode: bool,
-    /// Whether the response is to include the Adler-32 of the whole object (`Want-Digest`, RFC 3230).
-    pub adler32: bool,
     /// Headers of the response that replace the stored ones. The caller must refuse them in anonymous
     /// requests (`InvalidRequest`).
     pub overrides: Vec<(HeaderName, HeaderValue)>,
@@ -106,7 +104,6 @@ impl GetObject {
             part_number: None,
             conditions: ReadConditions::default(),
             checksum_mode: false,
-            adler32: false,
             overrides: Vec::new(),
         }
     }
@@ -130,22 +127,12 @@ impl GetObject {
             part_number,
             conditions: ReadConditions::from_head(head, "", target.now_ms)?,
             checksum_mode: mode.is_some_and(|mode| mode.eq_ignore_ascii_case("ENABLED")),
-            adler32: wants_adler32(head.header("want-digest")?.unwrap_or("")),
             overrides: overrides(&target)?,
             version: target.version()?,
             bucket: target.bucket,
             key: target.key,
         })
     }
-}
-
-/// Whether a `Want-Digest` asks for Adler-32. A list names what the client takes, and `;q=0` what it does not.
-fn wants_adler32(list: &str) -> bool {
-    list.split(',').any(|wanted| {
-        let (name, quality) = wanted.split_once(';').unwrap_or((wanted, ""));
-        let quality = quality.trim().strip_prefix("q=").map(str::parse::<f32>);
-        name.trim().eq_ignore_ascii_case("adler32") && quality != Some(Ok(0.0))
-    })
 }
 
 fn overrides(target: &Target<'_>) -> Result<Vec<(HeaderName, HeaderValue)>, S3Error> {

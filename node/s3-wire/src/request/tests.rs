@@ -179,22 +179,6 @@ fn a_get_is_read_with_range_conditions_and_overrides() {
 }
 
 #[test]
-fn a_digest_is_wanted_by_name_in_any_case_unless_its_quality_is_zero() {
-    for (list, wanted) in [
-        ("adler32", true),
-        ("ADLER32", true),
-        ("md5;q=1, adler32;q=0.5", true),
-        ("adler32;q=0", false),
-        ("adler32; q=0.0", false),
-        ("md5", false),
-        ("", false),
-    ] {
-        let head = parsed!(HeadObject, "HEAD", "/photos/a", &[("want-digest", list)]);
-        assert_eq!(head.adler32, wanted, "{list}");
-    }
-}
-
-#[test]
 fn listings_are_read() {
     let list = parsed!(
         ListObjects,

@@ -8,12 +8,12 @@ use bytes::Bytes;
 use mucura_metadata::Checksum;
 use mucura_s3_wire::checksum::{Checksum as WireChecksum, ExpectedChecksum};
 use mucura_s3_wire::chunked::Decoder;
-use mucura_s3_wire::dav::sync::check_adler32;
+use mucura_s3_wire::dav::StatedChecksums;
 use mucura_s3_wire::request::{BodyLen, RequestBody};
 use mucura_s3_wire::sigv4::{ChunkSigner, PayloadMode};
 use mucura_s3_wire::{ErrorCode, S3Error};
 use mucura_store::{Body, BodyFailed, BodyPlan, BodySize, Digests, StoreError, checksum_record};
-use mucura_types::{Adler32, ChecksumAlgorithm};
+use mucura_types::ChecksumAlgorithm;
 
 use crate::body::form_file::FormFile;
 use crate::body::payload::{Payload, PayloadFault};
@@ -30,7 +30,8 @@ pub(crate) struct UploadBody<'a> {
     left: u64,
     /// The checksum to compute though the client gave none.
     wanted: Option<ChecksumAlgorithm>,
-    adler32: Option<Adler32>,
+    /// The checksums of a WebDAV client, and the plan that also computes them.
+    stated: Option<(StatedChecksums, BodyPlan)>,
     /// The error that the client is answered with, once the body has failed.
     failure: Option<S3Error>,
 }
@@ -80,7 +81,7 @@ impl<'a> UploadBody<'a> {
             announced,
             framing,
             wanted: None,
-            adler32: None,
+            stated: None,
             failure: None,
         })
     }
@@ -100,7 +101,7 @@ impl<'a> UploadBody<'a> {
             announced,
             framing,
             wanted: None,
-            adler32: None,
+            stated: None,
             failure: None,
         }
     }
@@ -112,10 +113,10 @@ impl<'a> UploadBody<'a> {
         self
     }
 
-    /// Makes the body fail unless it has this Adler-32.
-    #[must_use]
-    pub(crate) fn expecting(self, adler32: Option<Adler32>) -> Self {
-        Self { adler32, ..self }
+    /// Makes the body fail unless it has these checksums.
+    pub(crate) fn expecting(self, stated: StatedChecksums) -> Result<Self, S3Error> {
+        let plan = stated.plan(self.plan())?;
+        Ok(Self { stated: Some((stated, plan)), ..self })
     }
 
     /// The answer to an error of the store, which was reading this body.
@@ -195,8 +196,8 @@ impl<'a> UploadBody<'a> {
         if let Some(md5) = self.announced.md5 {
             md5.check(digests.md5.as_ref().ok_or(ErrorCode::InternalError)?)?;
         }
-        if self.adler32.is_some() {
-            check_adler32(self.adler32, digests.sums.ok_or(ErrorCode::InternalError)?.adler32)?;
+        if let Some((stated, _)) = &self.stated {
+            stated.check(&digests.into())?;
         }
         let computed = digests.checksum.as_ref();
         if let Some(expected) = &self.announced.checksum {
@@ -234,6 +235,9 @@ impl Body for UploadBody<'_> {
     }
 
     fn plan(&self) -> BodyPlan {
+        if let Some((_, plan)) = self.stated {
+            return plan;
+        }
         BodyPlan {
             sha256: matches!(self.announced.payload, PayloadMode::Signed(_)),
             checksum: self.announced.checksum.map(|checksum| checksum.algorithm).or(self.wanted),

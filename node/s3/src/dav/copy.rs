@@ -4,7 +4,7 @@
 
 use mucura_access::Intent;
 use mucura_metadata::ListedObject;
-use mucura_s3_wire::dav::may_overwrite;
+use mucura_s3_wire::dav::{StatedChecksums, may_overwrite};
 use mucura_s3_wire::request::{Address, OBJECT_PART_LEN_MAX, OperationName, check_key};
 use mucura_s3_wire::{ErrorCode, S3Error};
 
@@ -17,6 +17,7 @@ use crate::answer::Answer;
 use crate::bucket::Bucket;
 use crate::bucket::listing::text;
 use crate::errors::Failure;
+use crate::object::checksums;
 use crate::rename::copying::{Item, intent};
 use crate::rename::{check_destination, destination_exists};
 use crate::request::call::Call;
@@ -58,6 +59,8 @@ async fn copy_objects(
             if checked.at(from).is_some_and(|tested| !tested.is_file(Some(info.order))) {
                 return Err(failed().into());
             }
+            StatedChecksums::of_request(call.facts.head.headers, &StatedChecksums::OF_FILE)?
+                .check(&checksums::known(&info.record.summary))?;
             (vec![Item::new(from.key.clone(), to.key.clone(), &info)], None)
         }
         Resource::Folder(_)

@@ -3,8 +3,7 @@
 use http::{HeaderName, StatusCode, header};
 use mucura_metadata::MTIME_METADATA;
 use mucura_s3_wire::conditions::{EtagMatch, WriteCondition};
-use mucura_s3_wire::dav::stated_mtime;
-use mucura_s3_wire::dav::sync::StatedChecksums;
+use mucura_s3_wire::dav::{StatedChecksums, stated_mtime};
 use mucura_s3_wire::request::{BodyLen, Operation, OperationName, Request};
 use mucura_s3_wire::{ErrorCode, S3Error};
 
@@ -23,6 +22,7 @@ use crate::request::step::Step;
 
 const MTIME: HeaderName = HeaderName::from_static("x-oc-mtime");
 const EXPECTED_LENGTH: HeaderName = HeaderName::from_static("x-expected-entity-length");
+const CHECKSUM_HEADERS: [&str; 4] = ["digest", "repr-digest", "content-digest", "oc-checksum"];
 const FOLDER_TEXT: &str = "This is a folder. List it with PROPFIND.\n";
 
 /// Performs an operation of S3 for a WebDAV client.
@@ -37,6 +37,7 @@ pub(crate) async fn perform(
     if !is_plain || !matches!(request.name, GetObject | HeadObject | PutObject | DeleteObject) {
         return operations::perform(call, request, target, payload).await;
     }
+    call.incoming.sender.uses_webdav();
     perform_at(call, &Path::new(&target.bucket, &target.key).resolved(call).await?, request, payload).await
 }
 
@@ -127,13 +128,7 @@ async fn put(
     }
     locks::check(call, path, Change::Write).await?;
     set_mtime(call, &mut put.attributes.metadata)?;
-    let stated = if call.incoming.is_sync {
-        StatedChecksums::of(&call.facts.head)?
-    } else {
-        StatedChecksums::default()
-    };
-    put.body.md5 = put.body.md5.or(stated.md5);
-    put.body.checksum = put.body.checksum.or(stated.sha);
+    let stated = StatedChecksums::of_request(call.facts.head.headers, &CHECKSUM_HEADERS)?;
     // The Finder announces the length of a chunked body in a header of its own, and some proxies then drop the body.
     if let Some(length) =
         call.facts.head.headers.get(EXPECTED_LENGTH).and_then(|it| it.to_str().ok()?.parse().ok())
@@ -144,7 +139,7 @@ async fn put(
             _ => BodyLen::Exactly(length),
         };
     }
-    let answer = put_object::put(call, key, (put, stated.adler32), payload).await?;
+    let answer = put_object::put(call, key, (put, stated), payload).await?;
     Ok(accepting_mtime(call, Answer { status: StatusCode::CREATED, ..answer }))
 }
 

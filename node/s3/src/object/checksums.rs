@@ -1,8 +1,9 @@
 //! Checksums of objects and parts, between the records that store them and the wire.
 
 use bytes::Bytes;
-use mucura_metadata::{Checksum as ChecksumRecord, ChecksumKind, PartRecord};
+use mucura_metadata::{Checksum as ChecksumRecord, ChecksumKind, PartRecord, VersionSummary};
 use mucura_s3_wire::checksum::{Checksum, ObjectChecksum, PartChecksum, combine, composite};
+use mucura_s3_wire::dav::KnownChecksums;
 use mucura_s3_wire::{ErrorCode, S3Error};
 use mucura_store::checksum_record;
 use mucura_types::{ChecksumAlgorithm, ChecksumType};
@@ -15,6 +16,17 @@ pub(crate) fn to_wire(record: &ChecksumRecord) -> Option<ObjectChecksum> {
         ChecksumKind::Composite(parts) => (ChecksumType::Composite, u32::from(parts)),
     };
     Some(ObjectChecksum { value, kind, parts })
+}
+
+/// The checksums of all bytes of a version. A multipart object has no MD5.
+pub(crate) fn known(summary: &VersionSummary) -> KnownChecksums {
+    let whole = summary.checksum.as_ref().filter(|record| record.kind == ChecksumKind::FullObject);
+    KnownChecksums {
+        adler32: Some(summary.adler32),
+        md5: summary.etag.parts.is_none().then_some(summary.etag.md5),
+        sha256: None,
+        of_s3: whole.and_then(to_wire).map(|checksum| checksum.value),
+    }
 }
 
 /// Algorithm and type, which are all that listings have of a checksum.

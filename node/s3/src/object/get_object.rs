@@ -26,8 +26,6 @@ const TAGGING_COUNT: HeaderName = HeaderName::from_static("x-amz-tagging-count")
 const REPLICATION_STATUS: HeaderName = HeaderName::from_static("x-amz-replication-status");
 const LOCK_MODE: HeaderName = HeaderName::from_static("x-amz-object-lock-mode");
 const RETAIN_UNTIL: HeaderName = HeaderName::from_static("x-amz-object-lock-retain-until-date");
-/// Digests that a client asked for with `Want-Digest` (RFC 3230).
-const DIGEST: HeaderName = HeaderName::from_static("digest");
 const LEGAL_HOLD: HeaderName = HeaderName::from_static("x-amz-object-lock-legal-hold");
 
 /// `InvalidRequest` for `response-*` parameters that nobody signed: they would
@@ -176,8 +174,8 @@ pub(crate) async fn show(
             _ => {}
         }
     }
-    if request.adler32 {
-        set(&mut headers, DIGEST, &format!("adler32={:08x}", summary.adler32.0));
+    for (name, value) in checksums::known(summary).answer(call.facts.head.headers) {
+        set(&mut headers, name, &value);
     }
     let status = if partial { StatusCode::PARTIAL_CONTENT } else { StatusCode::OK };
     let answer = Answer { headers, ..Answer::bare(status) };

@@ -4,9 +4,9 @@ use http::{HeaderMap, HeaderName, header};
 use mucura_metadata::Checksum;
 use mucura_s3_wire::conditions::WriteCondition;
 use mucura_s3_wire::config::lock::LockHeaders;
+use mucura_s3_wire::dav::StatedChecksums;
 use mucura_s3_wire::request::PutObject;
 use mucura_store::PutObjectRequest;
-use mucura_types::Adler32;
 
 use crate::access::grant::{Granted, Key};
 use crate::answer::headers::CHECKSUM_TYPE;
@@ -20,16 +20,16 @@ use crate::object::new_object::NewObject;
 use crate::object::{checksums, conditions, encryption};
 use crate::request::call::Call;
 
-/// `adler32` is the checksum that a sync client has stated.
+/// `stated` has the checksums of a WebDAV client.
 pub(crate) async fn put(
     call: &Call<'_>,
     key: Granted<Key>,
-    (request, adler32): (PutObject, Option<Adler32>),
+    (request, stated): (PutObject, StatedChecksums),
     payload: &mut Payload,
 ) -> Result<Answer, Failure> {
     let bucket = &key.bucket;
     let is_locked = request.settings.lock != LockHeaders::default();
-    if adler32.is_none() && !(call.incoming.is_sync && request.body.len.most() == 0) {
+    if stated.is_empty() && !(call.incoming.is_sync && request.body.len.most() == 0) {
         check_digest(bucket, is_locked, &request.body, "Put Object")?;
     }
     let put = prepare(call, &key, &request).await?;
@@ -37,7 +37,7 @@ pub(crate) async fn put(
     let attributes = put.attributes.clone();
     let mut answer = Answer::ok();
     encryption::show_new(put.seal.as_ref(), &mut answer.headers);
-    let mut body = call.upload(request.body, payload)?.expecting(adler32);
+    let mut body = call.upload(request.body, payload)?.expecting(stated)?;
     let stored = match call.store_object(put, &mut body).await {
         Ok(stored) => stored,
         Err(error) => return Err(conditions::explain(call, &key, body.explain(error))),

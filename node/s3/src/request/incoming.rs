@@ -128,6 +128,9 @@ impl<'a> Incoming<'a> {
             true => sync::refusal(&error, self.head.method),
             false => Answer::refusal(&error, is_head, path, self.request_id, host_id),
         };
+        if error.code == ErrorCode::QuotaExceeded && (self.is_sync || self.sender.is_webdav_client()) {
+            answer.status = http::StatusCode::INSUFFICIENT_STORAGE;
+        }
         answer.headers.extend(headers);
         answer
     }

@@ -22,6 +22,7 @@ pub(crate) struct Sender {
     bucket: OnceLock<BucketId>,
     /// Set if the request has used a bucket for whose owner the sender does not act.
     is_guest: OnceLock<()>,
+    is_webdav_client: OnceLock<()>,
     pacer: OnceLock<Option<Pacer>>,
 }
 
@@ -55,6 +56,14 @@ impl Sender {
     /// Whether the quota that a write has met may be that of somebody else.
     pub(crate) fn is_guest(&self) -> bool {
         self.is_guest.get().is_some()
+    }
+
+    pub(crate) fn uses_webdav(&self) {
+        self.is_webdav_client.get_or_init(|| ());
+    }
+
+    pub(crate) fn is_webdav_client(&self) -> bool {
+        self.is_webdav_client.get().is_some()
     }
 
     pub(crate) fn bucket(&self) -> Option<BucketId> {

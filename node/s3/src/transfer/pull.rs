@@ -4,17 +4,18 @@ use std::future::Future;
 use std::pin::Pin;
 
 use bytes::Bytes;
-use http::{Method, StatusCode, header};
+use http::{HeaderMap, Method, StatusCode, header};
 use mucura_metadata::Checksum;
 use mucura_s3_wire::ErrorCode;
-use mucura_s3_wire::dav::adler32_of;
+use mucura_s3_wire::dav::StatedChecksums;
 use mucura_s3_wire::request::{OBJECT_PART_LEN_MAX, Operation, OperationName};
 use mucura_store::{
     Body, BodyFailed, BodyPlan, BodySize, Digests, Pacer, PutObjectRequest, Store, StoreError,
+    checksum_record,
 };
 
 use super::Transfer;
-use super::remote::{Peer, STALL_TIMEOUT, compare};
+use super::remote::{Peer, STALL_TIMEOUT};
 use crate::body::payload::{Payload, PayloadFault};
 use crate::errors::Failure;
 use crate::object::put_object;
@@ -47,34 +48,53 @@ async fn pull(store: Store, put: PutObjectRequest, peer: Peer, pacer: Option<Pac
     if head.status != StatusCode::OK {
         return Err(peer.unexpected(&Method::GET, head.status));
     }
-    let adler32 = match adler32_of(&head.headers) {
-        // Some servers give the checksum only in response to HEAD.
-        None => peer.adler32().await?,
-        given => given,
-    };
+    let stated = checksums(&peer, &head.headers).await?;
+    let plan = stated.plan(BodyPlan::default()).map_err(|error| error.message)?;
     let size = match http_body::Body::size_hint(&body).exact() {
         Some(size) if size > OBJECT_PART_LEN_MAX => return Err(TOO_LARGE.to_owned()),
         Some(size) => BodySize::Exact(size),
-        None if adler32.is_some() || head.headers.contains_key(header::TRANSFER_ENCODING) => {
+        None if !stated.is_empty() || head.headers.contains_key(header::TRANSFER_ENCODING) => {
             BodySize::AtMost(OBJECT_PART_LEN_MAX)
         }
         None => return Err(format!("{} gives neither a length nor a checksum", peer.host())),
     };
     let mut payload = Payload::new(body, &head.headers);
     payload.pace(pacer);
-    let mut download = Download { peer, payload, adler32, failure: None };
+    let mut download = Download { peer, payload, stated, plan, failure: None };
     match (store.put_object(PutObjectRequest { size, ..put }, &mut download).await, download.failure) {
         (Ok(_), _) => Ok(()),
         (Err(StoreError::Body), Some(reason)) => Err(reason),
-        (Err(error), _) => Err(Failure::from(error).into_s3().to_string()),
+        (Err(error), _) => match Failure::from(error).into_s3() {
+            // The status of the response was sent long ago.
+            error if error.code == ErrorCode::QuotaExceeded => {
+                Err(format!("507 Insufficient Storage: {error}"))
+            }
+            error => Err(error.to_string()),
+        },
     }
+}
+
+/// All checksums that the source and the client state.
+async fn checksums(peer: &Peer, response: &HeaderMap) -> Result<StatedChecksums, String> {
+    let of_source = match StatedChecksums::of_response(response) {
+        // Some servers give the checksum only in response to HEAD.
+        Some(stated) if stated.is_empty() => peer.checksums().await,
+        None => peer.checksums().await.filter(|stated| !stated.is_empty()),
+        stated => stated,
+    };
+    let mut stated =
+        of_source.ok_or_else(|| format!("{} states only checksums that cannot be verified", peer.host()))?;
+    stated.extend(&peer.request.checksums);
+    peer.require(&stated)?;
+    Ok(stated)
 }
 
 /// The response of the other server as the body of an upload.
 struct Download {
     peer: Peer,
     payload: Payload,
-    adler32: Option<u32>,
+    stated: StatedChecksums,
+    plan: BodyPlan,
     failure: Option<String>,
 }
 
@@ -108,12 +128,11 @@ impl Body for Download {
     }
 
     fn plan(&self) -> BodyPlan {
-        BodyPlan::default()
+        self.plan
     }
 
     fn check(&mut self, digests: &Digests) -> Result<Option<Checksum>, BodyFailed> {
-        compare(self.adler32, digests.sums.ok_or(BodyFailed)?.adler32.0)
-            .map_err(|reason| self.fail(reason))?;
-        Ok(None)
+        self.stated.check(&digests.into()).map_err(|error| self.fail(error.message.into()))?;
+        Ok(digests.checksum.as_ref().map(checksum_record))
     }
 }

@@ -3,14 +3,15 @@
 use axum::body::Body;
 use futures_util::{TryFutureExt as _, TryStreamExt as _};
 use http::{HeaderMap, HeaderValue, Method, header};
+use mucura_s3_wire::dav::KnownChecksums;
 use mucura_s3_wire::request::OperationName;
 use mucura_store::{ObjectReader, Pacer};
 
 use super::Transfer;
-use super::remote::{Peer, compare};
+use super::remote::Peer;
 use crate::answer::answer_body::paced;
 use crate::errors::Failure;
-use crate::object::encryption;
+use crate::object::{checksums, encryption};
 use crate::request::call::Call;
 use crate::request::step::Step;
 
@@ -18,7 +19,7 @@ use crate::request::step::Step;
 struct Upload {
     reader: ObjectReader,
     size: u64,
-    adler32: u32,
+    checksums: KnownChecksums,
     pacer: Option<Pacer>,
 }
 
@@ -38,9 +39,10 @@ pub(super) async fn prepare(
     let upload = Upload {
         reader,
         size: record.summary.size,
-        adler32: record.summary.adler32.0,
+        checksums: checksums::known(&record.summary),
         pacer: call.incoming.sender.pacer(),
     };
+    peer.request.checksums.check(&upload.checksums)?;
     Ok(Box::pin(push(upload, peer, may_overwrite)))
 }
 
@@ -74,5 +76,7 @@ async fn push(upload: Upload, peer: Peer, may_overwrite: bool) -> Result<(), Str
     if peer.progress.bytes() != upload.size {
         return Err(format!("{} reported success before it had the whole file", peer.host()));
     }
-    compare(peer.adler32().await?, upload.adler32)
+    let stated = peer.checksums().await.unwrap_or_default().among(&upload.checksums);
+    peer.require(&stated)?;
+    stated.check(&upload.checksums).map_err(|error| error.message.into())
 }

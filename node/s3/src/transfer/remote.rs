@@ -7,7 +7,7 @@ use std::time::Duration;
 use axum::body::Body;
 use futures_util::future::BoxFuture;
 use http::{HeaderMap, HeaderValue, Method, Request, Response, StatusCode, Uri, header};
-use mucura_s3_wire::dav::{ThirdParty, adler32_of, redirected};
+use mucura_s3_wire::dav::{StatedChecksums, ThirdParty, redirected};
 use tokio::time::timeout;
 
 use super::progress::Progress;
@@ -56,8 +56,9 @@ impl Peer {
             if !is_redirect(response.status(), &method) {
                 return Ok(response);
             }
-            let (next, is_same_server) = redirected(&url, response.headers())
-                .ok_or_else(|| format!("{} redirects to a URL that is not https://", host_of(&url)))?;
+            let (next, is_same_server) = redirected(&url, response.headers()).ok_or_else(|| {
+                format!("{} redirects to a URL that is invalid or not https://", host_of(&url))
+            })?;
             if !is_same_server {
                 forwarded.clear();
             }
@@ -92,15 +93,23 @@ impl Peer {
         self.send(method, &HeaderMap::from_iter([wanted]), &Body::empty).await
     }
 
-    /// The Adler-32 that the other server has for the file. Fails only if there is none and the client insists.
-    pub(super) async fn adler32(&self) -> Result<Option<u32>, String> {
+    /// The checksums in the other server's response to HEAD; `None` if it states only some that cannot be verified.
+    pub(super) async fn checksums(&self) -> Option<StatedChecksums> {
         let response = self.ask(Method::HEAD).await.ok().filter(|response| response.status().is_success());
-        match response.and_then(|response| adler32_of(response.headers())) {
-            None if self.request.needs_checksum => {
-                Err(format!("{} gives no Adler-32, and RequireChecksumVerification is true", self.host()))
-            }
-            found => Ok(found),
+        StatedChecksums::of_response(
+            &response.map(|response| response.into_parts().0.headers).unwrap_or_default(),
+        )
+    }
+
+    /// Fails if there is no checksum to compare, and the client insists on one.
+    pub(super) fn require(&self, stated: &StatedChecksums) -> Result<(), String> {
+        if stated.is_empty() && self.request.needs_checksum {
+            return Err(format!(
+                "{} gives no Adler-32, and RequireChecksumVerification is true",
+                self.host()
+            ));
         }
+        Ok(())
     }
 
     pub(super) fn host(&self) -> &str {
@@ -110,16 +119,6 @@ impl Peer {
     /// Names only the status. The body could show the client what a server inside the site's network says.
     pub(super) fn unexpected(&self, method: &Method, status: StatusCode) -> String {
         format!("{} responded to {method} with the status {status}", self.host())
-    }
-}
-
-/// Compares the checksum of the other server with that of the bytes here.
-pub(super) fn compare(theirs: Option<u32>, ours: u32) -> Result<(), String> {
-    match theirs.filter(|theirs| *theirs != ours) {
-        Some(theirs) => Err(format!(
-            "checksum mismatch: the other server has Adler-32 {theirs:08x}, and this one {ours:08x}"
-        )),
-        None => Ok(()),
     }
 }
 

@@ -6,8 +6,7 @@ use mucura_metadata::{
     BucketDocument, CompleteChunks, CompleteUpload, PartRecord, UploadRecord, bucket_name,
 };
 use mucura_s3_wire::conditions::WriteCondition;
-use mucura_s3_wire::dav::sync::{StatedChecksums, check_adler32};
-use mucura_s3_wire::dav::{DavMethod, Entry, Propfind, may_overwrite};
+use mucura_s3_wire::dav::{DavMethod, Entry, KnownChecksums, Propfind, StatedChecksums, may_overwrite};
 use mucura_s3_wire::request::{Operation, OperationName, Route};
 use mucura_s3_wire::{ErrorCode, S3Error};
 use mucura_store::{NewUpload, PutPartRequest, SealWith};
@@ -214,13 +213,14 @@ fn verify(call: &Call<'_>, key: &Key, parts: &[(u16, PartRecord)]) -> Result<(),
             S3Error::with_message(ErrorCode::InvalidPart, "The chunks do not add up to the file.").into()
         );
     }
-    let stated = StatedChecksums::of(&call.facts.head)?.adler32;
-    if stated.is_none() && key.bucket.record.lock.is_some_and(|lock| lock.default.is_some()) {
-        return Err(invalid("A file for a bucket with a default retention needs an Adler32 in OC-Checksum."));
-    }
     let computed =
         parts.iter().fold(Adler32::default(), |sum, (_, part)| sum.followed_by(part.sums.adler32, part.size));
-    Ok(check_adler32(stated, computed)?)
+    let known = KnownChecksums { adler32: Some(computed), ..KnownChecksums::default() };
+    let stated = StatedChecksums::of_request(call.facts.head.headers, &["oc-checksum"])?.among(&known);
+    if stated.is_empty() && key.bucket.record.lock.is_some_and(|lock| lock.default.is_some()) {
+        return Err(invalid("A file for a bucket with a default retention needs an Adler32 in OC-Checksum."));
+    }
+    Ok(stated.check(&known)?)
 }
 
 async fn complete(

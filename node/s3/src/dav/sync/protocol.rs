@@ -66,7 +66,6 @@ fn normalise(request: &mut Request) {
 /// The response for an error.
 pub(crate) fn refusal(error: &S3Error, method: &Method) -> Answer {
     let status = match error.code {
-        ErrorCode::QuotaExceeded => StatusCode::INSUFFICIENT_STORAGE,
         // S3 says this if the file of an If-Match is gone.
         ErrorCode::NoSuchKey if method == Method::PUT => StatusCode::PRECONDITION_FAILED,
         _ => error.status(),
