@@ -21,7 +21,7 @@ class _Handler(BaseHTTPRequestHandler):
         self.close_connection = True
         self.server.owner.serve(self)
 
-    do_GET = do_HEAD = do_PUT = serve
+    do_GET = do_HEAD = do_POST = do_PUT = serve
 
     def handle_expect_100(self):
         """`read_body` sends the 100, so that a redirect can come instead."""
@@ -34,6 +34,7 @@ class _Handler(BaseHTTPRequestHandler):
 
     def respond(self, status, body=b"", **headers):
         self.send_response(status)
+        self.send_header("Connection", "close")
         for name, value in ({"Content-Length": len(body)} | headers).items():
             if value is not None:
                 self.send_header(name, str(value))
@@ -83,8 +84,8 @@ def _base64(data):
 class TokenIssuer(_Server):
     """Publishes its keys as an OpenID Connect provider does, and signs any claims."""
 
-    def __init__(self):
-        super().__init__()
+    def __init__(self, address="127.0.0.1", certificate=None):
+        super().__init__(address, certificate)
         self.keys = {}
         self.add_key("first")
 
@@ -102,6 +103,9 @@ class TokenIssuer(_Server):
         now = int(time.time())
         claims = {"iss": self.url, "sub": "job", "aud": ANY_AUDIENCE, "nbf": now, "exp": now + 1200}
         claims |= {"wlcg.ver": "1.0", "scope": scope, "wlcg.groups": groups} | changes
+        return self.sign(claims, header)
+
+    def sign(self, claims, header=None):
         header = {"alg": "RS256", "kid": "first"} | (header or {})
         parts = [header, {name: value for name, value in claims.items() if value is not None}]
         message = ".".join(_base64(json.dumps(part).encode()) for part in parts)

@@ -14,6 +14,7 @@ use crate::principal::Principal;
 use crate::users::{self, Created};
 
 pub const WAITING_MAX: usize = 1000;
+const GROUPS_SHOWN_MAX: usize = 10;
 const WAITING_LIFETIME_MS: u64 = 30 * DAY_MS;
 
 /// What becomes of a person who has signed in through an issuer.
@@ -57,16 +58,32 @@ pub fn admit(
     let mut rules = issuer.rules.iter();
     let Some(rule) = rules.find(|rule| rule.group.as_ref().is_none_or(|group| person.groups.contains(group)))
     else {
-        let message = "you have no account here, and no rule of this site admits you; contact its operators";
-        return Err(AccountError::Forbidden(message.to_owned()));
+        return Err(AccountError::Forbidden(format!(
+            "you have no account here, and no rule of this site admits you; contact its operators, and tell them \
+             that the claim {:?} {}",
+            issuer.groups_claim,
+            describe_groups(person)
+        )));
     };
     let applicant = Applicant {
         identity: identities::name_at(&issuer.url, &person.subject),
         issuer: known.name.clone(),
-        names: person.user_name.iter().chain(&person.email).cloned().collect(),
+        names: person.names.clone(),
         email: person.email.clone(),
     };
     apply(plan, applicant, rule, may_wait)
+}
+
+fn describe_groups(person: &Person) -> String {
+    let (shown, others) = person.groups.split_at(person.groups.len().min(GROUPS_SHOWN_MAX));
+    match others.len() {
+        _ if person.are_groups_withheld => {
+            "was left out by your provider, because you have too many groups".to_owned()
+        }
+        0 if shown.is_empty() => "has no groups".to_owned(),
+        0 => format!("has {}", shown.join(", ")),
+        more => format!("has {} and {more} more", shown.join(", ")),
+    }
 }
 
 /// A person without an account, who has proved an identity.

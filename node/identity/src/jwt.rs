@@ -13,7 +13,6 @@ use serde_json::{Map, Value};
 const TOKEN_BYTES_MAX: usize = 20_000;
 const KEYS_MAX: usize = 20;
 const KEY_SET_BYTES_MAX: usize = 24 << 10;
-const GROUPS_MAX: usize = 500;
 /// How far the clock of an issuer may be ahead of this site's.
 const SKEW_MS: u64 = 60_000;
 
@@ -103,8 +102,13 @@ fn decode(text: &str) -> Option<Vec<u8>> {
 
 impl<'a> Unverified<'a> {
     pub fn parse(token: &'a str) -> Result<Self, JwtError> {
+        if token.len() > TOKEN_BYTES_MAX { Err(JwtError::Malformed) } else { Self::parse_response(token) }
+    }
+
+    /// Reads a token that the issuer itself has sent. With many groups, it is longer than a client may send.
+    pub fn parse_response(token: &'a str) -> Result<Self, JwtError> {
         let parse = || {
-            let (message, signature) = token.rsplit_once('.').filter(|_| token.len() <= TOKEN_BYTES_MAX)?;
+            let (message, signature) = token.rsplit_once('.')?;
             let (header, claims) = message.split_once('.')?;
             let header: Header = serde_json::from_slice(&decode(header)?).ok()?;
             let claims = serde_json::from_slice(&decode(claims)?).ok()?;
@@ -159,6 +163,18 @@ impl<'a> Unverified<'a> {
         Ok(self.claims.clone())
     }
 
+    /// Verifies a signed userinfo response, which has no expiry and need not name its issuer or audience.
+    pub fn verify_userinfo(&self, issuer: &Issuer, key_set: &str) -> Result<Claims, JwtError> {
+        self.verify_signature(key_set)?;
+        if self.claims.contains_key("iss") && self.issuer() != issuer.url {
+            return Err(JwtError::Issuer);
+        }
+        if self.claims.contains_key("aud") && !texts(self.claims.get("aud")).contains(&issuer.client_id) {
+            return Err(JwtError::Audience);
+        }
+        Ok(self.claims.clone())
+    }
+
     fn verify_signature(&self, key_set: &str) -> Result<(), JwtError> {
         let Header { alg, kid, .. } = &self.header;
         let (message, signed) = (self.message.as_bytes(), &self.signature[..]);
@@ -208,14 +224,24 @@ fn texts(claim: Option<&Value>) -> Vec<String> {
     values(claim).iter().filter_map(Value::as_str).map(str::to_owned).collect()
 }
 
+/// A claim whose name has dots, such as `wlcg.groups`, or else a nested one, such as `realm_access.roles`.
+fn claim_at<'a>(claims: &'a Claims, path: &str) -> Option<&'a Value> {
+    let inside =
+        |(dot, _): (usize, _)| claim_at(claims.get(path.get(..dot)?)?.as_object()?, path.get(dot + 1..)?);
+    claims.get(path).or_else(|| path.match_indices('.').find_map(inside))
+}
+
 /// What an issuer says about a person.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Person {
     pub subject: String,
-    pub user_name: Option<String>,
+    /// Texts from which a user name can be made, the best first. Nothing has verified them.
+    pub names: Vec<String>,
     /// Only an address that the issuer has verified, because ACLs can name users by address.
     pub email: Option<String>,
     pub groups: Vec<String>,
+    /// Whether the issuer has sent a reference in place of the groups, as Entra ID does above 200 groups.
+    pub are_groups_withheld: bool,
 }
 
 impl Person {
@@ -224,12 +250,17 @@ impl Person {
         let text = |name: &str| {
             claims.get(name).and_then(Value::as_str).filter(|text| is_plain(text)).map(str::to_owned)
         };
-        let groups = texts(claims.get(&issuer.groups_claim)).into_iter().filter(|group| is_plain(group));
+        let groups = claim_at(claims, &issuer.groups_claim);
+        let reference = claims.get("_claim_names").and_then(|names| names.get(&issuer.groups_claim));
         Ok(Self {
             subject: text("sub").ok_or(JwtError::Incomplete)?,
-            user_name: text("preferred_username"),
+            names: ["preferred_username", "email", "eppn", "name", "family_name"]
+                .into_iter()
+                .filter_map(text)
+                .collect(),
             email: text("email").filter(|_| claims.get("email_verified") == Some(&Value::Bool(true))),
-            groups: groups.take(GROUPS_MAX).collect(),
+            groups: texts(groups).into_iter().filter(|group| is_plain(group)).collect(),
+            are_groups_withheld: groups.is_none() && reference.is_some(),
         })
     }
 }

@@ -20,6 +20,7 @@ mod mail;
 mod passwords;
 mod provider;
 mod quota_warnings;
+mod refreshes;
 mod service;
 mod sign_in;
 

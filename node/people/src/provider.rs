@@ -1,9 +1,5 @@
 //! Calls OpenID Connect providers: discovery, keys, the token endpoint and userinfo.
 
-use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
-
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
@@ -15,13 +11,10 @@ use mucura_metadata::accounts::IssuerMetadata;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use tokio::time::Instant;
 
 use crate::error::ServiceError;
 use crate::service::AccountService;
 
-/// Anybody can make a node ask an issuer for its keys, so it asks at most once in this time.
-const REFRESH_INTERVAL_MIN: Duration = Duration::from_secs(5);
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
 
 /// A request to an identity provider: a POST if it has a form, else a GET.
@@ -36,10 +29,6 @@ pub trait Web: Send + Sync + 'static {
     /// Returns the status and the body, or why there is no response.
     fn send(&self, request: WebRequest) -> BoxFuture<'_, Result<(u16, Bytes), String>>;
 }
-
-/// For each issuer's URL, when this node last asked it on demand, and why that failed.
-#[derive(Default)]
-pub(crate) struct Refreshes(Mutex<HashMap<String, (Instant, Option<String>)>>);
 
 #[derive(Deserialize)]
 struct Discovery {
@@ -118,60 +107,60 @@ impl AccountService {
     /// Fetches what an issuer publishes, and stores it if it has changed.
     pub(crate) async fn refresh(&self, known: KnownIssuer) -> Result<IssuerMetadata, ServiceError> {
         let metadata = self.discover(&known.issuer.url).await?;
-        if let Some((_, failure)) = self.refreshes().get_mut(&known.issuer.url) {
-            *failure = None;
-        }
+        self.0.refreshes.forget(&known);
         let new = metadata.clone();
         self.change(move |plan| issuers::update_metadata(plan, &known.name, &known.issuer.url, &new)).await?;
         Ok(metadata)
     }
 
-    /// Like [`AccountService::refresh`], but gives the result of the last attempt if that was a moment ago.
+    /// Like [`AccountService::refresh`], but joins an attempt that is running or has just ended.
     pub(crate) async fn refresh_on_demand(
         &self,
         known: &KnownIssuer,
     ) -> Result<IssuerMetadata, ServiceError> {
-        let url = &known.issuer.url;
-        let recent = {
-            let mut refreshes = self.refreshes();
-            refreshes.retain(|_, (at, _)| at.elapsed() < REFRESH_INTERVAL_MIN);
-            let recent = refreshes.get(url).cloned();
-            refreshes.entry(url.clone()).or_insert((Instant::now(), None));
-            recent
+        let (service, issuer) = (self.clone(), known.clone());
+        let fetch = async move {
+            let name = issuer.name.clone();
+            let refreshed = service.refresh(issuer).await.map_err(|error| match error {
+                ServiceError::Provider { reason, .. } => reason,
+                other => format!("this site cannot store its keys: {other}"),
+            });
+            refreshed.inspect_err(|reason| {
+                tracing::info!(issuer = name, reason, "an identity provider cannot be used")
+            })
         };
-        match recent {
-            Some((_, Some(reason))) => Err(failed(url, reason)),
-            Some((_, None)) => {
-                known.metadata.clone().ok_or_else(|| failed(url, "its keys have not been fetched yet"))
-            }
-            None => {
-                let refreshed = self.refresh(known.clone()).await;
-                if let Err(ServiceError::Provider { reason, .. }) = &refreshed {
-                    tracing::info!(issuer = known.name, reason, "an identity provider cannot be used");
-                    self.refreshes().insert(url.clone(), (Instant::now(), Some(reason.clone())));
-                }
-                refreshed
-            }
-        }
+        self.0
+            .refreshes
+            .share(known, Box::pin(fetch))
+            .await
+            .map_err(|reason| failed(&known.issuer.url, reason))
     }
 
-    fn refreshes(&self) -> MutexGuard<'_, HashMap<String, (Instant, Option<String>)>> {
-        self.0.refreshes.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Verifies a token with the stored keys, or with newly fetched ones if its key is not among them.
     pub(crate) async fn verify(
         &self,
         known: &KnownIssuer,
         token: &Unverified<'_>,
         nonce: Option<&str>,
     ) -> Result<Claims, ServiceError> {
-        let verify =
-            |metadata: &IssuerMetadata| token.verify(&known.issuer, &metadata.keys, nonce, self.now());
-        match known.metadata.as_ref().map_or(Err(JwtError::UnknownKey), verify) {
-            Err(JwtError::UnknownKey) => Ok(verify(&self.refresh_on_demand(known).await?)?),
-            verified => Ok(verified?),
-        }
+        self.with_keys(known, |keys| token.verify(&known.issuer, keys, nonce, self.now())).await
+    }
+
+    /// Verifies with the stored keys, or with newly fetched ones if none of them fits.
+    async fn with_keys(
+        &self,
+        known: &KnownIssuer,
+        verify: impl Fn(&str) -> Result<Claims, JwtError>,
+    ) -> Result<Claims, ServiceError> {
+        let refreshed =
+            match known.metadata.as_ref().map_or(Err(JwtError::UnknownKey), |stored| verify(&stored.keys)) {
+                Err(JwtError::UnknownKey) => self.refresh_on_demand(known).await?,
+                // INDIGO IAM gives a new key the ID of the old one.
+                Err(JwtError::Signature) => {
+                    self.refresh_on_demand(known).await.map_err(|_| JwtError::Signature)?
+                }
+                verified => return Ok(verified?),
+            };
+        Ok(verify(&refreshed.keys)?)
     }
 
     /// Exchanges an authorization code for tokens.
@@ -212,17 +201,18 @@ impl AccountService {
         }
     }
 
+    /// The response is JSON, or a JWT if the provider signs it.
     pub(crate) async fn userinfo(
         &self,
-        issuer: &str,
+        known: &KnownIssuer,
         endpoint: &str,
         access_token: &str,
     ) -> Result<Claims, ServiceError> {
-        parse(
-            issuer,
-            "userinfo response",
-            &self.get(issuer, endpoint, Some(format!("Bearer {access_token}"))).await?,
-        )
+        let body = self.get(&known.issuer.url, endpoint, Some(format!("Bearer {access_token}"))).await?;
+        match Unverified::parse_response(String::from_utf8_lossy(&body).trim()) {
+            Ok(signed) => self.with_keys(known, |keys| signed.verify_userinfo(&known.issuer, keys)).await,
+            Err(_) => parse(&known.issuer.url, "userinfo response", &body),
+        }
     }
 }
 

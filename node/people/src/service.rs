@@ -18,8 +18,9 @@ use crate::jobs::{KeepAccounts, PublishQuotas, RefreshIssuers, StoreKeyUses};
 use crate::key_uses::KeyUses;
 use crate::mail::Mailer;
 use crate::passwords::PasswordGuard;
-use crate::provider::{Refreshes, Web};
+use crate::provider::Web;
 use crate::quota_warnings::WarnOwners;
+use crate::refreshes::Refreshes;
 
 /// How long one read or one change of the metadata may take.
 const METADATA_TIMEOUT: Duration = Duration::from_secs(5);
@@ -60,8 +61,14 @@ impl AccountService {
     /// Starts the service and its background jobs. The clock of `runtime` must be the site's.
     pub fn start(config: ServiceConfig, store: Store, runtime: Runtime) -> Self {
         let (key_uses, passwords, refreshes) = Default::default();
-        let service =
-            Self(Arc::new(Inner { config, store: store.clone(), runtime, key_uses, passwords, refreshes }));
+        let service = Self(Arc::new(Inner {
+            config,
+            store: store.clone(),
+            runtime,
+            key_uses,
+            passwords,
+            refreshes,
+        }));
         let [first, second, third, fourth, fifth] = [(); 5].map(|()| service.clone());
         store.run(move || KeepAccounts::new(first.clone()));
         store.run(move || RefreshIssuers(second.clone()));

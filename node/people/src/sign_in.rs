@@ -212,11 +212,11 @@ impl AccountService {
         ];
         let tokens = self.redeem(known, &metadata.token_endpoint, &fields).await?;
         let mut claims = self
-            .verify(known, &Unverified::parse(&tokens.id_token)?, Some(&flow.derive_text("nonce")))
+            .verify(known, &Unverified::parse_response(&tokens.id_token)?, Some(&flow.derive_text("nonce")))
             .await?;
         // Many issuers give the groups and the mail address only here.
         if let Some(endpoint) = &metadata.userinfo_endpoint {
-            let more = self.userinfo(url, endpoint, &tokens.access_token).await?;
+            let more = self.userinfo(known, endpoint, &tokens.access_token).await?;
             if more.get("sub") != claims.get("sub") {
                 return Err(failed(url, "its userinfo response is about another subject"));
             }

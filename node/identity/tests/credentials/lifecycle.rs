@@ -34,9 +34,9 @@ pub fn issuer(needs_approval: bool) -> KnownIssuer {
 fn person(subject: &str) -> Person {
     Person {
         subject: subject.to_owned(),
-        user_name: Some("marie".to_owned()),
-        email: None,
+        names: vec!["marie".to_owned()],
         groups: vec!["/juno".to_owned()],
+        ..Person::default()
     }
 }
 
@@ -149,11 +149,7 @@ fn a_change_that_rests_on_outdated_reads_is_rejected() {
         enrolment::admit(
             plan,
             &issuer(false),
-            &Person {
-                user_name: None,
-                email: Some(format!("{}@x", plan.random_text()?)),
-                ..self::person("1")
-            },
+            &Person { names: vec![plan.random_text()?], ..self::person("1") },
             true,
         )
         .map(drop)
