@@ -25,7 +25,7 @@ const fn key(section: &'static str, name: &'static str, default: &'static str, a
 }
 
 /// Every key, in the order of the example file.
-pub const KEYS: [Key; 56] = [
+pub const KEYS: [Key; 59] = [
     key(
         "node",
         "dir",
@@ -42,6 +42,13 @@ pub const KEYS: [Key; 56] = [
          load balancers can notice.",
     ),
     key("node", "drain_s", "20", "Seconds that running requests get to finish when the node stops."),
+    key(
+        "node",
+        "extra_ca_file",
+        r#""""#,
+        "PEM file with CAs that the node trusts for its outbound connections, in addition to those of the \
+         operating system. Relative to the node directory.",
+    ),
     key(
         "mesh",
         "listen",
@@ -241,6 +248,12 @@ pub const KEYS: [Key; 56] = [
     ),
     key(
         "grid",
+        "reject_expired_crls",
+        "0",
+        "1: the certificates of a CA are rejected while its CRL has expired. 0: the expired CRL stays in use.",
+    ),
+    key(
+        "grid",
         "allowed_networks",
         "[]",
         "Private, loopback or link-local networks that third-party copies may connect to, such as \
@@ -260,6 +273,13 @@ pub const KEYS: [Key; 56] = [
         "password_file",
         r#""""#,
         "File with the password of that user. Relative to the node directory.",
+    ),
+    key(
+        "mail",
+        "host_name",
+        r#""""#,
+        "The name under which the node greets the SMTP server. Empty: the machine's name. A name without a \
+         domain gets that of the sender.",
     ),
     key(
         "health",

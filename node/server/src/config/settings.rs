@@ -64,7 +64,8 @@ section!(NodeSettings {
     dir: PathBuf = PathBuf::new(),
     threads: u32 = 32,
     notice_s: u32 = 5,
-    drain_s: u32 = 20
+    drain_s: u32 = 20,
+    extra_ca_file: PathBuf = PathBuf::new()
 });
 section!(MeshSettings {
     listen: String = "127.0.0.1:7400".to_owned(),
@@ -104,6 +105,7 @@ section!(GridSettings {
     tls_key: PathBuf = PathBuf::new(),
     ca_dir: PathBuf = PathBuf::new(),
     voms_dir: PathBuf = PathBuf::new(),
+    reject_expired_crls: u32 = 0,
     allowed_networks: Vec<String> = Vec::new(),
 });
 section!(MailSettings {
@@ -112,6 +114,7 @@ section!(MailSettings {
     from: String = String::new(),
     user: String = String::new(),
     password_file: PathBuf = PathBuf::new(),
+    host_name: String = String::new(),
 });
 section!(HealthSettings { listen: String = String::new() });
 section!(StorageSettings {
@@ -429,6 +432,7 @@ impl Settings {
             ("s3.user_directory", self.s3.user_directory, 0, 1),
             ("s3.proxy_protocol", self.s3.proxy_protocol, 0, 1),
             ("s3.sandbox", self.s3.sandbox, 0, 1),
+            ("grid.reject_expired_crls", self.grid.reject_expired_crls, 0, 1),
             ("storage.buffers_mib", buffers_mib, BUFFERS_MIB_MIN, 65_536),
             ("lifecycle.day_s", self.lifecycle.day_s, 1, 86_400),
             ("audit.max_mib", self.audit.max_mib, 0, 1 << 20),

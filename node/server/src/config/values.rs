@@ -20,7 +20,8 @@ enum Kind {
 }
 
 /// The keys that are 0 or 1.
-const SWITCHES: [&str; 4] = ["user_directory", "proxy_protocol", "sandbox", "requests"];
+const SWITCHES: [&str; 5] =
+    ["user_directory", "reject_expired_crls", "proxy_protocol", "sandbox", "requests"];
 
 fn kind(key: &Key) -> Kind {
     match (key.default.as_bytes().first(), key.name.rsplit('_').next()) {

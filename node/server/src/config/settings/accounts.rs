@@ -72,6 +72,11 @@ impl MailSettings {
                 format!("{:?} is not a mail address", self.from),
             ),
             (
+                "mail.host_name",
+                !self.host_name.is_empty() && rustls::pki_types::DnsName::try_from(&*self.host_name).is_err(),
+                format!("{:?} is not a host name", self.host_name),
+            ),
+            (
                 "mail.user",
                 self.user.is_empty() == has_password,
                 "set both mail.user and mail.password_file, or neither".to_owned(),
