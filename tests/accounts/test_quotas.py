@@ -186,7 +186,6 @@ def test_at_ninety_percent_the_owner_gets_one_mail_and_operators_a_metric(new_de
 
         wait_for(lambda: ctl.run("work", "run", "quota-warnings") and metric(), 90, "the metric is 1", 1)
         assert server.mails == []
-        server.shutdown()
 
 
 def test_reports_add_up_the_traffic_of_all_nodes_and_users_see_only_their_own(demo, invite):

@@ -118,7 +118,6 @@ def test_invitations_and_approvals_are_mailed_and_work_without_the_mail_server(n
             Researcher(demo, folder, "marie").sign_in_through(provider)
         demo.ctl().run("enrolment", "approve", server.take("host@example.org").split()[-1])
         assert "user-marie" in server.take("marie@example.org")
-        server.shutdown()
     demo.log.announce(Provoked("the mail server is down"))
     assert "Send this link to the user" in demo.ctl().run(
         "user", "invite", "bob", "--email", "bob@example.org"

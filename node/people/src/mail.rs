@@ -1,35 +1,28 @@
 //! The mails about invitations and enrolments. A mail that cannot be sent never makes a change fail.
 
-use futures_util::future::{BoxFuture, join_all};
+use std::time::Duration;
+
 use mucura_identity::Principal;
 use mucura_identity::enrolment::{self, Decision, Request};
 use mucura_identity::identities::Invitation;
 use mucura_identity::users::Created;
+use tokio::time::timeout;
 
 use crate::error::ServiceError;
+use crate::outbox::{Mail, Receipt};
 use crate::service::AccountService;
 
 const APPROVERS_MAX: usize = 20;
-
-/// A mail in plain text.
-pub struct Mail {
-    pub to: String,
-    pub subject: String,
-    pub text: String,
-}
-
-/// Hands mails to a mail server, within a few seconds or not at all.
-pub trait Mailer: Send + Sync + 'static {
-    fn send(&self, mail: Mail) -> BoxFuture<'_, Result<(), String>>;
-}
+/// How long an invitation waits to learn whether its mail was accepted.
+const RECEIPT_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl AccountService {
-    /// Returns whether the mail server has accepted the mail.
-    pub(crate) async fn mail(&self, to: &str, subject: &str, text: String) -> bool {
-        let Some(mailer) = self.config().mailer.as_ref().filter(|_| !to.is_empty()) else { return false };
+    /// Sends a mail in the background. Returns `None` if it will not be sent.
+    pub(crate) fn mail(&self, to: &str, subject: &str, text: String) -> Option<Receipt> {
+        let mailer = self.config().mailer.clone().filter(|_| !to.is_empty())?;
         let subject = format!("[{}] {subject}", self.config().site_name);
-        let sent = mailer.send(Mail { to: to.to_owned(), subject, text }).await;
-        sent.inspect_err(|reason| tracing::warn!(to, reason, "a mail could not be sent")).is_ok()
+        let id = format!("{}.{:x}", self.now().0, self.0.runtime.entropy.number().unwrap_or_default());
+        self.0.outbox.add(mailer, Mail { id, to: to.to_owned(), subject, text })
     }
 
     /// The link of an invitation; `None` if this node has no console.
@@ -37,14 +30,15 @@ impl AccountService {
         Some(format!("{}/invitation/{}", self.config().console_url.as_ref()?, invitation.secret))
     }
 
-    /// Mails the link of an invitation. Returns whether that worked.
+    /// Mails the link of an invitation. Returns whether the mail server has accepted it within a few seconds.
     pub async fn mail_invitation(&self, to: &str, user: &str, url: &str) -> bool {
         let site = &self.config().site_name;
         let text = format!(
             "Your user name at the storage site {site} is {user}.\n\nChoose a password within 7 days:\n\n{url}\n\n\
              The link works once. If you did not expect this mail, ignore it.\n"
         );
-        self.mail(to, "Choose a password for your account", text).await
+        let Some(receipt) = self.mail(to, "Choose a password for your account", text) else { return false };
+        matches!(timeout(RECEIPT_TIMEOUT, receipt).await, Ok(Ok(Ok(()))))
     }
 
     pub(crate) async fn mail_approvers(&self, request: Request) {
@@ -60,9 +54,9 @@ impl AccountService {
             enrolment.issuer,
         );
         let addresses = self.read(move |accounts| enrolment::approver_addresses(accounts, &request)).await;
-        let addresses = addresses.unwrap_or_default();
-        let mails = addresses.iter().take(APPROVERS_MAX);
-        join_all(mails.map(|to| self.mail(to, "An enrolment is waiting for approval", text.clone()))).await;
+        for to in addresses.unwrap_or_default().iter().take(APPROVERS_MAX) {
+            self.mail(to, "An enrolment is waiting for approval", text.clone());
+        }
     }
 
     /// Approves or rejects an enrolment, and mails the result to the person. A `manager` may decide only the
@@ -95,7 +89,7 @@ impl AccountService {
                 ("Your request was rejected", "Your request for an account was not approved.\n".to_owned())
             }
         };
-        self.mail(&request.enrolment.email, subject, text).await;
+        self.mail(&request.enrolment.email, subject, text);
         Ok((request, created))
     }
 }

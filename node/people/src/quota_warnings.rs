@@ -9,6 +9,7 @@ use mucura_store::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 use mucura_types::units::SizeUnits;
 
 use crate::jobs::or_later;
+use crate::outbox::MailError;
 use crate::service::AccountService;
 
 const PERIOD: Duration = Duration::from_secs(300);
@@ -35,7 +36,8 @@ impl Work for WarnOwners {
             for to in or_later(service.read(move |accounts| groups::addresses(accounts, owner)).await)?
                 .unwrap_or_default()
             {
-                is_sent |= service.mail(&to, &subject, text.clone()).await;
+                let Some(receipt) = service.mail(&to, &subject, text.clone()) else { continue };
+                is_sent |= matches!(receipt.await, Ok(Ok(()) | Err(MailError::Unconfirmed)));
             }
             // A warning that the mail server did not take is tried again in the next round.
             if is_sent {

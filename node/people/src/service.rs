@@ -16,7 +16,7 @@ use crate::error::ServiceError;
 use crate::grid::GridConfig;
 use crate::jobs::{KeepAccounts, PublishQuotas, RefreshIssuers, StoreKeyUses};
 use crate::key_uses::KeyUses;
-use crate::mail::Mailer;
+use crate::outbox::{Mailer, Outbox};
 use crate::passwords::PasswordGuard;
 use crate::provider::Web;
 use crate::quota_warnings::WarnOwners;
@@ -51,6 +51,7 @@ pub(crate) struct Inner {
     pub(crate) key_uses: KeyUses,
     pub(crate) passwords: PasswordGuard,
     pub(crate) refreshes: Refreshes,
+    pub(crate) outbox: Outbox,
 }
 
 /// Reads and changes whose types are erased, so that the code which runs them is compiled once.
@@ -60,7 +61,7 @@ type Change = Arc<dyn Fn(&mut Plan<'_>) -> Result<AnyResult, ServiceError> + Sen
 impl AccountService {
     /// Starts the service and its background jobs. The clock of `runtime` must be the site's.
     pub fn start(config: ServiceConfig, store: Store, runtime: Runtime) -> Self {
-        let (key_uses, passwords, refreshes) = Default::default();
+        let (key_uses, passwords, refreshes, outbox) = Default::default();
         let service = Self(Arc::new(Inner {
             config,
             store: store.clone(),
@@ -68,6 +69,7 @@ impl AccountService {
             key_uses,
             passwords,
             refreshes,
+            outbox,
         }));
         let [first, second, third, fourth, fifth] = [(); 5].map(|()| service.clone());
         store.run(move || KeepAccounts::new(first.clone()));

@@ -6,13 +6,21 @@ use anyhow::Context as _;
 use futures_util::future::BoxFuture;
 use lettre::message::Mailbox;
 use lettre::message::header::ContentType;
-use lettre::transport::smtp::authentication::Credentials;
-use lettre::{AsyncSmtpTransport, AsyncTransport as _, Message, Tokio1Executor};
-use mucura_people::{Mail, Mailer};
+use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS};
+use lettre::transport::smtp::client::{AsyncSmtpConnection, Certificate, TlsParameters};
+use lettre::transport::smtp::extension::{ClientId, MailParameter};
+use lettre::transport::smtp::{self, commands};
+use lettre::{Address, Message};
+use mucura_people::{Mail, MailError, Mailer};
+use rustls::pki_types::CertificateDer;
 use tokio::time::timeout;
 
-/// The request that causes a mail waits for it.
-const TIMEOUT: Duration = Duration::from_secs(5);
+/// For each address of the server.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
+/// These two are the limits of RFC 5321, section 4.5.3.2.
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(300);
+const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(600);
+const QUIT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How the connection to the mail server is protected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,11 +38,19 @@ pub struct SmtpSettings {
     pub from: String,
     /// The user name and the password, if the server needs them.
     pub login: Option<(String, String)>,
+    /// The name of this machine. If it has no domain, it gets that of the sender.
+    pub host_name: String,
+    /// CAs that are trusted in addition to those of the operating system.
+    pub extra_authorities: Vec<CertificateDer<'static>>,
 }
 
 pub struct SmtpMailer {
+    server: (String, u16),
+    security: SmtpSecurity,
+    tls: TlsParameters,
+    login: Option<Credentials>,
     from: Mailbox,
-    transport: AsyncSmtpTransport<Tokio1Executor>,
+    host_name: String,
 }
 
 impl SmtpMailer {
@@ -45,31 +61,73 @@ impl SmtpMailer {
 
     /// Reads the machine's CA certificates, so it must run on a thread for blocking work.
     pub fn new(settings: SmtpSettings) -> anyhow::Result<Self> {
-        let SmtpSettings { host, port, security, from, login } = settings;
-        let mut builder = match security {
-            SmtpSecurity::StartTls => AsyncSmtpTransport::<Tokio1Executor>::starttls_relay(&host)?,
-            SmtpSecurity::Tls => AsyncSmtpTransport::<Tokio1Executor>::relay(&host)?,
-            SmtpSecurity::None => AsyncSmtpTransport::<Tokio1Executor>::builder_dangerous(&host),
-        };
-        if let Some((user, password)) = login {
-            builder = builder.credentials(Credentials::new(user, password));
+        let SmtpSettings { host, port, security, from, login, mut host_name, extra_authorities } = settings;
+        let from: Mailbox = from.parse().context("read mail.from")?;
+        let mut tls = TlsParameters::builder(host.clone());
+        for certificate in extra_authorities {
+            tls = tls.add_root_certificate(Certificate::from_der(certificate.to_vec())?);
         }
-        Ok(Self { from: from.parse().context("read mail.from")?, transport: builder.port(port).build() })
+        // Many servers refuse a greeting without a domain.
+        if !host_name.contains('.') {
+            host_name = format!("{host_name}.{}", from.email.domain());
+        }
+        let login = login.map(|(user, password)| Credentials::new(user, password));
+        Ok(Self { server: (host, port), security, tls: tls.build()?, login, from, host_name })
     }
 
-    async fn deliver(&self, mail: Mail) -> anyhow::Result<()> {
-        let builder = Message::builder().from(self.from.clone()).to(Mailbox::new(None, mail.to.parse()?));
-        let message =
-            builder.subject(mail.subject).message_id(None).header(ContentType::TEXT_PLAIN).body(mail.text)?;
-        timeout(TIMEOUT, self.transport.send(message))
-            .await
-            .context("the mail server did not respond in time")??;
-        Ok(())
+    async fn connect(&self) -> anyhow::Result<AsyncSmtpConnection> {
+        let name = ClientId::Domain(self.host_name.clone());
+        let tls = (self.security == SmtpSecurity::Tls).then(|| self.tls.clone());
+        let connecting =
+            AsyncSmtpConnection::connect_tokio1(self.server.clone(), Some(CONNECT_TIMEOUT), &name, tls, None);
+        let mut connection = in_time(connecting).await?;
+        if self.security == SmtpSecurity::StartTls {
+            in_time(connection.starttls(self.tls.clone(), &name)).await?;
+        }
+        if let Some(login) = &self.login {
+            in_time(connection.auth(DEFAULT_MECHANISMS, login)).await?;
+        }
+        Ok(connection)
+    }
+
+    /// Does everything up to the data. If this fails, the mail has certainly not been sent.
+    async fn prepare(&self, mail: Mail) -> anyhow::Result<(AsyncSmtpConnection, Message)> {
+        let (from, to): (_, Address) = (self.from.email.clone(), mail.to.parse()?);
+        let message = Message::builder()
+            .from(self.from.clone())
+            .to(Mailbox::new(None, to.clone()))
+            .subject(mail.subject)
+            .message_id(Some(format!("<{}@{}>", mail.id, self.host_name)))
+            .header(ContentType::TEXT_PLAIN)
+            .body(mail.text)?;
+        let options =
+            if format!("{from}{to}").is_ascii() { Vec::new() } else { vec![MailParameter::SmtpUtfEight] };
+        let mut connection = self.connect().await?;
+        in_time(connection.command(commands::Mail::new(Some(from), options))).await?;
+        in_time(connection.command(commands::Rcpt::new(to, Vec::new()))).await?;
+        in_time(connection.command(commands::Data)).await?;
+        Ok((connection, message))
+    }
+
+    async fn deliver(&self, mail: Mail) -> Result<(), MailError> {
+        let (mut connection, message) =
+            self.prepare(mail).await.map_err(|error| MailError::NotSent(error.to_string()))?;
+        let confirmed = timeout(CONFIRMATION_TIMEOUT, connection.message(&message.formatted())).await;
+        timeout(QUIT_TIMEOUT, connection.abort()).await.ok();
+        match confirmed {
+            Ok(Ok(_)) => Ok(()),
+            Ok(Err(error)) if error.status().is_some() => Err(MailError::NotSent(error.to_string())),
+            Ok(Err(_)) | Err(_) => Err(MailError::Unconfirmed),
+        }
     }
 }
 
+async fn in_time<T>(command: impl Future<Output = Result<T, smtp::Error>>) -> anyhow::Result<T> {
+    Ok(timeout(COMMAND_TIMEOUT, command).await.context("the mail server did not respond in time")??)
+}
+
 impl Mailer for SmtpMailer {
-    fn send(&self, mail: Mail) -> BoxFuture<'_, Result<(), String>> {
-        Box::pin(async move { self.deliver(mail).await.map_err(|error| error.to_string()) })
+    fn send(&self, mail: Mail) -> BoxFuture<'_, Result<(), MailError>> {
+        Box::pin(self.deliver(mail))
     }
 }

@@ -31,6 +31,7 @@ pub(crate) async fn check_config(
     formats::check_node(runtime, &settings.node.dir, &settings.storage.drives).await?;
     check_certificate(runtime, path, ("s3", CertificateFiles::of(&settings.s3))).await?;
     check_certificate(runtime, path, ("grid", CertificateFiles::of_grid(settings))).await?;
+    crate::serve::extra_authorities(runtime, settings).await?;
     if let Some(directories) = Directories::of(&settings.grid) {
         runtime
             .blocking

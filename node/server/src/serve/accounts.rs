@@ -9,13 +9,18 @@ use mucura_runtime::{Disk, Runtime, read_file};
 use mucura_server_http::{SmtpMailer, SmtpSettings, WebClient};
 use mucura_store::Store;
 use mucura_types::text;
+use rustls::pki_types::CertificateDer;
 
 use crate::config::Settings;
 
 const PASSWORD_BYTES_MAX: usize = 4096;
 
 /// Reads the password of the mail server. `None` if the site sends no mail.
-pub(super) fn mailer(settings: &Settings, disk: &dyn Disk) -> anyhow::Result<Option<Arc<dyn Mailer>>> {
+pub(super) fn mailer(
+    settings: &Settings,
+    disk: &dyn Disk,
+    extra_authorities: Vec<CertificateDer<'static>>,
+) -> anyhow::Result<Option<Arc<dyn Mailer>>> {
     let mail = &settings.mail;
     let (Some((host, port)), Some(security)) = (mail.server.rsplit_once(':'), mail.security()) else {
         return Ok(None);
@@ -28,7 +33,13 @@ pub(super) fn mailer(settings: &Settings, disk: &dyn Disk) -> anyhow::Result<Opt
     };
     let login = (!mail.user.is_empty()).then(read_password).transpose()?;
     let (host, from) = (host.trim_matches(['[', ']']).to_owned(), mail.from.clone());
-    Ok(Some(Arc::new(SmtpMailer::new(SmtpSettings { host, port: port.parse()?, security, from, login })?)))
+    let host_name = match mail.host_name.as_str() {
+        "" => rustix::system::uname().nodename().to_string_lossy().into_owned(),
+        name => name.to_owned(),
+    };
+    let smtp =
+        SmtpSettings { host, port: port.parse()?, security, from, login, host_name, extra_authorities };
+    Ok(Some(Arc::new(SmtpMailer::new(smtp)?)))
 }
 
 pub(super) fn start(

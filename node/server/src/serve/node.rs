@@ -86,8 +86,10 @@ impl Node {
         let config = member_config(settings, &dir, root)?;
         let (audit_settings, path) = (settings.audit.clone(), dir.dir().path().to_owned());
         let audit = runtime.blocking.run(move || Audit::open(&audit_settings, &path)).await??;
-        let (for_mail, disk) = (settings.clone(), runtime.disk.clone());
-        let mailer = runtime.blocking.run(move || accounts::mailer(&for_mail, &*disk)).await??;
+        let extra = super::extra_authorities(runtime, settings).await?;
+        let (for_mail, disk, extra_for_mail) = (settings.clone(), runtime.disk.clone(), extra.clone());
+        let mailer =
+            runtime.blocking.run(move || accounts::mailer(&for_mail, &*disk, extra_for_mail)).await??;
         let node_dir = dir.dir().path().to_owned();
         let member = Member::start(config, dir, runtime, &network.datagrams).await?;
         if let Some(sites) = &member.sites {
@@ -95,7 +97,8 @@ impl Node {
             sites.limit(settings.sites.limits.iter().filter_map(|limit| limit.parse().ok()).collect());
         }
         let (membership, store) = (member.membership.clone(), member.store.clone());
-        let authorities = runtime.blocking.run(trusted_authorities).await?;
+        let mut authorities = runtime.blocking.run(trusted_authorities).await?;
+        authorities.add_parsable_certificates(extra);
         let outbound = Outbound { authorities: authorities.clone(), dialer: network.streams.clone() };
         store.deliver_events(Arc::new(HttpCourier::new(settings.s3.region.clone(), outbound.clone())?));
         let drivers = Drivers {
