@@ -9,11 +9,11 @@ use http::{HeaderMap, HeaderValue, Method, Request, StatusCode, Uri, header};
 use http_body_util::{BodyExt as _, Full, Limited};
 use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper_util::rt::TokioIo;
+use mucura_outbound::{Connector, Route};
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
 use sha2::{Digest as _, Sha256};
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
@@ -21,7 +21,10 @@ use tokio_rustls::TlsConnector;
 use crate::any_certificate::client_config;
 use crate::client::ClientError;
 
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+/// The admin API is usually in the local network, and the client can go on to another node.
+const TO_ADMIN_API: (Route, Duration) = (Route::Direct, Duration::from_secs(2));
+/// A researcher's laptop may be on another continent.
+const TO_PUBLIC_PORT: (Route, Duration) = (Route::Proxy, Duration::from_secs(12));
 const ANSWER_BYTES_MAX: usize = 64 << 20;
 
 /// The bytes to and from a node, with TLS or without.
@@ -42,29 +45,38 @@ pub(crate) struct Connection {
 impl Connection {
     /// Connects to the node at a URL. Over HTTPS it may have any certificate.
     pub(crate) async fn open(url: &str) -> Result<Self, ClientError> {
-        Self::open_with(url, None).await
+        Self::connect(url, None, TO_ADMIN_API).await
     }
 
-    /// Like [`Connection::open`], but `tls` can say which certificates are accepted.
-    pub(crate) async fn open_with(url: &str, tls: Option<Arc<ClientConfig>>) -> Result<Self, ClientError> {
+    /// Connects to the console or the grid port of a site, whose certificate `tls` must accept.
+    pub(crate) async fn open_with(url: &str, tls: Arc<ClientConfig>) -> Result<Self, ClientError> {
+        Self::connect(url, Some(tls), TO_PUBLIC_PORT).await
+    }
+
+    async fn connect(
+        url: &str,
+        tls: Option<Arc<ClientConfig>>,
+        (first, time_limit): (Route, Duration),
+    ) -> Result<Self, ClientError> {
         let bad_url = || ClientError::BadUrl { url: url.to_owned() };
         let uri: Uri = url.parse().map_err(|_| bad_url())?;
         let host = uri.host().ok_or_else(bad_url)?.trim_matches(['[', ']']);
         let is_https = uri.scheme_str() == Some("https");
-        let port = uri.port_u16().unwrap_or(if is_https { 443 } else { 80 });
         let unreachable = |reason: &dyn std::fmt::Display| ClientError::Unreachable {
             url: url.to_owned(),
             reason: reason.to_string(),
         };
-        let stream = timeout(CONNECT_TIMEOUT, TcpStream::connect((host, port))).await;
-        let stream = stream.map_err(|_| unreachable(&"timed out"))?.map_err(|error| unreachable(&error))?;
+        let stream = Connector::from_environment(first, time_limit)
+            .connect(&uri)
+            .await
+            .map_err(|error| unreachable(&error))?;
         let (stream, certificate): (Box<dyn Wire>, _) = if is_https {
             let name = ServerName::try_from(host.to_owned()).map_err(|_| bad_url())?;
             let no_tls = |reason: String| ClientError::NoTls { url: url.to_owned(), reason };
             let connector = TlsConnector::from(
                 tls.map_or_else(client_config, Ok).map_err(|error| no_tls(error.to_string()))?,
             );
-            let shaken = timeout(CONNECT_TIMEOUT, connector.connect(name, stream)).await;
+            let shaken = timeout(time_limit, connector.connect(name, stream)).await;
             let stream =
                 shaken.map_err(|_| unreachable(&"timed out"))?.map_err(|error| no_tls(error.to_string()))?;
             let shown = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);

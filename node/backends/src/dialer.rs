@@ -6,8 +6,9 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use http::Uri;
-use hyper_util::client::legacy::connect::{Connected, Connection, HttpConnector};
+use hyper_util::client::legacy::connect::{Connected, Connection};
 use hyper_util::rt::TokioIo;
+use mucura_outbound::{Connector, Route};
 use mucura_runtime::BoxFuture;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tower_service::Service;
@@ -34,17 +35,13 @@ pub struct Dialer(Kind);
 
 #[derive(Clone)]
 enum Kind {
-    Tcp(HttpConnector),
+    Tcp(Arc<Connector>),
     Simulated(Arc<Open>),
 }
 
 impl Dialer {
     pub fn tcp() -> Self {
-        let mut connector = HttpConnector::new();
-        connector.set_connect_timeout(Some(CONNECT_TIMEOUT));
-        connector.set_nodelay(true);
-        connector.enforce_http(false);
-        Self(Kind::Tcp(connector))
+        Self(Kind::Tcp(Arc::new(Connector::from_environment(Route::Proxy, CONNECT_TIMEOUT))))
     }
 
     /// Gets every connection from `open`, and never uses the network of the operating system.
@@ -58,19 +55,16 @@ impl Service<Uri> for Dialer {
     type Error = BoxError;
     type Future = BoxFuture<'static, Result<Self::Response, BoxError>>;
 
-    fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), BoxError>> {
-        match &mut self.0 {
-            Kind::Tcp(connector) => connector.poll_ready(context).map_err(Into::into),
-            Kind::Simulated(_) => Poll::Ready(Ok(())),
-        }
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), BoxError>> {
+        Poll::Ready(Ok(()))
     }
 
     fn call(&mut self, url: Uri) -> Self::Future {
         match &mut self.0 {
             Kind::Tcp(connector) => {
-                let connecting = connector.call(url);
+                let connector = connector.clone();
                 Box::pin(async move {
-                    let stream: Box<dyn ByteStream> = Box::new(connecting.await?.into_inner());
+                    let stream: Box<dyn ByteStream> = Box::new(connector.connect(&url).await?);
                     Ok(TokioIo::new(stream))
                 })
             }

@@ -129,7 +129,7 @@ impl SelfServiceClient {
         let target = path.parse().map_err(|_| ClientError::BadConsoleUrl { url: url.clone() })?;
         let exchange = async {
             let mut connection =
-                Connection::open_with(&url, Some(self.tls.clone())).await.map_err(|error| match error {
+                Connection::open_with(&url, self.tls.clone()).await.map_err(|error| match error {
                     ClientError::NoTls { url, reason } => ClientError::ConsoleTls { url, reason },
                     other => other,
                 })?;

@@ -108,7 +108,7 @@ impl GridClient {
             (header::ACCEPT, HeaderValue::from_static("application/json")),
         ]);
         let exchange = async {
-            let mut connection = Connection::open_with(&self.url, Some(self.tls.clone())).await?;
+            let mut connection = Connection::open_with(&self.url, self.tls.clone()).await?;
             connection
                 .send(Method::POST, http::uri::PathAndQuery::from_static(path), headers, form.into())
                 .await
