@@ -19,6 +19,8 @@ pub enum ChainError {
     UnknownCa(String),
     #[error("the certificate of {0} has been revoked")]
     Revoked(String),
+    #[error("the CRL of the CA {0} has expired at this site; tell its operators")]
+    ExpiredCrl(String),
     #[error("the signing policy of its CA does not allow the subject {0}")]
     SigningPolicy(String),
     #[error("the certificate of {subject} is invalid ({reason})")]

@@ -54,6 +54,8 @@ pub struct Trust {
     /// The VO, subject and issuer of each VOMS server.
     voms_servers: BTreeSet<(String, String, String)>,
     ignored: Vec<String>,
+    /// Whether a CA is disabled while its CRL has expired.
+    pub rejects_expired_crls: bool,
 }
 
 impl Trust {
@@ -135,6 +137,14 @@ impl Trust {
         (subjects(&|expires| expires.is_none()), subjects(&|expires| expires.is_some_and(|ms| ms < now_ms)))
     }
 
+    /// The subjects of the CAs whose CRL is signed with SHA-1.
+    pub fn sha1_crls(&self) -> impl Iterator<Item = &str> {
+        self.authorities
+            .iter()
+            .filter(|authority| authority.has_sha1_crl)
+            .map(|authority| &*authority.subject)
+    }
+
     /// Verifies a certificate that a CA has issued to a person or a host for this usage.
     pub(crate) fn verify_issued(&self, der: &[u8], usage: KeyUsage, now_ms: u64) -> Result<(), ChainError> {
         let certificate = parse(der)?;
@@ -155,16 +165,19 @@ impl Trust {
         let path = end_entity
             .verify_for_usage(algorithms, &self.roots, &self.intermediates, now, usage, None, None)
             .map_err(explain)?;
-        self.check_with_issuer(&certificate)?;
-        path.intermediate_certificates().try_for_each(|ca| self.check_with_issuer(&parse(&ca.der())?))
+        self.check_with_issuer(&certificate, now_ms)?;
+        path.intermediate_certificates().try_for_each(|ca| self.check_with_issuer(&parse(&ca.der())?, now_ms))
     }
 
     /// Applies the CRL and the signing policy of the issuer. CAs that share a subject must all agree.
-    fn check_with_issuer(&self, certificate: &X509Certificate<'_>) -> Result<(), ChainError> {
+    fn check_with_issuer(&self, certificate: &X509Certificate<'_>, now_ms: u64) -> Result<(), ChainError> {
         let (subject, issuer) = (one_line(certificate.subject()), certificate.issuer().as_raw());
         for authority in self.authorities.iter().filter(|authority| authority.subject_der == issuer) {
             if authority.revoked.contains(certificate.raw_serial()) {
                 return Err(ChainError::Revoked(subject));
+            }
+            if self.rejects_expired_crls && authority.crl_expires_ms.is_some_and(|ms| ms < now_ms) {
+                return Err(ChainError::ExpiredCrl(authority.subject.clone()));
             }
             if !authority.policy.allows(&subject) {
                 return Err(ChainError::SigningPolicy(subject));

@@ -21,11 +21,20 @@ pub(super) async fn examine(node: &Node) -> Vec<Finding> {
         count => fine(SUBJECT, format!("{count} CAs are trusted")),
     }];
     findings.extend(trust.ignored().iter().take(LISTED_MAX).map(|problem| warning(SUBJECT, problem)));
+    findings.extend(trust.sha1_crls().map(|ca| {
+        warning(SUBJECT, format!("the CRL of {ca} is signed with SHA-1, which is weak; it is still accepted"))
+    }));
     let (missing, expired) = trust.outdated_crls(node.runtime.clock.now_ms());
-    for (cas, state) in [(missing, "is missing"), (expired, "has expired")] {
+    for (cas, state, is_disabled) in
+        [(missing, "is missing", false), (expired, "has expired", trust.rejects_expired_crls)]
+    {
         let Some((first, rest)) = cas.split_first() else { continue };
         let others = if rest.is_empty() { String::new() } else { format!(" and of {} more", rest.len()) };
-        findings.push(warning(SUBJECT, format!("the CRL of {first}{others} {state}: run fetch-crl")));
+        let problem = format!("the CRL of {first}{others} {state}");
+        findings.push(match is_disabled {
+            true => fault(SUBJECT, format!("{problem}, so certificates are rejected: run fetch-crl")),
+            false => warning(SUBJECT, format!("{problem}: run fetch-crl")),
+        });
     }
     let vos = node.store.read_accounts(vos::all).await.ok().and_then(Result::ok).unwrap_or_default();
     let unusable =

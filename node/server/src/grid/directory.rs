@@ -16,12 +16,17 @@ const TOTAL_BYTES_MAX: usize = 256 << 20;
 pub(crate) struct Directories {
     authorities: PathBuf,
     voms: Option<PathBuf>,
+    rejects_expired_crls: bool,
 }
 
 impl Directories {
     pub(crate) fn of(settings: &GridSettings) -> Option<Self> {
         let set = |path: &PathBuf| (!path.as_os_str().is_empty()).then(|| path.clone());
-        Some(Self { authorities: set(&settings.ca_dir)?, voms: set(&settings.voms_dir) })
+        Some(Self {
+            authorities: set(&settings.ca_dir)?,
+            voms: set(&settings.voms_dir),
+            rejects_expired_crls: settings.reject_expired_crls == 1,
+        })
     }
 
     /// The files that count, each with its VO if it is an `.lsc` file.
@@ -62,7 +67,9 @@ impl Directories {
                 None => files.authorities.insert(name, content),
             };
         }
-        Ok(Trust::read(&files))
+        let mut trust = Trust::read(&files);
+        trust.rejects_expired_crls = self.rejects_expired_crls;
+        Ok(trust)
     }
 }
 
