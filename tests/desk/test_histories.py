@@ -10,7 +10,7 @@ import pytest
 import requests
 
 from harness.demo import Demo
-from harness.desk import Desk
+from harness.desk import Desk, synchronise
 from harness.provoked import NODE_DOWN
 from harness.site_log import Provoked
 from harness.stage import Stage
@@ -136,6 +136,11 @@ def test_histories_at_two_sites_with_a_partition(folder):
         for history in histories:
             history.begin()
         with stage.cut():
+            # Random conflicts are rare, and a later change may remove their files. None touches this file.
+            for history in (conflicting := histories[: len(PAIRS)]):
+                for number, computer in enumerate(history.computers):
+                    computer.write("notes", b"from computer %d" % number)
+                synchronise(*history.computers)
             for history in histories * ROUNDS:
                 history.play_round()
         # The job and the console set no conditions, and could overwrite what is just arriving.
@@ -151,4 +156,7 @@ def test_histories_at_two_sites_with_a_partition(folder):
             )
         for history in histories:
             history.converge()
-        assert any("(from " in key for desk in desks.values() for key in desk.listing())
+        for history in conflicting:
+            files = history.desk.files()
+            (loser,) = (key for key in files if key.startswith("notes (from "))
+            assert {files["notes"], files[loser]} == {b"from computer 0", b"from computer 1"}
