@@ -54,7 +54,7 @@ def test_a_visitor_opens_a_link_with_its_password_and_downloads_the_folder(ada, 
     visitor.get_by_label("Password").fill(PASSWORD)
     press(visitor, "Open")
     assert download(visitor, "mass.txt").path().read_bytes() == b"91"
-    assert download_zip(visitor) == {"mass.txt": b"91", "old/<b>.txt": b"90"}
+    assert download_zip(visitor) == {"mass.txt": b"91", "old/_b_.txt": b"90"}
     assert accessibility_violations(visitor) == []
 
     page.get_by_role("link", name="Shared by me").click()
