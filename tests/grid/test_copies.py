@@ -82,7 +82,7 @@ BAD_SOURCES = {
     "wrong checksum": (lambda request: request.respond(200, DATA, Digest="md5=x, ADLER32=1"), "mismatch"),
     "wrong checksum in HEAD": (digest_only_for_head, "mismatch"),
     "no length": (lambda request: request.respond(200, DATA, **{"Content-Length": None}), "neither a length"),
-    "too large": (lambda request: request.respond(200, **{"Content-Length": 6 << 30}), "5 GiB"),
+    "too large": (lambda request: request.respond(200, **{"Content-Length": 50 << 40}), "50,000 GiB"),
     "a part": (lambda request: request.respond(206, DATA), "206"),
     "wrong token": (lambda request: request.respond(403, b"an internal secret"), "403 Forbidden"),
     "endless redirect": (lambda request: request.respond(302, Location="/bad"), "more than 5 times"),

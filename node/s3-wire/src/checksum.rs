@@ -12,4 +12,4 @@ pub use body::{BodyBytes, BodyHasher, BodyPlan, Digests};
 pub(crate) use headers::parse_header;
 pub use headers::{BodyChecksum, ContentMd5, ExpectedChecksum};
 pub use md5::{MD5_LANES, Md5};
-pub use multipart::{ObjectChecksum, PartChecksum, combine, composite};
+pub use multipart::{ObjectChecksum, PartChecksum, append_sums, combine, composite};

@@ -25,7 +25,7 @@ pub use address::{
     Address, bucket_of_host, check_bucket_name, check_key, check_new_key, with_one_leading_slash,
 };
 pub use attributes::ObjectAttributes;
-pub use body::{BodyLen, OBJECT_PART_LEN_MAX, RequestBody};
+pub use body::{BodyLen, FILE_LEN_MAX, OBJECT_PART_LEN_MAX, RequestBody};
 pub use copy::{CopyObject, CopySource, SourcePath, UploadPartCopy};
 pub use error_fields::with_request_fields;
 pub(crate) use hoisted::hoisted;
@@ -115,6 +115,16 @@ impl Route {
     /// Reads the parameters of the operation. `head` must include the headers that the query carries: see
     /// [`with_hoisted`]. `now_ms` is the time since 1970.
     pub fn parse(self, head: &RequestHead<'_>, now_ms: u64) -> Result<Request, S3Error> {
+        self.parse_up_to(head, now_ms, OBJECT_PART_LEN_MAX)
+    }
+
+    /// As [`Route::parse`], with another limit for the body of `PutObject`.
+    pub fn parse_up_to(
+        self,
+        head: &RequestHead<'_>,
+        now_ms: u64,
+        object_len_max: u64,
+    ) -> Result<Request, S3Error> {
         let name = self.name;
         if !name.is_served() {
             let operation = Operation::Unsupported;
@@ -149,7 +159,7 @@ impl Route {
                 Operation::GetObjectAttributes(GetObjectAttributes::parse(target)?)
             }
             OperationName::GetObjectTorrent => Operation::GetObjectTorrent,
-            OperationName::PutObject => Operation::PutObject(PutObject::parse(target)?),
+            OperationName::PutObject => Operation::PutObject(PutObject::parse(target, object_len_max)?),
             OperationName::GetObject => Operation::GetObject(GetObject::parse(target)?),
             OperationName::HeadObject => Operation::HeadObject(GetObject::parse(target)?),
             OperationName::DeleteObject => Operation::DeleteObject(DeleteObject::parse(target)?),

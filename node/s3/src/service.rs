@@ -253,8 +253,8 @@ async fn answer(
     let merged = merged.as_ref().unwrap_or(head.headers);
     let filled = without_empty_headers(merged);
     let merged = RequestHead { headers: filled.as_ref().unwrap_or(merged), ..head };
-    let mut request = route.parse(&merged, shared.runtime.clock.now_ms())?;
     let mut call = Call::new(*incoming, fresh, signer, merged);
+    let mut request = call.parse(route)?;
     call.verified = verified;
     call.expected_owner = request.expected_bucket_owner.take();
     call.admit(bucket.as_deref()).await?;

@@ -9,4 +9,5 @@ pub(crate) mod reader;
 pub(crate) mod remote;
 pub(crate) mod request_body;
 pub(crate) mod source;
+pub(crate) mod split;
 pub(crate) mod write;

@@ -36,7 +36,7 @@ pub use activity::{Activity, NotableRequest, Party, SLOW_REQUEST, Tally};
 pub use backends::breaker::BackendState;
 pub use backends::location::BackendWarnings;
 pub use body::client_stream::SHORT_RANGE_BYTES;
-pub use body::digest::checksum_record;
+pub use body::digest::{checksum_record, multipart_etag};
 pub use body::request_body::{Body, BodyFailed, BodySize};
 pub use encryption::encrypted::SealWith;
 pub use encryption::key_keeper::{KeyStatus, KeysRefused, KeysStatus};

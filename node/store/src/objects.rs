@@ -9,6 +9,7 @@ pub(crate) mod copies;
 pub(crate) mod events;
 pub(crate) mod folder_rename;
 pub(crate) mod imports;
+mod large_file;
 pub(crate) mod object;
 mod quota;
 pub(crate) mod renames;

@@ -98,6 +98,8 @@ pub struct StoreConfig {
     /// The smallest size in bytes of a part that is not the last of its upload; S3's is
     /// [`crate::PART_BYTES_MIN`].
     pub part_bytes_min: u64,
+    /// A larger body is stored in parts of this size. Tests lower it.
+    pub part_bytes_max: u64,
     /// The length of a day in the lifecycle rules of buckets. Tests shorten it.
     pub lifecycle_day: Duration,
     /// Settings that hold as long as the site was given no others. Tests set them; for the others it is empty.

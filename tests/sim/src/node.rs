@@ -263,6 +263,7 @@ impl Machine {
             audit_period: 2 * SESSION_LIFE,
             packs_small_shards: true,
             part_bytes_min: 1000,
+            part_bytes_max: 5 << 30,
             lifecycle_day: DAY,
             settings: settings(),
         };

@@ -37,6 +37,7 @@ pub(crate) struct Plan {
     pub(crate) lifecycle_day: Duration,
     pub(crate) lifecycle_changes_per_s: u64,
     pub(crate) metadata_reserve_bytes: Option<u64>,
+    pub(crate) part_bytes_max: u64,
 }
 
 impl Default for Plan {
@@ -49,6 +50,7 @@ impl Default for Plan {
             lifecycle_day: Duration::from_secs(86_400),
             lifecycle_changes_per_s: 200,
             metadata_reserve_bytes: Some(0),
+            part_bytes_max: 5 << 30,
         }
     }
 }
@@ -142,6 +144,7 @@ impl Site {
             audit_period: Duration::from_secs(86_400),
             packs_small_shards: true,
             part_bytes_min: PART_BYTES_MIN,
+            part_bytes_max: self.plan.part_bytes_max,
             lifecycle_day: self.plan.lifecycle_day,
             settings: SiteSettings::default()
                 .with("storage.gc_grace_s", 0)

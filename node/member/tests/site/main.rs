@@ -8,6 +8,7 @@ mod drives;
 mod events;
 mod harness;
 mod keys;
+mod large_files;
 mod leaving;
 mod lifecycle;
 mod objects;

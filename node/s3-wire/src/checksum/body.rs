@@ -19,6 +19,8 @@ pub enum BodyBytes {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct BodyPlan {
     pub bytes: BodyBytes,
+    /// Whether the sender has stated an MD5, which is then computed even for a body that is stored in parts.
+    pub checks_md5: bool,
     /// Whether SHA-256 is computed: the signature of the request covers the hash of the body.
     pub sha256: bool,
     /// The algorithm of the checksum that the client sent, or that is to be stored with the object.
@@ -65,6 +67,11 @@ impl BodyHasher {
             sha256: plan.sha256.then(|| ChecksumHasher::new(ChecksumAlgorithm::Sha256)),
             checksum: plan.checksum.map(|algorithm| (algorithm, ChecksumHasher::new(algorithm))),
         }
+    }
+
+    /// Computes only those digests of a plan that the stored digests of a body's parts do not give.
+    pub fn across_parts(plan: BodyPlan) -> Self {
+        Self { md5: plan.checks_md5.then(Md5::default), sums: None, ..Self::new(plan) }
     }
 
     /// Moves the CRCs and Adler-32, which take about as long as copying the bytes, to a hasher of their own.

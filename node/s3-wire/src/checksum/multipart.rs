@@ -1,7 +1,7 @@
 //! The checksum of an object that was uploaded in parts, worked out from those of the parts.
 
 use crc_fast::checksum_combine;
-use mucura_types::{ChecksumAlgorithm, ChecksumType};
+use mucura_types::{BodySums, ChecksumAlgorithm, ChecksumType};
 
 use crate::checksum::algorithm::{Checksum, ChecksumHasher, crc_of};
 
@@ -59,6 +59,17 @@ pub fn combine(algorithm: ChecksumAlgorithm, parts: &[PartChecksum]) -> Option<C
         }
     }
     Some(Checksum::from_crc(algorithm, whole))
+}
+
+/// The sums of a body that is followed by a part of `len` bytes.
+pub fn append_sums(body: BodySums, part: BodySums, len: u64) -> BodySums {
+    if len == 0 {
+        return body;
+    }
+    BodySums {
+        crc64nvme: checksum_combine(crc_fast::CrcAlgorithm::Crc64Nvme, body.crc64nvme, part.crc64nvme, len),
+        adler32: body.adler32.followed_by(part.adler32, len),
+    }
 }
 
 #[cfg(test)]

@@ -185,7 +185,8 @@ impl StatedChecksums {
             let message = "Only one checksum can be verified besides Adler-32, MD5 and SHA-256.";
             return Err(S3Error::with_message(ErrorCode::InvalidRequest, message));
         }
-        Ok(BodyPlan { checksum, sha256: plan.sha256 || !further.is_empty(), ..plan })
+        let checks_md5 = plan.checks_md5 || self.0.iter().any(|(algorithm, _)| *algorithm == Algorithm::Md5);
+        Ok(BodyPlan { checks_md5, checksum, sha256: plan.sha256 || !further.is_empty(), ..plan })
     }
 
     pub fn check(&self, known: &KnownChecksums) -> Result<(), S3Error> {

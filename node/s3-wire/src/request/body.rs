@@ -8,6 +8,8 @@ use crate::sigv4::PayloadMode;
 
 /// The most bytes of an object or a part that one request uploads: 5 GiB.
 pub const OBJECT_PART_LEN_MAX: u64 = 5 << 30;
+/// The most bytes of a file that a WebDAV request uploads or copies: 10,000 parts of 5 GiB.
+pub const FILE_LEN_MAX: u64 = 50_000 << 30;
 
 /// The length of the payload, without framing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,15 +41,15 @@ pub struct RequestBody {
 impl RequestBody {
     /// The body of an upload. Fails with `EntityTooLarge`, and with `MissingContentLength` if the head says
     /// in no way where the body ends.
-    pub(super) fn of_upload(target: &Target<'_>) -> Result<Self, S3Error> {
+    pub(super) fn of_upload(target: &Target<'_>, max_len: u64) -> Result<Self, S3Error> {
         let body = Self::read(target, BodyChecksum::from_head(target.head)?)?;
         let len = match body.len {
             Some(len) => BodyLen::Exactly(len),
-            None if is_framed(target.head) => BodyLen::UpTo(OBJECT_PART_LEN_MAX),
+            None if is_framed(target.head) => BodyLen::UpTo(max_len),
             None => return Err(ErrorCode::MissingContentLength.into()),
         };
-        if len.most() > OBJECT_PART_LEN_MAX {
-            return Err(too_large(len.most()));
+        if len.most() > max_len {
+            return Err(too_large(len.most(), max_len));
         }
         Ok(body.with_len(len))
     }
@@ -116,10 +118,10 @@ fn is_framed(head: &RequestHead<'_>) -> bool {
 }
 
 /// The error for an upload of `len` bytes.
-fn too_large(len: u64) -> S3Error {
+fn too_large(len: u64, max_len: u64) -> S3Error {
     S3Error::new(ErrorCode::EntityTooLarge)
         .field("ProposedSize", len.to_string())
-        .field("MaxSizeAllowed", OBJECT_PART_LEN_MAX.to_string())
+        .field("MaxSizeAllowed", max_len.to_string())
 }
 
 fn length(head: &RequestHead<'_>, name: &'static str) -> Result<Option<u64>, S3Error> {

@@ -68,7 +68,7 @@ impl UploadPart {
         Ok(Self {
             upload_id: target.upload_id()?,
             part_number: target.part_number()?,
-            body: RequestBody::of_upload(&target)?,
+            body: RequestBody::of_upload(&target, super::OBJECT_PART_LEN_MAX)?,
             bucket: target.bucket,
             key: target.key,
         })

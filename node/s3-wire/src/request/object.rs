@@ -63,12 +63,12 @@ pub struct PutObject {
 }
 
 impl PutObject {
-    pub(super) fn parse(target: Target<'_>) -> Result<Self, S3Error> {
+    pub(super) fn parse(target: Target<'_>, max_len: u64) -> Result<Self, S3Error> {
         Ok(Self {
             attributes: ObjectAttributes::from_head(target.head)?,
             settings: UploadSettings::parse(&target)?,
             condition: WriteCondition::from_head(target.head)?,
-            body: RequestBody::of_upload(&target)?,
+            body: RequestBody::of_upload(&target, max_len)?,
             bucket: target.bucket,
             key: target.key,
         })

@@ -239,6 +239,7 @@ impl Body for UploadBody<'_> {
             return plan;
         }
         BodyPlan {
+            checks_md5: self.announced.md5.is_some(),
             sha256: matches!(self.announced.payload, PayloadMode::Signed(_)),
             checksum: self.announced.checksum.map(|checksum| checksum.algorithm).or(self.wanted),
             ..BodyPlan::default()

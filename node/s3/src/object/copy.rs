@@ -56,7 +56,7 @@ pub(crate) async fn copy_object(
         attributes.tags.clone_from(&record.attributes.tags);
     }
     let lifecycle = Lifecycle::of(call, bucket).await?;
-    let size = check_len(span)?;
+    let size = check_len(span, call.object_len_max())?;
     let put = PutObjectRequest {
         bucket: bucket.record.id,
         key: key.name.clone(),
@@ -102,7 +102,7 @@ pub(crate) async fn copy_part(
         return Err(S3Error::new(ErrorCode::InvalidRange).field("ActualObjectSize", size.to_string()).into());
     }
     let algorithm = upload.record.checksum.map(|(algorithm, _)| algorithm);
-    let size = BodySize::Exact(check_len(span)?);
+    let size = BodySize::Exact(check_len(span, OBJECT_PART_LEN_MAX)?);
     let part = uploads::new_part(call, &key, upload, request.part_number, size)?;
     let mut headers = HeaderMap::new();
     encryption::show(part.encryption.as_ref(), &mut headers);
@@ -164,13 +164,13 @@ async fn find_source(call: &Call<'_>, source: &wire::CopySource) -> Result<Sourc
 }
 
 /// A copy is one PUT, and may be no larger.
-fn check_len(span: ByteSpan) -> Result<u64, S3Error> {
+fn check_len(span: ByteSpan, max_len: u64) -> Result<u64, S3Error> {
     match span.byte_len() {
-        len if len > OBJECT_PART_LEN_MAX => Err(S3Error::with_message(
+        len if len > max_len => Err(S3Error::with_message(
             ErrorCode::InvalidRequest,
             format!(
                 "The specified copy source is larger than the maximum allowable size for a copy source: \
-                 {OBJECT_PART_LEN_MAX}"
+                 {max_len}"
             ),
         )),
         len => Ok(len),

@@ -6,7 +6,7 @@ use mucura_identity::Principal;
 use mucura_identity::buckets::acts_for;
 use mucura_metadata::merge::Dot;
 use mucura_s3_wire::auth::Verified;
-use mucura_s3_wire::request::RequestBody;
+use mucura_s3_wire::request::{FILE_LEN_MAX, OBJECT_PART_LEN_MAX, Request, RequestBody, Route};
 use mucura_s3_wire::{ErrorCode, RequestHead, S3Error};
 use mucura_store::{
     ANONYMOUS_USER, Body, FileOptions, Fresh, PartInfo, PutObjectRequest, PutPartRequest, ROOT_USER, Store,
@@ -41,6 +41,8 @@ pub(crate) struct Call<'a> {
     pub(crate) only_version: Option<Order>,
     /// Set if a copy is a step of moving this file, and keeps its identity.
     pub(crate) moved_file: Option<Dot>,
+    /// Whether this is one step of a WebDAV request or a rename.
+    pub(crate) is_step: bool,
     pub(crate) facts: PolicyFacts<'a>,
 }
 
@@ -71,6 +73,7 @@ impl<'a> Call<'a> {
             expected_owner: None,
             only_version: None,
             moved_file: None,
+            is_step: false,
             intent: if head.method == Method::HEAD { Intent::Stat } else { Intent::Plain },
             facts: PolicyFacts::new(head, request),
             incoming,
@@ -105,6 +108,16 @@ impl<'a> Call<'a> {
     /// Whether the caller has proved its identity as WebDAV clients do, without a signature.
     pub(crate) fn is_dav_client(&self) -> bool {
         self.incoming.browser.is_none() && self.signer.as_ref().is_some_and(|signer| signer.form.is_none())
+    }
+
+    /// The largest object that this call may upload or copy. S3 clients must use multipart uploads for large ones.
+    pub(crate) fn object_len_max(&self) -> u64 {
+        if self.is_step || self.is_dav_client() { FILE_LEN_MAX } else { OBJECT_PART_LEN_MAX }
+    }
+
+    /// Reads the parameters of the operation.
+    pub(crate) fn parse(&self, route: Route) -> Result<Request, S3Error> {
+        route.parse_up_to(&self.facts.head, self.shared.runtime.clock.now_ms(), self.object_len_max())
     }
 
     pub(crate) fn store(&self) -> &Store {

@@ -127,6 +127,7 @@ impl<'a> Step<'a> {
         let request = route.clone().parse(&head, outer.shared.runtime.clock.now_ms())?;
         let mut call =
             Call::new(outer.incoming, outer.fresh.fork(outer.deadline()), outer.signer.clone(), head);
+        call.is_step = true;
         (call.intent, call.only_version, call.moved_file) = (self.intent, self.only_version, self.moved_file);
         let [bucket, key] = [&route.bucket, &route.key].map(|name| name.as_deref().unwrap_or_default());
         Ok((call, request, Target::key(bucket, key)))

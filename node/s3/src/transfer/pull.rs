@@ -8,7 +8,7 @@ use http::{HeaderMap, Method, StatusCode, header};
 use mucura_metadata::Checksum;
 use mucura_s3_wire::ErrorCode;
 use mucura_s3_wire::dav::StatedChecksums;
-use mucura_s3_wire::request::{OBJECT_PART_LEN_MAX, Operation, OperationName};
+use mucura_s3_wire::request::{FILE_LEN_MAX, Operation, OperationName};
 use mucura_store::{
     Body, BodyFailed, BodyPlan, BodySize, Digests, Pacer, PutObjectRequest, Store, StoreError,
     checksum_record,
@@ -22,7 +22,7 @@ use crate::object::put_object;
 use crate::request::call::Call;
 use crate::request::step::Step;
 
-const TOO_LARGE: &str = "the file is larger than 5 GiB";
+const TOO_LARGE: &str = "the file is larger than 50,000 GiB";
 
 /// Authorises the copy as a PutObject.
 pub(super) async fn prepare(
@@ -51,10 +51,10 @@ async fn pull(store: Store, put: PutObjectRequest, peer: Peer, pacer: Option<Pac
     let stated = checksums(&peer, &head.headers).await?;
     let plan = stated.plan(BodyPlan::default()).map_err(|error| error.message)?;
     let size = match http_body::Body::size_hint(&body).exact() {
-        Some(size) if size > OBJECT_PART_LEN_MAX => return Err(TOO_LARGE.to_owned()),
+        Some(size) if size > FILE_LEN_MAX => return Err(TOO_LARGE.to_owned()),
         Some(size) => BodySize::Exact(size),
         None if !stated.is_empty() || head.headers.contains_key(header::TRANSFER_ENCODING) => {
-            BodySize::AtMost(OBJECT_PART_LEN_MAX)
+            BodySize::AtMost(FILE_LEN_MAX)
         }
         None => return Err(format!("{} gives neither a length nor a checksum", peer.host())),
     };
@@ -113,7 +113,7 @@ impl Download {
                 },
             )?;
         progress.add(piece.as_ref().map_or(0, Bytes::len));
-        if progress.bytes() > OBJECT_PART_LEN_MAX { Err(TOO_LARGE.to_owned()) } else { Ok(piece) }
+        if progress.bytes() > FILE_LEN_MAX { Err(TOO_LARGE.to_owned()) } else { Ok(piece) }
     }
 
     fn fail(&mut self, reason: String) -> BodyFailed {

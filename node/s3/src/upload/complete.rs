@@ -1,12 +1,11 @@
 //! The end of a multipart upload: its parts become an object.
 
-use md5::{Digest, Md5};
 use mucura_metadata::{Checksum, ETag, PartRecord, UploadRecord};
 use mucura_s3_wire::checksum as wire;
 use mucura_s3_wire::request::CompleteMultipartUpload;
 use mucura_s3_wire::xml::{self, CompletedPart, parse_complete};
 use mucura_s3_wire::{ErrorCode, S3Error};
-use mucura_store::CompleteRequest;
+use mucura_store::{CompleteRequest, multipart_etag};
 use mucura_types::ChecksumAlgorithm;
 
 use crate::access::grant::{Granted, Key};
@@ -31,7 +30,7 @@ pub(crate) async fn complete(
     put_object::allow_condition(call, &key, &request.condition).await?;
     let listed = read_document(call, request.body.clone(), payload, parse_complete).await?;
     let parts = listed.iter().map(tag_of).collect::<Result<Vec<_>, S3Error>>()?;
-    let etag = etag_of(&parts);
+    let etag = multipart_etag(&parts);
     let mut encrypted = None;
     // None if the upload is over: then the store answers as it did the first time, and the object tells the rest.
     let mut size_and_attributes = None;
@@ -107,16 +106,6 @@ fn invalid_part(number: u16) -> S3Error {
     S3Error::new(ErrorCode::InvalidPart).field("PartNumber", number.to_string())
 }
 
-/// The ETag of an object in parts: the MD5 of their MD5s, and their number.
-pub(crate) fn etag_of(parts: &[(u16, [u8; 16])]) -> ETag {
-    let mut md5 = Md5::new();
-    for (_, part) in parts {
-        md5.update(part);
-    }
-    // A list has 10,000 parts at most.
-    ETag { md5: md5.finalize().into(), parts: Some(u16::try_from(parts.len()).unwrap_or(u16::MAX)) }
-}
-
 /// Compares the client's list with the stored parts, as far as the state machine
 /// does not, and computes the checksum of the object.
 fn verify(
@@ -179,6 +168,8 @@ fn verify(
 
 #[cfg(test)]
 mod tests {
+    use md5::{Digest, Md5};
+
     use super::*;
     use mucura_metadata::{Attributes, Body};
     use mucura_s3_wire::checksum::{BodyHasher, BodyPlan, ChecksumHasher};
@@ -248,7 +239,7 @@ mod tests {
     fn the_tag_is_the_md5_of_the_md5s_and_their_number() {
         let parts = [(1, Md5::digest(b"a").into()), (7, Md5::digest(b"b").into())];
         let joined = [Md5::digest(b"a"), Md5::digest(b"b")].concat();
-        assert_eq!(etag_of(&parts).to_string(), format!("{}-2", hex::encode(Md5::digest(joined))));
+        assert_eq!(multipart_etag(&parts).to_string(), format!("{}-2", hex::encode(Md5::digest(joined))));
     }
 
     #[test]

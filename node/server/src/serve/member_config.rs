@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use mucura_consensus::{ConsensusConfig, StoreKind, Timing};
 use mucura_member::{CERTIFICATE_LIFE, KnownNode, LockedDir, MemberConfig, Membership};
+use mucura_s3_wire::request::OBJECT_PART_LEN_MAX;
 use mucura_store::{PART_BYTES_MIN, SiteSettings, StoreConfig};
 use mucura_types::MIB;
 
@@ -79,6 +80,7 @@ fn store_config(settings: &Settings, membership: &Membership, root: &RootKey) ->
         audit_period: AUDIT_PERIOD,
         packs_small_shards: true,
         part_bytes_min: PART_BYTES_MIN,
+        part_bytes_max: OBJECT_PART_LEN_MAX,
         lifecycle_day: Duration::from_secs(u64::from(settings.lifecycle.day_s)),
         settings: SiteSettings::default(),
     }

@@ -1,8 +1,8 @@
 //! The digests that are stored with a body.
 
 use bytes::Bytes;
-use mucura_metadata::{Checksum as ChecksumRecord, ChecksumKind};
-use mucura_s3_wire::checksum::{Checksum, Digests};
+use mucura_metadata::{Checksum as ChecksumRecord, ChecksumKind, ETag};
+use mucura_s3_wire::checksum::{Checksum, Digests, Md5};
 use mucura_types::BodySums;
 
 use crate::error::StoreError;
@@ -27,6 +27,16 @@ impl Sums {
         };
         Ok(Self { md5, sums, checksum: asked.unwrap_or_else(|| checksum_record(&sums.into())) })
     }
+}
+
+/// The ETag of an object in parts: the MD5 of their MD5s, and their number.
+pub fn multipart_etag(parts: &[(u16, [u8; 16])]) -> ETag {
+    let mut md5 = Md5::default();
+    for (_, part) in parts {
+        md5.update(part);
+    }
+    // A list has 10,000 parts at most.
+    ETag { md5: md5.finish(), parts: Some(u16::try_from(parts.len()).unwrap_or(u16::MAX)) }
 }
 
 /// The record of a checksum over all bytes of an object or part.

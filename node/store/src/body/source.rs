@@ -55,6 +55,12 @@ impl<'a> Source<'a> {
         Ok(self.advance().await?.then(|| std::mem::take(&mut self.piece)))
     }
 
+    /// As [`Source::next`], but at most `max` bytes.
+    pub(crate) async fn next_up_to(&mut self, max: u64) -> Result<Option<Bytes>, BodyFailed> {
+        let max = usize::try_from(max).unwrap_or(usize::MAX);
+        Ok(self.advance().await?.then(|| self.piece.split_to(self.piece.len().min(max))))
+    }
+
     /// Whether there are more bytes.
     pub(crate) async fn has_more(&mut self) -> Result<bool, BodyFailed> {
         self.advance().await

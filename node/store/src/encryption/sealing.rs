@@ -205,7 +205,7 @@ impl Body for SealingBody<'_> {
 
     /// No digests: they would be of the encrypted bytes, and clients know those of the plaintext.
     fn plan(&self) -> BodyPlan {
-        BodyPlan { bytes: BodyBytes::Encrypted, sha256: false, checksum: None }
+        BodyPlan { bytes: BodyBytes::Encrypted, ..BodyPlan::default() }
     }
 
     /// Has the other body check the digests of the plaintext.

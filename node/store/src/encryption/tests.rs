@@ -19,8 +19,12 @@ use crate::encryption::{BodyKey, BodySalt, SealingBody, open_sealed};
 use crate::error::StoreError;
 use mucura_s3_wire::checksum::{BodyBytes, BodyHasher, BodyPlan, Digests};
 
-const PLAN: BodyPlan =
-    BodyPlan { sha256: true, checksum: Some(ChecksumAlgorithm::Crc32c), bytes: BodyBytes::AsSent };
+const PLAN: BodyPlan = BodyPlan {
+    checks_md5: false,
+    sha256: true,
+    checksum: Some(ChecksumAlgorithm::Crc32c),
+    bytes: BodyBytes::AsSent,
+};
 
 /// A client's body, in pieces.
 struct Client {

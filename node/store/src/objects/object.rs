@@ -9,20 +9,22 @@ use futures_util::future::BoxFuture;
 use mucura_metadata::merge::Dot;
 use mucura_metadata::{
     Attributes, ChangeVersion, Checksum, ChecksumAlgorithm, DeleteObject, Deleted, ETag, Origin, Outcome,
-    PutLocally, PutMovedObject, PutObject, ReplyType, Returning, StoredVersion, VersionId, VersionRecord,
-    WriteCondition, Written,
+    PutLocally, PutMovedObject, PutObject, ReplyType, Returning, Seal, StoredVersion, VersionId,
+    VersionRecord, WriteCondition, Written,
 };
 use mucura_s3_wire::checksum::{BodyPlan, Digests};
-use mucura_types::{BucketId, Order, Timestamp, UserId};
+use mucura_types::{BucketId, Order, Timestamp, UserId, WriteId};
 use tokio::time::Instant;
 
 use crate::body::digest::{Sums, checksum_record};
 use crate::body::note::BodyOf;
 use crate::body::request_body::{Body, BodyFailed, BodySize};
-use crate::chunk_io::write::Label;
+use crate::body::split::SplitBody;
+use crate::chunk_io::write::{Label, StoredBody};
 use crate::encryption::encrypted::SealWith;
 use crate::error::StoreError;
 use crate::objects::Objects;
+use crate::objects::large_file::LargeFile;
 use crate::store::Store;
 
 pub use crate::body::read::ObjectStream;
@@ -69,7 +71,7 @@ pub struct PutObjectRequest {
 /// What a write by a WebDAV client can ask for beyond S3.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct FileOptions {
-    /// The identity of the file that is being moved by this copy.
+    /// The identity of the file that is being moved by this copy. A file that is stored in parts gets a new one.
     pub moved_file: Option<Dot>,
     /// Whether this site decides the condition even if it is not the bucket's home site.
     pub decides_locally: bool,
@@ -124,9 +126,12 @@ impl Store {
         body: &'a mut dyn Body,
     ) -> BoxFuture<'a, Result<Stored, StoreError>> {
         Box::pin(async move {
-            self.objects().check_quota((request.bucket, &request.key), None, request.size).await?;
+            let part_bytes_max = self.config().part_bytes_max;
+            // Parts count towards a quota while the file that they will replace still exists.
+            let part = (request.size.most() > part_bytes_max).then_some((WriteId::default(), 1));
+            self.objects().check_quota((request.bucket, &request.key), part, request.size).await?;
             self.objects().check_backlog(request.attributes.storage_class.as_deref(), request.size).await?;
-            self.objects().store_object(request, options, body).await
+            self.objects().store_object(request, options, body, part_bytes_max).await
         })
     }
 
@@ -177,56 +182,72 @@ impl Store {
 impl Objects {
     fn store_object<'a>(
         &'a self,
-        request: PutObjectRequest,
+        mut request: PutObjectRequest,
         options: FileOptions,
         body: &'a mut dyn Body,
+        part_bytes_max: u64,
     ) -> BoxFuture<'a, Result<Stored, StoreError>> {
         Box::pin(async move {
-            let mut attributes = request.attributes;
             let data_key = match &request.seal {
                 None => None,
                 Some(with) => {
                     let (data_key, encryption) =
                         self.keys.new_data_key(with, request.bucket, &request.key)?;
-                    attributes.encryption = Some(encryption);
+                    request.attributes.encryption = Some(encryption);
                     Some(data_key)
                 }
             };
-            let note = self.body_note(request.size, BodyOf::Object(attributes.clone()));
-            let label = Label {
-                bucket: request.bucket,
-                owner: request.owner,
-                key: request.key.clone(),
-                note,
-                class: attributes.storage_class.clone(),
-            };
-            let (stored, seal, digests) =
-                self.store_body(body, request.size, data_key.as_ref(), label).await?;
-            let Sums { md5, sums, checksum } = Sums::of(&digests, body.check(&digests)?)?;
-            let etag = ETag { md5, parts: None };
-            let size = stored.size;
-            let put = |body: Written| PutObject {
-                bucket: request.bucket,
-                key: Bytes::from(request.key.clone()),
-                owner: request.owner,
-                size,
-                etag,
-                checksum: Some(checksum.clone()),
-                adler32: sums.adler32,
-                attributes: attributes.clone(),
-                body,
-                seal,
-                condition: request.condition.clone(),
-            };
-            let command = |body| match options.moved_file {
-                file if options.decides_locally => Returning::new(PutLocally { put: put(body), file }),
-                Some(file) => Returning::new(PutMovedObject { put: put(body), file }),
-                None => Returning::new(put(body)),
-            };
-            let StoredVersion { order, modified, null } =
-                self.commit(stored, &request.origin, command).await?;
-            Ok(Stored { size: Some(size), ..Stored::new(order, modified, null, etag, Some(checksum)) })
+            let (request, data_key) = (&request, data_key.as_ref());
+            if request.size.most() > part_bytes_max {
+                let body = SplitBody::new(body, request.size, part_bytes_max, self.chunks.blocking.clone());
+                return Box::pin(LargeFile { objects: self, request, options, data_key, body }.store()).await;
+            }
+            let label = self.label(request, request.size, BodyOf::Object(request.attributes.clone()));
+            let (stored, seal, digests) = self.store_body(body, request.size, data_key, label).await?;
+            let sums = Sums::of(&digests, body.check(&digests)?)?;
+            self.commit_object(request, options, (stored, seal), sums).await
         })
+    }
+
+    pub(super) fn label(&self, request: &PutObjectRequest, size: BodySize, of: BodyOf) -> Label {
+        Label {
+            bucket: request.bucket,
+            owner: request.owner,
+            key: request.key.clone(),
+            note: self.body_note(size, of),
+            class: request.attributes.storage_class.clone(),
+        }
+    }
+
+    pub(super) async fn commit_object(
+        &self,
+        request: &PutObjectRequest,
+        options: FileOptions,
+        (stored, seal): (StoredBody, Option<Seal>),
+        Sums { md5, sums, checksum }: Sums,
+    ) -> Result<Stored, StoreError> {
+        let etag = ETag { md5, parts: None };
+        let size = stored.size;
+        let put = |body: Written| PutObject {
+            bucket: request.bucket,
+            key: Bytes::from(request.key.clone()),
+            owner: request.owner,
+            size,
+            etag,
+            checksum: Some(checksum.clone()),
+            adler32: sums.adler32,
+            attributes: request.attributes.clone(),
+            body,
+            seal,
+            condition: request.condition.clone(),
+        };
+        let command = |body| match options.moved_file {
+            file if options.decides_locally => Returning::new(PutLocally { put: put(body), file }),
+            Some(file) => Returning::new(PutMovedObject { put: put(body), file }),
+            None => Returning::new(put(body)),
+        };
+        let StoredVersion { order, modified, null } = self.commit(stored, &request.origin, command).await?;
+        Ok(Stored { size: Some(size), ..Stored::new(order, modified, null, etag, Some(checksum)) })
     }
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use mucura_metadata::Checksum;
-use mucura_store::{Body, BodyFailed, BodyPlan, BodySize, Digests};
+use mucura_store::{Body, BodyFailed, BodyPlan, BodySize, Digests, checksum_record};
 
 /// Random bytes, which are the same for the same seed.
 pub(crate) fn bytes(seed: u64, len: usize) -> Vec<u8> {
@@ -22,6 +22,8 @@ pub(crate) struct MemoryBody {
     pub(super) size: BodySize,
     /// How long the client waits before it sends the last piece.
     pause: Duration,
+    /// The digests that the body must have, and the plan that computes them.
+    pub(crate) stated: Option<(BodyPlan, Digests)>,
 }
 
 impl MemoryBody {
@@ -43,7 +45,7 @@ impl MemoryBody {
     pub(crate) fn declared(bytes: &[u8], declared: usize) -> Self {
         let pieces = bytes.chunks(100_000).rev().map(Bytes::copy_from_slice).collect();
         let size = BodySize::Exact(declared as u64);
-        Self { pieces, fails: false, size, pause: Duration::ZERO }
+        Self { pieces, fails: false, size, pause: Duration::ZERO, stated: None }
     }
 
     /// The client does not say how much it sends.
@@ -67,10 +69,13 @@ impl Body for MemoryBody {
     }
 
     fn plan(&self) -> BodyPlan {
-        BodyPlan::default()
+        self.stated.as_ref().map(|(plan, _)| *plan).unwrap_or_default()
     }
 
-    fn check(&mut self, _: &Digests) -> Result<Option<Checksum>, BodyFailed> {
-        Ok(None)
+    fn check(&mut self, digests: &Digests) -> Result<Option<Checksum>, BodyFailed> {
+        match &self.stated {
+            Some((_, stated)) if stated != digests => Err(BodyFailed),
+            _ => Ok(digests.checksum.as_ref().map(checksum_record)),
+        }
     }
 }

@@ -9,7 +9,7 @@ use mucura_s3_wire::conditions::WriteCondition;
 use mucura_s3_wire::dav::{DavMethod, Entry, KnownChecksums, Propfind, StatedChecksums, may_overwrite};
 use mucura_s3_wire::request::{Operation, OperationName, Route};
 use mucura_s3_wire::{ErrorCode, S3Error};
-use mucura_store::{NewUpload, PutPartRequest, SealWith};
+use mucura_store::{NewUpload, PutPartRequest, SealWith, multipart_etag};
 use mucura_types::Adler32;
 
 use super::location::{Location, denied, tree_of};
@@ -31,7 +31,6 @@ use crate::object::{checksums, conditions};
 use crate::request::account::Account;
 use crate::request::call::Call;
 use crate::request::step::Step;
-use crate::upload::complete::etag_of;
 
 /// Some clients number their chunks from 0, so a chunk is the part with the next number.
 const CHUNK_NUMBER_MAX: u16 = 9999;
@@ -247,7 +246,7 @@ async fn complete(
     }
     let (parts, records): (Vec<_>, Vec<_>) =
         stored.into_iter().map(|(number, part)| ((number, part.md5), part)).unzip();
-    let etag = etag_of(&parts);
+    let etag = multipart_etag(&parts);
     let complete = CompleteUpload {
         bucket: key.bucket.record.id,
         key: key.name.clone().into(),

@@ -57,7 +57,7 @@ async fn on_object(
     payload: &mut Payload,
 ) -> Result<Answer, Failure> {
     let route = Route { name, bucket: Some(path.bucket.clone()), key: Some(path.key.clone()) };
-    let request = route.parse(&call.facts.head, call.shared.runtime.clock.now_ms())?;
+    let request = call.parse(route)?;
     Box::pin(object::perform_at(call, path, request, payload)).await
 }
 
