@@ -73,6 +73,11 @@ impl Failure {
         matches!(self, Self::S3(error) if error.code == ErrorCode::AccessDenied)
     }
 
+    pub(crate) fn is_failed_condition(&self) -> bool {
+        matches!(self, Self::S3(error) if error.code == ErrorCode::PreconditionFailed)
+            || matches!(self, Self::Store(StoreError::Rejected(Rejection::PreconditionFailed)))
+    }
+
     /// Headers that the answer has besides the common ones.
     pub(crate) fn headers(&self) -> HeaderMap {
         let mut headers = HeaderMap::new();

@@ -216,6 +216,14 @@ async fn answer(
         return Box::pin(dav::serve(incoming, method, payload, account)).await;
     }
     let routed = route(&head, &shared.config.domains);
+    // FTS asks here whether the storage has tapes.
+    if routed.is_err() && head.uri.path() == "/.well-known/wlcg-tape-rest-api" {
+        return Err(mucura_s3_wire::S3Error::with_message(
+            ErrorCode::NoSuchKey,
+            "This site has no tape storage.",
+        )
+        .into());
+    }
     if is_direct && sts::is_sts(&head, routed.as_ref().ok()) {
         return Ok(Box::pin(sts::serve(incoming, payload, account)).await);
     }

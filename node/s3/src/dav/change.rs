@@ -35,9 +35,7 @@ pub(super) async fn make_folder(call: &Call<'_>, path: &Path) -> Result<Answer, 
         return Err(S3Error::with_message(ErrorCode::UnsupportedMediaType, "MKCOL takes no body.").into());
     }
     match path.find(call).await {
-        Ok(_) => {
-            return Err(S3Error::with_message(ErrorCode::MethodNotAllowed, "The name already exists.").into());
-        }
+        Ok(_) => return Err(name_exists()),
         Err(failure) if !path.key.is_empty() && (failure.is_missing() || failure.is_denial()) => {}
         Err(Failure::S3(error)) if error.code == ErrorCode::NoSuchBucket && path.key.is_empty() => {
             let message = "Access Denied: WebDAV cannot create buckets. Create the folder inside a bucket.";
@@ -49,8 +47,24 @@ pub(super) async fn make_folder(call: &Call<'_>, path: &Path) -> Result<Answer, 
     let key = marker.authorise().await?.2.key()?;
     path.check_new(call, &key).await?;
     locks::check(call, path, Change::Write).await?;
-    marker.perform().await?;
-    Ok(Answer::created())
+    // Only the bucket's home site can decide a condition.
+    let is_decided_here = call.fresh.check_write(&key.bucket.record, true).await.is_ok();
+    let Err(failure) = marker.overwriting(!is_decided_here).perform().await else {
+        return Ok(Answer::created());
+    };
+    if !failure.is_failed_condition() && !failure.is_denial() {
+        return Err(failure);
+    }
+    // Another request may have made the folder meanwhile.
+    match Box::pin(path.find(&call.refreshed(BodyFacts::None).await?)).await {
+        Ok(_) => Err(name_exists()),
+        Err(_) if failure.is_failed_condition() => Ok(Answer::created()),
+        Err(_) => Err(failure),
+    }
+}
+
+fn name_exists() -> Failure {
+    S3Error::with_message(ErrorCode::MethodNotAllowed, "The name already exists.").into()
 }
 
 /// The step that stores the marker of a folder.
@@ -84,21 +98,28 @@ pub(super) async fn keep_parent(call: &Call<'_>, path: &Path) {
     }
 }
 
-/// Deletes the tree at this path if it is a folder, and fails if nothing is there. Returns `None` if the path
-/// is to be deleted as a single object.
-pub(super) async fn delete_folder(call: &Call<'_>, path: &Path) -> Result<Option<Answer>, Failure> {
+pub(super) enum Deletion {
+    Done,
+    /// The path is to be deleted as a single object. A caller who may not read it must not learn whether it exists.
+    OfFile {
+        is_visible: bool,
+    },
+}
+
+/// Deletes the tree at this path if it is a folder, and fails if nothing is there.
+pub(super) async fn delete_folder(call: &Call<'_>, path: &Path) -> Result<Deletion, Failure> {
     let may_delete =
         Step::new(call, OperationName::DeleteObject, &path.bucket, &path.key).authorise().await.map(drop);
     match path.find(call).await {
         Ok(Resource::Folder(_)) => {}
         Err(failure) if !failure.is_denial() => return may_delete.and(Err(failure)),
         // A key that may write but not read can still delete.
-        Ok(Resource::File(_)) | Err(_) => return Ok(None),
+        found => return Ok(Deletion::OfFile { is_visible: found.is_ok() }),
     }
     Checked::of(call, path, true).await?;
     locks::check(call, path, Change::Remove).await?;
     delete_tree(call, path).await?;
-    Ok(Some(Answer::no_content()))
+    Ok(Deletion::Done)
 }
 
 /// Deletes a folder page by page, after a first pass has checked all permissions.

@@ -23,6 +23,8 @@ use crate::rename::{check_destination, destination_exists};
 use crate::request::call::Call;
 use crate::request::step::Step;
 
+const ATTEMPTS_MAX: u32 = 8;
+
 /// `to` has no slash at its end.
 pub(super) async fn copy(
     call: &Call<'_>,
@@ -34,7 +36,7 @@ pub(super) async fn copy(
     check_paths(from, to)?;
     locks::check(call, to, Change::Write).await?;
     if !is_move {
-        return Box::pin(copy_objects(call, from, to, false, checked)).await;
+        return Box::pin(copy_current(call, from, to, checked)).await;
     }
     locks::check(call, from, Change::Remove).await?;
     let answer = match moving::is_rename(call, from, to).await? {
@@ -43,6 +45,24 @@ pub(super) async fn copy(
     };
     locks::release(call, from).await?;
     Ok(answer)
+}
+
+/// Begins again if the source file is overwritten between being looked up and being read.
+async fn copy_current(call: &Call<'_>, from: &Path, to: &Path, checked: &Checked) -> Result<Answer, Failure> {
+    let version = |found| match found {
+        Ok(Resource::File(info)) => Some(info.order),
+        _ => None,
+    };
+    let mut attempts = 1;
+    loop {
+        let before = version(Box::pin(from.find(call)).await);
+        let result = Box::pin(copy_objects(call, from, to, false, checked)).await;
+        let may_repeat = attempts < ATTEMPTS_MAX && result.as_ref().is_err_and(Failure::is_failed_condition);
+        if !may_repeat || version(Box::pin(from.find(call)).await) == before {
+            return result;
+        }
+        attempts += 1;
+    }
 }
 
 async fn copy_objects(

@@ -7,7 +7,7 @@ use mucura_s3_wire::dav::{StatedChecksums, stated_mtime};
 use mucura_s3_wire::request::{BodyLen, Operation, OperationName, Request};
 use mucura_s3_wire::{ErrorCode, S3Error};
 
-use super::change::{self, keep_parent, vacate};
+use super::change::{self, Deletion, keep_parent, vacate};
 use super::conditions::{Checked, Tested};
 use super::locks::{self, Change};
 use super::resource::Path;
@@ -15,6 +15,7 @@ use crate::access::grant::Target;
 use crate::answer::Answer;
 use crate::body::payload::Payload;
 use crate::errors::Failure;
+use crate::object::delete::delete_and_report;
 use crate::object::put_object;
 use crate::operations;
 use crate::request::call::Call;
@@ -50,7 +51,7 @@ pub(super) async fn perform_at(
     let target = Target::key(&path.bucket, &path.key);
     match request.name {
         OperationName::PutObject => Box::pin(put(call, path, request, target, payload)).await,
-        OperationName::DeleteObject => Box::pin(delete(call, path, request, target, payload)).await,
+        OperationName::DeleteObject => Box::pin(delete(call, path, request, target)).await,
         _ => read(call, path, request, target, payload).await,
     }
 }
@@ -161,17 +162,11 @@ pub(super) fn accepting_mtime(call: &Call<'_>, answer: Answer) -> Answer {
     }
 }
 
-async fn delete(
-    call: &Call<'_>,
-    path: &Path,
-    request: Request,
-    target: Target,
-    payload: &mut Payload,
-) -> Result<Answer, Failure> {
+async fn delete(call: &Call<'_>, path: &Path, request: Request, target: Target) -> Result<Answer, Failure> {
     let deleted = match change::delete_folder(call, path).await? {
-        Some(deleted) => deleted,
-        None => {
-            let deleted = delete_file(call, path, request, target, payload).await?;
+        Deletion::Done => Answer::no_content(),
+        Deletion::OfFile { is_visible } => {
+            let deleted = delete_file(call, path, request, target, is_visible).await?;
             vacate(call, &path.bucket, &path.key).await?;
             deleted
         }
@@ -186,7 +181,7 @@ async fn delete_file(
     path: &Path,
     mut request: Request,
     target: Target,
-    payload: &mut Payload,
+    is_visible: bool,
 ) -> Result<Answer, Failure> {
     let checked = Checked::of(call, path, call.incoming.is_sync).await?;
     locks::check(call, path, Change::Remove).await?;
@@ -200,5 +195,13 @@ async fn delete_file(
         delete.condition.check(Some(etag))?;
         delete.condition = WriteCondition::matches(EtagMatch::OneOf(vec![etag.clone()]));
     }
-    operations::perform(call, request, target, payload).await
+    let key = Box::pin(call.grant(request.name, target)).await?.key()?;
+    let Operation::DeleteObject(delete) = request.operation else {
+        return Err(ErrorCode::InternalError.into());
+    };
+    match delete_and_report(call, key, delete).await? {
+        // Another request has deleted the file since it was looked up.
+        (_, false) if is_visible => Err(S3Error::new(ErrorCode::NoSuchKey).field("Key", &path.key).into()),
+        (answer, _) => Ok(answer),
+    }
 }

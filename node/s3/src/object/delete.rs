@@ -29,6 +29,15 @@ pub(crate) async fn delete(
     key: Granted<Key>,
     request: DeleteObject,
 ) -> Result<Answer, Failure> {
+    Ok(delete_and_report(call, key, request).await?.0)
+}
+
+/// Also returns whether there was something to delete.
+pub(crate) async fn delete_and_report(
+    call: &Call<'_>,
+    key: Granted<Key>,
+    request: DeleteObject,
+) -> Result<(Answer, bool), Failure> {
     let condition =
         DeleteCondition { current: call.only_version, ..conditions::of_delete(&request.condition)? };
     let delete = checked_delete(call, &key, request.bypass_governance, condition).await?;
@@ -40,7 +49,7 @@ pub(crate) async fn delete(
     if deleted.marker {
         set(&mut answer.headers, DELETE_MARKER, "true");
     }
-    Ok(answer)
+    Ok((answer, deleted.existed))
 }
 
 pub(crate) async fn delete_many(

@@ -87,7 +87,8 @@ impl FileMove<'_> {
             from: self.from.to_owned().into(),
             to: self.to.to_owned().into(),
             source: granted.source.order,
-            replaces,
+            // The status says whether a file was replaced, so a new file at the destination needs another attempt.
+            replaces: if is_replaced { replaces } else { Replaces::Nothing },
             is_conditional,
             wrapped_key: None,
             token: self.token,
