@@ -28,8 +28,9 @@ pub use query::{
     is_managed_here, is_reserved_key, standing_entries,
 };
 pub use value::{
-    Account, AdminKey, AdminRole, Asserted, Audience, BucketSettings, Enrolment, Generations, Issuer,
-    IssuerMetadata, Key, KeyForm, NewAccount, Rule, Share, SharePlace, SignIn, Value, Vo,
+    Account, AdminKey, AdminRole, Area, Asserted, Audience, BucketSettings, Enrolment, Generations, Issuer,
+    IssuerMetadata, IssuerOptions, Key, KeyForm, NewAccount, Rule, Share, SharePlace, SignIn, StatedPerson,
+    Value, Vo,
 };
 
 /// The format version from which a site has account entries.
@@ -37,3 +38,6 @@ pub const FORMAT_VERSION: u32 = 3;
 
 /// The format version from which a site has entries for VOs.
 pub const VO_FORMAT_VERSION: u32 = 4;
+
+/// The format version from which VOs have further areas, issuers have options, and mail addresses can change.
+pub const AREA_FORMAT_VERSION: u32 = 13;

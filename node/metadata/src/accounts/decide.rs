@@ -41,6 +41,7 @@ pub(crate) fn change(command: &ChangeAccounts, cx: &mut Execution<'_>) -> Decide
             AccountStep::CreateUser { id, name, email } => {
                 users::create_without_key(*id, name, email, cx.stamps, rows)?;
             }
+            AccountStep::SetEmail { user, email } => users::set_email(*user, email, cx.stamps, rows)?,
             AccountStep::CreateKey(create) => users::create_key(create.user, &create.key, cx.stamps, rows)?,
             AccountStep::DeleteKey(delete) => users::delete_key(&delete.access_key, cx.stamps, rows)?,
             AccountStep::SetKeyEnabled(set) => {

@@ -101,12 +101,19 @@ kinds! {
     HomeQuota = 29, Home, false;
     /// From format version 11. Named like the share or link that was moved or has ended.
     SharePlace = 30, AnySite, false;
+    /// From format version 13, like all kinds below. The subject is the group that owns the area's bucket.
+    Area = 31, Local, true;
+    /// Named by the issuer.
+    IssuerOptions = 32, Local, false;
+    /// Named like the enrolment that it describes.
+    StatedPerson = 33, Local, false;
 }
 
 impl Kind {
     /// The lowest format version of a site that can read entries of this kind.
     pub(crate) fn since(self) -> u32 {
         match self {
+            _ if self >= Self::Area => super::AREA_FORMAT_VERSION,
             Self::SharePlace => crate::rename::FORMAT_VERSION,
             Self::HomeQuota => crate::usage::CEILINGS_FORMAT_VERSION,
             _ if self >= Self::Quota => crate::usage::FORMAT_VERSION,

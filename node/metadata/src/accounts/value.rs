@@ -66,6 +66,9 @@ pub enum Value {
     QuotaWarning,
     HomeQuota(HomeQuota),
     SharePlace(SharePlace),
+    Area(Area),
+    IssuerOptions(IssuerOptions),
+    StatedPerson(StatedPerson),
 }
 
 impl Value {
@@ -101,6 +104,9 @@ impl Value {
             Self::QuotaWarning => Kind::QuotaWarning,
             Self::HomeQuota(_) => Kind::HomeQuota,
             Self::SharePlace(_) => Kind::SharePlace,
+            Self::Area(_) => Kind::Area,
+            Self::IssuerOptions(_) => Kind::IssuerOptions,
+            Self::StatedPerson(_) => Kind::StatedPerson,
         }
     }
 }
@@ -187,6 +193,17 @@ pub struct Issuer {
     pub rules: Vec<Rule>,
 }
 
+/// Further settings of an issuer, or of a VO's issuer. The entry exists only if one of them is set.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct IssuerOptions {
+    /// Whether a mail address counts as verified if the claim `email_verified` is missing.
+    pub trusts_email: bool,
+    /// Whether the client secret is sent in the body of a request, and not in a header.
+    pub posts_secret: bool,
+    /// Whether all paths in tokens begin with the bucket.
+    pub has_full_paths: bool,
+}
+
 /// Who may enrol through an issuer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rule {
@@ -228,6 +245,24 @@ pub struct Enrolment {
     pub requested: Timestamp,
     pub approvers: Option<UserId>,
     pub account: NewAccount,
+}
+
+/// What an issuer says about a person, for the approver. Nothing has verified it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StatedPerson {
+    pub name: Option<String>,
+    pub email: Option<String>,
+}
+
+/// An area that a VO has besides its main one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Area {
+    pub vo: String,
+    pub bucket: BucketId,
+    /// Empty, or ends with a slash.
+    pub prefix: String,
+    /// If set, a writer of the bucket must also be a writer in this group to change anything in the area.
+    pub writers: Option<UserId>,
 }
 
 /// A virtual organisation whose VOMS attributes and WLCG tokens this site accepts.

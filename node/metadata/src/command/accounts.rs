@@ -70,12 +70,17 @@ pub enum AccountStep {
         subject: UserId,
         name: String,
     },
+    SetEmail {
+        user: UserId,
+        email: String,
+    },
 }
 
 impl AccountStep {
     fn since(&self) -> u32 {
         match self {
             Self::Put(PutEntry { id, .. }) | Self::Drop(id) => id.kind.since(),
+            Self::SetEmail { .. } => accounts::AREA_FORMAT_VERSION,
             Self::SetUpBucket { .. } => Kind::BucketSettings.since(),
             Self::ReinstateShare { .. } => Kind::SharePlace.since(),
             _ => accounts::FORMAT_VERSION,

@@ -83,6 +83,16 @@ pub(crate) fn rename(id: UserId, name: &str, stamps: &Stamps, rows: &Overlay<'_>
     Ok(())
 }
 
+pub(crate) fn set_email(id: UserId, email: &str, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
+    if email.len() > TEXT_MAX {
+        return Err(Rejection::Malformed(MalformedCommand::TextLength).into());
+    }
+    let user = query::user(rows, id)?.ok_or(Rejection::NoSuchUser)?;
+    check_home(id, stamps, rows)?;
+    rows.put_user(id, &UserRecord { email: email.to_owned(), ..user });
+    Ok(())
+}
+
 pub(crate) fn delete(id: UserId, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
     let Some(user) = query::user(rows, id)? else {
         return Err(Rejection::NoSuchUser.into());
