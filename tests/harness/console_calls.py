@@ -17,7 +17,7 @@ WITHOUT_SCREEN = {
     "they take files of another store": "AddBackend UpdateBackend StartImport ImportUser ImportEvents",
     "they belong to a procedure at the command line": "SetPool GetImport FinishImport CancelImport",
     "the runbook for back ends uses them": "ClaimBackend GiveUpBackend SweepBackend",
-    "they are rare corrections": "RenameUser LinkIdentity UnlinkIdentity ShareTarget",
+    "they are rare corrections": "RenameUser SetUserEmail LinkIdentity UnlinkIdentity ShareTarget",
 }
 
 

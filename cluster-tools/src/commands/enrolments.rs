@@ -46,11 +46,18 @@ pub(crate) fn table(all: &Enrolments) -> String {
     if all.enrolments.is_empty() {
         return "No request is waiting for approval.\n".to_owned();
     }
-    let mut table = Table::new(&["ID", "NAME", "EMAIL", "ISSUER", "REQUESTED"]);
+    let mut table = Table::new(&["ID", "NAME", "EMAIL", "ISSUER", "REQUESTED", "PERSON (UNVERIFIED)"]);
     for waiting in &all.enrolments {
         table.row(
-            [&waiting.id, &waiting.name, &waiting.email, &waiting.issuer, &waiting.requested]
-                .map(String::clone),
+            [
+                &waiting.id,
+                &waiting.name,
+                &waiting.email,
+                &waiting.issuer,
+                &waiting.requested,
+                &waiting.person,
+            ]
+            .map(String::clone),
         );
     }
     table.to_string()

@@ -51,6 +51,13 @@ pub(crate) struct SetArguments {
     /// File with the client secret, or /dev/stdin.
     #[arg(long, value_name = "FILE")]
     client_secret_file: Option<PathBuf>,
+    /// Send the client secret in the body of requests (client_secret_post), for a provider that rejects it in a header.
+    #[arg(long)]
+    client_secret_post: bool,
+    /// Keep the mail addresses of new users even without the claim email_verified. Use this only if people cannot choose
+    /// their own address at the provider.
+    #[arg(long)]
+    trust_email: bool,
     /// An audience to accept in web identity tokens besides the client ID; may be given several times.
     #[arg(long = "audience", value_name = "AUDIENCE")]
     audiences: Vec<String>,
@@ -120,7 +127,18 @@ impl SetArguments {
         rules.extend(self.accounts.rules(self.approve, self.approve_all, true));
         let Self { name, url, former_urls, client_id, audiences, scopes, groups_claim, .. } = self;
         Ok(SetIssuer {
-            issuer: Issuer { name, url, former_urls, client_id, audiences, scopes, groups_claim, rules },
+            issuer: Issuer {
+                name,
+                url,
+                former_urls,
+                client_id,
+                audiences,
+                scopes,
+                groups_claim,
+                rules,
+                trust_email: self.trust_email,
+                client_secret_post: self.client_secret_post,
+            },
             client_secret,
         })
     }
@@ -163,6 +181,8 @@ fn issuer_text(issuer: &Issuer) -> String {
         ("scopes", issuer.scopes.join(" ")),
         ("groups claim", issuer.groups_claim.clone().unwrap_or_default()),
     ];
+    lines.extend(issuer.trust_email.then(|| ("mail addresses", "trusted".to_owned())));
+    lines.extend(issuer.client_secret_post.then(|| ("client secret", "sent in the body".to_owned())));
     lines.extend(issuer.former_urls.iter().map(|url| ("former URL", url.clone())));
     lines.extend(issuer.audiences.iter().map(|audience| ("audience", audience.clone())));
     lines.extend(issuer.rules.iter().map(|rule| ("rule", rule_text(rule))));

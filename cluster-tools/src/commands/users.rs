@@ -3,7 +3,7 @@
 use clap::Subcommand;
 use mucura_admin_api::Client;
 use mucura_admin_api::calls::shares::{ListShares, RevokeShare};
-use mucura_admin_api::calls::users::{CreateUser, DeleteUser, ListUsers, RenameUser, User};
+use mucura_admin_api::calls::users::{CreateUser, DeleteUser, ListUsers, RenameUser, SetUserEmail, User};
 
 use crate::commands::accounts::AccountCommand;
 use crate::commands::keys::secret_text;
@@ -19,6 +19,7 @@ pub(super) const EXAMPLES: &str = "Examples:
   mucuractl user suspend bob --reason \"laptop stolen\"
   mucuractl user hand-over bob --to juno
   mucuractl user rename alice--24415 alice.lyon
+  mucuractl user set-email alice alice.martin@example.org
   mucuractl user delete alice";
 
 #[derive(Debug, Subcommand)]
@@ -42,6 +43,13 @@ pub(crate) enum UserCommand {
         user: String,
         /// The new name, which must be unique.
         name: String,
+    },
+    /// Changes the address at which a user gets mail, and by which others can share with the user.
+    SetEmail {
+        /// Name or ID of the user.
+        user: String,
+        /// The new address, or "" to remove the address.
+        email: String,
     },
     /// Deletes a user who owns no buckets, together with the user's keys.
     Delete {
@@ -100,6 +108,14 @@ impl UserCommand {
             Self::Rename { user, name } => {
                 let renamed = client.call(&RenameUser { user: user.clone(), name }).await?;
                 out.print(&renamed, |renamed| format!("User {user} is now called {}.\n", renamed.name))
+            }
+            Self::SetEmail { user, email } => {
+                out.print(&client.call(&SetUserEmail { user, email }).await?, |user| {
+                    match user.email.as_str() {
+                        "" => format!("User {} has no mail address.\n", user.name),
+                        email => format!("User {} has the mail address {email}.\n", user.name),
+                    }
+                })
             }
             Self::Delete { user } => {
                 let deleted = client.call(&DeleteUser { user: user.clone() }).await?;

@@ -147,13 +147,14 @@ pub fn created_key(key: CreatedKey) -> KeyCreated {
 }
 
 pub fn enrolments(requests: Vec<Request>) -> Enrolments {
-    let describe = |Request { id, enrolment }| Enrolment {
-        id,
-        name: enrolment.name,
-        email: enrolment.email,
-        issuer: enrolment.issuer,
-        identity: enrolment.identity,
-        requested: time(enrolment.requested),
+    let describe = |request: Request| Enrolment {
+        person: request.person(),
+        id: request.id,
+        name: request.enrolment.name,
+        email: request.enrolment.email,
+        issuer: request.enrolment.issuer,
+        identity: request.enrolment.identity,
+        requested: time(request.enrolment.requested),
     };
     Enrolments { enrolments: requests.into_iter().map(describe).collect() }
 }

@@ -1,7 +1,7 @@
 //! Finds the account of a certificate's holder, or enrols the holder by the rules of a VO.
 
 use mucura_grid::Holder;
-use mucura_metadata::accounts::Asserted;
+use mucura_metadata::accounts::{Asserted, StatedPerson};
 use mucura_types::{Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
@@ -141,7 +141,7 @@ impl Certified {
                 let (names, issuer) = (self.common_name.iter().cloned().collect(), known.as_asserter().url);
                 return enrolment::apply(
                     plan,
-                    Applicant { identity, issuer, names, email: None },
+                    Applicant { identity, issuer, names, email: None, stated: StatedPerson::default() },
                     rule,
                     may_wait,
                 );

@@ -1,6 +1,8 @@
 //! Admits the people whom an issuer or a VO vouches for: at once by a rule, or after approval.
 
-use mucura_metadata::accounts::{Asserted, Enrolment, Kind, Rule, Value, entries_of};
+use mucura_metadata::accounts::{
+    AREA_FORMAT_VERSION, Asserted, Enrolment, Kind, Rule, StatedPerson, Value, entries_of,
+};
 use mucura_types::{GroupRole, Timestamp};
 
 use crate::DAY_MS;
@@ -33,6 +35,18 @@ pub enum Admission {
 pub struct Request {
     pub id: String,
     pub enrolment: Enrolment,
+    pub stated: StatedPerson,
+}
+
+impl Request {
+    /// The name and the address that the issuer has stated, or else the identity.
+    pub fn person(&self) -> String {
+        match (&self.stated.name, &self.stated.email) {
+            (Some(name), Some(email)) => format!("{name} <{email}>"),
+            (Some(text), None) | (None, Some(text)) => text.clone(),
+            (None, None) => self.enrolment.identity.clone(),
+        }
+    }
 }
 
 /// The groups of this site that the person belongs to by the issuer's word.
@@ -65,11 +79,13 @@ pub fn admit(
             describe_groups(person)
         )));
     };
+    let is_trusted = known.options.trusts_email && !person.is_email_unverified;
     let applicant = Applicant {
         identity: identities::name_at(&issuer.url, &person.subject),
         issuer: known.name.clone(),
         names: person.names.clone(),
-        email: person.email.clone(),
+        email: if is_trusted { person.stated.email.clone() } else { person.email.clone() },
+        stated: person.stated.clone(),
     };
     apply(plan, applicant, rule, may_wait)
 }
@@ -93,6 +109,7 @@ pub(crate) struct Applicant {
     /// Texts from which a user name can be made, the best first.
     pub(crate) names: Vec<String>,
     pub(crate) email: Option<String>,
+    pub(crate) stated: StatedPerson,
 }
 
 /// Enrols the person, or asks for approval, as the rule says.
@@ -113,7 +130,7 @@ pub(crate) fn apply(
     };
     let id = blake3::hash(enrolment.identity.as_bytes()).to_hex()[..16].to_owned();
     if !rule.needs_approval {
-        plan.delete_own(plan.own_subject(), Kind::Enrolment, &id)?;
+        forget(plan, &id)?;
         let (link, created) = enrol(plan, &enrolment, None)?;
         return Ok(Admission::Enrolled(link, created));
     }
@@ -136,7 +153,16 @@ pub(crate) fn apply(
         plan.depend_on(plan.own_subject(), Kind::Enrolment);
     }
     plan.put_until(plan.own_subject(), &id, Value::Enrolment(enrolment.clone()), Some(ends(&enrolment)));
-    Ok(Admission::Requested(Request { id, enrolment }))
+    let stated = applicant.stated;
+    if mucura_metadata::format_version(plan.view)? >= AREA_FORMAT_VERSION {
+        plan.put_until(plan.own_subject(), &id, Value::StatedPerson(stated.clone()), Some(ends(&enrolment)));
+    }
+    Ok(Admission::Requested(Request { id, enrolment, stated }))
+}
+
+fn forget(plan: &mut Plan<'_>, id: &str) -> Result<(), AccountError> {
+    plan.delete_own(plan.own_subject(), Kind::StatedPerson, id)?;
+    plan.delete_own(plan.own_subject(), Kind::Enrolment, id).map(drop)
 }
 
 fn ends(enrolment: &Enrolment) -> Timestamp {
@@ -175,11 +201,18 @@ pub fn waiting(accounts: &Accounts<'_>) -> Result<Vec<Request>, AccountError> {
     let entries = entries_of(accounts.view, accounts.own_subject(), Kind::Enrolment)?.into_iter();
     let request = |entry: mucura_metadata::accounts::Entry| match entry.record.value {
         Some(Value::Enrolment(enrolment)) if ends(&enrolment) > accounts.now => {
-            Some(Request { id: entry.id.name, enrolment })
+            Some(Request { id: entry.id.name, enrolment, stated: StatedPerson::default() })
         }
         _ => None,
     };
     let mut requests: Vec<Request> = entries.filter_map(request).collect();
+    for request in &mut requests {
+        if let Some(Value::StatedPerson(stated)) =
+            accounts.value(accounts.own_subject(), Kind::StatedPerson, &request.id)?
+        {
+            request.stated = stated;
+        }
+    }
     requests.sort_by_key(|request| request.enrolment.requested);
     Ok(requests)
 }
@@ -215,7 +248,7 @@ pub fn decide(
 ) -> Result<(Request, Option<Created>), AccountError> {
     let missing = || AccountError::NotFound(format!("there is no waiting request {}", decision.id));
     let request = requests.into_iter().find(|request| request.id == decision.id).ok_or_else(missing)?;
-    plan.delete_own(plan.own_subject(), Kind::Enrolment, &request.id)?;
+    forget(plan, &request.id)?;
     if !decision.approve {
         return Ok((request, None));
     }

@@ -1,6 +1,8 @@
 //! The OpenID Connect providers that this site trusts. Each site has its own list.
 
-use mucura_metadata::accounts::{Entry, Issuer, IssuerMetadata, Kind, Value, entries_of};
+use mucura_metadata::accounts::{
+    AREA_FORMAT_VERSION, Entry, Issuer, IssuerMetadata, IssuerOptions, Kind, Value, entries_of,
+};
 
 use crate::accounts::{Accounts, check_text, to_text};
 use crate::error::AccountError;
@@ -14,6 +16,7 @@ const LIST_MAX: usize = 20;
 pub struct KnownIssuer {
     pub name: String,
     pub issuer: Issuer,
+    pub options: IssuerOptions,
     pub metadata: Option<IssuerMetadata>,
 }
 
@@ -35,7 +38,24 @@ pub(crate) fn with_metadata(
         Some(Value::IssuerMetadata(metadata)) => Some(metadata),
         _ => None,
     };
-    Ok(KnownIssuer { name, issuer, metadata })
+    let options = match accounts.value(accounts.own_subject(), Kind::IssuerOptions, &name)? {
+        Some(Value::IssuerOptions(options)) => options,
+        _ => IssuerOptions::default(),
+    };
+    Ok(KnownIssuer { name, issuer, options, metadata })
+}
+
+pub(crate) fn set_options(
+    plan: &mut Plan<'_>,
+    name: &str,
+    options: IssuerOptions,
+) -> Result<(), AccountError> {
+    if options == IssuerOptions::default() {
+        return plan.delete_own(plan.own_subject(), Kind::IssuerOptions, name).map(drop);
+    }
+    plan.require_format(AREA_FORMAT_VERSION, "these options")?;
+    plan.put(plan.own_subject(), name, Value::IssuerOptions(options));
+    Ok(())
 }
 
 /// All issuers whose keys the site stores: those for signing in, and those of VOs.
@@ -112,7 +132,7 @@ pub(crate) fn check_lists(issuer: &Issuer) -> Result<(), AccountError> {
 
 /// Adds an issuer or replaces its settings. Without a secret, the stored one stays.
 pub fn set(plan: &mut Plan<'_>, known: &KnownIssuer, secret: Option<&str>) -> Result<(), AccountError> {
-    let KnownIssuer { name, issuer, metadata } = known;
+    let KnownIssuer { name, issuer, options, metadata } = known;
     check(name, issuer)?;
     check_text("a client secret", secret.unwrap_or_default(), 1024)?;
     for lifetime_s in issuer.rules.iter().filter_map(|rule| rule.account.lifetime_s) {
@@ -138,6 +158,7 @@ pub fn set(plan: &mut Plan<'_>, known: &KnownIssuer, secret: Option<&str>) -> Re
     }
     let secret = secret.map_or_else(|| client_secret(plan, name), |secret| Ok(secret.to_owned()))?;
     plan.put_secret(subject, name, Value::Issuer(issuer.clone()), secret.as_bytes(), None)?;
+    set_options(plan, name, *options)?;
     if let Some(metadata) = metadata {
         plan.put(subject, name, Value::IssuerMetadata(metadata.clone()));
     }
@@ -161,7 +182,7 @@ pub fn update_metadata(
 /// Removes an issuer. Its users keep their accounts and keys, but cannot sign in through it.
 pub fn remove(plan: &mut Plan<'_>, name: &str) -> Result<(), AccountError> {
     named(plan, name)?;
-    for kind in [Kind::Issuer, Kind::IssuerMetadata] {
+    for kind in [Kind::Issuer, Kind::IssuerOptions, Kind::IssuerMetadata] {
         plan.delete_own(plan.own_subject(), kind, name)?;
     }
     Ok(())

@@ -4,7 +4,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use mucura_metadata::accounts::Issuer;
+use mucura_metadata::accounts::{Issuer, StatedPerson};
 use mucura_types::Timestamp;
 use ring::signature::{self, RsaParameters, RsaPublicKeyComponents, UnparsedPublicKey};
 use serde::{Deserialize, Serialize};
@@ -239,6 +239,9 @@ pub struct Person {
     pub names: Vec<String>,
     /// Only an address that the issuer has verified, because ACLs can name users by address.
     pub email: Option<String>,
+    /// Whether the issuer says that it has not verified the address, as opposed to saying nothing.
+    pub is_email_unverified: bool,
+    pub stated: StatedPerson,
     pub groups: Vec<String>,
     /// Whether the issuer has sent a reference in place of the groups, as Entra ID does above 200 groups.
     pub are_groups_withheld: bool,
@@ -250,6 +253,10 @@ impl Person {
         let text = |name: &str| {
             claims.get(name).and_then(Value::as_str).filter(|text| is_plain(text)).map(str::to_owned)
         };
+        let name_parts = ["given_name", "family_name"]
+            .into_iter()
+            .filter_map(text)
+            .reduce(|given, family| format!("{given} {family}"));
         let groups = claim_at(claims, &issuer.groups_claim);
         let reference = claims.get("_claim_names").and_then(|names| names.get(&issuer.groups_claim));
         Ok(Self {
@@ -259,6 +266,10 @@ impl Person {
                 .filter_map(text)
                 .collect(),
             email: text("email").filter(|_| claims.get("email_verified") == Some(&Value::Bool(true))),
+            is_email_unverified: claims
+                .get("email_verified")
+                .is_some_and(|value| value == false || value == "false"),
+            stated: StatedPerson { name: text("name").or(name_parts), email: text("email") },
             groups: texts(groups).into_iter().filter(|group| is_plain(group)).collect(),
             are_groups_withheld: groups.is_none() && reference.is_some(),
         })

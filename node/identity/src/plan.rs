@@ -43,6 +43,16 @@ impl<'a> Plan<'a> {
         self.command.steps.len()
     }
 
+    /// Fails unless the site has enabled the format version that `feature` needs.
+    pub(crate) fn require_format(&self, version: u32, feature: &str) -> Result<(), AccountError> {
+        if mucura_metadata::format_version(self.view)? >= version {
+            return Ok(());
+        }
+        Err(AccountError::Conflict(format!(
+            "{feature} need format version {version}; finish the upgrade of all nodes (see `mucuractl upgrade check`)"
+        )))
+    }
+
     pub(crate) fn step(&mut self, step: AccountStep) {
         self.command.steps.push(step);
     }

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use mucura_metadata::accounts::{Account, Kind, NewAccount, Value, entries_of, followed_entries, indexed};
+use mucura_metadata::accounts::{
+    AREA_FORMAT_VERSION, Account, Kind, NewAccount, Value, entries_of, followed_entries, indexed,
+};
 use mucura_metadata::usage::Quota;
 use mucura_metadata::{
     AccountStep, CreateBucket, NewBucket, Replication, WritingSites, buckets_of, peers, user_by_name,
@@ -52,6 +54,35 @@ pub fn user(accounts: &Accounts<'_>, id: UserId) -> Result<Standing, AccountErro
 
 pub fn check_email(email: &str) -> Result<(), AccountError> {
     check_text("an email address", email, EMAIL_BYTES_MAX)
+}
+
+/// Changes a user's mail address, or removes it if `email` is empty.
+pub fn set_email(plan: &mut Plan<'_>, user: UserId, email: &str) -> Result<(), AccountError> {
+    plan.require_format(AREA_FORMAT_VERSION, "changes of mail addresses")?;
+    plan.check_home(user)?;
+    check_email(email)?;
+    if !email.is_empty() {
+        let is_plain = |part: &str| {
+            !part.is_empty() && !part.contains(|c: char| c.is_whitespace() || "@<>,;:".contains(c))
+        };
+        if !email.split_once('@').is_some_and(|(name, domain)| is_plain(name) && is_plain(domain)) {
+            return Err(AccountError::Invalid(format!(
+                "{email:?} is not one mail address, such as alice@example.org"
+            )));
+        }
+        // Shares find their recipient by the address.
+        let (all, wanted) = (mucura_metadata::users(plan.view)?, email.to_lowercase());
+        if let Some((_, other)) =
+            all.iter().find(|(id, other)| **id != user && other.email.to_lowercase() == wanted)
+        {
+            return Err(AccountError::Conflict(format!(
+                "the user {} already has the address {email}",
+                other.name
+            )));
+        }
+    }
+    plan.step(AccountStep::SetEmail { user, email: email.to_owned() });
+    Ok(())
 }
 
 pub(crate) fn expiry(accounts: &Accounts<'_>, lifetime_s: u64) -> Result<Timestamp, AccountError> {

@@ -45,13 +45,15 @@ impl AccountService {
         if self.config().mailer.is_none() {
             return;
         }
-        let Request { id, enrolment } = &request;
+        let Request { id, enrolment, .. } = &request;
         let text = format!(
-            "{} ({}) has signed in through {} and asks for an account.\n\nTo decide, run one of:\n\n  \
+            "{} ({}) has signed in through {} and asks for an account.\nUnverified description: {}\n\n\
+             To decide, run one of:\n\n  \
              mucuractl account approve {id}\n  mucuractl account reject {id}\n",
             enrolment.name,
             if enrolment.email.is_empty() { "no verified address" } else { &enrolment.email },
             enrolment.issuer,
+            request.person(),
         );
         let addresses = self.read(move |accounts| enrolment::approver_addresses(accounts, &request)).await;
         for to in addresses.unwrap_or_default().iter().take(APPROVERS_MAX) {

@@ -179,6 +179,9 @@ impl AccountService {
         );
         let (authorization, fields) = match secret.is_empty() {
             true => (None, [fields, &[("client_id", client_id)]].concat()),
+            false if known.options.posts_secret => {
+                (None, [fields, &[("client_id", client_id), ("client_secret", &secret)]].concat())
+            }
             false => (Some(format!("Basic {}", STANDARD.encode(basic))), fields.to_vec()),
         };
         let request =

@@ -48,7 +48,13 @@ impl Refreshes {
         let mut ended = {
             let mut fetches = self.lock();
             fetches.retain(|_, fetch| {
-                fetch.ended.borrow().as_ref().is_none_or(|(at, _)| at.elapsed() < REFRESH_INTERVAL_MIN)
+                // A task that has panicked leaves no outcome.
+                let is_running = fetch.ended.has_changed().is_ok();
+                fetch
+                    .ended
+                    .borrow()
+                    .as_ref()
+                    .map_or(is_running, |(at, _)| at.elapsed() < REFRESH_INTERVAL_MIN)
             });
             fetches.entry([known.name.clone(), known.issuer.url.clone()]).or_insert_with(start).ended.clone()
         };

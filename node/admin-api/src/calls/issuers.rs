@@ -53,6 +53,12 @@ object! {
         /// The first rule that matches decides. If none matches, the person cannot enrol.
         #[serde(default)]
         pub rules: Vec<EnrolmentRule>,
+        /// Whether a new user's mail address is kept even if the claim `email_verified` is missing.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub trust_email: bool,
+        /// Whether the client secret is sent in the body of token requests, and not in a header.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub client_secret_post: bool,
     }
 }
 
@@ -83,6 +89,8 @@ fn issuer() -> Issuer {
             lifetime_s: None,
             replicate: true,
         }],
+        trust_email: true,
+        client_secret_post: true,
     }
 }
 
@@ -140,6 +148,9 @@ object! {
         pub name: String,
         /// The address that the issuer has verified; empty if there is none.
         pub email: String,
+        /// The full name and the address as the issuer states them, which nobody may have verified; or else the identity.
+        #[serde(default)]
+        pub person: String,
         /// The name of the issuer.
         pub issuer: String,
         /// The identity that the account will have.
@@ -163,6 +174,7 @@ impl Enrolments {
             id: "9f2c41d07be35a68".to_owned(),
             name: "alice".to_owned(),
             email: "alice@example.org".to_owned(),
+            person: "Alice Martin <alice@example.org>".to_owned(),
             issuer: "iam".to_owned(),
             identity: "oidc https://iam.example.org/ 73f16d93".to_owned(),
             requested: "2027-03-01T12:00:00.000Z".to_owned(),

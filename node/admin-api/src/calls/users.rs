@@ -2,15 +2,16 @@
 
 use http::Method;
 
-use crate::call::{Call, Declaration, Role};
+use crate::call::{Call, Declaration, Role, call};
 use crate::calls::Deleted;
-use crate::calls::accounts::AccountState;
+use crate::calls::accounts::{AccountState, UserDetails};
 use crate::description::object;
 
 pub(super) const CALLS: &[Declaration] = &[
     Declaration::of::<ListUsers>(),
     Declaration::of::<CreateUser>(),
     Declaration::of::<RenameUser>(),
+    Declaration::of::<SetUserEmail>(),
     Declaration::of::<DeleteUser>(),
 ];
 
@@ -157,3 +158,18 @@ impl Call for DeleteUser {
         (Self { user: "alice".to_owned() }, Deleted { deleted: "5f0c2a9be1774d36".to_owned() })
     }
 }
+
+object! {
+    /// Changes the address at which a user gets mail, and by which others can share with the user.
+    #[serde(deny_unknown_fields)]
+    pub struct SetUserEmail {
+        /// The name or the ID of the user.
+        pub user: String,
+        /// The new address, which no other user may have. An empty text removes the address.
+        pub email: String,
+    }
+}
+
+call!(SetUserEmail => UserDetails, POST, Root, {
+    (Self { user: "alice".to_owned(), email: "alice@example.org".to_owned() }, UserDetails::example())
+});

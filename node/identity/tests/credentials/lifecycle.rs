@@ -28,7 +28,7 @@ pub fn issuer(needs_approval: bool) -> KnownIssuer {
         groups_claim: "groups".to_owned(),
         rules: vec![Rule { group: None, needs_approval, approvers: None, account: NewAccount::default() }],
     };
-    KnownIssuer { name: "iam".to_owned(), issuer, metadata: None }
+    KnownIssuer { name: "iam".to_owned(), issuer, options: <_>::default(), metadata: None }
 }
 
 fn person(subject: &str) -> Person {

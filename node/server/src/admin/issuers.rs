@@ -43,9 +43,15 @@ impl Handler for SetIssuer {
     async fn handle(self, node: &Node, deadline: Instant) -> Result<Issuers, AdminError> {
         let Self { issuer, client_secret } = self;
         let name = issuer.name.clone();
+        let options = stored::IssuerOptions {
+            trusts_email: issuer.trust_email,
+            posts_secret: issuer.client_secret_post,
+            has_full_paths: false,
+        };
         let issuer = node.accounts.read(move |accounts| to_stored(accounts, issuer.clone())).await?;
         issuers::check(&name, &issuer)?;
-        let known = KnownIssuer { name, metadata: Some(node.accounts.discover(&issuer.url).await?), issuer };
+        let known =
+            KnownIssuer { name, metadata: Some(node.accounts.discover(&issuer.url).await?), issuer, options };
         node.accounts.change(move |plan| issuers::set(plan, &known, client_secret.as_deref())).await?;
         ListIssuers {}.handle(node, deadline).await
     }
@@ -96,6 +102,8 @@ fn to_api(accounts: &Accounts<'_>, known: KnownIssuer) -> Result<Issuer, Account
         scopes,
         groups_claim: Some(groups_claim),
         rules,
+        trust_email: known.options.trusts_email,
+        client_secret_post: known.options.posts_secret,
     })
 }
 

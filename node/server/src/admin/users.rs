@@ -1,8 +1,9 @@
 //! Handlers of the calls about users.
 
 use mucura_admin_api::calls::Deleted;
+use mucura_admin_api::calls::accounts::UserDetails;
 use mucura_admin_api::calls::users::{
-    CreateUser, DeleteUser, ListUsers, RenameUser, User, UserCreated, UserRenamed, Users,
+    CreateUser, DeleteUser, ListUsers, RenameUser, SetUserEmail, User, UserCreated, UserRenamed, Users,
 };
 use mucura_console::describe;
 use mucura_identity::AccountError;
@@ -20,6 +21,7 @@ pub(super) const ROUTES: &[Route] = &[
     Route::to::<ListUsers>(),
     Route::to::<CreateUser>(),
     Route::to::<RenameUser>(),
+    Route::to::<SetUserEmail>(),
     Route::to::<DeleteUser>(),
 ];
 
@@ -62,6 +64,14 @@ impl Handler for RenameUser {
         check_name(node, &self.name, Some(id)).await?;
         node.store.rename_user(id, &self.name, deadline).await?;
         Ok(UserRenamed { id: id.canonical(node.store.site()).to_string(), name: self.name })
+    }
+}
+
+impl Handler for SetUserEmail {
+    async fn handle(self, node: &Node, _deadline: Instant) -> Result<UserDetails, AdminError> {
+        let id = find_user(node, &self.user).await?;
+        node.accounts.change(move |plan| users::set_email(plan, id, self.email.trim())).await?;
+        Ok(node.accounts.read(move |accounts| describe::user(accounts, id)).await?)
     }
 }
 

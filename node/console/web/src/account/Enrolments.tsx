@@ -42,6 +42,7 @@ export function EnrolmentTable({ enrolments, decide }: Props): ReactNode {
       empty={t("Nobody is waiting for approval.")}
       columns={[
         [t("Name"), ({ name }) => name],
+        [t("Person (unverified)"), ({ person }) => person],
         [t("Mail address"), ({ email }) => email],
         [t("Identity provider"), ({ issuer }) => issuer],
         [t("When"), ({ requested }) => fullTime(requested)],

@@ -247,6 +247,7 @@ export const forUsers = {
   "Linked sites": ["Sites liés", "关联站点"],
   Loading: ["Chargement", "正在加载"],
   "Mail address": ["Adresse électronique", "电子邮箱"],
+  "Person (unverified)": ["Personne (non vérifiée)", "申请人（未经验证）"],
   Maintenance: ["Maintenance", "维护"],
   Manager: ["Responsable", "组管理员"],
   Members: ["Membres", "成员"],
