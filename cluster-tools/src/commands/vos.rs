@@ -3,7 +3,7 @@
 use clap::{Args, Subcommand};
 use mucura_admin_api::Client;
 use mucura_admin_api::calls::reports::GetStorageReport;
-use mucura_admin_api::calls::vos::{ListVos, RemoveVo, SetVo, Vo, VoDetails, Vos};
+use mucura_admin_api::calls::vos::{ListVos, RemoveArea, RemoveVo, SetArea, SetVo, Vo, VoDetails, Vos};
 
 use crate::commands::accounts::{labelled, list};
 use crate::commands::issuers::{NewAccountArguments, rule_text};
@@ -14,6 +14,7 @@ pub(super) const EXAMPLES: &str = "Examples:
   mucuractl group create juno
   mucuractl vo set juno --area group-juno --issuer https://iam.example.org/ --admit /juno
   mucuractl group map juno --issuer vo:juno --asserted /juno/Role=production --role writer
+  mucuractl vo set-area JUNOSCRATCH --vo juno --path group-juno-scratch
   mucuractl vo list
   mucuractl vo report";
 
@@ -21,9 +22,31 @@ pub(super) const EXAMPLES: &str = "Examples:
 pub(crate) enum VoCommand {
     /// Lists the VOs with their areas, and who may read and write there.
     List,
-    /// Adds a VO, or replaces all its settings.
+    /// Adds a VO, or replaces all its settings except its further areas.
     Set(SetArguments),
-    /// Prints the used and total space of each VO, as a WLCG storage resource report (SRR) in JSON.
+    /// Gives a VO a further area, or replaces the settings of one.
+    SetArea {
+        /// The name of the area, which the space report shows.
+        name: String,
+        /// The name of the VO.
+        #[arg(long)]
+        vo: String,
+        /// Where the area is. The group that owns the bucket gives it its readers, writers and quota.
+        #[arg(long, value_name = "BUCKET[/PREFIX]")]
+        path: String,
+        /// Let a writer of the bucket change the area only if it is a writer in this group too.
+        #[arg(long, value_name = "GROUP")]
+        only_writers_of: Option<String>,
+    },
+    /// Removes a further area of a VO. Its data stays.
+    RemoveArea {
+        /// The name of the area.
+        name: String,
+        /// Do not ask for confirmation.
+        #[arg(long)]
+        yes: bool,
+    },
+    /// Prints the used and total space of each area, as a WLCG storage resource report (SRR) in JSON.
     Report,
     /// Removes a VO. Its group, its data and the accounts of its members stay.
     Remove {
@@ -47,6 +70,9 @@ pub(crate) struct SetArguments {
     /// An audience to accept besides the URLs of the site; may be given several times.
     #[arg(long = "audience", value_name = "AUDIENCE", requires = "issuer")]
     audiences: Vec<String>,
+    /// The paths in the VO's tokens begin with the bucket, and are not relative to the area. VOs that share an issuer need this.
+    #[arg(long, requires = "issuer")]
+    full_paths: bool,
     /// Give the holders of a proxy with this FQAN a personal account at once; may be given several times.
     #[arg(long, value_name = "FQAN")]
     admit: Vec<String>,
@@ -71,6 +97,7 @@ impl SetArguments {
                 issuer: self.issuer,
                 audiences: self.audiences,
                 rules,
+                full_paths: self.full_paths,
             },
         }
     }
@@ -81,12 +108,28 @@ impl VoCommand {
         match self {
             Self::List => out.print(&client.call(&ListVos {}).await?, vos_text),
             Self::Set(arguments) => out.print(&client.call(&arguments.into_request()).await?, vos_text),
+            Self::SetArea { name, vo, path, only_writers_of } => {
+                out.print(&client.call(&SetArea { name, vo, path, only_writers_of }).await?, vos_text)
+            }
+            Self::RemoveArea { name, yes } => {
+                if !yes {
+                    let effect = format!(
+                        "The data of {name} stays, and all writers of its bucket can then change it."
+                    );
+                    confirm(&effect, &format!("remove {name}"))?;
+                }
+                out.print(&client.call(&RemoveArea { name }).await?, |removed| {
+                    format!("Area {} is removed.\n", removed.deleted)
+                })
+            }
             Self::Report => out.print(&client.call(&GetStorageReport {}).await?, |report| {
                 format!("{:#}\n", serde_json::json!(report))
             }),
             Self::Remove { name, yes } => {
                 if !yes {
-                    let effect = format!("This site will refuse the tokens and VOMS attributes of {name}.");
+                    let effect = format!(
+                        "This site will refuse the tokens and VOMS attributes of {name}, and forget its areas."
+                    );
                     confirm(&effect, &format!("remove {name}"))?;
                 }
                 out.print(&client.call(&RemoveVo { name }).await?, |removed| {
@@ -104,7 +147,7 @@ fn vos_text(all: &Vos) -> String {
 }
 
 fn vo_text(details: &VoDetails) -> String {
-    let Vo { name, area, issuer, audiences, rules } = &details.settings;
+    let Vo { name, area, issuer, audiences, rules, full_paths } = &details.settings;
     let proxies =
         if details.has_voms_server { "accepted" } else { "not accepted: grid.voms_dir has no .lsc file" };
     let mut lines = vec![
@@ -114,8 +157,18 @@ fn vo_text(details: &VoDetails) -> String {
         ("VOMS proxies", proxies.to_owned()),
         ("token issuer", issuer.clone().unwrap_or_else(|| "none".to_owned())),
     ];
+    lines.extend(full_paths.then(|| ("token paths", "begin with the bucket".to_owned())));
     lines.extend(audiences.iter().map(|audience| ("audience", audience.clone())));
     lines.extend([("readers", list(&details.readers)), ("writers", list(&details.writers))]);
     lines.extend(rules.iter().map(|rule| ("enrolment", rule_text(rule))));
+    for area in &details.further_areas {
+        let condition =
+            area.only_writers_of.as_ref().map(|group| format!(", if also writers in the group {group}"));
+        lines.extend([
+            ("further area", format!("{} at {}", area.name, area.path)),
+            ("  readers", list(&area.readers)),
+            ("  writers", list(&area.writers) + &condition.unwrap_or_default()),
+        ]);
+    }
     labelled(lines)
 }

@@ -45,14 +45,32 @@ pub enum Intent<'a> {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Capability(pub String, pub Vec<Ability>);
 
-/// Capabilities in one bucket. A request is covered if one of them covers it.
+/// Capabilities by bucket. A request is covered if one of them covers it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Capabilities {
-    pub bucket: BucketId,
-    pub paths: Vec<Capability>,
+    bucket: BucketId,
+    paths: Vec<Capability>,
+    /// Releases that know only one bucket ignore these, and so allow less.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    others: Vec<(BucketId, Capability)>,
 }
 
 impl Capabilities {
+    /// A list of buckets shows `bucket` even if no capability lies in it.
+    pub fn new(bucket: BucketId, all: impl IntoIterator<Item = (BucketId, Capability)>) -> Self {
+        let (inside, others): (Vec<_>, _) = all.into_iter().partition(|(id, _)| *id == bucket);
+        Self { bucket, paths: inside.into_iter().map(|(_, path)| path).collect(), others }
+    }
+
+    fn in_bucket(&self, bucket: BucketId) -> impl Iterator<Item = &Capability> {
+        let others = self.others.iter().filter(move |(id, _)| *id == bucket).map(|(_, path)| path);
+        self.paths.iter().filter(move |_| self.bucket == bucket).chain(others)
+    }
+
+    pub(crate) fn reaches(&self, bucket: BucketId) -> bool {
+        self.bucket == bucket || self.in_bucket(bucket).next().is_some()
+    }
+
     /// The form in which a session token carries the capabilities among its policies.
     pub fn to_text(&self) -> String {
         format!("{TEXT_PREFIX}{}", serde_json::to_string(self).unwrap_or_default())
@@ -66,13 +84,11 @@ impl Capabilities {
         let name = question.resource.key.unwrap_or_else(|| question.for_policy().listed_prefix());
         // Keys are not resolved like paths, but a client that stores the object under its key would do that.
         let is_plain = !name.split('/').any(|segment| segment == "." || segment == "..");
-        is_plain
-            && question.bucket.id == self.bucket
-            && self.paths.iter().any(|one| one.covers(question, name))
+        is_plain && self.in_bucket(question.bucket.id).any(|one| one.covers(question, name))
     }
 
-    pub(crate) fn allows_overwriting(&self, key: &str) -> bool {
-        self.paths.iter().any(|one| one.contains(key) && one.allows(Ability::Delete))
+    pub(crate) fn allows_overwriting(&self, bucket: BucketId, key: &str) -> bool {
+        self.in_bucket(bucket).any(|one| one.contains(key) && one.allows(Ability::Delete))
     }
 }
 

@@ -65,6 +65,8 @@ pub enum Reason {
     SessionPolicyDenies { statement: usize },
     /// Refused: a WLCG token, a macaroon or the role in a VO does not cover the request.
     OutsideCapabilities,
+    /// The key lies in an area of a VO that has its own writers.
+    ReadOnlyArea,
     /// Allowed: this folder is shared with the caller.
     Shared { prefix: String },
     /// Allowed for a listing above a shared folder, which then shows only what is shared.
@@ -87,6 +89,7 @@ impl Reason {
             Self::PolicyDenies(_)
                 | Self::OutsideScope
                 | Self::OutsideCapabilities
+                | Self::ReadOnlyArea
                 | Self::OutsideLink
                 | Self::OutsideSessionPolicy
                 | Self::SessionPolicyDenies { .. }
@@ -127,6 +130,7 @@ impl fmt::Display for Reason {
             Self::LeadsToShare => {
                 f.write_str("the listing shows only the folders that are shared with the caller")
             }
+            Self::ReadOnlyArea => f.write_str("only the writers of this area of the VO may change it"),
             Self::OutsideLink => f.write_str("the link does not cover it"),
             Self::Linked => f.write_str("the link covers it, and its maker may do it"),
             Self::NeedsRole(role) => {

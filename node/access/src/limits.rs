@@ -21,31 +21,39 @@ pub struct Limits {
     pub capabilities: Vec<Capabilities>,
     /// Set if the credential came from a link.
     pub link: Option<LinkLimit>,
+    /// The areas in which the caller may change nothing, although it is a writer of their bucket.
+    pub read_only: Vec<(BucketId, String)>,
 }
 
 impl Limits {
     /// The limits of a credential that has all permissions of its user.
-    pub const NONE: &'static Self =
-        &Self { scope: Vec::new(), policies: Vec::new(), capabilities: Vec::new(), link: None };
+    pub const NONE: &'static Self = &Self {
+        scope: Vec::new(),
+        policies: Vec::new(),
+        capabilities: Vec::new(),
+        link: None,
+        read_only: Vec::new(),
+    };
 
     pub fn is_empty(&self) -> bool {
         self.scope.is_empty()
             && self.policies.is_empty()
             && self.capabilities.is_empty()
             && self.link.is_none()
+            && self.read_only.is_empty()
     }
 
     /// Whether the scope covers something in this bucket, so that a list of buckets may show it.
     pub fn reaches_bucket(&self, bucket: BucketId) -> bool {
-        self.capabilities.iter().all(|capabilities| capabilities.bucket == bucket)
+        self.capabilities.iter().all(|capabilities| capabilities.reaches(bucket))
             && (self.scope.is_empty()
                 || self.scope.iter().any(|part| part.bucket.is_none_or(|id| id == bucket)))
     }
 
     /// Whether a caller who may write this key may also replace an object that has it.
-    pub fn allows_overwriting(&self, key: &str) -> bool {
+    pub fn allows_overwriting(&self, bucket: BucketId, key: &str) -> bool {
         self.link.is_none()
-            && self.capabilities.iter().all(|capabilities| capabilities.allows_overwriting(key))
+            && self.capabilities.iter().all(|capabilities| capabilities.allows_overwriting(bucket, key))
     }
 
     /// Why the limits forbid a request, if they do. `bucket` is `None` for listing and creating buckets.
@@ -59,12 +67,23 @@ impl Limits {
         if !self.capabilities.is_empty() && question.action == Action::CreateBucket {
             return Some(Reason::OutsideCapabilities);
         }
+        if let Some(key) = question.resource.key
+            && matches!(use_of(question.action), Use::Write | Use::Manage)
+            && self.read_only.iter().any(|(id, prefix)| Some(*id) == bucket && is_in_folder(key, prefix))
+        {
+            return Some(Reason::ReadOnlyArea);
+        }
         self.policies.iter().find_map(|policy| match policy.evaluate(question) {
             Verdict::Allow(_) => None,
             Verdict::Deny(by) => Some(Reason::SessionPolicyDenies { statement: by.number }),
             Verdict::Silent => Some(Reason::OutsideSessionPolicy),
         })
     }
+}
+
+/// A file with the folder's own name counts, because it would hide the folder from WebDAV clients.
+fn is_in_folder(key: &str, prefix: &str) -> bool {
+    key.starts_with(prefix) || prefix.strip_suffix('/') == Some(key)
 }
 
 fn covers(part: &ScopePart, question: &PolicyQuestion<'_>, bucket: Option<BucketId>) -> bool {

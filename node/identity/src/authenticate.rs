@@ -271,13 +271,12 @@ pub(crate) fn principal(
         return Err(Denial::UnknownKey.into());
     }
     let asserted = credential.asserted.clone().unwrap_or_else(|| standing.asserted(accounts.now));
-    Ok(Principal {
-        user: standing.id,
-        name: standing.record.name.clone(),
-        groups: memberships(accounts, standing.id, &asserted)?,
-        limits: limits(accounts, &credential, scope)?,
-        credential,
-    })
+    let groups = memberships(accounts, standing.id, &asserted)?;
+    let limits = Limits {
+        read_only: crate::areas::read_only(accounts, &groups)?,
+        ..limits(accounts, &credential, scope)?
+    };
+    Ok(Principal { user: standing.id, name: standing.record.name.clone(), groups, limits, credential })
 }
 
 pub(crate) fn limits(

@@ -95,7 +95,7 @@ impl Certified {
         }
         for (known, fqans) in self.vos(accounts)? {
             let asserted = known.asserted(accounts, fqans)?;
-            if known.role(accounts, &asserted)?.is_some() {
+            if known.has_role(accounts, &asserted)? {
                 return known
                     .principal(accounts, identity, Grant::Groups(asserted), Some(self.expires))
                     .map(Some);

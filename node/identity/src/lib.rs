@@ -12,6 +12,7 @@
 
 mod accounts;
 pub mod admin_keys;
+pub mod areas;
 pub mod authenticate;
 pub mod buckets;
 pub mod certificates;

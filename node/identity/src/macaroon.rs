@@ -32,7 +32,8 @@ pub fn issue(
         Activity::Manage => Some(Ability::Move),
         Activity::Metadata => None,
     });
-    let capabilities = Capabilities { bucket, paths: vec![Capability(path.to_owned(), abilities.collect())] };
+    let capabilities =
+        Capabilities::new(bucket, [(bucket, Capability(path.to_owned(), abilities.collect()))]);
     let session = NewSession::limited(request.validity_s, Some(capabilities.to_text()), Some(caller));
     let signed =
         sessions::sign(accounts, caller, &session.map_err(|error| AccountError::Invalid(error.message))?)?;

@@ -1,24 +1,25 @@
 //! The virtual organisations (VOs) that this site supports, and the callers who act for one without an account.
 //!
-//! Such a caller acts as the group that owns the VO's area, and is confined to that area by capabilities.
+//! Such a caller acts as the group that owns the VO's main area, and as a member of the groups that own its other areas.
+//! Capabilities confine it to these areas.
 
 use mucura_access::{Ability, Capabilities, Capability};
 use mucura_metadata::accounts::{
-    Asserted, Entry, Generations, Issuer, IssuerMetadata, Kind, VO_FORMAT_VERSION, Value, Vo, entries_of,
+    Asserted, Entry, Generations, Issuer, IssuerMetadata, IssuerOptions, Kind, VO_FORMAT_VERSION, Value, Vo,
+    entries_of,
 };
-use mucura_types::{BucketId, GroupRole, Timestamp, UserId};
+use mucura_types::{BucketId, GroupRole, Membership, Timestamp, UserId};
 
-use crate::accounts::{Accounts, check_text};
+use crate::accounts::Accounts;
 use crate::authenticate::{credential, denial_of, limits};
 use crate::error::{AccountError, Denial};
 use crate::issuers::{self, KnownIssuer};
 use crate::plan::Plan;
 use crate::principal::{Credential, CredentialKind, Parent, Principal};
 use crate::standing::Standing;
-use crate::{groups, identities};
+use crate::{areas, groups, identities};
 
 const VOS_MAX: usize = 100;
-const PREFIX_BYTES_MAX: usize = 256;
 /// Begins the name under which a VO asserts groups, and under which its issuer's keys are stored.
 const NAME_PREFIX: &str = "vo:";
 /// The audience of WLCG tokens that every service accepts.
@@ -60,6 +61,11 @@ impl KnownVo {
         self.vo.issuer.clone().map(with_keys).transpose()
     }
 
+    /// Whether all paths in the VO's tokens begin with the bucket.
+    pub fn has_full_paths(&self, accounts: &Accounts<'_>) -> Result<bool, AccountError> {
+        Ok(self.token_issuer(accounts)?.is_some_and(|issuer| issuer.options.has_full_paths))
+    }
+
     /// The group mappings that match these FQANs or groups of a token.
     pub(crate) fn asserted(
         &self,
@@ -83,38 +89,42 @@ impl KnownVo {
         let base = credential(accounts, CredentialKind::WebIdentity, parent, &generations);
         let (asserted, policies) = match grant {
             Grant::Groups(asserted) => (Some(asserted), Vec::new()),
-            Grant::Paths(paths) => (None, vec![Capabilities { bucket: self.vo.bucket, paths }.to_text()]),
+            Grant::Paths(paths) => (None, vec![Capabilities::new(self.vo.bucket, paths).to_text()]),
         };
         let credential = Credential { issued: accounts.now, expires, asserted, policies, ..base };
         let (principal, denial) = delegate(accounts, credential)?;
         denial.map_or(Ok(principal), |denial| Err(denial.into()))
     }
 
-    /// The FQANs and groups of tokens that are mapped to a role in the VO's group.
-    pub fn mappings(&self, accounts: &Accounts<'_>) -> Result<Vec<(String, GroupRole)>, AccountError> {
+    /// The FQANs and groups of tokens that are mapped to a role in a group.
+    pub fn mappings(
+        &self,
+        accounts: &Accounts<'_>,
+        group: UserId,
+    ) -> Result<Vec<(String, GroupRole)>, AccountError> {
         let prefix = format!("{} ", self.qualified_name());
         let of_vo = |entry: Entry| match entry.record.value {
             Some(Value::Mapping(role)) => Some((entry.id.name.strip_prefix(&prefix)?.to_owned(), role)),
             _ => None,
         };
-        Ok(entries_of(accounts.view, self.vo.group, Kind::Mapping)?.into_iter().filter_map(of_vo).collect())
+        Ok(entries_of(accounts.view, group, Kind::Mapping)?.into_iter().filter_map(of_vo).collect())
     }
 
-    /// The highest role in the VO's group that these mappings still give.
-    pub(crate) fn role(
+    /// Whether these mappings still give a role in one of the VO's areas.
+    pub(crate) fn has_role(
         &self,
         accounts: &Accounts<'_>,
         asserted: &[Asserted],
-    ) -> Result<Option<GroupRole>, AccountError> {
+    ) -> Result<bool, AccountError> {
         let memberships = groups::memberships(accounts, self.vo.group, asserted)?;
-        Ok(memberships.iter().find(|membership| membership.group == self.vo.group).map(|found| found.role))
+        Ok(self.areas(accounts)?.iter().any(|area| areas::role_in(&memberships, area.owner).is_some()))
     }
 }
 
 /// What a VO has given to a caller.
 pub(crate) enum Grant {
     Groups(Vec<Asserted>),
-    Paths(Vec<Capability>),
+    Paths(Vec<(BucketId, Capability)>),
 }
 
 fn account_of(accounts: &Accounts<'_>, identity: &str) -> Result<Option<Standing>, AccountError> {
@@ -141,23 +151,29 @@ pub(crate) fn delegate(
         let is_revoked = standing.has_revoked(&credential.generations);
         denial_of(accounts, &standing, &parent).or(is_revoked.then_some(Denial::TokenRevoked))
     });
-    let role = match &credential.asserted {
-        Some(asserted) => known.role(accounts, asserted)?,
-        None => Some(GroupRole::Writer),
-    };
-    let area = role.map(|role| {
+    // A token with scopes has no groups, and is limited by its scopes alone.
+    let mapped = credential
+        .asserted
+        .as_ref()
+        .map(|asserted| groups::memberships(accounts, group.id, asserted))
+        .transpose()?;
+    let (mut groups, mut paths) = (Vec::new(), Vec::new());
+    for areas::KnownArea { owner, area, .. } in known.areas(accounts)? {
+        let role = mapped.as_ref().map_or(Some(GroupRole::Writer), |mapped| areas::role_in(mapped, owner));
+        let Some(role) = role.min(Some(GroupRole::Writer)) else { continue };
         let abilities = match role {
             GroupRole::Reader => vec![Ability::Read, Ability::List],
             _ => vec![Ability::Read, Ability::List, Ability::Create, Ability::Delete],
         };
-        Capability(known.vo.prefix, abilities)
-    });
+        paths.push((area.bucket, Capability(area.prefix, abilities)));
+        if owner != group.id && areas::role_in(&groups, owner).is_none() {
+            groups.push(Membership { group: owner, role });
+        }
+    }
     let mut limits = limits(accounts, &credential, Vec::new())?;
-    limits.capabilities.push(Capabilities { bucket: known.vo.bucket, paths: area.into_iter().collect() });
-    Ok((
-        Principal { user: group.id, name: group.record.name, groups: Vec::new(), limits, credential },
-        denial,
-    ))
+    limits.capabilities.push(Capabilities::new(known.vo.bucket, paths));
+    limits.read_only = areas::read_only(accounts, &mapped.unwrap_or_default())?;
+    Ok((Principal { user: group.id, name: group.record.name, groups, limits, credential }, denial))
 }
 
 fn of_entry(entry: Entry) -> Option<KnownVo> {
@@ -176,7 +192,7 @@ pub(crate) fn find(accounts: &Accounts<'_>, name: &str) -> Result<Option<KnownVo
     Ok(accounts.entry(accounts.own_subject(), Kind::Vo, name)?.and_then(of_entry))
 }
 
-fn named(accounts: &Accounts<'_>, name: &str) -> Result<KnownVo, AccountError> {
+pub(crate) fn named(accounts: &Accounts<'_>, name: &str) -> Result<KnownVo, AccountError> {
     find(accounts, name)?.ok_or_else(|| AccountError::NotFound(format!("there is no VO {name}")))
 }
 
@@ -189,31 +205,19 @@ pub fn asserter(accounts: &Accounts<'_>, name: &str, group: &str) -> Result<(Iss
     })
 }
 
-/// Reads an area in the form `BUCKET` or `BUCKET/PREFIX`. Returns the group that owns it, the bucket and the prefix.
-pub fn area(accounts: &Accounts<'_>, text: &str) -> Result<(UserId, BucketId, String), AccountError> {
-    let text = text.strip_prefix("s3://").unwrap_or(text).trim_matches('/');
-    let (name, path) = text.split_once('/').unwrap_or((text, ""));
-    check_text("the prefix of an area", path, PREFIX_BYTES_MAX)?;
-    if !path.is_empty() && path.split('/').any(|segment| ["", ".", ".."].contains(&segment)) {
-        return Err(AccountError::Invalid("the prefix of an area must not contain //, . or ..".to_owned()));
+pub(crate) fn check_name(of: &str, name: &str) -> Result<(), AccountError> {
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._".contains(&byte);
+    if (1..=100).contains(&name.len()) && name.bytes().all(is_plain) {
+        return Ok(());
     }
-    let bucket = mucura_metadata::bucket(accounts.view, name)?;
-    let bucket = bucket.ok_or_else(|| AccountError::NotFound(format!("there is no bucket {name}")))?;
-    if !Standing::of(accounts, bucket.owner)?.is_some_and(|owner| owner.is_group) {
-        return Err(AccountError::Invalid(format!(
-            "the bucket {name} does not belong to a group; create one with `mucuractl group create`"
-        )));
-    }
-    Ok((bucket.owner, bucket.id, if path.is_empty() { String::new() } else { format!("{path}/") }))
+    Err(AccountError::Invalid(format!(
+        "the name of {of} must have 1 to 100 letters, digits, dots, hyphens and underscores"
+    )))
 }
 
 /// Checks the name and the settings of a VO.
 pub fn check(known: &KnownVo) -> Result<(), AccountError> {
-    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._".contains(&byte);
-    if !(1..=100).contains(&known.name.len()) || !known.name.bytes().all(is_plain) {
-        let rule = "the name of a VO must have 1 to 100 letters, digits, dots, hyphens and underscores";
-        return Err(AccountError::Invalid(rule.to_owned()));
-    }
+    check_name("a VO", &known.name)?;
     known.vo.issuer.as_deref().map_or(Ok(()), issuers::check_url)?;
     issuers::check_lists(&known.as_asserter())?;
     let is_foreign = |fqan: &&String| fqan.split('/').take(2).ne(["", &known.name]);
@@ -231,12 +235,9 @@ pub fn set(
     plan: &mut Plan<'_>,
     known: &KnownVo,
     metadata: Option<&IssuerMetadata>,
+    has_full_paths: bool,
 ) -> Result<(), AccountError> {
-    if mucura_metadata::format_version(plan.view)? < VO_FORMAT_VERSION {
-        let message =
-            "VOs need format version 4; finish the upgrade of all nodes (see `mucuractl upgrade check`)";
-        return Err(AccountError::Conflict(message.to_owned()));
-    }
+    plan.require_format(VO_FORMAT_VERSION, "VOs")?;
     check(known)?;
     for lifetime_s in known.vo.rules.iter().filter_map(|rule| rule.account.lifetime_s) {
         crate::users::expiry(plan, lifetime_s)?;
@@ -247,9 +248,23 @@ pub fn set(
     if others.len() >= VOS_MAX {
         return Err(AccountError::Conflict(format!("a site can have at most {VOS_MAX} VOs")));
     }
-    if let Some(other) = others.iter().find(|other| new.issuer.is_some() && other.vo.issuer == new.issuer) {
-        return Err(AccountError::Conflict(format!("the VO {} already has this issuer", other.name)));
+    if let Some(other) = areas::further(plan, Some(&known.name))?.pop() {
+        return Err(AccountError::Conflict(format!("the VO {} has an area of this name", other.area.vo)));
     }
+    // Nothing else in a token says for which VO its scopes are meant.
+    for other in others.iter().filter(|other| new.issuer.is_some() && other.vo.issuer == new.issuer) {
+        if !has_full_paths || !other.has_full_paths(plan)? {
+            return Err(AccountError::Conflict(format!(
+                "the VO {} already has this issuer; to share it, set both VOs with --full-paths",
+                other.name
+            )));
+        }
+    }
+    issuers::set_options(
+        plan,
+        &known.qualified_name(),
+        IssuerOptions { has_full_paths, ..IssuerOptions::default() },
+    )?;
     let is_same =
         |old: &&Vo| (old.bucket, &old.prefix, &old.issuer) == (new.bucket, &new.prefix, &new.issuer);
     let since = same.first().map(|old| &old.vo).filter(is_same).map_or(plan.now, |old| old.since);
@@ -265,5 +280,9 @@ pub fn set(
 pub fn remove(plan: &mut Plan<'_>, name: &str) -> Result<(), AccountError> {
     let (subject, known) = (plan.own_subject(), named(plan, name)?);
     plan.delete_own(subject, Kind::Vo, name)?;
+    for area in known.further_areas(plan)? {
+        areas::remove(plan, &area.name)?;
+    }
+    issuers::set_options(plan, &known.qualified_name(), IssuerOptions::default())?;
     plan.delete_own(subject, Kind::IssuerMetadata, &known.qualified_name()).map(drop)
 }

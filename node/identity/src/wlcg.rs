@@ -1,23 +1,34 @@
 //! Interprets the tokens of the WLCG Common JWT Profile, version 1.
 
+use std::slice::from_ref;
+
 use mucura_access::{Ability, Capability};
-use mucura_types::Timestamp;
+use mucura_metadata::bucket_name;
+use mucura_types::{BucketId, Timestamp};
 use percent_encoding::percent_decode_str;
 use serde_json::Value;
 
 use crate::accounts::Accounts;
-use crate::error::AccountError;
+use crate::areas::KnownArea;
+use crate::error::{AccountError, Denial};
 use crate::identities::name_at;
 use crate::issuers::KnownIssuer;
 use crate::jwt::{Claims, JwtError, Person, scopes};
 use crate::principal::Principal;
 use crate::vos::{self, Grant, KnownVo};
 
-/// The VO whose tokens this issuer signs, with the issuer's stored keys.
-pub fn vo_of(accounts: &Accounts<'_>, url: &str) -> Result<Option<(KnownVo, KnownIssuer)>, AccountError> {
-    let found = vos::all(accounts)?.into_iter().find(|known| known.vo.issuer.as_deref() == Some(url));
-    let Some(known) = found else { return Ok(None) };
-    Ok(known.token_issuer(accounts)?.map(|issuer| (known, issuer)))
+/// The VOs whose tokens this issuer signs, and the issuer with its stored keys and the audiences of all of them.
+pub fn vos_of(
+    accounts: &Accounts<'_>,
+    url: &str,
+) -> Result<Option<(Vec<KnownVo>, KnownIssuer)>, AccountError> {
+    let mut vos = vos::all(accounts)?;
+    vos.retain(|known| known.vo.issuer.as_deref() == Some(url));
+    let Some(mut known) = vos.first().map(|first| first.token_issuer(accounts)).transpose()?.flatten() else {
+        return Ok(None);
+    };
+    known.issuer.audiences = vos.iter().flat_map(|known| known.vo.audiences.clone()).collect();
+    Ok(Some((vos, known)))
 }
 
 /// What a token says, once its signature, audience and times have been verified.
@@ -25,8 +36,9 @@ pub fn vo_of(accounts: &Accounts<'_>, url: &str) -> Result<Option<(KnownVo, Know
 pub struct WlcgToken {
     pub person: Person,
     identity: String,
-    /// The capabilities, relative to the area. `None` if the token has no scope, and its groups count instead.
+    /// The capabilities, with the paths as the token has them. `None` if the token has no scope, and its groups count instead.
     paths: Option<Vec<Capability>>,
+    has_full_paths: bool,
     expires: Timestamp,
 }
 
@@ -46,22 +58,89 @@ impl WlcgToken {
         Ok(Self {
             identity: name_at(&issuer.issuer.url, &person.subject),
             person,
+            has_full_paths: issuer.options.has_full_paths,
             paths: has_scopes.then(|| paths.collect()).transpose()?,
             expires: Timestamp(lifetime.as_secs().saturating_mul(1000)),
         })
     }
 
-    /// The caller, who acts for the VO inside its area. Sessions that come from the token end with it.
-    pub fn principal(&self, accounts: &Accounts<'_>, known: &KnownVo) -> Result<Principal, AccountError> {
-        let in_area = |Capability(path, abilities): &Capability| {
-            Capability(format!("{}{path}", known.vo.prefix), abilities.clone())
-        };
+    /// The caller, who acts for one of the issuer's VOs inside its areas. Sessions that come from the token end with it.
+    pub fn principal(&self, accounts: &Accounts<'_>, vos: &[KnownVo]) -> Result<Principal, AccountError> {
+        let known = self.choose(accounts, vos)?.or(vos.first()).ok_or(Denial::InvalidToken)?;
         let grant = match &self.paths {
-            Some(paths) => Grant::Paths(paths.iter().map(in_area).collect()),
+            Some(paths) => Grant::Paths(self.resolve(accounts, known, paths)?),
             None => Grant::Groups(known.asserted(accounts, &self.person.groups)?),
         };
         known.principal(accounts, self.identity.clone(), grant, Some(self.expires))
     }
+
+    /// Of several VOs, the one in which the token's first useful scope or group allows something.
+    fn choose<'v>(
+        &self,
+        accounts: &Accounts<'_>,
+        vos: &'v [KnownVo],
+    ) -> Result<Option<&'v KnownVo>, AccountError> {
+        if vos.len() == 1 {
+            return Ok(None);
+        }
+        for path in self.paths.iter().flatten() {
+            for known in vos {
+                if !self.resolve(accounts, known, from_ref(path))?.is_empty() {
+                    return Ok(Some(known));
+                }
+            }
+        }
+        for group in self.person.groups.iter().filter(|_| self.paths.is_none()) {
+            for known in vos {
+                let asserted = known.asserted(accounts, from_ref(group))?;
+                if !asserted.is_empty() && known.has_role(accounts, &asserted)? {
+                    return Ok(Some(known));
+                }
+            }
+        }
+        Ok(None)
+    }
+
+    /// Finds the bucket and the key of each scope. A path that begins with the bucket of a further area names that
+    /// bucket. Any other path is relative to the main area, and `/` covers all areas, unless the VO has full paths.
+    fn resolve(
+        &self,
+        accounts: &Accounts<'_>,
+        known: &KnownVo,
+        scopes: &[Capability],
+    ) -> Result<Vec<(BucketId, Capability)>, AccountError> {
+        let mut named = Vec::new();
+        for KnownArea { area, .. } in
+            known.areas(accounts)?.into_iter().skip(usize::from(!self.has_full_paths))
+        {
+            named.extend(bucket_name(accounts.view, area.bucket)?.map(|name| (name, area)));
+        }
+        let mut found = Vec::new();
+        for Capability(path, abilities) in scopes {
+            let mut allow =
+                |bucket, key: &str| found.push((bucket, Capability(key.to_owned(), abilities.clone())));
+            let (first, key) = path.split_once('/').unwrap_or((path, ""));
+            match named.iter().find(|(name, area)| name == first && overlaps(key, &area.prefix)) {
+                Some((_, area)) => allow(area.bucket, key),
+                None if self.has_full_paths => {}
+                None => {
+                    allow(known.vo.bucket, &format!("{}{path}", known.vo.prefix));
+                    named
+                        .iter()
+                        .filter(|_| path.is_empty())
+                        .for_each(|(_, area)| allow(area.bucket, &area.prefix));
+                }
+            }
+        }
+        Ok(found)
+    }
+}
+
+/// Whether a path lies in the folder with this prefix, or leads to it.
+fn overlaps(path: &str, prefix: &str) -> bool {
+    path.is_empty()
+        || path.starts_with(prefix)
+        || prefix.starts_with(&format!("{}/", path.trim_end_matches('/')))
 }
 
 /// Reads a scope without its `storage.`, such as `read:/data`. Returns `None` for an unknown one.

@@ -26,11 +26,11 @@ impl AccountService {
         token: &Unverified<'_>,
     ) -> Result<Option<(Principal, String)>, ServiceError> {
         let url = token.issuer().to_owned();
-        let found = self.read_with(fresh, move |accounts| wlcg::vo_of(accounts, &url)).await?;
-        let Some((vo, mut known)) = found else { return Ok(None) };
+        let found = self.read_with(fresh, move |accounts| wlcg::vos_of(accounts, &url)).await?;
+        let Some((vos, mut known)) = found else { return Ok(None) };
         known.issuer.audiences.extend_from_slice(&self.config().grid.audiences);
         let token = WlcgToken::read(&self.verify(&known, token, None).await?, &known)?;
         let subject = token.person.subject.clone();
-        Ok(Some((self.read_with(fresh, move |accounts| token.principal(accounts, &vo)).await?, subject)))
+        Ok(Some((self.read_with(fresh, move |accounts| token.principal(accounts, &vos)).await?, subject)))
     }
 }

@@ -5,8 +5,13 @@ use crate::calls::Deleted;
 use crate::calls::issuers::EnrolmentRule;
 use crate::description::object;
 
-pub(super) const CALLS: &[Declaration] =
-    &[Declaration::of::<ListVos>(), Declaration::of::<SetVo>(), Declaration::of::<RemoveVo>()];
+pub(super) const CALLS: &[Declaration] = &[
+    Declaration::of::<ListVos>(),
+    Declaration::of::<SetVo>(),
+    Declaration::of::<RemoveVo>(),
+    Declaration::of::<SetArea>(),
+    Declaration::of::<RemoveArea>(),
+];
 
 object! {
     /// The settings of a VO.
@@ -24,6 +29,27 @@ object! {
         /// Who may enrol with a certificate. The group of a rule is an FQAN, or `null` for every trusted certificate.
         #[serde(default)]
         pub rules: Vec<EnrolmentRule>,
+        /// Whether the paths in the VO's tokens begin with the bucket instead. VOs that share an issuer need this.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub full_paths: bool,
+    }
+}
+
+object! {
+    /// An area that a VO has besides its main one.
+    pub struct AreaDetails {
+        /// The name of the area, also in the storage resource report.
+        pub name: String,
+        /// `BUCKET` or `BUCKET/PREFIX`.
+        pub path: String,
+        /// The group that owns the bucket; `null` if it was deleted.
+        pub group: Option<String>,
+        /// The FQANs and token groups that may read in the area.
+        pub readers: Vec<String>,
+        /// The FQANs and token groups that may also write and delete there.
+        pub writers: Vec<String>,
+        /// The group in which these must be writers too; `null` if there is none.
+        pub only_writers_of: Option<String>,
     }
 }
 
@@ -40,6 +66,9 @@ object! {
         pub writers: Vec<String>,
         /// Whether this node has an `.lsc` file for the VO, without which it accepts no VOMS attributes.
         pub has_voms_server: bool,
+        /// The other areas of the VO, by name.
+        #[serde(default)]
+        pub further_areas: Vec<AreaDetails>,
     }
 }
 
@@ -48,7 +77,7 @@ object! {
     pub struct Vos {
         /// The VOs, by name.
         pub vos: Vec<VoDetails>,
-        /// The URLs of this node that every VO's tokens may name as their audience.
+        /// The URLs and host names of this node that every VO's tokens may name as their audience.
         pub audiences: Vec<String>,
         /// The URL of this node's grid port; `null` if it has none.
         pub grid_url: Option<String>,
@@ -69,6 +98,7 @@ fn vo() -> Vo {
             lifetime_s: None,
             replicate: true,
         }],
+        full_paths: true,
     }
 }
 
@@ -79,6 +109,14 @@ fn vos() -> Vos {
         readers: vec!["/juno".to_owned()],
         writers: vec!["/juno/Role=production".to_owned()],
         has_voms_server: true,
+        further_areas: vec![AreaDetails {
+            name: "JUNOSCRATCH".to_owned(),
+            path: "group-juno-scratch".to_owned(),
+            group: Some("juno-scratch".to_owned()),
+            readers: vec!["/juno/guests".to_owned()],
+            writers: vec!["/juno".to_owned()],
+            only_writers_of: None,
+        }],
     };
     let url = "https://grid.example.org:8443".to_owned();
     Vos { vos: vec![details], audiences: vec![url.clone()], grid_url: Some(url) }
@@ -118,4 +156,37 @@ object! {
 
 call!(RemoveVo => Deleted, POST, Root, {
     (Self { name: "juno".to_owned() }, Deleted { deleted: "juno".to_owned() })
+});
+
+object! {
+    /// Adds a further area to a VO, or replaces its settings.
+    #[serde(deny_unknown_fields)]
+    pub struct SetArea {
+        /// The name of the area, which no VO and no area of another VO may have.
+        pub name: String,
+        /// The name of the VO.
+        pub vo: String,
+        /// `BUCKET` or `BUCKET/PREFIX`. The group that owns the bucket gives the area its readers, writers and quota.
+        pub path: String,
+        /// A second group. A writer of the bucket may change the area only if it is a writer in this group too.
+        pub only_writers_of: Option<String>,
+    }
+}
+
+call!(SetArea => Vos, POST, Root, {
+    let [name, vo, path] = ["JUNOSCRATCH", "juno", "group-juno-scratch"].map(str::to_owned);
+    (Self { name, vo, path, only_writers_of: None }, vos())
+});
+
+object! {
+    /// Removes a further area of a VO. Its data stays.
+    #[serde(deny_unknown_fields)]
+    pub struct RemoveArea {
+        /// The name of the area.
+        pub name: String,
+    }
+}
+
+call!(RemoveArea => Deleted, POST, Root, {
+    (Self { name: "JUNOSCRATCH".to_owned() }, Deleted { deleted: "JUNOSCRATCH".to_owned() })
 });

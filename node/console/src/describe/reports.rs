@@ -1,12 +1,14 @@
 //! Makes the usage reports, and the storage resource report for the grid.
 
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use mucura_admin_api::calls::quotas::ConsumerKind;
 use mucura_admin_api::calls::reports::{
     StorageEndpoint, StorageReport, StorageService, StorageShare, UsageLine, UsageReport,
 };
-use mucura_identity::{AccountError, Accounts, quotas, vos};
+use mucura_identity::areas::{self, KnownArea};
+use mucura_identity::{AccountError, Accounts, quotas};
 use mucura_metadata::usage::{
     Allowance, Consumer, Period, PeriodUsage, day_of, periods, usage_in, usages_in,
 };
@@ -178,20 +180,26 @@ pub async fn storage(service: &AccountService, s3_url: &str) -> Result<StorageRe
 
 fn areas(accounts: &Accounts<'_>, free: u64, timestamp: u64) -> Result<Vec<StorageShare>, AccountError> {
     quotas::check_enabled(accounts)?;
-    let (view, site, mut found) = (accounts.view, accounts.site, Vec::new());
-    for vos::KnownVo { name, vo } in vos::all(accounts)? {
-        let Some(bucket) = mucura_metadata::bucket_name(view, vo.bucket)? else { continue };
-        let (usedsize, left) = Allowance::space(view, site, vo.bucket, vo.group)?;
-        found.push(StorageShare {
+    let (view, site, mut shares) = (accounts.view, accounts.site, BTreeMap::new());
+    for known in areas::all(accounts)? {
+        let Some(path) = known.path(accounts)? else { continue };
+        let KnownArea { name, owner, area } = known;
+        let (usedsize, left) = Allowance::space(view, site, area.bucket, owner)?;
+        let share = StorageShare {
             timestamp,
             totalsize: usedsize.saturating_add(left.map_or(free, |left| left.min(free))),
             usedsize,
-            numberoffiles: Allowance::of_bucket(view, site, vo.bucket)?.usage.current.objects,
-            path: vec![format!("/{bucket}/{}", vo.prefix).trim_end_matches('/').to_owned()],
-            vos: vec![name.clone()],
+            numberoffiles: Allowance::of_bucket(view, site, area.bucket)?.usage.current.objects,
+            path: Vec::new(),
+            vos: vec![area.vo.clone()],
             assignedendpoints: vec!["all".to_owned()],
             name,
-        });
+        };
+        // The areas of a VO in one bucket share its space, which must be counted once.
+        shares.entry((area.vo, area.bucket)).or_insert(share).path.push(format!("/{path}"));
     }
+    // DIRAC takes the first of the shares whose paths have the most characters in common with its own.
+    let mut found: Vec<StorageShare> = shares.into_values().collect();
+    found.sort_by(|one, other| one.path.cmp(&other.path));
     Ok(found)
 }

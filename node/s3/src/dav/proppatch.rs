@@ -38,7 +38,7 @@ pub(super) async fn patch(
         }
         // The version is replaced, as by a rename to its own name.
         if call.fresh.can_sync().await?
-            && call.limits().allows_overwriting(&key)
+            && call.limits().allows_overwriting(bucket.record.id, &key)
             && writer.decide_on_move(bucket, (&key, &file), &key)? == Verdict::Rename
         {
             let set =

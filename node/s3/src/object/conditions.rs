@@ -15,7 +15,7 @@ const NO_TAG: ETag = ETag { md5: [0; 16], parts: Some(0) };
 /// The condition of an upload, a copy or a Complete. If the caller may only create objects, the key must be free.
 pub(crate) fn of_write(call: &Call<'_>, key: &Key, condition: &WireCondition) -> WriteCondition {
     let requested = requested(condition);
-    match call.limits().allows_overwriting(&key.name) {
+    match call.limits().allows_overwriting(key.bucket.record.id, &key.name) {
         true => requested,
         false => WriteCondition { if_none_match: Some(known(&EtagMatch::Any)), ..requested },
     }
@@ -32,7 +32,7 @@ fn requested(condition: &WireCondition) -> WriteCondition {
 pub(crate) fn explain(call: &Call<'_>, key: &Key, failure: Failure) -> Failure {
     match failure {
         Failure::Store(StoreError::Rejected(Rejection::PreconditionFailed))
-            if !call.limits().allows_overwriting(&key.name) =>
+            if !call.limits().allows_overwriting(key.bucket.record.id, &key.name) =>
         {
             may_not_overwrite()
         }

@@ -37,7 +37,7 @@ impl NewObject {
         request: &UploadSettings,
     ) -> Result<Self, Failure> {
         let bucket = &key.bucket;
-        let must_be_new = !call.limits().allows_overwriting(&key.name);
+        let must_be_new = !call.limits().allows_overwriting(key.bucket.record.id, &key.name);
         if must_be_new && key.find(&call.fresh, None).await?.is_some() {
             return Err(conditions::may_not_overwrite());
         }

@@ -131,7 +131,7 @@ impl FileMove<'_> {
                 S3Error::with_message(ErrorCode::PreconditionFailed, "A file of this name exists.").into()
             );
         }
-        let is_create_only = !call.limits().allows_overwriting(self.to);
+        let is_create_only = !call.limits().allows_overwriting(bucket.record.id, self.to);
         if replaced.is_some() && is_create_only {
             return Err(may_not_overwrite());
         }
