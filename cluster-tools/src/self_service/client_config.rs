@@ -116,9 +116,15 @@ impl ClientConfigArguments {
             ClientKind::Dirac => {
                 (grid_config::dirac(name, &grid_port(&account)?, &self.area(&account)?), None)
             }
-            ClientKind::Rucio => {
-                (grid_config::rucio(name, &grid_port(&account)?, &self.area(&account)?), None)
-            }
+            ClientKind::Rucio => (
+                grid_config::rucio(
+                    name,
+                    &grid_port(&account)?,
+                    &self.area(&account)?,
+                    &account.token_base_paths,
+                ),
+                None,
+            ),
             ClientKind::Cyberduck => {
                 let key = create_key("cyberduck").await?;
                 eprint!(

@@ -34,6 +34,8 @@ pub(super) fn dirac(name: &str, grid: &Endpoint<'_>, path: &str) -> String {
   SEType = T0D1
   AccessProtocols = https
   WriteProtocols = https
+  OccupancyPlugin = WLCGAccountingHTTPJson
+  OccupancyLFN = https://{host}:{port}/.mucura/srr.json
   GFAL2_HTTPS
   {{
     Host = {host}
@@ -48,14 +50,22 @@ pub(super) fn dirac(name: &str, grid: &Endpoint<'_>, path: &str) -> String {
 }
 
 /// Without renaming, an upload is not copied a second time. It still appears only when it is complete.
-pub(super) fn rucio(name: &str, grid: &Endpoint<'_>, path: &str) -> String {
+pub(super) fn rucio(name: &str, grid: &Endpoint<'_>, path: &str, token_bases: &[String]) -> String {
     let (rse, host, port) = (name.to_ascii_uppercase(), &grid.host, grid.port);
+    // Rucio removes this from the prefix to make the scopes of its tokens.
+    let base = token_bases
+        .iter()
+        .filter(|base| format!("{path}/").starts_with(&format!("{base}/")))
+        .max_by_key(|base| base.len());
+    let attribute = base
+        .map(|base| format!("rucio rse attribute add {rse} --key oidc_base_path --value /{base}\n"))
+        .unwrap_or_default();
     let domains = json!({
         "lan": { "read": 1, "write": 1, "delete": 1 },
         "wan": { "read": 1, "write": 1, "delete": 1, "third_party_copy_read": 1, "third_party_copy_write": 1 },
     });
     format!(
-        "rucio rse add {rse}\nrucio rse protocol add {rse} --scheme davs --hostname {host} --port {port} \\\n  \
+        "rucio rse add {rse}\n{attribute}rucio rse protocol add {rse} --scheme davs --hostname {host} --port {port} \\\n  \
          --prefix /{path}/ --impl rucio.rse.protocols.gfal.NoRename \\\n  --domain-json '{domains}'\n"
     )
 }

@@ -66,6 +66,9 @@ object! {
         pub region: String,
         /// The URL of the port that accepts certificates; `null` if the site has none.
         pub grid_url: Option<String>,
+        /// The areas to which the paths in WLCG tokens are relative, each as `BUCKET` or `BUCKET/PREFIX`.
+        #[serde(default)]
+        pub token_base_paths: Vec<String>,
     }
 }
 
@@ -77,7 +80,8 @@ object! {
 
 call!(GetAccount => Account, GET, User, {
     let (site, s3_url, region) = ("lyon".to_owned(), "https://s3.example.org".to_owned(), "us-east-1".to_owned());
-    (Self {}, Account { user: UserDetails::example(), site, s3_url, region, grid_url: Some("https://grid.example.org:8443".to_owned()) })
+    let (grid_url, token_base_paths) = (Some("https://grid.example.org:8443".to_owned()), vec!["group-juno/grid".to_owned()]);
+    (Self {}, Account { user: UserDetails::example(), site, s3_url, region, grid_url, token_base_paths })
 });
 
 object! {

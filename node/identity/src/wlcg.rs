@@ -31,6 +31,17 @@ pub fn vos_of(
     Ok(Some((vos, known)))
 }
 
+/// The areas to which the paths in tokens are relative.
+pub fn base_paths(accounts: &Accounts<'_>) -> Result<Vec<String>, AccountError> {
+    let mut paths = Vec::new();
+    for known in vos::all(accounts)? {
+        if !known.has_full_paths(accounts)? {
+            paths.extend(known.main_area().path(accounts)?);
+        }
+    }
+    Ok(paths)
+}
+
 /// What a token says, once its signature, audience and times have been verified.
 #[derive(Clone, Debug)]
 pub struct WlcgToken {

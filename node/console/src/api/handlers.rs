@@ -51,6 +51,7 @@ impl Handler for GetAccount {
             s3_url,
             region,
             grid_url: console.service.config().grid.url.clone(),
+            token_base_paths: console.service.read(mucura_identity::wlcg::base_paths).await?,
         })
     }
 }

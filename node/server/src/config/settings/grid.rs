@@ -77,12 +77,14 @@ impl Settings {
         endpoints
     }
 
-    /// The URLs of the site as WLCG tokens name them: without the default port, and without a final slash.
+    /// The URLs of the site as WLCG tokens name them: without the default port, and without a final slash. Rucio names the bare host.
     pub(crate) fn audiences(&self) -> Vec<String> {
         let url = |(host, port)| {
             if port == 443 { format!("https://{host}") } else { format!("https://{host}:{port}") }
         };
-        self.endpoints().into_iter().map(url).collect()
+        let mut hosts = self.host_names();
+        hosts.dedup();
+        self.endpoints().into_iter().map(url).chain(hosts).collect()
     }
 
     pub(crate) fn host_names(&self) -> Vec<String> {
