@@ -15,6 +15,7 @@ mod copies;
 mod doctor;
 mod drain;
 mod drives;
+mod dump;
 mod encryption;
 pub(crate) mod enrolments;
 mod events;

@@ -7,10 +7,11 @@ from .demo import binary
 
 # The calls of the admin API that the console does not make, and why.
 WITHOUT_SCREEN = {
-    "programs make them": "GetNonce ReadEvents DropEvents GetStorageReport",
+    "programs make them": "GetNonce ReadEvents DropEvents GetStorageReport DumpArea DumpBucket ReadDump",
     "a screen has the same from another call": "GetHold GetQuota GetTraffic ListDrives ListTrash Undelete",
     "the console invites users, and runs a scrub as a job": "CreateUser StartScrub",
-    "they are set up once": "SetIssuer RemoveIssuer SetVo RemoveVo SetArea RemoveArea ListVos SetGroupMapping",
+    "they are set up once": "SetIssuer RemoveIssuer SetVo RemoveVo ListVos SetGroupMapping",
+    "they belong to the set-up of a VO": "SetArea RemoveArea",
     "runbooks use them": "GetMetadata ReadMetadataCopy RejoinSites ListLosses ListReturns",
     "they belong to the recovery of a site": "ListFindings StartHold",
     "they run for long, or follow a stream": "AuditBucket RecountBucket ListNotableRequests",

@@ -11,8 +11,10 @@ from botocore.config import Config
 from botocore.exceptions import ClientError
 
 from .browser import Browser
+from .ctl import Ctl
 from .demo import binary, first_line
 from .programs import environment_for
+from .site import Keys
 
 PASSWORD = "twelve monkeys & one cat"
 ROLE = "arn:aws:iam::123456789012:role/self"
@@ -42,6 +44,13 @@ def client(service, demo, keys=None, node=0):
         verify=getattr(demo, "described", {}).get("ca_certificate"),
         config=config,
     )
+
+
+def operator_of(demo):
+    """`mucuractl` with the admin key of a new operator."""
+    demo.ctl().create_user(name := unique("operator"))
+    key = demo.ctl().json("role", "grant", name, "operator")
+    return Ctl(binary("mucuractl"), demo.admin[0], Keys(key["access_key"], key["secret_key"]))
 
 
 def works(demo, keys):

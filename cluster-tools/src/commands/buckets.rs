@@ -7,10 +7,12 @@ use mucura_admin_api::calls::buckets::{
     ReplicatedBucket, SharedBuckets, WritingSites,
 };
 use mucura_admin_api::calls::copies::CopyState;
+use mucura_admin_api::calls::dumps::DumpBucket;
 use mucura_admin_api::calls::quotas::{ListBucketUsage, QuotaStatus};
 use mucura_admin_api::{Client, ClientError, ErrorCode};
 
 use crate::commands::copies::CopyCommand;
+use crate::commands::dump::DumpArguments;
 use crate::commands::quotas::{bucket_table, warnings};
 use crate::commands::sites::lag;
 use crate::commands::trash::{self, Location};
@@ -24,6 +26,7 @@ pub(super) const CONFLICTS_EXAMPLES: &str = "Example, and how to make a listed v
 
 pub(super) const BUCKET_EXAMPLES: &str = "Examples:
   mucuractl bucket list
+  mucuractl bucket dump runs --details runs.tsv
   mucuractl bucket trash runs/2026/
   mucuractl bucket replicate runs --to beijing
   mucuractl bucket replicate backups --to beijing --writes home
@@ -42,6 +45,8 @@ At the receiving site:
 pub(crate) enum BucketCommand {
     /// Lists every bucket with its owner and size, and the replication lag of those that are replicated.
     List,
+    /// Lists the files that a bucket or folder has at one moment.
+    Dump(DumpArguments),
     /// Lists the deleted and overwritten versions that `mucuractl undelete` can restore.
     Trash {
         #[arg(value_name = "BUCKET[/PREFIX]")]
@@ -132,6 +137,7 @@ impl BucketCommand {
     pub(super) async fn run(self, client: &Client, out: &Output) -> anyhow::Result<()> {
         let request = match self {
             Self::List => return out.print(&AllBuckets::fetch(client).await?, AllBuckets::text),
+            Self::Dump(arguments) => return arguments.run(|path| DumpBucket { path }, client, out).await,
             Self::Trash { location } => {
                 return trash::list(location, out, async |request| Ok(client.call(&request).await?)).await;
             }

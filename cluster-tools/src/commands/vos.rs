@@ -2,10 +2,12 @@
 
 use clap::{Args, Subcommand};
 use mucura_admin_api::Client;
+use mucura_admin_api::calls::dumps::DumpArea;
 use mucura_admin_api::calls::reports::GetStorageReport;
 use mucura_admin_api::calls::vos::{ListVos, RemoveArea, RemoveVo, SetArea, SetVo, Vo, VoDetails, Vos};
 
 use crate::commands::accounts::{labelled, list};
+use crate::commands::dump::DumpArguments;
 use crate::commands::issuers::{NewAccountArguments, rule_text};
 use crate::commands::nodes::confirm;
 use crate::output::Output;
@@ -16,7 +18,8 @@ pub(super) const EXAMPLES: &str = "Examples:
   mucuractl group map juno --issuer vo:juno --asserted /juno/Role=production --role writer
   mucuractl vo set-area JUNOSCRATCH --vo juno --path group-juno-scratch
   mucuractl vo list
-  mucuractl vo report";
+  mucuractl vo report
+  mucuractl vo dump group-juno/rucio --paths dump_20270301 --details files.tsv";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum VoCommand {
@@ -48,6 +51,8 @@ pub(crate) enum VoCommand {
     },
     /// Prints the used and total space of each area, as a WLCG storage resource report (SRR) in JSON.
     Report,
+    /// Lists the files that an area, or a folder in it, has at one moment.
+    Dump(DumpArguments),
     /// Removes a VO. Its group, its data and the accounts of its members stay.
     Remove {
         name: String,
@@ -122,6 +127,7 @@ impl VoCommand {
                     format!("Area {} is removed.\n", removed.deleted)
                 })
             }
+            Self::Dump(arguments) => arguments.run(|path| DumpArea { path }, client, out).await,
             Self::Report => out.print(&client.call(&GetStorageReport {}).await?, |report| {
                 format!("{:#}\n", serde_json::json!(report))
             }),

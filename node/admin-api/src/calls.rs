@@ -12,6 +12,7 @@ pub mod config;
 pub mod copies;
 pub mod doctor;
 pub mod drives;
+pub mod dumps;
 pub mod encryption;
 pub mod events;
 pub mod groups;
@@ -43,7 +44,7 @@ pub mod work;
 use crate::call::Declaration;
 use crate::description::object;
 
-const GROUPS: [(&str, &[Declaration]); 36] = [
+const GROUPS: [(&str, &[Declaration]); 37] = [
     ("Nonces", nonces::CALLS),
     ("Site", site::CALLS),
     ("Settings", config::CALLS),
@@ -68,6 +69,7 @@ const GROUPS: [(&str, &[Declaration]); 36] = [
     ("Roles", roles::CALLS),
     ("Issuers and enrolment", issuers::CALLS),
     ("Virtual organisations", vos::CALLS),
+    ("Storage dumps", dumps::CALLS),
     ("Quotas", quotas::CALLS),
     ("Usage reports", reports::CALLS),
     ("Activity", activity::CALLS),

@@ -13,6 +13,7 @@ use tokio::sync::watch;
 
 use crate::dump::Dumps;
 use crate::encoding::{self, WireLogId, WireMembership};
+use crate::frozen::FrozenRanges;
 use crate::long_read::{LongRead, ReadError};
 use crate::raft_types::{Entry, LogId, Proposal, Replies, SnapshotMeta, StoredMembership};
 use crate::row_digest::RowDigest;
@@ -89,6 +90,7 @@ pub(crate) struct State {
     /// What long reads need to see the rows of their beginning.
     undo: Mutex<UndoLog>,
     pub(crate) dumps: Dumps,
+    pub(crate) frozen: FrozenRanges,
     pub(crate) verifications: Verifications,
     pub(crate) was_verified_at_start: bool,
     applied: watch::Sender<Option<u64>>,
@@ -127,6 +129,7 @@ impl State {
         Ok(Self {
             store,
             dumps: Dumps::default(),
+            frozen: FrozenRanges::default(),
             verifications: Verifications::default(),
             was_verified_at_start: false,
             applied: watch::Sender::new(applied.index()),
@@ -230,6 +233,7 @@ impl State {
         })?;
         self.dumps.note_writes(writes.keys());
         self.verifications.note_writes(&overwritten, &writes);
+        self.frozen.note(&overwritten);
         self.undo().note(overwritten);
         *gate = applied;
         drop(gate);
@@ -258,6 +262,7 @@ impl State {
         self.dumps.abandon();
         self.verifications.restart();
         self.undo().abandon();
+        self.frozen.abandon();
         self.note_failure(load.finish())?;
         *gate = applied;
         let index = gate.index();
@@ -290,6 +295,7 @@ impl State {
         // reads are done, and ends long ones.
         let _gate = self.gate_write();
         self.undo().abandon();
+        self.frozen.abandon();
         self.note_failure(self.store.close())
     }
 
@@ -323,6 +329,7 @@ impl State {
 
     pub(crate) fn note_failure<T>(&self, result: Result<T, StoreError>) -> Result<T, StoreError> {
         if let Err(StoreError::Bad(detail)) = &result {
+            self.frozen.abandon();
             self.bad.send_if_modified(|bad| {
                 let first = bad.is_none();
                 bad.get_or_insert_with(|| detail.clone());

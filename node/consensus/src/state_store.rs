@@ -92,11 +92,11 @@ pub(crate) fn guard<T, E: Display>(call: impl FnOnce() -> Result<T, E>) -> Resul
 
 /// Visits the rows that `scan` finds, with newer or older values laid over them:
 /// `above` has those in order of key, and `None` where no row shall be seen.
-pub(crate) fn scan_below<'a>(
+pub(crate) fn scan_below<'a, E>(
     above: impl Iterator<Item = (&'a Bytes, &'a Option<Bytes>)>,
-    scan: impl FnOnce(Visit<'_>) -> Result<(), StoreError>,
+    scan: impl FnOnce(Visit<'_>) -> Result<(), E>,
     visit: Visit<'_>,
-) -> Result<(), StoreError> {
+) -> Result<(), E> {
     let mut above = above.peekable();
     let mut flow = ControlFlow::Continue(());
     scan(&mut |key, value| {

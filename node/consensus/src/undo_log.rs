@@ -147,7 +147,7 @@ fn first_since(since: Since, changes: &VecDeque<(Since, Option<Bytes>)>) -> Opti
     changes.iter().find(|(number, _)| *number >= since).map(|(_, value)| value.clone())
 }
 
-fn entry_bytes(key: &Bytes, value: Option<&Bytes>) -> usize {
+pub(crate) fn entry_bytes(key: &Bytes, value: Option<&Bytes>) -> usize {
     ENTRY_BYTES + key.len() + value.map_or(0, Bytes::len)
 }
 

@@ -46,6 +46,7 @@ pub use entries::{Entry, EntryKind, entries};
 pub use lag::{COUNTED_CHANGES_MAX, Lag, exchange, first_untaken, lag, missing_bytes, return_reports};
 pub use listing::{
     ListPage, ListQuery, ListedObject, has_keys, list_files, list_files_within, list_folders, list_objects,
+    listed_range,
 };
 pub use losses::{losses, lost_versions, recallable_versions};
 pub(crate) use notification::{count_queues_of, waiting_of_bucket};

@@ -17,6 +17,7 @@ mod console;
 mod copies;
 mod doctor;
 mod drives;
+pub(crate) mod dumps;
 mod encryption;
 mod error;
 mod events;
@@ -59,7 +60,7 @@ pub(crate) use crate::admin::nonces::Nonces;
 use crate::serve::RunningNode;
 
 /// The handlers of all calls, by group.
-const GROUPS: [&[handler::Route]; 36] = [
+const GROUPS: [&[handler::Route]; 37] = [
     nonces::ROUTES,
     site::ROUTES,
     config::ROUTES,
@@ -84,6 +85,7 @@ const GROUPS: [&[handler::Route]; 36] = [
     roles::ROUTES,
     issuers::ROUTES,
     vos::ROUTES,
+    dumps::ROUTES,
     quotas::ROUTES,
     reports::ROUTES,
     activity::ROUTES,

@@ -146,3 +146,42 @@ fn a_visitor_may_read_while_it_is_shown_rows() {
     assert_eq!(seen.unwrap(), state.read(&|| true, |view, _| all(view)).unwrap().len());
     assert!(*steps.borrow() > 1);
 }
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(24))]
+    #[test]
+    fn a_frozen_range_reads_the_same_after_every_change(
+        changes in proptest::collection::vec(proptest::collection::vec(any::<(u8, bool)>(), 0..120), 2..8),
+        max in 1..300usize,
+    ) {
+        let entries: Vec<Entry> = changes.iter().zip(0..).map(|(users, index)| entry(index, users)).collect();
+        let state = state_of(&entries[..1]);
+        let then = state.read(&|| true, |view, _| all(view)).unwrap();
+        let frozen = state.freeze(Bytes::from_static(&[1])..Bytes::from_static(&[0xff]));
+        for entry in entries[1..].chunks(1) {
+            state.apply(entry).unwrap();
+            state.read(&|| true, |later, _| {
+                let view = frozen.over(later);
+                assert_eq!(all(&view), then);
+                assert!(rows(&view, &[1], &[0xff], max).iter().eq(then.iter().take(max)));
+                assert!(all(later).keys().all(|key| view.get(key).unwrap().as_ref() == then.get(key)));
+            }).unwrap();
+        }
+    }
+}
+
+#[test]
+fn only_changes_inside_a_frozen_range_use_its_memory() {
+    let state = empty();
+    let [first, second] = [1, 2].map(|table| state.freeze(vec![table].into()..vec![table + 1].into()));
+    let value = Bytes::from(vec![0; 1 << 20]);
+    for key in 0..64 {
+        state
+            .frozen
+            .note(&[(vec![1, key].into(), Some(value.clone())), (vec![2, 0].into(), Some(value.clone()))]);
+    }
+    assert!(first.is_lost() && !second.is_lost());
+    assert!(state.read(&|| true, |view, _| first.over(view).get(&[1])).unwrap().is_err());
+    state.close().unwrap();
+    assert!(second.is_lost());
+}

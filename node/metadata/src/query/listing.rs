@@ -65,6 +65,12 @@ pub fn list_objects(view: &dyn View, bucket: BucketId, query: &ListQuery) -> Fou
     list(view, bucket, query, VersionSummary::decode)
 }
 
+/// The records that a listing of this prefix reads.
+pub fn listed_range(bucket: BucketId, prefix: &[u8]) -> std::ops::Range<Bytes> {
+    let (first, end) = keys::all(&keys::versions_prefix(VersionTable::Current, bucket, prefix));
+    first.into()..end.into()
+}
+
 /// As [`list_objects`], with the whole record of each object.
 pub fn list_files(view: &dyn View, bucket: BucketId, query: &ListQuery) -> Found<ListPage<VersionRecord>> {
     list(view, bucket, query, decode)

@@ -23,6 +23,7 @@ use mucura_telemetry::{Metrics, SiteSample};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
+use crate::admin::dumps::OpenDumps;
 use crate::admin::{ConsoleCalls, Nonces};
 use crate::audit::{Act, Audit};
 use crate::config::{RootKey, Settings};
@@ -54,6 +55,7 @@ pub(crate) struct Node {
     pub(crate) accounts: AccountService,
     pub(crate) importer: Importer,
     pub(crate) s3: S3,
+    pub(crate) dumps: OpenDumps,
     pub(crate) metrics: Arc<Metrics>,
     /// None if the operator wants no audit log.
     pub(crate) audit: Option<Audit>,
@@ -141,6 +143,7 @@ impl Node {
             certificate,
             s3_certificate: OnceLock::new(),
             grid_certificate: OnceLock::new(),
+            dumps: OpenDumps::default(),
             nonces: Nonces::default(),
             admin_calls: Timings::default(),
             counted: RwLock::default(),

@@ -7,6 +7,7 @@
 
 mod backend_faults;
 mod backends;
+mod dumps;
 mod harness;
 mod hold;
 mod import_faults;
