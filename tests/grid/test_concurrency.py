@@ -13,7 +13,10 @@ JOBS, ROUNDS = 6, 5
 
 def together(site, token, requests):
     """Opens all connections first, and then sends the requests at once. Counts their statuses."""
-    barrier, context = threading.Barrier(len(requests), timeout=60), create_default_context(cafile=site.ca_file)
+    barrier, context = (
+        threading.Barrier(len(requests), timeout=60),
+        create_default_context(cafile=site.ca_file),
+    )
 
     def send(request):
         method, path, headers = request
@@ -56,5 +59,7 @@ def test_a_file_is_copied_while_it_is_overwritten(site, issuer, place):
     token = issuer.token("storage.read:/ storage.modify:/")
     for number in range(ROUNDS):
         source = site.store(f"{place}/source")
-        copies = [("COPY", source, {"Destination": f"{site.url}{place}/{number}-{job}"}) for job in range(JOBS)]
+        copies = [
+            ("COPY", source, {"Destination": f"{site.url}{place}/{number}-{job}"}) for job in range(JOBS)
+        ]
         assert together(site, token, [("PUT", source, {}), *copies]) == {201: JOBS + 1}

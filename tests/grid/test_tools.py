@@ -2,13 +2,11 @@
 
 import os
 import shutil
-import signal
-import subprocess
 import sys
 
 import pytest
 
-from harness import programs
+from harness.grid_computer import DATA, Computer, davs
 from harness.grid_site import AREA, WRITER, fresh_name
 from harness.researcher import Researcher
 from harness.waiting import wait_for
@@ -18,49 +16,7 @@ pytestmark = [
     pytest.mark.full,
     pytest.mark.needs("voms-proxy-fake", "grid-proxy-init", "gfal-copy", "davix-get", "xrootd"),
 ]
-DATA = os.urandom(20 << 20)
 MODES = pytest.mark.parametrize("mode", ["pull", "push"])
-
-
-class Computer:
-    """A machine with the grid's tools, and a person's certificate."""
-
-    def __init__(self, site, folder):
-        self.site, self.folder, self.file = site, folder, folder / "file"
-        self.file.write_bytes(DATA)
-        self.certificate = site.pki.save(site.pki.person())
-        self.environment = site.environment(folder) | {"GFAL_PYTHONBIN": "/usr/bin/python3"}
-        self.environment["X509_USER_PROXY"] = self.proxy = str(folder / "proxy")
-
-    def make_proxy(self, *options, fqan=WRITER, server="juno"):
-        signer = self.site.pki.save(self.site.pki.voms[server])
-        files = ["-cert", self.certificate, "-key", self.certificate, "-hostcert", signer, "-hostkey", signer]
-        attributes = ["-voms", "juno", "-uri", "localhost:15000", "-fqan", fqan, "-rfc", "-bits", "2048"]
-        command = ["voms-proxy-fake", *files, *attributes, "-certdir", str(self.site.ca_dir), *options]
-        # With -target, the tool of voms-clients 2.1 crashes in about one run of five.
-        for _ in range(20):
-            done = self.attempt(*command)
-            if done.returncode != -signal.SIGSEGV:
-                break
-        assert done.returncode == 0, done
-        return self
-
-    def run(self, *command):
-        return programs.run(*map(str, command), environment=self.environment, timeout_s=300)
-
-    def attempt(self, *command):
-        environment = programs.environment_for(self.environment)
-        return subprocess.run(command, env=environment, capture_output=True, text=True, timeout=300)
-
-    def fails(self, *command):
-        done = self.attempt(*command)
-        assert done.returncode != 0, done.stdout
-        return done.stdout + done.stderr
-
-    def third_party(self, mode):
-        """gfal-copy, with no way out to another mode or to streaming through this machine."""
-        options = ["-DHTTP PLUGIN:ENABLE_FALLBACK_TPC_COPY=false", "-DHTTP PLUGIN:ENABLE_STREAM_COPY=false"]
-        return ["gfal-copy", *options, "--copy-mode", mode, "--checksum", "ADLER32"]
 
 
 @pytest.fixture
@@ -72,10 +28,6 @@ def computer(site, folder):
 def xrootd(site):
     with Xrootd(site.pki) as running:
         yield running
-
-
-def davs(url):
-    return url.replace("https://", "davs://")
 
 
 def test_the_proxies_of_voms_and_globus_get_the_same_verdicts(site, computer, place):

@@ -120,3 +120,17 @@ async fn every_method_honours_its_conditions() {
     let of_destination = format!("<{}/runs/other> ([{etag}])", site.s3_url());
     request("MOVE", "/runs/folder/file").header("if", &of_destination).await.expect(204);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_a_webdav_client_may_announce_more_than_5_gib() {
+    let site = Site::start().await;
+    let root = site.root();
+    root.create_bucket("runs").await;
+    for (request, bytes, code) in [
+        (root.s3("PUT", "/runs/file"), 6_u64 << 30, "EntityTooLarge"),
+        (root.dav("PUT", "/runs/file"), 6 << 30, "IncompleteBody"),
+        (root.dav("PUT", "/runs/file"), 50 << 40, "EntityTooLarge"),
+    ] {
+        request.header("content-length", &bytes.to_string()).await.expect_error(400, code);
+    }
+}

@@ -100,7 +100,7 @@ impl Request {
     async fn send(self) -> Response {
         let Self { mut router, method, url, mut headers, mut body, signer, pause } = self;
         if !headers.contains_key(header::TRANSFER_ENCODING) {
-            headers.insert(header::CONTENT_LENGTH, body.len().into());
+            headers.entry(header::CONTENT_LENGTH).or_insert(body.len().into());
         }
         if let Some((key, target)) = signer {
             let payload = PayloadMode::Signed(digest(&SHA256, &body).as_ref().try_into().unwrap());
