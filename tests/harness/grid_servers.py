@@ -7,6 +7,7 @@ import threading
 import time
 import zlib
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from urllib.parse import parse_qsl
 
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
@@ -93,9 +94,18 @@ class TokenIssuer(_Server):
         self.keys[kid] = rsa.generate_private_key(65537, 2048)
 
     def serve(self, request):
+        if request.path == "/token":
+            form = dict(parse_qsl(request.read_body().decode()))
+            token = self.token(form["scope"], aud=form["audience"])
+            request.respond(200, json.dumps({"access_token": token}).encode())
+            return
         moduli = {kid: key.public_key().public_numbers().n.to_bytes(256) for kid, key in self.keys.items()}
         keys = [{"kty": "RSA", "kid": kid, "e": "AQAB", "n": _base64(n)} for kid, n in moduli.items()]
-        discovery = {"issuer": self.url, "jwks_uri": f"{self.url}/keys"}
+        discovery = {
+            "issuer": self.url,
+            "jwks_uri": f"{self.url}/keys",
+            "token_endpoint": f"{self.url}/token",
+        }
         request.respond(200, json.dumps({"keys": keys} if request.path == "/keys" else discovery).encode())
 
     def token(self, scope=None, *, groups=None, header=None, **changes):

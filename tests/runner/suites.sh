@@ -267,7 +267,8 @@ install_full_tier() {
     # These come first, because Debian's `mc` is Midnight Commander.
     PATH=$OTHER_STORES/bin:$PATH
     export MUCURA_WHOLE_BROWSER=1 MUCURA_RECENT_RCLONE=$RECENT_RCLONE/bin
-    once install install_tools && install_python tests/requirements-full.txt && install_js && install_provider
+    once install install_tools && install_python tests/requirements-full.txt && install_js && install_provider &&
+        install_rucio
 }
 
 prepare_full_tier() {

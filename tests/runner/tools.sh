@@ -27,6 +27,12 @@ FULL_TIER_PROGRAMS=(
     Xvfb:xvfb xdotool:xdotool import:imagemagick tesseract:tesseract-ocr
     # The tools of the grid.
     voms-proxy-fake:voms-clients grid-proxy-init:globus-proxy-utils xrootd:xrootd-server
+    xrdcp:xrootd-client /usr/share/doc/xrootd-client-http-plugins:xrootd-client-http-plugins
+    /usr/share/doc/xrootd-voms-plugins:xrootd-voms-plugins
+    # An identity provider, and the modules that its package only recommends.
+    /usr/share/lemonldap-ng/portal:liblemonldap-ng-portal-perl /usr/share/perl5/GD/SecurityImage.pm:libgd-securityimage-perl
+    /usr/share/perl5/String/Random.pm:libstring-random-perl /usr/share/doc/libimage-magick-perl:libimage-magick-perl
+    /usr/share/perl5/IO/String.pm:libio-string-perl
     gfal-copy:gfal2-util-scripts /usr/lib/python3/dist-packages/gfal2_util:python3-gfal2-util
     /etc/gfal2.d/http_plugin.conf:gfal2-plugin-http /usr/share/doc/gfal2-plugin-file:gfal2-plugin-file
     # What operators run beside a site, or run it with.
@@ -147,6 +153,16 @@ install_python() {
         "$PYTHON" -m pip install --quiet --disable-pip-version-check --no-compile \
             --requirement "$requirements" --constraint tests/constraints.txt &&
         echo "$wanted" >"$stamp"
+}
+
+# Installs the Rucio server into an environment of its own, because it needs other versions of boto3 and urllib3.
+install_rucio() {
+    local folder=${XDG_CACHE_HOME:-$HOME/.cache}/mucura/rucio version
+    version=$(sed -n 's/^rucio-clients==//p' tests/constraints.txt)
+    [[ $(cat "$folder/installed" 2>/dev/null) == "$version" ]] && return
+    python3 -m venv --clear "$folder" &&
+        "$folder/bin/python" -m pip install --quiet --disable-pip-version-check "rucio==$version" &&
+        echo "$version" >"$folder/installed"
 }
 
 # Installs the AWS SDK for JavaScript into the user's cache. Without npm, its tests are skipped.

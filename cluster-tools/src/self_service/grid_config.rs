@@ -58,7 +58,7 @@ pub(super) fn rucio(name: &str, grid: &Endpoint<'_>, path: &str, token_bases: &[
         .filter(|base| format!("{path}/").starts_with(&format!("{base}/")))
         .max_by_key(|base| base.len());
     let attribute = base
-        .map(|base| format!("rucio rse attribute add {rse} --key oidc_base_path --value /{base}\n"))
+        .map(|base| format!("rucio rse attribute set {rse} --key oidc_base_path --value /{base}\n"))
         .unwrap_or_default();
     let domains = json!({
         "lan": { "read": 1, "write": 1, "delete": 1 },
