@@ -6,7 +6,7 @@ from urllib.parse import parse_qs, urlencode, urlsplit
 import pytest
 
 from harness.grid_servers import TokenIssuer
-from harness.researcher import Researcher, unique
+from harness.researcher import Researcher, operator_of, unique
 
 MANY_GROUPS = [f"/mailing-lists/list-{number}" for number in range(2000)]
 
@@ -73,6 +73,34 @@ def test_a_request_is_named_after_the_person_and_has_no_unverified_address(demo,
     requests = demo.ctl().json("enrolment", "list")["enrolments"]
     assert [request["name"] for request in requests] == list(people)
     assert not any(request["email"] for request in requests)
+    described = ["Ada Lovelace <Ada.Lovelace@example.org>", "Lise Meitner", "王芳"]
+    assert [request["person"] for request in requests] == described
+    assert described[0] in demo.ctl().run("enrolment", "list")
+
+
+def test_an_address_counts_if_its_issuer_is_trusted_and_does_not_call_it_unverified(demo, sign_in):
+    for options, verified, is_kept in [
+        (["--trust-email"], None, True),
+        (["--trust-email"], False, False),
+        (["--trust-email"], "false", False),
+        ([], None, False),
+    ]:
+        name = unique("person")
+        sign_in({"email": f"{name}@example.org", "email_verified": verified}, "--admit-all", *options)
+        assert demo.ctl().json("user", "show", name)["email"] == (f"{name}@example.org" if is_kept else "")
+
+
+def test_only_root_changes_an_address_and_never_to_that_of_another_user(demo):
+    ctl, anna, bert = demo.ctl(), unique("anna"), unique("bert")
+    ctl.run("user", "create", anna, "--email", "anna@example.org")
+    ctl.run("user", "create", bert)
+    assert anna in ctl.attempt("user", "set-email", bert, "Anna@example.org").stderr
+    for text in ("bert", "Bert <b@example.org>", "a@example.org,b@example.org", "mailto:b@example.org"):
+        assert "not one mail address" in ctl.attempt("user", "set-email", bert, text).stderr
+    assert "root" in operator_of(demo).attempt("user", "set-email", bert, "b@example.org").stderr
+    ctl.run("user", "set-email", anna, "")
+    ctl.run("user", "set-email", bert, " anna@example.org ")
+    assert [ctl.json("user", "show", name)["email"] for name in (anna, bert)] == ["", "anna@example.org"]
 
 
 def test_groups_are_found_in_long_lists_and_nested_claims(sign_in):

@@ -30,13 +30,13 @@ def test_from_an_empty_site_to_a_first_upload_a_job_and_a_group(new_demo, folder
         values = {"https://iam.example.org/": f"{provider.url} --audience job"}
         operator = Terminal("docs/operators/accounts.md", folder, values).connect(demo)
         operator.run("mucuractl issuer set iam")
-        provider.describe("alice", groups=["/juno"])
+        provider.describe("alice", **{"wlcg.groups": ["/juno"]})
         alice.sign_in_through(provider)
         Researcher(demo, folder, "guest").sign_in_through(provider)
         (request,) = demo.ctl().json("enrolment", "list")["enrolments"]
         operator.values["approve ID"] = f"approve {request['id']}"
         assert "user-guest" in operator.run_all(but="mucuractl (issuer set|user hand-over)")
-        (folder / "token").write_text(provider.token("alice", groups=["/juno"]))
+        (folder / "token").write_text(provider.token("alice", **{"wlcg.groups": ["/juno"]}))
 
     newcomer = terminal_of(alice, "docs/users/sign-in.md", {"https://console.example.org": alice.console})
     command = shlex.split(newcomer.command("mucuractl login https://console.example.org"))

@@ -45,6 +45,13 @@ def test_a_job_uploads_with_aws_cli_and_the_owner_reads_at_the_other_site(folder
         )
         wait_for(lambda: lyon.read(f"{bucket}/job-1/output.root") is None, ARRIVES_S, "the move arrives")
         assert wait_for(lambda: lyon.read(f"{bucket}/done/output.root"), ARRIVES_S, "its data arrives")
+        assert [beijing.status("MKCOL", f"{bucket}/new", **at_beijing) for _ in range(2)] == [201, 405]
+        address = ["user", "set-email", "marie-curie", "marie@example.org"]
+        assert "lyon" in beijing.ctl.attempt(*address).stderr
+        lyon.ctl.run(*address)
+        wait_for(
+            lambda: "marie@example.org" in beijing.ctl.run("user", "list"), ARRIVES_S, "the address arrives"
+        )
         # Each site decides for itself which VOs it supports.
         of_member = lyon.credentials(pki.voms_proxy(pki.person(), "/juno", language=LIMITED))
         assert works(lyon.demo, of_member) and not works(beijing.demo, of_member)

@@ -39,7 +39,12 @@ const provider = new Provider(`${certificate ? 'https' : 'http'}://127.0.0.1:${p
     },
   ],
   pkce: { required: (_, client) => client.clientId === 'mucura' },
-  claims: { openid: ['sub'], email: ['email', 'email_verified'], profile: ['preferred_username', 'groups'] },
+  claims: {
+    openid: ['sub'],
+    email: ['email', 'email_verified'],
+    profile: ['preferred_username', 'groups'],
+    'wlcg.groups': ['wlcg.groups'],
+  },
   findAccount: (_, sub) => ({
     accountId: sub,
     claims: () => ({ sub, preferred_username: sub, email: `${sub}@example.org`, email_verified: true, ...claimsOf.get(sub) }),
