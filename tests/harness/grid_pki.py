@@ -237,7 +237,7 @@ class Pki:
             self.lsc(vo).write_text(f"{server.subject}\n{self.ca.credential.subject}\n")
 
     def lsc(self, vo):
-        return self.voms_dir / vo / "voms.lsc"
+        return self.voms_dir / vo / "localhost.lsc"
 
     def person(self, name="Member"):
         return self.ca.issue(f"/C=FR/O=Grid/CN={name} {next(_numbers)}")
@@ -245,9 +245,9 @@ class Pki:
     def attributes(self, person, *fqans, vo="juno", **options):
         return attribute_certificate(self.voms[vo], person, vo, fqans, **options)
 
-    def voms_proxy(self, person, *fqans, **options):
-        """The file of a proxy with these FQANs of juno."""
-        return self.save(proxy(person, self.attributes(person, *fqans), **options))
+    def voms_proxy(self, person, *fqans, vo="juno", **options):
+        """The file of a proxy with these FQANs."""
+        return self.save(proxy(person, self.attributes(person, *fqans, vo=vo), **options))
 
     def save(self, credential):
         return credential.save(self.folder / f"proxy-{next(_numbers)}.pem")

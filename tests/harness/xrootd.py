@@ -1,4 +1,4 @@
-"""Runs Debian's XRootD server on loopback, as the other end of third-party copies."""
+"""Runs Debian's XRootD server on loopback, as the other end of third-party copies or as a proxy."""
 
 import base64
 import os
@@ -10,6 +10,7 @@ from pathlib import Path
 
 import requests
 
+from . import manual
 from .ports import PortBlock
 from .waiting import Final, wait_for
 
@@ -49,10 +50,7 @@ class Xrootd:
         self.data, self.log = folder / "data", self._pki.folder / f"xrootd-{self._ports.first}.txt"
         self.data.mkdir()
         shutil.copytree(self._pki.ca_dir, folder / "certificates")
-        shutil.copy(self._pki.host, folder / "host.pem")
-        (folder / "macaroon.key").write_bytes(base64.b64encode(os.urandom(48)) + b"\n")
-        (folder / "authdb").write_text("u * /data a\n")
-        (folder / "xrootd.cfg").write_text(CONFIGURATION.format(folder=folder, port=self._ports.first))
+        self._configure(folder)
         user = {"user": "xrootd", "group": "xrootd"} if os.geteuid() == 0 else {}
         for path in [folder, *folder.rglob("*")] if user else []:
             shutil.chown(path, **user)
@@ -66,9 +64,18 @@ class Xrootd:
             raise
         return self
 
+    def _configure(self, folder):
+        shutil.copy(self._pki.host, folder / "host.pem")
+        (folder / "macaroon.key").write_bytes(base64.b64encode(os.urandom(48)) + b"\n")
+        (folder / "authdb").write_text("u * /data a\n")
+        (folder / "xrootd.cfg").write_text(CONFIGURATION.format(folder=folder, port=self._ports.first))
+
     def _is_listening(self):
         if self._process.poll() is not None:
             raise Final(self.log.read_text())
+        return self._responds()
+
+    def _responds(self):
         return requests.options(self.url, verify=str(self._pki.ca.file("0")), timeout=5).ok
 
     def bytes_sent(self):
@@ -80,4 +87,30 @@ class Xrootd:
 
     def __exit__(self, *_):
         self.kill()
+        # pytest shows this if the test fails.
+        print(self.log.read_text(errors="replace")[-5000:])
         shutil.rmtree(self._folder)
+
+
+class XrootdProxy(Xrootd):
+    """Has the configuration that a page of the manual shows."""
+
+    def __init__(self, site, page, certificate):
+        super().__init__(site.pki)
+        self._origin, self._page, self._certificate = site.url, page, certificate
+        self.url = f"root://localhost:{self._ports.first}"
+
+    def _configure(self, folder):
+        (text,), (permissions,) = (manual.code_blocks(self._page, kind) for kind in ("xrootd", "authdb"))
+        text = text.replace("1094", str(self._ports.first)).replace(
+            "https://grid.example.org:8443", self._origin
+        )
+        text = re.sub("/etc/(grid-security(/xrd)?|xrootd)", str(folder), text)
+        text += f"all.adminpath {folder}/admin\nall.pidpath {folder}/admin\nxrd.allow host localhost\n"
+        (folder / "xrootd.cfg").write_text(text)
+        (folder / "authdb").write_text(permissions)
+        shutil.copytree(self._pki.voms_dir, folder / "vomsdir")
+        shutil.copy(self._certificate, folder / "host.pem").chmod(0o400)
+
+    def _responds(self):
+        return f":{self._ports.first} initialization completed" in self.log.read_text()
