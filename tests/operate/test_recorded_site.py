@@ -33,7 +33,7 @@ DRIVES = 6
 # Bytes that repeat keep the archive small.
 BODY = bytes(range(256)) * 40
 # Every version is started from its own disks in the default tier. The other ways are tried there with the first and the last.
-VERSIONS = ["v1", "v2", "v3", "v4", "v5", "v6", "v7", "v8", "v9", "v10", "v11", "v12"]
+VERSIONS = ["v1", "v2", "v3", "v4", "v5", "v6", "v7", "v8", "v9", "v10", "v11", "v12", "v13"]
 CASES = [
     pytest.param(version, source, marks=[] if source == "rows" or version in (VERSIONS[0], VERSIONS[-1]) else pytest.mark.full)
     for version in VERSIONS
@@ -70,7 +70,7 @@ def test_a_recorded_site_is_served_and_repaired(folder: Path, version: str, sour
         if "accounts" in recorded:
             assert accounts(fleet, recorded["scoped_key"]) == recorded["accounts"]
         if "vos" in recorded:
-            assert fleet.ctl().json("vo", "list")["vos"] == recorded["vos"]
+            assert fleet.ctl().json("vo", "list")["vos"] == [{"further_areas": []} | vo for vo in recorded["vos"]]
         if "quota" in recorded:
             assert quota(fleet) == recorded["quota"]
         if "classes" in recorded:
@@ -228,10 +228,12 @@ def record(folder: Path, to: Path) -> None:
         place_and_import(fleet, s3)
         scoped_key = fleet.ctl().json("key", "create", "ada", "--read", "recorded/in-log/")
         fleet.ctl().create_user("bob")
+        fleet.ctl().run("user", "set-email", "bob", "bob@example.org")
         fleet.ctl().run("user", "suspend", "bob", "--reason", "left")
         recorded = {"keys": keys, "answers": answers(s3), "scoped_key": scoped_key, "accounts": accounts(fleet, scoped_key)}
         fleet.ctl().run("vo", "set", "juno", "--area", "group-juno/grid", "--admit", "/juno", "--approve-all")
         fleet.ctl().run("group", "map", "juno", "--issuer", "vo:juno", "--asserted", "/juno")
+        fleet.ctl().run("vo", "set-area", "RAW", "--vo", "juno", "--path", "group-juno/grid/raw", "--only-writers-of", "juno")
         recorded["vos"] = fleet.ctl().json("vo", "list")["vos"]
         fleet.ctl().run("quota", "set", "--default", "user", "--buckets", "5", "--requests", "5000")
         fleet.ctl().run("quota", "set", "--user", "ada", "--bytes", "1GB")
