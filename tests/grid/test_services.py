@@ -20,7 +20,8 @@ def site(module_folder):
         running.support_juno().ctl.run("vo", "set", "juno", "--area", "group-juno/grid")
         # The VO lhcb of the test PKI stands for ops.
         values = {"/C=FR/O=CNRS/CN=xrootd.example.org": PROXY_SUBJECT, "ops": "lhcb"}
-        Terminal(PAGE, module_folder, values).connect(running.demo).run_all(but="xrdcp|mucuractl vo dump")
+        operator = Terminal("docs/operators/grid-services.md", module_folder, values).connect(running.demo)
+        operator.run_all(but="xrdcp|mucuractl vo dump")
         yield running
 
 
