@@ -38,6 +38,8 @@ pub(crate) struct Plan {
     pub(crate) lifecycle_changes_per_s: u64,
     pub(crate) metadata_reserve_bytes: Option<u64>,
     pub(crate) part_bytes_max: u64,
+    /// The format version that the nodes report. With 0, the site stays at the first one.
+    pub(crate) format_version: u32,
 }
 
 impl Default for Plan {
@@ -51,6 +53,7 @@ impl Default for Plan {
             lifecycle_changes_per_s: 200,
             metadata_reserve_bytes: Some(0),
             part_bytes_max: 5 << 30,
+            format_version: 0,
         }
     }
 }
@@ -173,7 +176,7 @@ impl Site {
             sites: String::new(),
             store: None,
             key: None,
-            software: mucura_metadata::Software::default(),
+            software: mucura_metadata::Software { version: String::new(), level: self.plan.format_version },
         }
     }
 

@@ -3,13 +3,15 @@
 use std::time::Duration;
 
 use mucura_metadata::sync::chunked::{IDLE_UPLOAD_MS, chunked_uploads};
-use mucura_metadata::{ChecksumAlgorithm, Rejection, UploadQuery, WriteCondition};
+use mucura_metadata::{ChecksumAlgorithm, LEVEL, Rejection, UploadQuery, WriteCondition};
 use mucura_runtime::{Clock as _, SystemClock};
 use mucura_s3_wire::checksum::BodyHasher;
-use mucura_store::{BodyPlan, SealWith, StoreError, checksum_record};
+use mucura_store::{
+    BodyPlan, BodySize, FileOptions, PutObjectRequest, SealWith, StoreError, checksum_record,
+};
 use mucura_types::{BucketId, Timestamp};
 
-use crate::harness::{MemoryBody, Plan, Site, bytes, wait_for};
+use crate::harness::{MemoryBody, OWNER, Plan, Site, bytes, wait_for};
 
 const PART: usize = 250_000;
 const ALL_DIGESTS: BodyPlan = BodyPlan {
@@ -20,8 +22,18 @@ const ALL_DIGESTS: BodyPlan = BodyPlan {
 };
 
 async fn start() -> (Site, BucketId) {
-    let site =
-        Site::start_as(Plan { nodes: 1, drives: 3, part_bytes_max: PART as u64, ..Plan::default() }).await;
+    let site = Site::start_as(Plan {
+        nodes: 1,
+        drives: 3,
+        part_bytes_max: PART as u64,
+        format_version: LEVEL,
+        ..Plan::default()
+    })
+    .await;
+    wait_for("the format version is enabled", Duration::from_secs(30), || async {
+        site.fresh(0).await.can_sync().await.unwrap()
+    })
+    .await;
     let bucket = site.bucket("runs").await;
     (site, bucket)
 }
@@ -117,5 +129,29 @@ async fn the_parts_of_an_interrupted_file_count_as_abandoned_after_three_days() 
             .unwrap();
         assert_eq!((listed.len(), listed[0].1), (1, is_abandoned));
     }
+    site.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_network_drive_creates_an_encrypted_file_only_once() {
+    let (site, bucket) = start().await;
+    for (seed, is_stored) in [(1, true), (2, false)] {
+        let request = PutObjectRequest {
+            bucket,
+            key: "file".into(),
+            owner: OWNER,
+            size: BodySize::Exact(2 * PART as u64),
+            attributes: <_>::default(),
+            condition: WriteCondition { if_match: None, if_none_match: Some(Vec::new()) },
+            origin: <_>::default(),
+            seal: Some(SealWith::Site),
+        };
+        let options = FileOptions { moved_file: None, decides_locally: true };
+        let result =
+            site.store(0).put_file(request, options, &mut MemoryBody::whole(&bytes(seed, 2 * PART))).await;
+        assert_eq!(result.is_ok(), is_stored, "{result:?}");
+    }
+    assert!(site.try_get(0, bucket, "file").await == Some(bytes(1, 2 * PART)));
+    assert_eq!(open_uploads(&site, bucket).await, 0);
     site.stop().await;
 }
