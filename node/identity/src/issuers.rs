@@ -53,7 +53,7 @@ pub(crate) fn set_options(
     if options == IssuerOptions::default() {
         return plan.delete_own(plan.own_subject(), Kind::IssuerOptions, name).map(drop);
     }
-    plan.require_format(AREA_FORMAT_VERSION, "these options")?;
+    plan.require_format(AREA_FORMAT_VERSION, "--trust-email, --client-secret-post and --full-paths")?;
     plan.put(plan.own_subject(), name, Value::IssuerOptions(options));
     Ok(())
 }

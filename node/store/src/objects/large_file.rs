@@ -65,7 +65,7 @@ impl LargeFile<'_> {
             let abort = AbortUpload { bucket: upload.bucket, key: upload.key.into(), upload: id };
             match objects.metadata.gateway.once(abort, deadline()).await {
                 Ok(()) => objects.garbage.ring(),
-                Err(error) => tracing::debug!(%error, "the upload of a failed file was not aborted"),
+                Err(error) => tracing::info!(%error, "the upload of a failed file was not aborted"),
             }
         }
         result
