@@ -36,9 +36,9 @@ pub(crate) struct ShareArguments {
 enum ShareCommand {
     /// Lists your shares and links, and what others have shared with you.
     List,
-    /// Shares a folder or a whole bucket with a user or group. It appears in their list of buckets.
+    /// Shares a file, a folder or a whole bucket with a user or group. It appears in their list of buckets.
     Add {
-        #[arg(value_name = "BUCKET[/FOLDER]")]
+        #[arg(value_name = "BUCKET[/PATH]")]
         location: Location,
         /// The exact name of a user or group, or the mail address of a user.
         #[arg(long, value_name = "NAME")]

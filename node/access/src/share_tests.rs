@@ -68,13 +68,16 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(5000))]
 
     #[test]
-    fn a_share_allows_its_folder_and_reveals_nothing_outside_it(
-        shares in prop::collection::vec(("([ab]/){0,2}", any::<bool>()), 0..3),
+    fn a_share_allows_its_folder_or_file_and_reveals_nothing_outside_it(
+        shares in prop::collection::vec(("([ab]/){0,2}[ab]?", any::<bool>()), 0..3),
         action in action(),
-        path in "([ab]/){0,2}[ab]?",
+        path in "([ab]/){0,2}[ab]{0,2}",
     ) {
         let shares = Vec::from_iter(shares.into_iter().map(|(prefix, may_write)| SharedFolder { prefix, may_write }));
-        let around = || shares.iter().filter(|share| path.starts_with(&share.prefix));
+        let around = || shares.iter().filter(|share| match share.prefix.ends_with(['a', 'b']) {
+            true => path == share.prefix && action.level() == Level::Object,
+            false => path.starts_with(&share.prefix),
+        });
         let may_read = around().next().is_some();
         let case = Case { requester: RECIPIENT, shares: &shares, limits: Limits::NONE, policy: None };
         let (reason, learns_of_absence) = case.ask(action, &path);

@@ -97,7 +97,8 @@ struct Reader<'a> {
 impl Reader<'_> {
     fn shared(&mut self, personal: Option<&Mount>) -> Result<Vec<Mount>, AccountError> {
         let (view, caller, ids) = (self.accounts.view, self.caller, self.caller.ids());
-        let received = shares::received(self.accounts, &ids, None)?;
+        let mut received = shares::received(self.accounts, &ids, None)?;
+        received.retain(|known| !known.is_file());
         for known in &received {
             let hash = self.shares.entry(known.bucket.id).or_default();
             *hash = short_hash(&format!("{hash} {} {}", known.id(), known.share.path));

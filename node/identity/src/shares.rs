@@ -1,4 +1,4 @@
-//! Shares folders with users and groups, and lists and revokes shares and links.
+//! Shares folders and files with users and groups, and lists and revokes shares and links.
 //!
 //! Each is an entry about the bucket's owner. Any site can make or revoke one, and a revocation always wins.
 
@@ -8,7 +8,7 @@ use mucura_access::{Action, SharedFolder};
 use mucura_metadata::accounts::{
     Audience, Entry, EntryId, Kind, Share, Value, entries_named, entries_of, indexed_by_prefix, share_place,
 };
-use mucura_metadata::{AccountStep, BucketRecord, bucket_name, exchange, lost_sites, peers};
+use mucura_metadata::{AccountStep, BucketRecord, bucket_name, current_version, exchange, lost_sites, peers};
 use mucura_types::{BucketId, GroupRole, Timestamp, UserId};
 
 use crate::accounts::{Accounts, check_text};
@@ -29,6 +29,9 @@ const ENDED_MS: u64 = 90 * DAY_MS;
 const PATH_BYTES_MAX: usize = 900;
 /// The name of an entry ends with the id that people see, which has this many characters.
 const ID_CHARS: usize = 12;
+/// Begins the name of the entry that shares a single file. Releases before 0.19.0 would take its key for a prefix, so
+/// they must not find it under its recipient.
+const OF_FILE: &str = "file ";
 
 /// A share or link that is neither revoked nor expired, and whose bucket is here and has not changed hands. A detached
 /// copy has none, because it no longer learns of changes to the bucket's policy or of its deletion.
@@ -45,6 +48,11 @@ pub struct KnownShare {
 impl KnownShare {
     pub fn id(&self) -> &str {
         id_of(&self.entry.id.name)
+    }
+
+    /// Whether it names a single file, and not a folder.
+    pub fn is_file(&self) -> bool {
+        !self.share.path.is_empty() && !self.share.path.ends_with('/')
     }
 
     pub fn has_password(&self) -> bool {
@@ -110,6 +118,7 @@ pub fn received(
         let prefix =
             bucket.map_or_else(|| format!("{recipient} "), |bucket| format!("{recipient} {} ", bucket.0));
         entries.extend(indexed_by_prefix(accounts.view, Kind::Share, &prefix)?);
+        entries.extend(indexed_by_prefix(accounts.view, Kind::Share, &format!("{OF_FILE}{prefix}"))?);
     }
     // The name of an entry is only an index, and what counts is its value. A manager's share with himself would only
     // serve to outlast his role.
@@ -179,6 +188,7 @@ fn revocable(accounts: &Accounts<'_>, caller: &Principal) -> Result<Vec<KnownSha
 #[derive(Clone, Debug)]
 pub struct NewShare {
     pub bucket: String,
+    /// A folder, or the key of an existing file.
     pub folder: String,
     /// The name of a user or group, or the mail address of a user.
     pub recipient: String,
@@ -186,9 +196,16 @@ pub struct NewShare {
     pub lifetime_s: Option<u64>,
 }
 
-/// Shares a folder, in place of an earlier share of it with the same recipient. Returns the id of the share.
+/// Shares a folder or a file, in place of an earlier share of it with the same recipient. Returns the id of the share.
 pub fn create(plan: &mut Plan<'_>, caller: &Caller, new: &NewShare) -> Result<String, AccountError> {
-    let grant = grant(plan, caller, Action::CreateShare, (&new.bucket, &as_folder(&new.folder)))?;
+    let folder = as_folder(&new.folder);
+    let is_file = match mucura_metadata::bucket(plan.view, &new.bucket)?.filter(|_| folder != new.folder) {
+        Some(bucket) => current_version(plan.view, bucket.id, new.folder.as_bytes())?.is_some(),
+        None => false,
+    };
+    // The folder is asked about first, so that an error does not reveal whether the file exists.
+    let granted = |path: &str| grant(plan, caller, Action::CreateShare, (&new.bucket, path));
+    let grant = granted(&folder).and_then(|grant| if is_file { granted(&new.folder) } else { Ok(grant) })?;
     let (bucket, recipient) = (grant.bucket(), names::resolve(plan, &new.recipient)?.id);
     if recipient == bucket.owner {
         return Err(AccountError::Invalid(format!("{} owns the bucket {}", new.recipient, new.bucket)));
@@ -200,18 +217,10 @@ pub fn create(plan: &mut Plan<'_>, caller: &Caller, new: &NewShare) -> Result<St
         )));
     }
     let path = grant.path();
-    // A link to one object is right for that; a share of the folder with its name would seem to work, and be empty.
-    if mucura_metadata::current_version(plan.view, bucket.id, new.folder.as_bytes())?.is_some()
-        && path != new.folder
-    {
-        return Err(AccountError::Invalid(format!(
-            "{} is a file; share its folder, or create a link",
-            new.folder
-        )));
-    }
     let earlier = received(plan, &[recipient], Some(bucket.id))?;
     earlier.iter().filter(|known| known.share.path == path).for_each(|known| end(plan, known));
-    let name = format!("{recipient} {} {}", bucket.id.0, hex::encode(plan.random::<{ ID_CHARS / 2 }>()?));
+    let (kind, id) = (if is_file { OF_FILE } else { "" }, hex::encode(plan.random::<{ ID_CHARS / 2 }>()?));
+    let name = format!("{kind}{recipient} {} {id}", bucket.id.0);
     let audience = Audience::Account { id: recipient, may_write: new.may_write };
     store(plan, &grant, (&name, None), audience, new.lifetime_s)
 }

@@ -25,7 +25,7 @@ object! {
         pub id: String,
         /// The name of the bucket.
         pub bucket: String,
-        /// The folder, which is empty for the whole bucket. A link can also name one object.
+        /// The key of one object, or a folder, which is empty for the whole bucket.
         pub path: String,
         /// The name of the user or group that it is shared with; `null` for a link.
         pub recipient: Option<String>,

@@ -147,13 +147,13 @@ object! {
 call!(ListOwnShares => Shares, GET, User, (Self {}, Shares { given: vec![Share::example()], received: Vec::new() }));
 
 object! {
-    /// Shares a folder or a whole bucket with a user or group, in place of an earlier share of it with that recipient. The caller
-    /// must own the bucket or manage its group.
+    /// Shares a file, a folder or a whole bucket with a user or group, in place of an earlier share of it with that recipient.
+    /// The caller must own the bucket or manage its group.
     #[serde(deny_unknown_fields)]
     pub struct CreateShare {
         /// The name of the bucket.
         pub bucket: String,
-        /// The folder; by default the whole bucket.
+        /// The folder, or the key of an existing file; by default the whole bucket.
         pub folder: Option<String>,
         /// The exact name of a user or group, or the mail address of a user.
         pub recipient: String,

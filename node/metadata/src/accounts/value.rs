@@ -296,7 +296,7 @@ pub struct BucketSettings {
 pub struct Share {
     pub maker: UserId,
     pub bucket: BucketId,
-    /// A folder, which is empty or ends with a slash. A link can also name one object.
+    /// A folder, which is empty or ends with a slash. Any other path is the key of one object.
     pub path: String,
     pub audience: Audience,
     pub created: Timestamp,

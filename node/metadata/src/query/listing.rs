@@ -158,8 +158,10 @@ fn list_within<T>(
 ) -> Found<ListPage<T>> {
     let mut folders: Vec<&[u8]> = folders.iter().map(String::as_bytes).collect();
     folders.sort_unstable();
-    folders.dedup_by(|inner, outer| inner.starts_with(outer));
-    if folders.iter().any(|folder| query.prefix.starts_with(folder)) {
+    // Any other path is the key of a single file.
+    let is_folder = |path: &[u8]| path.is_empty() || path.ends_with(b"/");
+    folders.dedup_by(|inner, outer| inner == outer || (is_folder(outer) && inner.starts_with(outer)));
+    if folders.iter().any(|folder| is_folder(folder) && query.prefix.starts_with(folder)) {
         return list(view, bucket, query, read);
     }
     let mut page = ListPage::default();
@@ -169,6 +171,15 @@ fn list_within<T>(
             Some(common) if common <= query.after || common == page.last => continue,
             Some(common) => {
                 ListPage { common_prefixes: vec![common.clone()], last: common, ..ListPage::default() }
+            }
+            None if !is_folder(folder) => {
+                let only =
+                    ListQuery { prefix: Bytes::copy_from_slice(folder), max: 1, ..ListQuery::default() };
+                let first = list(view, bucket, &only, read)?;
+                if first.last != folder || first.last <= query.after {
+                    continue;
+                }
+                ListPage { truncated: false, ..first }
             }
             None => {
                 let inner =

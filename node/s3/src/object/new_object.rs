@@ -43,8 +43,7 @@ impl NewObject {
         }
         call.fresh.check_write(&bucket.record, must_be_new).await?;
         check_lock(call, key, &request.lock)?;
-        let is_shared =
-            bucket.shares.iter().any(|share| share.may_write && key.name.starts_with(&share.prefix));
+        let is_shared = bucket.shares.iter().any(|share| share.may_write && share.covers(&key.name));
         let requested_acl = effective_acl(call, is_shared, bucket, &request.acl);
         let owner = if is_shared { bucket.record.owner } else { owner_of_new(call, bucket, requested_acl) };
         let mut new = attributes.cloned().map(attributes::to_record).unwrap_or_default();
