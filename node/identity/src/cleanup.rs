@@ -50,7 +50,8 @@ pub fn page(
         let is_orphan = is_missing
             && missing_before.contains(&subject)
             && plan.now.0.saturating_sub(entry.record.version) > ORPHAN_MS;
-        let has_ended = entry.record.keep_until.is_some_and(|until| until <= plan.now);
+        let has_ended = entry.record.keep_until.is_some_and(|until| until <= plan.now)
+            && !shares::is_needed_place(plan, &entry)?;
         if has_ended
             || is_orphan
             || is_of_removed_bucket(plan, &entry)?

@@ -28,6 +28,7 @@ pub mod identities;
 pub mod issuers;
 pub mod jwt;
 pub mod keys;
+pub mod link_changes;
 pub mod link_urls;
 pub mod links;
 pub mod macaroon;

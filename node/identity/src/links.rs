@@ -8,7 +8,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use mucura_access::{Action, LinkLimit, LinkMaker};
 use mucura_metadata::accounts::{Audience, Generations, Kind, Value, entries_named, indexed};
 use mucura_metadata::usage::{Class, Quota, default_quota};
-use mucura_metadata::{ListQuery, current_version, list_objects};
+use mucura_metadata::{BucketRecord, ListQuery, current_version, list_objects};
 use mucura_s3_wire::time::amz_date;
 use mucura_types::units::SizeUnits;
 use mucura_types::{GroupRole, PlantedBug, is_planted};
@@ -78,6 +78,13 @@ pub fn create_drop_box(
     groups::create_enforced_bucket(plan, caller.user, &new.bucket, quota, false)
 }
 
+pub(crate) fn check_not_blocked(bucket: &BucketRecord, name: &str) -> Result<(), AccountError> {
+    if bucket.public_access.is_some_and(|block| block.block_public_policy || block.restrict_public_buckets) {
+        return Err(AccountError::Forbidden(format!("the public access block of {name} forbids links")));
+    }
+    Ok(())
+}
+
 /// Makes a link. Returns its id and its secret.
 pub fn create(
     plan: &mut Plan<'_>,
@@ -93,12 +100,7 @@ pub fn create(
     let granted = |path: &str| shares::grant(plan, caller, Action::CreateLink, (&new.bucket, path));
     let bucket = granted(&new.path)?.bucket().clone();
     let lifetime_s = new.check(plan)?;
-    if bucket.public_access.is_some_and(|block| block.block_public_policy || block.restrict_public_buckets) {
-        return Err(AccountError::Forbidden(format!(
-            "the public access block of {} forbids links",
-            new.bucket
-        )));
-    }
+    check_not_blocked(&bucket, &new.bucket)?;
     let mut path = new.path.clone();
     if new.is_drop_box {
         let quota = quotas::settings(plan, quotas::Target::Bucket(bucket.id))?.quota.effective();

@@ -314,8 +314,10 @@ pub(crate) fn revoke_all(plan: &mut Plan<'_>, owner: UserId) -> Result<(), Accou
 }
 
 fn end(plan: &mut Plan<'_>, known: &KnownShare) {
-    let EntryId { subject, name, .. } = &known.entry.id;
-    plan.put_until(*subject, name, Value::ShareRevoked, known.share.expires);
+    let EntryId { subject, name, author, .. } = &known.entry.id;
+    // Another site may be extending its link just now, so only `clean_up` drops that revocation.
+    let may_be_extended = *author != plan.site && matches!(known.share.audience, Audience::Link { .. });
+    plan.put_until(*subject, name, Value::ShareRevoked, known.share.expires.filter(|_| !may_be_extended));
 }
 
 /// Bounds the records of revoked shares. If this entry is one of them, returns whether it can be dropped.
@@ -352,4 +354,11 @@ pub(crate) fn is_unused_place(accounts: &Accounts<'_>, entry: &Entry) -> Result<
     Ok(entry.id.kind == Kind::SharePlace
         && accounts.now.since_ms(Timestamp(entry.record.version)) > ENDED_MS
         && entries_named(accounts.view, entry.id.subject, Kind::Share, &entry.id.name)?.is_empty())
+}
+
+/// Whether this entry is the place of a link that was extended beyond it. Without it, the link would return to its old path.
+pub(crate) fn is_needed_place(accounts: &Accounts<'_>, entry: &Entry) -> Result<bool, AccountError> {
+    let is_kept = |share: &Entry| share.record.keep_until.is_none_or(|until| until > accounts.now);
+    Ok(entry.id.kind == Kind::SharePlace
+        && entries_named(accounts.view, entry.id.subject, Kind::Share, &entry.id.name)?.iter().any(is_kept))
 }

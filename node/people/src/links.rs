@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use mucura_identity::link_changes::{self, PasswordChange};
 use mucura_identity::links::{self, Link, LinkVisit, NewLink};
 use mucura_identity::{AccountError, Caller, password};
 use mucura_metadata::usage::Consumer;
@@ -29,6 +30,22 @@ impl AccountService {
             self.change(move |plan| links::create_drop_box(plan, &caller.principal, &new, bytes)).await?;
         }
         self.change(move |plan| links::create(plan, &caller, &new, hash.as_deref())).await
+    }
+
+    /// Changes the end or the password of a link. An empty password removes it.
+    pub async fn change_link(
+        &self,
+        caller: Caller,
+        id: String,
+        lifetime_s: Option<u64>,
+        password: Option<String>,
+    ) -> Result<(), ServiceError> {
+        let password = match password {
+            None => PasswordChange::Keep,
+            Some(password) if password.is_empty() => PasswordChange::Remove,
+            Some(password) => PasswordChange::Set(self.new_hash(password).await?),
+        };
+        self.change(move |plan| link_changes::change(plan, &caller, &id, lifetime_s, &password)).await
     }
 
     /// Checks the password and counts the opening. Returns the text that stands for the visit.

@@ -27,6 +27,7 @@ pub(super) const SHARING: &[Declaration] = &[
     Declaration::of::<RevokeOwnShare>(),
     Declaration::of::<ListOwnEndedShares>(),
     Declaration::of::<ReinstateOwnShare>(),
+    Declaration::of::<ChangeOwnLink>(),
 ];
 
 object! {
@@ -269,3 +270,22 @@ object! {
 }
 
 call!(ReinstateOwnShare => Share, POST, User, (Self { id: Share::example().id }, Share::example()));
+
+object! {
+    /// Changes the end or the password of a link, at the site that made it. The URL stays the same, and visits that have
+    /// begun go on.
+    #[serde(deny_unknown_fields)]
+    pub struct ChangeOwnLink {
+        /// The ID of the link.
+        pub id: String,
+        /// Seconds from now after which the link ends. By default it keeps its end.
+        pub lifetime_s: Option<u64>,
+        /// A new password, or an empty text to remove the password. By default it is kept.
+        pub password: Option<String>,
+    }
+}
+
+call!(ChangeOwnLink => Share, POST, User, {
+    let link = link_example(ShareAccess::Read).1.link;
+    (Self { id: link.id.clone(), lifetime_s: Some(2_592_000), password: None }, link)
+});

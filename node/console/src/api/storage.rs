@@ -9,9 +9,9 @@ use mucura_admin_api::calls::reports::UsageReport;
 use mucura_admin_api::calls::shares::{Share, Shares};
 use mucura_admin_api::calls::trash::Trash;
 use mucura_admin_api::self_service::storage::{
-    CreateDropBox, CreateLink, CreateShare, GetOwnUsage, GetOwnUsageReport, LinkCreated, LinkOptions,
-    ListOwnEndedShares, ListOwnShares, ListOwnTrash, ReinstateOwnShare, RestoreOwnObjects, RestoreOwnVersion,
-    RevokeOwnShare, SetOwnTrashPeriod,
+    ChangeOwnLink, CreateDropBox, CreateLink, CreateShare, GetOwnUsage, GetOwnUsageReport, LinkCreated,
+    LinkOptions, ListOwnEndedShares, ListOwnShares, ListOwnTrash, ReinstateOwnShare, RestoreOwnObjects,
+    RestoreOwnVersion, RevokeOwnShare, SetOwnTrashPeriod,
 };
 use mucura_identity::links::NewLink;
 use mucura_identity::shares::{self, NewShare};
@@ -46,6 +46,7 @@ pub(super) const ROUTES: &[Route] = &[
     Route::to::<RevokeOwnShare>(),
     Route::to::<ListOwnEndedShares>(),
     Route::to::<ReinstateOwnShare>(),
+    Route::to::<ChangeOwnLink>(),
 ];
 
 impl Handler for GetOwnUsage {
@@ -235,6 +236,14 @@ impl Handler for ReinstateOwnShare {
     async fn handle(self, console: &Console, caller: Caller) -> Result<Share, ServiceError> {
         let (id, owner) = (self.id.trim().to_owned(), caller.clone());
         console.service.change(move |plan| shares::reinstate(plan, &owner, &self.id)).await?;
+        made(console, caller, id).await
+    }
+}
+
+impl Handler for ChangeOwnLink {
+    async fn handle(self, console: &Console, caller: Caller) -> Result<Share, ServiceError> {
+        let id = self.id.trim().to_owned();
+        console.service.change_link(caller.clone(), id.clone(), self.lifetime_s, self.password).await?;
         made(console, caller, id).await
     }
 }

@@ -1,0 +1,64 @@
+//! Changes the end and the password of a link. Its URL stays the same.
+
+use mucura_access::Action;
+use mucura_metadata::accounts::{Audience, EntryId, Kind, Share, SharePlace, Value, share_place};
+
+use crate::error::AccountError;
+use crate::grant::Caller;
+use crate::plan::Plan;
+use crate::shares::{self, KnownShare};
+use crate::{links, users};
+
+/// What becomes of the password of a link.
+#[derive(Clone)]
+pub enum PasswordChange {
+    Keep,
+    Remove,
+    /// The hash of the new password.
+    Set(String),
+}
+
+/// Changes the link with this id. `lifetime_s` counts from now; without it, the link keeps its end.
+pub fn change(
+    plan: &mut Plan<'_>,
+    caller: &Caller,
+    id: &str,
+    lifetime_s: Option<u64>,
+    password: &PasswordChange,
+) -> Result<(), AccountError> {
+    let is_wanted =
+        |known: &KnownShare| known.id() == id && matches!(known.share.audience, Audience::Link { .. });
+    let known = shares::given(plan, &caller.principal)?.into_iter().find(is_wanted);
+    let known = known.ok_or_else(|| AccountError::NotFound("there is no link with this ID".to_owned()))?;
+    let grant = shares::grant(plan, caller, Action::CreateLink, (&known.bucket_name, &known.share.path))?;
+    links::check_not_blocked(grant.bucket(), &known.bucket_name)?;
+    let EntryId { subject, name, author, .. } = &known.entry.id;
+    if *author != plan.site {
+        let site = plan.site_name(*author)?;
+        return Err(AccountError::Conflict(format!(
+            "only the site {site}, which made this link, can change it"
+        )));
+    }
+    let expires = lifetime_s.map(|seconds| users::expiry(plan, seconds)).transpose()?.or(known.share.expires);
+    // The place and the count of the link must be kept for as long as any site may have its entry.
+    let keep_until = expires.max(known.entry.record.keep_until);
+    let hash = match password {
+        PasswordChange::Keep if known.has_password() => Some(plan.secret(&known.entry)?),
+        PasswordChange::Keep | PasswordChange::Remove => None,
+        PasswordChange::Set(hash) => Some(hash.clone().into_bytes()),
+    };
+    let share = Value::Share(Share { expires, ..known.share.clone() });
+    match hash {
+        Some(hash) => plan.put_secret(*subject, name, share, &hash, keep_until)?,
+        None => plan.put_until(*subject, name, share, keep_until),
+    }
+    let (place, version) = share_place(plan.view, *subject, name, &known.share)?;
+    if version > 0 {
+        plan.depend_on(*subject, Kind::SharePlace);
+        plan.put_until(*subject, name, Value::SharePlace(SharePlace { expires, ..place }), keep_until);
+    }
+    if matches!(known.share.audience, Audience::Link { openings_max: Some(_), .. }) {
+        plan.put_until(*subject, name, Value::LinkOpenings(links::openings(plan, &known)?), keep_until);
+    }
+    Ok(())
+}
