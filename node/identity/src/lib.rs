@@ -17,6 +17,7 @@ pub mod authenticate;
 pub mod buckets;
 pub mod certificates;
 pub mod cleanup;
+pub mod colleagues;
 pub mod deferred;
 pub mod device;
 pub mod enrolment;

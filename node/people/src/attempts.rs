@@ -36,11 +36,19 @@ fn sources(name: &str, address: Option<IpAddr>) -> impl Iterator<Item = (Source,
 impl Attempts {
     /// Counts an attempt before its password is checked. Returns whether it may be made.
     pub(crate) fn begin(&mut self, name: &str, address: Option<IpAddr>, now: Instant) -> bool {
+        self.count(sources(name, address), now)
+    }
+
+    /// Counts an event that has a limit of its own, such as a mail. Returns whether it may happen.
+    pub(crate) fn allow(&mut self, name: String, max: u32, now: Instant) -> bool {
+        self.count(std::iter::once((Source::Name(name), max)), now)
+    }
+
+    fn count(&mut self, sources: impl Iterator<Item = (Source, u32)> + Clone, now: Instant) -> bool {
         let is_open = |begun: Instant| now - begun < WINDOW;
         if self.0.len() >= COUNTERS_MAX {
             self.0.retain(|_, (begun, _)| is_open(*begun));
         }
-        let sources = sources(name, address);
         let is_blocked = |(source, max): (Source, u32)| match self.0.get(&source) {
             Some((begun, count)) => is_open(*begun) && *count >= max,
             None => self.0.len() >= COUNTERS_MAX,

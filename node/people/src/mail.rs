@@ -1,4 +1,4 @@
-//! The mails about invitations and enrolments. A mail that cannot be sent never makes a change fail.
+//! The mails about invitations, enrolments and shares. A mail that cannot be sent never makes a change fail.
 
 use std::time::Duration;
 
@@ -6,13 +6,15 @@ use mucura_identity::Principal;
 use mucura_identity::enrolment::{self, Decision, Request};
 use mucura_identity::identities::Invitation;
 use mucura_identity::users::Created;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use crate::error::ServiceError;
 use crate::outbox::{Mail, Receipt};
 use crate::service::AccountService;
 
 const APPROVERS_MAX: usize = 20;
+/// How many mails the shares of one user may cause within 15 minutes.
+const SHARE_MAILS_MAX: u32 = 100;
 /// How long an invitation waits to learn whether its mail was accepted.
 const RECEIPT_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -39,6 +41,19 @@ impl AccountService {
         );
         let Some(receipt) = self.mail(to, "Choose a password for your account", text) else { return false };
         matches!(timeout(RECEIPT_TIMEOUT, receipt).await, Ok(Ok(Ok(()))))
+    }
+
+    /// Tells the recipients of a share. Their languages are not known, so the mail has all three.
+    pub fn mail_share(&self, addresses: &[String], maker: &str, name: &str, url: &str) {
+        let text = format!(
+            "{maker} has shared “{name}” with you.\n{maker} a partagé « {name} » avec vous.\n\
+             {maker} 与您共享了“{name}”。\n\n{url}\n"
+        );
+        for to in addresses {
+            if self.mail_counts().allow(format!("shares of {maker}"), SHARE_MAILS_MAX, Instant::now()) {
+                self.mail(to, &format!("{maker} has shared files with you"), text.clone());
+            }
+        }
     }
 
     pub(crate) async fn mail_approvers(&self, request: Request) {
@@ -82,7 +97,7 @@ impl AccountService {
                 (
                     "Your account is ready",
                     format!(
-                        "Your user name is {name}, and your bucket is {bucket}.\n{}",
+                        "Your user name is {name}, and your personal space is {bucket}.\n{}",
                         place.unwrap_or_default()
                     ),
                 )

@@ -20,12 +20,18 @@ const HASH_WAIT_MAX: Duration = Duration::from_secs(5);
 
 pub(crate) struct PasswordGuard {
     attempts: Mutex<Attempts>,
+    /// Counts the mails that users and visitors cause. It is separate, so that they cannot block a sign-in.
+    mails: Mutex<Attempts>,
     hashing: Arc<Semaphore>,
 }
 
 impl Default for PasswordGuard {
     fn default() -> Self {
-        Self { attempts: Mutex::default(), hashing: Arc::new(Semaphore::new(HASHES_AT_ONCE)) }
+        Self {
+            attempts: Mutex::default(),
+            mails: Mutex::default(),
+            hashing: Arc::new(Semaphore::new(HASHES_AT_ONCE)),
+        }
     }
 }
 
@@ -73,6 +79,10 @@ impl AccountService {
 
     pub(crate) fn attempts(&self) -> MutexGuard<'_, Attempts> {
         self.0.passwords.attempts.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn mail_counts(&self) -> MutexGuard<'_, Attempts> {
+        self.0.passwords.mails.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) async fn new_hash(&self, chosen: String) -> Result<String, ServiceError> {

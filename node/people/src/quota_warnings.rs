@@ -75,6 +75,6 @@ fn warning(NearLimit { consumer, name, allowance, .. }: &NearLimit) -> (String, 
         text += &format!("Objects: {} of {limit}\n", usage.total().objects);
     }
     text += "\nUploads fail when the quota is reached. Delete what you do not need, or ask the operators of the site for \
-             more.\n`mucuractl account usage` shows what uses the space.\n";
+             more.\nThe page “Storage” of the console and `mucuractl account usage` show what uses the space.\n";
     (subject, text)
 }

@@ -28,6 +28,7 @@ pub(super) const SHARING: &[Declaration] = &[
     Declaration::of::<ListOwnEndedShares>(),
     Declaration::of::<ReinstateOwnShare>(),
     Declaration::of::<ChangeOwnLink>(),
+    Declaration::of::<FindColleagues>(),
 ];
 
 object! {
@@ -288,4 +289,38 @@ object! {
 call!(ChangeOwnLink => Share, POST, User, {
     let link = link_example(ShareAccess::Read).1.link;
     (Self { id: link.id.clone(), lifetime_s: Some(2_592_000), password: None }, link)
+});
+
+object! {
+    /// Suggests up to eight recipients for a share, from the caller's groups and their members.
+    #[serde(deny_unknown_fields)]
+    pub struct FindColleagues {
+        /// A part of the name. It may be empty.
+        pub text: String,
+    }
+}
+
+object! {
+    /// Suggested recipients.
+    pub struct Colleagues {
+        /// The users and groups, the best matches first.
+        pub colleagues: Vec<Colleague>,
+    }
+}
+
+object! {
+    /// A group of the caller, or a member of one.
+    pub struct Colleague {
+        /// The name of the user or group.
+        pub name: String,
+        /// What to give `CreateShare` as the recipient: the name, or the ID if the name looks like a mail address.
+        pub recipient: String,
+        /// Whether it is a group.
+        pub group: bool,
+    }
+}
+
+call!(FindColleagues => Colleagues, POST, User, {
+    let bob = Colleague { name: "bob".to_owned(), recipient: "bob".to_owned(), group: false };
+    (Self { text: "bo".to_owned() }, Colleagues { colleagues: vec![bob] })
 });

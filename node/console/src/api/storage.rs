@@ -9,14 +9,14 @@ use mucura_admin_api::calls::reports::UsageReport;
 use mucura_admin_api::calls::shares::{Share, Shares};
 use mucura_admin_api::calls::trash::Trash;
 use mucura_admin_api::self_service::storage::{
-    ChangeOwnLink, CreateDropBox, CreateLink, CreateShare, GetOwnUsage, GetOwnUsageReport, LinkCreated,
-    LinkOptions, ListOwnEndedShares, ListOwnShares, ListOwnTrash, ReinstateOwnShare, RestoreOwnObjects,
-    RestoreOwnVersion, RevokeOwnShare, SetOwnTrashPeriod,
+    ChangeOwnLink, Colleague, Colleagues, CreateDropBox, CreateLink, CreateShare, FindColleagues,
+    GetOwnUsage, GetOwnUsageReport, LinkCreated, LinkOptions, ListOwnEndedShares, ListOwnShares,
+    ListOwnTrash, ReinstateOwnShare, RestoreOwnObjects, RestoreOwnVersion, RevokeOwnShare, SetOwnTrashPeriod,
 };
 use mucura_identity::links::NewLink;
 use mucura_identity::shares::{self, NewShare};
 use mucura_identity::trash::{self, TrashGrant};
-use mucura_identity::{AccountError, Accounts, Caller, Principal};
+use mucura_identity::{AccountError, Accounts, Caller, Principal, Standing, colleagues};
 use mucura_metadata::buckets_of;
 use mucura_metadata::usage::Consumer;
 use mucura_people::ServiceError;
@@ -47,6 +47,7 @@ pub(super) const ROUTES: &[Route] = &[
     Route::to::<ListOwnEndedShares>(),
     Route::to::<ReinstateOwnShare>(),
     Route::to::<ChangeOwnLink>(),
+    Route::to::<FindColleagues>(),
 ];
 
 impl Handler for GetOwnUsage {
@@ -175,8 +176,16 @@ impl Handler for CreateShare {
             NewShare { bucket, folder: folder.unwrap_or_default(), recipient, may_write: write, lifetime_s },
             caller.clone(),
         );
-        let id = console.service.change(move |plan| shares::create(plan, &maker, &new)).await?;
-        made(console, caller, id).await
+        let change = console.service.change(move |plan| {
+            let id = shares::create(plan, &maker, &new)?;
+            Ok((id, colleagues::addresses(plan, &new.recipient, maker.principal.user)?))
+        });
+        let (id, addresses) = change.await?;
+        let share = made(console, caller, id).await?;
+        let name = share.path.rsplit('/').find(|name| !name.is_empty()).unwrap_or(&share.bucket);
+        let url = format!("{}/sharing/received?open={}", console.config.url, share.id);
+        console.service.mail_share(&addresses, &share.maker, name, &url);
+        Ok(share)
     }
 }
 
@@ -245,5 +254,19 @@ impl Handler for ChangeOwnLink {
         let id = self.id.trim().to_owned();
         console.service.change_link(caller.clone(), id.clone(), self.lifetime_s, self.password).await?;
         made(console, caller, id).await
+    }
+}
+
+impl Handler for FindColleagues {
+    async fn handle(self, console: &Console, caller: Caller) -> Result<Colleagues, ServiceError> {
+        let found = console
+            .service
+            .read(move |accounts| colleagues::suggest(accounts, &caller.principal, &self.text));
+        let describe = |Standing { id, record, is_group, .. }| Colleague {
+            recipient: if record.name.contains('@') { id.to_string() } else { record.name.clone() },
+            name: record.name,
+            group: is_group,
+        };
+        Ok(Colleagues { colleagues: found.await?.into_iter().map(describe).collect() })
     }
 }
