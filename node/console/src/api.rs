@@ -20,7 +20,7 @@ use crate::visit::Visit;
 const JSON: [(HeaderName, &str); 1] = [(header::CONTENT_TYPE, "application/json")];
 
 /// The calls that root can make in the console.
-const OF_ROOT: [&str; 3] = ["ListOwnTrash", "RestoreOwnObjects", "RestoreOwnVersion"];
+const OF_ROOT: [&str; 4] = ["ListOwnDeletedFiles", "ListOwnTrash", "RestoreOwnObjects", "RestoreOwnVersion"];
 
 /// Executes a call for the user who made it.
 trait Handler: Call {

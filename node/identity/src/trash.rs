@@ -1,10 +1,12 @@
 //! Reads the trash of a bucket for those who may use it, and decides which versions they may restore.
 
+use bytes::Bytes;
 use mucura_access::Action;
 use mucura_metadata::{
-    EncryptionMethod, TrashPlace, TrashedVersion, VersionRecord, current_version, list_trash,
+    EncryptionMethod, TrashPlace, TrashedVersion, VersionId, VersionRecord, Versioning, current_version,
+    hiding_markers, last_removed, list_trash, newest_version,
 };
-use mucura_types::BucketId;
+use mucura_types::{BucketId, Timestamp};
 
 use crate::accounts::Accounts;
 use crate::error::AccountError;
@@ -22,6 +24,19 @@ pub struct ListedTrash {
     pub trashed: TrashedVersion,
     pub is_replaced: bool,
 }
+
+/// A key without a current version, and what would bring it back.
+pub struct Restorable {
+    pub key: Bytes,
+    pub size: u64,
+    pub removed: Timestamp,
+    /// The delete markers that hide its last version, if that is not in the trash.
+    pub markers: Vec<VersionId>,
+    pub place: Option<TrashPlace>,
+}
+
+/// Some restorable keys, and the key after which the listing goes on.
+pub type RestorablePage = (Vec<Restorable>, Option<Bytes>);
 
 impl TrashGrant {
     pub fn new(
@@ -56,6 +71,47 @@ impl TrashGrant {
             listed.push(ListedTrash { place, trashed, is_replaced });
         }
         Ok(listed)
+    }
+
+    /// The keys that delete markers hide, among about `max` versions. Those that a rename has left are not listed.
+    pub fn hidden(
+        &self,
+        accounts: &Accounts<'_>,
+        after: Option<&[u8]>,
+        max: usize,
+    ) -> Result<RestorablePage, AccountError> {
+        let (view, bucket, mut found) = (accounts.view, self.bucket(), Vec::new());
+        if self.0.bucket().versioning == Versioning::Never {
+            return Ok((found, None));
+        }
+        let (hidden, last) =
+            hiding_markers(view, bucket, self.prefix().as_bytes(), after, Timestamp(0), max)?;
+        for file in hidden {
+            let marker = newest_version(view, bucket, &file.key)?;
+            let removed = marker.map(|(_, marker)| marker.summary.modified).unwrap_or_default();
+            let size = file.version.summary.size;
+            found.push(Restorable { key: file.key, size, removed, markers: file.markers, place: None });
+        }
+        Ok((found, last))
+    }
+
+    /// The keys without a current version, among `max` keys of the trash.
+    pub fn deleted(
+        &self,
+        accounts: &Accounts<'_>,
+        after: Option<&[u8]>,
+        max: usize,
+    ) -> Result<RestorablePage, AccountError> {
+        let (view, bucket, mut found) = (accounts.view, self.bucket(), Vec::new());
+        let page = last_removed(view, bucket, self.prefix().as_bytes(), after, max)?;
+        let last = page.last().filter(|_| page.len() == max).map(|(place, _)| place.key.clone());
+        for (place, TrashedVersion { removed, version }) in page {
+            if current_version(view, bucket, &place.key)?.is_none() {
+                let (key, size) = (place.key.clone(), version.summary.size);
+                found.push(Restorable { key, size, removed, markers: Vec::new(), place: Some(place) });
+            }
+        }
+        Ok((found, last))
     }
 
     /// Fails unless the caller may make this version the current one. The policy sees the PUT that would store it.

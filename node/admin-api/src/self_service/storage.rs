@@ -17,6 +17,7 @@ pub(super) const TRASH: &[Declaration] = &[
     Declaration::of::<RestoreOwnObjects>(),
     Declaration::of::<RestoreOwnVersion>(),
     Declaration::of::<SetOwnTrashPeriod>(),
+    Declaration::of::<ListOwnDeletedFiles>(),
 ];
 
 pub(super) const SHARING: &[Declaration] = &[
@@ -323,4 +324,50 @@ object! {
 call!(FindColleagues => Colleagues, POST, User, {
     let bob = Colleague { name: "bob".to_owned(), recipient: "bob".to_owned(), group: false };
     (Self { text: "bo".to_owned() }, Colleagues { colleagues: vec![bob] })
+});
+
+object! {
+    /// Lists the files that `RestoreOwnObjects` would bring back: first those that delete markers hide, and then those in
+    /// the trash. If a key is listed twice, the first entry counts. Repeat the call with `place` until that is `null`.
+    #[serde(deny_unknown_fields)]
+    pub struct ListOwnDeletedFiles {
+        /// The name of the bucket.
+        pub bucket: String,
+        /// List only keys that begin with this prefix.
+        pub prefix: Option<String>,
+        /// The continuation token from the previous response; omit it in the first call.
+        pub place: Option<String>,
+    }
+}
+
+object! {
+    /// A part of the deleted files of a bucket.
+    pub struct DeletedFiles {
+        /// The files, by key.
+        pub files: Vec<DeletedFile>,
+        /// The continuation token for the next call; `null` if there is nothing more.
+        pub place: Option<String>,
+    }
+}
+
+object! {
+    /// A deleted file that can be restored.
+    pub struct DeletedFile {
+        /// The key of the object.
+        pub key: String,
+        /// The size in bytes.
+        pub size: u64,
+        /// When it was deleted.
+        pub removed: String,
+        /// Its ID for `RestoreOwnVersion`; `null` if delete markers hide it.
+        pub id: Option<String>,
+        /// The version IDs of the delete markers. Deleting them restores the file.
+        pub markers: Vec<String>,
+    }
+}
+
+call!(ListOwnDeletedFiles => DeletedFiles, POST, User, {
+    let TrashedVersion { key, id, size, removed, .. } = TrashedVersion::example();
+    let files = vec![DeletedFile { key, size, removed, id: Some(id), markers: Vec::new() }];
+    (Self { bucket: "user-alice".to_owned(), prefix: None, place: None }, DeletedFiles { files, place: None })
 });

@@ -9,9 +9,10 @@ use mucura_admin_api::calls::reports::UsageReport;
 use mucura_admin_api::calls::shares::{Share, Shares};
 use mucura_admin_api::calls::trash::Trash;
 use mucura_admin_api::self_service::storage::{
-    ChangeOwnLink, Colleague, Colleagues, CreateDropBox, CreateLink, CreateShare, FindColleagues,
-    GetOwnUsage, GetOwnUsageReport, LinkCreated, LinkOptions, ListOwnEndedShares, ListOwnShares,
-    ListOwnTrash, ReinstateOwnShare, RestoreOwnObjects, RestoreOwnVersion, RevokeOwnShare, SetOwnTrashPeriod,
+    ChangeOwnLink, Colleague, Colleagues, CreateDropBox, CreateLink, CreateShare, DeletedFiles,
+    FindColleagues, GetOwnUsage, GetOwnUsageReport, LinkCreated, LinkOptions, ListOwnDeletedFiles,
+    ListOwnEndedShares, ListOwnShares, ListOwnTrash, ReinstateOwnShare, RestoreOwnObjects, RestoreOwnVersion,
+    RevokeOwnShare, SetOwnTrashPeriod,
 };
 use mucura_identity::links::NewLink;
 use mucura_identity::shares::{self, NewShare};
@@ -39,6 +40,7 @@ pub(super) const ROUTES: &[Route] = &[
     Route::to::<RestoreOwnObjects>(),
     Route::to::<RestoreOwnVersion>(),
     Route::to::<SetOwnTrashPeriod>(),
+    Route::to::<ListOwnDeletedFiles>(),
     Route::to::<ListOwnShares>(),
     Route::to::<CreateShare>(),
     Route::to::<CreateLink>(),
@@ -268,5 +270,16 @@ impl Handler for FindColleagues {
             group: is_group,
         };
         Ok(Colleagues { colleagues: found.await?.into_iter().map(describe).collect() })
+    }
+}
+
+impl Handler for ListOwnDeletedFiles {
+    async fn handle(self, console: &Console, caller: Caller) -> Result<DeletedFiles, ServiceError> {
+        let read = console.service.read(move |accounts| {
+            let grant =
+                TrashGrant::new(accounts, &caller, &self.bucket, self.prefix.as_deref().unwrap_or_default())?;
+            describe::trash::deleted(accounts, &grant, self.place.as_deref())
+        });
+        read.await
     }
 }

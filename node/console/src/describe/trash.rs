@@ -3,7 +3,8 @@
 use bytes::Bytes;
 use mucura_admin_api::calls::buckets::Undeleted;
 use mucura_admin_api::calls::trash::{Trash, TrashedVersion};
-use mucura_identity::trash::{ListedTrash, TrashGrant};
+use mucura_admin_api::self_service::storage::{DeletedFile, DeletedFiles};
+use mucura_identity::trash::{ListedTrash, Restorable, TrashGrant};
 use mucura_identity::{AccountError, Accounts};
 use mucura_metadata::TrashPlace;
 use mucura_people::ServiceError;
@@ -14,6 +15,8 @@ use tokio::time::Instant;
 use super::time;
 
 const PAGE: usize = 1000;
+/// Few versions are hidden, so a call examines more of them.
+const VERSIONS_EXAMINED: usize = 5000;
 
 fn bad_place() -> AccountError {
     AccountError::Invalid("`place` must be the continuation token from the previous response".to_owned())
@@ -50,6 +53,41 @@ pub fn list(accounts: &Accounts<'_>, grant: &TrashGrant, place: Option<&str>) ->
         });
     }
     Ok(trash)
+}
+
+pub(crate) fn deleted(
+    accounts: &Accounts<'_>,
+    grant: &TrashGrant,
+    place: Option<&str>,
+) -> Result<DeletedFiles, AccountError> {
+    // The token comes from the client, and must not lead outside the prefix of the grant.
+    let within = |after: Option<Bytes>| match after {
+        Some(key) if !key.starts_with(grant.prefix().as_bytes()) => Err(bad_place()),
+        after => Ok(after),
+    };
+    let (found, next) = match restore_place(place)? {
+        UndeletePlace::Markers { after } => {
+            match grant.hidden(accounts, within(after)?.as_deref(), VERSIONS_EXAMINED)? {
+                (found, None) => (found, Some(UndeletePlace::Removed { after: None })),
+                (found, after) => (found, Some(UndeletePlace::Markers { after })),
+            }
+        }
+        UndeletePlace::Removed { after } => {
+            let (found, last) = grant.deleted(accounts, within(after)?.as_deref(), PAGE)?;
+            (found, last.map(|key| UndeletePlace::Removed { after: Some(key) }))
+        }
+    };
+    let describe = |Restorable { key, size, removed, markers, place }| DeletedFile {
+        key: String::from_utf8_lossy(&key).into_owned(),
+        size,
+        removed: time(removed),
+        id: place.as_ref().map(id_of),
+        markers: markers.iter().map(ToString::to_string).collect(),
+    };
+    Ok(DeletedFiles {
+        files: found.into_iter().map(describe).collect(),
+        place: next.as_ref().map(UndeletePlace::to_token),
+    })
 }
 
 /// Finds the version that has this id in a listing. The prefix of the grant is its key.
