@@ -3,7 +3,7 @@
 use axum::response::Response;
 use http::StatusCode;
 use mucura_admin_api::calls;
-use mucura_identity::AccountError;
+use mucura_identity::{AccountError, mounts};
 use mucura_people::ServiceError;
 use serde_json::{Value, json};
 
@@ -25,7 +25,11 @@ async fn describe(visit: &Visit) -> Result<Value, ServiceError> {
         // Without a quorum, an operator must still see the state of the site.
         (Err(ServiceError::Store(_)), Some(_)) => None,
         (Ok(None), None) => return Err(AccountError::NotSignedIn.into()),
-        (person, _) => person?.map(|person| person.name),
+        (person, _) => person?,
+    };
+    let home = match user.clone() {
+        Some(user) => visit.service().read(move |accounts| mounts::personal_bucket(accounts, &user)).await?,
+        None => None,
     };
     let operator = operator.map(|operator| {
         let role = operator::role(&operator);
@@ -40,7 +44,8 @@ async fn describe(visit: &Visit) -> Result<Value, ServiceError> {
         "s3_url": config.s3_url,
         "region": config.region,
         "grid_url": visit.service().config().grid.url,
-        "user": user,
+        "user": user.map(|user| user.name),
+        "home": home.map(|(name, _)| name),
         "operator": operator,
         "may_operate": operator::is_admitted(visit),
     }))

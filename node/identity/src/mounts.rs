@@ -70,7 +70,7 @@ pub fn tree(accounts: &Accounts<'_>, caller: &Principal, with_shared: bool) -> R
 }
 
 /// A renamed user keeps the bucket that has the earlier name.
-fn personal_bucket(
+pub fn personal_bucket(
     accounts: &Accounts<'_>,
     caller: &Principal,
 ) -> Result<Option<(String, BucketRecord)>, AccountError> {

@@ -2,6 +2,9 @@
 //!
 //! It is authorised as ListObjects, and only the console can ask for it.
 
+mod audience;
+mod search;
+
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
@@ -10,12 +13,14 @@ use mucura_s3_wire::{ErrorCode, Query, RequestHead, S3Error};
 use mucura_store::{Copies, StoreError};
 use serde::{Deserialize, Serialize};
 
+use self::search::Search;
 use crate::access::grant::Granted;
 use crate::answer::Answer;
 use crate::bucket::Bucket;
 use crate::bucket::listing::text;
 use crate::errors::Failure;
 use crate::folders::{FolderFacts, grant_tree};
+use crate::object::writer;
 use crate::request::call::Call;
 use crate::request::step::Step;
 
@@ -43,8 +48,8 @@ pub(crate) struct Browse {
     mode: Mode,
     prefix: String,
     after: String,
-    /// Each of these must be a part of the key after the prefix. They are in lower case.
-    words: Vec<String>,
+    /// Applies to the part of a key after the prefix.
+    search: Search,
 }
 
 /// A part of a folder or of its whole tree.
@@ -55,6 +60,8 @@ pub struct FolderPage {
     #[serde(skip_deserializing)]
     pub folder_facts: BTreeMap<String, FolderFacts>,
     pub files: Vec<ListedFile>,
+    /// Those of the files and folders that anybody can read without a link.
+    pub public: Vec<String>,
     /// The value of `marker` for the next page; `None` at the end.
     pub next: Option<String>,
     /// All files that were looked at, including those that a search leaves out.
@@ -74,6 +81,8 @@ pub struct ListedFile {
     /// The modification time that the uploader has stated, or else the same.
     pub mtime_ms: u64,
     pub etag: String,
+    /// The name of the user who has uploaded it, if the caller may know that.
+    pub writer: Option<String>,
     /// `None` if no other site has the bucket.
     #[serde(skip_deserializing)]
     pub copies: Option<Copies>,
@@ -121,12 +130,7 @@ impl Browse {
         };
         let [prefix, after, search] = ["prefix", "marker", "x-mucura-search"]
             .map(|name| query.get(name).unwrap_or_default().to_owned());
-        Ok(Some(Self {
-            mode,
-            prefix,
-            after,
-            words: search.split_whitespace().map(str::to_lowercase).collect(),
-        }))
+        Ok(Some(Self { mode, prefix, after, search: Search::new(&search) }))
     }
 
     pub(crate) async fn serve(self, call: &Call<'_>, bucket: &str) -> Result<Answer, Failure> {
@@ -189,7 +193,15 @@ impl Browse {
             page.totals.files += 1;
             page.totals.bytes += object.summary.summary.size;
         }
-        found.objects.retain(|object| self.matches(&object.key));
+        found
+            .objects
+            .retain(|object| self.search.matches(object.key.get(self.prefix.len()..).unwrap_or_default()));
+        let listed = if self.mode == Mode::Totals { &[][..] } else { &found.objects };
+        let writers = audience::writers(call, bucket, listed).await?;
+        let files = listed.iter().map(|object| (text(&object.key), Some(&object.summary)));
+        for (key, version) in files.chain(found.common_prefixes.iter().map(|folder| (text(folder), None))) {
+            page.public.extend(audience::is_public(bucket, &key, version).then_some(key));
+        }
         let versions = found.objects.iter().map(|object| (object.key.clone(), object.order)).collect();
         let mut all_copies = fresh.copies(&bucket.record, versions).await?.into_iter().flatten();
         for object in found.objects {
@@ -205,17 +217,10 @@ impl Browse {
             let (summary, mtime_ms, key) =
                 (&object.summary.summary, object.summary.mtime().0, text(&object.key));
             let (size, modified_ms, etag) = (summary.size, summary.modified.0, summary.etag.to_string());
-            page.files.push(ListedFile { key, size, modified_ms, mtime_ms, etag, copies });
+            let writer = writers.get(&writer::of(&object.summary)).cloned();
+            page.files.push(ListedFile { key, size, modified_ms, mtime_ms, etag, writer, copies });
         }
         Ok(())
-    }
-
-    fn matches(&self, key: &[u8]) -> bool {
-        self.words.is_empty() || {
-            let name =
-                String::from_utf8_lossy(key.get(self.prefix.len()..).unwrap_or_default()).to_lowercase();
-            self.words.iter().all(|word| name.contains(word))
-        }
     }
 }
 

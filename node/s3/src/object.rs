@@ -19,3 +19,4 @@ pub(crate) mod put_object;
 pub(crate) mod settings;
 pub(crate) mod storage_class;
 pub(crate) mod torrent;
+pub(crate) mod writer;

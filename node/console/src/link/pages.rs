@@ -89,6 +89,7 @@ fn only_file(response: &Response, key: &str) -> Result<FolderPage, StatusCode> {
             modified_ms,
             mtime_ms: mtime.map_or(modified_ms, |mtime| mtime.0),
             etag: text(header::ETAG).to_owned(),
+            writer: None,
             copies: None,
         }],
         StatusCode::NOT_FOUND => Vec::new(),

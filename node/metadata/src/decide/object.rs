@@ -44,15 +44,23 @@ const PAIR_BYTES: usize = 4;
 /// together.
 const SEAL_BYTES_MAX: usize = 96;
 
+fn pairs_len(pairs: &[(String, String)]) -> usize {
+    pairs.iter().map(|(name, value)| name.len() + value.len() + PAIR_BYTES).sum()
+}
+
+impl Attributes {
+    /// Whether the headers and the user metadata are within their common limit.
+    pub fn has_fitting_headers(&self) -> bool {
+        pairs_len(&self.headers) + pairs_len(&self.user) <= HEADER_BYTES_MAX
+    }
+}
+
 /// Checks the lengths of a key and of the attributes that a client gave, so that a row stays under 32 KiB.
 pub(crate) fn check_attributes(key: &[u8], attributes: &Attributes) -> Result<(), Rejection> {
-    let len = |pairs: &[(String, String)]| {
-        pairs.iter().map(|(name, value)| name.len() + value.len() + PAIR_BYTES).sum::<usize>()
-    };
     let fits = !key.is_empty()
         && key.len() <= KEY_BYTES_MAX
-        && len(&attributes.headers) + len(&attributes.user) <= HEADER_BYTES_MAX
-        && len(&attributes.tags) <= TAG_BYTES_MAX
+        && attributes.has_fitting_headers()
+        && pairs_len(&attributes.tags) <= TAG_BYTES_MAX
         && attributes.storage_class.as_ref().is_none_or(|class| class.len() <= CLASS_BYTES_MAX)
         && attributes.acl.as_ref().is_none_or(|acl| acl.grants.len() <= GRANTS_MAX)
         && attributes.encryption.as_ref().is_none_or(|encryption| encoded_len(encryption) <= KEY_TEXT_MAX);

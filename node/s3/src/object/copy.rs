@@ -21,7 +21,7 @@ use crate::bucket::lifecycle::{Current, Lifecycle};
 use crate::errors::Failure;
 use crate::object::new_object::NewObject;
 use crate::object::put_object::check_early;
-use crate::object::{checksums, conditions, encryption};
+use crate::object::{checksums, conditions, encryption, writer};
 use crate::request::call::Call;
 use crate::request::ids::parse_version;
 use crate::upload::uploads;
@@ -49,6 +49,7 @@ pub(crate) async fn copy_object(
         // A redirect is of its own object, not of those made from it.
         attributes.headers.retain(|(name, _)| !name.starts_with("x-amz-"));
         attributes.headers.extend(redirect);
+        writer::note(&mut attributes, call.user, new.owner);
     }
     if request.settings.tags.is_none() && !record.attributes.tags.is_empty() {
         call.require_on_object(&source.object, READ_TAGS.for_version(source.object.version))?;

@@ -13,7 +13,7 @@ use crate::access::grant::{Granted, Key};
 use crate::bucket::Bucket;
 use crate::bucket::acl;
 use crate::errors::Failure;
-use crate::object::{attributes, conditions, encryption, settings, storage_class};
+use crate::object::{attributes, conditions, encryption, settings, storage_class, writer};
 use crate::request::call::Call;
 
 /// The name under which an object's redirect of a website is stored.
@@ -50,6 +50,7 @@ impl NewObject {
         if let Some(redirect) = &request.website_redirect {
             new.headers.push((REDIRECT.to_owned(), redirect.clone()));
         }
+        writer::note(&mut new, call.user, owner);
         // To give the object to the owner of the bucket takes no right but to write.
         if *requested_acl != AclRequest::None && !acl::gives_to_bucket_owner(requested_acl) {
             call.require_on_new_object(key, Action::PutObjectAcl, owner)?;
