@@ -19,8 +19,8 @@ use crate::language::{LANGUAGE_COOKIE, Language};
 use crate::operator::AdminApi;
 use crate::visit::Visit;
 use crate::{
-    api, app, assets, certificate, device, gateway, layout, link, operator, pages, session, sign_in, sync,
-    zip,
+    api, app, assets, certificate, device, gateway, layout, link, operator, pages, password_reset, session,
+    sign_in, sync, zip,
 };
 
 pub(crate) const SECURITY_POLICY: &str = "default-src 'none'; style-src 'self'; img-src data:; form-action 'self'; frame-ancestors 'none'; base-uri 'none'";
@@ -147,6 +147,9 @@ async fn get(visit: &Visit, path: &str) -> pages::Page {
     if let Some(secret) = path.strip_prefix(sign_in::INVITATION_PATH) {
         return sign_in::invitation(visit, secret, None).await;
     }
+    if let Some(secret) = path.strip_prefix(password_reset::LINK_PATH) {
+        return Ok(password_reset::open(visit, secret, None).await);
+    }
     if let Some(name) = path.strip_prefix(assets::ASSET_PATH) {
         return Ok(assets::serve(visit, name));
     }
@@ -157,6 +160,7 @@ async fn get(visit: &Visit, path: &str) -> pages::Page {
         pages::ACCOUNT_PATH => pages::account(visit).await,
         operator::KEY_PATH => operator::with_link(visit).await,
         "/sign-in" => sign_in::form(visit, None).await,
+        password_reset::REQUEST_PATH => Ok(password_reset::form(visit, None)),
         CALLBACK_PATH => sign_in::callback(visit).await,
         certificate::BEGIN_PATH => certificate::begin(visit).await,
         CERTIFICATE_PATH => certificate::show(visit).await,
@@ -172,7 +176,11 @@ async fn post(visit: &Visit, path: &str) -> pages::Page {
     if let Some(secret) = path.strip_prefix(sign_in::INVITATION_PATH) {
         return sign_in::accept_invitation(visit, secret).await;
     }
+    if let Some(secret) = path.strip_prefix(password_reset::LINK_PATH) {
+        return password_reset::complete(visit, secret).await;
+    }
     match path {
+        password_reset::REQUEST_PATH => Ok(password_reset::request(visit).await),
         "/sign-in" => sign_in::with_password(visit).await,
         operator::KEY_PATH => operator::with_secret(visit).await,
         "/sign-out" => sign_in::sign_out(visit).await,

@@ -23,6 +23,7 @@ mod layout;
 mod link;
 mod operator;
 mod pages;
+mod password_reset;
 mod session;
 mod sign_in;
 mod sync;

@@ -1,14 +1,14 @@
 //! The pages with which people sign in and out, and choose a password.
 
 use axum::response::Response;
-use maud::html;
+use maud::{Markup, html};
 use mucura_identity::{AccountError, Principal, identities, issuers, sessions};
 use mucura_people::{Callback, ServiceError, SignInFlow, SignedIn};
 
 use crate::layout::{new_password_fields, redirect};
 use crate::pages::Page;
 use crate::visit::{Cookie, Visit};
-use crate::{certificate, operator};
+use crate::{certificate, operator, password_reset};
 
 pub(crate) const ISSUER_PATH: &str = "/auth/oidc/";
 pub(crate) const INVITATION_PATH: &str = "/invitation/";
@@ -40,18 +40,27 @@ pub(crate) async fn form(visit: &Visit, error: Option<&ServiceError>) -> Page {
         @if takes_certificates { a.button href={ (certificate::BEGIN_PATH) (query) } { (visit.say("Sign in with a certificate", "Se connecter avec un certificat", "使用证书登录")) } }
         @if has_other_ways { h2 { (visit.say("Or with a password", "Ou avec un mot de passe", "或使用密码")) } }
         form method="post" action={ "/sign-in" (query) } {
-            label { (visit.say("User name", "Nom d’utilisateur", "用户名")) input name="name" value=(visit.field("name")) autocomplete="username" autocapitalize="none" required; }
+            (name_field(visit))
             label { (visit.say("Password", "Mot de passe", "密码")) input type="password" name="password" autocomplete="current-password" required; }
             button.plain[has_other_ways] { (title) }
         }
-        p.hint { (visit.say("A password needs an invitation from the operators of this site. They can also reset it.", "Un mot de passe nécessite une invitation des opérateurs de ce site, qui peuvent aussi le réinitialiser.", "使用密码需要本站点运维人员的邀请，他们也可以重置密码。")) }
+        p.hint { a href=(password_reset::REQUEST_PATH) { (password_reset::title(visit)) } }
         (operator::link(visit))
     };
     Ok(visit.page(title, error, content))
 }
 
+pub(crate) fn name_field(visit: &Visit) -> Markup {
+    html! {
+        label {
+            (visit.say("User name or mail address", "Nom d’utilisateur ou adresse électronique", "用户名或电子邮箱"))
+            input name="name" value=(visit.field("name")) autocomplete="username" autocapitalize="none" required;
+        }
+    }
+}
+
 /// Notes a sign-in in the audit log, and gives the browser its session if there is one.
-fn finish(
+pub(crate) fn finish(
     visit: &Visit,
     operation: &str,
     result: Result<SignedIn, ServiceError>,
@@ -132,22 +141,21 @@ pub(crate) async fn invitation(visit: &Visit, secret: &str, error: Option<&Servi
     let secret = secret.to_owned();
     let name =
         visit.service().read(move |accounts| identities::invited(accounts, &secret)).await?.record.name;
-    let content = html! {
-        p { (visit.say("Your user name is ", "Votre nom d’utilisateur est ", "您的用户名是 ")) strong { (name) } "." }
-        form method="post" { (new_password_fields(visit, &name)) button { (visit.say("Set password and sign in", "Définir le mot de passe et se connecter", "设置密码并登录")) } }
-    };
-    Ok(visit.page(visit.say("Choose a password", "Choisissez un mot de passe", "设置密码"), error, content))
+    Ok(password_form(visit, &name, error))
 }
 
-fn chosen_password(visit: &Visit) -> Result<String, ServiceError> {
+pub(crate) fn password_form(visit: &Visit, name: &str, error: Option<&ServiceError>) -> Response {
+    let content = html! {
+        p { (visit.say("Your user name is ", "Votre nom d’utilisateur est ", "您的用户名是 ")) strong { (name) } "." }
+        form method="post" { (new_password_fields(visit, name)) button { (visit.say("Set password and sign in", "Définir le mot de passe et se connecter", "设置密码并登录")) } }
+    };
+    visit.page(visit.say("Choose a password", "Choisissez un mot de passe", "设置密码"), error, content)
+}
+
+pub(crate) fn chosen_password(visit: &Visit) -> Result<String, ServiceError> {
     let password = visit.field("password");
     if password != visit.field("again") {
-        return Err(AccountError::Invalid(
-            visit
-                .say("the two passwords differ", "les deux mots de passe diffèrent", "两次输入的密码不一致")
-                .to_owned(),
-        )
-        .into());
+        return Err(AccountError::Invalid("the two passwords differ".to_owned()).into());
     }
     Ok(password)
 }

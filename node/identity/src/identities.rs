@@ -225,15 +225,34 @@ pub fn change_password(plan: &mut Plan<'_>, caller: &Principal, hash: &str) -> R
     set_password(plan, caller.user, hash)
 }
 
-fn set_password(plan: &mut Plan<'_>, user: UserId, hash: &str) -> Result<Link, AccountError> {
+pub(crate) fn set_password(plan: &mut Plan<'_>, user: UserId, hash: &str) -> Result<Link, AccountError> {
     plan.check_home(user)?;
     plan.put_secret(user, PASSWORD, Value::Identity { linked: plan.now }, hash.as_bytes(), None)?;
     Ok(Link { user, name: PASSWORD.to_owned(), linked: plan.now })
 }
 
-/// The password identity of the user with this name, and the hash to verify.
+pub(crate) fn password_identity(accounts: &Accounts<'_>, user: UserId) -> Result<Option<Link>, AccountError> {
+    Ok(accounts.entry(user, Kind::Identity, PASSWORD)?.as_ref().and_then(Link::of))
+}
+
+/// The password identity of the user with this name in lower case, or else those of the users with this mail address.
+pub(crate) fn with_password(accounts: &Accounts<'_>, text: &str) -> Result<Vec<Link>, AccountError> {
+    let mut found = Vec::new();
+    if let Some(user) = mucura_metadata::user_by_name(accounts.view, text)? {
+        found.extend(password_identity(accounts, user)?);
+    }
+    if found.is_empty() && text.contains('@') {
+        let all = mucura_metadata::users(accounts.view)?;
+        for (user, _) in all.into_iter().filter(|(_, user)| user.email.to_lowercase() == text) {
+            found.extend(password_identity(accounts, user)?);
+        }
+    }
+    Ok(found)
+}
+
+/// The password identity of the one user with this name or mail address, and the hash to verify.
 pub fn password_of(accounts: &Accounts<'_>, name: &str) -> Result<Option<(Link, String)>, AccountError> {
-    let Some(user) = mucura_metadata::user_by_name(accounts.view, name)? else { return Ok(None) };
+    let [Link { user, .. }] = with_password(accounts, name)?[..] else { return Ok(None) };
     let Some(entry) = accounts.entry(user, Kind::Identity, PASSWORD)? else { return Ok(None) };
     let link = Standing::of(accounts, user)?.and(Link::of(&entry));
     link.map(|link| Ok((link, to_text(accounts.secret(&entry)?)?))).transpose()

@@ -37,6 +37,7 @@ pub mod mounts;
 pub mod names;
 pub mod operators;
 pub mod password;
+pub mod password_reset;
 mod plan;
 mod policy_cache;
 mod principal;

@@ -32,6 +32,7 @@ pub enum Purpose {
     /// The two halves of a sync client's login: what the client keeps, and what the browser gets.
     SyncPoll = 8,
     SyncRequest = 9,
+    PasswordReset = 10,
 }
 
 /// A signed text that has not been verified yet.

@@ -18,6 +18,7 @@ mod key_uses;
 mod links;
 mod mail;
 mod outbox;
+mod password_reset;
 mod passwords;
 mod provider;
 mod quota_warnings;

@@ -1,0 +1,95 @@
+//! Lets a user replace a forgotten password, with a link that is mailed to the address of the account.
+//!
+//! The link is signed and not stored, so a stranger's request changes nothing. It names the password that it replaces,
+//! and therefore works once.
+
+use mucura_metadata::accounts::Generations;
+use mucura_types::{Timestamp, UserId};
+use serde::{Deserialize, Serialize};
+
+use crate::HOUR_MS;
+use crate::accounts::Accounts;
+use crate::error::AccountError;
+use crate::identities::{self, Link};
+use crate::plan::Plan;
+use crate::signed::{Purpose, Signed};
+use crate::standing::Standing;
+
+/// Several accounts can have one address.
+const ACCOUNTS_MAX: usize = 5;
+
+#[derive(Serialize, Deserialize)]
+struct Ticket {
+    user: UserId,
+    /// When the password to be replaced was chosen.
+    linked: Timestamp,
+    /// A hash of the address that the link was sent to.
+    address: [u8; 32],
+    generations: Generations,
+    expires: Timestamp,
+}
+
+/// What is to be mailed to one account.
+pub struct Offer {
+    pub user: String,
+    pub address: String,
+    pub way: Way,
+}
+
+pub enum Way {
+    /// The secret of the link.
+    Secret(String),
+    /// Only the home site of the account can change its password. This is its URL or its name.
+    AtHome(String),
+}
+
+fn hash_of(user: &Standing) -> [u8; 32] {
+    blake3::hash(user.record.email.as_bytes()).into()
+}
+
+/// The offers for the active accounts with this name or address, if they have a password and an address.
+pub fn offers(accounts: &Accounts<'_>, text: &str) -> Result<Vec<Offer>, AccountError> {
+    let mut offers = Vec::new();
+    for Link { user, linked, .. } in identities::with_password(accounts, text)?.into_iter().take(ACCOUNTS_MAX)
+    {
+        let is_reachable =
+            |found: &Standing| found.denial(accounts.now).is_none() && !found.record.email.is_empty();
+        let Some(found) = Standing::of(accounts, user)?.filter(is_reachable) else { continue };
+        let way = match accounts.check_home(user) {
+            Ok(()) => {
+                let (address, expires) = (hash_of(&found), accounts.after(HOUR_MS));
+                let ticket = Ticket { user, linked, address, generations: found.generations, expires };
+                Way::Secret(Signed::new(accounts, Purpose::PasswordReset, ticket)?.text)
+            }
+            Err(AccountError::Elsewhere { home, url }) => Way::AtHome(url.unwrap_or(home)),
+            Err(error) => return Err(error),
+        };
+        offers.push(Offer { user: found.record.name, address: found.record.email, way });
+    }
+    Ok(offers)
+}
+
+/// The user whose password a link replaces, if the link is still valid.
+pub fn holder(accounts: &Accounts<'_>, secret: &str) -> Result<Standing, AccountError> {
+    let invalid =
+        || AccountError::NotFound("this link for a new password has expired or was already used".to_owned());
+    let ticket: Ticket = match Signed::open(accounts, Purpose::PasswordReset, secret) {
+        Err(AccountError::Denied(_)) => return Err(invalid()),
+        opened => opened?.value,
+    };
+    let user = Standing::of(accounts, ticket.user)?.ok_or_else(invalid)?;
+    let is_valid = accounts.now < ticket.expires
+        && identities::password_identity(accounts, user.id)?.is_some_and(|link| link.linked == ticket.linked)
+        && hash_of(&user) == ticket.address
+        && !user.has_revoked(&ticket.generations);
+    if !is_valid {
+        return Err(invalid());
+    }
+    user.denial(accounts.now).map_or(Ok(user), |denial| Err(denial.into()))
+}
+
+/// Stores the hash of the new password, which ends the sessions that began with the old one.
+pub fn complete(plan: &mut Plan<'_>, secret: &str, hash: &str) -> Result<Link, AccountError> {
+    let user = holder(plan, secret)?.id;
+    identities::set_password(plan, user, hash)
+}
