@@ -19,8 +19,8 @@ use crate::language::{LANGUAGE_COOKIE, Language};
 use crate::operator::AdminApi;
 use crate::visit::Visit;
 use crate::{
-    api, app, assets, certificate, device, gateway, layout, link, operator, pages, password_reset, session,
-    sign_in, sync, zip,
+    api, app, assets, certificate, demo, device, gateway, layout, link, operator, pages, password_reset,
+    session, sign_in, sync, zip,
 };
 
 pub(crate) const SECURITY_POLICY: &str = "default-src 'none'; style-src 'self'; img-src data:; form-action 'self'; frame-ancestors 'none'; base-uri 'none'";
@@ -161,6 +161,7 @@ async fn get(visit: &Visit, path: &str) -> pages::Page {
         operator::KEY_PATH => operator::with_link(visit).await,
         "/sign-in" => sign_in::form(visit, None).await,
         password_reset::REQUEST_PATH => Ok(password_reset::form(visit, None)),
+        demo::PATH => demo::sign_in(visit).await,
         CALLBACK_PATH => sign_in::callback(visit).await,
         certificate::BEGIN_PATH => certificate::begin(visit).await,
         CERTIFICATE_PATH => certificate::show(visit).await,

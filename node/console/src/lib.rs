@@ -14,6 +14,7 @@ mod assets;
 mod audit;
 mod certificate;
 mod console;
+mod demo;
 pub mod describe;
 mod device;
 mod error;
@@ -32,5 +33,6 @@ mod zip;
 
 pub use assets::licences;
 pub use console::{Console, ConsoleConfig};
+pub use demo::researcher_link;
 pub use error::to_api_error;
 pub use operator::{AdminApi, AdminRequest, sign_in_link};

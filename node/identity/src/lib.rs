@@ -19,6 +19,7 @@ pub mod certificates;
 pub mod cleanup;
 pub mod colleagues;
 pub mod deferred;
+pub mod demo_links;
 pub mod device;
 pub mod enrolment;
 mod error;

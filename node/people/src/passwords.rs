@@ -4,8 +4,9 @@ use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use mucura_identity::{AccountError, Principal, identities, password};
+use mucura_identity::{AccountError, Principal, demo_links, identities, password};
 use mucura_store::StoreError;
+use mucura_types::Timestamp;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout};
 
@@ -59,6 +60,17 @@ impl AccountService {
             self.attempts().refund(&name, address);
         }
         self.begin_session(checked?.ok_or(ServiceError::WrongPassword)?, Vec::new()).await
+    }
+
+    /// Signs in a sample researcher of a demo.
+    pub async fn sign_in_to_demo(
+        &self,
+        user: String,
+        until: Timestamp,
+        proof: String,
+    ) -> Result<SignedIn, ServiceError> {
+        let link = self.read(move |accounts| demo_links::verify(accounts, &user, until, &proof)).await?;
+        self.begin_session(link, Vec::new()).await
     }
 
     /// Stores the password that an invited user has chosen, and signs the user in.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use http::{Method, Request, header};
+use http::{Method, Request, Response, header};
 use http_body_util::{BodyExt as _, Full, Limited};
 use hyper_rustls::HttpsConnector;
 use hyper_util::client::legacy::Client;
@@ -52,10 +52,15 @@ impl WebClient {
                 .method(Method::POST)
                 .header(header::CONTENT_TYPE, "application/x-www-form-urlencoded");
         }
-        let response = self.0.request(builder.body(form.unwrap_or_default().into())?).await?;
-        let status = response.status().as_u16();
-        let body = Limited::new(response.into_body(), PROVIDER_BYTES_MAX).collect().await;
-        Ok((status, body.map_err(anyhow::Error::from_boxed)?.to_bytes()))
+        let response = self.request(builder.body(form.unwrap_or_default().into())?).await?;
+        Ok((response.status().as_u16(), response.into_body()))
+    }
+
+    /// Sends any request, and reads a short response. The caller sets the time limit.
+    pub async fn request(&self, request: Request<Bytes>) -> anyhow::Result<Response<Bytes>> {
+        let (head, body) = self.0.request(request.map(Full::new)).await?.into_parts();
+        let body = Limited::new(body, PROVIDER_BYTES_MAX).collect().await;
+        Ok(Response::from_parts(head, body.map_err(anyhow::Error::from_boxed)?.to_bytes()))
     }
 }
 

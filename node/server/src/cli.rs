@@ -238,9 +238,12 @@ pub struct Demo {
     /// The root user's secret key; random by default.
     #[arg(long)]
     pub secret_key: Option<String>,
-    /// Print one line of JSON once the site is ready.
+    /// Print one line of JSON once the site is ready. This implies --no-samples.
     #[arg(long)]
     pub json: bool,
+    /// Create a new demo without the two sample researchers and their files.
+    #[arg(long)]
+    pub no_samples: bool,
     /// Run this many linked sites, each in its own directory.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=4))]
     pub sites: u16,

@@ -260,6 +260,7 @@ async fn run_demo(arguments: Demo) -> anyhow::Result<()> {
         access_key: arguments.access_key,
         secret_key: arguments.secret_key,
         json: arguments.json,
+        samples: !arguments.json && !arguments.no_samples,
         sites: arguments.sites,
         wan: arguments.wan,
         sites_advertise: arguments.sites_advertise,

@@ -15,6 +15,8 @@ mod lines;
 mod node_command;
 mod ports;
 mod process;
+mod sample_files;
+mod samples;
 mod several;
 mod site;
 mod state;

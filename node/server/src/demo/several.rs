@@ -8,9 +8,9 @@ use mucura_admin_api::calls::sites::{AcceptSite, InviteSite, ListSites, Site};
 use mucura_line::{Quality, Relay};
 use mucura_runtime::Runtime;
 
-use crate::demo::hints;
 use crate::demo::ports::PORTS_OF_NODE;
 use crate::demo::supervisor::{Demo, DemoOptions, print};
+use crate::demo::{hints, samples};
 use crate::signals::Signals;
 
 /// Where the line to each site begins. It has the ports of the site's nodes, so that they stay the same.
@@ -25,6 +25,7 @@ pub(super) async fn run(runtime: &Runtime, options: DemoOptions) -> anyhow::Resu
             done = start(runtime, &options, &mut sites, &mut lines) => done?,
             () = signals.stop() => return Ok(()),
         }
+        let researchers = samples::prepare(runtime, sites.first().context("no site")?, &options).await?;
         let states: Vec<_> = sites.iter().map(|site| (&site.state, site.dir.as_path())).collect();
         print(&match options.json {
             true => {
@@ -34,6 +35,7 @@ pub(super) async fn run(runtime: &Runtime, options: DemoOptions) -> anyhow::Resu
             false => {
                 let links: Vec<String> = sites.iter().map(Demo::sign_in_link).collect();
                 hints::welcome_to_sites(&states, &Vec::from_iter(links.iter().map(String::as_str)))
+                    + &researchers
             }
         })?;
         let serve = sites.iter_mut().map(|site| async {

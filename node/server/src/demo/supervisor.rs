@@ -23,7 +23,7 @@ use crate::demo::lines;
 use crate::demo::ports::Ports;
 use crate::demo::process::NodeProcess;
 use crate::demo::state::{DemoState, Wanted};
-use crate::demo::{hints, several, site, stored_sites};
+use crate::demo::{hints, samples, several, site, stored_sites};
 use crate::signals::Signals;
 
 /// How long the site may take from its start until it is ready.
@@ -55,6 +55,8 @@ pub struct DemoOptions {
     pub secret_key: Option<String>,
     /// Whether to print the site as JSON for a program, instead of a text for people.
     pub json: bool,
+    /// Whether a new demo gets two researchers with sample files.
+    pub samples: bool,
     /// How many sites run and are linked. Each has a directory of its own in that of the demo.
     pub sites: u16,
     /// The round trip between them.
@@ -101,7 +103,7 @@ pub async fn run(runtime: &Runtime, options: DemoOptions) -> anyhow::Result<()> 
             ready = demo.start_all() => ready?,
             () = signals.stop() => return Ok(()),
         }
-        demo.announce(options.json)?;
+        demo.announce(options.json, &samples::prepare(runtime, &demo, &options).await?)?;
         demo.serve(&mut signals).await
     };
     let result = run.await;
@@ -113,6 +115,10 @@ pub(super) fn print(text: &str) -> anyhow::Result<()> {
     let mut out = std::io::stdout().lock();
     out.write_all(text.as_bytes())?;
     Ok(out.flush()?)
+}
+
+pub(super) fn link_expiry() -> Timestamp {
+    Timestamp(SystemClock.now_ms() + LINK_LIFETIME_MS)
 }
 
 fn absolute(dir: &Path) -> anyhow::Result<PathBuf> {
@@ -177,6 +183,8 @@ async fn load_or_make(runtime: &Runtime, dir: &Path, options: &DemoOptions) -> a
 pub(super) struct Demo {
     pub(super) dir: PathBuf,
     pub(super) state: DemoState,
+    /// Whether the site has never been ready before this start.
+    pub(super) is_new: bool,
     disk: Arc<dyn Disk>,
     program: PathBuf,
     nodes: Vec<NodeProcess>,
@@ -201,7 +209,17 @@ impl Demo {
         let process = |number| NodeProcess::at(DemoState::node_dir(&dir, number));
         let nodes = (1..=usize::from(state.nodes)).map(process).collect();
         let advertised = options.sites_advertise;
-        Ok(Self { dir, state, disk, program, nodes, control, advertised, _lock: lock })
+        Ok(Self {
+            dir,
+            is_new: !state.was_complete,
+            state,
+            disk,
+            program,
+            nodes,
+            control,
+            advertised,
+            _lock: lock,
+        })
     }
 
     /// Starts all nodes, and returns once the site is ready.
@@ -366,7 +384,7 @@ impl Demo {
     }
 
     /// The console of the first node that runs.
-    fn running_console(&self) -> String {
+    pub(super) fn running_console(&self) -> String {
         let running = self.nodes.iter().zip(self.state.console_urls()).find(|(node, _)| node.pid().is_some());
         running.map(|(_, url)| url).unwrap_or_default()
     }
@@ -374,17 +392,18 @@ impl Demo {
     /// The link that signs in there.
     pub(super) fn sign_in_link(&self) -> String {
         let console = self.running_console();
-        let until = Timestamp(SystemClock.now_ms() + LINK_LIFETIME_MS);
+        let until = link_expiry();
         mucura_console::sign_in_link(&console, (&self.state.access_key, &self.state.secret_key), until)
     }
 
-    fn announce(&self, json: bool) -> anyhow::Result<()> {
+    fn announce(&self, json: bool, researchers: &str) -> anyhow::Result<()> {
         print(&match json {
             true => format!("{}\n", serde_json::to_string(&self.describe())?),
             false => {
                 let is_running: Vec<bool> = self.nodes.iter().map(|node| node.pid().is_some()).collect();
                 let region = Settings::default().s3.region;
                 hints::welcome(&self.state, &is_running, &region, &self.dir, &self.sign_in_link())
+                    + researchers
             }
         })
     }
