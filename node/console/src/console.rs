@@ -23,7 +23,7 @@ use crate::{
     session, sign_in, sync, zip,
 };
 
-pub(crate) const SECURITY_POLICY: &str = "default-src 'none'; style-src 'self'; img-src data:; form-action 'self'; frame-ancestors 'none'; base-uri 'none'";
+pub(crate) const SECURITY_POLICY: &str = "default-src 'none'; style-src 'self'; font-src 'self'; img-src data:; form-action 'self'; frame-ancestors 'none'; base-uri 'none'";
 /// No bucket can have this name, so the grid port can serve it.
 const STORAGE_REPORT_PATH: &str = "/.mucura/srr.json";
 
@@ -131,7 +131,7 @@ async fn route(visit: &Visit) -> Response {
         ("POST", CERTIFICATE_PATH) => return certificate::confirm_device(visit).await,
         ("POST", TOKEN_PATH) => return device::token(visit).await,
         ("GET" | "HEAD", layout::STYLE_PATH | layout::FIRST_STYLE_PATH) => {
-            return ([(header::CONTENT_TYPE, "text/css")], layout::STYLE).into_response();
+            return ([(header::CONTENT_TYPE, "text/css")], layout::style(&visit.console)).into_response();
         }
         ("GET" | "HEAD", _) => Box::pin(get(visit, path)).await,
         ("POST", _) => Box::pin(post(visit, path)).await,

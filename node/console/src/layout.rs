@@ -6,8 +6,10 @@ use maud::{DOCTYPE, Markup, html};
 use mucura_identity::password;
 use mucura_people::ServiceError;
 
+use crate::assets;
 use crate::console::Console;
 use crate::error::to_api_error;
+use crate::explain::explain;
 use crate::language::Language;
 use crate::visit::Visit;
 
@@ -15,12 +17,22 @@ use crate::visit::Visit;
 pub(crate) const STYLE_PATH: &str = "/.mucura/sign-in.css";
 /// Where release 0.5.0 served it. Its nodes still link here during an upgrade.
 pub(crate) const FIRST_STYLE_PATH: &str = "/assets/sign-in.css";
-pub(crate) const STYLE: &str = include_str!("style.css");
+const STYLE: &str = include_str!("style.css");
 pub(crate) const HTML: [(HeaderName, &str); 1] = [(header::CONTENT_TYPE, "text/html; charset=utf-8")];
 
 /// The outline of the logo, a clay jar.
 const JAR: &str = "M6 1h8v1.8l-1.3 1v1.9c3.6 1.1 5.8 3.9 5.8 7.3 0 4.7-3.8 8-8.5 8s-8.5-3.3-8.5-8c0-3.4 2.2-6.2 \
                    5.8-7.3V3.8L6 2.8z";
+const JAR_PATTERN: &str = "M2 12l2.7 2 2.6-2 2.7 2 2.7-2 2.6 2 2.7-2";
+
+/// The style sheet of all pages, with the font of the web application if the program has one.
+pub(crate) fn style(console: &Console) -> String {
+    let (url, font) = (&console.config.url, assets::entry("inter-latin-wght-normal", "woff2"));
+    let rule = font.map(|path| {
+        format!("@font-face {{ font-family: Inter; font-weight: 100 900; font-display: swap; src: url({url}{path}); }}\n")
+    });
+    rule.unwrap_or_default() + STYLE
+}
 
 impl Visit {
     /// A page. If there is an error, it stands above the content and sets the status.
@@ -50,19 +62,19 @@ pub(crate) fn head(console: &Console, title: &str) -> Markup {
     }
 }
 
-pub(crate) fn body(visit: &Visit, title: &str, error: Option<String>, content: Markup) -> Markup {
+pub(crate) fn body(visit: &Visit, title: &str, error: Option<Markup>, content: Markup) -> Markup {
     let next = match crate::sign_in::next(visit) {
         "" => String::new(),
         next => format!("&next={next}"),
     };
     html! {
         header {
-            svg width="20" height="22" viewBox="0 0 20 22" aria-hidden="true" { path d=(JAR) {} }
-            a href={ (visit.console.config.url) "/" } { "Mucura" } " · " (visit.console.site_name())
+            svg width="20" height="22" viewBox="0 0 20 22" aria-hidden="true" { path d=(JAR) {} path d=(JAR_PATTERN) {} }
+            a href={ (visit.console.config.url) "/" } { "Mucura" } " " small { (visit.console.site_name()) }
         }
         main {
             h1 { (title) }
-            @if let Some(message) = error { p.error role="alert" { (message) } }
+            @if let Some(message) = error { (message) }
             (content)
         }
         footer {
@@ -73,28 +85,26 @@ pub(crate) fn body(visit: &Visit, title: &str, error: Option<String>, content: M
     }
 }
 
-fn status_and_message(visit: &Visit, error: &ServiceError) -> (StatusCode, String) {
+fn status_and_message(visit: &Visit, error: &ServiceError) -> (StatusCode, Markup) {
     let described = to_api_error(error);
     let status = match error {
         ServiceError::TooManyAttempts => StatusCode::TOO_MANY_REQUESTS,
         ServiceError::Provider { .. } => StatusCode::BAD_GATEWAY,
         _ => described.code.status(),
     };
+    let [english, french, chinese] = explain(&described);
     let mut letters = described.message.chars();
     let first: String = letters.next().into_iter().flat_map(char::to_uppercase).collect();
-    let english = format!("{first}{}.", letters.as_str());
-    let message = match error {
-        ServiceError::WrongPassword => {
-            visit.say(&*english, "Le nom ou le mot de passe est incorrect.", "用户名或密码错误。")
+    let message = html! {
+        div.error role="alert" {
+            p { (visit.say(english, french, chinese)) }
+            details {
+                summary { (visit.say("Technical details", "Détails techniques", "技术详情")) }
+                p lang="en" { (first) (letters.as_str()) "." }
+            }
         }
-        ServiceError::TooManyAttempts => visit.say(
-            &*english,
-            "Trop de tentatives. Réessayez dans 15 minutes.",
-            "尝试次数过多，请 15 分钟后再试。",
-        ),
-        _ => &english,
     };
-    (status, message.to_owned())
+    (status, message)
 }
 
 pub(crate) fn redirect(

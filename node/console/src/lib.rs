@@ -18,6 +18,7 @@ mod demo;
 pub mod describe;
 mod device;
 mod error;
+mod explain;
 mod gateway;
 mod language;
 mod layout;

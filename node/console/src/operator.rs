@@ -98,7 +98,7 @@ pub(crate) fn form(visit: &Visit, error: Option<&ServiceError>) -> Response {
                     autocapitalize="none" spellcheck="false" required;
             }
             label {
-                (visit.say("Secret key", "Clé secrète", "私有密钥"))
+                (visit.say("Secret key", "Clé secrète", "密钥口令"))
                 input type="password" name="secret_key" autocomplete="section-operator current-password" required;
             }
             button { (visit.say("Sign in", "Se connecter", "登录")) }

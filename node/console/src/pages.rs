@@ -109,7 +109,7 @@ fn summary(visit: &Visit, user: &UserDetails, s3_url: &str) -> Markup {
     html! {
         dl {
             dt { (visit.say("S3 endpoint", "Point d’accès S3", "S3 端点")) } dd { (s3_url) }
-            dt { (visit.say("Your buckets", "Vos buckets", "您的存储桶")) } dd { (lines(user.buckets.clone())) }
+            dt { (visit.say("Your spaces", "Vos espaces", "您的空间")) } dd { (lines(user.buckets.clone())) }
             dt { (visit.say("Groups", "Groupes", "组")) } dd { (lines(groups.collect())) }
             dt { (visit.say("Signs in with", "Connexion par", "登录方式")) } dd { (lines(identities.collect())) }
             dt { (visit.say("Home site", "Site d’origine", "主站点")) } dd { (user.home) }

@@ -1,6 +1,7 @@
 // The errors of all requests, whichever API they went to.
 
-import { t } from "../text/language";
+import explanations from "../text/errors.json";
+import { language, t } from "../text/language";
 
 export class RequestError extends Error {
   /** `status` is 0 if no response arrived. */
@@ -46,14 +47,38 @@ export function statusOf(error: unknown): number | undefined {
   return error instanceof RequestError ? error.status : undefined;
 }
 
-/** The message of an error, as a sentence. The most common ones are translated. */
+/** The text that stands for `{}` if the message contains this part. node/console/src/explain.rs has the same rules. */
+function valueIn(message: string, part: string): string | undefined {
+  const [before = "", after = ""] = part.split("{}");
+  const start = message.indexOf(before);
+  const end = after ? message.indexOf(after, start + before.length) : message.length;
+  return start < 0 || end < 0 ? undefined : message.slice(start + before.length, end);
+}
+
+function explain({ message, code, status }: RequestError): string {
+  const index = { en: 0, fr: 1, zh: 2 }[language()];
+  for (const { messages = [], text } of explanations) {
+    const value = messages.map((part) => valueIn(message, part)).find((found) => found !== undefined);
+    if (value !== undefined) return text[index]?.replace("{}", () => value) ?? message;
+  }
+  const wanted = [code, String(status), status < 500 ? "400" : "500"];
+  const [found] = wanted.flatMap((name) => explanations.filter(({ codes }) => codes?.includes(name)));
+  return found?.text[index] ?? message;
+}
+
+/** Operators get the server's own words, which name nodes, settings and commands. */
+function isExplained(error: unknown): error is RequestError {
+  return error instanceof RequestError && (!location.pathname.startsWith("/operate") || error.status === 401);
+}
+
+/** Says in the language of the page what has happened, and what to do. */
 export function describeError(error: unknown): string {
+  if (isExplained(error)) return explain(error);
   const message = error instanceof Error ? error.message : String(error);
-  const code = error instanceof RequestError ? error.code : "";
-  if (code === "NotSignedIn") return t("Your session has ended.");
-  if (code === "AccessDenied" && /^Access Denied\.?$/.test(message))
-    return t("You do not have the permission for this.");
-  if (code === "NoSuchBucket") return t("This space does not exist.");
-  if (code === "NoSuchKey") return t("This file does not exist.");
   return `${message.charAt(0).toUpperCase()}${message.slice(1)}${/[.。!?]$/.test(message) ? "" : "."}`;
+}
+
+/** The server's own words, if `describeError` has replaced them. */
+export function detailsOf(error: unknown): string {
+  return isExplained(error) && error.status !== 0 ? error.message : "";
 }

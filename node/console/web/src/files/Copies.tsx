@@ -41,8 +41,7 @@ export function FolderCopies({ totals }: { totals: Totals }): ReactNode {
 export function CopiesBySite({ copies, otherSites }: { copies: Copies | null; otherSites: string[] }): ReactNode {
   const stateAt = (site: string): ReactNode => {
     const isHere = site === session.site;
-    if (site === (copies?.written_at ?? session.site))
-      return <Status tone="good">{isHere ? t("Written here") : t("Written there")}</Status>;
+    if (site === (copies?.written_at ?? session.site)) return <Status tone="good">{t("Original upload")}</Status>;
     if (copies?.pending.includes(site) || (isHere && copies?.is_arriving))
       return <Status tone="busy">{t("On the way")}</Status>;
     if (copies?.written_at && !isHere) return <Status tone="quiet">{t("Not known here")}</Status>;

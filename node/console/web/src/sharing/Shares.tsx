@@ -74,7 +74,7 @@ export function GivenShares(): ReactNode {
       ? ` · ${t("opened {done, number} of {total, number} times", { done: share.openings ?? 0, total: share.openings_max })}`
       : "");
   const revoke = (share: Share): Action =>
-    ending(share, t("Revoke"), t("This ends the access of: {name}", { name: audienceOf(share) }));
+    ending(share, t("Stop sharing"), t("This ends the access of: {name}", { name: audienceOf(share) }));
   return (
     <Page title={t("Shared by me")}>
       <Card

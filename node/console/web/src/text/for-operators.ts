@@ -182,7 +182,7 @@ export const forOperators = {
   "New owner": ["Nouveau propriétaire", "新所有者"],
   "No bucket is replicated. Choose one under Buckets.": [
     "Aucun bucket n’est répliqué. Choisissez-en un sous Buckets.",
-    "没有已复制的存储桶。请在“存储桶”中选择。",
+    "没有已同步的存储桶。请在“存储桶”中选择。",
   ],
   "No client has sent a request in the last seconds.": [
     "Aucun client n’a envoyé de requête ces dernières secondes.",
@@ -266,13 +266,13 @@ export const forOperators = {
   "Replace the CA": ["Remplacer l’AC", "更换 CA"],
   "Replace the root key": ["Remplacer la clé root", "更换 root 密钥"],
   "Replace the site key": ["Remplacer la clé du site", "更换站点密钥"],
-  Replicate: ["Répliquer", "跨站点复制"],
+  Replicate: ["Répliquer", "跨站点同步"],
   "Replicate the bucket to all linked sites": [
     "Répliquer le bucket vers tous les sites liés",
-    "将存储桶复制到所有关联站点",
+    "将存储桶同步到所有关联站点",
   ],
-  "Replicated buckets": ["Buckets répliqués", "已复制的存储桶"],
-  Replicating: ["Répliqué", "复制中"],
+  "Replicated buckets": ["Buckets répliqués", "已同步的存储桶"],
+  Replicating: ["Répliqué", "同步中"],
   Reports: ["Rapports", "报告"],
   Requests: ["Requêtes", "请求"],
   "Requests and sign-ins": ["Requêtes et connexions", "请求和登录"],
@@ -359,7 +359,7 @@ export const forOperators = {
   ],
   "The replication stops. The copy stays here, read-only.": [
     "La réplication s’arrête. La copie reste ici, en lecture seule.",
-    "复制将停止。副本保留在此，且为只读。",
+    "同步将停止。副本保留在此，且为只读。",
   ],
   "The site cannot serve all requests.": ["Le site ne peut pas servir toutes les requêtes.", "站点无法处理所有请求。"],
   "The site has no leader, and serves no requests.": [
@@ -397,7 +397,7 @@ export const forOperators = {
   ],
   "The users and keys of that site become invalid here. End the replication of all buckets first.": [
     "Les utilisateurs et les clés de ce site deviennent invalides ici. Arrêtez d’abord la réplication de tous les buckets.",
-    "该站点的用户和密钥在此将失效。请先停止所有存储桶的复制。",
+    "该站点的用户和密钥在此将失效。请先停止所有存储桶的同步。",
   ],
   "This deletes {count, plural, one {# version} other {# versions}} ({size}) for good.": [
     "Cela supprime définitivement {count, plural, one {# version} other {# versions}} ({size}).",
@@ -411,7 +411,7 @@ export const forOperators = {
   "This is not safe:": ["Ce n’est pas sûr :", "此操作不安全："],
   "This site becomes the home site of the replicated buckets. Until the other site learns of it, both grant locks.": [
     "Ce site devient le site d’origine des buckets répliqués. Tant que l’autre site l’ignore, les deux accordent des verrous.",
-    "本站点将成为已复制存储桶的主站点。在对方得知之前，两个站点都会授予锁。",
+    "本站点将成为已同步存储桶的主站点。在对方得知之前，两个站点都会授予锁。",
   ],
   "This site stores a copy, and applies all changes of the home site to it, including deletions.": [
     "Ce site stocke une copie, et y applique toutes les modifications du site d’origine, suppressions comprises.",

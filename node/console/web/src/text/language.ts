@@ -1,13 +1,15 @@
 // Translates the texts of the console. The English text is the key, so the type checker finds a missing translation.
 
 import { IntlMessageFormat } from "intl-messageformat";
+import { forFiles } from "./for-files";
 import { forOperators } from "./for-operators";
+import { forSharing } from "./for-sharing";
 import { forUsers } from "./for-users";
 
 export const LANGUAGES = { en: "English", fr: "Français", zh: "中文" } as const;
 export type Language = keyof typeof LANGUAGES;
 
-const MESSAGES = { ...forUsers, ...forOperators };
+const MESSAGES = { ...forUsers, ...forFiles, ...forSharing, ...forOperators };
 const formats = new Map<string, IntlMessageFormat>();
 
 /** The server has chosen it from a cookie or from the browser's languages. */

@@ -10,7 +10,7 @@ import { t } from "../text/language";
 import { type Action, type Field, openAction, type Values } from "./actions";
 import { Bar } from "./Charts";
 import { Copy } from "./Copy";
-import { Loading } from "./States";
+import { ErrorDetails, Loading } from "./States";
 
 function close(): void {
   openAction.set(null);
@@ -124,7 +124,7 @@ function ActionForm({ action }: { action: Action }): ReactNode {
           disabled={!isConfirmed}
           aria-disabled={isBusy}
         >
-          {needsPlan ? t("Show the plan") : action.label}
+          {needsPlan ? t("Next") : action.label}
         </button>
       </div>
     </form>
@@ -145,14 +145,15 @@ function valuesOf(fields: Field[], typed: Record<string, string>): Values {
 function ActionError({ error }: { error: unknown }): ReactNode {
   const needsSignIn = statusOf(error) === 401 || (error instanceof Error && error.message.endsWith("sign in again"));
   return (
-    <p className="error" role="alert">
+    <div className="error" role="alert">
       {describeError(error)}{" "}
       {needsSignIn && (
         <button type="button" className="small" onClick={signIn}>
           {t("Sign in")}
         </button>
       )}
-    </p>
+      <ErrorDetails error={error} />
+    </div>
   );
 }
 

@@ -2,7 +2,7 @@
 
 import type { UseQueryResult } from "@tanstack/react-query";
 import { Component, type ReactNode } from "react";
-import { describeError, statusOf } from "../api/errors";
+import { describeError, detailsOf, statusOf } from "../api/errors";
 import { signIn } from "../session";
 import { fullTime } from "../text/format";
 import { t } from "../text/language";
@@ -43,7 +43,18 @@ export function Failure({ error, retry }: { error: unknown; retry: () => void })
       <button type="button" onClick={status === 401 ? signIn : retry}>
         {status === 401 ? t("Sign in") : t("Try again")}
       </button>
+      <ErrorDetails error={error} />
     </Empty>
+  );
+}
+
+export function ErrorDetails({ error }: { error: unknown }): ReactNode {
+  if (!detailsOf(error)) return null;
+  return (
+    <details className="technical">
+      <summary>{t("Technical details")}</summary>
+      <span lang="en">{detailsOf(error)}</span>
+    </details>
   );
 }
 

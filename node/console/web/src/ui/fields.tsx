@@ -12,9 +12,9 @@ export function lifetimeField(initial: string, mayBeEndless: boolean = true): Fi
   const options = [1, 7, 30, 90, 365, 730].map((count): [string, string] => [String(count), days(count)]);
   return {
     name: "days",
-    label: t("Ends after"),
+    label: t("Valid for"),
     initial,
-    options: mayBeEndless ? [...options, ["", t("Never")]] : options,
+    options: mayBeEndless ? [...options, ["", t("No limit")]] : options,
   };
 }
 

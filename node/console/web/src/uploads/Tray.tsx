@@ -43,7 +43,9 @@ export function Tray(): ReactNode {
           {failed.length > 0 && <Status tone="bad">{t("{count, number} failed", { count: failed.length })}</Status>}
         </span>
         {forAll(t("Pause all"), active, (upload) => uploads.pause(upload))}
-        {forAll(t("Continue all"), resumable, (upload) => uploads.resume(upload))}
+        {forAll(failed.length === stopped.length ? t("Retry all") : t("Resume all"), resumable, (upload) =>
+          uploads.resume(upload),
+        )}
         {active.length === 0 && forAll(t("Cancel all"), stopped, (upload) => void uploads.cancel(upload))}
         {done > 0 && active.length === 0 && (
           <button type="button" className="small" onClick={() => uploads.clearFinished()}>
@@ -66,7 +68,7 @@ function Entry({ upload }: { upload: Upload }): ReactNode {
   const [label, act] = isActive(upload)
     ? [t("Pause"), () => uploads.pause(upload)]
     : upload.file
-      ? [t("Continue"), () => uploads.resume(upload)]
+      ? [upload.state === "failed" ? t("Retry") : t("Resume"), () => uploads.resume(upload)]
       : [t("Choose the file to continue"), chooseAgain];
   return (
     <li aria-label={name}>
