@@ -11,7 +11,7 @@ import { t } from "../text/language";
 import { useParameter, withParameters } from "../ui/Page";
 import { Empty } from "../ui/States";
 import type { Opening, RangeRequest, RangeResponse } from "../viewer/protocol";
-import { type Kind, kindOf } from "./kinds";
+import { kindOf } from "./kinds";
 import { baseName } from "./paths";
 
 const IMAGE_BYTES_MAX = 50_000_000;
@@ -26,6 +26,7 @@ interface Props {
 
 export function Preview({ place, file }: Props): ReactNode {
   const [kind, name] = [kindOf(place.key), visible(baseName(place.key))];
+  const [read, setRead] = useState(0);
   const [isBroken, setBroken] = useState(false);
   const inline = s3Url(place, { "x-mucura-inline": file.etag });
   if (file.size === 0) return <Empty icon="file" title={t("This file is empty")} />;
@@ -43,13 +44,19 @@ export function Preview({ place, file }: Props): ReactNode {
     // biome-ignore lint/a11y/useMediaCaption: the video is a user's file, and has no captions that the console knows of
     return <video className="preview" src={inline} controls preload="metadata" onError={() => setBroken(true)} />;
   }
-  if (kind !== "pdf") return <Viewer place={place} file={file} kind={kind} />;
   return (
-    <Empty icon="file" title="PDF">
-      <a className="button" href={inline} target="_blank" rel="noopener noreferrer">
-        {t("Open in a new tab")}
-      </a>
-    </Empty>
+    <>
+      <Viewer place={place} file={file} onRead={setRead} />
+      <Caption>
+        {kind === "pdf" ? (
+          <a className="accent" href={inline} target="_blank" rel="noopener noreferrer">
+            {t("Open in a new tab")}
+          </a>
+        ) : (
+          read < file.size && t("Read {read} of {total}", { read: size(read), total: size(file.size) })
+        )}
+      </Caption>
+    </>
   );
 }
 
@@ -65,8 +72,7 @@ function Caption({ children }: { children?: ReactNode }): ReactNode {
   );
 }
 
-function Viewer({ place, file, kind }: Props & { kind: Kind }): ReactNode {
-  const [read, setRead] = useState(0);
+export function Viewer({ place, file, onRead }: Props & { onRead?: (total: number) => void }): ReactNode {
   const channel = useRef<MessageChannel>(null);
   useEffect(() => () => channel.current?.port1.close(), []);
   const connect = (event: SyntheticEvent<HTMLIFrameElement>): void => {
@@ -76,22 +82,15 @@ function Viewer({ place, file, kind }: Props & { kind: Kind }): ReactNode {
       return;
     }
     channel.current = new MessageChannel();
-    serveRanges(channel.current.port1, place, file, setRead);
-    const opening: Opening = { kind, name: baseName(place.key), size: file.size };
+    serveRanges(channel.current.port1, place, file, onRead);
+    const opening: Opening = { kind: kindOf(place.key), name: baseName(place.key), size: file.size };
     event.currentTarget.contentWindow?.postMessage(opening, "*", [channel.current.port2]);
   };
-  return (
-    <>
-      <iframe className="preview" title={t("Preview")} sandbox="allow-scripts" src="/viewer" onLoad={connect} />
-      <Caption>
-        {t("Read {read} of {total}", { read: size(Math.min(read, file.size)), total: size(file.size) })}
-      </Caption>
-    </>
-  );
+  return <iframe className="preview" title={t("Preview")} sandbox="allow-scripts" src="/viewer" onLoad={connect} />;
 }
 
 /** Gives the frame byte ranges of this one version of this one object, and trusts nothing else that it sends. */
-function serveRanges(port: MessagePort, place: Place, file: ListedFile, onRead: (total: number) => void): void {
+function serveRanges(port: MessagePort, place: Place, file: ListedFile, onRead?: (total: number) => void): void {
   const slots = new Slots(3);
   let [total, reads] = [0, 0];
   const fetchRange = async (start: number, end: number): Promise<ArrayBuffer> => {
@@ -112,7 +111,7 @@ function serveRanges(port: MessagePort, place: Place, file: ListedFile, onRead: 
     try {
       const bytes = await fetchRange(Number(data?.start), Number(data?.end));
       port.postMessage({ id, bytes } satisfies RangeResponse, [bytes]);
-      onRead(total);
+      onRead?.(total);
     } catch (failure) {
       const error = statusOf(failure) === 412 ? t("The file has changed. Open it again.") : describeError(failure);
       port.postMessage({ id, error } satisfies RangeResponse);

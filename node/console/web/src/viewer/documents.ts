@@ -1,15 +1,33 @@
-// Shows Markdown, Jupyter notebooks and SVG. The frame's policy would stop their scripts even without the sanitiser.
+// Shows Markdown, Jupyter notebooks and images. The frame's policy would stop their scripts even without the sanitiser.
 
 import DOMPurify from "dompurify";
 import { marked } from "marked";
-import { size } from "../text/format";
+import temml from "temml";
 import { t } from "../text/language";
 import { element } from "./elements";
 import type { Source } from "./protocol";
 import { decode } from "./text";
+import { DOCUMENT_BYTES_MAX, readWhole } from "./whole";
 
-const DOCUMENT_BYTES_MAX = 30_000_000;
 const MARKDOWN_BYTES_MAX = 1_000_000;
+
+/** `$$…$$`, or `$…$` without a space inside the signs and a digit after them, so that prices stay text. */
+const FORMULA = /^\$\$([^$]+)\$\$|^\$(?!\s)([^$\n]+)(?<!\s)\$(?!\d)/;
+
+marked.use({
+  extensions: [
+    {
+      name: "formula",
+      level: "inline",
+      start: (text) => text.indexOf("$"),
+      tokenizer: (text) => {
+        const [raw, display, inline] = FORMULA.exec(text) ?? [];
+        return raw ? { type: "formula", raw, tex: display ?? inline, displayMode: display !== undefined } : undefined;
+      },
+      renderer: ({ tex, displayMode }) => temml.renderToString(tex, { displayMode }),
+    },
+  ],
+});
 
 type Lines = string | string[] | undefined;
 
@@ -23,12 +41,6 @@ interface Cell {
   cell_type: string;
   source?: Lines;
   outputs?: Output[];
-}
-
-function readWhole(source: Source, limit: number): Promise<ArrayBuffer> {
-  if (source.size > limit)
-    throw new Error(t("A preview reads at most {limit}. Download the file instead.", { limit: size(limit) }));
-  return source.read(0, source.size);
 }
 
 function fromHtml(html: string): HTMLElement {
@@ -63,8 +75,12 @@ export async function showMarkdown(source: Source, view: HTMLElement): Promise<v
   view.append(fromMarkdown(decode(await readWhole(source, MARKDOWN_BYTES_MAX))));
 }
 
-export async function showSvg(source: Source, view: HTMLElement): Promise<void> {
-  view.append(image(svgUrl(await readWhole(source, DOCUMENT_BYTES_MAX)), source.name));
+export async function showImage(source: Source, view: HTMLElement): Promise<void> {
+  const bytes = await readWhole(source, DOCUMENT_BYTES_MAX);
+  const shown = image(source.kind === "svg" ? svgUrl(bytes) : URL.createObjectURL(new Blob([bytes])), source.name);
+  shown.onerror = (): void => shown.replaceWith(element("p", "message", t("There is no preview of this file.")));
+  view.className = "picture";
+  view.append(shown);
 }
 
 function join(lines: Lines): string {

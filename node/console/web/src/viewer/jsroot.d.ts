@@ -34,5 +34,22 @@ declare module "jsroot/tree" {
     fEntries: number;
     fBranches: { arr: Branch[] };
   }
-  export function treeDraw(tree: Tree, options: { expr: string; branch: Branch; numentries: number }): Promise<unknown>;
+  export function treeDraw(tree: Tree, options: { expr: string; branch: Branch; numentries: number }): Promise<object>;
+}
+
+declare module "jsroot/rntuple" {
+  export type RNTuple = object;
+  export interface Field {
+    fieldName: string;
+    parentFieldId: number;
+  }
+  export interface Layout {
+    fieldDescriptors: Field[];
+    clusterSummaries?: Array<{ numEntries: number }>;
+  }
+  export function readHeaderFooter(tuple: RNTuple): Promise<Layout | null>;
+  export function rntupleDraw(
+    tuple: RNTuple,
+    options: { expr: string; branch: Field; numentries: number },
+  ): Promise<object>;
 }

@@ -34,8 +34,11 @@ async function show(source: Source, view: HTMLElement): Promise<void> {
       return (await import("./documents")).showMarkdown(source, view);
     case "notebook":
       return (await import("./documents")).showNotebook(source, view);
+    case "pdf":
+      return (await import("./pdf")).showPdf(source, view);
+    case "image":
     case "svg":
-      return (await import("./documents")).showSvg(source, view);
+      return (await import("./documents")).showImage(source, view);
     default:
       return (await import("./text")).showText(source, view);
   }

@@ -40,7 +40,7 @@ export async function showParquet(source: Source, view: HTMLElement): Promise<vo
       "note",
       t("{records, number} of {allRecords, number} records, {columns, number} of {allColumns, number} columns", counts),
     ),
-    table(
+    ...table(
       columns,
       records.map((record) => columns.map((name) => cellText(record[name]))),
     ),

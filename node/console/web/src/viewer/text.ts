@@ -1,14 +1,14 @@
 // Shows the beginning or the end of a text. A log opens at its end.
 
 import { size } from "../text/format";
-import { t } from "../text/language";
+import { language, t } from "../text/language";
 import { choices, element } from "./elements";
 import type { Source } from "./protocol";
 
 export const TEXT_BYTES = 128_000;
 
 /**
- * Reads UTF-8, UTF-16 with a byte order mark, or else Windows-1252. The piece may end inside a character. `head` is the
+ * Reads UTF-8, UTF-16 with a byte order mark, GBK or Windows-1252. The piece may end inside a character. `head` is the
  * beginning of the file, if the piece is a later one.
  */
 export function decode(buffer: ArrayBuffer, head: ArrayBuffer = buffer): string {
@@ -17,8 +17,20 @@ export function decode(buffer: ArrayBuffer, head: ArrayBuffer = buffer): string 
   if (wide) return new TextDecoder(wide).decode(buffer);
   const text = new TextDecoder().decode(buffer, { stream: true });
   // The first character may be the rest of one that began before this piece.
-  const isUtf8 = !text.replace(/^\ufffd{1,3}/, "").includes("\ufffd") || /[\u0080-\ufffc]/.test(text);
-  return isUtf8 ? text : new TextDecoder("windows-1252").decode(buffer);
+  const wrong = text.replace(/^\ufffd{1,3}/, "").match(/\ufffd/g)?.length ?? 0;
+  if (wrong <= (text.match(/[\u0080-\ufffc]/g)?.length ?? 0)) return text;
+  return new TextDecoder(isGbk(new Uint8Array(buffer)) ? "gb18030" : "windows-1252").decode(buffer, { stream: true });
+}
+
+/** Both bytes of a common Chinese character are above 160, whereas an accented Latin letter usually stands alone. */
+function isGbk(bytes: Uint8Array): boolean {
+  let [pairs, others] = [0, 0];
+  for (let index = 0; index < bytes.length; index++) {
+    if ((bytes[index] ?? 0) < 128) continue;
+    if ((bytes[++index] ?? 0) > 160) pairs++;
+    else others++;
+  }
+  return pairs > others + (language() === "zh" ? 0 : 1);
 }
 
 export async function showText(source: Source, view: HTMLElement): Promise<void> {
