@@ -6,7 +6,7 @@
 mod pages;
 
 use axum::response::{IntoResponse as _, Response};
-use http::{HeaderMap, HeaderValue, Method, StatusCode, header};
+use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use mucura_identity::AccountError;
 use mucura_identity::links::{Link, LinkVisit};
 use mucura_people::ServiceError;
@@ -23,6 +23,13 @@ use crate::zip;
 
 pub(crate) const LINK_PATH: &str = "/link/";
 pub(crate) const VISIT_PATH: &str = "/visit/";
+const AS_DOWNLOAD: &str = "?response-content-disposition=attachment";
+
+/// Whether a browser is opening the URL as a page. Programs and embedded images get the file itself, even if they accept HTML.
+fn is_navigation(visit: &Visit) -> bool {
+    visit.header(header::UPGRADE_INSECURE_REQUESTS).is_some()
+        || visit.header(HeaderName::from_static("sec-fetch-dest")) == Some("document")
+}
 
 /// The URL of a link. That of a file ends with its name, which `curl -O` and `wget` then use.
 pub(crate) fn url(console_url: &str, secret: &str, path: &str) -> String {
@@ -128,10 +135,18 @@ impl<'a> Opened<'a> {
                 let gateway = Gateway::of_visitor(self.request, &self.token);
                 Ok(zip::download(gateway, self.link.bucket.clone(), self.key(), Vec::new()).await)
             }
-            ("GET" | "HEAD", false, true) => pages::listing(self).await,
-            ("GET" | "HEAD", false, false) => {
-                self.send_to_s3(Method::GET, "?response-content-disposition=attachment")
+            ("GET", false, true) if !limit.is_folder() && is_navigation(self.request) => {
+                pages::file(self).await
             }
+            ("GET" | "HEAD", false, true) => pages::listing(self).await,
+            ("GET", false, false) if is_navigation(self.request) => match self.request.query("download") {
+                None => pages::file(self).await,
+                // An error of the S3 port would be a page of XML.
+                Some(_) => {
+                    pages::find_file(self).await.and_then(|_| self.send_to_s3(Method::GET, AS_DOWNLOAD))
+                }
+            },
+            ("GET" | "HEAD", false, false) => self.send_to_s3(Method::GET, AS_DOWNLOAD),
             ("PUT", true, false) => self.send_to_s3(Method::PUT, ""),
             (_, true, _) => {
                 Err(AccountError::Forbidden("a drop box only takes uploads of named files".to_owned()).into())

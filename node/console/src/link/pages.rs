@@ -1,4 +1,4 @@
-//! The pages that the visitors of a link see. They work without scripts.
+//! The pages that the visitors of a link see. Without scripts they work too, but have no previews.
 
 use axum::response::Response;
 use http::{StatusCode, header};
@@ -13,6 +13,7 @@ use mucura_s3_wire::time::parse_http_date;
 use mucura_store::StoreError;
 use mucura_types::Timestamp;
 use mucura_types::units::SizeUnits;
+use serde_json::{Value, json};
 
 use super::Opened;
 use crate::app;
@@ -61,7 +62,7 @@ pub(super) fn gate(visit: &Visit, link: &Link, base: &str, error: Option<&Servic
 /// What a page lists. It comes from the S3 front end, which authorises it like any request of the visitor.
 async fn entries(opened: &Opened<'_>, prefix: &str) -> Result<FolderPage, ServiceError> {
     let (gateway, bucket) = (Gateway::of_visitor(opened.request, &opened.token), &opened.link.bucket);
-    let found = if opened.link.limit.is_folder() {
+    let found = if prefix.is_empty() || prefix.ends_with('/') {
         let after = opened.request.query("after").map(|name| format!("{prefix}{name}")).unwrap_or_default();
         gateway.list(bucket, (prefix, &after), false).await?
     } else {
@@ -70,6 +71,9 @@ async fn entries(opened: &Opened<'_>, prefix: &str) -> Result<FolderPage, Servic
     found.map_err(|status| match status {
         StatusCode::FORBIDDEN => {
             AccountError::Forbidden("the owner does not allow you to see these files".to_owned()).into()
+        }
+        StatusCode::BAD_REQUEST => {
+            AccountError::Invalid("this file cannot be read through a link".to_owned()).into()
         }
         status => StoreError::Unavailable {
             reason: format!("the files cannot be listed now ({status}); try again later"),
@@ -88,7 +92,7 @@ fn only_file(response: &Response, key: &str) -> Result<FolderPage, StatusCode> {
             size: text(header::CONTENT_LENGTH).parse().unwrap_or_default(),
             modified_ms,
             mtime_ms: mtime.map_or(modified_ms, |mtime| mtime.0),
-            etag: text(header::ETAG).to_owned(),
+            etag: text(header::ETAG).trim_matches('"').to_owned(),
             writer: None,
             copies: None,
         }],
@@ -96,6 +100,37 @@ fn only_file(response: &Response, key: &str) -> Result<FolderPage, StatusCode> {
         status => return Err(status),
     };
     Ok(FolderPage { files, ..FolderPage::default() })
+}
+
+/// The file that the request names.
+pub(super) async fn find_file(opened: &Opened<'_>) -> Result<ListedFile, ServiceError> {
+    let missing = || AccountError::NotFound("the linked file was moved or deleted".to_owned());
+    Ok(entries(opened, &opened.key()).await?.files.pop().ok_or_else(missing)?)
+}
+
+/// A page of the web application for visitors, which shows `view`. Without scripts it has `content`.
+fn page(opened: &Opened<'_>, title: &str, view: Value, content: Markup) -> Response {
+    let (visit, link) = (opened.request, &opened.link);
+    let sender = &link.limit.maker.name;
+    let data = json!({
+        "site": visit.console.site_name(), "sender": sender, "title": title, "bucket": link.bucket,
+        "prefix": link.limit.path, "token": opened.token, "base": opened.base, "rest": opened.rest, "view": view,
+    });
+    let content =
+        html! { p.hint { (visit.say("Shared by ", "Partagé par ", "共享者：")) (sender) } (content) };
+    app::page(visit, "visitor", &data, title, content)
+}
+
+pub(super) async fn file(opened: &Opened<'_>) -> Page {
+    let file = find_file(opened).await?;
+    let name = file.key.rsplit('/').next().unwrap_or_default();
+    let path = if opened.link.limit.is_folder() { &opened.rest } else { name };
+    let download = format!("{}{}?download", opened.base, encode_path(path));
+    let content = html! {
+        p { (SizeUnits::Binary.format(file.size)) }
+        a.button href=(download) { (opened.request.say("Download", "Télécharger", "下载")) }
+    };
+    Ok(page(opened, name, json!({ "kind": "file", "file": file, "download": download }), content))
 }
 
 pub(super) async fn listing(opened: &Opened<'_>) -> Page {
@@ -139,7 +174,9 @@ pub(super) async fn listing(opened: &Opened<'_>) -> Page {
         .next()
         .filter(|name| !name.is_empty())
         .unwrap_or(&opened.link.bucket);
-    Ok(opened.request.page(title, None, content))
+    let next = found.next.as_deref().map(name);
+    let view = json!({ "kind": "folder", "folders": found.folders, "files": found.files, "next": next });
+    Ok(if is_folder { page(opened, title, view, content) } else { visit.page(title, None, content) })
 }
 
 /// The script uploads through `/s3/`. Without scripts, the form posts straight to the S3 port, which sends the browser back here.
@@ -165,8 +202,5 @@ pub(super) fn drop_box(opened: &Opened<'_>) -> Response {
             button { (visit.say("Send", "Envoyer", "发送")) }
         }
     };
-    let data = serde_json::json!({
-        "site": visit.console.site_name(), "bucket": link.bucket, "prefix": link.limit.path, "token": opened.token,
-    });
-    app::page(visit, "drop-box", &data, drop_box_title(visit), content)
+    page(opened, drop_box_title(visit), json!({ "kind": "drop-box" }), content)
 }

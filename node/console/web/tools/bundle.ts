@@ -49,7 +49,7 @@ const application = await build({
   ...SHARED,
   entryPoints: {
     main: "src/main.tsx",
-    "drop-box": "src/drop-box.tsx",
+    visitor: "src/visitor/main.tsx",
     viewer: "src/viewer/main.ts",
     styles: "src/styles/all.css",
     "viewer-styles": "src/styles/viewer.css",

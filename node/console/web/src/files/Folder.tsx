@@ -96,7 +96,7 @@ export function Folder({ folder }: { folder: Place }): ReactNode {
         )}
       </div>
       {permissions.mayWrite && (
-        <DropTarget label={t("Upload to {name}", { name: visible(pathOf(folder)) })} onChosen={send} />
+        <DropTarget label={() => t("Upload to {name}", { name: visible(pathOf(folder)) })} onChosen={send} />
       )}
     </>
   );

@@ -72,3 +72,8 @@ export function list(items: Array<string | number>): string {
 export function visible(name: string): string {
   return name.replace(/[\p{Cc}\u202a-\u202e\u2066-\u2069]/gu, "\ufffd");
 }
+
+/** Compares names as a file manager does: numbers by their value, and letters as the language of the page orders them. */
+export function nameOrder(): (a: string, b: string) => number {
+  return new Intl.Collator(language(), { numeric: true }).compare;
+}

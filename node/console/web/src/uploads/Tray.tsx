@@ -13,7 +13,9 @@ import { idOf, isActive, type Upload, uploads } from "./queue";
 
 const SHOWN_MAX = 20;
 
-export function Tray(): ReactNode {
+type Explain = (error: unknown) => string;
+
+export function Tray({ explain = describeError }: { explain?: Explain }): ReactNode {
   const all = useStore(uploads.shown);
   if (all.length === 0) return null;
   const open = all.filter(({ state }) => state !== "done");
@@ -55,14 +57,14 @@ export function Tray(): ReactNode {
       </div>
       <ul>
         {shown.map((upload) => (
-          <Entry key={idOf(upload.place)} upload={upload} />
+          <Entry key={idOf(upload.place)} upload={upload} explain={explain} />
         ))}
       </ul>
     </section>
   );
 }
 
-function Entry({ upload }: { upload: Upload }): ReactNode {
+function Entry({ upload, explain }: { upload: Upload; explain: Explain }): ReactNode {
   const name = visible(baseName(upload.place.key));
   const chooseAgain = (): void => chooseFiles("file", ([chosen]) => chosen && uploads.add(upload.place, chosen.file));
   const [label, act] = isActive(upload)
@@ -81,7 +83,7 @@ function Entry({ upload }: { upload: Upload }): ReactNode {
         max={upload.size}
         tone={upload.state === "running" ? "busy" : undefined}
       />
-      <span className="quiet">{describe(upload)}</span>
+      <span className="quiet">{describe(upload, explain)}</span>
       <button type="button" className="small" onClick={act}>
         {label}
       </button>
@@ -97,9 +99,9 @@ function Entry({ upload }: { upload: Upload }): ReactNode {
   );
 }
 
-function describe({ state, stored, bytesPerS, error, ...upload }: Upload): ReactNode {
+function describe({ state, stored, bytesPerS, error, ...upload }: Upload, explain: Explain): ReactNode {
   const sizes = { stored: size(stored), total: size(upload.size) };
-  if (error !== undefined) return <Status tone="bad">{describeError(error)}</Status>;
+  if (error !== undefined) return <Status tone="bad">{explain(error)}</Status>;
   if (state === "queued") return t("Queued");
   if (state === "waiting") return <Status tone="warn">{t("The connection is lost. Trying again.")}</Status>;
   if (state !== "running") return t("{stored} of {total} are stored already", sizes);

@@ -7,6 +7,8 @@ import { t } from "../text/language";
 import { Icon } from "../ui/Icon";
 import { Notice } from "../ui/States";
 
+const CHOOSER_ID = "file-chooser";
+
 /** `path` is relative to the folder that receives the file. That of an empty folder ends with a slash. */
 export interface Chosen {
   path: string;
@@ -14,7 +16,11 @@ export interface Chosen {
 }
 
 export function chooseFiles(what: "file" | "files" | "folder", onChosen: (chosen: Chosen[]) => void): void {
-  const input = Object.assign(document.createElement("input"), {
+  // Safari reports no choice from an input that is outside the document.
+  document.getElementById(CHOOSER_ID)?.remove();
+  const input = Object.assign(document.body.appendChild(document.createElement("input")), {
+    id: CHOOSER_ID,
+    hidden: true,
     type: "file",
     multiple: what === "files",
     webkitdirectory: what === "folder",
@@ -55,36 +61,46 @@ async function dropped(transfer: DataTransfer): Promise<Chosen[]> {
   return chosen;
 }
 
-/** Takes what is dropped anywhere on the page. */
-export function DropTarget({ label, onChosen }: { label: string; onChosen: (chosen: Chosen[]) => void }): ReactNode {
-  const [isOver, setOver] = useState(false);
+interface DropProps {
+  label: (folder: string) => string;
+  onChosen: (chosen: Chosen[], folder: string) => void;
+}
+
+/** Takes what is dropped anywhere on the page. `folder` is the attribute `data-folder` at that point, if there is one. */
+export function DropTarget({ label, onChosen }: DropProps): ReactNode {
+  const [over, setOver] = useState<string>();
   const [error, setError] = useState<unknown>();
   useEffect(() => {
     const controller = new AbortController();
-    const listen = (name: "dragover" | "dragleave" | "drop", act: (transfer: DataTransfer) => void): void => {
+    const listen = (
+      name: "dragover" | "dragleave" | "drop",
+      act: (transfer: DataTransfer, folder: string) => void,
+    ): void => {
       const listener = (event: DragEvent): void => {
         if (!event.dataTransfer?.types.includes("Files")) return;
         event.preventDefault();
-        act(event.dataTransfer);
+        const target = event.target instanceof Element ? event.target.closest("[data-folder]") : null;
+        act(event.dataTransfer, target?.getAttribute("data-folder") ?? "");
       };
       addEventListener(name, listener, { signal: controller.signal });
     };
-    listen("dragover", () => setOver(true));
-    listen("dragleave", () => setOver(false));
-    listen("drop", (transfer) => {
-      setOver(false);
+    listen("dragover", (_, folder) => setOver(folder));
+    listen("dragleave", () => setOver(undefined));
+    listen("drop", (transfer, folder) => {
+      setOver(undefined);
       setError(undefined);
-      dropped(transfer).then(onChosen, setError);
+      dropped(transfer).then((chosen) => onChosen(chosen, folder), setError);
     });
     return () => controller.abort();
   }, [onChosen]);
   return (
     <>
       {error !== undefined && <Notice>{describeError(error)}</Notice>}
-      {isOver && (
+      {over !== undefined && (
         <div className="drop-target">
-          <Icon name="upload" />
-          {label}
+          <span>
+            <Icon name="upload" /> {label(over)}
+          </span>
         </div>
       )}
     </>
