@@ -13,6 +13,7 @@ import { Trash } from "./files/Trash";
 import { Navigation } from "./Navigation";
 import { languageChanges } from "./preferences";
 import { isRoot, session, signIn } from "./session";
+import { NewShares } from "./sharing/NewShares";
 import { GivenShares, ReceivedShares } from "./sharing/Shares";
 import { useStore } from "./store";
 import { t } from "./text/language";
@@ -48,6 +49,7 @@ export function App(): ReactNode {
       </a>
       <Navigation path={path} />
       <main id="view" tabIndex={-1}>
+        {!path.startsWith("/operate") && <NewShares />}
         <Boundary key={path}>
           <Suspense fallback={<Loading />}>
             <View path={path} />

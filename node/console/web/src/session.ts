@@ -11,6 +11,8 @@ interface Session {
   region: string;
   grid_url: string | null;
   user: string | null;
+  /** The bucket that the console calls "My files". */
+  home: string | null;
   operator: { name: string; role: Role; calls: string[] } | null;
   /** Whether operators can sign in from this address. */
   may_operate: boolean;

@@ -6,6 +6,7 @@ import { admin, own } from "./calls";
 import type { AdminCalls, OwnCalls } from "./generated";
 
 export const REFRESH_MS = 5000;
+const SHARES_REFRESH_MS = 60_000;
 
 export const queries = new QueryClient({
   defaultOptions: { queries: { retry: false, networkMode: "always", refetchOnReconnect: true, staleTime: 1000 } },
@@ -21,7 +22,12 @@ export function useOwn<N extends keyof OwnCalls>(
   name: N,
   ...body: OwnCalls[N]["request"]
 ): UseQueryResult<OwnCalls[N]["response"]> {
-  return useQuery({ queryKey: [name, body], queryFn: () => own(name, ...body), enabled: session.user !== null });
+  return useQuery({
+    queryKey: [name, body],
+    queryFn: () => own(name, ...body),
+    enabled: session.user !== null,
+    refetchInterval: name === "ListOwnShares" && SHARES_REFRESH_MS,
+  });
 }
 
 /**

@@ -75,11 +75,7 @@ export function Details({
               {size(file.size)} · {fullTime(file.mtime_ms)}
             </small>
             <div className="row buttons-of-file">
-              <ActionButton
-                className=""
-                icon="people"
-                action={permissions.mayManage && sharing(place, "link", t("Share"))}
-              />
+              <ActionButton className="" icon="people" action={permissions.mayManage && sharing(place)} />
               <a className="button" href={s3Url(place)} download>
                 <Icon name="download" />
                 {t("Download")}

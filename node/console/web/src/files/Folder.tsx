@@ -175,7 +175,7 @@ function Tools({ folder, listing, selection, permissions, send }: ToolsProps): R
         </>
       )}
       {chosen.length === 0 && mayManage && (
-        <ActionButton className="" icon="people" action={sharing(folder, "person", t("Share folder"))} />
+        <ActionButton className="" icon="people" action={sharing(folder, t("Share folder"))} />
       )}
       {total > 0 &&
         (zip.length <= URL_CHARS_MAX ? (

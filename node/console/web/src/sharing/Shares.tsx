@@ -1,27 +1,33 @@
 // The lists of what the person has shared and received.
 
-import type { ReactNode } from "react";
-import { Link } from "wouter";
-import { own } from "../api/calls";
+import { type ReactNode, useEffect } from "react";
+import { Link, Redirect } from "wouter";
 import type { Share } from "../api/generated";
 import { useOwn } from "../api/queries";
-import { isFolder, pathOf, viewUrl } from "../files/paths";
+import type { Place } from "../api/s3";
+import { placeName, placePath } from "../files/names";
+import { isFolder, viewUrl } from "../files/paths";
 import { useSpaces } from "../files/Spaces";
 import { session } from "../session";
-import { shortTime, visible } from "../text/format";
+import { shortTime } from "../text/format";
 import { t } from "../text/language";
-import { type Action, ActionButton } from "../ui/actions";
+import { type Action, ActionButton, ActionMenu } from "../ui/actions";
 import { Icon, Status } from "../ui/Icon";
-import { Card, Page } from "../ui/Page";
-import { Loaded } from "../ui/States";
+import { Card, Page, useParameter } from "../ui/Page";
+import { Loaded, Notice } from "../ui/States";
 import { type Column, Table } from "../ui/Table";
-import { accessOf, audienceOf, newDropBox } from "./actions";
+import { accessOf, audienceOf, linkChange, newDropBox, placeOf, revocation } from "./actions";
+import { markAsSeen } from "./NewShares";
 
-function columns(other: Column<Share>, action: (share: Share) => Action | false): Array<Column<Share>> {
-  const target = ({ bucket, path }: Share): ReactNode => (
-    <Link className="with-icon" href={viewUrl({ bucket, key: path })}>
-      <Icon name={isFolder(path) ? "folder" : "file"} tone="accent" />
-      {visible(pathOf({ bucket, key: path }))}
+function columns(
+  name: (place: Place) => string,
+  other: Column<Share>,
+  actions: (share: Share) => ReactNode,
+): Array<Column<Share>> {
+  const target = (share: Share): ReactNode => (
+    <Link className="with-icon" href={viewUrl(placeOf(share))}>
+      <Icon name={isFolder(share.path) ? "folder" : "file"} tone="accent" />
+      {name(placeOf(share))}
     </Link>
   );
   return [
@@ -29,35 +35,40 @@ function columns(other: Column<Share>, action: (share: Share) => Action | false)
     other,
     [t("Access"), (share) => (share.stopped ? <Status tone="warn">{t("Stopped")}</Status> : accessOf(share))],
     [t("Ends"), ({ expires }) => (expires ? shortTime(expires) : t("Never"))],
-    [t("Actions"), (share) => <ActionButton action={action(share)} />, "actions"],
+    [t("Actions"), actions, "actions"],
   ];
 }
 
-function ending({ id, bucket, path }: Share, label: string, description: string): Action {
-  return {
-    label,
-    title: visible(pathOf({ bucket, key: path })),
-    description,
-    isDangerous: true,
-    run: () => own("RevokeOwnShare", { id }),
-  };
+function declining(share: Share): Action | false {
+  const description = t("You lose your access. The files stay with their owner.");
+  return share.recipient === session.user && { ...revocation(share), label: t("Decline"), description };
 }
 
 export function ReceivedShares(): ReactNode {
-  const decline = (share: Share): Action | false =>
-    share.recipient === session.user &&
-    ending(share, t("Decline"), t("You lose your access. The files stay with their owner."));
+  // The mail about a share names it in this parameter, so its link survives a rename.
+  const [query, wanted] = [useOwn("ListOwnShares"), useParameter("open")];
+  const all = query.data?.received;
+  const opened = all?.find(({ id }) => id === wanted);
+  useEffect(() => markAsSeen(opened ? [opened] : (all ?? [])), [all, opened]);
+  if (opened) return <Redirect replace to={viewUrl(placeOf(opened))} />;
   return (
     <Page title={t("Shared with me")}>
-      <Card title={t("Folders")}>
-        <Loaded query={useOwn("ListOwnShares")}>
+      {wanted && all && (
+        <Notice>
+          {t("That share has ended or was changed. If it is not in this list, ask the person who shared it.")}
+        </Notice>
+      )}
+      <Card title={t("Files and folders")}>
+        <Loaded query={query}>
           {({ received }) => (
             <Table
               label={t("Shared with me")}
               items={received}
               id={({ id }) => id}
-              empty={t("Nobody has shared a folder with you yet.")}
-              columns={columns([t("Shared by"), ({ maker }) => maker], decline)}
+              empty={t("Nobody has shared anything with you yet.")}
+              columns={columns(placeName, [t("Shared by"), ({ maker }) => maker], (share) => (
+                <ActionButton action={declining(share)} />
+              ))}
             />
           )}
         </Loaded>
@@ -73,8 +84,9 @@ export function GivenShares(): ReactNode {
     (share.openings_max
       ? ` · ${t("opened {done, number} of {total, number} times", { done: share.openings ?? 0, total: share.openings_max })}`
       : "");
-  const revoke = (share: Share): Action =>
-    ending(share, t("Stop sharing"), t("This ends the access of: {name}", { name: audienceOf(share) }));
+  const actions = (share: Share): ReactNode => (
+    <ActionMenu name={placeName(placeOf(share))} actions={[linkChange(share), revocation(share)]} />
+  );
   return (
     <Page title={t("Shared by me")}>
       <Card
@@ -87,8 +99,8 @@ export function GivenShares(): ReactNode {
               label={t("Shared by me")}
               items={given}
               id={({ id }) => id}
-              empty={t("You have not shared anything. Open a folder, and choose “Share folder”.")}
-              columns={columns([t("Shared with"), audience], revoke)}
+              empty={t("You have not shared anything. Select a file or folder, and choose “Share”.")}
+              columns={columns(placePath, [t("Shared with"), audience, "wide"], actions)}
             />
           )}
         </Loaded>

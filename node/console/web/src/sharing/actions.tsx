@@ -1,19 +1,25 @@
-// Shares a folder with a person or group, and makes links and drop boxes.
+// Shares a file or folder with a person or group, and makes and changes links and drop boxes.
 
 import type { ReactNode } from "react";
 import { own } from "../api/calls";
 import type { LinkCreated, LinkOptions, Share } from "../api/generated";
 import { useOwn } from "../api/queries";
 import type { Place } from "../api/s3";
-import { baseName, isFolder } from "../files/paths";
+import { placeName, spaceName } from "../files/names";
+import { isFolder } from "../files/paths";
 import { session, signIn } from "../session";
-import { parseSize, shortTime, visible } from "../text/format";
+import { parseSize, shortTime } from "../text/format";
 import { t } from "../text/language";
-import type { Action, Field, Values } from "../ui/actions";
+import { type Action, ActionMenu, type Field, type Values } from "../ui/actions";
 import { Copy } from "../ui/Copy";
 import { lifetimeField, lifetimeS } from "../ui/fields";
 import { Icon } from "../ui/Icon";
 import { Incomplete } from "../ui/States";
+import { Suggestions } from "./Suggestions";
+
+export function placeOf({ bucket, path }: Share): Place {
+  return { bucket, key: path };
+}
 
 export function audienceOf(share: Share): string {
   return share.recipient ?? (share.password ? t("Anyone with the link and its password") : t("Anyone with the link"));
@@ -44,11 +50,56 @@ export function Access({ place }: { place: Place }): ReactNode {
               {accessOf(share)}
               {share.expires && ` · ${t("until {date}", { date: shortTime(share.expires) })}`}
             </span>
+            <ActionMenu name={audienceOf(share)} actions={[linkChange(share), revocation(share)]} />
           </li>
         ))}
       </ul>
     </>
   );
+}
+
+export function revocation(share: Share): Action {
+  return {
+    label: t("Stop sharing"),
+    title: placeName(placeOf(share)),
+    description: t("This ends the access of: {name}", { name: audienceOf(share) }),
+    isDangerous: true,
+    run: () => own("RevokeOwnShare", { id: share.id }),
+  };
+}
+
+export function linkChange({ id, recipient, password, expires }: Share): Action | false {
+  if (recipient) return false;
+  const [lifetime, unchanged] = [lifetimeField("", false), t("Unchanged")];
+  const end = expires ? `${unchanged} (${t("until {date}", { date: shortTime(expires) })})` : unchanged;
+  const removal: Array<[string, string]> = password ? [["remove", t("Remove the password")]] : [];
+  return {
+    label: t("Change link"),
+    description: t(
+      "The address stays the same. People who have it open keep their access for up to twelve hours after a change of the password.",
+    ),
+    fields: [
+      { ...lifetime, options: [["", end], ...(lifetime.options ?? [])] },
+      {
+        name: "protection",
+        label: t("Protection"),
+        options: [["", unchanged], ["set", t("Set a password")], ...removal],
+      },
+      {
+        name: "password",
+        label: t("New password"),
+        type: "password",
+        hint: t("At least 12 characters"),
+        when: (values) => values("protection") === "set",
+      },
+    ],
+    run: (values) =>
+      own("ChangeOwnLink", {
+        id,
+        lifetime_s: lifetimeS(values),
+        password: values("protection") ? values("password") : null,
+      }),
+  };
 }
 
 function linkFields(when?: Field["when"]): Field[] {
@@ -83,14 +134,13 @@ function NewLink({ created }: { created: LinkCreated }): ReactNode {
   );
 }
 
-export function sharing(place: Place, first: "person" | "link", label: string): Action {
-  const title = t("Share {name}", { name: visible(baseName(place.key)) || place.bucket });
+export function sharing(place: Place, label: string = t("Share")): Action {
+  const title = t("Share {name}", { name: placeName(place) });
   if (session.user === null) {
     const description = t("Root cannot share. Invite a user under Operate, Accounts, and open the invitation.");
     return { label, title, description, run: async () => signIn() };
   }
   const isPerson = (values: Values): boolean => values("with") === "person";
-  const withPerson: Array<[string, string]> = isFolder(place.key) ? [["person", t("A person or group")]] : [];
   return {
     label,
     title,
@@ -99,11 +149,17 @@ export function sharing(place: Place, first: "person" | "link", label: string): 
       {
         name: "with",
         label: t("Share with"),
-        initial: first,
-        options: [...withPerson, ["link", t("Anyone with the link")]],
-        hint: isFolder(place.key) ? undefined : t("To share with a person or group, share the folder."),
+        options: [
+          ["person", t("A person or group")],
+          ["link", t("Anyone with the link")],
+        ],
       },
-      { name: "recipient", label: t("User name, group name or mail address"), when: isPerson },
+      {
+        name: "recipient",
+        label: t("User name, group name or mail address"),
+        when: isPerson,
+        render: (typed, onChange) => <Suggestions typed={typed} onChoose={onChange} />,
+      },
       {
         name: "access",
         label: t("Access"),
@@ -121,8 +177,12 @@ export function sharing(place: Place, first: "person" | "link", label: string): 
       if (!isPerson(values))
         return <NewLink created={await own("CreateLink", { bucket, path: key, options: linkOptions(values) })} />;
       const [recipient, write] = [values("recipient"), values("access") === "write"];
-      await own("CreateShare", { bucket, folder: key, recipient, write, lifetime_s: lifetimeS(values) });
-      return <Access place={place} />;
+      const share = await own("CreateShare", { bucket, folder: key, recipient, write, lifetime_s: lifetimeS(values) });
+      return (
+        <p>
+          {t("{person} now finds “{name}” in their own files.", { person: audienceOf(share), name: placeName(place) })}
+        </p>
+      );
     },
   };
 }
@@ -137,7 +197,7 @@ export function newDropBox(withQuota: string[]): Action {
       {
         name: "existing",
         label: t("Space"),
-        options: [["", t("New space")], ...withQuota.map((name): [string, string] => [name, name])],
+        options: [["", t("New space")], ...withQuota.map((name): [string, string] => [name, spaceName(name)])],
       },
       { name: "bucket", label: t("Name"), initial: `${session.user}-inbox`, when: isNew },
       { name: "bytes", label: t("Quota"), initial: "10 GB", when: isNew },

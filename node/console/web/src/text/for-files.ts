@@ -3,6 +3,7 @@
 export const forFiles = {
   "All {count, number} entries": ["Les {count, number} entrées", "全部 {count, number} 个条目"],
   "Filter by name": ["Filtrer par nom", "按名称筛选"],
+  "My files": ["Mes fichiers", "我的文件"],
   "Original upload": ["Envoi d’origine", "原始上传"],
   Resume: ["Reprendre", "继续"],
   "Resume all": ["Tout reprendre", "全部继续"],

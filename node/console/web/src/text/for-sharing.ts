@@ -1,11 +1,32 @@
 // The texts about shares, links and their visitors: English, then French and Chinese.
 
 export const forSharing = {
+  "Change link": ["Modifier le lien", "修改链接"],
+  Dismiss: ["Masquer", "忽略"],
   "Download {name}": ["Télécharger {name}", "下载 {name}"],
+  "Files and folders": ["Fichiers et dossiers", "文件和文件夹"],
+  "New password": ["Nouveau mot de passe", "新密码"],
   "Next page": ["Page suivante", "下一页"],
+  "Nobody has shared anything with you yet.": [
+    "Personne n’a encore rien partagé avec vous.",
+    "还没有人与您共享任何内容。",
+  ],
+  Open: ["Ouvrir", "打开"],
+  Protection: ["Protection", "保护方式"],
+  "Remove the password": ["Retirer le mot de passe", "移除密码"],
   "Send files to {name}": ["Envoyer des fichiers à {name}", "向 {name} 发送文件"],
+  "Set a password": ["Définir un mot de passe", "设置密码"],
   "Shared by {name}": ["Partagé par {name}", "由 {name} 共享"],
   "Stop sharing": ["Arrêter le partage", "停止共享"],
+  "That share has ended or was changed. If it is not in this list, ask the person who shared it.": [
+    "Ce partage a pris fin ou a été modifié. S’il n’est pas dans cette liste, contactez la personne qui l’a créé.",
+    "该共享已结束或已被修改。如果不在此列表中，请联系共享者。",
+  ],
+  "The address stays the same. People who have it open keep their access for up to twelve hours after a change of the password.":
+    [
+      "L’adresse reste la même. Après un changement de mot de passe, les personnes qui l’ont déjà ouverte gardent leur accès jusqu’à douze heures.",
+      "链接地址不变。修改密码后，已打开链接的人最多还能访问十二小时。",
+    ],
   "There are no files here. If you expected some, ask {name}.": [
     "Il n’y a aucun fichier ici. Si vous en attendiez, contactez {name}.",
     "这里没有文件。如有疑问，请联系 {name}。",
@@ -18,6 +39,19 @@ export const forSharing = {
     "Ce fichier a été refusé. Si vous en avez déjà envoyé un du même nom, renommez-le. Sinon, prévenez {name}.",
     "此文件未被接受。如果您已发送过同名文件，请重命名；否则请通知 {name}。",
   ],
+  Unchanged: ["Inchangé", "不变"],
   "Up one folder": ["Dossier parent", "上一级文件夹"],
+  "You have not shared anything. Select a file or folder, and choose “Share”.": [
+    "Vous n’avez rien partagé. Sélectionnez un fichier ou un dossier, puis « Partager ».",
+    "您还没有共享任何内容。请选中文件或文件夹，然后选择“共享”。",
+  ],
   "Your name": ["Votre nom", "您的姓名"],
+  "{person} has shared “{name}” with you.": [
+    "{person} a partagé « {name} » avec vous.",
+    "{person} 与您共享了“{name}”。",
+  ],
+  "{person} now finds “{name}” in their own files.": [
+    "{person} trouve désormais « {name} » parmi ses fichiers.",
+    "{person} 现在可以在自己的文件中找到“{name}”。",
+  ],
 } satisfies Record<string, [french: string, chinese: string]>;

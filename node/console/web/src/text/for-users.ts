@@ -177,7 +177,6 @@ export const forUsers = {
   "Find a space": ["Chercher un espace", "查找空间"],
   "First {size}": ["Premiers {size}", "开头 {size}"],
   Folder: ["Dossier", "文件夹"],
-  Folders: ["Dossiers", "文件夹"],
   "For example analysis/2026. It is created if it does not exist.": [
     "Par exemple analyse/2026. Il est créé s’il n’existe pas.",
     "例如 analysis/2026。不存在时会自动创建。",
@@ -270,10 +269,6 @@ export const forUsers = {
   "No name here or below contains “{text}”.": [
     "Aucun nom ne contient « {text} » ici ou en dessous.",
     "此文件夹及其下级中没有包含“{text}”的名称。",
-  ],
-  "Nobody has shared a folder with you yet.": [
-    "Personne n’a encore partagé de dossier avec vous.",
-    "还没有人与您共享文件夹。",
   ],
   "Nobody is waiting for approval.": ["Personne n’attend d’approbation.", "没有等待批准的申请。"],
   "Nodes and drives": ["Nœuds et disques", "节点和磁盘"],
@@ -565,10 +560,6 @@ export const forUsers = {
     "Cela restaure {count, plural, one {# fichier} other {# fichiers}}.",
     "将恢复 {count, number} 个文件。",
   ],
-  "To share with a person or group, share the folder.": [
-    "Pour partager avec une personne ou un groupe, partagez le dossier.",
-    "如需与个人或组共享，请共享文件夹。",
-  ],
   Tools: ["Outils", "工具"],
   Trash: ["Corbeille", "回收站"],
   "Try again": ["Réessayer", "重试"],
@@ -614,10 +605,6 @@ export const forUsers = {
   "You cannot sign in through {name} afterwards.": [
     "Vous ne pourrez plus vous connecter par {name}.",
     "之后您将无法通过 {name} 登录。",
-  ],
-  "You have not shared anything. Open a folder, and choose “Share folder”.": [
-    "Vous n’avez rien partagé. Ouvrez un dossier, et choisissez « Partager le dossier ».",
-    "您还没有共享任何内容。请打开文件夹并选择“共享文件夹”。",
   ],
   "You lose your access. The files stay with their owner.": [
     "Vous perdez votre accès. Les fichiers restent chez leur propriétaire.",

@@ -66,7 +66,7 @@ function ActionForm({ action }: { action: Action }): ReactNode {
   };
   // This runs once, when the dialog opens.
   useEffect(() => {
-    if (needsPlan && fields.length === 0) void step();
+    if (action.isImmediate || (needsPlan && fields.length === 0)) void step();
     return () => controller.abort();
   }, []);
 
@@ -93,7 +93,7 @@ function ActionForm({ action }: { action: Action }): ReactNode {
           }}
         />
       ))}
-      {isBusy && needsPlan && <Loading />}
+      {isBusy && (needsPlan || action.isImmediate) && !progress && <Loading />}
       {plan && (
         <section className="plan" aria-label={t("Plan")} aria-live="polite">
           {plan.content}
@@ -187,6 +187,12 @@ export function FieldInput({ field, value, onChange, isFirst, isLocked }: InputP
   };
   const text = { ...shared, value, onChange: (event: { target: { value: string } }) => change(event.target.value) };
   const typedText = { ...text, required: !field.isOptional, spellCheck: false, autoCapitalize: "none" };
+  if (field.type === "custom")
+    return (
+      <fieldset className="field" aria-label={field.label}>
+        {field.render?.(value, change)}
+      </fieldset>
+    );
   let input: ReactNode;
   if (field.options) {
     input = (
@@ -225,6 +231,7 @@ export function FieldInput({ field, value, onChange, isFirst, isLocked }: InputP
         {field.label} {field.isOptional && <span className="quiet">{t("(optional)")}</span>}
       </label>
       {input}
+      {field.render?.(value, change)}
       {field.hint && <small id={`${id}-hint`}>{field.hint}</small>}
     </div>
   );

@@ -14,13 +14,15 @@ export type Values = (name: string) => string;
 export interface Field {
   name: string;
   label: string;
-  type?: "text" | "password" | "number" | "checkbox" | "lines";
+  type?: "text" | "password" | "number" | "checkbox" | "lines" | "custom";
   /** Makes it a choice between these values. */
   options?: Array<[value: string, label: string]>;
   initial?: string;
   isOptional?: boolean;
   hint?: string;
   when?: (values: Values) => boolean;
+  /** Is shown below the input, or in its place if the type is `custom`. */
+  render?: (value: string, onChange: (value: string) => void) => ReactNode;
 }
 
 export interface Progress {
@@ -37,6 +39,8 @@ export interface Action {
   description?: ReactNode;
   fields?: Field[];
   isDangerous?: boolean;
+  /** Starts at once. The dialog then shows only a question, the progress, or an error. */
+  isImmediate?: boolean;
   /** A name that the person must type to confirm. */
   confirmation?: string;
   /** The matching command of `mucuractl`. */
@@ -49,10 +53,18 @@ export interface Action {
   run: (values: Values, progress: Progress) => Promise<unknown>;
 }
 
+/** An item of a menu that needs no dialog. */
+export interface Shortcut {
+  label: string;
+  onPress: () => void;
+}
+
+export type MenuEntry = Action | Shortcut | false;
+
 export const openAction = new Store<Action | null>(null);
 
-function isOffered(action: Action | false): action is Action {
-  return action !== false && (action.call === undefined || may(action.call));
+function isOffered<T extends Action | Shortcut>(action: T | false): action is T {
+  return action !== false && (!("call" in action) || action.call === undefined || may(action.call));
 }
 
 export function ActionButton(props: { action: Action | false; icon?: IconName; className?: string }): ReactNode {
@@ -67,7 +79,7 @@ export function ActionButton(props: { action: Action | false; icon?: IconName; c
 }
 
 /** A menu of the actions on the item with this name. */
-export function ActionMenu({ name, ...props }: { name: string; actions: Array<Action | false> }): ReactNode {
+export function ActionMenu({ name, ...props }: { name: string; actions: MenuEntry[] }): ReactNode {
   const actions = props.actions.filter(isOffered);
   if (actions.length === 0) return null;
   return (
@@ -76,18 +88,24 @@ export function ActionMenu({ name, ...props }: { name: string; actions: Array<Ac
         <Icon name="more" />
       </Button>
       <Popover className="popover" placement="bottom end">
-        <Menu>
-          {actions.map((action) => (
-            <MenuItem
-              key={action.label}
-              className={action.isDangerous ? "bad" : ""}
-              onAction={() => openAction.set(action)}
-            >
-              {action.label}
-            </MenuItem>
-          ))}
-        </Menu>
+        <MenuItems name={name} actions={actions} />
       </Popover>
     </MenuTrigger>
+  );
+}
+
+export function MenuItems(props: { name: string; actions: MenuEntry[]; onClose?: () => void }): ReactNode {
+  return (
+    <Menu aria-label={props.name} autoFocus="first" onClose={props.onClose}>
+      {props.actions.filter(isOffered).map((action) => (
+        <MenuItem
+          key={action.label}
+          className={"run" in action && action.isDangerous ? "bad" : ""}
+          onAction={() => ("run" in action ? openAction.set(action) : action.onPress())}
+        >
+          {action.label}
+        </MenuItem>
+      ))}
+    </Menu>
   );
 }
