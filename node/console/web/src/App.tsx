@@ -9,7 +9,8 @@ import { Keys } from "./account/Keys";
 import { Folder } from "./files/Folder";
 import { parsePath } from "./files/paths";
 import { Spaces } from "./files/Spaces";
-import { Trash } from "./files/Trash";
+import { Storage } from "./history/Storage";
+import { Trash } from "./history/Trash";
 import { Navigation } from "./Navigation";
 import { languageChanges } from "./preferences";
 import { isRoot, session, signIn } from "./session";
@@ -20,6 +21,7 @@ import { t } from "./text/language";
 import { ActionDialog } from "./ui/ActionDialog";
 import { isMenuOpen, Page } from "./ui/Page";
 import { Boundary, Empty, Loading, Notice } from "./ui/States";
+import { Toast } from "./ui/Toast";
 import { Tray } from "./uploads/Tray";
 
 const Operate = lazy(() => import("./operate/Operate"));
@@ -29,6 +31,7 @@ const OF_USERS: Record<string, () => ReactNode> = {
   "/sharing/given": GivenShares,
   "/account": Account,
   "/account/keys": Keys,
+  "/account/storage": Storage,
 };
 
 function followConnection(listener: () => void): () => void {
@@ -56,6 +59,7 @@ export function App(): ReactNode {
           </Suspense>
         </Boundary>
         {!isOnline && <Notice>{t("You are offline. Uploads continue when the connection is back.")}</Notice>}
+        <Toast />
         <Tray />
       </main>
       <ActionDialog />
@@ -67,7 +71,8 @@ function View({ path }: { path: string }): ReactNode {
   const [section, place] = parsePath(path);
   const hasFiles = session.user !== null || isRoot();
   const OfUser = OF_USERS[path];
-  if (path === "/") return <Redirect replace to={hasFiles ? "/files" : "/operate"} />;
+  if (path === "/")
+    return <Redirect replace to={session.home ? `/files/${session.home}/` : hasFiles ? "/files" : "/operate"} />;
   if (section === "operate") {
     return session.operator ? (
       <Operate path={path} />
@@ -79,7 +84,7 @@ function View({ path }: { path: string }): ReactNode {
   if (OfUser) return <OfUser />;
   if (path === "/account/connect") return <Connect />;
   if (section === "files") return place.bucket ? <Folder folder={place} /> : <Spaces />;
-  if (section === "trash") return <Trash bucket={place.bucket} />;
+  if (section === "trash") return <Trash folder={place} />;
   return (
     <Page title={t("Not found")}>
       <Empty icon="search" title={t("There is no such page.")} />

@@ -3,13 +3,13 @@
 import type { ReactNode } from "react";
 import { Link } from "wouter";
 import { useAdmin, useOwn } from "./api/queries";
+import { spaceName } from "./files/names";
 import { folderUrl, parsePath } from "./files/paths";
 import { useSpaces } from "./files/Spaces";
+import { Fill } from "./history/Storage";
 import { setLanguage, setTheme } from "./preferences";
 import { isRoot, may, session } from "./session";
-import { size } from "./text/format";
 import { LANGUAGES, language, t } from "./text/language";
-import { Bar } from "./ui/Charts";
 import { Icon, type IconName, Logo } from "./ui/Icon";
 import { isMenuOpen } from "./ui/Page";
 
@@ -75,7 +75,9 @@ function UserItems({ path }: { path: string }): ReactNode {
   if (!isUser && !isRoot()) return null;
   const ofSpaces = spaces
     .slice(0, SPACES_SHOWN)
-    .map(({ name, isOwn }): Item => [folderUrl({ bucket: name, key: "" }), isOwn ? "folder" : "people", name]);
+    .map(
+      ({ name, isOwn }): Item => [folderUrl({ bucket: name, key: "" }), isOwn ? "folder" : "people", spaceName(name)],
+    );
   return (
     <>
       <Group title={t("Spaces")} current={current} items={[...ofSpaces, ["/files", "table", t("All spaces")]]} />
@@ -92,6 +94,7 @@ function UserItems({ path }: { path: string }): ReactNode {
         current={current}
         items={[
           ["/trash", "trash", t("Deleted files")],
+          isUser && ["/account/storage", "chart", t("Storage")],
           ["/account/connect", "computer", t("Connect a computer")],
           isUser && ["/account/keys", "key", t("Access keys")],
           isUser && ["/account", "settings", t("Account")],
@@ -144,20 +147,15 @@ function OperatorItems({ path }: { path: string }): ReactNode {
 
 function Footer(): ReactNode {
   const quota = useOwn("GetOwnUsage").data?.quotas.find(({ kind, name }) => kind !== "bucket" && name === session.user);
-  const [used, limit, { operator }] = [quota?.usage.total.bytes ?? 0, quota?.limits.bytes, session];
+  const { operator } = session;
   const role = operator && operator.role !== "root" && (operator.role === "auditor" ? t("Auditor") : t("Operator"));
   return (
     <div className="footer">
       {quota && (
-        <div>
-          {limit
-            ? t("{used} of {limit} used", { used: size(used), limit: size(limit) })
-            : t("{used} used", { used: size(used) })}
-        </div>
+        <Link href="/account/storage">
+          <Fill quota={quota} />
+        </Link>
       )}
-      {quota && limit ? (
-        <Bar label={t("Used space")} value={used} max={limit} tone={quota.nearly_full ? "warn" : undefined} />
-      ) : null}
       <form className="row" method="post" action="/sign-out">
         <small>{[...new Set([session.user, operator?.name, role].filter(Boolean))].join(" · ")}</small>
         <button type="submit" className="text">

@@ -13,10 +13,9 @@ import { Card, Page } from "../ui/Page";
 import { Loaded } from "../ui/States";
 import { Facts, Table } from "../ui/Table";
 import { EnrolmentTable } from "./Enrolments";
-import { QuotaTable } from "./Quotas";
 
 export function Account(): ReactNode {
-  const [account, usage] = [useOwn("GetAccount"), useOwn("GetOwnUsage")];
+  const account = useOwn("GetAccount");
   const operate = !session.operator && session.may_operate && (
     <a className="text" href="/sign-in?next=operate">
       {t("Sign in as an operator")}
@@ -38,12 +37,6 @@ export function Account(): ReactNode {
               />
             </Card>
             <Identities user={user} />
-            <Card title={t("Usage and quotas")}>
-              <Loaded query={usage}>
-                {({ quotas }) => <QuotaTable label={t("Usage and quotas")} quotas={quotas} />}
-              </Loaded>
-              <small>{t("Old versions and unfinished uploads count towards a quota. The trash does not.")}</small>
-            </Card>
             {user.groups.some(({ role }) => role === "manager") && <Managed />}
           </>
         )}

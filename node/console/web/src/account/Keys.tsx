@@ -4,6 +4,7 @@ import type { ReactNode } from "react";
 import { own } from "../api/calls";
 import type { Key, ScopePart } from "../api/generated";
 import { useOwn } from "../api/queries";
+import { spaceName } from "../files/names";
 import { pathOf } from "../files/paths";
 import { useSpaces } from "../files/Spaces";
 import { list, shortTime, visible } from "../text/format";
@@ -53,7 +54,7 @@ function newKey(spaces: string[]): Action {
       {
         name: "bucket",
         label: t("Space"),
-        options: [["", t("All spaces")], ...spaces.map((name): [string, string] => [name, name])],
+        options: [["", t("All spaces")], ...spaces.map((name): [string, string] => [name, spaceName(name)])],
       },
       { name: "prefix", label: t("Path begins with"), isOptional: true, when: (values) => values("bucket") !== "" },
       {

@@ -1,7 +1,7 @@
 // Gives the commands that connect a server or an S3 client, with a key of its own filled in.
 
 import { type ReactNode, useState } from "react";
-import { useSpaces } from "../files/Spaces";
+import { SpaceChoice, useSpaces } from "../files/Spaces";
 import { session } from "../session";
 import { t } from "../text/language";
 import { Copy } from "../ui/Copy";
@@ -21,7 +21,7 @@ export function Servers({
 }): ReactNode {
   const [chosen, setChosen] = useState<string>();
   const spaces = useSpaces().data ?? [];
-  const [bucket, pair] = [chosen ?? spaces[0]?.name ?? "BUCKET", newKey ?? PLACEHOLDERS];
+  const [bucket, pair] = [chosen ?? spaces[0]?.name ?? "SPACE", newKey ?? PLACEHOLDERS];
   const [tab, tabs] = useTab("for", {
     mount: t("Mount"),
     sync: t("Synchronise"),
@@ -31,11 +31,7 @@ export function Servers({
     other: t("Other clients"),
   });
   const spaceChoice = (tab === "mount" || tab === "sync") && spaces.length > 0 && (
-    <select aria-label={t("Space")} value={bucket} onChange={(event) => setChosen(event.target.value)}>
-      {spaces.map(({ name }) => (
-        <option key={name}>{name}</option>
-      ))}
-    </select>
+    <SpaceChoice bucket={bucket} onChange={setChosen} />
   );
   return (
     <Card

@@ -18,6 +18,8 @@ export interface ListedFile {
   /** When it was last changed, as its uploader has stated. */
   mtime_ms: number;
   etag: string;
+  /** Who has uploaded it, if the person may know that. */
+  writer: string | null;
   copies: Copies | null;
 }
 
@@ -40,6 +42,8 @@ export interface FolderPage {
   folders: string[];
   folder_facts: Record<string, FolderFacts | undefined>;
   files: ListedFile[];
+  /** The files and folders that anybody can read without a link. A node of an earlier release does not say. */
+  public?: string[];
   next: string | null;
   totals: Totals;
   other_sites: string[];
@@ -95,15 +99,32 @@ export async function collectFiles(
   }
 }
 
-/** The first thousand versions and delete markers with a prefix, by key and the newest first. */
-export async function listVersions({ bucket, key }: Place): Promise<{ versions: Version[]; isComplete: boolean }> {
+/** Reads a field of a listing that was asked for with `encoding-type=url`. */
+export function keyIn(element: Element, name: string = "Key"): string {
+  return decodeURIComponent(field(element, name).replaceAll("+", " "));
+}
+
+/** Up to a thousand versions and delete markers with a prefix, by key and the newest first. */
+export async function listVersions(
+  { bucket, key }: Place,
+  after?: Version,
+  signal?: AbortSignal,
+): Promise<{ versions: Version[]; isComplete: boolean }> {
   const result = await s3Xml(
     "GET",
     { bucket, key: "" },
-    { query: { versions: "", prefix: key, "encoding-type": "url" } },
+    {
+      query: {
+        versions: "",
+        prefix: key,
+        "encoding-type": "url",
+        ...(after && { "key-marker": after.key, "version-id-marker": after.id }),
+      },
+      signal,
+    },
   );
   const versions = children(result, "Version", "DeleteMarker").map((version) => ({
-    key: decodeURIComponent(field(version, "Key").replaceAll("+", " ")),
+    key: keyIn(version),
     id: field(version, "VersionId"),
     size: Number(field(version, "Size")),
     modified: field(version, "LastModified"),

@@ -4,32 +4,26 @@ import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { Link } from "wouter";
 import { RequestError } from "../api/errors";
-import {
-  type FolderPage,
-  type ListedFile,
-  listEarlierVersions,
-  listPage,
-  listVersions,
-  type Version,
-} from "../api/listing";
+import { type FolderPage, type ListedFile, listPage } from "../api/listing";
 import { type Place, s3Url } from "../api/s3";
+import { Versions } from "../history/Versions";
 import { session } from "../session";
 import { Access, sharing } from "../sharing/actions";
 import { count, fullTime, size, visible } from "../text/format";
 import { t } from "../text/language";
 import { command } from "../text/shell";
-import { type Action, ActionButton, ActionMenu } from "../ui/actions";
+import { ActionButton, ActionMenu, type MenuEntry } from "../ui/actions";
 import { Copy } from "../ui/Copy";
 import { Icon } from "../ui/Icon";
 import { useTab, withParameters } from "../ui/Page";
 import { Loaded, Notice } from "../ui/States";
 import { Facts } from "../ui/Table";
 import { CopiesBySite, isOnTheWay } from "./Copies";
-import { copy } from "./copy";
 import { kindOf } from "./kinds";
+import { placePath, writerName } from "./names";
 import { Preview } from "./Preview";
 import { baseName, pathOf } from "./paths";
-import type { Permissions } from "./Spaces";
+import { usePermissions } from "./Spaces";
 
 const ON_THE_WAY_REFRESH_MS = 2000;
 
@@ -40,16 +34,8 @@ async function describe(place: Place): Promise<FolderPage & { file: ListedFile }
   return { ...page, file, files: [] };
 }
 
-export function Details({
-  place,
-  permissions,
-  actions,
-}: {
-  place: Place;
-  permissions: Permissions;
-  actions: Action[];
-}): ReactNode {
-  const name = visible(baseName(place.key));
+export function Details({ place, actions }: { place: Place; actions: MenuEntry[] }): ReactNode {
+  const [name, permissions] = [visible(baseName(place.key)), usePermissions(place)];
   const [tab, tabs] = useTab("tab", { preview: t("Preview"), details: t("Details"), versions: t("Versions") });
   const query = useQuery({
     queryKey: ["file", place],
@@ -73,6 +59,7 @@ export function Details({
           <>
             <small>
               {size(file.size)} · {fullTime(file.mtime_ms)}
+              {file.writer && ` · ${t("Changed by {name}", { name: writerName(file.writer) })}`}
             </small>
             <div className="row buttons-of-file">
               <ActionButton className="" icon="people" action={permissions.mayManage && sharing(place)} />
@@ -89,7 +76,19 @@ export function Details({
             )}
             {tabs}
             {tab === "preview" && <Preview key={file.etag} place={place} file={file} />}
-            {tab === "details" && <Properties place={place} file={file} />}
+            {tab === "details" && (
+              <>
+                <Properties place={place} file={file} />
+                {other_sites.length > 0 && (
+                  <>
+                    <h3>{t("Copies")}</h3>
+                    <CopiesBySite copies={file.copies} otherSites={other_sites} />
+                  </>
+                )}
+                {permissions.mayManage && <Access place={place} />}
+                <Snippets place={place} />
+              </>
+            )}
             {tab === "versions" && (
               <Versions
                 place={place}
@@ -97,10 +96,6 @@ export function Details({
                 hasConflict={file.copies?.has_conflict ?? false}
               />
             )}
-            <h3>{t("Copies")}</h3>
-            <CopiesBySite copies={file.copies} otherSites={other_sites} />
-            {permissions.mayManage && <Access place={place} />}
-            <Snippets place={place} />
           </>
         )}
       </Loaded>
@@ -112,81 +107,12 @@ function Properties({ place, file }: { place: Place; file: ListedFile }): ReactN
   return (
     <Facts
       facts={[
-        [t("Path"), visible(`s3://${pathOf(place)}`)],
+        [t("Path"), placePath(place)],
         [t("Size in bytes"), count(file.size)],
         [t("Changed"), fullTime(file.mtime_ms)],
         [t("Uploaded"), fullTime(file.modified_ms)],
-        ["ETag", file.etag],
       ]}
     />
-  );
-}
-
-export function restoring(place: Place, version: Version, label: string): Action {
-  return {
-    label,
-    description: t(
-      "A copy of the version of {time} becomes the current file. The present one stays among the versions, or goes to “Deleted files”.",
-      {
-        time: fullTime(version.modified),
-      },
-    ),
-    run: () => copy({ ...place, key: version.key }, place, { versionId: version.id }),
-  };
-}
-
-function Versions({
-  place,
-  mayWrite,
-  hasConflict,
-}: {
-  place: Place;
-  mayWrite: boolean;
-  hasConflict: boolean;
-}): ReactNode {
-  const query = useQuery({
-    queryKey: ["history", place],
-    queryFn: async () => {
-      const [{ versions }, earlier] = await Promise.all([listVersions(place), listEarlierVersions(place)]);
-      return [...versions.filter(({ key }) => key === place.key), ...earlier];
-    },
-  });
-  const action = (version: Version): Action | false =>
-    mayWrite &&
-    (hasConflict
-      ? restoring(place, version, t("Keep this one"))
-      : !version.isLatest && restoring(place, version, t("Restore")));
-  return (
-    <Loaded query={query}>
-      {(versions) => (
-        <ul className="versions" aria-label={t("Versions")}>
-          {versions.map((version) => (
-            <li key={`${version.id} ${version.key}`} className="row">
-              <span className="grow">
-                {fullTime(version.modified)}
-                <small>
-                  {version.isDeleteMarker ? t("Deleted") : size(version.size)} {version.isLatest && `· ${t("Current")}`}
-                  {version.key !== place.key && `· ${t("as {name}", { name: visible(version.key) })}`}
-                </small>
-              </span>
-              {!version.isDeleteMarker && (
-                <>
-                  <a
-                    className="button small square"
-                    href={s3Url({ ...place, key: version.key }, { versionId: version.id })}
-                    download
-                    aria-label={t("Download")}
-                  >
-                    <Icon name="download" />
-                  </a>
-                  <ActionButton action={action(version)} />
-                </>
-              )}
-            </li>
-          ))}
-        </ul>
-      )}
-    </Loaded>
   );
 }
 

@@ -82,7 +82,6 @@ export function Folder({ folder }: { folder: Place }): ReactNode {
           <Details
             key={current}
             place={{ ...folder, key: current }}
-            permissions={permissions}
             actions={
               ofFile
                 ? [

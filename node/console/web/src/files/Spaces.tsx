@@ -9,6 +9,7 @@ import type { QuotaStatus } from "../api/generated";
 import { useOwn } from "../api/queries";
 import { type Place, s3 } from "../api/s3";
 import { isRoot, session } from "../session";
+import { covers } from "../sharing/affected";
 import { count, size } from "../text/format";
 import { t } from "../text/language";
 import { type Action, ActionButton } from "../ui/actions";
@@ -16,6 +17,7 @@ import { Icon } from "../ui/Icon";
 import { Card, Page, Search, useFilter } from "../ui/Page";
 import { Loaded } from "../ui/States";
 import { Table } from "../ui/Table";
+import { spaceName } from "./names";
 import { folderUrl } from "./paths";
 import { putSetting } from "./settings";
 
@@ -31,7 +33,7 @@ export function useSpaces(): UseQueryResult<Space[]> {
   const read = async (): Promise<Space[]> => {
     const { quotas } = await (isRoot() ? admin("ListBucketUsage") : own("GetOwnUsage"));
     const buckets = quotas.filter(({ kind }) => kind === "bucket");
-    const rank = ({ name, isOwn }: Space): number => Number(!isOwn) + Number(name !== `user-${session.user}`);
+    const rank = ({ name, isOwn }: Space): number => Number(!isOwn) + Number(name !== session.home);
     return buckets
       .map((space) => ({ ...space, isOwn: space.owner === (session.user ?? "root") }))
       .sort((a, b) => rank(a) - rank(b));
@@ -50,14 +52,27 @@ export function usePermissions({ bucket, key }: Place): Permissions {
   const role = useOwn("GetAccount").data?.user.groups.find(({ group }) => group === space?.owner)?.role;
   const shares = useOwn("ListOwnShares").data?.received.filter((share) => share.bucket === bucket) ?? [];
   const mayManage = isRoot() || space?.isOwn === true || role === "manager";
-  const isWritableShare = shares.some(({ path, access }) => access === "write" && key.startsWith(path));
+  const isWritableShare = shares.some((share) => share.access === "write" && covers(share, { bucket, key }));
   return { mayManage, mayWrite: mayManage || role === "writer" || isWritableShare || (!space && shares.length === 0) };
+}
+
+export function SpaceChoice({ bucket, onChange }: { bucket: string; onChange: (bucket: string) => void }): ReactNode {
+  const names = new Set([...(useSpaces().data ?? []).map(({ name }) => name), bucket]);
+  return (
+    <select aria-label={t("Space")} value={bucket} onChange={(event) => onChange(event.target.value)}>
+      {[...names].map((name) => (
+        <option key={name} value={name}>
+          {spaceName(name)}
+        </option>
+      ))}
+    </select>
+  );
 }
 
 function newSpace(): Action {
   return {
     label: t("New space"),
-    description: t("A space is an S3 bucket. Its name must be unique at this site."),
+    description: t("A space is a top folder with its own settings. Its name must be unique at this site."),
     fields: [{ name: "name", label: t("Name"), hint: t("3 to 63 lower-case letters, digits and hyphens") }],
     run: async (values) => {
       const place = { bucket: values("name"), key: "" };
@@ -94,7 +109,7 @@ export function Spaces(): ReactNode {
                   ({ name, isOwn }) => (
                     <Link className="with-icon" href={folderUrl({ bucket: name, key: "" })}>
                       <Icon name={isOwn ? "folder" : "people"} tone="accent" />
-                      {name}
+                      {spaceName(name)}
                     </Link>
                   ),
                 ],

@@ -1,22 +1,20 @@
 // What a person can do with the entries of a folder: upload, create and delete.
 
-import type { ReactNode } from "react";
-import { describeError, RequestError } from "../api/errors";
+import { describeError } from "../api/errors";
 import { collectFiles, type ListedFile, listPage } from "../api/listing";
 import { type Place, s3 } from "../api/s3";
 import { forEachAtOnce } from "../concurrency";
 import { isWithin, ownShares, ShareList } from "../sharing/affected";
 import { size, visible } from "../text/format";
 import { t } from "../text/language";
-import { type Action, openAction, type Progress } from "../ui/actions";
-import { Table } from "../ui/Table";
+import { type Action, openAction } from "../ui/actions";
 import type { Chosen } from "../uploads/choose";
 import { uploads } from "../uploads/queue";
+import { forEachFile, REQUESTS_AT_ONCE } from "./batch";
 import { deleteUnchanged } from "./copy";
 import type { Entry } from "./FileList";
 import { baseName, isFolder, pathOf } from "./paths";
 
-const REQUESTS_AT_ONCE = 4;
 const EMPTY_MD5 = "1B2M2Y8AsgTpgAmY7PhCfg==";
 
 /** The entries that an action works on, with what is known of their bucket. */
@@ -48,45 +46,6 @@ export function nameOf({ entries }: Selection): string {
   return entries.length === 1
     ? visible(baseName(entries[0]?.key ?? ""))
     : t("{count, plural, one {# item} other {# items}}", { count: entries.length });
-}
-
-/** Works on each file. A file that fails is listed at the end, unless the failure would hit all others too. */
-export async function forEachFile<T extends { key: string }>(
-  files: T[],
-  progress: Progress,
-  work: (file: T) => Promise<void>,
-): Promise<ReactNode> {
-  const failures: Array<[key: string, error: unknown]> = [];
-  let done = 0;
-  progress.report(0, files.length);
-  await forEachAtOnce(files, REQUESTS_AT_ONCE, async (file) => {
-    progress.signal.throwIfAborted();
-    await work(file).catch((error: unknown) => {
-      if (error instanceof RequestError && [0, 401].includes(error.status)) throw error;
-      failures.push([file.key, error]);
-    });
-    progress.report(++done, files.length);
-  });
-  if (failures.length === 0) return null;
-  return (
-    <>
-      <p className="error">
-        {t("{count, plural, one {# file stays where it is.} other {# files stay where they are.}}", {
-          count: failures.length,
-        })}
-      </p>
-      <Table
-        label={t("Errors")}
-        items={failures}
-        id={([key]) => key}
-        empty=""
-        columns={[
-          [t("File"), ([key]) => visible(key), "wide"],
-          [t("Reason"), ([, error]) => describeError(error), "wide"],
-        ]}
-      />
-    </>
-  );
 }
 
 /** Ends the shares and links of entries that are gone. The site keeps those of files that are still there. */

@@ -18,3 +18,7 @@ export function placeName({ bucket, key }: Place): string {
 export function placePath({ bucket, key }: Place): string {
   return [spaceName(bucket), ...visible(key).split("/").filter(Boolean)].join(" / ");
 }
+
+export function writerName(writer: string): string {
+  return writer === "anonymous" ? t("a visitor") : writer;
+}

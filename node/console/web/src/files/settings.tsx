@@ -1,12 +1,13 @@
 // The settings of a bucket that its owner can change.
 
 import type { ReactNode } from "react";
+import { navigate } from "wouter/use-browser-location";
 import { own } from "../api/calls";
 import { statusOf } from "../api/errors";
 import { field, s3, s3Xml } from "../api/s3";
 import { isRoot } from "../session";
 import { t } from "../text/language";
-import { type Action, openAction } from "../ui/actions";
+import { type Action, type MenuEntry, openAction } from "../ui/actions";
 import { md5 } from "../uploads/md5";
 
 type Setting = "lifecycle" | "policy" | "replication";
@@ -20,7 +21,7 @@ export async function versioningOf(bucket: string): Promise<string> {
   return field(await s3Xml("GET", { bucket, key: "" }, { query: { versioning: "" } }), "Status");
 }
 
-async function getSetting(bucket: string, setting: Setting): Promise<string> {
+export async function getSetting(bucket: string, setting: Setting): Promise<string> {
   try {
     return await (await s3("GET", { bucket, key: "" }, { query: { [setting]: "" } })).text();
   } catch (error) {
@@ -50,8 +51,38 @@ function documentAction(bucket: string, setting: Setting, label: string, hint: s
   return action;
 }
 
-export function bucketActions(bucket: string, trashDays: number): Array<Action | false> {
+function advancedSettings(bucket: string): Action {
   const xml = t("The XML document of S3. Leave it empty to remove the setting.");
+  const documents = [
+    documentAction(
+      bucket,
+      "lifecycle",
+      t("Lifecycle rules"),
+      xml,
+      t("Rules that expire objects also delete the existing ones that match."),
+    ),
+    documentAction(
+      bucket,
+      "policy",
+      t("Access policy"),
+      t("The JSON document of S3. Leave it empty to remove the setting."),
+      t("The policy applies at once, and can give other people access."),
+    ),
+    documentAction(bucket, "replication", t("Replication"), xml, t("A site that is left out keeps a read-only copy.")),
+  ];
+  return {
+    label: t("Advanced settings"),
+    description: t(
+      "These settings are for people who know S3. You do not need them to share files or to free up space.",
+    ),
+    fields: [
+      { name: "index", label: t("Setting"), options: documents.map(({ label }, index) => [String(index), label]) },
+    ],
+    run: async (values) => openAction.set(documents[Number(values("index"))] ?? null),
+  };
+}
+
+export function bucketActions(bucket: string, trashDays: number): MenuEntry[] {
   const versioning = (label: string, status: string, plan: string): Action => ({
     label,
     plan: async () => (
@@ -85,21 +116,8 @@ export function bucketActions(bucket: string, trashDays: number): Array<Action |
           : t("No file is removed."),
       run: (values) => own("SetOwnTrashPeriod", { bucket, days: Number(values("days")) }),
     },
-    documentAction(
-      bucket,
-      "lifecycle",
-      t("Lifecycle rules"),
-      xml,
-      t("Rules that expire objects also delete the existing ones that match."),
-    ),
-    documentAction(
-      bucket,
-      "policy",
-      t("Bucket policy"),
-      t("The JSON document of S3. Leave it empty to remove the setting."),
-      t("The policy applies at once, and can give other people access."),
-    ),
-    documentAction(bucket, "replication", t("Replication"), xml, t("A site that is left out keeps a read-only copy.")),
+    !isRoot() && { label: t("Free up space"), onPress: () => navigate(`/account/storage?space=${bucket}`) },
+    advancedSettings(bucket),
     {
       label: t("Delete the space"),
       isDangerous: true,

@@ -1,7 +1,6 @@
 // All buckets of the site, with their usage, limits and replication.
 
 import type { ReactNode } from "react";
-import { QuotaTable } from "../account/Quotas";
 import { admin } from "../api/calls";
 import type { QuotaStatus, WritingSites } from "../api/generated";
 import { useAdmin } from "../api/queries";
@@ -14,6 +13,7 @@ import { Copy } from "../ui/Copy";
 import { Card, Page, Search, useFilter } from "../ui/Page";
 import { Incomplete, Loaded } from "../ui/States";
 import { Facts } from "../ui/Table";
+import { QuotaTable } from "./Quotas";
 import { quotaAction } from "./quotaAction";
 
 export function Buckets(): ReactNode {

@@ -2,7 +2,6 @@
 
 import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
-import { kindName, QuotaTable } from "../account/Quotas";
 import { admin, adminAt, allPages } from "../api/calls";
 import type { LimitName, UsageLine } from "../api/generated";
 import { REFRESH_MS, useAdmin } from "../api/queries";
@@ -15,6 +14,7 @@ import { Card, Page, Search, useFilter, useTab } from "../ui/Page";
 import { Loaded, Notice } from "../ui/States";
 import { type Column, Table } from "../ui/Table";
 import { MissingNodes, useEveryNode } from "./everyNode";
+import { kindName, QuotaTable } from "./Quotas";
 import { describeLimit, limitLabels, quotaAction } from "./quotaAction";
 
 const REPORT_PAGES_MAX = 20;

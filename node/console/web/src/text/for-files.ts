@@ -1,17 +1,76 @@
 // The texts about files, their history and previews: English, then French and Chinese.
 
 export const forFiles = {
+  "A space is a top folder with its own settings. Its name must be unique at this site.": [
+    "Un espace est un dossier racine avec ses propres réglages. Son nom doit être unique sur ce site.",
+    "空间是拥有独立设置的顶层文件夹，其名称在本站点必须唯一。",
+  ],
+  "a visitor": ["un visiteur", "访客"],
+  "Access policy": ["Politique d’accès", "访问策略"],
+  "Advanced settings": ["Réglages avancés", "高级设置"],
   "All {count, number} entries": ["Les {count, number} entrées", "全部 {count, number} 个条目"],
+  "Automatic clean-up is off.": ["Le nettoyage automatique est désactivé.", "自动清理已关闭。"],
+  "Changed by {name}": ["Modifié par {name}", "由 {name} 修改"],
+  "Clean up automatically": ["Nettoyer automatiquement", "自动清理"],
+  "Delete old versions": ["Supprimer les anciennes versions", "删除旧版本"],
+  "Delete old versions after": ["Supprimer les anciennes versions après", "旧版本保留时间"],
+  "Deleted files are kept for {time}.": [
+    "Les fichiers supprimés sont conservés pendant {time}.",
+    "已删除的文件保留 {time}。",
+  ],
+  Discard: ["Abandonner", "丢弃"],
+  "Earlier versions appear here when the file is overwritten.": [
+    "Les versions antérieures apparaissent ici quand le fichier est remplacé.",
+    "文件被覆盖后，旧版本会显示在这里。",
+  ],
   "Filter by name": ["Filtrer par nom", "按名称筛选"],
+  "Free up space": ["Libérer de l’espace", "释放空间"],
+  "In the trash": ["Dans la corbeille", "在回收站中"],
+  "Keep none": ["N’en garder aucune", "不保留"],
+  "Keep those begun in the last": ["Garder ceux commencés depuis moins de", "保留最近开始的上传"],
+  "Keep those of the last": ["Garder celles des derniers", "保留最近"],
+  "Largest files and folders": ["Fichiers et dossiers les plus volumineux", "最大的文件和文件夹"],
   "My files": ["Mes fichiers", "我的文件"],
+  "No name matches “{text}”.": ["Aucun nom ne correspond à « {text} ».", "没有与“{text}”匹配的名称。"],
+  "Old versions are deleted after {time}, except for the newest {count, number} of each file.": [
+    "Les anciennes versions sont supprimées après {time}, sauf {count, plural, one {la plus récente} other {les # plus récentes}} de chaque fichier.",
+    "旧版本在 {time}后删除，但每个文件保留最新的 {count, number} 个。",
+  ],
+  "Old versions are deleted after {time}.": [
+    "Les anciennes versions sont supprimées après {time}.",
+    "旧版本在 {time}后删除。",
+  ],
+  "Old versions of each file to keep anyway": [
+    "Anciennes versions à garder pour chaque fichier",
+    "每个文件始终保留的旧版本数",
+  ],
+  "Only the newest versions are shown.": [
+    "Seules les versions les plus récentes sont affichées.",
+    "仅显示最新的版本。",
+  ],
   "Original upload": ["Envoi d’origine", "原始上传"],
+  "Restored {count, plural, =0 {an empty folder} one {# file} other {# files}}.": [
+    "{count, plural, =0 {Dossier vide restauré} one {# fichier restauré} other {# fichiers restaurés}}.",
+    "已恢复 {count, number} 个文件。",
+  ],
   Resume: ["Reprendre", "继续"],
   "Resume all": ["Tout reprendre", "全部继续"],
   Retry: ["Réessayer", "重试"],
   "Retry all": ["Tout réessayer", "全部重试"],
+  Search: ["Rechercher", "搜索"],
+  Setting: ["Réglage", "设置项"],
+  "Some of these are kept as old versions, and count towards the quota.": [
+    "Certains sont conservés comme anciennes versions et comptent dans le quota.",
+    "其中部分文件作为旧版本保留，并计入配额。",
+  ],
   "Some symbols or pictures may be missing. Download the file to see everything.": [
     "Des symboles ou des images peuvent manquer. Téléchargez le fichier pour tout voir.",
     "部分符号或图片可能缺失，请下载文件查看完整内容。",
+  ],
+  Storage: ["Stockage", "存储空间"],
+  "That includes deleted files. Current files stay.": [
+    "Les fichiers supprimés en font partie. Les fichiers actuels restent.",
+    "其中包括已删除的文件，当前文件不受影响。",
   ],
   "The first {count, number} directories": ["Les {count, number} premiers répertoires", "前 {count, number} 个目录"],
   "The first {count, number} of {total, number} columns": [
@@ -22,4 +81,54 @@ export const forFiles = {
     "Les {count, number} premières pages sur {total, number}",
     "前 {count, number} 页，共 {total, number} 页",
   ],
+  "The owner may have earlier versions.": [
+    "Le propriétaire a peut-être des versions antérieures.",
+    "所有者可能有更早的版本。",
+  ],
+  "The trash does not count towards the quota.": ["La corbeille ne compte pas dans le quota.", "回收站不计入配额。"],
+  "The version of {time} becomes the current file. The present one stays in this list.": [
+    "La version du {time} devient le fichier courant. La version actuelle reste dans cette liste.",
+    "{time} 的版本将成为当前文件，现有版本会保留在此列表中。",
+  ],
+  "The version of {time} goes to the trash, which frees {size} of the quota.": [
+    "La version du {time} passe dans la corbeille, ce qui libère {size} du quota.",
+    "{time} 的版本将移入回收站，释放 {size} 配额。",
+  ],
+  "There are more. Repeat this afterwards.": [
+    "Il y en a d’autres. Recommencez ensuite.",
+    "还有更多，请在完成后重复此操作。",
+  ],
+  "There is more than is shown here. “Restore many files” reaches all of it.": [
+    "Tout n’est pas affiché. « Restaurer en masse » porte sur l’ensemble.",
+    "未显示全部内容。“批量恢复”可处理所有文件。",
+  ],
+  "There is nothing to restore. If a new file has the same name, look under its “Versions”.": [
+    "Il n’y a rien à restaurer. Si un nouveau fichier porte le même nom, consultez ses « Versions ».",
+    "没有可恢复的内容。如果已有同名的新文件，请查看其“版本”。",
+  ],
+  "These are too many files. Use “Restore many files” under “Deleted files”.": [
+    "Ces fichiers sont trop nombreux. Utilisez « Restaurer en masse » dans « Fichiers supprimés ».",
+    "文件过多。请使用“已删除的文件”中的“批量恢复”。",
+  ],
+  "These settings are for people who know S3. You do not need them to share files or to free up space.": [
+    "Ces réglages s’adressent aux personnes qui connaissent S3. Ils ne sont nécessaires ni pour partager, ni pour libérer de l’espace.",
+    "这些设置供熟悉 S3 的用户使用。共享文件或释放空间无需使用它们。",
+  ],
+  "This also applies to the old versions and deleted files that exist now.": [
+    "Cela vaut aussi pour les anciennes versions et les fichiers supprimés existants.",
+    "这也适用于现有的旧版本和已删除的文件。",
+  ],
+  "This discards {count, plural, one {# upload} other {# uploads}}. One that is still running fails.": [
+    "Cela abandonne {count, plural, one {# envoi} other {# envois}}. Un envoi encore en cours échouera.",
+    "将丢弃 {count, number} 个上传，仍在进行的上传会失败。",
+  ],
+  "This moves {count, plural, one {# old version} other {# old versions}} to the trash, and frees {size}.": [
+    "Cela met {count, plural, one {# ancienne version} other {# anciennes versions}} à la corbeille et libère {size}.",
+    "将把 {count, number} 个旧版本移入回收站，释放 {size}。",
+  ],
+  "To undo an overwrite, open the file and choose “Versions”.": [
+    "Pour annuler un remplacement, ouvrez le fichier et choisissez « Versions ».",
+    "如需撤销覆盖，请打开文件并选择“版本”。",
+  ],
+  "Your quota": ["Votre quota", "您的配额"],
 } satisfies Record<string, [french: string, chinese: string]>;

@@ -10,11 +10,6 @@ export const forUsers = {
     "Une page s’ouvre dans le navigateur. Connectez-vous et autorisez l’ordinateur.",
     "在随后打开的浏览器页面中登录，并授权该计算机。",
   ],
-  "A copy of the version of {time} becomes the current file. The present one stays among the versions, or goes to “Deleted files”.":
-    [
-      "Une copie de la version du {time} devient le fichier courant. Le fichier actuel reste parmi les versions, ou passe dans « Fichiers supprimés ».",
-      "{time} 的版本将被复制为当前文件。现有文件会保留在版本中，或移入“已删除的文件”。",
-    ],
   "A copy of your files that stays up to date, and that you can use offline. It works with the Nextcloud clients.": [
     "Une copie de vos fichiers qui reste à jour et s’utilise aussi hors ligne. Elle fonctionne avec les clients Nextcloud.",
     "在本机保存一份自动更新的文件副本，离线时也能使用。可与 Nextcloud 客户端配合使用。",
@@ -37,10 +32,6 @@ export const forUsers = {
   "A site that is left out keeps a read-only copy.": [
     "Un site omis garde une copie en lecture seule.",
     "未列出的站点会保留一份只读副本。",
-  ],
-  "A space is an S3 bucket. Its name must be unique at this site.": [
-    "Un espace est un bucket S3. Son nom doit être unique sur ce site.",
-    "空间即 S3 存储桶，其名称在本站点必须唯一。",
   ],
   Access: ["Accès", "权限"],
   "Access denied": ["Accès refusé", "访问被拒绝"],
@@ -131,7 +122,6 @@ export const forUsers = {
   Deleted: ["Supprimé", "已删除"],
   "Deleted files": ["Fichiers supprimés", "已删除的文件"],
   "Deleted within the last": ["Supprimés depuis moins de", "删除时间不早于过去"],
-  "Deleted, with earlier versions": ["Supprimés, avec des versions antérieures", "已删除但有旧版本"],
   Details: ["Détails", "详情"],
   Disabled: ["Désactivée", "已禁用"],
   "Do not count on restoring them: this space may keep deleted files only for a short time.": [
@@ -219,11 +209,6 @@ export const forUsers = {
     "On ne sait pas lesquels des fichiers existent déjà.",
     "无法确定哪些文件已经存在。",
   ],
-  "It returns to its folder.": ["Il retourne dans son dossier.", "它将回到原来的文件夹。"],
-  "It takes the place of the present file of this name, which can then be restored in turn.": [
-    "Il remplace le fichier actuel de ce nom, qui pourra être restauré à son tour.",
-    "它将替换现有的同名文件，被替换的文件之后也可以恢复。",
-  ],
   "It was changed meanwhile, and is kept.": [
     "Il a été modifié entre-temps, et est conservé.",
     "该文件在此期间被修改，因此予以保留。",
@@ -231,7 +216,6 @@ export const forUsers = {
   "Keep them, and upload only the others": ["Les garder, et n’envoyer que les autres", "保留它们，只上传其他文件"],
   "Keep this one": ["Garder celle-ci", "保留此版本"],
   "Keep versions": ["Conserver les versions", "保留版本"],
-  "Kept for {time}": ["Conservés pendant {time}", "保留 {time}"],
   "Keys and certificates": ["Clés et certificats", "密钥和证书"],
   "Keys for programs and jobs": ["Clés pour les programmes et les jobs", "供程序和作业使用的密钥"],
   Kind: ["Type", "类型"],
@@ -280,10 +264,6 @@ export const forUsers = {
     "未在 {system} 上测试。测试中重放了其文件管理器和 Office 的请求。",
   ],
   "Old versions": ["Anciennes versions", "旧版本"],
-  "Old versions and unfinished uploads count towards a quota. The trash does not.": [
-    "Les anciennes versions et les envois inachevés comptent dans le quota, mais pas la corbeille.",
-    "旧版本和未完成的上传计入配额，回收站不计入。",
-  ],
   "On the way": ["En route", "传输中"],
   "On the way to {site}": ["En route vers {site}", "正在传往 {site}"],
   "Only an empty space can be deleted. Its shares and links end.": [
@@ -348,6 +328,7 @@ export const forUsers = {
     "同步文件夹和网络驱动器都显示您的个人空间，共享内容和组空间位于“Shared”下。",
   ],
   "These shares and links will end:": ["Ces partages et liens prendront fin :", "以下共享和链接将终止："],
+  Undo: ["Annuler l’action", "撤销"],
   "Use the same site on all computers. After a conflict, both files are kept. Deletions reach the other side, however many there are. Files that a run deletes or replaces go to ~/sync-backup on the computer, and to “Deleted files” on the site.":
     [
       "Utilisez le même site sur tous les ordinateurs. En cas de conflit, les deux fichiers sont conservés. Les suppressions sont répercutées de l’autre côté, quel que soit leur nombre. Les fichiers supprimés ou remplacés vont dans ~/sync-backup sur l’ordinateur, et dans « Fichiers supprimés » sur le site.",
@@ -377,7 +358,6 @@ export const forUsers = {
   Operator: ["Opérateur", "运维人员"],
   "Other clients": ["Autres clients", "其他客户端"],
   Overview: ["Vue d’ensemble", "概览"],
-  Overwritten: ["Remplacé", "被覆盖"],
   Owner: ["Propriétaire", "所有者"],
   Password: ["Mot de passe", "密码"],
   Path: ["Chemin", "路径"],
@@ -518,10 +498,6 @@ export const forUsers = {
   "There are no spaces here. Create one to store files.": [
     "Il n’y a aucun espace ici. Créez-en un pour stocker des fichiers.",
     "还没有空间。请创建一个来存放文件。",
-  ],
-  "There is more than is shown here. Type the beginning of a path.": [
-    "Tout n’est pas affiché. Saisissez le début d’un chemin.",
-    "未显示全部内容。请输入路径前缀。",
   ],
   "There is no preview of this file.": ["Il n’y a pas d’aperçu de ce fichier.", "无法预览此文件。"],
   "There is no such page.": ["Cette page n’existe pas.", "该页面不存在。"],

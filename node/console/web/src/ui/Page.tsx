@@ -116,8 +116,13 @@ export function Search({ label }: { label: string }): ReactNode {
 
 /** Keeps the items whose text contains what is in the search field. */
 export function useFilter(): <T>(items: T[], text: (item: T) => string) => T[] {
-  const wanted = useParameter("q").trim().toLowerCase();
-  return (items, text) => items.filter((item) => text(item).toLowerCase().includes(wanted));
+  const fold = (text: string): string =>
+    text
+      .normalize("NFKD")
+      .replace(/[\u0300-\u036f]/g, "")
+      .toLowerCase();
+  const parts = fold(useParameter("q").trim()).split("*");
+  return (items, text) => items.filter((item) => parts.every((part) => fold(text(item)).includes(part)));
 }
 
 /** The tab that the parameter names, or else `initial`, or else the first. */
