@@ -74,6 +74,11 @@ export async function listPage(
   return (await s3("GET", { bucket, key: "" }, { query, signal })).json();
 }
 
+/** Whether this site accepts conditional writes to the bucket of a place. */
+export async function isHomeOf(place: Place): Promise<boolean> {
+  return (await listPage(place, "folder", {})).is_home;
+}
+
 export async function* listPages(folder: Place, mode: ListMode, signal?: AbortSignal): AsyncGenerator<FolderPage> {
   for (let marker: string | null = ""; marker !== null; ) {
     const page = await listPage(folder, mode, { marker, signal });

@@ -18,6 +18,8 @@ import { Icon } from "../ui/Icon";
 import { useTab, withParameters } from "../ui/Page";
 import { Loaded, Notice } from "../ui/States";
 import { Facts } from "../ui/Table";
+import { chooseFiles } from "../uploads/choose";
+import { uploads } from "../uploads/queue";
 import { CopiesBySite, isOnTheWay } from "./Copies";
 import { kindOf } from "./kinds";
 import { placePath, writerName } from "./names";
@@ -32,6 +34,11 @@ async function describe(place: Place): Promise<FolderPage & { file: ListedFile }
   const file = page.files.find(({ key }) => key === place.key);
   if (!file) throw new RequestError(404, "NoSuchKey", "");
   return { ...page, file, files: [] };
+}
+
+function replacing(place: Place): MenuEntry {
+  const onPress = (): void => chooseFiles("file", ([chosen]) => chosen && uploads.add(place, chosen.file));
+  return { label: t("Upload a new version"), onPress };
 }
 
 export function Details({ place, actions }: { place: Place; actions: MenuEntry[] }): ReactNode {
@@ -67,7 +74,7 @@ export function Details({ place, actions }: { place: Place; actions: MenuEntry[]
                 <Icon name="download" />
                 {t("Download")}
               </a>
-              <ActionMenu name={name} actions={actions} />
+              <ActionMenu name={name} actions={[permissions.mayWrite && replacing(place), ...actions]} />
             </div>
             {file.copies?.has_conflict && (
               <Notice>

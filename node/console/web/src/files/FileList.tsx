@@ -3,18 +3,17 @@
 // biome-ignore-all lint/a11y/useFocusableInteractive: the grid keeps the focus, and names the active line
 // biome-ignore-all lint/a11y/useKeyWithClickEvents: the grid handles the keys
 
-import { useQuery } from "@tanstack/react-query";
 import { useVirtualizer } from "@tanstack/react-virtual";
 import { type KeyboardEvent, type MouseEvent, type ReactNode, useEffect, useMemo, useRef, useState } from "react";
-import { describeError } from "../api/errors";
-import { type FolderFacts, type ListedFile, listPages, type Totals } from "../api/listing";
-import { queries, REFRESH_MS } from "../api/queries";
+import type { FolderFacts, ListedFile } from "../api/listing";
+import { queries, useOwn } from "../api/queries";
 import type { Place } from "../api/s3";
-import { fullTime, shortTime, size, visible } from "../text/format";
+import { nameOrder } from "../text/format";
 import { t } from "../text/language";
-import { Icon, Status } from "../ui/Icon";
-import { FileCopies, FolderCopies } from "./Copies";
-import { iconOf } from "./kinds";
+import type { Selection } from "./actions";
+import { Cells, nameOfEntry, placeOfEntry, totalsQuery } from "./Cells";
+import { dragSource, dragTarget } from "./drag";
+import { isFolder } from "./paths";
 
 const LINE_PX = 34;
 
@@ -26,35 +25,52 @@ export interface Entry {
   key: string;
   file?: ListedFile;
   facts?: FolderFacts;
+  isPublic?: boolean;
+  /** Is set if the entry lies outside the listed folder. It can then be opened, but not selected. */
+  elsewhere?: { place: Place; name: string };
 }
 
 interface Props {
   folder: Place;
   entries: Entry[];
   otherSites: string[];
+  isSearch: boolean;
   selected: Set<string>;
   /** The key of the file whose details are open. */
   current: string;
   urlOf: (entry: Entry) => string;
   onSelect: (keys: Set<string>) => void;
   onOpen: (entry: Entry) => void;
+  onMenu: (entry: Entry, x: number, y: number) => void;
+  /** What dragging this entry moves. It is missing if the person cannot move anything. */
+  dragged?: (entry: Entry) => Selection;
   onCommand: (command: "delete" | "rename" | "up" | "close", entry?: Entry) => void;
 }
 
 type Order = { by: "key" | "size" | "mtime_ms"; sign: 1 | -1 };
 
-/** Folders come first. The server has sorted the names already. */
-function sorted(entries: Entry[], { by, sign }: Order): Entry[] {
-  const [folders, files] = [entries.filter(({ file }) => !file), entries.filter(({ file }) => file)];
-  if (by !== "key") return [...folders, ...files.sort((a, b) => sign * ((a.file?.[by] ?? 0) - (b.file?.[by] ?? 0)))];
-  return sign > 0 ? [...folders, ...files] : [...folders.reverse(), ...files.reverse()];
+/** Folders come first. In a search, the matches in other places come last. */
+function sorted(entries: Entry[], { by, sign }: Order, folder: Place, isSearch: boolean): Entry[] {
+  const byName = nameOrder();
+  const lines = entries.map((entry) => ({
+    entry,
+    group: (isSearch && entry.elsewhere ? 2 : 0) + Number(!isFolder(placeOfEntry(folder, entry).key)),
+    name: nameOfEntry(folder, entry),
+    value: by === "key" ? 0 : (entry.file?.[by] ?? entry.facts?.[by === "size" ? "bytes" : "modified_ms"] ?? 0),
+  }));
+  lines.sort((a, b) => a.group - b.group || sign * (a.value - b.value || byName(a.name, b.name)));
+  return lines.map(({ entry }) => entry);
 }
 
 export function FileList(props: Props): ReactNode {
-  const { selected, onSelect } = props;
+  const { folder, selected, onSelect, otherSites, isSearch, dragged } = props;
+  const [{ bucket, key: prefix }, shares] = [folder, useOwn("ListOwnShares").data];
   const [order, setOrder] = useState<Order>({ by: "key", sign: 1 });
   const [cursor, setCursor] = useState({ index: 0, anchor: 0 });
-  const entries = useMemo(() => sorted(props.entries, order), [props.entries, order]);
+  const entries = useMemo(
+    () => sorted(props.entries, order, { bucket, key: prefix }, isSearch),
+    [props.entries, order, bucket, prefix, isSearch],
+  );
   const scroller = useRef<HTMLDivElement>(null);
   const lines = useVirtualizer({
     count: entries.length,
@@ -81,6 +97,12 @@ export function FileList(props: Props): ReactNode {
   const toggle = ({ key }: Entry): void =>
     onSelect(new Set(selected.has(key) ? [...selected].filter((other) => other !== key) : [...selected, key]));
   const selectAll = (): void => onSelect(new Set(entries.map(({ key }) => key)));
+  const openMenu = (entry: Entry, index: number, point?: MouseEvent): void => {
+    const line = document.getElementById(`entry-${index}`)?.getBoundingClientRect();
+    scroller.current?.focus({ preventScroll: true });
+    setCursor({ index, anchor: index });
+    props.onMenu(entry, point?.clientX ?? (line?.right ?? 0) - 12, point?.clientY ?? line?.bottom ?? 0);
+  };
   const onKeyDown = (event: KeyboardEvent): void => {
     const [entry, page] = [entries[cursor.index], Math.floor((scroller.current?.clientHeight ?? 0) / LINE_PX) - 1];
     if (event.target !== event.currentTarget || !entry) return;
@@ -98,12 +120,16 @@ export function FileList(props: Props): ReactNode {
       Backspace: () => props.onCommand("up"),
       Delete: () => props.onCommand("delete", entry),
       F2: () => props.onCommand("rename", entry),
+      ContextMenu: () => openMenu(entry, cursor.index),
+      F10: event.shiftKey && (() => openMenu(entry, cursor.index)),
       Escape: () => props.onCommand("close"),
       a: (event.ctrlKey || event.metaKey) && selectAll,
       c:
         !event.ctrlKey &&
         !event.metaKey &&
         !entry.file &&
+        !entry.elsewhere &&
+        otherSites.length > 0 &&
         (() => void queries.prefetchQuery(totalsQuery({ ...props.folder, key: entry.key }))),
     };
     const [step, command] = [steps[event.key], commands[event.key]];
@@ -114,7 +140,8 @@ export function FileList(props: Props): ReactNode {
   };
   const onClick = (event: MouseEvent, entry: Entry, index: number): void => {
     const [target, isModified] = [event.target as Element, event.ctrlKey || event.metaKey];
-    if (target.closest("button") || (target.closest("a") && isModified)) return;
+    if (target.closest(".more")) openMenu(entry, index);
+    if (target.closest("button, .more") || (target.closest("a") && isModified)) return;
     if (target.closest("a")) event.preventDefault();
     scroller.current?.focus({ preventScroll: true });
     moveTo(index, event.shiftKey);
@@ -139,7 +166,7 @@ export function FileList(props: Props): ReactNode {
   );
 
   const items = lines.getVirtualItems();
-  const isAllSelected = entries.every(({ key }) => selected.has(key));
+  const isAllSelected = selected.size > 0 && entries.every(({ key, elsewhere }) => elsewhere || selected.has(key));
   return (
     <div
       ref={scroller}
@@ -163,14 +190,23 @@ export function FileList(props: Props): ReactNode {
             />
           </div>
           {heading("key", t("Name"), "name")}
+          <div role="columnheader" className="mark">
+            {t("Sharing")}
+          </div>
           {heading("size", t("Size"), "number")}
-          {heading("mtime_ms", t("Changed"), "number changed")}
-          <div role="columnheader" className="copies">
-            {t("Copies")}
+          {heading("mtime_ms", t("Changed"), "changed")}
+          {otherSites.length > 0 && (
+            <div role="columnheader" className="copies">
+              {t("Copies")}
+            </div>
+          )}
+          <div role="columnheader" className="more">
+            <span className="unseen">{t("Actions")}</span>
           </div>
         </div>
         {items.map(({ index, start }) => {
           const entry = entries[index] as Entry;
+          const [place, isSelected] = [placeOfEntry(folder, entry), !entry.elsewhere && selected.has(entry.key)];
           const classes = ["line", index === cursor.index && "cursor", entry.key === props.current && "current"];
           return (
             <div
@@ -180,103 +216,20 @@ export function FileList(props: Props): ReactNode {
               className={classes.filter(Boolean).join(" ")}
               style={{ transform: `translateY(${start}px)` }}
               aria-rowindex={index + 2}
-              aria-selected={selected.has(entry.key)}
+              aria-selected={isSelected}
               onClick={(event) => onClick(event, entry, index)}
+              onContextMenu={(event) => {
+                event.preventDefault();
+                openMenu(entry, index, event);
+              }}
+              {...(dragged && !entry.elsewhere && dragSource(() => dragged(entry)))}
+              {...(dragged && isFolder(place.key) && dragTarget(place))}
             >
-              <Cells {...props} entry={entry} />
+              <Cells {...{ folder, entry, isSelected, otherSites, shares }} url={props.urlOf(entry)} />
             </div>
           );
         })}
       </div>
     </div>
-  );
-}
-
-function Cells({ entry, folder, selected, otherSites, urlOf }: Props & { entry: Entry }): ReactNode {
-  const { key, file, facts } = entry;
-  const name = visible(key.slice(folder.key.length).replace(/\/$/, "")) || "/";
-  return (
-    <>
-      <div role="gridcell" className="select">
-        <input
-          type="checkbox"
-          tabIndex={-1}
-          aria-label={t("Select {name}", { name })}
-          checked={selected.has(key)}
-          readOnly
-        />
-      </div>
-      <div role="gridcell" className="name">
-        <Icon name={file ? iconOf(key) : "folder"} tone={file ? "quiet" : "accent"} />
-        <a href={urlOf(entry)} tabIndex={-1} title={name}>
-          {name}
-        </a>
-      </div>
-      {file ? (
-        <>
-          <div role="gridcell" className="number">
-            {size(file.size)}
-          </div>
-          <div role="gridcell" className="number changed" title={fullTime(file.mtime_ms)}>
-            {shortTime(file.mtime_ms)}
-          </div>
-          <div role="gridcell" className="copies">
-            <FileCopies copies={file.copies} otherSites={otherSites} />
-          </div>
-        </>
-      ) : (
-        <FolderCells folder={{ ...folder, key }} facts={facts} isReplicated={otherSites.length > 0} />
-      )}
-    </>
-  );
-}
-
-function totalsQuery(folder: Place): {
-  queryKey: unknown[];
-  queryFn: (context: { signal: AbortSignal }) => Promise<Totals>;
-} {
-  const queryFn = async ({ signal }: { signal: AbortSignal }): Promise<Totals> => {
-    const sum: Totals = { files: 0, bytes: 0, on_the_way: 0, conflicts: 0 };
-    for await (const { totals } of listPages(folder, "totals", signal)) {
-      for (const name of Object.keys(sum) as Array<keyof Totals>) sum[name] += totals[name];
-    }
-    return sum;
-  };
-  return { queryKey: ["totals", folder], queryFn };
-}
-
-/** Without a folder record, the size takes a walk through the tree. So does the state of its copies, in any case. */
-function FolderCells(props: { folder: Place; facts?: FolderFacts; isReplicated: boolean }): ReactNode {
-  const { folder, facts, isReplicated } = props;
-  const { data, error, isFetching, refetch } = useQuery({
-    ...totalsQuery(folder),
-    enabled: ({ state }) => state.data !== undefined,
-    staleTime: Infinity,
-    refetchInterval: ({ state }) => Boolean(state.data?.on_the_way) && REFRESH_MS,
-  });
-  const [bytes, files] = [facts?.bytes ?? data?.bytes, facts?.files];
-  const countButton = (label: string): ReactNode => (
-    <button type="button" className="text" tabIndex={-1} aria-keyshortcuts="c" onClick={() => void refetch()}>
-      {isFetching ? t("Counting…") : label}
-    </button>
-  );
-  return (
-    <>
-      <div role="gridcell" className="number">
-        {bytes === undefined ? countButton(t("Count")) : size(bytes)}
-      </div>
-      <div role="gridcell" className="number changed" title={facts && fullTime(facts.modified_ms)}>
-        {facts && shortTime(facts.modified_ms)}
-      </div>
-      <div role="gridcell" className="copies">
-        {error ? <Status tone="bad">{describeError(error)}</Status> : data && <FolderCopies totals={data} />}
-        {!error && !data && typeof files === "number" && (
-          <span className="quiet">
-            {t("{count, plural, one {# file} other {# files}}", { count: files })}
-            {isReplicated && <> · {countButton(t("Check the copies"))}</>}
-          </span>
-        )}
-      </div>
-    </>
   );
 }

@@ -1,26 +1,32 @@
 // The view of a folder: its tools, its list, and the details of one file.
 
-import { Fragment, type ReactNode, useState } from "react";
+import { type ReactNode, useMemo, useState } from "react";
 import { Button, Menu, MenuItem, MenuTrigger, Popover } from "react-aria-components";
-import { Link } from "wouter";
 import { navigate } from "wouter/use-browser-location";
 import { ENTRIES_MAX } from "../api/listing";
 import type { Place } from "../api/s3";
+import { session } from "../session";
 import { sharing } from "../sharing/actions";
-import { visible } from "../text/format";
+import { list } from "../text/format";
 import { t } from "../text/language";
 import { ActionButton, ActionMenu, openAction } from "../ui/actions";
+import { ContextMenu, type OpenMenu } from "../ui/ContextMenu";
 import { Icon } from "../ui/Icon";
 import { Header, Search, useParameter, withParameters } from "../ui/Page";
 import { Empty, Loaded, Loading, Notice } from "../ui/States";
 import { type Chosen, chooseFiles, DropTarget } from "../uploads/choose";
 import { deletion, newFolder, type Selection, upload } from "./actions";
+import { Breadcrumbs } from "./Breadcrumbs";
+import { placeOfEntry } from "./Cells";
 import { Details } from "./Details";
+import { type Elsewhere, useElsewhere } from "./elsewhere";
 import { type Entry, FileList } from "./FileList";
 import { type Listing, useListing } from "./listing";
-import { moving, renaming } from "./moves";
-import { baseName, folderUrl, parentOf, pathOf, zipUrl } from "./paths";
-import { type Permissions, usePermissions, useSpaces } from "./Spaces";
+import { actionsOn, downloading } from "./menu";
+import { renaming } from "./moves";
+import { placeName } from "./names";
+import { folderUrl, isFolder, parentOf, placeAt, viewUrl, zipUrl } from "./paths";
+import { type Permissions, type Space, usePermissions, useSpaces } from "./Spaces";
 import { bucketActions } from "./settings";
 
 /** Proxies accept longer URLs only if they are told to. */
@@ -30,48 +36,74 @@ export function Folder({ folder }: { folder: Place }): ReactNode {
   const [search, fileName, isFull] = [useParameter("q").trim(), useParameter("file"), useParameter("size") === "full"];
   const listing = useListing(folder, search ? "tree" : "folder", search);
   const [selected, setSelected] = useState(new Set<string>());
-  const [permissions, spaces] = [usePermissions(folder), useSpaces().data];
+  const [menu, setMenu] = useState<OpenMenu>();
+  const [permissions, elsewhere] = [usePermissions(folder), useElsewhere(folder, search)];
+  const entries = useMemo(() => [...listing.entries, ...elsewhere.entries], [listing.entries, elsewhere.entries]);
   const first = listing.query.data?.pages[0];
-  const trashDays = spaces?.find(({ name }) => name === folder.bucket)?.trash_days;
+  const space = useSpaces().data?.find(({ name }) => name === folder.bucket);
   const select = (entries: Entry[]): Selection => ({ bucket: folder.bucket, entries, isHome: first?.is_home ?? false });
   const selection = select(selected.size > 0 ? listing.entries.filter(({ key }) => selected.has(key)) : []);
   const current = fileName && folder.key + fileName;
 
-  const urlOf = ({ key, file }: Entry): string =>
-    file ? withParameters({ file: key.slice(folder.key.length) }) : folderUrl({ ...folder, key });
+  const urlOf = (entry: Entry): string =>
+    entry.file && !entry.elsewhere
+      ? withParameters({ file: entry.key.slice(folder.key.length) })
+      : viewUrl(placeOfEntry(folder, entry));
+  /** A gesture on a selected entry applies to the whole selection. */
+  const withEntry = (entry: Entry): Selection => (selected.has(entry.key) ? selection : select([entry]));
+  const onMenu = (entry: Entry, x: number, y: number): void => {
+    const [place, chosen] = [placeOfEntry(folder, entry), entry.elsewhere ? select([]) : withEntry(entry)];
+    const ofOne = [
+      { label: t("Open"), onPress: () => navigate(urlOf(entry)) },
+      downloading(place),
+      !isFolder(place.key) && { label: t("Versions"), onPress: () => navigate(viewUrl(place, "versions")) },
+    ];
+    const actions = [...(chosen.entries.length > 1 ? [] : ofOne), ...actionsOn(chosen, folder, permissions, space)];
+    setMenu({ name: placeName(place), actions, x, y });
+  };
   const onCommand = (command: "delete" | "rename" | "up" | "close", entry?: Entry): void => {
     if (command === "up") navigate(folder.key ? folderUrl({ ...folder, key: parentOf(folder.key) }) : "/files");
     else if (command === "close") navigate(withParameters({ file: "" }));
-    else if (!entry || !permissions.mayWrite) return;
+    else if (!entry || entry.elsewhere || !permissions.mayWrite) return;
     else if (command === "rename") openAction.set(renaming(select([entry])));
-    else openAction.set(deletion(selection.entries.length > 0 ? selection : select([entry]), trashDays));
+    else openAction.set(deletion(selection.entries.length > 0 ? selection : select([entry]), space));
   };
-  const send = (chosen: Chosen[]): void => void upload(folder, chosen);
-  const entry = current ? listing.entries.find(({ key }) => key === current) : undefined;
-  const ofFile = entry && permissions.mayWrite && select([entry]);
+  const targetAt = (path?: string): Place => (path ? placeAt(path) : folder);
+  const send = (chosen: Chosen[], path?: string): void => void upload(targetAt(path), chosen);
+  const opened = select(current ? listing.entries.filter(({ key }) => key === current) : []);
   return (
     <>
-      <Header title={visible(baseName(folder.key)) || folder.bucket} heading={<Breadcrumbs folder={folder} />}>
-        <Search label={t("Search here and below")} />
+      <Header title={placeName(folder)} heading={<Breadcrumbs folder={folder} />}>
+        <Search label={session.user === null ? t("Search") : t("Search all files")} />
       </Header>
       <div className={`split ${current && "with-details"} ${current && isFull ? "full" : ""}`}>
         <div className="list">
-          <Tools {...{ folder, listing, selection, permissions, send }} />
+          <Tools {...{ folder, space, listing, elsewhere, selection, permissions, send }} />
           <Loaded query={listing.query}>
             {() =>
-              listing.entries.length === 0 ? (
-                <NoEntries search={search} isLoading={listing.isLoadingMore} mayWrite={permissions.mayWrite} />
+              entries.length === 0 ? (
+                <NoEntries
+                  search={search}
+                  isLoading={listing.isLoadingMore || elsewhere.isSearching}
+                  mayWrite={permissions.mayWrite}
+                />
               ) : (
                 <FileList
-                  {...{ folder, selected, current, urlOf, onCommand }}
-                  entries={listing.entries}
+                  {...{ folder, selected, current, entries, urlOf, onCommand, onMenu }}
+                  isSearch={search !== ""}
+                  dragged={permissions.mayWrite ? withEntry : undefined}
                   otherSites={first?.other_sites ?? []}
                   onSelect={setSelected}
-                  onOpen={(opened) => navigate(urlOf(opened))}
+                  onOpen={(entry) => navigate(urlOf(entry))}
                 />
               )
             }
           </Loaded>
+          {elsewhere.incomplete.length > 0 && (
+            <Notice>
+              {t("Not all of {name} was searched. Open it, and search there.", { name: list(elsewhere.incomplete) })}
+            </Notice>
+          )}
           {listing.isCut && (
             <Notice>
               {t("Only the first {count, number} items are shown. Search to find the others.", { count: ENTRIES_MAX })}
@@ -82,41 +114,14 @@ export function Folder({ folder }: { folder: Place }): ReactNode {
           <Details
             key={current}
             place={{ ...folder, key: current }}
-            actions={
-              ofFile
-                ? [
-                    renaming(ofFile),
-                    moving(ofFile, folder, spaces?.map(({ name }) => name) ?? []),
-                    deletion(ofFile, trashDays),
-                  ]
-                : []
-            }
+            actions={actionsOn(opened, folder, { ...permissions, mayManage: false }, space)}
           />
         )}
       </div>
+      {menu && <ContextMenu menu={menu} onClose={() => setMenu(undefined)} />}
       {permissions.mayWrite && (
-        <DropTarget label={() => t("Upload to {name}", { name: visible(pathOf(folder)) })} onChosen={send} />
+        <DropTarget label={(path) => t("Upload to {name}", { name: placeName(targetAt(path)) })} onChosen={send} />
       )}
-    </>
-  );
-}
-
-function Breadcrumbs({ folder }: { folder: Place }): ReactNode {
-  const above: string[] = [];
-  for (let key = folder.key; key !== ""; ) {
-    key = parentOf(key);
-    above.unshift(key);
-  }
-  const name = (key: string): string => (key ? visible(baseName(key)) || "/" : folder.bucket);
-  return (
-    <>
-      {above.map((key) => (
-        <Fragment key={key}>
-          <Link href={folderUrl({ ...folder, key })}>{name(key)}</Link>
-          <span className="separator"> / </span>
-        </Fragment>
-      ))}
-      {name(folder.key)}
     </>
   );
 }
@@ -131,7 +136,7 @@ function NoEntries({
   mayWrite: boolean;
 }): ReactNode {
   if (isLoading) return <Loading />;
-  if (search) return <Empty icon="search" title={t("No name here or below contains “{text}”.", { text: search })} />;
+  if (search) return <Empty icon="search" title={t("No name matches “{text}”.", { text: search })} />;
   return (
     <Empty icon="folder" title={t("This folder is empty")}>
       {mayWrite && <p>{t("Drop files or folders here")}</p>}
@@ -141,15 +146,16 @@ function NoEntries({
 
 interface ToolsProps {
   folder: Place;
+  space?: Space;
   listing: Listing;
+  elsewhere: Elsewhere;
   selection: Selection;
   permissions: Permissions;
   send: (chosen: Chosen[]) => void;
 }
 
-function Tools({ folder, listing, selection, permissions, send }: ToolsProps): ReactNode {
-  const [spaces, search] = [useSpaces().data ?? [], useParameter("q").trim()];
-  const trashDays = spaces.find(({ name }) => name === folder.bucket)?.trash_days;
+function Tools({ folder, space, listing, elsewhere, selection, permissions, send }: ToolsProps): ReactNode {
+  const search = useParameter("q").trim();
   const [chosen, total] = [selection.entries, listing.entries.length];
   const isWhole = chosen.length === 0 || (chosen.length === total && !search && !listing.query.hasNextPage);
   const zip = zipUrl(folder, isWhole ? [] : chosen.map(({ key }) => key));
@@ -176,7 +182,7 @@ function Tools({ folder, listing, selection, permissions, send }: ToolsProps): R
       {chosen.length === 0 && mayManage && (
         <ActionButton className="" icon="people" action={sharing(folder, t("Share folder"))} />
       )}
-      {total > 0 &&
+      {(search ? chosen.length : total) > 0 &&
         (zip.length <= URL_CHARS_MAX ? (
           <a className="button" href={zip} download>
             <Icon name="download" />
@@ -185,27 +191,18 @@ function Tools({ folder, listing, selection, permissions, send }: ToolsProps): R
         ) : (
           <small>{t("Select fewer items for a zip, or download the whole folder.")}</small>
         ))}
-      {chosen.length > 0 && mayWrite && (
-        <>
-          <ActionButton
-            className=""
-            action={moving(
-              selection,
-              folder,
-              spaces.map(({ name }) => name),
-            )}
-          />
-          <ActionButton className="" action={chosen.length === 1 && renaming(selection)} />
-          <ActionButton className="" icon="trash" action={deletion(selection, trashDays)} />
-        </>
-      )}
+      {actionsOn(selection, folder, permissions, space).map((action) => (
+        <ActionButton key={action.label} className="" action={action} />
+      ))}
       {chosen.length === 0 && folder.key === "" && mayManage && (
-        <ActionMenu name={folder.bucket} actions={bucketActions(folder.bucket, trashDays ?? 0)} />
+        <ActionMenu name={placeName(folder)} actions={bucketActions(folder.bucket, space?.trash_days ?? 0)} />
       )}
       <span className="quiet end" role="status">
         {[
-          listing.query.data && t("{count, plural, one {# item} other {# items}}", { count: total }),
+          listing.query.data &&
+            t("{count, plural, one {# item} other {# items}}", { count: total + elsewhere.entries.length }),
           chosen.length > 0 && t("{count, number} selected", { count: chosen.length }),
+          elsewhere.isSearching && t("Searching other spaces…"),
           listing.isLoadingMore &&
             (search ? t("{count, number} searched so far", { count: listing.searched }) : t("Loading")),
         ]

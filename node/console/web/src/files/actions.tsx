@@ -4,16 +4,21 @@ import { describeError } from "../api/errors";
 import { collectFiles, type ListedFile, listPage } from "../api/listing";
 import { type Place, s3 } from "../api/s3";
 import { forEachAtOnce } from "../concurrency";
+import { restoreFiles } from "../history/restore";
 import { isWithin, ownShares, ShareList } from "../sharing/affected";
 import { size, visible } from "../text/format";
 import { t } from "../text/language";
 import { type Action, openAction } from "../ui/actions";
+import { lastChange } from "../ui/Toast";
 import type { Chosen } from "../uploads/choose";
 import { uploads } from "../uploads/queue";
 import { forEachFile, REQUESTS_AT_ONCE } from "./batch";
 import { deleteUnchanged } from "./copy";
 import type { Entry } from "./FileList";
-import { baseName, isFolder, pathOf } from "./paths";
+import { placeName } from "./names";
+import { baseName, isFolder, parentOf } from "./paths";
+import type { Space } from "./Spaces";
+import { versioningOf } from "./settings";
 
 const EMPTY_MD5 = "1B2M2Y8AsgTpgAmY7PhCfg==";
 
@@ -55,21 +60,56 @@ export function vacate(bucket: string, entries: Entry[]): Promise<void> {
   });
 }
 
+/** Resolves to false if the folder exists. */
+async function createFolder(place: Place): Promise<boolean> {
+  const { files, folders } = await listPage(place, "folder", {});
+  if (files.length + folders.length > 0) return false;
+  await s3("PUT", place, { headers: { "content-md5": EMPTY_MD5 } });
+  return true;
+}
+
 export function newFolder(parent: Place): Action {
   return {
     label: t("New folder"),
     fields: [{ name: "name", label: t("Name") }],
     run: async (values) => {
       const place = { ...parent, key: `${parent.key}${checkName(values("name"))}/` };
-      const { files, folders } = await listPage(place, "folder", {});
-      if (files.length + folders.length > 0) throw new Error(t("“{name}” exists already.", { name: values("name") }));
-      await s3("PUT", place, { headers: { "content-md5": EMPTY_MD5 } });
+      if (!(await createFolder(place))) throw new Error(t("“{name}” exists already.", { name: values("name") }));
     },
   };
 }
 
-/** `trashDays` is missing if the person does not know the settings of the bucket. */
-export function deletion(selection: Selection, trashDays?: number | null): Action {
+/** Keeps the folders that these entries have left, which would vanish with their last file. A failure loses no file. */
+export async function keepFolders(bucket: string, entries: Entry[]): Promise<void> {
+  const gone = entries.map(({ key }) => key).filter(isFolder);
+  const parents = [...new Set(entries.map(({ key }) => parentOf(key)))];
+  const keep = async (key: string): Promise<void> => {
+    if (key && !gone.some((folder) => key.startsWith(folder))) await createFolder({ bucket, key });
+  };
+  await Promise.allSettled([forEachAtOnce(parents, REQUESTS_AT_ONCE, keep)]);
+}
+
+async function fateOfDeleted(bucket: string, space?: Space): Promise<string> {
+  if (!space) return t("They go to the trash of their owner, who can restore them.");
+  if ((await versioningOf(bucket).catch(() => "")) === "Enabled")
+    return t(
+      "You can restore them from “Deleted files”. They count towards the quota until you delete old versions under “Storage”.",
+    );
+  return space.trash_days
+    ? t("You can restore them from “Deleted files” for {days, plural, one {# day} other {# days}}.", {
+        days: space.trash_days,
+      })
+    : t("Do not count on restoring them: this space may keep deleted files only for a short time.");
+}
+
+function commonPrefix(entries: Entry[]): string {
+  let prefix = entries[0]?.key ?? "";
+  while (!entries.every(({ key }) => key.startsWith(prefix))) prefix = parentOf(prefix);
+  return prefix;
+}
+
+/** `space` is missing in somebody else's bucket, whose trash the person cannot use. */
+export function deletion(selection: Selection, space?: Space): Action {
   const { bucket, entries, isHome } = selection;
   let files: ListedFile[] = [];
   return {
@@ -83,21 +123,30 @@ export function deletion(selection: Selection, trashDays?: number | null): Actio
       return (
         <>
           <p>{t("This deletes {count, plural, one {# file} other {# files}} ({size}).", amount(files))}</p>
-          <p>
-            {trashDays
-              ? t("You can restore them from “Deleted files” for {days, plural, one {# day} other {# days}}.", {
-                  days: trashDays,
-                })
-              : t("Do not count on restoring them: this space may keep deleted files only for a short time.")}
-          </p>
+          <p>{await fateOfDeleted(bucket, space)}</p>
           <ShareList intro={t("These shares and links will end:")} shares={shares} />
         </>
       );
     },
-    run: (_, progress) =>
-      forEachFile(files, progress, (file) =>
-        deleteUnchanged({ bucket, key: file.key }, `"${file.etag}"`, isHome),
-      ).finally(() => vacate(bucket, entries)),
+    run: async (_, progress) => {
+      const deleted = new Set<string>();
+      const undo: Action["run"] = (_, again) =>
+        restoreFiles({ bucket, key: commonPrefix(entries) }, (key) => deleted.has(key), again);
+      try {
+        return await forEachFile(files, progress, async ({ key, etag }) => {
+          await deleteUnchanged({ bucket, key }, `"${etag}"`, isHome);
+          deleted.add(key);
+        });
+      } finally {
+        const name =
+          deleted.size < files.length
+            ? t("{count, plural, one {# item} other {# items}}", { count: deleted.size })
+            : nameOf(selection);
+        lastChange.set(deleted.size > 0 ? { text: t("Deleted: {name}", { name }), undo: space && undo } : null);
+        await vacate(bucket, entries);
+        await keepFolders(bucket, entries);
+      }
+    },
   };
 }
 
@@ -123,7 +172,7 @@ export async function upload(folder: Place, chosen: Chosen[]): Promise<void> {
     const skip: Array<[string, string]> = taken ? [["skip", t("Keep them, and upload only the others")]] : [];
     openAction.set({
       label: t("Upload"),
-      title: t("Upload to {name}", { name: visible(pathOf(folder)) }),
+      title: t("Upload to {name}", { name: placeName(folder) }),
       description,
       fields: [
         { name: "existing", label: t("Files that exist already"), options: [...skip, ["replace", t("Replace them")]] },

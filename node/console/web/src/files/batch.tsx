@@ -31,7 +31,7 @@ export async function forEachFile<T extends { key: string }>(
   return (
     <>
       <p className="error">
-        {t("{count, plural, one {# file stays where it is.} other {# files stay where they are.}}", {
+        {t("This did not work for {count, plural, one {# file} other {# files}}.", {
           count: failures.length,
         })}
       </p>

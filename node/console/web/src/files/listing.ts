@@ -24,6 +24,18 @@ export interface Listing {
   isCut: boolean;
 }
 
+export function entriesOf(page: FolderPage): Entry[] {
+  const open = new Set(page.public);
+  return [
+    ...page.folders.map((key) => ({ key, facts: page.folder_facts[key], isPublic: open.has(key) })),
+    ...page.files.map((file) => ({
+      key: file.key,
+      file: isFolder(file.key) ? undefined : file,
+      isPublic: open.has(file.key),
+    })),
+  ];
+}
+
 export function useListing(folder: Place, mode: ListMode, search: string = ""): Listing {
   const query = useInfiniteQuery({
     queryKey: ["listing", folder, mode, search],
@@ -39,15 +51,10 @@ export function useListing(folder: Place, mode: ListMode, search: string = ""): 
     },
   });
   const { data, hasNextPage, isFetching, isError, fetchNextPage } = query;
-  const entries = useMemo(() => {
-    const ofPage = ({ folders, folder_facts, files }: FolderPage): Entry[] => [
-      ...folders.map((key) => ({ key, facts: folder_facts[key] })),
-      ...files
-        .filter(({ key }) => key !== folder.key)
-        .map((file) => (isFolder(file.key) ? { key: file.key } : { key: file.key, file })),
-    ];
-    return data?.pages.flatMap(ofPage) ?? [];
-  }, [data, folder.key]);
+  const entries = useMemo(
+    () => data?.pages.flatMap(entriesOf).filter(({ key }) => key !== folder.key) ?? [],
+    [data, folder.key],
+  );
   const isCut = hasNextPage && entries.length >= ENTRIES_MAX;
   const isLoadingMore = hasNextPage && !isCut && !isError;
   const pages = data?.pages.length;

@@ -2,20 +2,24 @@
 
 import type { ReactNode } from "react";
 import { RequestError } from "../api/errors";
-import { type ListedFile, listPage } from "../api/listing";
+import type { Share } from "../api/generated";
+import { isHomeOf, type ListedFile, listPage } from "../api/listing";
 import { LONG_TIMEOUT_MS, type Place, s3 } from "../api/s3";
-import { covers, isWithin, ownShares, ShareList } from "../sharing/affected";
+import { covers, isWithin, offerBack, ownShares, ShareList } from "../sharing/affected";
 import { visible } from "../text/format";
 import { t } from "../text/language";
 import type { Action, Progress, Values } from "../ui/actions";
-import { checkName, filesOf, nameOf, type Selection, vacate } from "./actions";
+import { lastChange } from "../ui/Toast";
+import { checkName, filesOf, keepFolders, nameOf, type Selection, vacate } from "./actions";
 import { forEachFile } from "./batch";
 import { move } from "./copy";
 import type { Entry } from "./FileList";
+import { destinationFields, destinationOf } from "./FolderPicker";
+import { placeName } from "./names";
 import { baseName, isFolder, parentOf } from "./paths";
 
 /** An entry with its new place. */
-interface Move {
+export interface Move {
   entry: Entry;
   to: Place;
 }
@@ -23,20 +27,36 @@ interface Move {
 /** The site answers so if it would have to copy more than it does in one request, or cannot rename yet. */
 const NEEDS_COPY = ["InvalidRequest", "NotImplemented"];
 
-/** Copies the files of these entries one by one, and deletes the sources. No file is replaced. */
-async function copyAll({ bucket, isHome }: Selection, moves: Move[], progress: Progress): Promise<ReactNode> {
-  const [files, places]: [ListedFile[], Map<string, Place>] = [[], new Map()];
+/** Each file of these entries, with its new place. */
+export async function eachFileOf(
+  bucket: string,
+  moves: Move[],
+  signal: AbortSignal,
+): Promise<Array<ListedFile & { to: Place }>> {
+  const [files, placed]: [ListedFile[], Array<ListedFile & { to: Place }>] = [[], []];
   for (const { entry, to } of moves) {
-    const first = files.length;
-    await filesOf(bucket, entry, progress.signal, files);
-    for (const { key } of files.slice(first)) places.set(key, { ...to, key: to.key + key.slice(entry.key.length) });
+    await filesOf(bucket, entry, signal, files);
+    for (const file of files.slice(placed.length))
+      placed.push({ ...file, to: { ...to, key: to.key + file.key.slice(entry.key.length) } });
   }
-  const [anyPlace] = places.values();
-  if (!anyPlace) return null;
-  const homes = { from: isHome, to: (await listPage(anyPlace, "totals", {})).is_home };
-  const result = await forEachFile(files, progress, (file) =>
-    move(bucket, file, places.get(file.key) ?? anyPlace, homes),
-  );
+  return placed;
+}
+
+/** The move that takes an entry back. */
+function reverse(bucket: string, { entry: { key, file }, to }: Move): Move {
+  return { entry: { key: to.key, file: file && { ...file, key: to.key } }, to: { bucket, key } };
+}
+
+/** Copies the files of these entries one by one, and deletes the sources. No file is replaced. */
+async function copyAll(bucket: string, moves: Move[], progress: Progress, back: Move[]): Promise<ReactNode> {
+  const files = await eachFileOf(bucket, moves, progress.signal);
+  const [first] = files;
+  if (!first) return null;
+  const homes = { from: await isHomeOf({ bucket, key: first.key }), to: await isHomeOf(first.to) };
+  const result = await forEachFile(files, progress, async (file) => {
+    await move(bucket, file, file.to, homes);
+    back.push(reverse(bucket, { entry: { key: file.key, file }, to: file.to }));
+  });
   await vacate(
     bucket,
     moves.map(({ entry }) => entry),
@@ -46,10 +66,11 @@ async function copyAll({ bucket, isHome }: Selection, moves: Move[], progress: P
 
 /** Renames entries within their space. Only the files at the keys in `replaced` may be replaced. */
 async function renameAll(
-  selection: Selection,
+  bucket: string,
   moves: Move[],
   replaced: Set<string>,
   progress: Progress,
+  back: Move[],
 ): Promise<ReactNode> {
   const toCopy: Move[] = [];
   const rename = async ({ entry, to }: Move): Promise<void> => {
@@ -59,6 +80,7 @@ async function renameAll(
     };
     try {
       await s3("PUT", to, { query: { renameObject: "" }, headers, timeoutMs: LONG_TIMEOUT_MS });
+      back.push(reverse(bucket, { entry, to }));
     } catch (error) {
       if (!(error instanceof RequestError && NEEDS_COPY.includes(error.code))) throw error;
       toCopy.push({ entry, to });
@@ -67,7 +89,7 @@ async function renameAll(
   const [only] = moves;
   const items = moves.map((it) => ({ ...it, key: it.entry.key }));
   const failures = only && moves.length === 1 ? await rename(only) : await forEachFile(items, progress, rename);
-  const copyFailures = await copyAll(selection, toCopy, progress);
+  const copyFailures = await copyAll(bucket, toCopy, progress, back);
   return failures || copyFailures ? (
     <>
       {failures}
@@ -80,17 +102,54 @@ async function renameAll(
 async function replacedBy(moves: Move[], signal: AbortSignal): Promise<Set<string>> {
   const replaced = new Set<string>();
   for (const { entry, to } of moves) {
-    const name = to.key.replace(/\/$/, "");
-    const [{ files }, inside] = await Promise.all([
-      listPage({ ...to, key: name }, "folder", { signal }),
-      listPage({ ...to, key: `${name}/` }, "folder", { signal }),
-    ]);
-    const isFile = files[0]?.key === name;
-    if (inside.files.length + inside.folders.length > 0 || (isFile && !entry.file))
-      throw new Error(t("“{name}” exists already.", { name: visible(baseName(name)) }));
-    if (isFile) replaced.add(name);
+    const found = await occupantOf(to, signal);
+    if (found === "folder" || (found && !entry.file))
+      throw new Error(t("“{name}” exists already.", { name: placeName(to) }));
+    if (found) replaced.add(to.key);
   }
   return replaced;
+}
+
+/** What has the name of this file or folder. */
+export async function occupantOf(place: Place, signal: AbortSignal): Promise<"file" | "folder" | null> {
+  const name = place.key.replace(/\/$/, "");
+  const [{ files }, inside] = await Promise.all([
+    listPage({ ...place, key: name }, "folder", { signal }),
+    listPage({ ...place, key: `${name}/` }, "folder", { signal }),
+  ]);
+  if (inside.files.length + inside.folders.length > 0) return "folder";
+  return files[0]?.key === name ? "file" : null;
+}
+
+/** The shares that reach the entries at their new places, and did not reach them before. */
+export function sharesOpenedBy(bucket: string, moves: Move[], shares: Share[]): Share[] {
+  const opens = (share: Share, { entry, to }: Move): boolean =>
+    (covers(share, to) || isWithin(share, to)) && !covers(share, { bucket, key: entry.key });
+  return shares.filter((share) => share.access !== "upload" && moves.some((it) => opens(share, it)));
+}
+
+/** The place of an entry in another folder. */
+export function inside(folder: Place, { key }: Entry): Place {
+  return { ...folder, key: folder.key + key.slice(parentOf(key).length) };
+}
+
+/** Carries out moves into one bucket, and adds to `back` the moves that undo them. */
+function moveAll(
+  bucket: string,
+  moves: Move[],
+  replaced: Set<string>,
+  progress: Progress,
+  back: Move[],
+): Promise<ReactNode> {
+  return moves[0]?.to.bucket === bucket
+    ? renameAll(bucket, moves, replaced, progress, back)
+    : copyAll(bucket, moves, progress, back);
+}
+
+function undoing(bucket: string, back: Move[]): Action["run"] {
+  return async (_, progress) =>
+    (await moveAll(bucket, back, new Set(), progress, [])) ??
+    offerBack((share) => back.some(({ to }) => covers(share, to)));
 }
 
 /** The parts of an action that move each entry to the place that `target` gives for it. */
@@ -112,14 +171,7 @@ function movingTo(
     question: async (values, signal) => {
       const [moves, shares] = [movesFor(values), await ownShares()];
       replaced = staysInSpace(moves) ? await replacedBy(moves, signal) : new Set();
-      const opened = shares.filter((share) =>
-        moves.some(
-          ({ entry, to }) =>
-            share.access !== "upload" &&
-            (covers(share, to) || isWithin(share, to)) &&
-            !covers(share, { bucket, key: entry.key }),
-        ),
-      );
+      const opened = sharesOpenedBy(bucket, moves, shares);
       const ended = shares.filter(
         (share) => !staysInSpace(moves) && entries.some(({ key }) => isWithin(share, { bucket, key })),
       );
@@ -139,11 +191,19 @@ function movingTo(
         </>
       );
     },
-    run: (values, progress) => {
-      const moves = movesFor(values);
-      return staysInSpace(moves)
-        ? renameAll(selection, moves, replaced, progress)
-        : copyAll(selection, moves, progress);
+    run: async (values, progress) => {
+      const [moves, back]: [Move[], Move[]] = [movesFor(values), []];
+      const to = moves[0]?.to ?? { bucket, key: "" };
+      lastChange.set(null);
+      const failures = await moveAll(bucket, moves, replaced, progress, back);
+      await keepFolders(bucket, entries);
+      const isRename = to.bucket === bucket && parentOf(to.key) === parentOf(entries[0]?.key ?? "");
+      const text = isRename
+        ? t("Renamed to {name}", { name: placeName(to) })
+        : t("Moved to {name}", { name: placeName({ ...to, key: parentOf(to.key) }) });
+      // Moving back would not bring back a file that was replaced. Its history does.
+      if (back.length > 0) lastChange.set({ text, undo: replaced.size === 0 ? undoing(to.bucket, back) : undefined });
+      return failures;
     },
   };
 }
@@ -160,32 +220,22 @@ export function renaming(selection: Selection): Action {
   };
 }
 
-export function moving(selection: Selection, folder: Place, spaces: string[]): Action {
+export function moving(selection: Selection, folder: Place): Action {
   return {
     label: t("Move"),
     title: t("Move {name}", { name: nameOf(selection) }),
     description: t("Within a space, shares, links and versions move along. For another space, the files are copied."),
-    fields: [
-      {
-        name: "bucket",
-        label: t("Space"),
-        options: [...new Set([folder.bucket, ...spaces])].map((name) => [name, name]),
-      },
-      {
-        name: "folder",
-        label: t("Folder"),
-        initial: folder.key,
-        isOptional: true,
-        hint: t("For example analysis/2026. It is created if it does not exist."),
-      },
-    ],
-    ...movingTo(selection, (values, { key }) => {
-      const typed = values("folder").replace(/\/+/g, "/").replace(/^\//, "");
-      const chosen = values("folder") === folder.key ? folder.key : typed;
-      return {
-        bucket: values("bucket"),
-        key: (isFolder(chosen) ? chosen : `${chosen}/`) + key.slice(parentOf(key).length),
-      };
-    }),
+    fields: destinationFields(selection, folder),
+    ...movingTo(selection, (values, entry) => inside(destinationOf(values), entry)),
+  };
+}
+
+/** The move of entries that were dragged onto a folder. */
+export function dropping(selection: Selection, target: Place): Action {
+  return {
+    label: t("Move"),
+    title: t("Move {name}", { name: nameOf(selection) }),
+    isImmediate: true,
+    ...movingTo(selection, (_, entry) => inside(target, entry)),
   };
 }

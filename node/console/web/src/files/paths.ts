@@ -20,6 +20,17 @@ export function pathOf({ bucket, key }: Place): string {
   return key ? `${bucket}/${key}` : bucket;
 }
 
+/** The reverse of `pathOf`. */
+export function placeAt(path: string): Place {
+  const [bucket = "", ...rest] = path.split("/");
+  return { bucket, key: rest.join("/") };
+}
+
+/** Whether a place is this file or folder, or lies inside it. */
+export function contains(outer: Place, { bucket, key }: Place): boolean {
+  return outer.bucket === bucket && (isFolder(outer.key) ? key.startsWith(outer.key) : key === outer.key);
+}
+
 /** A browser would resolve the parts `.` and `..`, so a prefix that has one keeps its slashes escaped. */
 export function folderUrl({ bucket, key }: Place): string {
   const escaped = encodeURIComponent(key);

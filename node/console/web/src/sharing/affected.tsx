@@ -7,12 +7,12 @@ import { describeError } from "../api/errors";
 import type { Share } from "../api/generated";
 import { refresh } from "../api/queries";
 import type { Place } from "../api/s3";
-import { isFolder } from "../files/paths";
+import { placeName } from "../files/names";
+import { contains } from "../files/paths";
 import { session } from "../session";
-import { visible } from "../text/format";
 import { t } from "../text/language";
 import { Icon } from "../ui/Icon";
-import { accessOf, audienceOf } from "./actions";
+import { accessOf, audienceOf, placeOf } from "./actions";
 
 /** The shares and links that the person manages. Those of other people's spaces are not known here. */
 export async function ownShares(): Promise<Share[]> {
@@ -20,13 +20,13 @@ export async function ownShares(): Promise<Share[]> {
 }
 
 /** Whether the share gives access to this file or folder. */
-export function covers(share: Share, { bucket, key }: Place): boolean {
-  return share.bucket === bucket && (isFolder(share.path) ? key.startsWith(share.path) : key === share.path);
+export function covers(share: Share, place: Place): boolean {
+  return contains(placeOf(share), place);
 }
 
 /** Whether the share is of this file or folder, or of something in it. */
-export function isWithin(share: Share, { bucket, key }: Place): boolean {
-  return share.bucket === bucket && (isFolder(key) ? share.path.startsWith(key) : key === share.path);
+export function isWithin(share: Share, place: Place): boolean {
+  return contains(place, placeOf(share));
 }
 
 export function ShareList(props: { intro: string; shares: Share[]; action?: (share: Share) => ReactNode }): ReactNode {
@@ -40,7 +40,7 @@ export function ShareList(props: { intro: string; shares: Share[]; action?: (sha
             <Icon name={share.recipient ? "people" : "link"} tone="quiet" />
             <span className="grow">{audienceOf(share)}</span>
             <span className="quiet">
-              {visible(share.path) || share.bucket} · {accessOf(share)}
+              {placeName(placeOf(share))} · {accessOf(share)}
             </span>
             {props.action?.(share)}
           </li>

@@ -12,26 +12,38 @@ export const forFiles = {
   "Automatic clean-up is off.": ["Le nettoyage automatique est désactivé.", "自动清理已关闭。"],
   "Changed by {name}": ["Modifié par {name}", "由 {name} 修改"],
   "Clean up automatically": ["Nettoyer automatiquement", "自动清理"],
+  "Copied to {name}": ["Copié vers {name}", "已复制到 {name}"],
+  "Copy {name}": ["Copier {name}", "复制 {name}"],
   "Delete old versions": ["Supprimer les anciennes versions", "删除旧版本"],
   "Delete old versions after": ["Supprimer les anciennes versions après", "旧版本保留时间"],
   "Deleted files are kept for {time}.": [
     "Les fichiers supprimés sont conservés pendant {time}.",
     "已删除的文件保留 {time}。",
   ],
+  "Deleted: {name}": ["Supprimé : {name}", "已删除：{name}"],
+  Destination: ["Destination", "目标位置"],
   Discard: ["Abandonner", "丢弃"],
   "Earlier versions appear here when the file is overwritten.": [
     "Les versions antérieures apparaissent ici quand le fichier est remplacé.",
     "文件被覆盖后，旧版本会显示在这里。",
   ],
   "Filter by name": ["Filtrer par nom", "按名称筛选"],
+  Folders: ["Dossiers", "文件夹"],
   "Free up space": ["Libérer de l’espace", "释放空间"],
   "In the trash": ["Dans la corbeille", "在回收站中"],
+  "Into a new folder there": ["Dans un nouveau dossier à cet endroit", "放入该位置的新文件夹"],
   "Keep none": ["N’en garder aucune", "不保留"],
   "Keep those begun in the last": ["Garder ceux commencés depuis moins de", "保留最近开始的上传"],
   "Keep those of the last": ["Garder celles des derniers", "保留最近"],
   "Largest files and folders": ["Fichiers et dossiers les plus volumineux", "最大的文件和文件夹"],
+  "Menu of {name}": ["Menu de {name}", "{name} 的菜单"],
+  "Moved to {name}": ["Déplacé vers {name}", "已移动到 {name}"],
   "My files": ["Mes fichiers", "我的文件"],
   "No name matches “{text}”.": ["Aucun nom ne correspond à « {text} ».", "没有与“{text}”匹配的名称。"],
+  "Not all of {name} was searched. Open it, and search there.": [
+    "La recherche dans {name} est incomplète. Ouvrez cet emplacement et relancez-la.",
+    "{name} 未搜索完，请打开后在其中搜索。",
+  ],
   "Old versions are deleted after {time}, except for the newest {count, number} of each file.": [
     "Les anciennes versions sont supprimées après {time}, sauf {count, plural, one {la plus récente} other {les # plus récentes}} de chaque fichier.",
     "旧版本在 {time}后删除，但每个文件保留最新的 {count, number} 个。",
@@ -49,6 +61,7 @@ export const forFiles = {
     "仅显示最新的版本。",
   ],
   "Original upload": ["Envoi d’origine", "原始上传"],
+  "Renamed to {name}": ["Renommé en {name}", "已重命名为 {name}"],
   "Restored {count, plural, =0 {an empty folder} one {# file} other {# files}}.": [
     "{count, plural, =0 {Dossier vide restauré} one {# fichier restauré} other {# fichiers restaurés}}.",
     "已恢复 {count, number} 个文件。",
@@ -58,6 +71,8 @@ export const forFiles = {
   Retry: ["Réessayer", "重试"],
   "Retry all": ["Tout réessayer", "全部重试"],
   Search: ["Rechercher", "搜索"],
+  "Search all files": ["Rechercher partout", "搜索所有文件"],
+  "Searching other spaces…": ["Recherche dans les autres espaces…", "正在搜索其他空间…"],
   Setting: ["Réglage", "设置项"],
   "Some of these are kept as old versions, and count towards the quota.": [
     "Certains sont conservés comme anciennes versions et comptent dans le quota.",
@@ -98,6 +113,7 @@ export const forFiles = {
     "Il y en a d’autres. Recommencez ensuite.",
     "还有更多，请在完成后重复此操作。",
   ],
+  "There are no folders in this one.": ["Ce dossier n’a pas de sous-dossier.", "此文件夹中没有子文件夹。"],
   "There is more than is shown here. “Restore many files” reaches all of it.": [
     "Tout n’est pas affiché. « Restaurer en masse » porte sur l’ensemble.",
     "未显示全部内容。“批量恢复”可处理所有文件。",
@@ -114,9 +130,17 @@ export const forFiles = {
     "Ces réglages s’adressent aux personnes qui connaissent S3. Ils ne sont nécessaires ni pour partager, ni pour libérer de l’espace.",
     "这些设置供熟悉 S3 的用户使用。共享文件或释放空间无需使用它们。",
   ],
+  "They go to the trash of their owner, who can restore them.": [
+    "Ils passent dans la corbeille de leur propriétaire, qui peut les restaurer.",
+    "它们将移入所有者的回收站，所有者可以恢复。",
+  ],
   "This also applies to the old versions and deleted files that exist now.": [
     "Cela vaut aussi pour les anciennes versions et les fichiers supprimés existants.",
     "这也适用于现有的旧版本和已删除的文件。",
+  ],
+  "This did not work for {count, plural, one {# file} other {# files}}.": [
+    "L’opération a échoué pour {count, plural, one {# fichier} other {# fichiers}}.",
+    "{count, number} 个文件操作失败。",
   ],
   "This discards {count, plural, one {# upload} other {# uploads}}. One that is still running fails.": [
     "Cela abandonne {count, plural, one {# envoi} other {# envois}}. Un envoi encore en cours échouera.",
@@ -130,5 +154,11 @@ export const forFiles = {
     "Pour annuler un remplacement, ouvrez le fichier et choisissez « Versions ».",
     "如需撤销覆盖，请打开文件并选择“版本”。",
   ],
+  "Upload a new version": ["Envoyer une nouvelle version", "上传新版本"],
+  "You can restore them from “Deleted files”. They count towards the quota until you delete old versions under “Storage”.":
+    [
+      "Vous pourrez les restaurer depuis « Fichiers supprimés ». Ils comptent dans le quota jusqu’à la suppression des anciennes versions dans « Stockage ».",
+      "可以从“已删除的文件”中恢复。在“存储空间”中删除旧版本之前，它们仍计入配额。",
+    ],
   "Your quota": ["Votre quota", "您的配额"],
 } satisfies Record<string, [french: string, chinese: string]>;

@@ -105,7 +105,6 @@ export const forUsers = {
     "Copiez le lien maintenant. Il ne sera plus affiché.",
     "请立即复制链接，之后将不再显示。",
   ],
-  Count: ["Calculer", "统计"],
   "Counting…": ["Calcul…", "正在统计…"],
   "Create a key": ["Créer une clé", "创建密钥"],
   "Create the profile mucura, which the AWS SDKs read too": [
@@ -166,11 +165,6 @@ export const forUsers = {
   Fill: ["Remplissage", "使用率"],
   "Find a space": ["Chercher un espace", "查找空间"],
   "First {size}": ["Premiers {size}", "开头 {size}"],
-  Folder: ["Dossier", "文件夹"],
-  "For example analysis/2026. It is created if it does not exist.": [
-    "Par exemple analyse/2026. Il est créé s’il n’existe pas.",
-    "例如 analysis/2026。不存在时会自动创建。",
-  ],
   "Give the computer its own key.": ["Donnez à l’ordinateur sa propre clé.", "为该计算机创建专用密钥。"],
   "Grid endpoint": ["Point d’accès de la grille", "网格端点"],
   Group: ["Groupe", "组"],
@@ -250,10 +244,6 @@ export const forUsers = {
   "New space": ["Nouvel espace", "新建空间"],
   "No connection": ["Pas de connexion", "无连接"],
   "No file is removed.": ["Aucun fichier n’est effacé.", "不会清除任何文件。"],
-  "No name here or below contains “{text}”.": [
-    "Aucun nom ne contient « {text} » ici ou en dessous.",
-    "此文件夹及其下级中没有包含“{text}”的名称。",
-  ],
   "Nobody is waiting for approval.": ["Personne n’attend d’approbation.", "没有等待批准的申请。"],
   "Nodes and drives": ["Nœuds et disques", "节点和磁盘"],
   None: ["Aucun", "无"],
@@ -407,7 +397,6 @@ export const forUsers = {
     "请立即保存密钥口令，之后将不再显示。",
   ],
   "Save this as ~/.s3cfg": ["Enregistrez ceci dans ~/.s3cfg", "保存为 ~/.s3cfg"],
-  "Search here and below": ["Chercher ici et en dessous", "在此文件夹及其下级中搜索"],
   "Secret key": ["Clé secrète", "密钥口令"],
   "Select all": ["Tout sélectionner", "全选"],
   "Select fewer items for a zip, or download the whole folder.": [
@@ -614,10 +603,6 @@ export const forUsers = {
   "{count, plural, one {# file on the way} other {# files on the way}}": [
     "{count, plural, one {# fichier en route} other {# fichiers en route}}",
     "{count, number} 个文件正在传输",
-  ],
-  "{count, plural, one {# file stays where it is.} other {# files stay where they are.}}": [
-    "{count, plural, one {# fichier reste en place.} other {# fichiers restent en place.}}",
-    "{count, number} 个文件仍在原处。",
   ],
   "{count, plural, one {# file} other {# files}}": [
     "{count, plural, one {# fichier} other {# fichiers}}",

@@ -1,0 +1,61 @@
+// Copies the entries of a folder. A copy never replaces anything: it gets another name instead.
+
+import { isHomeOf } from "../api/listing";
+import type { Place } from "../api/s3";
+import { ownShares, ShareList } from "../sharing/affected";
+import { t } from "../text/language";
+import type { Action } from "../ui/actions";
+import { lastChange } from "../ui/Toast";
+import { nameOf, type Selection } from "./actions";
+import { forEachFile } from "./batch";
+import { copy } from "./copy";
+import { destinationFields, destinationOf } from "./FolderPicker";
+import { eachFileOf, inside, type Move, occupantOf, sharesOpenedBy } from "./moves";
+import { placeName } from "./names";
+
+const NUMBERS_MAX = 100;
+
+/** The first of `fit.py`, `fit (2).py` and so on that is neither stored nor among `taken`. */
+async function freePlace(wanted: Place, taken: Set<string>, signal: AbortSignal): Promise<Place> {
+  for (let number = 1; number <= NUMBERS_MAX; number++) {
+    const key = number === 1 ? wanted.key : wanted.key.replace(/\/$|(?<=[^/])(\.tar)?\.[^./]+$|$/, ` (${number})$&`);
+    if (!taken.has(key) && !(await occupantOf({ ...wanted, key }, signal))) {
+      taken.add(key);
+      return { ...wanted, key };
+    }
+  }
+  throw new Error(t("“{name}” exists already.", { name: placeName(wanted) }));
+}
+
+export function copying(selection: Selection, start: Place): Action {
+  const { bucket, entries } = selection;
+  return {
+    label: t("Copy"),
+    title: t("Copy {name}", { name: nameOf(selection) }),
+    fields: destinationFields(selection, start),
+    question: async (values) => {
+      const copies = entries.map((entry) => ({ entry, to: inside(destinationOf(values), entry) }));
+      const opened = sharesOpenedBy(
+        bucket,
+        copies,
+        (await ownShares()).filter((share) => destinationOf(values).key.startsWith(share.path)),
+      );
+      return (
+        opened.length > 0 && (
+          <ShareList intro={t("The destination is shared. These people will get access:")} shares={opened} />
+        )
+      );
+    },
+    run: async (values, progress) => {
+      const [folder, taken, copies]: [Place, Set<string>, Move[]] = [destinationOf(values), new Set(), []];
+      for (const entry of entries)
+        copies.push({ entry, to: await freePlace(inside(folder, entry), taken, progress.signal) });
+      const [files, onlyNew] = [await eachFileOf(bucket, copies, progress.signal), await isHomeOf(folder)];
+      const failures = await forEachFile(files, progress, async ({ key, to }) => {
+        await copy({ bucket, key }, to, { onlyNew });
+      });
+      lastChange.set(failures ? null : { text: t("Copied to {name}", { name: placeName(folder) }) });
+      return failures;
+    },
+  };
+}
