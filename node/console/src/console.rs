@@ -19,8 +19,8 @@ use crate::language::{LANGUAGE_COOKIE, Language};
 use crate::operator::AdminApi;
 use crate::visit::Visit;
 use crate::{
-    api, app, assets, certificate, demo, device, gateway, layout, link, operator, pages, password_reset,
-    session, sign_in, sync, zip,
+    address, api, app, assets, certificate, demo, device, gateway, layout, link, operator, pages,
+    password_reset, session, sign_in, sync, zip,
 };
 
 pub(crate) const SECURITY_POLICY: &str = "default-src 'none'; style-src 'self'; font-src 'self'; img-src data:; form-action 'self'; frame-ancestors 'none'; base-uri 'none'";
@@ -162,6 +162,7 @@ async fn get(visit: &Visit, path: &str) -> pages::Page {
         "/sign-in" => sign_in::form(visit, None).await,
         password_reset::REQUEST_PATH => Ok(password_reset::form(visit, None)),
         demo::PATH => demo::sign_in(visit).await,
+        address::PATH => address::show(visit).await,
         CALLBACK_PATH => sign_in::callback(visit).await,
         certificate::BEGIN_PATH => certificate::begin(visit).await,
         CERTIFICATE_PATH => certificate::show(visit).await,
@@ -184,6 +185,7 @@ async fn post(visit: &Visit, path: &str) -> pages::Page {
         password_reset::REQUEST_PATH => Ok(password_reset::request(visit).await),
         "/sign-in" => sign_in::with_password(visit).await,
         operator::KEY_PATH => operator::with_secret(visit).await,
+        address::PATH => address::submit(visit).await,
         "/sign-out" => sign_in::sign_out(visit).await,
         "/password" => sign_in::change_password(visit).await,
         "/device" => device::confirm(visit).await,

@@ -5,13 +5,14 @@ use http::{HeaderName, HeaderValue, StatusCode, header};
 use maud::{DOCTYPE, Markup, html};
 use mucura_identity::password;
 use mucura_people::ServiceError;
+use mucura_s3_wire::encode_listed;
 
-use crate::assets;
 use crate::console::Console;
 use crate::error::to_api_error;
 use crate::explain::explain;
 use crate::language::Language;
 use crate::visit::Visit;
+use crate::{address, assets};
 
 /// No bucket can have this name, so the grid port can serve it too.
 pub(crate) const STYLE_PATH: &str = "/.mucura/sign-in.css";
@@ -64,7 +65,10 @@ pub(crate) fn head(console: &Console, title: &str) -> Markup {
 
 pub(crate) fn body(visit: &Visit, title: &str, error: Option<Markup>, content: Markup) -> Markup {
     let next = match crate::sign_in::next(visit) {
-        "" => String::new(),
+        "" => visit
+            .query(address::SECRET)
+            .map(|secret| format!("&{}={}", address::SECRET, encode_listed(&secret)))
+            .unwrap_or_default(),
         next => format!("&next={next}"),
     };
     html! {

@@ -8,6 +8,7 @@
 //! - Only the embedded assets may be read by another origin, and only they run as scripts.
 //! - Stored content is a download, a raster image, a video or a PDF. Only the sandboxed viewer interprets more.
 
+mod address;
 mod api;
 mod app;
 mod assets;

@@ -12,7 +12,7 @@ use crate::describe;
 use crate::layout::{new_password_fields, redirect};
 use crate::sign_in::ISSUER_PATH;
 use crate::visit::Visit;
-use crate::{app, certificate, operator};
+use crate::{address, app, certificate, operator};
 
 pub(crate) const ACCOUNT_PATH: &str = "/identities";
 
@@ -78,6 +78,9 @@ async fn describe_account(visit: &Visit, person: Principal) -> Result<(String, M
         }
         p.hint { (visit.say("The first command shows a code. ", "La première commande affiche un code. ", "第一条命令会显示一个代码。")) a href="/device" { (visit.say("Enter it here.", "Saisissez-le ici.", "请在此输入。")) } }
         @if user.identities.iter().any(|identity| identity == PASSWORD) {
+            @if visit.service().config().mailer.is_some() && !user.email.is_empty() {
+                p { a href=(address::PATH) { (address::title(visit)) } }
+            }
             details {
                 summary { (visit.say("Change your password", "Changer votre mot de passe", "修改您的密码")) }
                 form method="post" action="/password" { (new_password_fields(visit, &user.name)) button { (visit.say("Change password", "Changer le mot de passe", "修改密码")) } }

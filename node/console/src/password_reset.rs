@@ -46,11 +46,11 @@ pub(crate) async fn request(visit: &Visit) -> Response {
         return form(visit, Some(&error));
     }
     let text = visit.say(
-        "If this account has a password and a mail address, a link is on its way. It works for one hour. \
+        "If this account has a password and a confirmed mail address, a link is on its way. It works for one hour. \
          If nothing arrives, ask the operators of this site.",
-        "Si ce compte a un mot de passe et une adresse électronique, un lien valable une heure vient d’être envoyé. \
+        "Si ce compte a un mot de passe et une adresse confirmée, un lien valable une heure vient d’être envoyé. \
          Si vous ne recevez rien, contactez les opérateurs de ce site.",
-        "如果该账户设有密码和电子邮箱，链接已发出，一小时内有效。如未收到，请联系本站点的运维人员。",
+        "如果该账户设有密码且电子邮箱已验证，链接已发出，一小时内有效。如未收到，请联系本站点的运维人员。",
     );
     visit.page(
         visit.say("Check your mail", "Consultez vos courriels", "请查收邮件"),
@@ -91,7 +91,7 @@ fn mail(visit: &Visit, user: &str, way: &Way) -> (&'static str, String) {
 pub(crate) async fn open(visit: &Visit, secret: &str, error: Option<&ServiceError>) -> Response {
     let secret = secret.to_owned();
     match visit.service().read(move |accounts| password_reset::holder(accounts, &secret)).await {
-        Ok(user) => sign_in::password_form(visit, &user.record.name, error),
+        Ok(user) => sign_in::password_form(visit, &user.record, error),
         Err(error) => form(visit, Some(&error)),
     }
 }

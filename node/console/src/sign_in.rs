@@ -3,12 +3,13 @@
 use axum::response::Response;
 use maud::{Markup, html};
 use mucura_identity::{AccountError, Principal, identities, issuers, sessions};
+use mucura_metadata::UserRecord;
 use mucura_people::{Callback, ServiceError, SignInFlow, SignedIn};
 
 use crate::layout::{new_password_fields, redirect};
 use crate::pages::Page;
 use crate::visit::{Cookie, Visit};
-use crate::{certificate, operator, password_reset};
+use crate::{address, certificate, operator, password_reset};
 
 pub(crate) const ISSUER_PATH: &str = "/auth/oidc/";
 pub(crate) const INVITATION_PATH: &str = "/invitation/";
@@ -139,14 +140,18 @@ pub(crate) fn conclude(visit: &Visit, result: Result<(SignInFlow, Option<SignedI
 /// Only shows the form, so that a mail scanner which opens the link does not use it up.
 pub(crate) async fn invitation(visit: &Visit, secret: &str, error: Option<&ServiceError>) -> Page {
     let secret = secret.to_owned();
-    let name =
-        visit.service().read(move |accounts| identities::invited(accounts, &secret)).await?.record.name;
-    Ok(password_form(visit, &name, error))
+    let user = visit.service().read(move |accounts| identities::invited(accounts, &secret)).await?.record;
+    Ok(password_form(visit, &user, error))
 }
 
-pub(crate) fn password_form(visit: &Visit, name: &str, error: Option<&ServiceError>) -> Response {
+pub(crate) fn password_form(
+    visit: &Visit,
+    UserRecord { name, email, .. }: &UserRecord,
+    error: Option<&ServiceError>,
+) -> Response {
     let content = html! {
         p { (visit.say("Your user name is ", "Votre nom d’utilisateur est ", "您的用户名是 ")) strong { (name) } "." }
+        (address::notice(visit, email))
         form method="post" { (new_password_fields(visit, name)) button { (visit.say("Set password and sign in", "Définir le mot de passe et se connecter", "设置密码并登录")) } }
     };
     visit.page(visit.say("Choose a password", "Choisissez un mot de passe", "设置密码"), error, content)
@@ -162,7 +167,14 @@ pub(crate) fn chosen_password(visit: &Visit) -> Result<String, ServiceError> {
 
 pub(crate) async fn accept_invitation(visit: &Visit, secret: &str) -> Page {
     let accepted = async { visit.service().accept_invitation(secret, chosen_password(visit)?).await };
-    match finish(visit, "AcceptInvitation", accepted.await, "") {
+    let accepted = accepted.await;
+    // The password is set by now. The user can confirm the address later.
+    if let Ok(SignedIn { principal, .. }) = &accepted
+        && let Err(error) = address::confirm(visit, principal.user).await
+    {
+        visit.note("ConfirmAddress", Some(principal), None, Some(&error));
+    }
+    match finish(visit, "AcceptInvitation", accepted, "") {
         Err(error) => invitation(visit, secret, Some(&error)).await,
         done => done,
     }

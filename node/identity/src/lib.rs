@@ -11,6 +11,7 @@
 //! - No error message contains a secret.
 
 mod accounts;
+pub mod addresses;
 pub mod admin_keys;
 pub mod areas;
 pub mod authenticate;

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::HOUR_MS;
 use crate::accounts::Accounts;
+use crate::addresses::{self, hash_of};
 use crate::error::AccountError;
 use crate::identities::{self, Link};
 use crate::plan::Plan;
@@ -43,11 +44,7 @@ pub enum Way {
     AtHome(String),
 }
 
-fn hash_of(user: &Standing) -> [u8; 32] {
-    blake3::hash(user.record.email.as_bytes()).into()
-}
-
-/// The offers for the active accounts with this name or address, if they have a password and an address.
+/// The offers for the active accounts with this name or address, if they have a password and a confirmed address.
 pub fn offers(accounts: &Accounts<'_>, text: &str) -> Result<Vec<Offer>, AccountError> {
     let mut offers = Vec::new();
     for Link { user, linked, .. } in identities::with_password(accounts, text)?.into_iter().take(ACCOUNTS_MAX)
@@ -56,6 +53,7 @@ pub fn offers(accounts: &Accounts<'_>, text: &str) -> Result<Vec<Offer>, Account
             |found: &Standing| found.denial(accounts.now).is_none() && !found.record.email.is_empty();
         let Some(found) = Standing::of(accounts, user)?.filter(is_reachable) else { continue };
         let way = match accounts.check_home(user) {
+            Ok(()) if !addresses::is_confirmed(accounts, &found)? => continue,
             Ok(()) => {
                 let (address, expires) = (hash_of(&found), accounts.after(HOUR_MS));
                 let ticket = Ticket { user, linked, address, generations: found.generations, expires };

@@ -33,6 +33,7 @@ pub enum Purpose {
     SyncPoll = 8,
     SyncRequest = 9,
     PasswordReset = 10,
+    AddressChallenge = 11,
 }
 
 /// A signed text that has not been verified yet.

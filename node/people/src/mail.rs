@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use mucura_identity::Principal;
 use mucura_identity::enrolment::{self, Decision, Request};
 use mucura_identity::identities::Invitation;
 use mucura_identity::users::Created;
+use mucura_identity::{Principal, addresses, users};
 use tokio::time::{Instant, timeout};
 
 use crate::error::ServiceError;
@@ -34,6 +34,14 @@ impl AccountService {
 
     /// Mails the link of an invitation. Returns whether the mail server has accepted it within a few seconds.
     pub async fn mail_invitation(&self, to: &str, user: &str, url: &str) -> bool {
+        if self.config().mailer.is_none() || to.is_empty() {
+            return false;
+        }
+        // Only the mailed link has this parameter, so using it confirms the address.
+        let name = user.to_owned();
+        let challenge =
+            self.read(move |accounts| addresses::challenge(accounts, &users::named(accounts, &name)?)).await;
+        let url = challenge.map_or_else(|_| url.to_owned(), |secret| format!("{url}?mailed={secret}"));
         let site = &self.config().site_name;
         let text = format!(
             "Your user name at the storage site {site} is {user}.\n\nChoose a password within 7 days:\n\n{url}\n\n\

@@ -3,6 +3,8 @@
 use std::net::IpAddr;
 
 use mucura_identity::password_reset::{self, Offer, Way};
+use mucura_identity::{addresses, users};
+use mucura_types::UserId;
 use tokio::time::Instant;
 
 use crate::error::ServiceError;
@@ -33,6 +35,25 @@ impl AccountService {
                 self.mail(&address, subject, text);
             }
         }
+        Ok(())
+    }
+
+    /// Mails a user the secret that confirms their address. `compose` gives the subject and the text for it.
+    pub async fn mail_challenge(
+        &self,
+        user: UserId,
+        compose: impl Fn(&str) -> (&'static str, String),
+    ) -> Result<(), ServiceError> {
+        if !self.mail_counts().allow(format!("challenges of {user}"), MAILS_MAX, Instant::now()) {
+            return Err(ServiceError::TooManyAttempts);
+        }
+        let read = self.read(move |accounts| {
+            let user = users::user(accounts, user)?;
+            Ok((addresses::challenge(accounts, &user)?, user.record.email))
+        });
+        let (secret, address) = read.await?;
+        let (subject, text) = compose(&secret);
+        self.mail(&address, subject, text);
         Ok(())
     }
 
