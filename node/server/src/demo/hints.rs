@@ -4,6 +4,9 @@ use std::path::Path;
 
 use crate::demo::state::DemoState;
 
+/// Scripts wait for this line, so it comes last.
+pub(super) const LAST_LINE: &str = "\nCtrl-C ends the demo; the data stays.\n";
+
 /// The text that `mucura demo` prints once the site is ready: addresses, keys, and a line for each client.
 /// `is_running` tells of each node whether it is still one of the site.
 pub(super) fn welcome(
@@ -62,9 +65,7 @@ pub(super) fn welcome(
          \n\
          Stop a node, start it again:\n\
          \x20 mucura demo-node {last} kill --dir {dir}\n\
-         \x20 mucura demo-node {last} start --dir {dir}\n\
-         \n\
-         Ctrl-C ends the demo; the data stays.\n",
+         \x20 mucura demo-node {last} start --dir {dir}\n",
         browser = in_browser(&[link]),
         ca_line = for_ca(&|ca| format!("  CA          {ca}\n")),
         ca_variable = for_ca(&|ca| format!(" AWS_CA_BUNDLE={ca}")),
@@ -125,9 +126,7 @@ pub(super) fn welcome_to_sites(sites: &[(&DemoState, &Path)], links: &[&str]) ->
          \x20 mucuractl bucket replicate shared --to {others}\n\
          \x20 aws --endpoint-url {here} s3 cp /etc/hostname s3://shared/\n\
          When the bucket has reached the other site, some seconds later:\n\
-         \x20 aws --endpoint-url {second} s3 ls s3://shared\n\
-         \n\
-         Ctrl-C ends the demo; the data stays.\n",
+         \x20 aws --endpoint-url {second} s3 ls s3://shared\n",
         browser = in_browser(links),
         sync_urls = sites
             .iter()

@@ -36,6 +36,7 @@ pub(super) async fn run(runtime: &Runtime, options: DemoOptions) -> anyhow::Resu
                 let links: Vec<String> = sites.iter().map(Demo::sign_in_link).collect();
                 hints::welcome_to_sites(&states, &Vec::from_iter(links.iter().map(String::as_str)))
                     + &researchers
+                    + hints::LAST_LINE
             }
         })?;
         let serve = sites.iter_mut().map(|site| async {

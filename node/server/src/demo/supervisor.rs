@@ -404,6 +404,7 @@ impl Demo {
                 let region = Settings::default().s3.region;
                 hints::welcome(&self.state, &is_running, &region, &self.dir, &self.sign_in_link())
                     + researchers
+                    + hints::LAST_LINE
             }
         })
     }
