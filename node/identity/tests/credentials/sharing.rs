@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use mucura_identity::link_changes::{self, PasswordChange};
 use mucura_identity::links::{self, NewLink};
 use mucura_identity::shares::{self, NewShare};
 use mucura_identity::{Plan, cleanup, users};
@@ -246,4 +247,28 @@ fn revoked_shares_count_towards_a_limit_until_a_site_without_links_drops_them_af
         let made = site.change(|plan| shares::create(plan, &person, &share_with_bo("")));
         assert_eq!(made.is_ok(), is_accepted, "{made:?}");
     }
+}
+
+#[test]
+fn an_extended_link_keeps_its_count_and_does_not_outlast_a_revocation_by_another_site() {
+    let ([mut lyon, mut beijing], ada) = linked_sites();
+    let (here, there) = (lyon.person(&ada).into(), beijing.person(&ada).into());
+    let (id, secret) = lyon.change(|plan| links::create(plan, &here, &whole_bucket(Some(2)), None)).unwrap();
+    lyon.change(|plan| links::open(plan, &secret)).unwrap();
+    exchange(&mut lyon, &mut beijing);
+    let extend = |site: &mut Site, caller| {
+        site.change(|plan| link_changes::change(plan, caller, &id, Some(86_400), &PasswordChange::Keep))
+    };
+    assert!(extend(&mut beijing, &there).unwrap_err().to_string().contains("which made this link"));
+    beijing.change(|plan| shares::revoke(plan, shares::of_owner(plan, ada.user)?, &id)).unwrap();
+    extend(&mut lyon, &here).unwrap();
+
+    for site in [&mut lyon, &mut beijing] {
+        site.now_ms += 7_200_000;
+        site.change(|plan| cleanup::page(plan, None, &BTreeSet::new())).unwrap();
+    }
+    let visit = lyon.change(|plan| links::open(plan, &secret)).unwrap();
+    assert!(lyon.change(|plan| links::open(plan, &secret)).is_err());
+    exchange(&mut lyon, &mut beijing);
+    assert!(links::visit(&lyon.accounts(), &visit).is_err());
 }

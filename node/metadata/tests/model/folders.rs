@@ -13,8 +13,8 @@ proptest! {
 
     #[test]
     fn pages_show_the_shared_keys_and_the_folders_that_lead_to_them_and_nothing_else(
-        keys in prop::collection::btree_set("([ab]/){0,3}[abc]", 0..14),
-        folders in prop::collection::vec("([ab]{1,2}/){1,2}", 0..4),
+        keys in prop::collection::btree_set("([ab]/){0,3}[abc]a?", 0..14),
+        folders in prop::collection::vec("([ab]{1,2}/){1,2}|([ab]/)?[ab]a?", 0..4),
         prefix in "([ab]/)?[ab]?",
         has_delimiter in any::<bool>(),
         max in 1..4usize,
@@ -27,9 +27,9 @@ proptest! {
             let end = name.strip_prefix(&prefix)?.find('/').filter(|_| has_delimiter);
             Some(end.map_or(name, |end| &name[..=prefix.len() + end]).to_owned())
         };
-        let inside = keys.iter().filter(|key| folders.iter().any(|folder| key.starts_with(folder)));
-        let is_within_share = folders.iter().any(|folder| prefix.starts_with(folder));
-        let leading = folders.iter().filter(|_| has_delimiter && !is_within_share);
+        let inside = keys.iter().filter(|key| folders.iter().any(|path| *key == path || (path.ends_with('/') && key.starts_with(path))));
+        let is_within_share = folders.iter().any(|path| path.ends_with('/') && prefix.starts_with(path));
+        let leading = folders.iter().filter(|path| has_delimiter && !is_within_share && shown(path).is_some_and(|it| it.ends_with('/')));
         let expected: BTreeSet<String> = inside.chain(leading).filter_map(|name| shown(name)).collect();
 
         let delimiter = Bytes::from(if has_delimiter { "/" } else { "" });

@@ -66,7 +66,7 @@ async fn the_page_of_a_link_shows_nothing_that_the_policy_denies() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_policy_does_not_take_a_visitor_for_the_owner_and_the_visitor_does_not_learn_who_that_is() {
+async fn a_policy_does_not_take_a_visitor_for_the_owner_and_s3_does_not_say_who_that_is() {
     let site = Site::start_in(&World::default(), "lyon", 1, |settings| settings.s3.user_directory = 1).await;
     let alice = User::invite(&site, "alice").await;
     alice.client.put("/user-alice/paper/referees/names", "names").await;
@@ -186,4 +186,63 @@ async fn a_drop_box_takes_no_file_that_its_owner_could_not_read() {
 
     visitor.put(&path, "results").await;
     assert_eq!(alice.client.get(&path).await, b"results");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_renamed_link_keeps_its_url_while_its_end_and_password_change() {
+    let site = Site::start().await;
+    let (alice, bob) = (User::invite(&site, "alice").await, User::invite(&site, "bob").await);
+    alice.client.put("/user-alice/plots/mass", "91").await;
+    let url = alice.link("user-alice", "plots/").await;
+    alice.client.move_to("/user-alice/plots/", "/user-alice/figures/").await.expect(201);
+    let first = alice.call("ListOwnShares", json!({})).await["given"][0].clone();
+    let (id, file) = (&first["id"], format!("{url}mass"));
+
+    bob.try_call("ChangeOwnLink", json!({ "id": id, "password": "" })).await.expect(404);
+    alice.try_call("ChangeOwnLink", json!({ "id": id, "password": "short" })).await.expect(400);
+    let protected = alice.call("ChangeOwnLink", json!({ "id": id, "password": "twelve-letters" })).await;
+    let extended = alice.call("ChangeOwnLink", json!({ "id": id, "lifetime_s": 90 * 86_400 })).await;
+    assert_eq!(protected["expires"], first["expires"]);
+    assert!(extended["expires"].as_str() > first["expires"].as_str());
+    site.visit("GET", &file).await.expect(403);
+    site.visit("POST", &url).body("password=twelve-letters").await.expect(303);
+
+    alice.call("ChangeOwnLink", json!({ "id": id, "password": "" })).await;
+    assert_eq!(site.follow("GET", &file).await.text(), "91");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_browser_gets_a_page_in_its_language_for_each_failure_and_a_program_gets_the_file() {
+    let site = Site::start().await;
+    let alice = User::invite(&site, "alice").await;
+    for key in ["plots/mass", "plots/denied"] {
+        alice.client.put(&format!("/user-alice/{key}"), "91").await;
+    }
+    alice.client.deny("user-alice", json!({ "Action": "s3:GetObject", "Resource": "{}/plots/denied" })).await;
+    let make = async |call, request| alice.call(call, request).await["url"].as_str().unwrap().to_owned();
+    let link = alice.link("user-alice", "plots/").await;
+    let once = make("CreateLink", json!({ "bucket": "user-alice", "options": { "openings_max": 1 } })).await;
+    let locked =
+        make("CreateLink", json!({ "bucket": "user-alice", "options": { "password": "twelve-letters" } }))
+            .await;
+    let drop_box = make("CreateDropBox", json!({ "bucket": "inbox", "bytes": 1000 })).await;
+    site.open_link(&once).await;
+
+    for (method, url, status, words) in [
+        ("GET", format!("{link}mass"), 200, "Partagé par alice"),
+        ("GET", format!("{link}gone"), 404, "déplacé ou supprimé"),
+        ("GET", format!("{link}gone?download"), 404, "déplacé ou supprimé"),
+        ("GET", format!("{link}denied"), 403, "ne permet pas d’ouvrir"),
+        ("GET", format!("{link}?zip"), 403, "Le fichier zip"),
+        ("GET", link.replace("/link/", "/link/x"), 404, "Ce lien a expiré"),
+        ("GET", link.replace("/link/", "/visit/"), 404, "Ce lien a expiré"),
+        ("GET", once, 403, "nombre maximal"),
+        ("POST", locked, 403, "Le mot de passe est incorrect"),
+        ("GET", format!("{drop_box}file"), 403, "uniquement à envoyer"),
+    ] {
+        let request = site.visit(method, &url).header("upgrade-insecure-requests", "1");
+        let page = request.header("accept-language", "fr").await.expect(status).text();
+        assert!(page.contains(words), "{url}: {page}");
+    }
+    site.visit("GET", &format!("{link}mass")).header("accept", "text/html, */*").await.expect(307);
 }

@@ -7,6 +7,7 @@
 
 mod backend_faults;
 mod backends;
+mod colleagues;
 mod dumps;
 mod harness;
 mod hold;
