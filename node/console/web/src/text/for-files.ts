@@ -9,6 +9,10 @@ export const forFiles = {
   "Access policy": ["Politique d’accès", "访问策略"],
   "Advanced settings": ["Réglages avancés", "高级设置"],
   "All {count, number} entries": ["Les {count, number} entrées", "全部 {count, number} 个条目"],
+  "All {count, number} stored values": [
+    "Les {count, number} valeurs enregistrées",
+    "全部 {count, number} 个已存储的值",
+  ],
   "Automatic clean-up is off.": ["Le nettoyage automatique est désactivé.", "自动清理已关闭。"],
   "Changed by {name}": ["Modifié par {name}", "由 {name} 修改"],
   "Clean up automatically": ["Nettoyer automatiquement", "自动清理"],
@@ -32,6 +36,7 @@ export const forFiles = {
   "Free up space": ["Libérer de l’espace", "释放空间"],
   "In the trash": ["Dans la corbeille", "在回收站中"],
   "Into a new folder there": ["Dans un nouveau dossier à cet endroit", "放入该位置的新文件夹"],
+  "It has no numbers to draw.": ["Il n’y a aucun nombre à tracer.", "没有可绘制的数值。"],
   "Keep none": ["N’en garder aucune", "不保留"],
   "Keep those begun in the last": ["Garder ceux commencés depuis moins de", "保留最近开始的上传"],
   "Keep those of the last": ["Garder celles des derniers", "保留最近"],
@@ -56,6 +61,7 @@ export const forFiles = {
     "Anciennes versions à garder pour chaque fichier",
     "每个文件始终保留的旧版本数",
   ],
+  "Only numeric fields are listed": ["Seuls les champs numériques sont listés", "仅列出数值字段"],
   "Only the newest versions are shown.": [
     "Seules les versions les plus récentes sont affichées.",
     "仅显示最新的版本。",
@@ -96,6 +102,7 @@ export const forFiles = {
     "Les {count, number} premières pages sur {total, number}",
     "前 {count, number} 页，共 {total, number} 页",
   ],
+  "The first {count, number} values": ["Les {count, number} premières valeurs", "前 {count, number} 个值"],
   "The owner may have earlier versions.": [
     "Le propriétaire a peut-être des versions antérieures.",
     "所有者可能有更早的版本。",

@@ -16,6 +16,15 @@ declare module "jsroot/io" {
   export interface RootFile extends RootDirectory {
     readObject<T>(path: string): Promise<T>;
   }
+  export interface RootBuffer {
+    fFile: RootFile;
+    ntou2(): number;
+    ntou8(): number | bigint;
+  }
+  export function addUserStreamer(
+    name: string,
+    read: (buffer: RootBuffer, into: Record<string, unknown>) => void,
+  ): void;
   export class FileProxy {}
   export function openFile(proxy: FileProxy): Promise<RootFile>;
 }
@@ -38,18 +47,26 @@ declare module "jsroot/tree" {
 }
 
 declare module "jsroot/rntuple" {
-  export type RNTuple = object;
   export interface Field {
     fieldName: string;
+    typeName: string;
     parentFieldId: number;
+    sourceFieldId: number | null;
+  }
+  export interface PhysicalColumn {
+    index: number;
+    fieldId: number;
   }
   export interface Layout {
     fieldDescriptors: Field[];
-    clusterSummaries?: Array<{ numEntries: number }>;
+    columnDescriptors: PhysicalColumn[];
+    clusterGroups: unknown[];
+    /** By cluster, and then by column. */
+    pageLocations: Array<Array<{ pages: Array<{ numElements: number | bigint }> }>>;
   }
-  export function readHeaderFooter(tuple: RNTuple): Promise<Layout | null>;
+  export function readHeaderFooter(tuple: object): Promise<Layout | null>;
   export function rntupleDraw(
-    tuple: RNTuple,
+    tuple: object,
     options: { expr: string; branch: Field; numentries: number },
   ): Promise<object>;
 }

@@ -3,11 +3,11 @@
 import { gStyle, settings } from "jsroot/core";
 import { cleanup, draw } from "jsroot/draw";
 import { FileProxy, openFile, type RootDirectory, type RootFile } from "jsroot/io";
-import { type RNTuple, readHeaderFooter, rntupleDraw } from "jsroot/rntuple";
 import { type Branch, type Tree, treeDraw } from "jsroot/tree";
 import { t } from "../text/language";
 import { choices, element } from "./elements";
 import type { Source } from "./protocol";
+import { type Column, columnsOfTuple, RNTUPLE } from "./rntuple";
 
 const DIRECTORIES_MAX = 200;
 const ENTRIES_DRAWN = 100_000;
@@ -16,12 +16,6 @@ const TREES = /^(TTree|TNtupleD?)$/;
 interface RootObject {
   path: string;
   className: string;
-}
-
-/** A tree or an RNTuple. */
-interface Dataset {
-  entries: number;
-  columns: Array<{ name: string; histogram: (entries: number) => Promise<object> }>;
 }
 
 class RangeProxy extends FileProxy {
@@ -68,23 +62,16 @@ function leaves(branches: Branch[]): Branch[] {
   return branches.flatMap((branch) => (branch.fBranches.arr.length > 0 ? leaves(branch.fBranches.arr) : [branch]));
 }
 
-function datasetOfTree(tree: Tree): Dataset {
-  const columns = leaves(tree.fBranches.arr).map((branch) => ({
+function columnsOfTree(tree: Tree): Column[] {
+  const [count, total] = [Math.min(tree.fEntries, ENTRIES_DRAWN), tree.fEntries];
+  const note =
+    count < total
+      ? t("The first {count, number} of {total, number} entries", { count, total })
+      : t("All {count, number} entries", { count });
+  return leaves(tree.fBranches.arr).map((branch) => ({
     name: branch.fName,
-    histogram: (numentries: number) => treeDraw(tree, { expr: "", branch, numentries }),
+    draw: async () => ({ histogram: await treeDraw(tree, { expr: "", branch, numentries: count }), note }),
   }));
-  return { entries: tree.fEntries, columns };
-}
-
-async function datasetOfTuple(tuple: RNTuple): Promise<Dataset> {
-  const layout = await readHeaderFooter(tuple);
-  if (!layout) throw new Error(t("The file is damaged."));
-  const fields = layout.fieldDescriptors.filter(({ parentFieldId }, id) => parentFieldId === id);
-  const columns = fields.map((branch) => ({
-    name: branch.fieldName,
-    histogram: (numentries: number) => rntupleDraw(tuple, { expr: "", branch, numentries }),
-  }));
-  return { entries: (layout.clusterSummaries ?? []).reduce((sum, { numEntries }) => sum + numEntries, 0), columns };
 }
 
 export async function showRoot(source: Source, view: HTMLElement): Promise<void> {
@@ -100,29 +87,29 @@ export async function showRoot(source: Source, view: HTMLElement): Promise<void>
     canvas.replaceChildren();
     await draw(canvas, object, options);
   };
-  const showColumns = async ({ entries, columns }: Dataset): Promise<void> => {
-    const count = Math.min(entries, ENTRIES_DRAWN);
+  const showColumns = async (columns: Column[]): Promise<void> => {
+    if (columns.length === 0) throw new Error(t("It has no numbers to draw."));
+    const caption = element("p", "note");
     const { bar, press } = choices(
       columns,
       ({ name }) => [name],
       canvas,
-      async ({ name, histogram }) => {
-        await paint(Object.assign(await histogram(count), { fTitle: name }), "hist");
+      async (column) => {
+        caption.textContent = "";
+        const { histogram, note } = await column.draw();
+        if (!histogram) throw new Error(t("It has no numbers to draw."));
+        caption.textContent = note;
+        await paint(Object.assign(histogram, { fTitle: column.name }), "hist");
       },
     );
-    const note =
-      count < entries
-        ? t("The first {count, number} of {total, number} entries", { count, total: entries })
-        : t("All {count, number} entries", { count });
-    ofTree.replaceChildren(bar, element("p", "note", note));
+    ofTree.replaceChildren(bar, caption);
     if (columns[0]) await press(columns[0]);
   };
   const label = ({ path, className }: RootObject): Array<Node | string> => [path, " ", element("small", "", className)];
   const { bar, press } = choices(objects, label, canvas, async ({ path, className }) => {
     ofTree.replaceChildren();
-    if (TREES.test(className)) await showColumns(datasetOfTree(await file.readObject<Tree>(path)));
-    else if (className === "ROOT::RNTuple")
-      await showColumns(await datasetOfTuple(await file.readObject<RNTuple>(path)));
+    if (TREES.test(className)) await showColumns(columnsOfTree(await file.readObject<Tree>(path)));
+    else if (className === RNTUPLE) await showColumns(await columnsOfTuple(await file.readObject(path), ENTRIES_DRAWN));
     else
       await paint(
         await file.readObject(path),
