@@ -232,10 +232,14 @@ export function moving(selection: Selection, folder: Place): Action {
 
 /** The move of entries that were dragged onto a folder. */
 export function dropping(selection: Selection, target: Place): Action {
+  const isLeaving = target.bucket !== selection.bucket;
   return {
     label: t("Move"),
     title: t("Move {name}", { name: nameOf(selection) }),
-    isImmediate: true,
+    isImmediate: !isLeaving,
+    description:
+      isLeaving &&
+      t("“{name}” is in another space. Everybody who can open it will get access.", { name: placeName(target) }),
     ...movingTo(selection, (_, entry) => inside(target, entry)),
   };
 }

@@ -168,4 +168,8 @@ export const forFiles = {
       "可以从“已删除的文件”中恢复。在“存储空间”中删除旧版本之前，它们仍计入配额。",
     ],
   "Your quota": ["Votre quota", "您的配额"],
+  "“{name}” is in another space. Everybody who can open it will get access.": [
+    "« {name} » se trouve dans un autre espace. Toute personne qui peut l’ouvrir y aura accès.",
+    "“{name}”位于另一个空间，能打开它的人都将获得访问权限。",
+  ],
 } satisfies Record<string, [french: string, chinese: string]>;
