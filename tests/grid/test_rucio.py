@@ -78,5 +78,5 @@ def test_the_consistency_check_finds_the_lost_and_the_dark_file_in_a_dump(site, 
     report = rucio.shell(
         f"rucio-dumper --csv consistency-manual --sort-rucio-dumps {rse} replicas dump replicas"
     )
-    findings = {line for line in report.splitlines() if line.startswith(("LOST", "DARK"))}
-    assert findings == {f"LOST,{lost[1]}", "DARK,mc/00/00/dark"}, report
+    findings = {line for line in report.splitlines() if line.endswith(("LOST", "DARK"))}
+    assert findings == {f"{lost[1]},LOST", "mc/00/00/dark,DARK"}, report
