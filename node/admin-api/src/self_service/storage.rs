@@ -30,6 +30,7 @@ pub(super) const SHARING: &[Declaration] = &[
     Declaration::of::<ReinstateOwnShare>(),
     Declaration::of::<ChangeOwnLink>(),
     Declaration::of::<FindColleagues>(),
+    Declaration::of::<ListGroupShares>(),
 ];
 
 object! {
@@ -302,7 +303,7 @@ object! {
 }
 
 object! {
-    /// Suggested recipients.
+    /// The users and groups that fit a typed text.
     pub struct Colleagues {
         /// The users and groups, the best matches first.
         pub colleagues: Vec<Colleague>,
@@ -371,3 +372,12 @@ call!(ListOwnDeletedFiles => DeletedFiles, POST, User, {
     let files = vec![DeletedFile { key, size, removed, id: Some(id), markers: Vec::new() }];
     (Self { bucket: "user-alice".to_owned(), prefix: None, place: None }, DeletedFiles { files, place: None })
 });
+
+object! {
+    /// Lists, under `given`, the shares and links that others have made of the groups in which the caller is a writer. They
+    /// tell who can read what the caller uploads.
+    #[serde(deny_unknown_fields)]
+    pub struct ListGroupShares {}
+}
+
+call!(ListGroupShares => Shares, GET, User, (Self {}, Shares { given: vec![Share::example()], received: Vec::new() }));

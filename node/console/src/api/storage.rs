@@ -10,9 +10,9 @@ use mucura_admin_api::calls::shares::{Share, Shares};
 use mucura_admin_api::calls::trash::Trash;
 use mucura_admin_api::self_service::storage::{
     ChangeOwnLink, Colleague, Colleagues, CreateDropBox, CreateLink, CreateShare, DeletedFiles,
-    FindColleagues, GetOwnUsage, GetOwnUsageReport, LinkCreated, LinkOptions, ListOwnDeletedFiles,
-    ListOwnEndedShares, ListOwnShares, ListOwnTrash, ReinstateOwnShare, RestoreOwnObjects, RestoreOwnVersion,
-    RevokeOwnShare, SetOwnTrashPeriod,
+    FindColleagues, GetOwnUsage, GetOwnUsageReport, LinkCreated, LinkOptions, ListGroupShares,
+    ListOwnDeletedFiles, ListOwnEndedShares, ListOwnShares, ListOwnTrash, ReinstateOwnShare,
+    RestoreOwnObjects, RestoreOwnVersion, RevokeOwnShare, SetOwnTrashPeriod,
 };
 use mucura_identity::links::NewLink;
 use mucura_identity::shares::{self, NewShare};
@@ -22,7 +22,7 @@ use mucura_metadata::buckets_of;
 use mucura_metadata::usage::Consumer;
 use mucura_people::ServiceError;
 use mucura_store::Undelete;
-use mucura_types::Timestamp;
+use mucura_types::{GroupRole, Timestamp};
 use tokio::time::Instant;
 
 use super::{Handler, Route};
@@ -50,6 +50,7 @@ pub(super) const ROUTES: &[Route] = &[
     Route::to::<ReinstateOwnShare>(),
     Route::to::<ChangeOwnLink>(),
     Route::to::<FindColleagues>(),
+    Route::to::<ListGroupShares>(),
 ];
 
 impl Handler for GetOwnUsage {
@@ -279,6 +280,20 @@ impl Handler for ListOwnDeletedFiles {
             let grant =
                 TrashGrant::new(accounts, &caller, &self.bucket, self.prefix.as_deref().unwrap_or_default())?;
             describe::trash::deleted(accounts, &grant, self.place.as_deref())
+        });
+        read.await
+    }
+}
+
+impl Handler for ListGroupShares {
+    async fn handle(self, console: &Console, caller: Caller) -> Result<Shares, ServiceError> {
+        let read = console.service.read(move |accounts| {
+            let mut found = Vec::new();
+            for membership in caller.principal.groups.iter().filter(|it| it.role == GroupRole::Writer) {
+                found.extend(shares::of_owner(accounts, membership.group)?);
+            }
+            found.retain(|known| known.share.maker != caller.principal.user);
+            describe::shares::shares(accounts, &found, &[])
         });
         read.await
     }

@@ -6,8 +6,9 @@
 import { useVirtualizer } from "@tanstack/react-virtual";
 import { type KeyboardEvent, type MouseEvent, type ReactNode, useEffect, useMemo, useRef, useState } from "react";
 import type { FolderFacts, ListedFile } from "../api/listing";
-import { queries, useOwn } from "../api/queries";
+import { queries } from "../api/queries";
 import type { Place } from "../api/s3";
+import { useKnownShares } from "../sharing/affected";
 import { nameOrder } from "../text/format";
 import { t } from "../text/language";
 import type { Selection } from "./actions";
@@ -64,7 +65,7 @@ function sorted(entries: Entry[], { by, sign }: Order, folder: Place, isSearch: 
 
 export function FileList(props: Props): ReactNode {
   const { folder, selected, onSelect, otherSites, isSearch, dragged } = props;
-  const [{ bucket, key: prefix }, shares] = [folder, useOwn("ListOwnShares").data];
+  const [{ bucket, key: prefix }, shares] = [folder, useKnownShares()];
   const [order, setOrder] = useState<Order>({ by: "key", sign: 1 });
   const [cursor, setCursor] = useState({ index: 0, anchor: 0 });
   const entries = useMemo(

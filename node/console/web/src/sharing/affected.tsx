@@ -4,8 +4,8 @@ import { useMutation } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { own } from "../api/calls";
 import { describeError } from "../api/errors";
-import type { Share } from "../api/generated";
-import { refresh } from "../api/queries";
+import type { Share, Shares } from "../api/generated";
+import { refresh, useOwn } from "../api/queries";
 import type { Place } from "../api/s3";
 import { placeName } from "../files/names";
 import { contains } from "../files/paths";
@@ -14,9 +14,16 @@ import { t } from "../text/language";
 import { Icon } from "../ui/Icon";
 import { accessOf, audienceOf, placeOf } from "./actions";
 
-/** The shares and links that the person manages. Those of other people's spaces are not known here. */
+/** The shares and links of the person's spaces, and of the groups in which they write. */
 export async function ownShares(): Promise<Share[]> {
-  return session.user === null ? [] : (await own("ListOwnShares")).given;
+  const lists = session.user === null ? [] : await Promise.all([own("ListOwnShares"), own("ListGroupShares")]);
+  return lists.flatMap(({ given }) => given);
+}
+
+/** The same, with what the person has received. */
+export function useKnownShares(): Shares | undefined {
+  const [shares, ofGroups] = [useOwn("ListOwnShares").data, useOwn("ListGroupShares").data];
+  return shares && { ...shares, given: [...shares.given, ...(ofGroups?.given ?? [])] };
 }
 
 /** Whether the share gives access to this file or folder. */
