@@ -7,13 +7,13 @@ import { admin } from "../api/calls";
 import type { DecideEnrolment, Group, GroupRole } from "../api/generated";
 import { useAdmin } from "../api/queries";
 import { list, shortTime } from "../text/format";
-import { t } from "../text/language";
 import { ctl } from "../text/shell";
 import { type Action, ActionButton, ActionMenu } from "../ui/actions";
 import { groupRoleField, groupRoleName } from "../ui/fields";
 import { Card, Page, Search, useFilter, useParameter } from "../ui/Page";
 import { Loaded } from "../ui/States";
 import { Table } from "../ui/Table";
+import { t } from "./text";
 import { UserDetails, UserState } from "./UserDetails";
 import { invitation, userActions } from "./userActions";
 

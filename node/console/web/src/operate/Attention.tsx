@@ -6,13 +6,13 @@ import { admin } from "../api/calls";
 import type { SiteStatus } from "../api/generated";
 import { useAdmin } from "../api/queries";
 import { fullTime, list, size, visible } from "../text/format";
-import { t } from "../text/language";
 import { ctl } from "../text/shell";
 import { type Action, ActionButton } from "../ui/actions";
 import { Icon, type IconName } from "../ui/Icon";
 import { Card } from "../ui/Page";
 import { Incomplete } from "../ui/States";
 import { Table } from "../ui/Table";
+import { t } from "./text";
 
 const SHOWN_MAX = 8;
 

@@ -4,7 +4,6 @@ import type { ReactNode } from "react";
 import { adminAt } from "../api/calls";
 import { may } from "../session";
 import { fullTime, visible } from "../text/format";
-import { t } from "../text/language";
 import { ctl } from "../text/shell";
 import { Copy } from "../ui/Copy";
 import { Status } from "../ui/Icon";
@@ -12,6 +11,7 @@ import { Card, Page, Search, useParameter, useTab } from "../ui/Page";
 import { Loaded, Notice } from "../ui/States";
 import { Table } from "../ui/Table";
 import { MissingNodes, useEveryNode } from "./everyNode";
+import { t } from "./text";
 
 const DETAIL_CHARS_MAX = 300;
 /** These calls change nothing. The console makes many of them, also to show this log. */

@@ -6,7 +6,6 @@ import type { QuotaStatus, WritingSites } from "../api/generated";
 import { useAdmin } from "../api/queries";
 import { session } from "../session";
 import { list, size } from "../text/format";
-import { t } from "../text/language";
 import { ctl } from "../text/shell";
 import { type Action, ActionMenu, type Values } from "../ui/actions";
 import { Copy } from "../ui/Copy";
@@ -15,6 +14,7 @@ import { Incomplete, Loaded } from "../ui/States";
 import { Facts } from "../ui/Table";
 import { QuotaTable } from "./Quotas";
 import { quotaAction } from "./quotaAction";
+import { t } from "./text";
 
 export function Buckets(): ReactNode {
   const [query, filter] = [useAdmin("ListBucketUsage"), useFilter()];

@@ -5,12 +5,12 @@ import type { ReactNode } from "react";
 import { Link } from "wouter";
 import { admin } from "../api/calls";
 import { count, duration, fullTime, list, visible } from "../text/format";
-import { t } from "../text/language";
 import { Copy } from "../ui/Copy";
 import { Status } from "../ui/Icon";
 import { Card, Page, useParameter, withParameters } from "../ui/Page";
 import { Loaded } from "../ui/States";
 import { Facts, Sentences, Table } from "../ui/Table";
+import { t } from "./text";
 
 /** The fields of docs/reference/drill-report.md that are shown. */
 interface Report {

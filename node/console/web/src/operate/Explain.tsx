@@ -5,7 +5,6 @@ import { type FormEvent, type ReactNode, useState } from "react";
 import { navigate, useSearch } from "wouter/use-browser-location";
 import { admin } from "../api/calls";
 import { list, visible } from "../text/format";
-import { t } from "../text/language";
 import { ctl } from "../text/shell";
 import { FieldInput } from "../ui/ActionDialog";
 import type { Field } from "../ui/actions";
@@ -14,6 +13,7 @@ import { Status } from "../ui/Icon";
 import { Card, Page, withParameters } from "../ui/Page";
 import { Loaded } from "../ui/States";
 import { Facts } from "../ui/Table";
+import { t } from "./text";
 
 export function Explain(): ReactNode {
   const asked = Object.fromEntries(new URLSearchParams(useSearch()));

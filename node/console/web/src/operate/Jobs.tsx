@@ -5,7 +5,6 @@ import { admin } from "../api/calls";
 import type { Work, WorkState } from "../api/generated";
 import { useAdmin } from "../api/queries";
 import { count, duration, list, shortTime } from "../text/format";
-import { t } from "../text/language";
 import { ctl } from "../text/shell";
 import { type Action, ActionMenu } from "../ui/actions";
 import { Bar } from "../ui/Charts";
@@ -14,6 +13,7 @@ import { Status } from "../ui/Icon";
 import { Card, Page, Search, useFilter } from "../ui/Page";
 import { Loaded, Notice } from "../ui/States";
 import { Table } from "../ui/Table";
+import { t } from "./text";
 
 /** A job has the first of these states that it has on any node. */
 const STATES: WorkState[] = ["resting", "paused", "running", "waiting", "finished", "elsewhere"];

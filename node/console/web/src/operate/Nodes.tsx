@@ -4,7 +4,6 @@ import type { CSSProperties, ReactNode } from "react";
 import type { Drive, Node, SiteStatus } from "../api/generated";
 import { useAdmin } from "../api/queries";
 import { count, list, size } from "../text/format";
-import { t } from "../text/language";
 import { ctl } from "../text/shell";
 import { ActionButton, ActionMenu } from "../ui/actions";
 import { Copy } from "../ui/Copy";
@@ -13,6 +12,7 @@ import { Card, Page, Search, useFilter } from "../ui/Page";
 import { Loaded } from "../ui/States";
 import { Table } from "../ui/Table";
 import { driveActions, examination, joiningActions, nodeActions } from "./nodeActions";
+import { t } from "./text";
 
 /** How much of these drives is used, or a dash if none has responded. */
 function fill(drives: Drive[]): string {

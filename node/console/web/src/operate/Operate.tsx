@@ -1,7 +1,6 @@
 // Chooses among the screens of operators. Users never load this part of the console.
 
 import type { ReactNode } from "react";
-import { t } from "../text/language";
 import { Page } from "../ui/Page";
 import { Empty } from "../ui/States";
 import { Accounts } from "./Accounts";
@@ -16,6 +15,7 @@ import { Settings } from "./Settings";
 import { SiteKeys } from "./SiteKeys";
 import { Sites } from "./Sites";
 import { Storage } from "./Storage";
+import { t } from "./text";
 import { Usage } from "./Usage";
 
 const SCREENS: Record<string, () => ReactNode> = {

@@ -6,7 +6,6 @@ import type { Summary, TrafficHistory, TrafficPeriod } from "../api/generated";
 import { useAdmin } from "../api/queries";
 import { session } from "../session";
 import { count, duration, fullTime, size } from "../text/format";
-import { t } from "../text/language";
 import { ctl } from "../text/shell";
 import { Bar, Sparkline } from "../ui/Charts";
 import { Copy } from "../ui/Copy";
@@ -17,6 +16,7 @@ import { MissingNodes, useEveryNode } from "./everyNode";
 import { JobTable } from "./Jobs";
 import { NodeTable } from "./Nodes";
 import { SiteTable } from "./Sites";
+import { t } from "./text";
 import { Verdict } from "./Verdict";
 
 const TRAFFIC_REFRESH_MS = 10_000;

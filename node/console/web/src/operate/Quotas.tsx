@@ -3,10 +3,10 @@
 import type { ReactNode } from "react";
 import type { QuotaStatus } from "../api/generated";
 import { count, size } from "../text/format";
-import { t } from "../text/language";
 import { Bar } from "../ui/Charts";
 import { Status } from "../ui/Icon";
 import { type Column, Table } from "../ui/Table";
+import { t } from "./text";
 
 export function kindName(kind: QuotaStatus["kind"]): string {
   return { user: t("User"), group: t("Group"), guest: t("Guest"), bucket: t("Bucket") }[kind];

@@ -6,7 +6,6 @@ import type { Setting } from "../api/generated";
 import { useAdmin } from "../api/queries";
 import { may } from "../session";
 import { list } from "../text/format";
-import { t } from "../text/language";
 import { ctl } from "../text/shell";
 import { type Action, ActionButton, type Values } from "../ui/actions";
 import { Copy } from "../ui/Copy";
@@ -14,6 +13,7 @@ import { Card, Page, Search, useFilter } from "../ui/Page";
 import { Loaded } from "../ui/States";
 import { Facts, Table } from "../ui/Table";
 import { planOf } from "./nodeActions";
+import { t } from "./text";
 
 function change(setting: Setting): Action {
   const { name } = setting;

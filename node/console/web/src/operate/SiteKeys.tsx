@@ -4,7 +4,6 @@ import type { ReactNode } from "react";
 import { admin } from "../api/calls";
 import { useAdmin } from "../api/queries";
 import { list } from "../text/format";
-import { t } from "../text/language";
 import { ctl } from "../text/shell";
 import { type Action, ActionButton } from "../ui/actions";
 import { NewKey } from "../ui/fields";
@@ -12,6 +11,7 @@ import { Status } from "../ui/Icon";
 import { Card, Page } from "../ui/Page";
 import { Incomplete, Loaded } from "../ui/States";
 import { Table } from "../ui/Table";
+import { t } from "./text";
 
 function rotations(site: string): Action[] {
   const dangerous = { isDangerous: true, confirmation: site };

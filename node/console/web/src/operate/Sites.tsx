@@ -5,7 +5,6 @@ import { admin, allPages } from "../api/calls";
 import type { BucketCopy, CopyState, Lag, SharedBucket, Site } from "../api/generated";
 import { useAdmin } from "../api/queries";
 import { count, duration, fullTime, size, visible } from "../text/format";
-import { t } from "../text/language";
 import { ctl } from "../text/shell";
 import { type Action, ActionButton, ActionMenu } from "../ui/actions";
 import { Copy } from "../ui/Copy";
@@ -13,6 +12,7 @@ import { Status } from "../ui/Icon";
 import { Card, Page } from "../ui/Page";
 import { Incomplete, Loaded, Notice } from "../ui/States";
 import { Facts, Table } from "../ui/Table";
+import { t } from "./text";
 
 const CONFLICT_PAGES_MAX = 100;
 

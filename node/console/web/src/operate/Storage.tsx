@@ -6,7 +6,6 @@ import type { Backend, Import, MovePlan, Moves, SetClass, SitePlacement } from "
 import { useAdmin } from "../api/queries";
 import { may } from "../session";
 import { count, list, shortTime, size, visible } from "../text/format";
-import { t } from "../text/language";
 import { ctl } from "../text/shell";
 import { type Action, ActionButton, ActionMenu, type Values } from "../ui/actions";
 import { Bar } from "../ui/Charts";
@@ -15,6 +14,7 @@ import { Status } from "../ui/Icon";
 import { Card, Page } from "../ui/Page";
 import { Loaded } from "../ui/States";
 import { Sentences, Table } from "../ui/Table";
+import { t } from "./text";
 
 function placeName({ pool, backend }: { pool?: string | null; backend?: string | null }): string {
   return backend ? t("Back end {name}", { name: backend }) : t("Pool {name}", { name: pool ?? "" });

@@ -6,7 +6,6 @@ import { admin, adminAt, allPages } from "../api/calls";
 import type { LimitName, UsageLine } from "../api/generated";
 import { REFRESH_MS, useAdmin } from "../api/queries";
 import { count, size } from "../text/format";
-import { t } from "../text/language";
 import { ctl } from "../text/shell";
 import { ActionButton } from "../ui/actions";
 import { Copy } from "../ui/Copy";
@@ -16,6 +15,7 @@ import { type Column, Table } from "../ui/Table";
 import { MissingNodes, useEveryNode } from "./everyNode";
 import { kindName, QuotaTable } from "./Quotas";
 import { describeLimit, limitLabels, quotaAction } from "./quotaAction";
+import { t } from "./text";
 
 const REPORT_PAGES_MAX = 20;
 

@@ -9,7 +9,6 @@ import { pathOf } from "../files/paths";
 import { may } from "../session";
 import { accessOf, audienceOf } from "../sharing/actions";
 import { fullTime, list, visible } from "../text/format";
-import { t } from "../text/language";
 import { ctl } from "../text/shell";
 import { type Action, ActionButton, ActionMenu } from "../ui/actions";
 import { groupRoleName } from "../ui/fields";
@@ -17,6 +16,7 @@ import { Status } from "../ui/Icon";
 import { Card } from "../ui/Page";
 import { Loaded } from "../ui/States";
 import { Facts, Table } from "../ui/Table";
+import { t } from "./text";
 import { userActions } from "./userActions";
 
 export function UserState({ state }: { state?: AccountState | null }): ReactNode {

@@ -3,8 +3,8 @@
 import type { ReactNode } from "react";
 import type { SiteStatus } from "../api/generated";
 import { size } from "../text/format";
-import { t } from "../text/language";
 import { Icon } from "../ui/Icon";
+import { t } from "./text";
 
 function judge(status: SiteStatus): ["good" | "warn" | "bad", string] {
   const health = status.summary?.health;

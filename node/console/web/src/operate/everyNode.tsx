@@ -5,8 +5,8 @@ import type { ReactNode } from "react";
 import { admin } from "../api/calls";
 import { describeError, statusOf } from "../api/errors";
 import type { Node } from "../api/generated";
-import { t } from "../text/language";
 import { Notice } from "../ui/States";
+import { t } from "./text";
 
 export interface OfNodes<T> {
   responses: Array<{ node: Node; response: T }>;

@@ -5,13 +5,13 @@ import { admin, adminAt } from "../api/calls";
 import type { Drive, Node, PlanChange, SiteStatus, Vote } from "../api/generated";
 import { session } from "../session";
 import { count, fullTime, size } from "../text/format";
-import { t } from "../text/language";
 import { ctl } from "../text/shell";
 import type { Action, Field } from "../ui/actions";
 import { Copy } from "../ui/Copy";
 import { Status } from "../ui/Icon";
 import { Facts, Sentences, Table } from "../ui/Table";
 import { askEveryNode, MissingNodes } from "./everyNode";
+import { t } from "./text";
 
 export async function planOf(change: PlanChange): Promise<ReactNode> {
   const plan = await admin("PlanChange", change);

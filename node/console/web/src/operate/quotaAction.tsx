@@ -3,9 +3,9 @@
 import { admin } from "../api/calls";
 import type { ConsumerKind, LimitName, Limits, SetQuota } from "../api/generated";
 import { count, parseSize, size } from "../text/format";
-import { t } from "../text/language";
 import { ctl } from "../text/shell";
 import type { Action, Values } from "../ui/actions";
+import { t } from "./text";
 
 const OPTIONS: Record<LimitName, string> = {
   bytes: "--bytes",

@@ -4,12 +4,12 @@ import type { ReactNode } from "react";
 import { admin } from "../api/calls";
 import type { Role, User, UserInvited } from "../api/generated";
 import { fullTime, list } from "../text/format";
-import { t } from "../text/language";
 import { ctl } from "../text/shell";
 import type { Action, Values } from "../ui/actions";
 import { Copy } from "../ui/Copy";
 import { lifetimeField, lifetimeOption, lifetimeS, NewKey } from "../ui/fields";
 import { Facts } from "../ui/Table";
+import { t } from "./text";
 
 function Invitation({ invited: { name, url, expires, mailed } }: { invited: UserInvited }): ReactNode {
   return (

@@ -222,7 +222,6 @@ export const forOperators = {
   Source: ["Source", "来源"],
   "Stop re-encoding": ["Arrêter le réencodage", "停止重新编码"],
   "Storage class": ["Classe de stockage", "存储类别"],
-  "Storage classes": ["Classes de stockage", "存储类别"],
   "Stored in": ["Stockée dans", "存放位置"],
   "The back end holds no objects. Files that this site has left there are deleted.": [
     "Le stockage externe ne contient aucun objet. Les fichiers que ce site y a laissés seront supprimés.",
@@ -423,7 +422,6 @@ export const forOperators = {
   ],
   Unreachable: ["Injoignable", "无法连接"],
   "Up to date": ["À jour", "已同步"],
-  Uploaded: ["Envoyé", "上传量"],
   "User name, or anonymous": ["Nom d’utilisateur, ou anonymous", "用户名或 anonymous"],
   Users: ["Utilisateurs", "用户"],
   "Users and groups": ["Utilisateurs et groupes", "用户和组"],

@@ -291,6 +291,7 @@ export const forUsers = {
     "Lancez-le, choisissez de vous connecter et saisissez cette adresse.",
     "启动客户端，选择登录，然后输入以下地址。",
   ],
+  "Storage classes": ["Classes de stockage", "存储类别"],
   "Synchronised folder": ["Dossier synchronisé", "同步文件夹"],
   "Technical details": ["Détails techniques", "技术详情"],
   "Tested on Linux with the graphical client and nextcloudcmd.": [
@@ -319,6 +320,7 @@ export const forUsers = {
   ],
   "These shares and links will end:": ["Ces partages et liens prendront fin :", "以下共享和链接将终止："],
   Undo: ["Annuler l’action", "撤销"],
+  Uploaded: ["Envoyé", "上传量"],
   "Use the same site on all computers. After a conflict, both files are kept. Deletions reach the other side, however many there are. Files that a run deletes or replaces go to ~/sync-backup on the computer, and to “Deleted files” on the site.":
     [
       "Utilisez le même site sur tous les ordinateurs. En cas de conflit, les deux fichiers sont conservés. Les suppressions sont répercutées de l’autre côté, quel que soit leur nombre. Les fichiers supprimés ou remplacés vont dans ~/sync-backup sur l’ordinateur, et dans « Fichiers supprimés » sur le site.",

@@ -2,14 +2,14 @@
 
 import { IntlMessageFormat } from "intl-messageformat";
 import { forFiles } from "./for-files";
-import { forOperators } from "./for-operators";
 import { forSharing } from "./for-sharing";
 import { forUsers } from "./for-users";
 
 export const LANGUAGES = { en: "English", fr: "Français", zh: "中文" } as const;
+export type Values = Record<string, string | number>;
 export type Language = keyof typeof LANGUAGES;
 
-const MESSAGES = { ...forUsers, ...forFiles, ...forSharing, ...forOperators };
+export const MESSAGES = { ...forUsers, ...forFiles, ...forSharing };
 const formats = new Map<string, IntlMessageFormat>();
 
 /** The server has chosen it from a cookie or from the browser's languages. */
@@ -19,8 +19,11 @@ export function language(): Language {
 }
 
 /** Returns a message in the syntax of ICU with its values filled in. The result is text, never HTML. */
-export function t(message: keyof typeof MESSAGES, values?: Record<string, string | number>): string {
-  const [fr, zh] = MESSAGES[message];
+export function t(message: keyof typeof MESSAGES, values?: Values): string {
+  return translate(message, MESSAGES[message], values);
+}
+
+export function translate(message: string, [fr, zh]: [string, string], values?: Values): string {
   const text = { en: message, fr, zh }[language()];
   if (!values) return text;
   const key = `${language()} ${text}`;
