@@ -224,7 +224,7 @@ export function moving(selection: Selection, folder: Place): Action {
   return {
     label: t("Move"),
     title: t("Move {name}", { name: nameOf(selection) }),
-    description: t("Within a space, shares, links and versions move along. For another space, the files are copied."),
+    description: t("Shares, links and versions move along within a space, but not to another space."),
     fields: destinationFields(selection, folder),
     ...movingTo(selection, (values, entry) => inside(destinationOf(values), entry)),
   };

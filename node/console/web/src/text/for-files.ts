@@ -80,6 +80,10 @@ export const forFiles = {
   "Search all files": ["Rechercher partout", "搜索所有文件"],
   "Searching other spaces…": ["Recherche dans les autres espaces…", "正在搜索其他空间…"],
   Setting: ["Réglage", "设置项"],
+  "Shares, links and versions move along within a space, but not to another space.": [
+    "Les partages, les liens et les versions suivent dans un même espace, mais pas vers un autre.",
+    "在同一空间内移动时，共享、链接和版本会随之移动；移到其他空间时则不会。",
+  ],
   "Some of these are kept as old versions, and count towards the quota.": [
     "Certains sont conservés comme anciennes versions et comptent dans le quota.",
     "其中部分文件作为旧版本保留，并计入配额。",

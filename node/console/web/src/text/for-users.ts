@@ -64,7 +64,7 @@ export const forUsers = {
   "At least 12 characters": ["Au moins 12 caractères", "至少 12 个字符"],
   "Audit log": ["Journal d’audit", "审计日志"],
   Auditor: ["Auditeur", "审计员"],
-  Automatic: ["Automatique", "自动"],
+  Automatic: ["Auto", "自动"],
   "Back in the client, choose the local folder.": [
     "De retour dans le client, choisissez le dossier local.",
     "返回客户端，选择本地文件夹。",
@@ -328,10 +328,6 @@ export const forUsers = {
     ],
   "Valid for": ["Durée de validité", "有效期"],
   "WebDAV address": ["Adresse WebDAV", "WebDAV 地址"],
-  "Within a space, shares, links and versions move along. For another space, the files are copied.": [
-    "Dans un même espace, les partages, les liens et les versions suivent. Vers un autre espace, les fichiers sont copiés.",
-    "在同一空间内移动时，共享、链接和版本会随之移动。移到其他空间时，文件会被复制。",
-  ],
   "Writing to the mount succeeds even if the quota is full. The file then stays on the computer, so check the uploads.":
     [
       "L’écriture dans le dossier monté réussit même si le quota est atteint. Le fichier reste alors sur l’ordinateur : vérifiez donc les envois.",
