@@ -10,7 +10,8 @@ import { decode, TEXT_BYTES } from "./text";
 function separatorOf(text: string): string | undefined {
   return ["\t", ";", ","].find((delimiter) => {
     const { data } = Papa.parse<string[]>(text, { delimiter, preview: 20, skipEmptyLines: "greedy" });
-    const width = data[0]?.length ?? 0;
+    // The median, because a title or comments may precede the table.
+    const width = data.map(({ length }) => length).sort((a, b) => a - b)[Math.floor(data.length / 2)] ?? 0;
     return width > 1 && data.filter(({ length }) => length === width).length > data.length / 2;
   });
 }
