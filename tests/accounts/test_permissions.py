@@ -187,6 +187,16 @@ def test_membership_comes_from_the_identity_provider(demo, folder, provider):
     def may_write(s3):
         return may(s3.put_object, Bucket=group["buckets"][0], Key="a")
 
+    ada = Researcher.invited(demo, folder, "ada")
+    demo.ctl().run("group", "add", group["name"], ada.name)
+
+    def is_suggested():
+        url, headers = (
+            f"{ada.console}/api/v1/FindColleagues",
+            {"origin": ada.console, "x-mucura-request": "1"},
+        )
+        return ada.browser.session.post(url, json={"text": marie.name}, headers=headers).json()["colleagues"]
+
     def job(*groups):
         token = provider.token(marie.name, groups=groups)
         assumed = client("sts", demo).assume_role_with_web_identity(
@@ -197,11 +207,11 @@ def test_membership_comes_from_the_identity_provider(demo, folder, provider):
     provider.describe(marie.name, groups=["/juno", "/juno/analysis"])
     marie.sign_in_through(provider)
     with_key = client("s3", demo, marie.log_in().json("account", "create-key", "k"))
-    assert may_write(with_key) and not may_write(job("/juno"))
+    assert may_write(with_key) and not may_write(job("/juno")) and is_suggested()
     provider.describe(marie.name, groups=["/juno"])
     marie.sign_in_through(provider)
     with_token = job("/juno/analysis")
-    assert not may_write(with_key) and may_write(with_token)
+    assert not may_write(with_key) and may_write(with_token) and not is_suggested()
     demo.ctl().run("group", "unmap", *mapping)
     assert not may_write(with_token)
 

@@ -111,7 +111,10 @@ def test_invitations_and_approvals_are_mailed_and_work_without_the_mail_server(n
     with MailServer() as server:
         demo = new_demo(nodes=1, environment=server.environment())
         invited = demo.ctl().json("user", "invite", "host", "--email", "host@example.org")
-        assert invited["mailed"] and invited["url"] in server.take("host@example.org").split()
+        assert invited["mailed"]
+        (mailed,) = (word for word in server.take("host@example.org").split() if word.startswith("http"))
+        Researcher(demo, folder, "host").accept(mailed)
+        assert Browser().open(invited["url"]).status_code == 404
         demo.ctl().run("group", "create", "hosts", "--manager", "host")
         with IdentityProvider(demo) as provider:
             provider.register(demo, "--approve-all", "--approvers", "hosts")

@@ -104,7 +104,7 @@ def test_a_share_ends_at_its_time_and_a_recipient_or_an_operator_can_end_it(demo
     demo.ctl().run("user", "revoke-share", ada.name, revoked["id"])
     assert bucket_names(s3) == [bo.bucket]
     assert "no user or group" in ada.attempt("share", "add", ada.bucket, "--with", "nobody").stderr
-    assert "is a file" in ada.attempt("share", "add", f"{ada.bucket}/private", "--with", bo.name).stderr
+    assert ada.json("share", "add", f"{ada.bucket}/private", "--with", bo.name)["path"] == "private"
 
 
 def test_two_sites_fill_a_quota_and_revoke_a_share_during_a_partition_and_converge(folder):

@@ -4,6 +4,7 @@
 mod lifecycle;
 mod model;
 mod mounts;
+mod password_reset;
 mod peers;
 mod sharing;
 mod site;

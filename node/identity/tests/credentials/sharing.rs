@@ -6,7 +6,7 @@ use mucura_identity::link_changes::{self, PasswordChange};
 use mucura_identity::links::{self, NewLink};
 use mucura_identity::shares::{self, NewShare};
 use mucura_identity::{Plan, cleanup, users};
-use mucura_metadata::accounts::{EntryId, Kind, Value, entries_after, entries_of};
+use mucura_metadata::accounts::{EntryId, Kind, SharePlace, Value, entries_after, entries_of};
 use mucura_metadata::{
     AccountStep, ChangeAccounts, CreateBucket, DeleteBucket, NoteInStep, PutEntry, Reply, bucket,
 };
@@ -271,4 +271,28 @@ fn an_extended_link_keeps_its_count_and_does_not_outlast_a_revocation_by_another
     assert!(lyon.change(|plan| links::open(plan, &secret)).is_err());
     exchange(&mut lyon, &mut beijing);
     assert!(links::visit(&lyon.accounts(), &visit).is_err());
+}
+
+#[test]
+fn a_link_whose_folder_was_deleted_elsewhere_does_not_return_through_an_extension() {
+    let ([mut lyon, mut beijing], ada) = linked_sites();
+    let person = lyon.person(&ada).into();
+    let (id, secret) = lyon.change(|plan| links::create(plan, &person, &whole_bucket(None), None)).unwrap();
+    exchange(&mut lyon, &mut beijing);
+    let link = entries_of(&beijing.rows, ada.user, Kind::Share).unwrap().remove(0);
+    let (expires, ended) = (link.record.keep_until, Some(beijing.accounts().now));
+    let deletion = AccountStep::Put(PutEntry {
+        id: EntryId::new(beijing.id, ada.user, Kind::SharePlace, link.id.name),
+        value: Some(Value::SharePlace(SharePlace { path: String::new(), expires, ended, former: None })),
+        sealed_secret: Default::default(),
+        keep_until: expires,
+    });
+    beijing.run(ChangeAccounts { read_at: u64::MAX, unchanged: Vec::new(), steps: vec![deletion] }).unwrap();
+    lyon.change(|plan| link_changes::change(plan, &person, &id, Some(86_400), &PasswordChange::Keep))
+        .unwrap();
+    exchange(&mut lyon, &mut beijing);
+
+    lyon.now_ms += 7_200_000;
+    lyon.change(|plan| cleanup::page(plan, None, &BTreeSet::new())).unwrap();
+    assert!(lyon.change(|plan| links::open(plan, &secret)).is_err());
 }

@@ -110,3 +110,14 @@ async fn a_version_that_lost_a_conflict_is_restored_from_the_trash_after_the_nex
     alice.call("RestoreOwnVersion", json!({ "bucket": "user-alice", "key": "k", "id": loser["id"] })).await;
     assert_eq!(alice.client.get("/user-alice/k").await, b"loser");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_console_with_a_public_address_refuses_the_sign_in_link_of_a_demo() {
+    use mucura_runtime::{Clock as _, SystemClock};
+
+    let site = Site::start().await;
+    User::invite(&site, "alice").await;
+    let until = mucura_types::Timestamp(SystemClock.now_ms() + 3_600_000);
+    let link = mucura_console::researcher_link(&site.console_url(), "secret-of-lyon", "alice", until);
+    site.visit("GET", &link).await.expect(404);
+}

@@ -24,6 +24,8 @@ async fn the_tree_has_shares_and_groups_with_the_permissions_that_requests_get()
     }
     site.admin("CreateGroup", json!({ "name": "juno", "manager": "bob", "replicate": false })).await;
     alice.share("user-alice", "2026/plots/", "bob", false).await;
+    // A single file is no mount.
+    alice.share("user-alice", "2026/diary", "bob", false).await;
 
     assert_eq!(tree.entries("/").await, ["Shared/ G"]);
     assert_eq!(tree.entries("/Shared").await, ["group-juno/ MGCK", "plots (alice)/ MG"]);

@@ -1,0 +1,33 @@
+//! Where and for how long the link for a new password works.
+
+use mucura_identity::password_reset::{self, Way};
+use mucura_identity::{addresses, users};
+
+use crate::site::{Site, exchange, linked_sites};
+
+fn way(site: &Site) -> Option<Way> {
+    password_reset::offers(&site.accounts(), "ada").unwrap().pop().map(|offer| offer.way)
+}
+
+#[test]
+fn the_link_works_only_at_the_home_site_for_an_hour_and_until_all_credentials_are_revoked() {
+    let ([mut lyon, mut beijing], ada) = linked_sites();
+    lyon.change(|plan| users::set_email(plan, ada.user, "ada@example.org")).unwrap();
+    assert!(way(&lyon).is_none());
+    lyon.change(|plan| {
+        let secret = addresses::challenge(plan, &users::user(plan, ada.user)?)?;
+        addresses::confirm(plan, ada.user, &secret)
+    })
+    .unwrap();
+    exchange(&mut lyon, &mut beijing);
+    assert!(matches!(way(&beijing), Some(Way::AtHome(_))));
+
+    let works = |site: &Site, secret: &str| password_reset::holder(&site.accounts(), secret).is_ok();
+    let Some(Way::Secret(first)) = way(&lyon) else { panic!() };
+    assert!(works(&lyon, &first) && !works(&beijing, &first));
+    lyon.now_ms += 3_600_000;
+    let Some(Way::Secret(second)) = way(&lyon) else { panic!() };
+    assert!(works(&lyon, &second) && !works(&lyon, &first));
+    lyon.change(|plan| users::revoke_credentials(plan, &users::user(plan, ada.user)?)).unwrap();
+    assert!(!works(&lyon, &second));
+}
