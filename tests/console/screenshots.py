@@ -1,7 +1,8 @@
 """Takes pictures of a real console with example data, at two linked sites.
 
 Run it with `tests/run sites -- console/screenshots.py`. It writes the pictures of the manual to
-docs/images, and one of every screen in both themes to target/screens.
+docs/images, and one of every screen in both themes to target/screens. The screens of users are
+also taken at the width of a phone.
 """
 
 import io
@@ -16,15 +17,18 @@ from playwright.sync_api import expect
 from harness.console import (
     begin,
     fill_dialog,
+    from_menu,
     open_folder,
     press,
     show_plan,
     sign_in_with_key,
     store,
+    submit,
     upload,
     wait_until_loaded,
 )
 from harness.demo import REPOSITORY, STEADY_LEADER
+from harness.documents import pdf
 from harness.provoked import LINK_BEGUN
 from harness.researcher import PASSWORD, Researcher
 from harness.waiting import wait_for
@@ -33,7 +37,13 @@ IMAGES = REPOSITORY / "docs" / "images"
 SCREENS = REPOSITORY / "target" / "screens"
 OF_USERS = [
     "files",
+    "files/user-alice/",
+    "files/user-alice/analysis/",
+    "files/user-alice/analysis/plots/?q=*.root",
     "trash",
+    "account/storage",
+    "password-reset",
+    "link/withdrawn/",
     "sharing/given",
     "sharing/received",
     "account",
@@ -68,6 +78,7 @@ PREVIEWED = [
     "submit.log",
     "note.pdf",
     "fit.py&tab=versions",
+    "fit.py&tab=details",
 ]
 
 
@@ -87,7 +98,6 @@ def example_files(folder):
         "job-logs/1.log",
         "ntuples/a.root",
         "plots/mass.png",
-        "note.pdf",
         "run-0001.root",
         "run-0002.root",
     ]
@@ -96,8 +106,9 @@ def example_files(folder):
         "events.parquet": table.getvalue(),
         "calibration.csv": "channel,gain\n" + "".join(f"{n},{1 + n / 97:.3f}\n" for n in range(500)),
         "fit.ipynb": json.dumps({"cells": cells}),
+        "note.pdf": pdf("The Z peak", 2),
         "fit.py": "import uproot\n",
-        "README.md": "# Dimuon analysis\n\nThis is **example** data.\n\n- Run `fit.py` first.\n",
+        "README.md": "# Dimuon analysis\n\nThis is **example** data near $m_Z^2$.\n\n- Run `fit.py` first.\n",
         "submit.log": "".join(f"event {n} processed\n" for n in range(20_000)),
     }
 
@@ -120,15 +131,19 @@ def alice(new_demo, new_page, folder):
     ctl.run("quota", "set", "--user", "alice", "--bytes", "500GB")
     ctl.run("group", "create", "juno", "--manager", "alice")
     ctl.run("group", "create-bucket", "juno", "juno-raw")
+    ctl.run("group", "add", "juno", "bob")
     ctl.run("key", "create", "alice", "--name", "laptop")
     store(
         alice,
         {f"analysis/{name}": body for name, body in example_files(folder).items()} | {"draft.txt": b"a"},
     )
-    alice.client.delete_object(Bucket=alice.bucket, Key="draft.txt")
-    alice.run("share", "add", "user-alice/analysis/", "--with", "bob")
+    store(alice, {"analysis/fit.py": b"import hist", "old/a.log": b"a", "thesis/main.tex": b"%"})
+    for key in ("draft.txt", "old/a.log"):
+        alice.client.delete_object(Bucket=alice.bucket, Key=key)
+    alice.run("share", "add", "user-alice/analysis/ntuples/", "--with", "bob")
     bob.run("share", "add", "user-bob/theory/", "--with", "alice")
-    alice.link = alice.json("share", "link", "user-alice/analysis/")["url"]
+    alice.link = alice.json("share", "link", "user-alice/analysis/plots/")["url"]
+    alice.file_link = alice.json("share", "link", "user-alice/analysis/note.pdf")["url"]
     alice.drop_box = alice.json("share", "drop-box", "alice-inbox", "--bytes", "10GB")["url"]
     wait_for(lambda: ctl.json("site", "list")["sites"][0]["in_step"], 60, "beijing is up to date")
     wait_for(
@@ -158,6 +173,10 @@ def test_take_screenshots(alice, folder):
             if shown:
                 expect(shown.first).to_be_attached()
             page.screenshot(path=SCREENS / f"{name.replace('/', '-')[:40]}.{theme}.png")
+        if "operate" not in page.url and "lang=" not in page.url:
+            page.set_viewport_size({"width": 375, "height": 800})
+            page.screenshot(path=SCREENS / f"{name.replace('/', '-')[:40]}.phone.png")
+            page.set_viewport_size({"width": 1440, "height": 900})
 
     take("sign-in", "sign-in")
     page.get_by_label("User name").fill("alice")
@@ -169,12 +188,13 @@ def test_take_screenshots(alice, folder):
         *zip(OF_USERS, OF_USERS, strict=True),
     ]:
         take(name, url)
+    take("linked-file", alice.file_link, frame.locator("canvas"))
     analysis = f"files/{alice.bucket}/analysis/?file="
     for name in PREVIEWED:
         take(
             name,
             analysis + name,
-            None if "pdf" in name or "tab" in name else frame.locator("body:not(:has(> .message)) main > *"),
+            None if "tab" in name else frame.locator("body:not(:has(> .message)) main > *"),
         )
     take("root-file", f"{analysis}dimuon.root", frame.locator(".canvas svg text"))
     (folder / "run-0004.root").write_bytes(bytes(120_000_000))
@@ -188,8 +208,24 @@ def test_take_screenshots(alice, folder):
     expect(page.get_by_role("region", name="Uploads")).to_have_count(0)
     open_folder(alice, "analysis/")
     begin(page, "Share folder")
-    fill_dialog(page, {"User name": "juno"})
-    take("share")
+    take("share", shown=page.get_by_role("button", name="juno"))
+    fill_dialog(page, {"User name": "nobody"})
+    press(page.get_by_role("dialog"), "Share folder")
+    take("error", shown=page.get_by_role("alert"))
+    press(page, "Cancel")
+    from_menu(page, "fit.py", "Move")
+    take("move")
+    press(page.get_by_role("dialog"), "job-logs")
+    submit(page)
+    press(page, "Menu of note.pdf")
+    take("menu")
+    page.goto(f"{alice.console}/sharing/given")
+    begin(page, "Change link", on="plots")
+    take("change-link")
+    page.goto(f"{alice.console}/account/storage")
+    begin(page, "Clean up automatically")
+    show_plan(page)
+    take("clean-up")
     take("refused", "files/user-bob/private/")
 
     take("operator-sign-in", "sign-in?next=operate")

@@ -46,17 +46,17 @@ def test_newcomers_enrol_through_their_institute_and_an_operator_decides(root, n
         root.do("Approve", {"User name": f"{marie}-c"}, within=root.line(marie))
         expect(root.card("Requests for an account")).to_contain_text("Nobody is waiting")
         sign_in_at_provider(page, demo, marie)
-        expect(page.get_by_role("main").get_by_role("link", name=f"user-{marie}-c")).to_be_visible()
+        expect(page).to_have_url(f"{demo.described['console'][0]}/files/user-{marie}-c/")
     assert stranger not in demo.ctl().run("user", "list")
 
 
 def test_an_account_from_its_invitation_to_its_deletion(root, new_page):
     demo, name, heir = root.demo, unique("eve"), unique("heir")
     show = partial(demo.ctl().json, "user", "show", name)
-    root.open("Accounts").do("Invite a user", {"User name": name, "Ends after": "30 days"})
+    root.open("Accounts").do("Invite a user", {"User name": name, "Valid for": "30 days"})
     accept_invitation(new_page(), copied(root.do("Reset the password", on=name), "Link"))
     assert show()["expires"]
-    root.do("Set the end of the account", {"Ends after": "Never"}, on=name)
+    root.do("Set the end of the account", {"Valid for": "No limit"}, on=name)
     assert not show()["expires"]
     key = key_in(root.do("New key", {"What it is for": "it's a test"}, on=name))
     for block, lift in (

@@ -51,8 +51,8 @@ def test_a_folder_is_uploaded_found_renamed_deleted_and_restored(ada, folder):
     confirm(page, "Delete")
     assert stored(ada) == {}
     page.get_by_role("link", name="Deleted files").click()
-    press(page.get_by_role("row", name="run 8/"), "Restore")
-    confirm(page, "Restore")
+    press(page.get_by_role("row", name="run 8"), "Restore")
+    expect(page.get_by_text("Restored 1 file")).to_be_visible()
     assert stored(ada) == {"run 8/logs/Été+100%.txt": b"summer"}
 
 
@@ -76,8 +76,8 @@ def test_a_selection_is_downloaded_and_moved_to_another_space_without_replacing_
     for name in ("logs", "plot"):
         page.get_by_label(f"Select {name}").click()
     assert download_zip(page) == {"logs/1": b"one", "plot": b"new"}
-    result = perform(page, "Move", {"Space": archive, "Folder": "/2026"})
-    assert "1 file stays where it is" in result and "A file of this name exists there" in result
+    result = perform(page, "Move", {"Space": archive, "new folder": "2026"})
+    assert "did not work for 1 file" in result and "A file of this name exists there" in result
     assert stored(ada) == {"plot": b"new", "rest": b"stays"}
     assert ada.client.get_object(Bucket=archive, Key="2026/plot")["Body"].read() == b"old"
     moved = ada.client.get_object(Bucket=archive, Key="2026/logs/1")
@@ -129,12 +129,12 @@ def test_a_long_folder_is_shown_before_its_end_is_read_and_only_visible_lines_ar
     expect(page.get_by_role("link", name="1049.log")).to_be_in_viewport()
     assert page.get_by_role("row").count() < 60
     page.get_by_role("grid").press("Backspace")
-    expect(page.get_by_role("row", name="jobs")).to_contain_text("1,050 files")
+    expect(page.get_by_role("row", name="jobs")).to_contain_text("1.1\xa0kB")
 
 
 def test_versions_are_kept_downloaded_and_restored_also_after_a_deletion(ada):
     page = ada.page
-    perform(page, "Keep versions", on=ada.bucket)
+    perform(page, "Keep versions", on="My files")
     for body in (b"old", b"newer"):
         store(ada, {"fit": body})
     open_folder(ada, "?file=fit&tab=versions")
@@ -148,7 +148,8 @@ def test_versions_are_kept_downloaded_and_restored_also_after_a_deletion(ada):
     perform(page, "Delete", on="fit")
     assert stored(ada) == {}
     page.get_by_role("link", name="Deleted files").click()
-    perform(page.get_by_role("region", name="Deleted, with earlier versions"), "Restore")
+    press(page.get_by_role("row", name="fit"), "Restore")
+    expect(page.get_by_text("Restored 1 file")).to_be_visible()
     assert stored(ada) == {"fit": b"old"}
 
 
@@ -173,7 +174,8 @@ def test_the_owner_changes_the_settings_of_a_space_and_deletes_it(ada):
     perform(page, "New space", {"Name": name})
     perform(page, "New folder", {"Name": "tmp"})
     expect(page.get_by_role("link", name="tmp")).to_be_visible()
-    begin(page, "Lifecycle rules", on=name)
+    begin(page, "Advanced settings", on=name)
+    press(page, "Advanced settings")
     expect(page.get_by_role("textbox")).to_contain_text("abort-unfinished-uploads")
     page.get_by_role("textbox").fill(LIFECYCLE)
     show_plan(page)
@@ -181,7 +183,9 @@ def test_the_owner_changes_the_settings_of_a_space_and_deletes_it(ada):
     (rule,) = ada.client.get_bucket_lifecycle_configuration(Bucket=name)["Rules"]
     assert rule["Expiration"] == {"Days": 9}
 
-    begin(page, "Bucket policy", on=name)
+    begin(page, "Advanced settings", on=name)
+    fill_dialog(page, {"Setting": "Access policy"})
+    press(page, "Advanced settings")
     page.get_by_role("textbox").fill("{not JSON")
     show_plan(page)
     press(page, "Save")

@@ -18,7 +18,7 @@ def test_a_change_shows_its_plan_and_command_and_is_in_the_audit_log(demo_of_mod
     page.get_by_role("link", name="Accounts").click()
     press(page, f"Actions for {name}")
     page.get_by_role("menuitem", name="Suspend at all sites").click()
-    press(page, "Show the plan")
+    press(page, "Next")
     expect(page.get_by_role("region", name="Plan")).to_contain_text("No data is deleted")
     expect(page.get_by_role("dialog").locator("code")).to_have_text(f"mucuractl user suspend {name}")
     assert ctl.json("user", "show", name)["state"] == "active"
@@ -85,7 +85,7 @@ def test_a_class_is_placed_on_a_back_end_whose_outage_needs_attention(new_demo, 
     page.get_by_role("link", name="Storage classes").click()
     press(page, "Place a class")
     page.get_by_label("Stored in").select_option("backend lustre")
-    press(page, "Show the plan")
+    press(page, "Next")
     expect(page.get_by_role("region", name="Plan")).to_contain_text("300 kB")
     command = "mucuractl class set GLACIER --backend lustre"
     expect(page.get_by_role("dialog").locator("code")).to_have_text(command)

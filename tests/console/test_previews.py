@@ -1,20 +1,18 @@
 """Previews show what is in a file, and read only what they need."""
 
-import base64
 import io
 import json
 import math
 
+import awkward
 import numpy
 import pyarrow.parquet
 import uproot
 from playwright.sync_api import expect
 
 from harness.console import open_folder, store
+from harness.documents import PNG, pdf
 
-PNG = base64.b64decode(
-    "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mP8z8BQDwAEhQGAhKmMIQAAAABJRU5ErkJggg=="
-)
 LOG = "événement\r\n" * 50_000 + "segfault à la fin\r\n"
 
 
@@ -32,10 +30,14 @@ def test_tables_texts_and_documents_are_shown_as_they_were_saved(ada):
     files = {
         "t.parquet": (table.getvalue(), "td:text-is('4711')"),
         "excel.csv": ("nom;valeur\r\nété;1,5\r\n".encode("cp1252"), "td:text-is('été')"),
+        "china.csv": ("探测器,能量(MeV)\r\n中心探测器,12.5\r\n".encode("gbk"), "th:text-is('探测器')"),
+        "france.csv": (b"1,5;0,25\r\n2,5;0,31\r\n", "td:text-is('0,25')"),
+        "titled.csv": (b"Gains, run 7, 2026\n1,5;0,25\n2,5;0,31\n", "td:text-is('0,31')"),
+        "wide.csv": (b"a," * 119 + b"a", ":text('The first 100 of 120 columns')"),
         "joined.csv": (b"a,b\r\n1,2\r\n \r\n3,4\n5,6\r\n", "tbody tr:nth-child(3) td:text-is('5')"),
         "job.log": (LOG.encode(), "pre:has-text('segfault à la fin')"),
         "powershell.log": (LOG.encode("utf-16"), "pre:has-text('segfault à la fin')"),
-        "a.md": (b"# Title", "h1:text-is('Title')"),
+        "a.md": (b"# $5 or $6 for $m^2$", "h1:has-text('$5 or $6') math msup"),
         "fit.ipynb": (json.dumps(notebook), "pre:text-is('\"chi2\" = NaN')"),
         "plot.svg": (b'<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9"/>', "img[src^=blob]"),
         "damaged.root": (b"not ROOT", ":text('This is not a ROOT file')"),
@@ -43,8 +45,11 @@ def test_tables_texts_and_documents_are_shown_as_they_were_saved(ada):
         "program": (b"\x7fELF\0\0", ":text('There is no preview')"),
     }
     store(ada, {key: body for key, (body, _) in files.items()})
+    ada.page.reload()
     for key, (_, selector) in files.items():
-        expect(preview(ada, key).locator(selector).first, key).to_be_attached()
+        ada.page.get_by_role("link", name=key, exact=True).click()
+        frame = ada.page.get_by_role("complementary", name=key).frame_locator("iframe")
+        expect(frame.locator(selector).first, key).to_be_attached()
 
 
 def test_a_histogram_and_a_branch_are_drawn_from_ranges_of_a_root_file(ada, folder):
@@ -68,12 +73,13 @@ def test_a_histogram_and_a_branch_are_drawn_from_ranges_of_a_root_file(ada, fold
 
 def test_an_image_is_shown_and_a_pdf_opens_in_a_tab_of_its_own(ada):
     page = ada.page
-    store(ada, {"plot.png": PNG, "note.pdf": b"%PDF-1.4\n%%EOF\n", "damaged.png": b"text"})
+    store(ada, {"plot.png": PNG, "note.pdf": pdf("page", 11), "damaged.png": b"text"})
     open_folder(ada, "?file=plot.png")
     expect(page.get_by_role("img", name="plot.png")).to_have_js_property("naturalWidth", 1)
     page.get_by_role("link", name="damaged.png").click()
     expect(page.get_by_text("There is no preview")).to_be_visible()
     page.get_by_role("link", name="note.pdf").click()
+    expect(page.frame_locator("iframe").get_by_text("The first 10 of 11 pages")).to_be_visible()
     with page.context.expect_event(
         "response", lambda response: "note.pdf?x-mucura-inline" in response.url
     ) as opened:
@@ -83,3 +89,27 @@ def test_an_image_is_shown_and_a_pdf_opens_in_a_tab_of_its_own(ada):
         "inline"
     )
     assert page.url.endswith("?file=note.pdf")
+
+
+def test_the_fields_of_an_rntuple_and_the_last_branch_of_a_wide_tree_are_drawn(ada, folder):
+    values = numpy.arange(100.0)
+    with uproot.recreate(folder / "wide.root") as file:
+        file.mkrntuple(
+            "tuple",
+            {
+                "energy": values + 700,
+                "jets": awkward.unflatten(awkward.zip({"pt": values + 300}), [2, 0] * 50),
+            },
+        )
+        columns = {f"branch_{number}": values + (500 if number == 399 else 0) for number in range(400)}
+        file.mktree("tree", dict.fromkeys(columns, "float64")).extend(columns)
+    store(ada, {"wide.root": (folder / "wide.root").read_bytes()})
+    frame = preview(ada, "wide.root")
+    expect(frame.locator(".canvas text", has_text="760").first).to_be_attached()
+    frame.get_by_role("button", name="jets.pt").click()
+    expect(frame.locator(".canvas text", has_text="360").first).to_be_attached()
+    frame.get_by_role("button", name="tree").click()
+    frame.get_by_role("searchbox").fill("H_399")
+    expect(frame.get_by_text("1 of 400")).to_be_visible()
+    frame.get_by_role("button", name="branch_399").click()
+    expect(frame.locator(".canvas text", has_text="560").first).to_be_attached()

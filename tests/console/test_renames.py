@@ -60,7 +60,7 @@ def test_a_share_follows_its_folder_ends_with_it_and_is_offered_back(ada, new_us
     perform(page, "Rename", {"New name": "figures"})
     assert shared_paths() == ["figures/"]
 
-    dialog = ask_to(page, "Move", "private", {"Folder": "figures"})
+    dialog = ask_to(page, "Move", "private", {"new folder": "figures"})
     expect(dialog).to_contain_text(f"These people will get access:{bob.name}")
     press(dialog, "Cancel")
 
@@ -72,8 +72,7 @@ def test_a_share_follows_its_folder_ends_with_it_and_is_offered_back(ada, new_us
     assert shared_paths() == [] and stored(ada) == {"private": b"no"}
 
     page.get_by_role("link", name="Deleted files").click()
-    press(page.get_by_role("row", name="figures/"), "Restore")
-    press(dialog, "Restore")
+    press(page.get_by_role("row", name="figures"), "Restore")
     press(dialog, "Share again")
     expect(dialog).to_contain_text("Shared again")
     assert shared_paths() == ["figures/"]
@@ -81,7 +80,7 @@ def test_a_share_follows_its_folder_ends_with_it_and_is_offered_back(ada, new_us
 
 def test_a_file_keeps_its_date_and_its_versions_through_a_rename(ada, folder):
     page, path = ada.page, folder / "draft.txt"
-    perform(page, "Keep versions", on=ada.bucket)
+    perform(page, "Keep versions", on="My files")
     store(ada, {"draft.txt": b"old"})
     path.write_text("newer")
     os.utime(path, (10**9, 10**9))

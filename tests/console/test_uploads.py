@@ -86,7 +86,7 @@ def test_a_paused_upload_continues_and_survives_the_loss_of_its_last_response(ad
 
     page.route("**?uploadId=*", lose_the_first_completion)
     sent = parts_sent_from_now(page)
-    press(page, "Continue")
+    press(page, "Resume")
     expect(page.get_by_text("1 file has arrived")).to_be_visible()
     assert (sent, lost) == (["3"], [200])
     assert stored(ada)["big.bin"] == three_parts.read_bytes()
@@ -122,7 +122,7 @@ def test_an_upload_beyond_the_quota_says_so_and_continues_when_there_is_space(ad
     upload(page, three_parts)
     expect(page.get_by_role("listitem", name="big.bin")).to_contain_text("quota")
     ctl.run("quota", "set", "--user", ada.name, "--bytes", "100MB")
-    press(page, "Continue")
+    press(page, "Retry")
     expect(page.get_by_text("1 file has arrived")).to_be_visible()
     expect(page.get_by_role("navigation")).to_contain_text("35\xa0MB of 100\xa0MB used")
 
@@ -137,7 +137,7 @@ def test_the_visitor_of_a_drop_box_can_pause_a_large_upload(ada, new_page, three
     )
     press(visitor, "Pause")
     visitor.unroute_all()
-    press(visitor, "Continue")
+    press(visitor, "Resume")
     expect(visitor.get_by_text("1 file has arrived")).to_be_visible()
     (sent,) = ada.client.list_objects_v2(Bucket=inbox)["Contents"]
     assert ada.client.get_object(Bucket=inbox, Key=sent["Key"])["Body"].read() == three_parts.read_bytes()

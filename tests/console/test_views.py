@@ -41,7 +41,7 @@ def views(request, ada):
     if request.param == "two":
         return [f"{ada.console}/files/{ada.bucket}/", f"{ada.console}/operate"]
     of_users = ["files", f"files/{ada.bucket}/", f"files/{ada.bucket}/?file=notes.txt", f"trash/{ada.bucket}"]
-    of_users += ["sharing/given", "sharing/received", "account", "account/keys"]
+    of_users += ["sharing/given", "sharing/received", "account", "account/keys", "account/storage"]
     explain = f"operate/explain?user={ada.name}&action=s3:GetObject&resource={ada.bucket}/a"
     return [
         f"{ada.console}/{path}" for path in [*of_users, explain, *(f"operate{path}" for path in OF_OPERATORS)]
@@ -92,7 +92,7 @@ def test_every_view_says_that_it_is_loading_refused_or_offline_and_recovers(ada,
 @pytest.mark.parametrize(
     ("view", "request_part"),
     [
-        ("trash", "versions="),
+        ("trash", "ListOwnDeletedFiles"),
         pytest.param("trash", "list=conflicts", marks=pytest.mark.full),
         ("operate", "ListEnrolments"),
         pytest.param("operate", "GetTrafficHistory", marks=pytest.mark.full),

@@ -41,12 +41,10 @@ def _assert_no_error(page):
 def show_plan(page):
     """Makes the dialog show its plan, if it has one. A dialog without fields does that by itself."""
     button = page.get_by_role("dialog").locator("[type=submit]")
-    if button.evaluate(
-        "button => button.innerText === 'Show the plan' && !!button.form.querySelector('.field')"
-    ):
+    if button.evaluate("button => button.innerText === 'Next' && !!button.form.querySelector('.field')"):
         button.click()
     expect(
-        button.filter(has_not_text="Show the plan").or_(page.get_by_role("dialog").get_by_role("alert")).first
+        button.filter(has_not_text="Next").or_(page.get_by_role("dialog").get_by_role("alert")).first
     ).to_be_visible()
     _assert_no_error(page)
 
@@ -83,6 +81,20 @@ def perform(scope, action, fields=None, on=None):
     return submit(page)
 
 
+def line_of(page, name):
+    return page.get_by_role("row").filter(has=page.get_by_role("link", name=name, exact=True))
+
+
+def from_menu(page, name, action):
+    """Chooses from the menu at the end of a line in the list of files."""
+    press(page, f"Menu of {name}")
+    page.get_by_role("menuitem", name=action, exact=True).click()
+
+
+def expect_names(page, names):
+    expect(page.get_by_role("grid").get_by_role("link")).to_have_text(names)
+
+
 def copied(result, label):
     """The text that a result offers for copying under this label."""
     lines = result.splitlines()
@@ -98,7 +110,7 @@ def accept_invitation(page, url):
     for field in page.locator("[type=password]").all():
         field.fill(PASSWORD)
     page.get_by_role("button").click()
-    expect(page.get_by_role("heading", name="All spaces")).to_be_visible()
+    expect(page.get_by_role("heading", name="My files")).to_be_visible()
 
 
 def sign_in_with_key(page, demo, key=None):
