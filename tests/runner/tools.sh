@@ -21,7 +21,7 @@ DEFAULT_TIER_PROGRAMS=(git:git rclone:rclone curl:curl node:nodejs npm:npm chrom
     chromium-headless-shell:chromium-headless-shell nextcloudcmd:nextcloud-desktop-cmd)
 FULL_TIER_PROGRAMS=(
     # Clients.
-    fusermount3:fuse3 s3fs:s3fs restic:restic davix-get:davix jq:jq aria2c:aria2
+    fusermount3:fuse3 s3fs:s3fs restic:restic davix-get:davix jq:jq aria2c:aria2 firefox-esr:firefox-esr
     litmus:litmus cadaver:cadaver /usr/sbin/mount.davfs:davfs2
     # The screen of the graphical sync client, and the tools that operate and read it.
     Xvfb:xvfb xdotool:xdotool import:imagemagick tesseract:tesseract-ocr
