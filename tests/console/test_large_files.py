@@ -71,7 +71,6 @@ def test_an_upload_survives_a_reload_a_lost_connection_and_a_killed_node(
     with contextlib.ExitStack() as proxies:
         proxies.enter_context(proxy_before_console(demo, proxy, folder, ports.first))
         accept_invitation(page, demo.ctl().json("user", "invite", "ada")["url"])
-        page.get_by_role("main").get_by_role("link", name="user-ada").click()
         upload(page, path)
         wait_for_progress(0.2)
         page.reload()

@@ -148,7 +148,7 @@ fn request(site: &Site, row: &Row, credential: &Credential, key: &str) -> Reques
             if row.route == "Website" { request.header("host", "group-juno.web.test") } else { request }
         }
     };
-    if extra.starts_with(['<', '{']) {
+    if extra.starts_with(['<', '{']) || extra.starts_with("name=") {
         return request.body(extra).checked();
     }
     extra
