@@ -161,15 +161,17 @@ def test_the_menu_of_a_phone_opens_and_the_theme_is_remembered(ada):
     expect(page.locator("body")).to_have_css("background-color", "rgb(23, 25, 28)")
 
 
-def test_the_first_page_is_under_300_kb_and_speaks_french_and_chinese(ada, new_page, demo):
+def test_the_first_page_is_under_300_kb_and_speaks_french_and_chinese(ada, new_page):
     page = new_page(locale="fr-FR")
-    page.goto(demo.described["console_url"])
-    expect(page.get_by_role("heading", name="Tous les espaces")).to_be_visible()
-    expect(page.get_by_role("main").get_by_role("link", name=ada.bucket)).to_be_visible()
+    page.context.add_cookies(ada.page.context.cookies())
+    store(ada, {"plots/a": b"a"})
+    page.goto(ada.console)
+    expect(page.get_by_role("heading", name="Mes fichiers")).to_be_visible()
+    expect(page.get_by_role("main").get_by_role("link", name="plots")).to_be_visible()
     sizes = page.evaluate("performance.getEntries().map(entry => entry.encodedBodySize ?? 0)")
     assert 100_000 < sum(sizes) < 300_000
     page.get_by_label("Langue").select_option("zh")
-    expect(page.get_by_role("heading", name="所有空间")).to_be_visible()
+    expect(page.get_by_role("heading", name="我的文件")).to_be_visible()
 
 
 def test_every_translation_has_the_placeholders_of_its_message():
