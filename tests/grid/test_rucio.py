@@ -1,5 +1,6 @@
 """A real Rucio server, set up with the commands that `mucuractl client-config` prints."""
 
+import csv
 import hashlib
 import os
 
@@ -78,5 +79,7 @@ def test_the_consistency_check_finds_the_lost_and_the_dark_file_in_a_dump(site, 
     report = rucio.shell(
         f"rucio-dumper --csv consistency-manual --sort-rucio-dumps {rse} replicas dump replicas"
     )
-    findings = {line for line in report.splitlines() if line.endswith(("LOST", "DARK"))}
-    assert findings == {f"{lost[1]},LOST", "mc/00/00/dark,DARK"}, report
+    # The order of the columns varies between runs, and warnings follow the table.
+    rows = csv.DictReader(line for line in report.splitlines() if " " not in line)
+    findings = {row["path"]: row["apparent_status"] for row in rows}
+    assert findings == {lost[1]: "LOST", "mc/00/00/dark": "DARK"}, report
