@@ -1,4 +1,4 @@
-"""A site of commit f155c24 is migrated with the commands of docs/operators/migrate-format-0.md."""
+"""A site of commit f155c24 is migrated with the commands of docs/CHANGELOG.md."""
 
 import json
 
@@ -90,7 +90,7 @@ def test_a_migrated_site_keeps_its_users_keys_history_and_version_ids(old, new_d
     new, old_ctl = new_demo(nodes=1), Ctl(old.programs / "mucuractl", old.admin[0], old.keys)
     alice, bob, disabled = fill(old, old_ctl)
     values = {"/srv/old-mucura": str(old.path(0)), "http://old.example.org:9000": old.endpoints[0]}
-    terminal = Terminal("docs/operators/migrate-format-0.md", folder, values).connect(new)
+    terminal = Terminal("docs/CHANGELOG.md", folder, values).connect(new)
     terminal.values |= {"OLD_ROOT_KEY": old.keys.access_key, "OLD_ROOT_SECRET": old.keys.secret_key}
 
     terminal.run("mucura export-users", status=1)

@@ -18,7 +18,7 @@ from harness.site_log import Provoked
 from harness.waiting import wait_for
 
 RECORDED = REPOSITORY / "tests" / "recorded"
-OLDER = ("format version 0", "old program", "migrate-format-0.md")
+OLDER = ("format version 0", "old program", "CHANGELOG.md")
 NEWER = ("format version 14", "Run the newer program")
 DAMAGED = ("format stamp", "is corrupt", "from another node")
 # Commands that are given a node's directory and a drive.
