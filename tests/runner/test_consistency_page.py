@@ -1,4 +1,4 @@
-"""Every section of docs/CONSISTENCY.md names a default-tier test, and all tests that it names exist."""
+"""Every section of docs/CONSISTENCY.md has a default-tier test, and all tests named for it exist."""
 
 import re
 import subprocess
@@ -9,7 +9,8 @@ import pytest
 
 from harness.demo import REPOSITORY
 
-PAGE = REPOSITORY / "docs" / "CONSISTENCY.md"
+CONTRACT = REPOSITORY / "docs" / "CONSISTENCY.md"
+PAGE = REPOSITORY / "docs" / "developers" / "guarantees.md"
 TESTS = REPOSITORY / "tests"
 # The page names tests in bold: a function, or a file or folder of Python tests.
 TEST_NAME = re.compile(r"\*\*(tests/[\w/.]+|[a-z0-9]+_[\w.]+)\*\*")
@@ -56,6 +57,15 @@ def sections_without(tests: set[str], page: str) -> list[str]:
     sections = re.split(r"^## ", page, flags=re.MULTILINE)[1:]
     assert sections, "the page has no sections"
     return [text.partition("\n")[0] for text in sections if tests.isdisjoint(TEST_NAME.findall(text))]
+
+
+def test_the_page_has_the_sections_of_the_contract() -> None:
+    heading = re.compile(r"^## .+", re.MULTILINE)
+    assert heading.findall(PAGE.read_text()) == heading.findall(CONTRACT.read_text())
+
+
+def test_the_contract_names_no_test() -> None:
+    assert TEST_NAME.findall(CONTRACT.read_text()) == []
 
 
 def test_every_section_names_a_test_of_the_default_tier(default_tier: set[str]) -> None:
