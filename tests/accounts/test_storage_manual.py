@@ -143,12 +143,12 @@ def test_an_operator_sets_quotas_and_reports_usage(new_demo, folder):
 def test_an_operator_restores_objects_and_traces_requests(demo, folder):
     s3 = boto3_client(demo.site())
     s3.create_bucket(Bucket="runs")
-    terminal = Terminal("docs/operators/trash.md", folder, {EXAMPLE_TIME: a_minute_ago()}).connect(demo)
+    terminal = Terminal("docs/users/trash.md", folder, {EXAMPLE_TIME: a_minute_ago()}).connect(demo)
     for key, body in (("deleted", b"1"), ("overwritten", b"2"), ("overwritten", b"3")):
         s3.put_object(Bucket="runs", Key=f"2026/{key}", Body=body)
     s3.delete_object(Bucket="runs", Key="2026/deleted")
 
-    printed = terminal.run_all(but="mucuractl undelete runs --since")
+    printed = terminal.run_all(but="mucuractl trash |mucuractl undelete runs --since")
     assert "2026/overwritten" in printed and "Restored 1 object" in printed
     terminal.run("mucuractl undelete runs --since", typed="restore runs\n")
     assert [read(s3, "runs", f"2026/{key}") for key in ("deleted", "overwritten")] == [b"1", b"2"]

@@ -1,4 +1,4 @@
-"""Settings of the whole site, by the commands of the page for operators."""
+"""Settings of the whole site, by the commands of the page on configuration."""
 
 from collections.abc import Callable
 
@@ -25,7 +25,7 @@ def lies_open(demo: Demo) -> bool:
 
 
 def test_all_new_objects_are_encrypted_if_the_site_says_so(new_demo: Callable[..., Demo]) -> None:
-    demo, page = new_demo(environment=STEADY_LEADER), Pages("settings")
+    demo, page = new_demo(environment=STEADY_LEADER), Pages("../reference/configuration")
     clients = [boto3_client(demo.site(), node) for node in range(demo.nodes)]
     clients[0].create_bucket(Bucket="data")
 
@@ -57,7 +57,7 @@ def test_all_new_objects_are_encrypted_if_the_site_says_so(new_demo: Callable[..
 
 
 def test_a_setting_takes_only_what_it_can_be(new_demo: Callable[..., Demo]) -> None:
-    demo, page = new_demo(nodes=1), Pages("settings")
+    demo, page = new_demo(nodes=1), Pages("../reference/configuration")
     assert page.run(demo, "config get repair.percent")["value"] == "50"
     page.run(demo, "config set repair.percent 20")
     values = {setting["name"]: setting["value"] for setting in page.run(demo, "config")["settings"]}

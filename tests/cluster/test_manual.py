@@ -91,7 +91,7 @@ def test_the_pages_for_users(new_demo, folder):
     for page, expected in (
         ("docs/users/two-sites.md", "no conflicts"),
         ("docs/reference/notifications.md", "Shared with: bob, carol"),
-        ("docs/reference/configuration.md", "storage.scrub_days is now 60"),
+        ("docs/reference/configuration.md", "repair.percent is now 20"),
     ):
         assert expected in Terminal(page, folder, values).connect(demo).run_all()
 
