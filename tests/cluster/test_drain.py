@@ -20,6 +20,7 @@ MOVED_S = 180
 
 def test_machines_and_disks_come_and_go(new_demo: Callable[..., Demo], seed: int) -> None:
     demo, page = new_demo(nodes=3, drives=2), Pages("machines-and-disks")
+    install = Pages("install")
 
     def drives(node: int) -> list[dict[str, Any]]:
         """The drives of a node, which counts from 1."""
@@ -33,8 +34,8 @@ def test_machines_and_disks_come_and_go(new_demo: Callable[..., Demo], seed: int
         assert page.run(demo, "plan add --drives 4 --size 16TiB")["shards"] > 0
         newcomer = Newcomer(demo)
         fingerprint = newcomer.fingerprint()
-        joining = subprocess.Popen(newcomer.join_command(page.run(demo, "node token")["token"]), env=demo.environment)
-        wait_for(lambda: page.run(demo, "node admit FINGERPRINT", FINGERPRINT=fingerprint), 60, "the machine waits")
+        joining = subprocess.Popen(newcomer.join_command(install.run(demo, "node token")["token"]), env=demo.environment)
+        wait_for(lambda: install.run(demo, "node admit FINGERPRINT", FINGERPRINT=fingerprint), 60, "the machine waits")
         assert joining.wait(60) == 0
         newcomer.start()
         try:

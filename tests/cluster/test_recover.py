@@ -33,7 +33,7 @@ def test_a_site_is_back_after_its_machines_lost_their_metadata(folder: Path) -> 
 
         # One machine lost its metadata.
         lose_metadata(site, 3)
-        site.join(3, PAGE.shown(JOIN))
+        site.join(3, site.page.shown(JOIN).replace("10.0.0.2", "10.0.0.3"))
         wait_for(lambda: drives_of(site, 4) == 2, 30, "its disks belong to the new node")
         site.ctl(PAGE.shown("mucuractl node remove"))
         wait_for(lambda: site.status()["stripes_at_risk"] == 0, 60, "nothing is at risk")
@@ -110,7 +110,7 @@ def lose_metadata(site: InstalledSite, *machines: int) -> None:
 def join_others(site: InstalledSite) -> None:
     """Joins the second and the third machine, and waits until the site knows where all is."""
     for machine in (2, 3):
-        site.join(machine, PAGE.shown(JOIN).replace("10.0.0.3", f"10.0.0.{machine}"))
+        site.join(machine, site.page.shown(JOIN).replace("10.0.0.2", f"10.0.0.{machine}"))
     wait_for(lambda: site.ctl(PAGE.shown(STATE))["rebuilt"]["searched_ms"], 60, "all disks were compared with the copy")
     wait_for(lambda: site.status()["stripes_at_risk"] == 0, 60, "nothing is at risk")
 
