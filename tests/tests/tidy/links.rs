@@ -71,7 +71,7 @@ fn is_absolute(target: &str) -> bool {
 }
 
 /// The targets of `[text](target)`, code left out.
-fn links(text: &str) -> Vec<String> {
+pub(crate) fn links(text: &str) -> Vec<String> {
     let mut found = Vec::new();
     let mut in_code = false;
     for line in text.lines() {
@@ -93,7 +93,7 @@ fn links(text: &str) -> Vec<String> {
 }
 
 /// The path without `.` and `..`; none if it leaves the repository.
-fn normal(path: &Path) -> Option<String> {
+pub(crate) fn normal(path: &Path) -> Option<String> {
     let mut parts: Vec<&str> = Vec::new();
     for component in path.components() {
         match component {

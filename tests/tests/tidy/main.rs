@@ -9,6 +9,7 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "all of this is a test")]
 
+mod audience;
 mod code;
 mod files;
 mod grants;
@@ -89,6 +90,16 @@ fn relative_links_lead_somewhere() {
 #[test]
 fn names_beside_a_link_to_a_source_stand_in_that_source() {
     holds(links::names_stand_in_their_file);
+}
+
+#[test]
+fn pages_for_users_mention_no_release_or_format_version() {
+    holds(audience::no_versions_for_users);
+}
+
+#[test]
+fn pages_for_users_and_operators_do_not_link_to_sources() {
+    holds(audience::no_links_to_sources);
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Each rule, broken once on purpose in a made-up tree, reports it.
 
 use crate::tree::{Dependency, Package, Tree};
-use crate::{files, layers, licences, links, names, vocabulary, words};
+use crate::{audience, files, layers, licences, links, names, vocabulary, words};
 
 /// A tree that keeps every rule.
 fn clean() -> Tree {
@@ -191,6 +191,30 @@ fn a_link_to_nowhere_is_seen() {
     let mut tree = clean();
     plant("[x](../ARCHITECTURE.md#a) [y](#here) `[z](code.md)`\n```\n[w](fence.md)\n```\n")(&mut tree);
     assert!(links::resolve(&tree).is_empty());
+}
+
+#[test]
+fn a_version_in_a_page_for_users_is_seen() {
+    let rule = audience::no_versions_for_users;
+    let plant = |text: &'static str| move |tree: &mut Tree| tree.put("docs/users/boto3.md", text);
+    breaks(rule, plant("It needs format\nversion 5."), "format\nversion");
+    breaks(rule, plant("Nodes older than 0.3.0."), "0.3.0");
+    breaks(rule, plant("Since release 1.2, it works."), "release 1.2");
+    let mut tree = clean();
+    plant("Use rclone 1.60.1 with 127.0.0.1 or 0.0.0.0.")(&mut tree);
+    tree.put("docs/CHANGELOG.md", "0.3.0 has format version 2.");
+    assert_eq!(rule(&tree), Vec::<String>::new());
+}
+
+#[test]
+fn a_link_to_a_source_in_a_page_for_operators_is_seen() {
+    let rule = audience::no_links_to_sources;
+    let plant = |text: &'static str| move |tree: &mut Tree| tree.put("docs/operators/watch.md", text);
+    breaks(rule, plant("[x](../../node/store/src/lib.rs)"), "lib.rs");
+    let mut tree = clean();
+    plant("[x](../../deploy/README.md)")(&mut tree);
+    tree.put("docs/TESTING.md", "[x](../tests/src/lib.rs)");
+    assert_eq!(rule(&tree), Vec::<String>::new());
 }
 
 #[test]
