@@ -73,7 +73,7 @@ fn permission_hint(error: &std::io::Error, path: &std::path::Path) -> String {
 
 fn way_forward(found: u32) -> &'static str {
     if found < DRIVE_FORMAT {
-        "Keep running the old program on it, and import its site into a new one: see docs/operators/migrate-format-0.md"
+        "Keep running the old program on it, and import its site into a new one: see docs/CHANGELOG.md#migrate-a-site-of-format-version-0"
     } else {
         "Run the newer program that wrote it"
     }

@@ -19,7 +19,7 @@ pub enum FormatError {
     #[error(
         "{} has format version 0, which this program (format version {LEVEL}) cannot open or convert. \
          Nothing was changed. Keep running the old program on it, create a new site in empty directories, \
-         and import the users and buckets: see docs/operators/migrate-format-0.md",
+         and import the users and buckets: see docs/CHANGELOG.md#migrate-a-site-of-format-version-0",
         path.display()
     )]
     Older { path: PathBuf },

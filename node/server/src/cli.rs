@@ -34,7 +34,7 @@ pub enum Command {
     /// Joins this machine to an existing site as a new node.
     Join(Join),
     /// Lists the metadata copies on drives of this machine.
-    #[command(after_help = "Example:\n  mucura metadata-copies /mnt/disk1 /mnt/disk2")]
+    #[command(after_help = "Example:\n  mucura metadata-copies /mnt/disk1/mucura /mnt/disk2/mucura")]
     MetadataCopies(MetadataCopies),
     /// Rebuilds a site from a metadata copy, after all its nodes have lost their metadata.
     RebuildMetadata(RebuildMetadata),
@@ -120,7 +120,7 @@ pub struct NewNode {
 
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  mucura init --dir /srv/mucura --site lyon --mesh 10.0.0.1:7400 \
-    --s3 10.0.0.1:9000 --admin 10.0.0.1:9400 --health 10.0.0.1:9401 --drive /mnt/disk1 --drive /mnt/disk2")]
+    --s3 10.0.0.1:9000 --admin 10.0.0.1:9400 --health 10.0.0.1:9401 --drive /mnt/disk1/mucura --drive /mnt/disk2/mucura")]
 pub struct Init {
     /// Name of the new site.
     #[arg(long)]
@@ -149,7 +149,7 @@ pub struct Fingerprint {
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example:\n  mucura join --token mucura-join-1.… --dir /srv/mucura --mesh 10.0.0.2:7400 \
-    --s3 10.0.0.2:9000 --admin 10.0.0.2:9400 --health 10.0.0.2:9401 --drive /mnt/disk1"
+    --s3 10.0.0.2:9000 --admin 10.0.0.2:9400 --health 10.0.0.2:9401 --drive /mnt/disk1/mucura"
 )]
 pub struct Join {
     /// The token that `mucura join-token` printed on a node of the site.
@@ -172,8 +172,8 @@ pub struct MetadataCopies {
 #[derive(Debug, Args)]
 #[command(
     after_help = "Examples:\n  mucura rebuild-metadata --kept /root/mucura-kept --dir /srv/mucura --mesh 10.0.0.1:7400 \
-    --s3 10.0.0.1:9000 --admin 10.0.0.1:9400 --health 10.0.0.1:9401 --drive /mnt/disk1 --drive /mnt/disk2\n  \
-    mucura rebuild-metadata --verify --kept /root/mucura-kept --dir /var/tmp --drive /mnt/disk1 --drive /mnt/disk2",
+    --s3 10.0.0.1:9000 --admin 10.0.0.1:9400 --health 10.0.0.1:9401 --drive /mnt/disk1/mucura --drive /mnt/disk2/mucura\n  \
+    mucura rebuild-metadata --verify --kept /root/mucura-kept --dir /var/tmp --drive /mnt/disk1/mucura --drive /mnt/disk2/mucura",
     mut_arg("mesh", optional_to_verify),
     mut_arg("s3", optional_to_verify),
     mut_arg("admin", optional_to_verify),

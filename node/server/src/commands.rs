@@ -23,7 +23,7 @@ use crate::config::{CONFIG_BYTES_MAX, Environment, RootKey, Settings, example};
 use crate::demo::{self, DemoOptions};
 use crate::export_users::export_users;
 use crate::found::found_site;
-use crate::new_node::{absolute, plan, start_command};
+use crate::new_node::{absolute, as_service_user, plan, start_command};
 use crate::{formats, join, rebuild, rehearsal, serve};
 
 /// Prints a line. Whoever reads may have gone away, as `head` does, which must not end a command half-way.
@@ -147,8 +147,9 @@ async fn init(arguments: Init, environment: &Environment) -> anyhow::Result<()> 
         config.display()
     );
     say!(
-        "Then run this command on the other machine:\n  mucura join --token TOKEN --dir DIR --mesh \
-         HOST:PORT --s3 HOST:PORT --admin HOST:PORT --health HOST:PORT --drive PATH"
+        "Then run this command on the other machine:\n  {}mucura join --token TOKEN --dir DIR --mesh \
+         HOST:PORT --s3 HOST:PORT --admin HOST:PORT --health HOST:PORT --drive PATH",
+        as_service_user(&plan.dir)
     );
     say!("That command waits until you admit the machine:\n  mucuractl node admit FINGERPRINT");
     Ok(())
@@ -215,7 +216,8 @@ async fn rebuild_metadata(arguments: RebuildMetadata, environment: &Environment)
     say!("\nThen join each other machine again, with the drives that it had:");
     say!("  mucura join-token --config {}", config.display());
     say!(
-        "  mucura join --token TOKEN --dir DIR --mesh HOST:PORT --s3 HOST:PORT --admin HOST:PORT --health HOST:PORT --drive PATH"
+        "  {}mucura join --token TOKEN --dir DIR --mesh HOST:PORT --s3 HOST:PORT --admin HOST:PORT --health HOST:PORT --drive PATH",
+        as_service_user(&plan.dir)
     );
     say!(
         "\nOnce all drives are back, the site recovers objects that are newer than the copy. To see the \

@@ -17,7 +17,7 @@ use crate::found::NodePlan;
 
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(15);
 /// The directory of the node that the packaged systemd unit runs.
-const PACKAGED_DIR: &str = "/srv/mucura";
+pub(crate) const PACKAGED_DIR: &str = "/srv/mucura";
 /// The option that sets each configuration key. Errors name it, because the operator has not written a file.
 const OPTIONS: [(&str, &str); 8] = [
     ("mesh.listen", "--mesh"),
@@ -64,6 +64,11 @@ pub(crate) fn start_command(dir: &Path) -> String {
         true => format!("systemctl enable --now mucura\nor, without the package,\n  {serve}"),
         false => serve,
     }
+}
+
+/// What comes before a command that creates the files of a node in this directory.
+pub(crate) fn as_service_user(dir: &Path) -> &'static str {
+    if dir == Path::new(PACKAGED_DIR) { "runuser -u mucura -- " } else { "" }
 }
 
 pub(crate) fn absolute(path: &Path) -> anyhow::Result<PathBuf> {

@@ -167,8 +167,7 @@ pub const KEYS: [Key; 59] = [
         "storage_classes",
         "[]",
         "Storage classes in addition to those of AWS, such as STANDARD_IA; the same on all nodes of a site. \
-         A class is only a label on a version, which uploads set and lifecycle rules change. All classes \
-         are stored in the same way.",
+         Uploads and lifecycle rules set the class of a version, and `mucuractl class` sets where it is stored.",
     ),
     key(
         "s3",

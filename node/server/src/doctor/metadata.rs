@@ -8,7 +8,7 @@ use super::{fine, warning};
 use crate::serve::Node;
 
 const SUBJECT: &str = "metadata engine";
-/// The memory of sled grows with its size, and nears 600 MiB here. docs/operators/capacity.md has the measurements.
+/// The memory of sled grows with its size, and nears 600 MiB here. docs/operators/plan-and-size.md has the measurements.
 const SLED_BYTES_MAX: u64 = 320 * MIB as u64;
 
 pub(super) async fn examine(node: &Node) -> Option<Finding> {
@@ -23,7 +23,7 @@ fn judge(store: StoreKind, bytes: u64) -> Option<Finding> {
             SUBJECT,
             format!(
                 "sled holds {mib} MiB, and needs more memory as it grows. Set metadata.engine to \
-                 \"redb\" and restart this node: see docs/operators/capacity.md"
+                 \"redb\" and restart this node: see docs/operators/plan-and-size.md"
             ),
         )),
         StoreKind::Sled { .. } => Some(fine(SUBJECT, format!("sled, {mib} MiB"))),
