@@ -41,3 +41,6 @@ pub const VO_FORMAT_VERSION: u32 = 4;
 
 /// The format version from which VOs have further areas, issuers have options, and mail addresses can change.
 pub const AREA_FORMAT_VERSION: u32 = 13;
+
+/// The format version from which a site has backup keys, and notes the time of its last backup.
+pub const BACKUP_FORMAT_VERSION: u32 = 14;

@@ -107,12 +107,16 @@ kinds! {
     IssuerOptions = 32, Local, false;
     /// Named like the enrolment that it describes.
     StatedPerson = 33, Local, false;
+    /// From format version 14, like all kinds below. Root chooses the name.
+    BackupKey = 34, Local, false;
+    LastBackup = 35, Local, false;
 }
 
 impl Kind {
     /// The lowest format version of a site that can read entries of this kind.
     pub(crate) fn since(self) -> u32 {
         match self {
+            _ if self >= Self::BackupKey => super::BACKUP_FORMAT_VERSION,
             _ if self >= Self::Area => super::AREA_FORMAT_VERSION,
             Self::SharePlace => crate::rename::FORMAT_VERSION,
             Self::HomeQuota => crate::usage::CEILINGS_FORMAT_VERSION,

@@ -69,6 +69,10 @@ pub enum Value {
     Area(Area),
     IssuerOptions(IssuerOptions),
     StatedPerson(StatedPerson),
+    BackupKey {
+        access_key: String,
+    },
+    LastBackup(Timestamp),
 }
 
 impl Value {
@@ -107,6 +111,8 @@ impl Value {
             Self::Area(_) => Kind::Area,
             Self::IssuerOptions(_) => Kind::IssuerOptions,
             Self::StatedPerson(_) => Kind::StatedPerson,
+            Self::BackupKey { .. } => Kind::BackupKey,
+            Self::LastBackup(_) => Kind::LastBackup,
         }
     }
 }

@@ -27,12 +27,24 @@ commands! {
             number: 35, since: 1, reply: (),
             decide: |c, cx| event_queue::set_other_users(&c.target, &c.others, cx.rows),
         }
+        ChangeWebhook {
+            number: 131, since: 14, reply: (),
+            decide: |c, cx| webhook::change(c, cx.rows),
+        }
     }
 }
 
 /// Adds a webhook, which the notification rules of buckets can then name.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct AddWebhook(pub NewWebhook);
+
+/// Replaces the URL and the secret of a webhook. The events that wait for it stay.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct ChangeWebhook {
+    pub name: String,
+    pub url: String,
+    pub sealed_secret: Option<Bytes>,
+}
 
 /// Removes a webhook and the events that wait for it. Answers
 /// [`Completion::More`] while events are left.

@@ -1,6 +1,6 @@
 //! Adds and removes the webhooks that operators allow.
 
-use crate::command::NewWebhook;
+use crate::command::{ChangeWebhook, NewWebhook};
 use crate::decide::event_queue::{check_others, drop_events, new_queue, remove_queue};
 use crate::decide::{Decided, TEXT_MAX, check_text};
 use crate::keys;
@@ -33,6 +33,17 @@ pub(crate) fn add(new: &NewWebhook, stamps: &mut Stamps, rows: &Overlay<'_>) -> 
     let record = WebhookRecord { url: url.clone(), sealed_secret: sealed_secret.clone(), created };
     rows.put(keys::webhook(name), &record);
     new_queue(&target, users, stamps, rows);
+    Ok(())
+}
+
+pub(crate) fn change(change: &ChangeWebhook, rows: &Overlay<'_>) -> Decided {
+    let ChangeWebhook { name, url, sealed_secret } = change.clone();
+    check_text(&url)?;
+    if sealed_secret.as_ref().is_some_and(|secret| secret.len() > TEXT_MAX) {
+        return Err(Rejection::Malformed(MalformedCommand::TextLength).into());
+    }
+    let old = query::webhook(rows, &name)?.ok_or(Rejection::NoSuchWebhook)?;
+    rows.put(keys::webhook(&name), &WebhookRecord { url, sealed_secret, ..old });
     Ok(())
 }
 
