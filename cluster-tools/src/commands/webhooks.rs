@@ -6,7 +6,7 @@ use anyhow::{Context as _, bail};
 use clap::Subcommand;
 use mucura_admin_api::Client;
 use mucura_admin_api::calls::events::{QueueKind, ShareTarget};
-use mucura_admin_api::calls::webhooks::{AddWebhook, ListWebhooks, RemoveWebhook, Webhook};
+use mucura_admin_api::calls::webhooks::{AddWebhook, ListWebhooks, RemoveWebhook, UpdateWebhook, Webhook};
 
 use crate::commands::events::or_nobody;
 use crate::output::Output;
@@ -35,6 +35,19 @@ pub(crate) enum WebhookCommand {
         /// `*` means all users.
         #[arg(long = "user", value_name = "USER")]
         users: Vec<String>,
+    },
+    /// Replaces the URL and the secret of a webhook, and keeps its undelivered events.
+    Update {
+        /// Name of the webhook.
+        name: String,
+        /// The new URL.
+        url: String,
+        /// File with the secret with which the site signs its requests.
+        #[arg(long, value_name = "FILE", required_unless_present = "unsigned")]
+        secret_file: Option<PathBuf>,
+        /// Do not sign requests.
+        #[arg(long, conflicts_with = "secret_file")]
+        unsigned: bool,
     },
     /// Sets the users whose buckets may send events to a webhook, in addition to the root user.
     Share {
@@ -70,6 +83,12 @@ impl WebhookCommand {
                     )
                 })
             }
+            Self::Update { name, url, secret_file, .. } => {
+                let secret = secret_file.map(|path| read_secret(&path)).transpose()?;
+                out.print(&client.call(&UpdateWebhook { name, url, secret }).await?, |all| {
+                    table(&all.webhooks).to_string()
+                })
+            }
             Self::List => {
                 let webhooks = client.call(&ListWebhooks {}).await?;
                 out.print(&webhooks, |answer| table(&answer.webhooks).to_string())
@@ -92,7 +111,7 @@ fn table(webhooks: &[Webhook]) -> Table {
 }
 
 /// Reads a secret from a file, without the end of its line.
-fn read_secret(path: &Path) -> anyhow::Result<String> {
+pub(super) fn read_secret(path: &Path) -> anyhow::Result<String> {
     let text = crate::text_file::read(path).with_context(|| format!("read {}", path.display()))?;
     let secret = text.trim_end_matches('\n');
     if !(1..=SECRET_BYTES_MAX).contains(&secret.len()) {

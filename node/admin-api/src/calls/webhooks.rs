@@ -2,12 +2,16 @@
 
 use http::Method;
 
-use crate::call::{Call, Declaration, Role};
+use crate::call::{Call, Declaration, Role, call};
 use crate::calls::Deleted;
 use crate::description::object;
 
-pub(super) const CALLS: &[Declaration] =
-    &[Declaration::of::<ListWebhooks>(), Declaration::of::<AddWebhook>(), Declaration::of::<RemoveWebhook>()];
+pub(super) const CALLS: &[Declaration] = &[
+    Declaration::of::<ListWebhooks>(),
+    Declaration::of::<AddWebhook>(),
+    Declaration::of::<UpdateWebhook>(),
+    Declaration::of::<RemoveWebhook>(),
+];
 
 object! {
     /// Lists all webhooks.
@@ -99,6 +103,24 @@ impl Call for AddWebhook {
         (request, WebhookAdded { name, arn: "arn:mucura:sns:us-east-1::audit".to_owned() })
     }
 }
+
+object! {
+    /// Replaces the URL and the secret of a webhook. Its undelivered events go to the new URL.
+    #[serde(deny_unknown_fields)]
+    pub struct UpdateWebhook {
+        /// The name of the webhook.
+        pub name: String,
+        /// An `http` or `https` URL.
+        pub url: String,
+        /// A secret of 1 to 256 bytes; `null` if requests are not to be signed.
+        pub secret: Option<String>,
+    }
+}
+
+call!(UpdateWebhook => Webhooks, POST, Root, {
+    let AddWebhook { name, url, secret, .. } = AddWebhook::example().0;
+    (Self { name, url, secret }, ListWebhooks::example().1)
+});
 
 object! {
     /// Removes a webhook and its undelivered events.

@@ -2,7 +2,7 @@
 
 use mucura_admin_api::calls::Deleted;
 use mucura_admin_api::calls::webhooks::{
-    AddWebhook, ListWebhooks, RemoveWebhook, Webhook, WebhookAdded, Webhooks,
+    AddWebhook, ListWebhooks, RemoveWebhook, UpdateWebhook, Webhook, WebhookAdded, Webhooks,
 };
 use mucura_metadata::{EventTarget, WebhookRecord};
 use mucura_s3_wire::time::iso8601;
@@ -15,8 +15,12 @@ use crate::admin::handler::{Handler, Route};
 use crate::admin::imports;
 use crate::serve::Node;
 
-pub(super) const ROUTES: &[Route] =
-    &[Route::to::<ListWebhooks>(), Route::to::<AddWebhook>(), Route::to::<RemoveWebhook>()];
+pub(super) const ROUTES: &[Route] = &[
+    Route::to::<ListWebhooks>(),
+    Route::to::<AddWebhook>(),
+    Route::to::<UpdateWebhook>(),
+    Route::to::<RemoveWebhook>(),
+];
 
 const SECRET_BYTES_MAX: usize = 256;
 
@@ -35,14 +39,8 @@ impl Handler for ListWebhooks {
 
 impl Handler for AddWebhook {
     async fn handle(self, node: &Node, deadline: Instant) -> Result<WebhookAdded, AdminError> {
-        if !EventTarget::is_name(&self.name) {
-            return Err(AdminError::invalid("a webhook name must have 1 to 80 letters, digits and - _ ."));
-        }
-        check_url(&self.url).map_err(AdminError::invalid)?;
         let secret = self.secret.as_deref();
-        if secret.is_some_and(|secret| !(1..=SECRET_BYTES_MAX).contains(&secret.len())) {
-            return Err(AdminError::invalid(format!("a secret must have 1 to {SECRET_BYTES_MAX} bytes")));
-        }
+        check(&self.name, &self.url, secret)?;
         let others = other_users(node, self.users.as_deref().unwrap_or_default()).await?;
         let secret = secret.map(str::as_bytes);
         node.store
@@ -53,9 +51,29 @@ impl Handler for AddWebhook {
     }
 }
 
+impl Handler for UpdateWebhook {
+    async fn handle(self, node: &Node, deadline: Instant) -> Result<Webhooks, AdminError> {
+        let secret = self.secret.as_deref();
+        check(&self.name, &self.url, secret)?;
+        node.store.change_webhook(&self.name, &self.url, secret.map(str::as_bytes), deadline).await?;
+        ListWebhooks {}.handle(node, deadline).await
+    }
+}
+
 impl Handler for RemoveWebhook {
     async fn handle(self, node: &Node, deadline: Instant) -> Result<Deleted, AdminError> {
         node.store.remove_webhook(&self.name, deadline).await?;
         Ok(Deleted { deleted: self.name })
     }
+}
+
+pub(super) fn check(name: &str, url: &str, secret: Option<&str>) -> Result<(), AdminError> {
+    if !EventTarget::is_name(name) {
+        return Err(AdminError::invalid("a webhook name must have 1 to 80 letters, digits and - _ ."));
+    }
+    check_url(url).map_err(AdminError::invalid)?;
+    if secret.is_some_and(|secret| !(1..=SECRET_BYTES_MAX).contains(&secret.len())) {
+        return Err(AdminError::invalid(format!("a secret must have 1 to {SECRET_BYTES_MAX} bytes")));
+    }
+    Ok(())
 }

@@ -1,10 +1,11 @@
 //! Event notifications: the webhooks that operators allow, and the queues of events that wait for delivery.
 
+use bytes::Bytes;
 use mucura_identity::ROOT_USER;
 use mucura_metadata as metadata;
 use mucura_metadata::{
-    AddWebhook, Completion, DropEvents, Event, EventTarget, ImportWebhook, NewWebhook, OtherUsers,
-    RemoveWebhook, SetTargetUsers, TargetUsers, WebhookRecord,
+    AddWebhook, ChangeWebhook, Completion, DropEvents, Event, EventTarget, ImportWebhook, NewWebhook,
+    OtherUsers, RemoveWebhook, SetTargetUsers, TargetUsers, WebhookRecord,
 };
 use mucura_types::Timestamp;
 use tokio::time::Instant;
@@ -43,10 +44,7 @@ impl Store {
         created: Option<Timestamp>,
         deadline: Instant,
     ) -> Result<(), StoreError> {
-        let seal = |secret| {
-            self.node_keys().site_keys().seal(purpose(name).as_bytes(), secret, &*self.runtime().entropy)
-        };
-        let sealed_secret = secret.map(seal).transpose()?.map(Into::into);
+        let sealed_secret = self.seal_webhook_secret(name, secret)?;
         let users = TargetUsers { owner: ROOT_USER, others };
         let new = NewWebhook { name: name.to_owned(), url: url.to_owned(), sealed_secret, users };
         match created {
@@ -55,6 +53,26 @@ impl Store {
                 self.metadata().gateway.once(ImportWebhook { webhook: new, created }, deadline).await
             }
         }
+    }
+
+    /// Replaces the URL and the secret of a webhook, and keeps its waiting events.
+    pub async fn change_webhook(
+        &self,
+        name: &str,
+        url: &str,
+        secret: Option<&[u8]>,
+        deadline: Instant,
+    ) -> Result<(), StoreError> {
+        let sealed_secret = self.seal_webhook_secret(name, secret)?;
+        let command = ChangeWebhook { name: name.to_owned(), url: url.to_owned(), sealed_secret };
+        self.metadata().gateway.once(command, deadline).await
+    }
+
+    fn seal_webhook_secret(&self, name: &str, secret: Option<&[u8]>) -> Result<Option<Bytes>, StoreError> {
+        let seal = |secret| {
+            self.node_keys().site_keys().seal(purpose(name).as_bytes(), secret, &*self.runtime().entropy)
+        };
+        Ok(secret.map(seal).transpose()?.map(Into::into))
     }
 
     /// Replaces the list of users besides the owner whose buckets may send events to a queue or a webhook.
