@@ -6,6 +6,7 @@
 pub(crate) mod accounts;
 mod audit;
 mod backends;
+mod backups;
 mod bench;
 mod buckets;
 mod classes;

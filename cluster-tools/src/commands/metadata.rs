@@ -1,19 +1,17 @@
 //! `mucuractl metadata`: shows the copies of the metadata, and makes and restores back-ups of it.
 
-use std::io::Write as _;
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::os::unix::process::CommandExt as _;
-use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use clap::Subcommand;
+use mucura_admin_api::Client;
 use mucura_admin_api::calls::metadata::{
     Finding, FoundWhat, GetMetadata, ListFindings, MetadataState, Rebuilt,
 };
-use mucura_admin_api::{Client, CopyDownload};
 use mucura_s3_wire::time::iso8601;
 use serde::Serialize;
 
+use crate::commands::backups::{self, BackupArguments, BackupKeyArguments};
 use crate::output::Output;
 use crate::table::{Table, or_dash};
 use crate::units::{bytes, time_span};
@@ -21,7 +19,8 @@ use crate::units::{bytes, time_span};
 pub(super) const EXAMPLES: &str = "Examples:
   mucuractl metadata
   mucuractl metadata report
-  mucuractl metadata backup /backup/mucura
+  mucuractl metadata backup /backup/mucura --keep 14
+  (umask 077 && mucuractl metadata backup-key vault1 > backup.toml)
   mucuractl metadata restore /backup/mucura --verify --kept /mnt/kept --dir /var/tmp";
 
 #[derive(Debug, clap::Args)]
@@ -38,17 +37,16 @@ enum MetadataCommand {
     /// Lists everything that the last rebuild has found, and what became of it. What was not stored comes first.
     Report,
     /// Writes a backup of the metadata into a directory, to be stored outside the site.
-    Backup {
-        /// The directory; created if it does not exist. Older backups in it are kept.
-        dir: PathBuf,
-    },
+    Backup(BackupArguments),
+    /// Prints a profile file with a new key that can only make backups, or deletes such a key.
+    BackupKey(BackupKeyArguments),
     /// Rebuilds a site that has lost its metadata from a backup, with this machine as its first node.
     Restore(Restore),
 }
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Restore {
-    /// The directory of the backup, followed by the options that `mucura rebuild-metadata --help` lists.
+    /// The directory of the backups or one of its files, followed by the options that `mucura rebuild-metadata --help` lists.
     #[arg(value_name = "DIR [OPTION]", required = true, trailing_var_arg = true)]
     arguments: Vec<String>,
 }
@@ -63,13 +61,6 @@ impl Restore {
             .exec();
         Err(error).with_context(|| format!("run {}", program.display()))
     }
-}
-
-/// A back-up that was written.
-#[derive(Debug, Serialize)]
-struct Written {
-    file: PathBuf,
-    bytes: u64,
 }
 
 #[derive(Debug, Serialize)]
@@ -121,30 +112,10 @@ impl MetadataArguments {
             MetadataCommand::Show => out.print(&client.call(&GetMetadata {}).await?, show),
             MetadataCommand::Report => out.print(&Report::fetch(client).await?, Report::text),
             MetadataCommand::Restore(restore) => restore.run(),
-            MetadataCommand::Backup { dir } => {
-                let written = backup(client, &dir).await?;
-                out.print(&written, |written| {
-                    format!("Wrote the backup {} ({}).\n", written.file.display(), bytes(written.bytes))
-                })
-            }
+            MetadataCommand::Backup(arguments) => arguments.run(client, out).await,
+            MetadataCommand::BackupKey(arguments) => arguments.run(client, out).await,
         }
     }
-}
-
-async fn backup(client: &Client, dir: &Path) -> anyhow::Result<Written> {
-    std::fs::create_dir_all(dir).with_context(|| format!("create {}", dir.display()))?;
-    let mut copy = CopyDownload::begin(client).await?;
-    let (file, part) = (dir.join(&copy.name), dir.join(format!("{}.part", copy.name)));
-    // The copy holds small objects and the names of all others: only who makes it may read it.
-    let mut options = std::fs::OpenOptions::new();
-    let options = options.write(true).create(true).truncate(true).mode(0o600);
-    let mut written = options.open(&part).with_context(|| format!("write {}", part.display()))?;
-    while let Some((_, bytes)) = copy.next().await? {
-        written.write_all(&bytes).with_context(|| format!("write {}", part.display()))?;
-    }
-    written.sync_all().with_context(|| format!("write {}", part.display()))?;
-    std::fs::rename(&part, &file).with_context(|| format!("rename {}", part.display()))?;
-    Ok(Written { file, bytes: copy.bytes })
 }
 
 fn show(state: &MetadataState) -> String {
@@ -157,7 +128,9 @@ fn show(state: &MetadataState) -> String {
             of_node.failure.clone().unwrap_or_default(),
         ]);
     }
-    table.to_string() + &state.rebuilt.as_ref().map(rebuilt).unwrap_or_default()
+    table.to_string()
+        + &state.backups.as_ref().map(backups::summary).unwrap_or_default()
+        + &state.rebuilt.as_ref().map(rebuilt).unwrap_or_default()
 }
 
 pub(super) fn counts(site: &Rebuilt) -> String {

@@ -26,6 +26,8 @@ choice! {
         Auditor = "auditor",
         /// Also looks after nodes, drives, background jobs, approvals and suspensions.
         Operator = "operator",
+        /// The holder of a backup key, who can only download the metadata. Root includes this role, and no other does.
+        Backup = "backup",
         /// The holder of the root key, who alone can reach other people's data.
         Root = "root",
     }
@@ -39,6 +41,7 @@ impl Role {
             (Self::Root, _)
                 | (Self::Operator, Self::Operator | Self::Auditor)
                 | (Self::Auditor, Self::Auditor)
+                | (Self::Backup, Self::Backup)
         )
     }
 }

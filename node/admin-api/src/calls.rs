@@ -6,6 +6,7 @@
 pub mod accounts;
 pub mod activity;
 pub mod backends;
+pub mod backups;
 pub mod buckets;
 pub mod clock;
 pub mod config;
@@ -44,7 +45,7 @@ pub mod work;
 use crate::call::Declaration;
 use crate::description::object;
 
-const GROUPS: [(&str, &[Declaration]); 37] = [
+const GROUPS: [(&str, &[Declaration]); 38] = [
     ("Nonces", nonces::CALLS),
     ("Site", site::CALLS),
     ("Settings", config::CALLS),
@@ -57,6 +58,7 @@ const GROUPS: [(&str, &[Declaration]); 37] = [
     ("Back ends", backends::CALLS),
     ("Imports", imports::CALLS),
     ("Metadata", metadata::CALLS),
+    ("Backups", backups::CALLS),
     ("Hold on deletions", hold::CALLS),
     ("Linked sites", sites::CALLS),
     ("Replicated buckets", buckets::CALLS),

@@ -109,6 +109,10 @@ impl Client {
         Self { urls: self.urls.iter().take(1).cloned().collect(), ..self.clone() }
     }
 
+    pub fn urls(&self) -> &[String] {
+        &self.urls
+    }
+
     pub fn credentials(&self) -> &Credentials {
         &self.credentials
     }

@@ -19,6 +19,8 @@ pub struct CopyDownload<'a> {
     /// The name that its file must have, without any directory.
     pub name: String,
     pub bytes: u64,
+    /// The name of the site; `None` from a node that does not take `ConfirmBackup` yet.
+    pub site: Option<String>,
     client: &'a Client,
     first: Option<CopyPart>,
     offset: u64,
@@ -33,7 +35,14 @@ impl<'a> CopyDownload<'a> {
         if first.copy.is_empty() || first.copy.contains(['/', '\\']) {
             return Err(DownloadError::Malformed("has an invalid name"));
         }
-        Ok(Self { name: first.copy.clone(), bytes: first.copy_bytes, client, first: Some(first), offset: 0 })
+        Ok(Self {
+            name: first.copy.clone(),
+            bytes: first.copy_bytes,
+            site: first.site.clone(),
+            client,
+            first: Some(first),
+            offset: 0,
+        })
     }
 
     /// The next piece and its offset in the file; none after the last.

@@ -15,7 +15,7 @@ use crate::error::FatalError;
 use crate::raft_types::{LeaderId, LogId, Membership, SnapshotMeta, StoredMembership, Vote};
 use crate::row_digest::RowDigest;
 use crate::snapshot_file::{
-    Redo, SnapshotError, SnapshotItem, SnapshotReader, SnapshotWriter, list_snapshots, snapshot_path,
+    Redo, SnapshotError, SnapshotItem, SnapshotReader, SnapshotWriter, list_copies, snapshot_path,
 };
 use crate::supervisor::make_dir;
 use crate::wal::{Wal, WalOptions};
@@ -41,8 +41,8 @@ impl FoundCopy {
         dir: &Path,
         wanted: fn(&[u8]) -> bool,
     ) -> Result<Vec<Result<Self, String>>, String> {
-        let found = list_snapshots(disk, dir, GroupId::default()).map_err(|e| e.to_string())?;
-        Ok(found.into_iter().map(|entry| Self::read(disk, entry.path, wanted)).collect())
+        let found = list_copies(disk, dir, GroupId::default()).map_err(|e| e.to_string())?;
+        Ok(found.into_iter().map(|path| Self::read(disk, path, wanted)).collect())
     }
 
     fn read(disk: &dyn Disk, path: PathBuf, wanted: fn(&[u8]) -> bool) -> Result<Self, String> {

@@ -21,7 +21,9 @@ mod writer;
 mod tests;
 
 pub(crate) use error::SnapshotError;
-pub(crate) use folder::{list_snapshots, prune_snapshots, remove_unfinished_snapshots, snapshot_path};
+pub(crate) use folder::{
+    list_copies, list_snapshots, prune_snapshots, remove_unfinished_snapshots, snapshot_path,
+};
 pub(crate) use reader::{SnapshotItem, SnapshotReader};
 pub(crate) use receiver::SnapshotReceiver;
 pub(crate) use writer::{Redo, SnapshotWriter};

@@ -15,6 +15,7 @@ pub mod addresses;
 pub mod admin_keys;
 pub mod areas;
 pub mod authenticate;
+pub mod backups;
 pub mod buckets;
 pub mod certificates;
 pub mod cleanup;

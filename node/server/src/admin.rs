@@ -10,6 +10,7 @@ mod accounts;
 mod activity;
 mod authority;
 mod backends;
+mod backups;
 mod buckets;
 mod clock;
 mod config;
@@ -60,7 +61,7 @@ pub(crate) use crate::admin::nonces::Nonces;
 use crate::serve::RunningNode;
 
 /// The handlers of all calls, by group.
-const GROUPS: [&[handler::Route]; 37] = [
+const GROUPS: [&[handler::Route]; 38] = [
     nonces::ROUTES,
     site::ROUTES,
     config::ROUTES,
@@ -73,6 +74,7 @@ const GROUPS: [&[handler::Route]; 37] = [
     backends::ROUTES,
     imports::ROUTES,
     metadata::ROUTES,
+    backups::ROUTES,
     hold::ROUTES,
     sites::ROUTES,
     buckets::ROUTES,

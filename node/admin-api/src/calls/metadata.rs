@@ -4,6 +4,7 @@ use http::Method;
 use mucura_types::NodeId;
 
 use crate::call::{Call, Declaration, Role};
+use crate::calls::backups::{Backups, ConfirmBackup};
 use crate::description::{choice, object};
 
 pub(super) const CALLS: &[Declaration] = &[
@@ -25,6 +26,9 @@ object! {
         pub copies: Vec<NodeCopies>,
         /// The result of the last rebuild; `null` if the site was never rebuilt.
         pub rebuilt: Option<Rebuilt>,
+        /// The last backup, and the backup keys.
+        #[serde(default)]
+        pub backups: Option<Backups>,
     }
 }
 
@@ -173,13 +177,16 @@ object! {
 object! {
     /// A part of a copy of the metadata.
     pub struct CopyPart {
-        /// The name of the copy, which must also be the name of the file.
+        /// The name of the copy, which is also that of the file. A hyphen and any text may be added before `.snap`.
         pub copy: String,
         /// The size of the copy in bytes when it was last complete. The copy may grow: read as many bytes as
         /// the first response gives.
         pub copy_bytes: u64,
         /// The bytes from `offset` on, in base64.
         pub part: String,
+        /// The name of the site.
+        #[serde(default)]
+        pub site: Option<String>,
     }
 }
 
@@ -217,7 +224,7 @@ impl Call for GetMetadata {
             copies(2, None),
             copies(3, Some("writing to /mnt/disk1 timed out after 30 s")),
         ];
-        (Self {}, MetadataState { copies, rebuilt: Some(rebuilt) })
+        (Self {}, MetadataState { copies, rebuilt: Some(rebuilt), backups: Some(ConfirmBackup::example().1) })
     }
 }
 
@@ -243,11 +250,16 @@ impl Call for ListFindings {
 impl Call for ReadMetadataCopy {
     type Answer = CopyPart;
     const METHOD: Method = Method::POST;
-    const ROLE: Role = Role::Root;
+    const ROLE: Role = Role::Backup;
 
     fn example() -> (Self, CopyPart) {
         let copy = "g0-00000000000000048213.snap".to_owned();
-        let answer = CopyPart { copy: copy.clone(), copy_bytes: 48_213_992, part: "TVVDVVNOQVA=".to_owned() };
+        let answer = CopyPart {
+            copy: copy.clone(),
+            copy_bytes: 48_213_992,
+            part: "TVVDVVNOQVA=".to_owned(),
+            site: Some("lyon".to_owned()),
+        };
         (Self { copy: Some(copy), offset: 0 }, answer)
     }
 }

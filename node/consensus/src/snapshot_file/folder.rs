@@ -54,6 +54,29 @@ pub(crate) fn list_snapshots(
     Ok(found)
 }
 
+/// Like [`list_snapshots`], but also takes backups, whose names continue after the index. `place` may be one such file.
+pub(crate) fn list_copies(
+    disk: &dyn Disk,
+    place: &Path,
+    group: GroupId,
+) -> Result<Vec<PathBuf>, SnapshotError> {
+    let is_copy = |path: &Path| {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        name.starts_with(&prefix(group)) && name.ends_with(FINISHED)
+    };
+    if !disk.exists(place).map_err(SnapshotError::io("look for", place))? {
+        return Ok(Vec::new());
+    }
+    if is_copy(place) {
+        return Ok(vec![place.to_owned()]);
+    }
+    let entries = disk.list(place).map_err(SnapshotError::io("list", place))?;
+    let mut found: Vec<_> =
+        entries.into_iter().map(|entry| place.join(entry.name)).filter(|path| is_copy(path)).collect();
+    found.sort_by(|one, other| other.cmp(one));
+    Ok(found)
+}
+
 /// Removes all complete snapshots of `group` except the newest `keep`, and
 /// returns these, newest first.
 ///

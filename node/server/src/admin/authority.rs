@@ -1,10 +1,10 @@
-//! Finds out who has signed a request of the admin API: root, an operator or an auditor.
+//! Finds out who has signed a request of the admin API: root, an operator, an auditor or the holder of a backup key.
 
 use std::time::Duration;
 
 use http::request::Parts;
 use mucura_admin_api::{ErrorCode, Role, SIGNED_FOR};
-use mucura_identity::{AccountError, CredentialKind, Denial, ROOT_NAME, admin_keys};
+use mucura_identity::{AccountError, CredentialKind, Denial, ROOT_NAME, admin_keys, backups};
 use mucura_metadata::accounts::AdminRole;
 use mucura_people::ServiceError;
 use mucura_s3_wire::RequestHead;
@@ -61,13 +61,24 @@ async fn holder(node: &Node, access_key: String) -> Result<Caller, AdminError> {
     let wanted = access_key.clone();
     let (secret_key, principal) =
         match node.store.read_accounts(move |accounts| admin_keys::signer(accounts, &wanted)).await? {
-            Err(AccountError::Denied(Denial::UnknownKey)) => return Err(unknown_key()),
+            Err(AccountError::Denied(Denial::UnknownKey)) => return backup_holder(node, access_key).await,
             found => found.map_err(ServiceError::from)?,
         };
     let CredentialKind::AdminKey(role) = principal.credential.kind else { return Err(unknown_key()) };
     Ok(Caller {
         name: principal.name,
         role: role_of_key(role),
+        keys: Some(KeyPair { access_key, secret_key }),
+    })
+}
+
+async fn backup_holder(node: &Node, access_key: String) -> Result<Caller, AdminError> {
+    let wanted = access_key.clone();
+    let found = node.store.read_accounts(move |accounts| backups::signer(accounts, &wanted)).await??;
+    let (name, secret_key) = found.ok_or_else(unknown_key)?;
+    Ok(Caller {
+        name: format!("backup key {name}"),
+        role: Role::Backup,
         keys: Some(KeyPair { access_key, secret_key }),
     })
 }

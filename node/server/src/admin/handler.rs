@@ -55,7 +55,8 @@ impl Route {
     }
 
     pub(super) fn check_role(&self, caller: &Caller) -> Result<(), AdminError> {
-        if caller.role.includes(self.role) {
+        // Every key needs nonces.
+        if caller.role.includes(self.role) || self.name == GetNonce::NAME {
             return Ok(());
         }
         let message = format!(

@@ -30,7 +30,8 @@ impl Handler for GetMetadata {
         let copies = of_nodes.collect();
         let (report, findings) =
             (node.store.rebuild_report().await?, node.store.findings(Vec::new(), PAGE).await?);
-        Ok(MetadataState { copies, rebuilt: report.map(|report| rebuilt_answer(report, findings)) })
+        let backups = Some(node.store.read_accounts(super::backups::describe).await??);
+        Ok(MetadataState { copies, backups, rebuilt: report.map(|report| rebuilt_answer(report, findings)) })
     }
 }
 
@@ -140,6 +141,7 @@ impl Handler for ReadMetadataCopy {
         let piece = node.store.read_metadata_copy(self.copy.as_deref(), self.offset).await?;
         Ok(CopyPart {
             copy: piece.name,
+            site: Some(node.membership.site_name.clone()),
             copy_bytes: piece.copy_bytes,
             part: BASE64_STANDARD.encode(&piece.bytes),
         })
