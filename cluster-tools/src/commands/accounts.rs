@@ -174,9 +174,14 @@ fn invitation_text(invited: &UserInvited) -> String {
         invited.bucket.as_ref().map(|bucket| format!("User {} has the bucket {bucket}.\n", invited.name));
     let delivery =
         if invited.mailed { "This link was mailed to the user" } else { "Send this link to the user" };
+    let warning = invited
+        .mail_failure
+        .as_ref()
+        .map(|reason| format!("Warning: the mail has not been sent: {reason}\n"));
     format!(
-        "{}{delivery}. It works once, until {}:\n{}\n",
+        "{}{}{delivery}. It works once, until {}:\n{}\n",
         created.unwrap_or_default(),
+        warning.unwrap_or_default(),
         invited.expires,
         invited.url
     )

@@ -32,23 +32,30 @@ impl AccountService {
         Some(format!("{}/invitation/{}", self.config().console_url.as_ref()?, invitation.secret))
     }
 
-    /// Mails the link of an invitation. Returns whether the mail server has accepted it within a few seconds.
-    pub async fn mail_invitation(&self, to: &str, user: &str, url: &str) -> bool {
+    /// Mails the link of an invitation. Returns `false` without a mail server or an address, and the reason if
+    /// the server has not accepted the mail within a few seconds.
+    pub async fn mail_invitation(&self, to: &str, user: &str, url: &str) -> Result<bool, String> {
         if self.config().mailer.is_none() || to.is_empty() {
-            return false;
+            return Ok(false);
         }
         // Only the mailed link has this parameter, so using it confirms the address.
         let name = user.to_owned();
         let challenge =
             self.read(move |accounts| addresses::challenge(accounts, &users::named(accounts, &name)?)).await;
+        let challenge = challenge
+            .inspect_err(|error| tracing::warn!(user, %error, "an invitation will not confirm the address"));
         let url = challenge.map_or_else(|_| url.to_owned(), |secret| format!("{url}?mailed={secret}"));
         let site = &self.config().site_name;
         let text = format!(
             "Your user name at the storage site {site} is {user}.\n\nChoose a password within 7 days:\n\n{url}\n\n\
              The link works once. If you did not expect this mail, ignore it.\n"
         );
-        let Some(receipt) = self.mail(to, "Choose a password for your account", text) else { return false };
-        matches!(timeout(RECEIPT_TIMEOUT, receipt).await, Ok(Ok(Ok(()))))
+        let receipt =
+            self.mail(to, "Choose a password for your account", text).ok_or("too many mails are waiting")?;
+        match timeout(RECEIPT_TIMEOUT, receipt).await {
+            Ok(Ok(sent)) => sent.map(|()| true).map_err(|error| error.to_string()),
+            _ => Err("the mail server is slow; the node is still trying".to_owned()),
+        }
     }
 
     /// Tells the recipients of a share. Their languages are not known, so the mail has all three.
@@ -60,6 +67,12 @@ impl AccountService {
         for to in addresses {
             if self.mail_counts().allow(format!("shares of {maker}"), SHARE_MAILS_MAX, Instant::now()) {
                 self.mail(to, &format!("{maker} has shared files with you"), text.clone());
+            } else {
+                tracing::info!(
+                    maker,
+                    to,
+                    "a share is not mailed, because its maker has caused too many mails"
+                );
             }
         }
     }

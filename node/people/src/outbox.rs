@@ -30,6 +30,9 @@ pub enum MailError {
 /// Makes one attempt, of bounded duration, to hand a mail to a mail server.
 pub trait Mailer: Send + Sync + 'static {
     fn send(&self, mail: Mail) -> BoxFuture<'_, Result<(), MailError>>;
+
+    /// Finds out whether the server accepts this sender, without sending a mail.
+    fn check(&self) -> BoxFuture<'_, Result<(), MailError>>;
 }
 
 /// Tells what has become of a mail. Dropping it does not stop the mail.

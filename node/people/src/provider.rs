@@ -126,7 +126,7 @@ impl AccountService {
                 other => format!("this site cannot store its keys: {other}"),
             });
             refreshed.inspect_err(|reason| {
-                tracing::info!(issuer = name, reason, "an identity provider cannot be used")
+                tracing::warn!(issuer = name, reason, "an identity provider cannot be used")
             })
         };
         self.0

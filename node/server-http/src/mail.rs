@@ -90,6 +90,13 @@ impl SmtpMailer {
         Ok(connection)
     }
 
+    async fn begin_mail(&self, needs_utf8: bool) -> anyhow::Result<AsyncSmtpConnection> {
+        let options = Vec::from_iter(needs_utf8.then_some(MailParameter::SmtpUtfEight));
+        let mut connection = self.connect().await?;
+        in_time(connection.command(commands::Mail::new(Some(self.from.email.clone()), options))).await?;
+        Ok(connection)
+    }
+
     /// Does everything up to the data. If this fails, the mail has certainly not been sent.
     async fn prepare(&self, mail: Mail) -> anyhow::Result<(AsyncSmtpConnection, Message)> {
         let (from, to): (_, Address) = (self.from.email.clone(), mail.to.parse()?);
@@ -100,10 +107,7 @@ impl SmtpMailer {
             .message_id(Some(format!("<{}@{}>", mail.id, self.host_name)))
             .header(ContentType::TEXT_PLAIN)
             .body(mail.text)?;
-        let options =
-            if format!("{from}{to}").is_ascii() { Vec::new() } else { vec![MailParameter::SmtpUtfEight] };
-        let mut connection = self.connect().await?;
-        in_time(connection.command(commands::Mail::new(Some(from), options))).await?;
+        let mut connection = self.begin_mail(!format!("{from}{to}").is_ascii()).await?;
         in_time(connection.command(commands::Rcpt::new(to, Vec::new()))).await?;
         in_time(connection.command(commands::Data)).await?;
         Ok((connection, message))
@@ -129,5 +133,15 @@ async fn in_time<T>(command: impl Future<Output = Result<T, smtp::Error>>) -> an
 impl Mailer for SmtpMailer {
     fn send(&self, mail: Mail) -> BoxFuture<'_, Result<(), MailError>> {
         Box::pin(self.deliver(mail))
+    }
+
+    fn check(&self) -> BoxFuture<'_, Result<(), MailError>> {
+        Box::pin(async move {
+            let needs_utf8 = !self.from.email.to_string().is_ascii();
+            let begun = self.begin_mail(needs_utf8).await;
+            let mut connection = begun.map_err(|error| MailError::NotSent(error.to_string()))?;
+            timeout(QUIT_TIMEOUT, connection.abort()).await.ok();
+            Ok(())
+        })
     }
 }

@@ -6,6 +6,7 @@ mod file_systems;
 mod grid;
 mod metadata;
 mod network;
+mod services;
 
 use std::path::Path;
 
@@ -45,10 +46,15 @@ pub(crate) async fn examine(node: &Node) -> Vec<Finding> {
         findings.push(buffers);
     }
     findings.extend(file_systems::examine(&node.runtime, &node.dir, &node.store.own_drive_dirs()).await);
-    let (network, replication, backends) =
-        tokio::join!(network::examine(node), replication_problems(node, true), backends::examine(node));
+    let (network, replication, backends, services) = tokio::join!(
+        network::examine(node),
+        replication_problems(node, true),
+        backends::examine(node),
+        services::examine(node)
+    );
     findings.extend(network);
     findings.extend(backends);
+    findings.extend(services);
     findings.extend(accounts::examine(node).await);
     for Problem { is_fault, text } in replication {
         findings.push(finding(

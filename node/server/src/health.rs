@@ -2,6 +2,7 @@
 //!
 //! Invariant: anybody may ask, so no answer has a secret, or the name of a user, bucket, key or machine.
 
+mod dependencies;
 mod metrics;
 
 use std::time::Duration;

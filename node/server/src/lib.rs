@@ -30,6 +30,7 @@ mod join;
 mod machine_memory;
 mod new_node;
 mod open_files;
+mod outside_services;
 mod program;
 mod rebuild;
 mod rehearsal;

@@ -112,6 +112,8 @@ async fn start_node(
     let (store, path) = (node.store.clone(), settings.root.key_file.clone());
     let key_file = KeepRootKeyFile { runtime: runtime.clone(), store, path, written: root };
     node.store.run(move || key_file.clone());
+    let services = node.outside_services.clone();
+    node.store.run(move || services.clone());
     let counted = node.clone();
     node.store.run(move || CountSite::new(counted.clone()));
     Ok(node)

@@ -14,6 +14,7 @@
 mod audit;
 mod backends;
 mod define;
+mod dependencies;
 mod logging;
 mod metrics;
 mod node;
@@ -23,6 +24,7 @@ mod work;
 
 pub use audit::AuditLog;
 pub use backends::BackendSample;
+pub use dependencies::DependencySample;
 pub use logging::{LogFormat, LoggingError, check_filter, start_logging};
 pub use metrics::{Metrics, MetricsError};
 pub use node::{DiskSample, DriveSample, NodeSample, OtherSiteSample, RaftSample, SiteSample};

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use crate::backends::{BackendMetrics, BackendSample};
 use crate::define;
+use crate::dependencies::{DependencyMetrics, DependencySample};
 use crate::operations::{OperationMetrics, OperationSample};
 use crate::work::{WorkMetrics, WorkSample};
 
@@ -50,6 +51,7 @@ pub struct NodeSample {
     pub other_sites: Vec<OtherSiteSample>,
     pub works: Vec<WorkSample>,
     pub backends: Vec<BackendSample>,
+    pub dependencies: DependencySample,
     /// Labelled by drive and operation.
     pub drive_operations: Vec<OperationSample>,
     /// Labelled by the number of the method.
@@ -171,6 +173,7 @@ pub(crate) struct NodeGauges {
     slow_drives: IntGaugeVec,
     works: WorkMetrics,
     backends: BackendMetrics,
+    dependencies: DependencyMetrics,
     drive_operations: OperationMetrics,
     mesh_calls: OperationMetrics,
     admin_calls: OperationMetrics,
@@ -349,6 +352,7 @@ impl NodeGauges {
             )?,
             works: WorkMetrics::new(registry)?,
             backends: BackendMetrics::new(registry)?,
+            dependencies: DependencyMetrics::new(registry)?,
             drive_operations: OperationMetrics::new(
                 registry,
                 "mucura_drive_operation",
@@ -457,6 +461,7 @@ impl NodeGauges {
         }
         self.works.set(&now.works);
         self.backends.set(&now.backends);
+        self.dependencies.set(&now.dependencies);
         self.drive_operations.set(&now.drive_operations);
         self.mesh_calls.set(&now.mesh_calls);
         self.admin_calls.set(&now.admin_calls);

@@ -123,6 +123,9 @@ object! {
         pub expires: String,
         /// Whether the mail server has accepted a mail with the link.
         pub mailed: bool,
+        /// Why the mail server has not accepted the mail; `null` if it has, or if there was none to send.
+        #[serde(default)]
+        pub mail_failure: Option<String>,
     }
 }
 
@@ -134,6 +137,7 @@ fn invited(bucket: Option<&str>) -> UserInvited {
         url: "https://console.example.org/invitation/the-secret".to_owned(),
         expires: "2027-03-08T12:00:00.000Z".to_owned(),
         mailed: true,
+        mail_failure: None,
     }
 }
 

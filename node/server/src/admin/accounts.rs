@@ -69,7 +69,8 @@ async fn send_invitation(
         bucket: None,
         url,
         expires: describe::time(invitation.expires),
-        mailed,
+        mailed: mailed == Ok(true),
+        mail_failure: mailed.err(),
     }
 }
 

@@ -25,7 +25,7 @@ const fn key(section: &'static str, name: &'static str, default: &'static str, a
 }
 
 /// Every key, in the order of the example file.
-pub const KEYS: [Key; 59] = [
+pub const KEYS: [Key; 60] = [
     key(
         "node",
         "dir",
@@ -250,6 +250,13 @@ pub const KEYS: [Key; 59] = [
         "reject_expired_crls",
         "0",
         "1: the certificates of a CA are rejected while its CRL has expired. 0: the expired CRL stays in use.",
+    ),
+    key(
+        "grid",
+        "proxy_protocol",
+        "0",
+        "1: the proxies of `s3.trusted_proxies` use the PROXY protocol on the grid port. Unlike \
+         `s3.proxy_protocol`, this does not apply to the other ports.",
     ),
     key(
         "grid",

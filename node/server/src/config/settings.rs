@@ -1,6 +1,7 @@
 //! The settings of one node: their types and defaults, and the rules that their values must keep.
 
 mod accounts;
+mod addresses;
 mod grid;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -106,6 +107,7 @@ section!(GridSettings {
     ca_dir: PathBuf = PathBuf::new(),
     voms_dir: PathBuf = PathBuf::new(),
     reject_expired_crls: u32 = 0,
+    proxy_protocol: u32 = 0,
     allowed_networks: Vec<String> = Vec::new(),
 });
 section!(MailSettings {
@@ -213,6 +215,7 @@ impl Settings {
                 return Err(ConfigError { path: path.to_owned(), faults });
             }
         };
+        settings.normalise();
         for (key, reason) in settings.faults() {
             faults.push(Fault::at(lines.get(key).copied(), key, &reason));
         }
@@ -222,6 +225,16 @@ impl Settings {
         }
         settings.complete(path);
         Ok(settings)
+    }
+
+    /// Accepts URLs as a browser shows them, and names of protocols in capitals.
+    fn normalise(&mut self) {
+        for url in [&mut self.s3.url, &mut self.admin.url, &mut self.console.url, &mut self.grid.url] {
+            if url.strip_suffix('/').is_some_and(is_url) {
+                url.pop();
+            }
+        }
+        self.mail.security.make_ascii_lowercase();
     }
 
     /// Fills in the addresses and URLs that were left empty, and resolves relative paths.
@@ -389,11 +402,15 @@ impl Settings {
                 faults.push(("s3.trusted_proxies", reason));
             }
         }
-        if self.s3.proxy_protocol == 1 && self.s3.trusted_proxies.is_empty() {
-            faults.push((
-                "s3.proxy_protocol",
-                "s3.trusted_proxies must list the proxies that use the PROXY protocol".to_owned(),
-            ));
+        for (key, value) in
+            [("s3.proxy_protocol", self.s3.proxy_protocol), ("grid.proxy_protocol", self.grid.proxy_protocol)]
+        {
+            if value == 1 && self.s3.trusted_proxies.is_empty() {
+                faults.push((
+                    key,
+                    "s3.trusted_proxies must list the proxies that use the PROXY protocol".to_owned(),
+                ));
+            }
         }
         for class in &self.s3.storage_classes {
             let fits = |b: u8| b.is_ascii_uppercase() || b.is_ascii_digit() || b == b'_';
@@ -431,6 +448,7 @@ impl Settings {
             ("s3.signature_v2", self.s3.signature_v2, 0, 2),
             ("s3.user_directory", self.s3.user_directory, 0, 1),
             ("s3.proxy_protocol", self.s3.proxy_protocol, 0, 1),
+            ("grid.proxy_protocol", self.grid.proxy_protocol, 0, 1),
             ("s3.sandbox", self.s3.sandbox, 0, 1),
             ("grid.reject_expired_crls", self.grid.reject_expired_crls, 0, 1),
             ("storage.buffers_mib", buffers_mib, BUFFERS_MIB_MIN, 65_536),

@@ -76,6 +76,7 @@ async fn sample(node: &Node) -> NodeSample {
         s3_certificate_left_s: node
             .s3_certificate()
             .map(|dates| dates.until_ms.saturating_sub(now_ms) / 1000),
+        dependencies: super::dependencies::sample(node).await,
         site: node.counted(),
         scrub_period_s: node.store.scrub_period().await.ok().map(|period| period.as_secs()),
         has_hold: node.store.hold().await.ok().map(|hold| hold.is_some()),

@@ -79,8 +79,10 @@ impl Listeners {
                 let (listener, gate) =
                     (HttpServer::bind(address(&settings.grid.listen)?).await?, Gate::default());
                 // A proxy cannot see into these connections, so any X-Forwarded-For comes from the client.
-                let proxies =
-                    if settings.s3.proxy_protocol == 1 { proxies() } else { TrustedProxies::default() };
+                let proxies = match settings.s3.proxy_protocol == 1 || settings.grid.proxy_protocol == 1 {
+                    true => TrustedProxies::new(&settings.s3.trusted_proxies, true),
+                    false => TrustedProxies::default(),
+                };
                 Some((HttpServer::start(listener, gate.router(), Some(tls), proxies, connections), gate))
             }
         };

@@ -28,6 +28,7 @@ use crate::admin::{ConsoleCalls, Nonces};
 use crate::audit::{Act, Audit};
 use crate::config::{RootKey, Settings};
 use crate::grid::GridKeeper;
+use crate::outside_services::OutsideServices;
 use crate::serve::accounts;
 use crate::serve::loaded::LoadedFiles;
 use crate::serve::member_config::member_config;
@@ -53,6 +54,11 @@ pub(crate) struct Node {
     pub(crate) consensus: Consensus,
     pub(crate) store: Store,
     pub(crate) accounts: AccountService,
+    pub(crate) outside_services: OutsideServices,
+    /// What is wrong with the URLs that users are given.
+    pub(crate) address_warnings: Vec<String>,
+    /// The dates of the certificates in `node.extra_ca_file`.
+    pub(crate) extra_authorities: Vec<Validity>,
     pub(crate) importer: Importer,
     pub(crate) s3: S3,
     pub(crate) dumps: OpenDumps,
@@ -100,6 +106,7 @@ impl Node {
         }
         let (membership, store) = (member.membership.clone(), member.store.clone());
         let mut authorities = runtime.blocking.run(trusted_authorities).await?;
+        let extra_authorities = extra.iter().filter_map(|der| Validity::read(der)).collect();
         authorities.add_parsable_certificates(extra);
         let outbound = Outbound { authorities: authorities.clone(), dialer: network.streams.clone() };
         store.deliver_events(Arc::new(HttpCourier::new(settings.s3.region.clone(), outbound.clone())?));
@@ -129,6 +136,9 @@ impl Node {
         Ok(Self {
             runtime,
             dir: node_dir,
+            outside_services: OutsideServices::new(accounts.clone(), store.clone()),
+            address_warnings: settings.address_warnings(),
+            extra_authorities,
             region: settings.s3.region.clone(),
             consensus: member.consensus.clone(),
             member,

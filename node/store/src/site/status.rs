@@ -286,6 +286,11 @@ impl Store {
         self.nodes().certificate_is_valid()
     }
 
+    /// When the certificate of this node expires, in milliseconds since 1970.
+    pub fn certificate_until_ms(&self) -> u64 {
+        self.nodes().mesh.certificate_validity().until_ms
+    }
+
     /// The host names of other nodes that do not resolve now, each with the reason.
     pub fn unresolved_names(&self) -> BTreeMap<String, String> {
         self.nodes().mesh.unresolved_names()
