@@ -36,6 +36,7 @@ mod pools;
 pub(crate) mod quotas;
 mod roles;
 mod rotate;
+mod service_tests;
 pub(crate) mod shares;
 mod site;
 mod sites;

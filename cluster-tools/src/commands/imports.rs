@@ -16,6 +16,7 @@ use mucura_admin_api::calls::imports::{
 
 use crate::commands::keys_file::{self, StoreAccess};
 use crate::commands::nodes::confirm;
+use crate::commands::service_tests::test_import;
 use crate::output::Output;
 use crate::progress;
 use crate::table::{Table, or_dash};
@@ -139,6 +140,7 @@ impl StartArguments {
             users: Some(self.users.into_iter().collect()),
             skip_policy: Some(self.skip_policy),
         };
+        test_import(client, &request).await?;
         let import = client.call(&request).await?;
         if !self.wait {
             let report = ImportReport {

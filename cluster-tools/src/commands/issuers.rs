@@ -1,6 +1,6 @@
 //! `mucuractl issuer`: manages the OpenID Connect providers through which people sign in.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
 use clap::{Args, Subcommand};
@@ -11,6 +11,7 @@ use mucura_admin_api::calls::issuers::{
 
 use crate::commands::accounts::labelled;
 use crate::commands::nodes::confirm;
+use crate::commands::service_tests::test_issuer;
 use crate::output::Output;
 use crate::text_file;
 use crate::units::{parse_lifetime, time_span};
@@ -113,16 +114,7 @@ impl NewAccountArguments {
 
 impl SetArguments {
     fn into_request(self) -> anyhow::Result<SetIssuer> {
-        let read = |path: &PathBuf| {
-            let text = text_file::read(path).with_context(|| format!("read {}", path.display()))?;
-            ensure!(
-                text.trim().lines().count() == 1,
-                "{} must contain the client secret on one line",
-                path.display()
-            );
-            Ok(text.trim().to_owned())
-        };
-        let client_secret = self.client_secret_file.as_ref().map(read).transpose()?;
+        let client_secret = self.client_secret_file.as_deref().map(read_client_secret).transpose()?;
         let mut rules = self.accounts.rules(self.admit, self.admit_all, false);
         rules.extend(self.accounts.rules(self.approve, self.approve_all, true));
         let Self { name, url, former_urls, client_id, audiences, scopes, groups_claim, .. } = self;
@@ -144,11 +136,25 @@ impl SetArguments {
     }
 }
 
+pub(super) fn read_client_secret(path: &Path) -> anyhow::Result<String> {
+    let text = text_file::read(path).with_context(|| format!("read {}", path.display()))?;
+    ensure!(
+        text.trim().lines().count() == 1,
+        "{} must contain the client secret on one line",
+        path.display()
+    );
+    Ok(text.trim().to_owned())
+}
+
 impl IssuerCommand {
     pub(super) async fn run(self, client: &Client, out: &Output) -> anyhow::Result<()> {
         match self {
             Self::List => out.print(&client.call(&ListIssuers {}).await?, issuers_text),
-            Self::Set(arguments) => out.print(&client.call(&arguments.into_request()?).await?, issuers_text),
+            Self::Set(arguments) => {
+                let request = arguments.into_request()?;
+                test_issuer(client, &request.issuer.url).await?;
+                out.print(&client.call(&request).await?, issuers_text)
+            }
             Self::Remove { name, yes } => {
                 if !yes {
                     confirm(

@@ -10,6 +10,7 @@ use crate::commands::accounts::{labelled, list};
 use crate::commands::dump::DumpArguments;
 use crate::commands::issuers::{NewAccountArguments, rule_text};
 use crate::commands::nodes::confirm;
+use crate::commands::service_tests::test_issuer;
 use crate::output::Output;
 
 pub(super) const EXAMPLES: &str = "Examples:
@@ -112,7 +113,12 @@ impl VoCommand {
     pub(super) async fn run(self, client: &Client, out: &Output) -> anyhow::Result<()> {
         match self {
             Self::List => out.print(&client.call(&ListVos {}).await?, vos_text),
-            Self::Set(arguments) => out.print(&client.call(&arguments.into_request()).await?, vos_text),
+            Self::Set(arguments) => {
+                if let Some(url) = &arguments.issuer {
+                    test_issuer(client, url).await?;
+                }
+                out.print(&client.call(&arguments.into_request()).await?, vos_text)
+            }
             Self::SetArea { name, vo, path, only_writers_of } => {
                 out.print(&client.call(&SetArea { name, vo, path, only_writers_of }).await?, vos_text)
             }

@@ -89,6 +89,10 @@ impl Directory {
                 ErrorKind::NotFound => {
                     BackendError::failed(format_args!("the directory {} does not exist", root.display()))
                 }
+                ErrorKind::ReadOnlyFilesystem => BackendError::failed(format_args!(
+                    "{0}: {error}. Under systemd, the unit needs a drop-in with ReadWritePaths=-{0}",
+                    root.display()
+                )),
                 _ => BackendError::failed(format_args!("{}: {error}", path.display())),
             })
         };

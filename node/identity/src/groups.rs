@@ -246,6 +246,12 @@ pub fn set_mapping(
             false => Err(AccountError::NotFound(format!("the group has no mapping from {asserted}"))),
         };
     };
+    crate::issuers::check_typing(asserted)?;
+    if issuer.url.starts_with(crate::vos::NAME_PREFIX) && !asserted.starts_with('/') {
+        return Err(AccountError::Invalid(format!(
+            "the groups of a VO begin with a slash, as in /{asserted}"
+        )));
+    }
     if entries_of(plan.view, group, Kind::Mapping)?.iter().filter(|entry| entry.id.name != name).count()
         >= MAPPINGS_MAX
     {

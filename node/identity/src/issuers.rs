@@ -126,8 +126,21 @@ pub(crate) fn check_lists(issuer: &Issuer) -> Result<(), AccountError> {
             ));
         }
         check_text("a client ID, claim, audience, scope or group", text, 256)?;
+        check_typing(text)?;
     }
     Ok(())
+}
+
+/// Refuses the typing mistakes after which a text would never match a token.
+pub(crate) fn check_typing(text: &str) -> Result<(), AccountError> {
+    let problem = if text.trim() != text {
+        "has a space before or after it"
+    } else if text.starts_with('/') && text.replace(' ', "").contains(",/") {
+        "looks like a list; give each group by itself"
+    } else {
+        return Ok(());
+    };
+    Err(AccountError::Invalid(format!("{text:?} {problem}")))
 }
 
 /// Adds an issuer or replaces its settings. Without a secret, the stored one stays.

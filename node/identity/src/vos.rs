@@ -21,7 +21,7 @@ use crate::{areas, groups, identities};
 
 const VOS_MAX: usize = 100;
 /// Begins the name under which a VO asserts groups, and under which its issuer's keys are stored.
-const NAME_PREFIX: &str = "vo:";
+pub const NAME_PREFIX: &str = "vo:";
 /// The audience of WLCG tokens that every service accepts.
 const ANY_AUDIENCE: &str = "https://wlcg.cern.ch/jwt/v1/any";
 const GROUPS_CLAIM: &str = "wlcg.groups";

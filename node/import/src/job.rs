@@ -90,6 +90,19 @@ impl Importer {
         Ok(())
     }
 
+    /// Finds out whether this node can list a source.
+    pub async fn test_source(
+        &self,
+        endpoint: &S3Endpoint,
+        secret_key: &str,
+        deadline: Instant,
+    ) -> Result<(), ImportError> {
+        let source = Source::new(self.drivers.s3_client(endpoint, secret_key).map_err(ImportError::refused)?);
+        let listed =
+            timeout(deadline.saturating_duration_since(Instant::now()), source.list("", None, 1)).await;
+        listed.map_err(|_| ImportError::of_source("it does not respond, or is overloaded"))?.map(drop)
+    }
+
     async fn owner(&self, source: &Source, request: &ImportRequest) -> Result<UserId, ImportError> {
         if let Some(owner) = request.owner {
             return Ok(owner);

@@ -60,6 +60,8 @@ impl Accounts {
     /// Adds the users of one file.
     pub(super) fn add(&mut self, text: &str) -> anyhow::Result<()> {
         if !text.trim_start().starts_with(['{', '[']) {
+            let has_json = text.lines().any(|line| line.starts_with('{'));
+            ensure!(!has_json, "JSON has no comments: remove the text before the first brace");
             return self.add_garage(text);
         }
         for document in serde_json::Deserializer::from_str(text).into_iter() {

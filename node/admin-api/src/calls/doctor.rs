@@ -1,12 +1,14 @@
-//! The call that has a node examine its machine.
+//! The calls that have a node examine its machine, or test an outside service.
 
 use http::Method;
 use mucura_types::NodeId;
 
-use crate::call::{Call, Declaration, Role};
+use crate::call::{Call, Declaration, Role, call};
+use crate::calls::imports::StartImport;
 use crate::description::{choice, object};
 
-pub(super) const CALLS: &[Declaration] = &[Declaration::of::<ExamineNode>()];
+pub(super) const CALLS: &[Declaration] =
+    &[Declaration::of::<ExamineNode>(), Declaration::of::<TestService>()];
 
 object! {
     /// Checks the machine of the called node: its file systems, clock, certificate, limits and connections to
@@ -65,3 +67,26 @@ impl Call for ExamineNode {
         (Self {}, Examination { node: NodeId(1), version: "0.1.0".to_owned(), findings: vec![finding] })
     }
 }
+
+object! {
+    /// Tests from the called node a service that the site is about to use. It changes nothing.
+    #[serde(deny_unknown_fields)]
+    pub struct TestService {
+        /// The URL of an issuer, whose discovery document and keys are fetched.
+        pub issuer_url: Option<String>,
+        /// An import, whose source is listed.
+        pub import: Option<StartImport>,
+    }
+}
+
+object! {
+    /// The result of a test of an outside service.
+    pub struct ServiceTested {
+        /// Why the node cannot use the service; `null` if it can.
+        pub failure: Option<String>,
+    }
+}
+
+call!(TestService => ServiceTested, POST, Root, {
+    (Self { issuer_url: Some("https://iam.example.org/".to_owned()), import: None }, ServiceTested { failure: None })
+});
