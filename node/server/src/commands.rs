@@ -91,7 +91,7 @@ async fn serve_node(arguments: Serve, environment: Environment) -> anyhow::Resul
     if arguments.print_config {
         say!("{}", settings.to_toml().trim_end());
     } else if arguments.check_config {
-        say!("{}", check_config(&machine(THREADS, &environment), &path, &settings, &environment).await?);
+        say!("{}", check_config(path, settings, environment).await?);
     } else {
         start_logging(settings.log.format.parse()?, &settings.log.filter)?;
         let runtime = machine(usize::try_from(settings.node.threads)?, &environment);

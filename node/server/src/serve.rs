@@ -35,6 +35,7 @@ use crate::serve::root_key_file::KeepRootKeyFile;
 use crate::serve::site_count::CountSite;
 use crate::serve::stdin_end::stdin_end;
 use crate::signals::Signals;
+pub(crate) use accounts::mailer;
 pub(crate) use authorities::extra_authorities;
 
 /// Runs a node until a signal stops it, or the end of standard input if `until_stdin_ends`.

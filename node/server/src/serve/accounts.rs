@@ -16,7 +16,7 @@ use crate::config::Settings;
 const PASSWORD_BYTES_MAX: usize = 4096;
 
 /// Reads the password of the mail server. `None` if the site sends no mail.
-pub(super) fn mailer(
+pub(crate) fn mailer(
     settings: &Settings,
     disk: &dyn Disk,
     extra_authorities: Vec<CertificateDer<'static>>,
