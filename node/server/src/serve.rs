@@ -13,6 +13,7 @@ mod node;
 mod root_key_file;
 mod site_count;
 mod stdin_end;
+mod systemd;
 mod traffic_history;
 
 use std::sync::Arc;
@@ -59,6 +60,7 @@ pub async fn serve(
         () = stop_requested(&mut signals, until_stdin_ends) => return Ok(()),
     };
     let listeners = Listeners::start(&settings, &loaded.files, loaded.certificate.tls.clone()).await?;
+    systemd::notify_started();
     let network = Network::of_machine();
     let node = tokio::select! {
         node = start_node(&settings, &runtime, &network, loaded) => node?,

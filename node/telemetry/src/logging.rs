@@ -6,6 +6,7 @@ use std::str::FromStr;
 
 use mucura_types::text::{escape, escape_json};
 use tracing::field::Field;
+use tracing::{Level, Metadata};
 use tracing_subscriber::field::MakeExt as _;
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::fmt::format::{FormatFields, Writer, debug_fn};
@@ -98,12 +99,49 @@ fn is_target(word: &str) -> bool {
     word.contains("::") || LOGGING_CRATES.iter().any(|name| word.starts_with(name))
 }
 
-/// Standard error for lines of JSON. The formatter writes each line in one call.
-struct JsonLines;
+/// Standard error. The formatter writes each line in one call.
+#[derive(Clone, Copy)]
+struct Lines {
+    format: LogFormat,
+    is_journal: bool,
+    /// The journal takes this prefix as the priority of the line.
+    priority: &'static str,
+}
 
-impl Write for JsonLines {
+/// Whether systemd has connected standard error to its journal. The variable alone may be inherited.
+fn is_journal() -> bool {
+    let Ok(stream) = std::env::var("JOURNAL_STREAM") else { return false };
+    rustix::fs::fstat(std::io::stderr())
+        .is_ok_and(|file| stream == format!("{}:{}", file.st_dev, file.st_ino))
+}
+
+impl fmt::MakeWriter<'_> for Lines {
+    type Writer = Self;
+
+    fn make_writer(&self) -> Self {
+        *self
+    }
+
+    fn make_writer_for(&self, event: &Metadata<'_>) -> Self {
+        let priority = match *event.level() {
+            _ if !self.is_journal => "",
+            Level::ERROR => "<3>",
+            Level::WARN => "<4>",
+            Level::INFO => "<6>",
+            _ => "<7>",
+        };
+        Self { priority, ..*self }
+    }
+}
+
+impl Write for Lines {
     fn write(&mut self, line: &[u8]) -> std::io::Result<usize> {
-        std::io::stderr().write_all(escape_json(&String::from_utf8_lossy(line)).as_bytes())?;
+        let (priority, text) = (self.priority, String::from_utf8_lossy(line));
+        let text = match self.format {
+            LogFormat::Text => format!("{priority}{text}"),
+            LogFormat::Json => format!("{priority}{}", escape_json(&text)),
+        };
+        std::io::stderr().write_all(text.as_bytes())?;
         Ok(line.len())
     }
 
@@ -118,10 +156,10 @@ impl Write for JsonLines {
 /// # Errors
 /// [`LoggingError`].
 pub fn start_logging(format: LogFormat, filter: &str) -> Result<(), LoggingError> {
-    let layer = fmt::layer().with_writer(std::io::stderr);
+    let layer = fmt::layer().with_writer(Lines { format, is_journal: is_journal(), priority: "" });
     let layer = match format {
         LogFormat::Text => layer.with_ansi(std::io::stderr().is_terminal()).fmt_fields(text_fields()).boxed(),
-        LogFormat::Json => layer.with_writer(|| JsonLines).json().flatten_event(true).boxed(),
+        LogFormat::Json => layer.json().flatten_event(true).boxed(),
     };
     let filtered = layer.with_filter(parse(filter)?);
     registry().with(filtered).try_init().map_err(|_| LoggingError::Started)
