@@ -1,6 +1,7 @@
 //! `mucuractl credentials`: prints temporary credentials for the `credential_process` of AWS SDKs.
 
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::Context as _;
 use clap::Args;
@@ -12,6 +13,7 @@ use mucura_s3_wire::time::parse_amz_date;
 use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
+use tokio::time::timeout;
 
 use super::login_file::{LoginArgument, write_private};
 use super::proxy::Proxy;
@@ -30,6 +32,10 @@ pub(super) const EXAMPLES: &str = "Examples:
 /// With less than 15 minutes left, boto3 runs this command for every request.
 const RENEW_BEFORE_MS: u64 = 20 * 60_000;
 const USABLE_MS: u64 = 60_000;
+/// The site can end credentials early, as when it rotates its key, and S3 clients do not tell this program. So older
+/// credentials are used only while the site does not respond.
+const TRUSTED_FOR: Duration = Duration::from_secs(20);
+const RENEWAL_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[derive(Debug, Args)]
 pub(crate) struct CredentialsArguments {
@@ -129,11 +135,14 @@ impl CredentialsArguments {
         let cached = cache.and_then(|text| serde_json::from_str::<(Vec<u8>, ProcessCredentials)>(&text).ok());
         let cached = cached.filter(|(from, _)| *from == source).map(|(_, credentials)| credentials);
         let lasting = |ms: u64| cached.clone().filter(|cached| left_ms(&cached.expiration) > ms);
-        if let Some(cached) = lasting(RENEW_BEFORE_MS) {
+        if let Some(cached) =
+            lasting(RENEW_BEFORE_MS).filter(|_| cache_path.as_deref().is_some_and(is_recent))
+        {
             return Ok(cached);
         }
         let own_ca = self.file.load().ok().and_then(|login| login.stored.ca);
-        match proxy.client(&url, own_ca.as_deref())?.credentials(self.lifetime_s()?).await {
+        let client = proxy.client(&url, own_ca.as_deref())?;
+        match renew(client.credentials(self.lifetime_s()?), lasting(RENEW_BEFORE_MS)).await {
             Ok(credentials) => {
                 if let Some(path) = &cache_path {
                     write_private(path, &serde_json::to_string(&(source, &credentials))?).ok();
@@ -155,10 +164,11 @@ impl CredentialsArguments {
             .filter(|cache| cache.login == login_key && self.lifetime.is_none())
             .map(|cache| cache.credentials);
         let lasting = |ms: u64| cached.clone().filter(|cached| left_ms(&cached.expires) > ms);
-        if let Some(cached) = lasting(RENEW_BEFORE_MS) {
+        if let Some(cached) = lasting(RENEW_BEFORE_MS).filter(|_| is_recent(&login.cache_path())) {
             return Ok(cached);
         }
-        match login.try_call(&GetCredentials { lifetime_s: self.lifetime_s()? }).await {
+        let request = GetCredentials { lifetime_s: self.lifetime_s()? };
+        match renew(login.try_call(&request), lasting(RENEW_BEFORE_MS)).await {
             Ok(credentials) => {
                 if self.lifetime.is_none() {
                     // Without a cache, as in a read-only home directory, each call asks the site.
@@ -175,6 +185,20 @@ impl CredentialsArguments {
             // A running transfer goes on while the console is unreachable for a moment.
             Err(error) => lasting(USABLE_MS).ok_or_else(|| login.explain(error)),
         }
+    }
+}
+
+fn is_recent(cache: &Path) -> bool {
+    let written = cache.metadata().and_then(|file| file.modified());
+    // The clock of a file server can be ahead.
+    written.is_ok_and(|time| time.elapsed().unwrap_or_else(|ahead| ahead.duration()) < TRUSTED_FOR)
+}
+
+/// Waits only briefly for new credentials if the cached ones would do.
+async fn renew<T, E>(request: impl Future<Output = Result<T, E>>, cached: Option<T>) -> Result<T, E> {
+    match cached {
+        Some(cached) => timeout(RENEWAL_TIMEOUT, request).await.unwrap_or(Ok(cached)),
+        None => request.await,
     }
 }
 
