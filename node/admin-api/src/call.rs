@@ -87,6 +87,7 @@ pub struct Declaration {
     pub name: &'static str,
     pub method: Method,
     pub role: Role,
+    pub timeout: Duration,
     /// Returns a reference to the schema of the request, which the generator then defines.
     pub request: fn(&mut SchemaGenerator) -> Schema,
     pub answer: fn(&mut SchemaGenerator) -> Schema,
@@ -109,6 +110,7 @@ impl Declaration {
             name: C::NAME,
             method: C::METHOD,
             role: C::ROLE,
+            timeout: C::PATIENCE,
             request: SchemaGenerator::subschema_for::<C>,
             answer: SchemaGenerator::subschema_for::<C::Answer>,
             example: || {

@@ -33,6 +33,7 @@ pub mod quotas;
 pub mod reports;
 pub mod roles;
 pub mod rotate;
+pub mod settings_file;
 pub mod shares;
 pub mod site;
 pub mod sites;
@@ -45,10 +46,11 @@ pub mod work;
 use crate::call::Declaration;
 use crate::description::object;
 
-const GROUPS: [(&str, &[Declaration]); 38] = [
+const GROUPS: [(&str, &[Declaration]); 39] = [
     ("Nonces", nonces::CALLS),
     ("Site", site::CALLS),
     ("Settings", config::CALLS),
+    ("Settings file", settings_file::CALLS),
     ("Clocks", clock::CALLS),
     ("Checks", doctor::CALLS),
     ("Nodes", nodes::CALLS),

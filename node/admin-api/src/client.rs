@@ -125,6 +125,18 @@ impl Client {
         self.call_any_node(EncodedCall::of(request)?).await?.parse()
     }
 
+    /// Like [`Client::call`], for a POST call that is chosen at run time.
+    pub async fn call_untyped(
+        &self,
+        call: &crate::Declaration,
+        request: &serde_json::Value,
+    ) -> Result<serde_json::Value, ClientError> {
+        let body = request.to_string().into();
+        self.call_any_node(EncodedCall { name: call.name, method: Method::POST, timeout: call.timeout, body })
+            .await?
+            .parse()
+    }
+
     fn call_any_node(&self, call: EncodedCall) -> BoxFuture<'_, Result<Response, ClientError>> {
         Box::pin(async move {
             let mut reasons = Vec::new();

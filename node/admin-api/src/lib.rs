@@ -21,6 +21,7 @@ mod openapi;
 mod proof;
 mod refusal;
 pub mod self_service;
+pub mod settings_file;
 mod site_summary;
 
 pub use call::{Call, Declaration, PATH_PREFIX, Role, SIGNED_FOR};

@@ -72,7 +72,7 @@ pub(crate) fn first_free(accounts: &Accounts<'_>, base: &str) -> Result<String, 
 }
 
 /// `user-NAME` or `group-NAME`, made into a valid bucket name.
-pub(crate) fn bucket_name(name: &str, bearer: Bearer) -> String {
+pub fn bucket_name(name: &str, bearer: Bearer) -> String {
     let prefix = if bearer == Bearer::Group { "group" } else { "user" };
     let short: String = name.chars().take(48).collect();
     let words = short.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());

@@ -41,6 +41,7 @@ mod quotas;
 mod reports;
 mod roles;
 mod rotate;
+mod settings_file;
 mod shares;
 mod site;
 mod sites;
@@ -61,10 +62,11 @@ pub(crate) use crate::admin::nonces::Nonces;
 use crate::serve::RunningNode;
 
 /// The handlers of all calls, by group.
-const GROUPS: [&[handler::Route]; 38] = [
+const GROUPS: [&[handler::Route]; 39] = [
     nonces::ROUTES,
     site::ROUTES,
     config::ROUTES,
+    settings_file::ROUTES,
     clock::ROUTES,
     doctor::ROUTES,
     nodes::ROUTES,

@@ -24,7 +24,7 @@ const CALL_CHARS_MAX: usize = 64;
 /// How many bytes at the end of a log one call reads, and how many records it returns.
 const READ_MAX: (u64, usize) = (8 << 20, 500);
 /// Only root can see these fields of a request elsewhere, so readers of the log do not get them.
-const HIDDEN_FIELDS: [&str; 2] = ["url", "invitation"];
+const HIDDEN_FIELDS: [&str; 3] = ["url", "invitation", "file/webhooks"];
 
 #[derive(Clone, Copy)]
 pub(crate) enum Log {

@@ -135,7 +135,7 @@ fn check_access(
     }
 }
 
-fn endpoint(address: BackendAddress) -> Result<(Endpoint, String), AdminError> {
+pub(super) fn endpoint(address: BackendAddress) -> Result<(Endpoint, String), AdminError> {
     let BackendAddress {
         directory,
         s3_url,

@@ -6,7 +6,7 @@ use mucura_consensus::ConsensusError;
 use mucura_identity::AccountError;
 use mucura_import::ImportError;
 use mucura_member::MemberError;
-use mucura_metadata::Rejection;
+use mucura_metadata::{ExecuteError, Rejection};
 use mucura_people::ServiceError;
 use mucura_sites::SitesError;
 use mucura_store::{LeavingError, PlacementError, RemovalError, SettingError, StoreError, WorkError};
@@ -100,6 +100,12 @@ impl From<ServiceError> for AdminError {
 impl From<AccountError> for AdminError {
     fn from(error: AccountError) -> Self {
         ServiceError::from(error).into()
+    }
+}
+
+impl From<ExecuteError> for AdminError {
+    fn from(error: ExecuteError) -> Self {
+        StoreError::from(error).into()
     }
 }
 

@@ -26,7 +26,7 @@ pub(super) const ROUTES: &[Route] = &[
 ];
 
 /// Stands for all users where users are listed.
-const ALL_USERS: &str = "*";
+pub(super) const ALL_USERS: &str = "*";
 
 /// The most events in one answer.
 const EVENTS_MAX: usize = 100;

@@ -69,12 +69,17 @@ impl Handler for SetGroupMember {
 
 impl Handler for SetGroupMapping {
     async fn handle(self, node: &Node, _deadline: Instant) -> Result<Group, AdminError> {
-        let set = move |plan: &mut Plan<'_>, group| {
-            let (issuer, asserted) = vos::asserter(plan, &self.issuer, &self.asserted)?;
-            groups::set_mapping(plan, group, &issuer, &asserted, self.role.map(describe::role_of_api))
-        };
-        change_group(node, self.group, set).await
+        change_group(node, self.group.clone(), move |plan, group| set_mapping(plan, group, &self)).await
     }
+}
+
+pub(super) fn set_mapping(
+    plan: &mut Plan<'_>,
+    group: UserId,
+    request: &SetGroupMapping,
+) -> Result<(), AccountError> {
+    let (issuer, asserted) = vos::asserter(plan, &request.issuer, &request.asserted)?;
+    groups::set_mapping(plan, group, &issuer, &asserted, request.role.map(describe::role_of_api))
 }
 
 impl Handler for CreateGroupBucket {

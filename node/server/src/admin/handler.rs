@@ -11,6 +11,7 @@ use http::request::Parts;
 use http::{Method, Request, StatusCode};
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use mucura_admin_api::calls::nonces::GetNonce;
+use mucura_admin_api::calls::settings_file::PlanSettings;
 use mucura_admin_api::{Call, DescribedObject as _, ErrorCode, PATH_PREFIX, Role};
 use mucura_s3::Connection;
 use serde::Serialize;
@@ -24,6 +25,7 @@ use crate::audit::{Act, Signed};
 use crate::serve::{Node, RunningNode};
 
 const BODY_BYTES_MAX: usize = 64 << 10;
+const SETTINGS_FILE_BYTES_MAX: usize = 2 << 20;
 const BODY_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a node may take to read who the root user is now.
 pub(super) const FRESH_TIMEOUT: Duration = Duration::from_secs(5);
@@ -109,15 +111,16 @@ pub(super) async fn answer(State(node): State<RunningNode>, request: Request<Bod
 async fn authorise_and_run(node: &Node, request: Request<Body>) -> Result<Response, AdminError> {
     let (parts, body) = request.into_parts();
     let address = parts.extensions.get::<Connection>().map(|connection| connection.peer.ip());
-    let body = timeout(BODY_TIMEOUT, Limited::new(body, BODY_BYTES_MAX).collect()).await;
+    let call = parts.uri.path().strip_prefix(PATH_PREFIX).unwrap_or_default();
+    let limit = if call == PlanSettings::NAME { SETTINGS_FILE_BYTES_MAX } else { BODY_BYTES_MAX };
+    let body = timeout(BODY_TIMEOUT, Limited::new(body, limit).collect()).await;
     let body = body.map_err(|_| AdminError::invalid("timed out while reading the request body"))?;
     let body = body.map_err(|error| match error.is::<LengthLimitError>() {
-        true => AdminError::invalid(format!("the body is longer than the limit of {BODY_BYTES_MAX} bytes")),
+        true => AdminError::invalid(format!("the body is longer than the limit of {limit} bytes")),
         false => AdminError::invalid("the connection was closed before the end of the body"),
     });
     let body = body?.to_bytes();
     let at_ms = node.runtime.clock.now_ms();
-    let call = parts.uri.path().strip_prefix(PATH_PREFIX).unwrap_or_default();
     let only_reads = parts.method == Method::GET || call == GetNonce::NAME;
     if !only_reads {
         // Else a node that was off would take a root key that was replaced meanwhile.

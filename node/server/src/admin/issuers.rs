@@ -42,16 +42,9 @@ impl Handler for ListIssuers {
 impl Handler for SetIssuer {
     async fn handle(self, node: &Node, deadline: Instant) -> Result<Issuers, AdminError> {
         let Self { issuer, client_secret } = self;
-        let name = issuer.name.clone();
-        let options = stored::IssuerOptions {
-            trusts_email: issuer.trust_email,
-            posts_secret: issuer.client_secret_post,
-            has_full_paths: false,
-        };
-        let issuer = node.accounts.read(move |accounts| to_stored(accounts, issuer.clone())).await?;
-        issuers::check(&name, &issuer)?;
-        let known =
-            KnownIssuer { name, metadata: Some(node.accounts.discover(&issuer.url).await?), issuer, options };
+        let mut known = node.accounts.read(move |accounts| to_stored(accounts, issuer.clone())).await?;
+        issuers::check(&known.name, &known.issuer)?;
+        known.metadata = Some(node.accounts.discover(&known.issuer.url).await?);
         node.accounts.change(move |plan| issuers::set(plan, &known, client_secret.as_deref())).await?;
         ListIssuers {}.handle(node, deadline).await
     }
@@ -78,8 +71,13 @@ impl Handler for DecideEnrolment {
     }
 }
 
-fn to_stored(accounts: &Accounts<'_>, issuer: Issuer) -> Result<stored::Issuer, AccountError> {
-    let Issuer { url, former_urls, client_id, audiences, mut scopes, groups_claim, rules, .. } = issuer;
+pub(super) fn to_stored(accounts: &Accounts<'_>, issuer: Issuer) -> Result<KnownIssuer, AccountError> {
+    let options = stored::IssuerOptions {
+        trusts_email: issuer.trust_email,
+        posts_secret: issuer.client_secret_post,
+        has_full_paths: false,
+    };
+    let Issuer { name, url, former_urls, client_id, audiences, mut scopes, groups_claim, rules, .. } = issuer;
     if scopes.is_empty() {
         scopes = DEFAULT_SCOPES.map(str::to_owned).into();
     } else if !scopes.iter().any(|scope| scope == "openid") {
@@ -87,7 +85,8 @@ fn to_stored(accounts: &Accounts<'_>, issuer: Issuer) -> Result<stored::Issuer, 
     }
     let rules = rules_to_stored(accounts, rules)?;
     let groups_claim = groups_claim.unwrap_or_else(|| DEFAULT_GROUPS_CLAIM.to_owned());
-    Ok(stored::Issuer { url, former_urls, client_id, audiences, scopes, groups_claim, rules })
+    let issuer = stored::Issuer { url, former_urls, client_id, audiences, scopes, groups_claim, rules };
+    Ok(KnownIssuer { name, issuer, options, metadata: None })
 }
 
 fn to_api(accounts: &Accounts<'_>, known: KnownIssuer) -> Result<Issuer, AccountError> {

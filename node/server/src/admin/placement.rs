@@ -66,25 +66,7 @@ impl Handler for SetPool {
 
 impl Handler for SetClass {
     async fn handle(self, node: &Node, _: Instant) -> Result<MovePlan, AdminError> {
-        let (class, takes_locked) = (self.class.trim().to_ascii_uppercase(), self.allow_locked == Some(true));
-        let change = match (self.pool, self.code, self.backend) {
-            (None, None, Some(backend)) => {
-                PlacementChange::ClassOnBackend { class: class.clone(), backend, takes_locked }
-            }
-            (_, _, Some(_)) => {
-                return Err(AdminError::invalid("give either a back end, or a pool and a code"));
-            }
-            _ if takes_locked => return Err(AdminError::invalid("allow_locked needs a back end")),
-            (None, None, None) => PlacementChange::ResetClass(class.clone()),
-            (pool, code, None) => PlacementChange::ClassOnDrives {
-                class: class.clone(),
-                pool: pool.unwrap_or_else(|| DEFAULT_POOL.to_owned()),
-                code: code
-                    .map(|code| parse_profile(&code).map_err(|_| wrong_code(&code)))
-                    .transpose()?
-                    .flatten(),
-            },
-        };
+        let (class, change) = class_change(self.clone())?;
         let known = known_classes(&node.importer.storage_classes);
         // A class that has left the configuration can still be reset.
         if !known.contains(&&*class)
@@ -110,6 +92,28 @@ impl Handler for StopReencoding {
         node.store.stop_reencoding(deadline).await?;
         Ok(GetPlacement {}.handle(node, deadline).await?.moves)
     }
+}
+
+/// Also returns the name of the class as it is stored.
+pub(super) fn class_change(request: SetClass) -> Result<(String, PlacementChange), AdminError> {
+    let (class, takes_locked) =
+        (request.class.trim().to_ascii_uppercase(), request.allow_locked == Some(true));
+    let change = match (request.pool, request.code, request.backend) {
+        (None, None, Some(backend)) => {
+            PlacementChange::ClassOnBackend { class: class.clone(), backend, takes_locked }
+        }
+        (_, _, Some(_)) => {
+            return Err(AdminError::invalid("give either a back end, or a pool and a code"));
+        }
+        _ if takes_locked => return Err(AdminError::invalid("allow_locked needs a back end")),
+        (None, None, None) => PlacementChange::ResetClass(class.clone()),
+        (pool, code, None) => PlacementChange::ClassOnDrives {
+            class: class.clone(),
+            pool: pool.unwrap_or_else(|| DEFAULT_POOL.to_owned()),
+            code: code.map(|code| parse_profile(&code).map_err(|_| wrong_code(&code))).transpose()?.flatten(),
+        },
+    };
+    Ok((class, change))
 }
 
 fn wrong_code(code: &str) -> AdminError {

@@ -102,7 +102,7 @@ impl Handler for SetQuota {
     }
 }
 
-fn apply(request: &SetQuota, Settings { quota, rate, trash_days }: &mut Settings) {
+pub(super) fn apply(request: &SetQuota, Settings { quota, rate, trash_days }: &mut Settings) {
     let set = &request.set;
     for (name, limit, new) in [
         (LimitName::Bytes, &mut quota.bytes, set.bytes),

@@ -7,7 +7,7 @@ use mucura_admin_api::calls::vos::{
 use mucura_grid::{Trust, normalise_fqan};
 use mucura_identity::areas::{self, KnownArea};
 use mucura_identity::vos::{self, KnownVo};
-use mucura_identity::{AccountError, Accounts, groups};
+use mucura_identity::{AccountError, Accounts, Plan, groups};
 use mucura_metadata::accounts as stored;
 use mucura_types::GroupRole;
 use tokio::time::Instant;
@@ -64,14 +64,7 @@ impl Handler for RemoveVo {
 
 impl Handler for SetArea {
     async fn handle(self, node: &Node, deadline: Instant) -> Result<Vos, AdminError> {
-        let change = node.accounts.change(move |plan| {
-            let (owner, bucket, prefix) = areas::locate(plan, &self.path)?;
-            let writers = self.only_writers_of.as_ref().map(|name| groups::named(plan, name)).transpose()?;
-            let area =
-                stored::Area { vo: self.vo.clone(), bucket, prefix, writers: writers.map(|group| group.id) };
-            areas::set(plan, &KnownArea { name: self.name.clone(), owner, area })
-        });
-        change.await?;
+        node.accounts.change(move |plan| set_area(plan, &self)).await?;
         ListVos {}.handle(node, deadline).await
     }
 }
@@ -84,7 +77,15 @@ impl Handler for RemoveArea {
     }
 }
 
-fn to_stored(accounts: &Accounts<'_>, vo: Vo) -> Result<KnownVo, AccountError> {
+pub(super) fn set_area(plan: &mut Plan<'_>, request: &SetArea) -> Result<(), AccountError> {
+    let (owner, bucket, prefix) = areas::locate(plan, &request.path)?;
+    let writers = request.only_writers_of.as_ref().map(|name| groups::named(plan, name)).transpose()?;
+    let area =
+        stored::Area { vo: request.vo.clone(), bucket, prefix, writers: writers.map(|group| group.id) };
+    areas::set(plan, &KnownArea { name: request.name.clone(), owner, area })
+}
+
+pub(super) fn to_stored(accounts: &Accounts<'_>, vo: Vo) -> Result<KnownVo, AccountError> {
     let Vo { name, area, issuer, audiences, mut rules, .. } = vo;
     let (group, bucket, prefix) = areas::locate(accounts, &area)?;
     for fqan in rules.iter_mut().filter_map(|rule| rule.group.as_mut()) {
@@ -94,7 +95,11 @@ fn to_stored(accounts: &Accounts<'_>, vo: Vo) -> Result<KnownVo, AccountError> {
     Ok(KnownVo { name, vo: stored::Vo { group, bucket, prefix, issuer, audiences, rules, since } })
 }
 
-fn to_api(accounts: &Accounts<'_>, trust: &Trust, known: KnownVo) -> Result<VoDetails, AccountError> {
+pub(super) fn to_api(
+    accounts: &Accounts<'_>,
+    trust: &Trust,
+    known: KnownVo,
+) -> Result<VoDetails, AccountError> {
     let describe = |area| area_to_api(accounts, &known, area);
     let AreaDetails { path, group, readers, writers, .. } = describe(known.main_area())?;
     let further_areas = known.further_areas(accounts)?.into_iter().map(describe).collect::<Result<_, _>>()?;

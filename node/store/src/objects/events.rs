@@ -68,6 +68,15 @@ impl Store {
         self.metadata().gateway.once(command, deadline).await
     }
 
+    pub fn webhook_has_secret(
+        &self,
+        name: &str,
+        record: &WebhookRecord,
+        secret: &str,
+    ) -> Result<bool, StoreError> {
+        Ok(self.node_keys().webhook_secret(name, record)?.as_deref() == Some(secret.as_bytes()))
+    }
+
     fn seal_webhook_secret(&self, name: &str, secret: Option<&[u8]>) -> Result<Option<Bytes>, StoreError> {
         let seal = |secret| {
             self.node_keys().site_keys().seal(purpose(name).as_bytes(), secret, &*self.runtime().entropy)

@@ -216,6 +216,29 @@ impl Store {
         })
     }
 
+    pub fn backend_has_secret(&self, record: &BackendRecord, secret: &str) -> Result<bool, StoreError> {
+        Ok(!record.sealed_secret.is_empty()
+            && self.node_keys().open_secret(&secret_purpose(&record.name), &record.sealed_secret)? == secret)
+    }
+
+    /// Finds out, without writing there, whether this node could use a location as a back end.
+    pub fn check_backend(
+        &self,
+        name: String,
+        endpoint: Endpoint,
+        secret: String,
+    ) -> BoxFuture<'_, Result<(), PlacementError>> {
+        Box::pin(async move {
+            let record = self.backend_record(name, endpoint, &secret)?;
+            let backend = self.objects().backends.open(BackendId(0), &record).map_err(unusable)?;
+            backend.check_suitable().await.map_err(unusable)?;
+            match backend.probe().await {
+                BackendState::Down { reason } => Err(unusable(reason)),
+                _ => Ok(()),
+            }
+        })
+    }
+
     /// Tests a back end from every node, and adds it.
     pub fn add_backend(
         &self,

@@ -233,6 +233,18 @@ impl Store {
         })
     }
 
+    /// Fails unless a pool could store data with this code once the `moved` drives are in their new pools.
+    pub async fn check_pool(
+        &self,
+        moved: &BTreeMap<DriveId, String>,
+        pool: &str,
+        code: Option<Profile>,
+    ) -> Result<(), PlacementError> {
+        let mut after = Topology::clone(&*self.metadata().topology().await?);
+        after.drive_pools.extend(moved.clone());
+        drives_target(&after, pool, code).map(drop)
+    }
+
     /// Ends a re-encoding. What was re-encoded stays so.
     pub async fn stop_reencoding(&self, deadline: Instant) -> Result<(), StoreError> {
         self.metadata().gateway.repeatable(SetReencoding { profile: None }, deadline).await

@@ -190,7 +190,8 @@ pub enum SettingError {
 }
 
 impl Setting {
-    fn read(&self, text: &str) -> Result<u64, SettingError> {
+    /// Reads a value as operators write it.
+    pub fn read(&self, text: &str) -> Result<u64, SettingError> {
         let wrong = || SettingError::Value {
             name: self.name,
             allowed: self.values.allowed(),
