@@ -4,6 +4,7 @@
 //! To add a command to a group: add it to the `Subcommand` enum in the group's file.
 
 pub(crate) mod accounts;
+mod apply;
 mod audit;
 mod backends;
 mod backups;
@@ -66,7 +67,13 @@ pub(crate) enum Command {
     /// Shows and changes the site-wide settings.
     #[command(after_help = config::EXAMPLES)]
     Config(config::ConfigArguments),
-    /// Checks the disks, clock, limits and network connections of every node.
+    /// Prints the settings of the site as a TOML file for `apply`.
+    #[command(after_help = apply::EXAMPLES)]
+    Export,
+    /// Shows how the site differs from a settings file, and makes it match.
+    #[command(after_help = apply::EXAMPLES)]
+    Apply(apply::ApplyArguments),
+    /// Checks the disks, clock, limits, network and outside services of every node.
     #[command(after_help = doctor::EXAMPLES)]
     Doctor(doctor::DoctorArguments),
     /// Lists, adds, drains, removes and replaces drives.
@@ -182,6 +189,8 @@ impl Command {
             Self::Audit(arguments) => arguments.run(client, out).await,
             Self::Clock(arguments) => arguments.run(client, out).await,
             Self::Config(arguments) => arguments.run(client, out).await,
+            Self::Export => apply::export(client, out).await,
+            Self::Apply(arguments) => arguments.run(client, out).await,
             Self::Doctor(arguments) => arguments.run(client, out).await,
             Self::Drive(command) => command.run(client, out).await,
             Self::Node(command) => command.run(client, out).await,

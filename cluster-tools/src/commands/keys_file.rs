@@ -64,7 +64,7 @@ fn bare(value: &str) -> &str {
     quoted.unwrap_or_else(|| value[..comment.unwrap_or(value.len())].trim_end())
 }
 
-fn parse(text: &str) -> anyhow::Result<(String, String)> {
+pub(super) fn parse(text: &str) -> anyhow::Result<(String, String)> {
     let (mut access_keys, mut secret_keys) = (Vec::new(), Vec::new());
     for line in text.lines().map(str::trim).filter(|line| !line.starts_with(['#', ';'])) {
         let Some((name, value)) = line.split_once(['=', ':']) else { continue };
