@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use crate::Role;
 use crate::calls::groups::GroupRole;
 use crate::description::object;
 
@@ -21,9 +20,9 @@ object! {
         /// The users that are created if they are missing, because roles or webhooks name them.
         #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
         pub users: BTreeMap<String, UserSection>,
-        /// The role of each auditor and operator.
+        /// The users who are an `auditor` or an `operator`.
         #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-        pub roles: BTreeMap<String, Role>,
+        pub roles: BTreeMap<String, String>,
         /// The groups that this site manages.
         #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
         pub groups: BTreeMap<String, GroupSection>,

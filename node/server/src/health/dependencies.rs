@@ -24,11 +24,13 @@ pub(super) async fn sample(node: &Node) -> DependencySample {
     let (now_ms, grid) = (node.runtime.clock.now_ms(), &node.accounts.config().grid);
     let stored = node.store.read_accounts(read_stored).await.ok().and_then(Result::ok).unwrap_or_default();
     let trust = grid.trust.current();
+    // Distributions keep expired CAs for a while, which would make an alert fire all that time.
+    let grid_cas = trust.certificates().filter_map(|der| Validity::read(der));
     let ends = [
         ("node", Some(node.store.certificate_until_ms())),
         ("site-ca", stored.site_ca_until_ms),
         ("grid", first_end(node.grid_certificate())),
-        ("grid-ca", first_end(trust.certificates().filter_map(|der| Validity::read(der)))),
+        ("grid-ca", first_end(grid_cas.filter(|dates| dates.until_ms > now_ms))),
         ("extra-ca", first_end(node.extra_authorities.iter().copied())),
         ("backend-ca", stored.backend_ca_until_ms),
     ];

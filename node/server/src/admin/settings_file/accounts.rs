@@ -16,7 +16,7 @@ use mucura_identity::{areas, groups, issuers, users, vos};
 use mucura_types::units::parse_duration;
 
 use super::export;
-use super::planner::{Check, Planner, Secret, lacking};
+use super::planner::{Check, Planner, Secret, lacking, one_of};
 use crate::admin::error::AdminError;
 use crate::admin::groups::set_mapping;
 use crate::admin::vos::set_area;
@@ -214,11 +214,11 @@ impl Planner<'_> {
         for (user, role) in &self.file.roles {
             self.enter(&["roles", user]);
             self.check_user(user)?;
-            if !matches!(role, Role::Auditor | Role::Operator) || groups::named(&self.accounts, user).is_ok()
-            {
-                return Err(AdminError::invalid("only users have roles, and these are auditor and operator"));
+            if groups::named(&self.accounts, user).is_ok() {
+                return Err(AdminError::invalid("a group cannot have a role"));
             }
-            self.set(self.site.roles.get(user), role, &GrantRole { user: user.clone(), role: *role });
+            let role = one_of(&[Role::Auditor, Role::Operator], &role.to_lowercase())?;
+            self.set(self.site.roles.get(user), &role.to_string(), &GrantRole { user: user.clone(), role });
         }
         for user in lacking(&self.site.roles, &self.file.roles) {
             self.enter(&["roles", user]);

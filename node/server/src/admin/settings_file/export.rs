@@ -31,7 +31,8 @@ type Table<T> = Result<BTreeMap<String, T>, AccountError>;
 
 pub(super) fn site(accounts: &Accounts<'_>) -> Result<SettingsFile, AccountError> {
     let holders = admin_keys::holders(accounts)?.into_iter();
-    let roles: BTreeMap<_, _> = holders.map(|holder| (holder.user, role_of_key(holder.role))).collect();
+    let roles: BTreeMap<_, _> =
+        holders.map(|holder| (holder.user, role_of_key(holder.role).to_string())).collect();
     let (webhooks, groups) = (webhooks(accounts)?, own_groups(accounts)?);
     let named = roles.keys().chain(webhooks.values().flat_map(|webhook| &webhook.users));
     let users = named

@@ -13,7 +13,7 @@ use mucura_store::{SETTINGS, Setting, SettingError, Values, parse_profile};
 use mucura_types::units::parse_size;
 use serde_json::{Value, json};
 
-use super::planner::{Check, Planner, as_typed, lacking};
+use super::planner::{Check, Planner, as_typed, lacking, one_of};
 use crate::admin::error::AdminError;
 
 type Table = BTreeMap<String, Value>;
@@ -78,15 +78,6 @@ fn show_setting(setting: &Setting, value: u64) -> Value {
         Values::Number { .. } => json!(value),
         Values::Profile => json!(setting.values.show(value)),
     }
-}
-
-fn one_of<T: Copy + ToString>(all: &[T], text: &str) -> Result<T, AdminError> {
-    all.iter().copied().find(|choice| choice.to_string() == text).ok_or_else(|| {
-        AdminError::invalid(format!(
-            "{text:?} is not one of {}",
-            Vec::from_iter(all.iter().map(T::to_string)).join(", ")
-        ))
-    })
 }
 
 impl Planner<'_> {

@@ -172,6 +172,15 @@ pub(super) fn as_typed(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), |text| text.trim().to_owned())
 }
 
+pub(super) fn one_of<T: Copy + ToString>(all: &[T], text: &str) -> Result<T, AdminError> {
+    all.iter().copied().find(|choice| choice.to_string() == text).ok_or_else(|| {
+        AdminError::invalid(format!(
+            "{text:?} is not one of {}",
+            Vec::from_iter(all.iter().map(T::to_string)).join(", ")
+        ))
+    })
+}
+
 /// One line for each field that differs. The site does not know the names of files, so they never differ.
 fn differences(old: &Value, new: &Value) -> Vec<String> {
     match (old, new) {
