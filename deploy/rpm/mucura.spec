@@ -25,6 +25,14 @@ any S3 client, and replicates buckets between sites.
 This package contains the server (mucura), the admin tool (mucuractl), the
 failure drills (mucura-chaos) and the manual.
 
+%package -n mucuractl
+Summary: Command line client of the Mucura object store
+Conflicts: mucura
+
+%description -n mucuractl
+mucuractl signs users in, gets credentials for S3 clients and jobs, and
+operates a site. This package is for machines that run no node.
+
 %install
 mkdir -p %{buildroot}
 cp -a %{_sourcedir}/usr %{buildroot}
@@ -40,16 +48,27 @@ fi
 # The argument is 0 when the package is removed, and 1 when it is upgraded. The node's data always stays.
 %preun
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
-    systemctl disable --now mucura.service || :
+    systemctl disable --now mucura-backup.timer mucura.service || :
+fi
+
+%postun
+if [ -d /run/systemd/system ]; then
+    systemctl daemon-reload || :
 fi
 
 %files
 /usr/bin/mucura*
 /usr/lib/sysctl.d/90-mucura.conf
-/usr/lib/systemd/system/mucura.service
+/usr/lib/systemd/system/mucura*
 /usr/lib/sysusers.d/mucura.conf
 /usr/lib/tmpfiles.d/mucura.conf
 /usr/share/bash-completion/completions/mucura*
 /usr/share/zsh/site-functions/_mucura*
 %doc /usr/share/man/man1/mucura*
 %doc /usr/share/doc/mucura
+
+%files -n mucuractl
+/usr/bin/mucuractl
+/usr/share/bash-completion/completions/mucuractl
+/usr/share/zsh/site-functions/_mucuractl
+%doc /usr/share/man/man1/mucuractl*

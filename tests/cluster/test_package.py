@@ -1,6 +1,7 @@
 """The Debian package and the RPM install what a node and its operator need, and remove it again."""
 
 import os
+import re
 import subprocess
 
 import pytest
@@ -36,9 +37,10 @@ test "${COMPREPLY[*]}" = drain
 zsh -n /usr/share/zsh/*/_mucuractl
 runuser -u mucura -- test -w /srv/mucura
 runuser -u mucura -- test -r /usr/share/doc/mucura/docs/runbooks/failed-drive.md
-systemd-analyze verify mucura.service
+systemd-analyze verify mucura.service mucura-backup.timer
 runuser -u mucura -- touch /srv/mucura/data
 """
+CLIENT_ONLY = "/usr/bin/mucuractl --version; man mucuractl-login >/dev/null; test ! -e /usr/bin/mucura"
 REMOVED = "test ! -e /usr/bin/mucura; test ! -e /usr/share/doc/mucura; test -e /srv/mucura/data"
 
 
@@ -83,6 +85,13 @@ def test_the_debian_package_installs_a_node(folder):
     listing = terminal.shell("dpkg --contents mucura_*.deb").splitlines()
     assert_complete({line.split()[5].removeprefix(".") for line in listing})
     run_in_layer(terminal, "dpkg --install mucura_*.deb", USE, "dpkg --purge mucura", REMOVED)
+    run_in_layer(terminal, "dpkg --install mucuractl_*.deb", CLIENT_ONLY, "dpkg --install mucura_*.deb")
+    terminal.shell("dpkg --extract mucura_*.deb unpacked")
+    pages = (folder / "unpacked").rglob("*.md")
+    links = [
+        (page, link) for page in pages for link in re.findall(r"\]\((?!https?:)([^)#]+)", page.read_text())
+    ]
+    assert links and not [(page.name, link) for page, link in links if not (page.parent / link).exists()]
 
 
 @installs
@@ -97,6 +106,7 @@ def test_the_rpm_installs_a_node(folder):
     # The libraries of this machine are not in the database of rpm, hence --nodeps.
     install = "rpm --upgrade --nodeps --replacepkgs mucura-*.rpm"
     run_in_layer(terminal, install, USE, install, "test -e /usr/bin/mucura", "rpm --erase mucura", REMOVED)
+    run_in_layer(terminal, "rpm --install --nodeps mucuractl-*.rpm", CLIENT_ONLY)
 
 
 @installs
