@@ -1,4 +1,4 @@
-# By this the nodes have names, and find each other before they are ready.
+# This Service gives each pod a DNS name, also before it is ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -13,7 +13,7 @@ spec:
     - {name: admin, port: 9400}
     - {name: health, port: 9401}
 ---
-# For S3 clients: http://mucura:9000
+# For clients in the cluster. public.yaml has the Services for those outside.
 apiVersion: v1
 kind: Service
 metadata:
@@ -23,6 +23,7 @@ spec:
     app.kubernetes.io/name: mucura
   ports:
     - {name: s3, port: 9000}
+    - {name: console, port: 9001}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -71,7 +72,7 @@ spec:
         runAsUser: 7400
         runAsGroup: 7400
         fsGroup: 7400
-        # Else a restart would open the files with keys to the group, and the node would not start.
+        # Otherwise a restart would open the files with keys to the group, and the node would not start.
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       containers:
@@ -83,15 +84,17 @@ spec:
             capabilities: {drop: [ALL]}
           envFrom:
             - secretRef: {name: mucura-root}
+            - configMapRef: {name: mucura-settings, optional: true}
           env:
             - name: MUCURA_ADMIN
               value: https://mucura-0.mucura-nodes:9400,https://mucura-1.mucura-nodes:9400,https://mucura-2.mucura-nodes:9400
           ports:
             - {name: mesh, containerPort: 7400, protocol: UDP}
             - {name: s3, containerPort: 9000}
+            - {name: console, containerPort: 9001}
             - {name: admin, containerPort: 9400}
             - {name: health, containerPort: 9401}
-          # A node that is not let in yet does not answer. It may be started anew meanwhile.
+          # A node does not respond until it has joined. Restarting it meanwhile is harmless.
           startupProbe:
             httpGet: {path: /health/live, port: health}
             failureThreshold: 60
@@ -108,6 +111,11 @@ spec:
             - {name: node, mountPath: /srv/mucura}
             - {name: disk1, mountPath: /mnt/disk1}
             - {name: disk2, mountPath: /mnt/disk2}
+            - {name: tls, mountPath: /etc/mucura/tls, readOnly: true}
+      volumes:
+        # With this Secret, the nodes serve HTTPS and the console. They notice a renewal by themselves.
+        - name: tls
+          secret: {secretName: mucura-tls, optional: true, defaultMode: 0440}
   volumeClaimTemplates:
     - metadata: {name: node}
       spec:

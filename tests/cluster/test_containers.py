@@ -28,7 +28,17 @@ compose stop
 compose down
 compose up --detach node3 node2 node1
 all_ready
-client "$@" get runs
+client "$@" get runs >found
+# With a certificate, the same site has HTTPS and the console.
+compose down
+tls=deploy/container/secrets
+openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=site -addext subjectAltName=IP:127.0.0.1 -keyout $tls/tls.key -out $tls/tls.crt
+chown 7400 $tls/*
+MUCURA_CONSOLE_URL=https://127.0.0.1:9443 compose up --detach
+all_ready
+curl --cacert $tls/tls.crt https://127.0.0.1:9002/runs | grep '<Error>'
+curl --cacert $tls/tls.crt https://127.0.0.1:9443/sign-in | grep Password
+cat found
 """
 
 

@@ -17,6 +17,8 @@ FOLDER = REPOSITORY / "deploy" / "kubernetes"
 TRY = """
 podman network create pods
 trap 'for pod in 0 1 2; do podman logs "mucura-$pod"; done &>nodes.log' EXIT
+openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=site -keyout tls.key -out tls.crt
+for pod in 0 1 2; do install -D --group 7400 --mode 440 --target-directory "/run/volumes/mucura-$pod/tls" tls.*; done
 sh -e pods.sh
 # A node that still waits to be let in ends at once.
 podman stop mucura-2
@@ -27,12 +29,13 @@ until podman exec mucura-1 mucuractl status | grep 'on 6 drives'; do sleep 0.5; 
 podman exec mucura-1 mucura-node found other
 podman restart mucura-0
 until podman healthcheck run mucura-0; do sleep 0.5; done
-podman exec mucura-0 mucuractl status | grep 'Site lyon'
+podman exec mucura-0 mucuractl status | grep 'site lyon'
+curl --insecure "https://$(podman exec mucura-0 hostname -i | cut -d' ' -f1):9001/status.php" | grep installed
 """
 
 
 def manifests() -> list[dict[str, Any]]:
-    return list(yaml.safe_load_all((FOLDER / "mucura.yaml").read_text()))
+    return [manifest for name in ("mucura.yaml", "public.yaml") for manifest in yaml.safe_load_all((FOLDER / name).read_text())]
 
 
 def test_the_manifests_are_valid() -> None:
