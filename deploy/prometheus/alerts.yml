@@ -100,6 +100,49 @@ groups:
         annotations:
           summary: "the S3 certificate of {{ $labels.instance }} has expired, or expires within two weeks"
           runbook: docs/runbooks/expired-certificates.md
+      - alert: MucuraCertificateExpires
+        expr: mucura_certificate_left_seconds < 14 * 86400
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "the certificate {{ $labels.certificate }} of {{ $labels.instance }} has expired, or expires within two weeks"
+          runbook: docs/runbooks/expired-certificates.md
+      - alert: MucuraCrlsOutdated
+        expr: sum without (state) (mucura_grid_outdated_crls) > 0
+        # fetch-crl runs every six hours.
+        for: 7h
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} CRLs on {{ $labels.instance }} are missing, have expired, or expire within a day"
+          runbook: docs/runbooks/outdated-crls.md
+      - alert: MucuraIssuerDown
+        expr: min by (site, issuer) (mucura_issuer_up) == 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "a node of {{ $labels.site }} cannot use the identity provider {{ $labels.issuer }}"
+          runbook: docs/runbooks/outside-service.md
+      - alert: MucuraMailServerDown
+        expr: min by (site) (mucura_mail_server_up) == 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "a node of {{ $labels.site }} cannot send mail"
+          runbook: docs/runbooks/outside-service.md
+      - alert: MucuraBackupOld
+        expr: min by (site) (mucura_metadata_backup_age_seconds) > 2 * 86400
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.site }} has had no metadata backup for two days"
+          runbook: docs/runbooks/old-backup.md
+      - alert: MucuraBackendReadOnly
+        expr: min by (site, backend) (mucura_backend_writable and mucura_backend_up == 1) == 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.site }} cannot write to the back end {{ $labels.backend }}"
+          runbook: docs/runbooks/backend.md
       - alert: MucuraBackendDown
         expr: min by (site, backend) (mucura_backend_up) == 0
         for: 5m

@@ -31,6 +31,9 @@ class Circumstance(Provoked):
         return any(message in line for message in self.messages)
 
 
+STAND_INS_END = Circumstance("providers and mail servers end before the site that watches them", ("an outside service cannot be used",))
+
+
 class UnannouncedLines(AssertionError):
     """A site logged a warning or an error that the test did not announce."""
 
@@ -44,7 +47,7 @@ class SiteLog:
     def __init__(self, root: Path):
         self.root = root
         self._read_bytes: dict[Path, int] = {}
-        self._announced: list[Provoked] = []
+        self._announced: list[Provoked] = [STAND_INS_END]
         self.all.append(self)
 
     def announce(self, *faults: Provoked) -> None:
