@@ -30,7 +30,13 @@ cat >ssh <<'END'
 exec nsenter --target "$(cat "${@: -2:1}")" --all sh -c "${@: -1}"
 END
 chmod +x ssh
-play() { ansible-playbook --inventory deploy/ansible/inventory.yml deploy/ansible/playbook.yml "$@"; }
+# An inventory with only the variables that are required.
+cat >inventory.yml <<'END'
+mucura:
+  hosts: {node1: {ansible_host: 10.0.0.1}, node2: {ansible_host: 10.0.0.2}, node3: {ansible_host: 10.0.0.3}}
+  vars: {mucura_site: lyon, mucura_drives: [/mnt/disk1/mucura, /mnt/disk2/mucura]}
+END
+play() { ansible-playbook --inventory inventory.yml deploy/ansible/playbook.yml "$@"; }
 """
 SETTINGS = {
     "ANSIBLE_SSH_EXECUTABLE": "./ssh",
@@ -72,7 +78,7 @@ def test_a_change_restarts_each_node_once(folder: Path) -> None:
 play
 play --extra-vars '{"mucura_settings": {"s3": {"region": "lyon"}}}'
 for address in 10.0.0.1 10.0.0.2 10.0.0.3; do
-    [[ $(./ssh "$address" 'journalctl --unit mucura' | grep --count 'node runs') == 2 ]]
+    [[ $(./ssh "$address" 'journalctl --unit mucura' | grep --count 'node started') == 2 ]]
 done
 """
     output = run_with_containers(folder, MACHINES + change, timeout_s=400, **SETTINGS)

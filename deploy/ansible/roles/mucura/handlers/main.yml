@@ -2,15 +2,27 @@
   ansible.builtin.command: sysctl --ignore --load=/usr/lib/sysctl.d/90-mucura.conf
   changed_when: true
 
-# A node that was only started now runs with the change already.
-- name: See that the site can do without the node
+# A node that has just been started already has the change.
+- name: Wait until the site tolerates a restart
   ansible.builtin.include_tasks: wait.yml
-  listen: Change of the node
+  listen: Node changed
   when: mucura_start is not changed
 
 - name: Restart the node
   ansible.builtin.systemd_service:
     name: mucura
     state: restarted
-  listen: Change of the node
+  listen: Node changed
   when: mucura_start is not changed
+
+- name: Load the firewall rules
+  ansible.builtin.systemd_service:
+    name: mucura-firewall
+    state: reloaded
+  when: not ansible_check_mode
+
+- name: Reload HAProxy
+  ansible.builtin.systemd_service:
+    name: haproxy
+    state: reloaded
+  when: not ansible_check_mode

@@ -1,9 +1,9 @@
-- name: Ask for the fingerprint of the machine
+- name: Read the fingerprint of the machine
   ansible.builtin.command: runuser -u mucura -- mucura fingerprint --dir /srv/mucura
   changed_when: false
   register: mucura_fingerprint
 
-- name: Make a token for this machine alone
+- name: Create a join token for this machine
   ansible.builtin.command: mucura join-token --config /srv/mucura/mucura.toml --machine {{ mucura_fingerprint.stdout }}
   delegate_to: "{{ mucura_nodes | first }}"
   changed_when: false

@@ -1,16 +1,15 @@
 - name: Wait until the node is ready
   ansible.builtin.uri:
     url: http://{{ mucura_address }}:9401/health/ready
+    use_proxy: false
   register: mucura_ready
   until: mucura_ready.status == 200
   retries: 120
   delay: 1
+  when: not ansible_check_mode
 
-- name: Wait until all nodes are up and no data is at risk
-  ansible.builtin.shell: |
-    { read -r _ && read -r MUCURA_ACCESS_KEY && read -r MUCURA_SECRET_KEY; } </srv/mucura/root.key
-    export MUCURA_ACCESS_KEY MUCURA_SECRET_KEY
-    mucuractl --admin https://{{ mucura_address }}:9400 status --json
+- name: Wait until all nodes are up and no data is degraded
+  ansible.builtin.shell: "{{ mucura_ctl }} status --json" # noqa: command-instead-of-shell
   changed_when: false
   register: mucura_status
   until: >-
@@ -18,3 +17,4 @@
     and (mucura_status.stdout | from_json).nodes | rejectattr('state', 'eq', 'up') | length == 0
   retries: 720
   delay: 5
+  when: not ansible_check_mode
