@@ -185,12 +185,12 @@ class Authority:
         self.credential = certify(parent and parent.credential, name_of(subject), constraints, **options)
         self.namespace, self._revoked, self._files = namespace, [], None
 
-    def issue(self, subject, *usages, host=False, signs=True, **options):
+    def issue(self, subject, *usages, host=False, signs=True, name="localhost", **options):
         extensions = [(x509.BasicConstraints(False, None), True), (key_usage(signs), True)]
         extensions.append((x509.ExtendedKeyUsage(usages or [ExtendedKeyUsageOID.CLIENT_AUTH]), False))
         if host:
             addresses = [x509.IPAddress(ipaddress.ip_address(f"127.0.0.{last}")) for last in (1, 2)]
-            extensions.append((x509.SubjectAlternativeName([x509.DNSName("localhost"), *addresses]), False))
+            extensions.append((x509.SubjectAlternativeName([x509.DNSName(name), *addresses]), False))
         return certify(self.credential, name_of(subject), extensions, **options)
 
     def issue_host(self, subject):

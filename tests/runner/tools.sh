@@ -12,6 +12,8 @@ OTHER_STORES=${XDG_CACHE_HOME:-$HOME/.cache}/mucura/other-stores
 RECENT_RCLONE=${XDG_CACHE_HOME:-$HOME/.cache}/mucura/rclone
 # The current Nextcloud desktop client. tests/harness/sync_client.py looks for it here.
 SYNC_CLIENT=${XDG_CACHE_HOME:-$HOME/.cache}/mucura/sync-client
+# A minimal Debian, in which tests/cluster/test_production.py installs a site.
+FRESH_DEBIAN=${XDG_CACHE_HOME:-$HOME/.cache}/mucura/debian
 # The client's package does not depend on all the Qt modules that its windows use.
 SYNC_CLIENT_PACKAGES=(nextcloud-desktop nextcloud-desktop-cmd qt6-qpa-plugins qt6-svg-plugins
     qml6-module-qtquick-effects qml6-module-qtquick-dialogs)
@@ -38,6 +40,7 @@ FULL_TIER_PROGRAMS=(
     # What operators run beside a site, or run it with.
     prometheus:prometheus nginx:nginx haproxy:haproxy systemd-analyze:systemd dh:debhelper iptables:iptables
     podman:podman runc:runc /usr/lib/podman/netavark:netavark /usr/lib/podman/aardvark-dns:aardvark-dns
+    /usr/lib/nginx/modules/ngx_stream_module.so:libnginx-mod-stream
     # Ceph as a back end and as the source of imports.
     radosgw:radosgw ceph-mon:ceph-mon ceph-osd:ceph-osd
     # Packages, and the build for ARM64.
@@ -75,6 +78,7 @@ install_packages() {
     if ((${#programs[@]} > ${#DEFAULT_TIER_PROGRAMS[@]})); then
         install_other_stores
         install_sync_client
+        install_fresh_debian
     fi
     for program in "${programs[@]}"; do
         command -v "${program%:*}" >/dev/null || [[ $program == /* && -e ${program%:*} ]] ||
@@ -128,6 +132,27 @@ END
     for package in "$state"/archives/*.deb; do dpkg --extract "$package" "$SYNC_CLIENT"; done
     dpkg --field "$state"/archives/nextcloud-desktop_*.deb Version >"$SYNC_CLIENT/installed"
     rm -rf "$state"
+}
+
+# The tests have no network, so the packages that the playbook installs wait in a repository inside this system.
+install_fresh_debian() {
+    [[ ! -e $FRESH_DEBIAN/installed && -n $(debian_mirror) ]] || return 0
+    local root=$FRESH_DEBIAN/root release
+    release=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)
+    echo "installing a minimal Debian into $FRESH_DEBIAN"
+    apt-get install --yes --no-install-recommends debootstrap dpkg-dev >/dev/null
+    rm -rf --one-file-system "$FRESH_DEBIAN"
+    mkdir -p "$root"
+    unshare --mount debootstrap --variant=minbase --include=systemd,dbus,procps,python3-apt \
+        "$release" "$root" "$(debian_mirror)" >/dev/null
+    mkdir -p "$root/opt/packages/partial"
+    apt-get install --yes --download-only --no-install-recommends --option Dir::Cache::pkgcache= \
+        --option Dir::State::status="$root/var/lib/dpkg/status" --option Dir::Cache::archives="$root/opt/packages" \
+        haproxy nftables ca-certificates fetch-crl igtf-policy-classic >/dev/null
+    (cd "$root/opt/packages" && dpkg-scanpackages . >Packages)
+    echo "deb [trusted=yes] file:/opt/packages ./" >"$root/etc/apt/sources.list"
+    rm -rf "$root"/var/cache/apt/archives/*.deb "$root"/var/lib/apt/lists/*
+    touch "$FRESH_DEBIAN/installed"
 }
 
 debian_mirror() {
