@@ -1,6 +1,7 @@
 """People enrol and sign in, through a real identity provider or with a password."""
 
 import json
+import os
 import stat
 import sys
 from urllib.parse import parse_qs, urlsplit
@@ -11,7 +12,7 @@ from harness import programs
 from harness.browser import Browser
 from harness.errors import refused
 from harness.identity_provider import CLIENT_SECRET, IdentityProvider
-from harness.researcher import PASSWORD, ROLE, Researcher, client, unique
+from harness.researcher import PASSWORD, ROLE, Researcher, client, unique, works
 from harness.waiting import wait_for
 
 DEVICE_GRANT = "urn:ietf:params:oauth:grant-type:device_code"
@@ -301,3 +302,17 @@ def test_credentials_are_renewed_20_minutes_before_they_expire(invite):
     first, soon = ada.json("credentials"), ada.json("credentials", "--lifetime", "19m")
     cache.write_text(cache.read_text().replace(first["Expiration"], soon["Expiration"]))
     assert ada.json("credentials")["AccessKeyId"] != first["AccessKeyId"]
+
+
+def test_cached_credentials_end_with_a_rotation_but_outlast_an_outage(new_demo, folder):
+    demo = new_demo(nodes=1)
+    ada = Researcher.invited(demo, folder, "ada")
+    cache, old = ada.home / ".config" / "mucura" / "login.json.cache", ada.json("credentials")
+    demo.ctl().run("rotate", "site-key")
+    wait_for(lambda: not works(demo, old), 30, "the rotation ends the credentials")
+    os.utime(cache, (0, cache.stat().st_mtime - 21))
+    new = ada.json("credentials")
+    assert works(demo, new)
+    demo.stop()
+    os.utime(cache, (0, 0))
+    assert ada.json("credentials") == new

@@ -18,6 +18,8 @@ WITHOUT_SCREEN = {
     "they take files of another store": "AddBackend UpdateBackend StartImport ImportUser ImportEvents",
     "they belong to a procedure at the command line": "SetPool GetImport FinishImport CancelImport",
     "the runbook for back ends uses them": "ClaimBackend GiveUpBackend SweepBackend",
+    "they belong to files and timers": "ExportSettings PlanSettings UpdateWebhook TestService",
+    "they belong to scheduled backups": "CreateBackupKey DeleteBackupKey ConfirmBackup",
     "they are rare corrections": "RenameUser SetUserEmail LinkIdentity UnlinkIdentity ShareTarget",
 }
 

@@ -127,3 +127,32 @@ def test_the_variables_that_kubernetes_sets_for_services_are_ignored(node):
 def test_a_log_filter_that_would_silence_the_node_is_understood_or_refused(node):
     assert check(node, MUCURA_LOG_FILTER="warning")[0] == 0
     assert check(node, MUCURA_LOG_FILTER="quite")[0] != 0
+
+
+def test_the_check_warns_of_what_users_would_meet(node, folder):
+    (folder / "empty").mkdir()
+    console = {"MUCURA_CONSOLE_LISTEN": "127.0.0.1:1", "MUCURA_CONSOLE_URL": "https://console.example.org/"}
+    status, said = check(node, MUCURA_GRID_CA_DIR=str(folder / "empty"), **console)
+    assert status == 0 and "set s3.url" in said and "no usable CA" in said, said
+    assert "Warning" not in check(node, MUCURA_S3_URL="https://s3.example.org", **console)[1]
+
+
+@pytest.mark.root
+def test_root_checks_the_files_as_the_owner_of_the_node_directory(node, folder):
+    subprocess.run(["chown", "-R", "nobody", folder], check=True)
+    password = node.folder / "password"
+    password.touch(0o600)
+    mail = {
+        "SERVER": "127.0.0.1:1",
+        "SECURITY": "STARTTLS",
+        "FROM": "s@example.org",
+        "USER": "s",
+        "PASSWORD_FILE": "password",
+    }
+    mail = {f"MUCURA_MAIL_{name}": value for name, value in mail.items()}
+    status, said = check(node, **mail)
+    assert status == 1 and "as the user nobody" in said and f"{password}: Permission denied" in said, said
+    subprocess.run(["chown", "nobody", password], check=True)
+    assert check(node, **mail)[0] == 0
+    node.drives[0].chmod(0o500)
+    assert "is not writable" in check(node)[1]

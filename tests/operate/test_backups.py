@@ -1,0 +1,69 @@
+"""Scheduled backups of the metadata: their key, their names and their pruning."""
+
+import fcntl
+import getpass
+import re
+import time
+import tomllib
+from pathlib import Path
+
+import pytest
+from botocore.exceptions import ClientError
+
+from harness.clients import boto3_client
+from harness.ctl import Ctl
+from harness.demo import binary
+from harness.fleet import Fleet
+from harness.manual import Terminal
+from harness.site import Keys
+from harness.waiting import wait_for
+
+
+def test_a_backup_key_can_do_nothing_else(new_demo, folder):
+    demo, values = new_demo(nodes=1), {"/etc/mucura": str(folder), "-o mucura": f"-o {getpass.getuser()}"}
+    Terminal("docs/operators/recover.md", folder, values).connect(demo).run("mucuractl metadata backup-key")
+    profile = tomllib.loads((folder / "backup.toml").read_text())
+    keys, backup = (
+        Keys(profile["access_key"], profile["secret_key"]),
+        ("metadata", "backup", str(folder / "b")),
+    )
+    ctl = Ctl(binary("mucuractl"), ",".join(["https://127.0.0.1:1", *profile["admin"]]), keys)
+    assert demo.ctl().json("metadata")["backups"] == {"last_ms": None, "keys": ["vault1"]}
+    demo.ctl().run("rotate", "site-key")
+    ctl.run(*backup)
+    assert demo.ctl().json("metadata")["backups"]["last_ms"]
+
+    for command in ("status", "export", "scrub", "user create eve", "metadata backup-key other"):
+        assert "has the role backup" in ctl.attempt(*command.split()).stderr
+    with pytest.raises(ClientError, match="InvalidAccessKeyId"):
+        boto3_client(demo.site(), keys=keys).list_buckets()
+    demo.ctl().create_user("ada")
+    operator = demo.ctl().json("role", "grant", "ada", "operator")
+    as_operator = Ctl(
+        binary("mucuractl"), demo.admin[0], Keys(operator["access_key"], operator["secret_key"])
+    )
+    assert "needs the role backup" in as_operator.attempt(*backup).stderr
+    demo.ctl().run("metadata", "backup-key", "vault1", "--delete")
+    assert "AccessDenied" in ctl.attempt(*backup).stderr
+
+
+def test_old_backups_go_only_after_a_new_one_from_which_the_site_can_be_rebuilt(folder):
+    with Fleet(folder, 1, 2) as fleet:
+        fleet.found(1)
+        (machine,), ctl, place, files = fleet.machines, fleet.ctl(), folder / "backups", []
+        backup = ("metadata", "backup", str(place), "--keep")
+        for name in ("ada", "bob", "cy"):
+            ctl.create_user(name)
+            files.append(Path(ctl.json(*backup, "2")["file"]))
+            wait_for(lambda: time.strftime("%H%M%SZ", time.gmtime()) not in files[-1].name, 5, "a new second")
+        assert re.fullmatch(rf"g0-\d+-{fleet.status()['site']}-\d{{8}}T\d{{6}}Z.snap", files[0].name)
+        with (place / "backup.part").open("w") as running:
+            fcntl.flock(running, fcntl.LOCK_EX)
+            assert "another backup" in ctl.attempt(*backup, "1").stderr
+        machine.lose_metadata()
+        assert [ctl.attempt(*backup, count).returncode for count in "10"] == [1, 2]
+        assert sorted(place.iterdir()) == files[1:]
+
+        machine.make_node("rebuild-metadata", "--kept", fleet.kept, "--copy", files[1])
+        machine.start()
+        assert {user["name"] for user in ctl.json("user", "list")["users"]} == {"ada", "bob"}
