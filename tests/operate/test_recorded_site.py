@@ -33,7 +33,7 @@ DRIVES = 6
 # Bytes that repeat keep the archive small.
 BODY = bytes(range(256)) * 40
 # Every version is started from its own disks in the default tier. The other ways are tried there with the first and the last.
-VERSIONS = ["v1", "v2", "v3", "v4", "v5", "v6", "v7", "v8", "v9", "v10", "v11", "v12", "v13"]
+VERSIONS = ["v1", "v2", "v3", "v4", "v5", "v6", "v7", "v8", "v9", "v10", "v11", "v12", "v13", "v14"]
 CASES = [
     pytest.param(version, source, marks=[] if source == "rows" or version in (VERSIONS[0], VERSIONS[-1]) else pytest.mark.full)
     for version in VERSIONS
@@ -71,6 +71,10 @@ def test_a_recorded_site_is_served_and_repaired(folder: Path, version: str, sour
             assert accounts(fleet, recorded["scoped_key"]) == recorded["accounts"]
         if "vos" in recorded:
             assert fleet.ctl().json("vo", "list")["vos"] == [{"further_areas": []} | vo for vo in recorded["vos"]]
+        if "webhooks" in recorded:
+            backups = fleet.ctl().json("metadata")["backups"]
+            assert backups["last_ms"] and backups["keys"] == ["vault1"]
+            assert fleet.ctl().json("export")["webhooks"] == recorded["webhooks"]
         if "quota" in recorded:
             assert quota(fleet) == recorded["quota"]
         if "classes" in recorded:
@@ -244,6 +248,11 @@ def record(folder: Path, to: Path) -> None:
         recorded["identities"] = identities(fleet)
         recorded["mtime"] = stated_mtime(fleet)
         (recorded["hold"],) = fleet.ctl().json("hold", "start")["hold"]["causes"]
+        fleet.ctl().run("webhook", "add", "moved", "http://127.0.0.1:1/old")
+        fleet.ctl().run("webhook", "update", "moved", "http://127.0.0.1:1/new", "--unsigned")
+        fleet.ctl().run("metadata", "backup-key", "vault1")
+        fleet.ctl().run("metadata", "backup", str(folder / "backup"))
+        recorded["webhooks"] = fleet.ctl().json("export")["webhooks"]
         (folder / "answers.json").write_text(json.dumps(recorded))
         # A back-up waits until the copies on the drives have everything.
         fleet.ctl().run("metadata", "backup", str(folder / "backup"))
