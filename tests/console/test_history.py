@@ -110,3 +110,17 @@ def test_more_files_and_versions_than_one_listing_holds_are_restored_and_freed(a
     expect(page.get_by_role("dialog")).to_have_count(0, timeout=300_000)
     listings = ada.client.get_paginator("list_object_versions").paginate(Bucket=ada.bucket)
     assert list(listings.search("Versions[].[Key, Size]")) == [[key, 5] for key in keys]
+
+
+def test_a_restore_spares_a_file_that_is_written_meanwhile(ada):
+    def write_first(route):
+        store(ada, {"fit": b"new"})
+        route.continue_()
+
+    store(ada, {"fit": b"old"})
+    delete(ada, "fit")
+    ada.page.route("**/RestoreOwnVersion", write_first)
+    ada.page.get_by_role("link", name="Deleted files").click()
+    with ada.page.expect_response("**/RestoreOwnVersion") as restore:
+        press(ada.page, "Restore")
+    assert restore.value.status == 409 and stored(ada) == {"fit": b"new"}

@@ -75,9 +75,10 @@ impl TrashArguments {
             }
             TrashCommand::Restore { location: Location { bucket, path }, id: Some(id), .. } => {
                 let key = path.context("with --id, name the file as BUCKET/KEY")?;
-                out.print(&login.call(&RestoreOwnVersion { bucket, key, id }).await?, |_| {
-                    "Restored 1 object.\n".to_owned()
-                })
+                out.print(
+                    &login.call(&RestoreOwnVersion { bucket, key, id, only_if_deleted: false }).await?,
+                    |_| "Restored 1 object.\n".to_owned(),
+                )
             }
             TrashCommand::Restore { location: Location { bucket, path }, within, restore, .. } => {
                 let since_ms = restore

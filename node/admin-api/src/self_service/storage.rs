@@ -119,12 +119,15 @@ object! {
         pub key: String,
         /// The ID that `ListOwnTrash` gives for the version.
         pub id: String,
+        /// Whether the call fails if the key has a current version; `false` by default.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub only_if_deleted: bool,
     }
 }
 
 call!(RestoreOwnVersion => Undeleted, POST, User, {
     let TrashedVersion { key, id, .. } = TrashedVersion::example();
-    (Self { bucket: "user-alice".to_owned(), key, id }, Undeleted { restored: 1, denied: None, place: None })
+    (Self { bucket: "user-alice".to_owned(), key, id, only_if_deleted: true }, Undeleted { restored: 1, denied: None, place: None })
 });
 
 object! {

@@ -137,7 +137,11 @@ impl Handler for RestoreOwnVersion {
             Ok((describe::trash::find(accounts, &grant, &self.id)?, grant))
         });
         let (place, grant) = read.await?;
-        console.service.store().restore_version(grant, place, Instant::now() + RESTORE_TIMEOUT).await??;
+        console
+            .service
+            .store()
+            .restore_version(grant, place, self.only_if_deleted, Instant::now() + RESTORE_TIMEOUT)
+            .await??;
         Ok(Undeleted { restored: 1, denied: None, place: None })
     }
 }

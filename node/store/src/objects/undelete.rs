@@ -84,11 +84,15 @@ impl Store {
         &self,
         grant: TrashGrant,
         place: TrashPlace,
+        only_if_deleted: bool,
         deadline: Instant,
     ) -> Result<Result<(), AccountError>, StoreError> {
         let prepare = move |view: &dyn View| {
             let current = current_version(view, grant.bucket(), &place.key)?.map(|(order, _)| order);
             let allowed = check(view, &grant, &place, current.is_some())?;
+            if allowed.is_ok() && only_if_deleted && current.is_some() {
+                return Ok(Err(AccountError::Conflict("another file has this name now".to_owned())));
+            }
             Ok(allowed.map(|()| RestoreOver { bucket: grant.bucket(), place, current }))
         };
         match self.metadata().scan(prepare).await? {

@@ -46,7 +46,7 @@ export async function restoreFiles(
   if (wanted.length === 0)
     throw new Error(t("There is nothing to restore. If a new file has the same name, look under its “Versions”."));
   const failures = await forEachFile(wanted, progress, async ({ key, id, markers }) => {
-    if (id) await own("RestoreOwnVersion", { bucket, key, id });
+    if (id) await own("RestoreOwnVersion", { bucket, key, id, only_if_deleted: true });
     for (const versionId of markers) await s3("DELETE", { bucket, key }, { query: { versionId } });
   });
   if (failures) return failures;
