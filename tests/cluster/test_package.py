@@ -85,7 +85,9 @@ def test_the_debian_package_installs_a_node(folder):
     listing = terminal.shell("dpkg --contents mucura_*.deb").splitlines()
     assert_complete({line.split()[5].removeprefix(".") for line in listing})
     run_in_layer(terminal, "dpkg --install mucura_*.deb", USE, "dpkg --purge mucura", REMOVED)
-    run_in_layer(terminal, "dpkg --install mucuractl_*.deb", CLIENT_ONLY, "dpkg --install mucura_*.deb")
+    run_in_layer(
+        terminal, "dpkg --install client/mucuractl_*.deb", CLIENT_ONLY, "dpkg --install mucura_*.deb"
+    )
     terminal.shell("dpkg --extract mucura_*.deb unpacked")
     pages = (folder / "unpacked").rglob("*.md")
     links = [
@@ -106,7 +108,7 @@ def test_the_rpm_installs_a_node(folder):
     # The libraries of this machine are not in the database of rpm, hence --nodeps.
     install = "rpm --upgrade --nodeps --replacepkgs mucura-*.rpm"
     run_in_layer(terminal, install, USE, install, "test -e /usr/bin/mucura", "rpm --erase mucura", REMOVED)
-    run_in_layer(terminal, "rpm --install --nodeps mucuractl-*.rpm", CLIENT_ONLY)
+    run_in_layer(terminal, "rpm --install --nodeps client/mucuractl-*.rpm", CLIENT_ONLY)
 
 
 @installs
