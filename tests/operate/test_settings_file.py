@@ -182,3 +182,15 @@ def test_two_linked_sites_take_the_same_file(linked_demos, folder):
     for demo in linked_demos:
         apply(demo, folder, text, "--dry-run")
     assert "Nothing was changed" in apply(other, folder, text.replace("reader", "writer"), status=1)
+
+
+def test_no_access_is_widened_unseen(site, folder):
+    text = '[groups.juno]\n[vos.juno]\narea = "group-juno"\n[vos.juno.areas.RAW]\npath = "group-juno/raw"\n'
+    apply(site, folder, text + 'only_writers_of = "juno"')
+    assert "--prune" in apply(site, folder, text, status=1)
+    assert "- vos.juno.areas.RAW.only_writers_of" in apply(site, folder, text, "--prune", "--yes")
+
+    site.ctl().run("group", "map", "juno", "--issuer", "vo:juno", "--asserted", "/juno", "--role", "writer")
+    site.ctl().run("vo", "remove", "juno", "--yes")
+    assert "lose the role writer" in apply(site, folder, text, "--prune", "--yes")
+    apply(site, folder, text, "--dry-run")

@@ -29,6 +29,7 @@ pub(super) const EXAMPLES: &str = "Examples:
 
 const HEADER: &str = "# The settings of a Mucura site, for `mucuractl apply`.
 # Keys that end in _file name files that you provide, relative to this one. Keep them out of version control.
+# Pools list drives by their numbers at this site. For another site, check them or write \"NODE:PATH\".
 ";
 
 #[derive(Debug, clap::Args)]

@@ -24,7 +24,11 @@ use crate::admin::vos::set_area;
 impl Planner<'_> {
     /// Removals come first, so that a renamed item can have the URL or the path of the old one.
     pub(super) fn plan_accounts(&mut self) -> Result<(), AdminError> {
-        self.remove_mappings()?;
+        for name in lacking(&self.site.groups, &self.file.groups) {
+            self.enter(&["groups", name]);
+            self.keep("only `mucuractl group delete` removes a group");
+        }
+        self.site.groups.iter().try_for_each(|(name, group)| self.remove_mappings(name, &group.mappings))?;
         self.remove_vos_and_issuers()?;
         let file = self.file;
         file.groups.iter().try_for_each(|(name, group)| self.create_group(name, group))?;
@@ -33,25 +37,32 @@ impl Planner<'_> {
         let (known, new): (Vec<_>, Vec<_>) =
             file.vos.iter().partition(|(name, _)| self.site.vos.contains_key(*name));
         known.into_iter().chain(new).try_for_each(|(name, vo)| self.set_vo(name, vo))?;
+        self.remove_revived_mappings()?;
         file.groups.iter().try_for_each(|(name, group)| self.set_mappings(name, &group.mappings))?;
         self.plan_roles()
     }
 
-    fn remove_mappings(&mut self) -> Result<(), AdminError> {
-        for (name, group) in &self.site.groups {
-            let wanted = self.file.groups.get(name).map(|group| &group.mappings);
-            if wanted.is_none() {
-                self.enter(&["groups", name]);
-                self.keep("only `mucuractl group delete` removes a group");
+    /// Removes those of the `present` mappings of a group that the file lacks.
+    fn remove_mappings(&mut self, name: &str, present: &[MappingSection]) -> Result<(), AdminError> {
+        let wanted = self.file.groups.get(name).into_iter().flat_map(|group| &group.mappings);
+        let wanted: BTreeSet<_> = wanted.map(source).collect();
+        for mapping in present.iter().filter(|mapping| !wanted.contains(&source(mapping))) {
+            self.enter(&["groups", name, "mappings", &source(mapping)]);
+            let request = SetGroupMapping { role: None, ..mapping_request(name, mapping) };
+            if self.remove(&format!("its members lose the role {}", mapping.role), &request) {
+                self.rehearse(|plan| set_mapping(plan, groups::named(plan, name)?.id, &request))?;
             }
-            let wanted: BTreeSet<_> = wanted.into_iter().flatten().map(source).collect();
-            for mapping in group.mappings.iter().filter(|mapping| !wanted.contains(&source(mapping))) {
-                self.enter(&["groups", name, "mappings", &source(mapping)]);
-                let request = SetGroupMapping { role: None, ..mapping_request(name, mapping) };
-                if self.remove(&format!("its members lose the role {}", mapping.role), &request) {
-                    self.rehearse(|plan| set_mapping(plan, groups::named(plan, name)?.id, &request))?;
-                }
-            }
+        }
+        Ok(())
+    }
+
+    /// An issuer or VO that was removed has left its mappings behind, which apply again when it is added.
+    fn remove_revived_mappings(&mut self) -> Result<(), AdminError> {
+        for (name, before) in &self.site.groups {
+            let group = groups::describe(&self.accounts, &groups::named(&self.accounts, name)?)?;
+            let mut revived = export::mappings(&self.accounts, &group)?;
+            revived.retain(|mapping| !before.mappings.contains(mapping));
+            self.remove_mappings(name, &revived)?;
         }
         Ok(())
     }
@@ -176,8 +187,16 @@ impl Planner<'_> {
                 only_writers_of: section.only_writers_of,
             };
             self.rehearse(|plan| set_area(plan, &request))?;
-            if let Some(new) = export::vo(&self.accounts, known.clone())?.areas.get(&area) {
-                self.set(old.and_then(|old| old.areas.get(&area)), new, &request);
+            let old = old.and_then(|old| old.areas.get(&area));
+            if old.is_some_and(|old| old.only_writers_of.is_some()) && request.only_writers_of.is_none() {
+                self.path.push("only_writers_of".to_owned());
+                if !self.remove(&format!("all writers of its bucket can change {}", request.path), &request) {
+                    return Err(AdminError::invalid(
+                        "the site has this key: name it, or remove it with --prune",
+                    ));
+                }
+            } else if let Some(new) = export::vo(&self.accounts, known.clone())?.areas.get(&area) {
+                self.set(old, new, &request);
             }
         }
         Ok(())
