@@ -67,3 +67,15 @@ def test_old_backups_go_only_after_a_new_one_from_which_the_site_can_be_rebuilt(
         machine.make_node("rebuild-metadata", "--kept", fleet.kept, "--copy", files[1])
         machine.start()
         assert {user["name"] for user in ctl.json("user", "list")["users"]} == {"ada", "bob"}
+
+
+def test_a_backup_of_several_pieces_is_one_line_of_the_audit_log(new_demo, folder):
+    demo = new_demo(nodes=1)
+    s3 = boto3_client(demo.site())
+    s3.create_bucket(Bucket="runs")
+    for number in range(600):
+        s3.put_object(Bucket="runs", Key=str(number), Body=b"private!" * 1000)
+    backup = Path(demo.ctl().json("metadata", "backup", str(folder / "backups"))["file"]).read_bytes()
+    assert len(backup) > 4 << 20 and b"private!" not in backup
+    wait_for(lambda: "ConfirmBackup" in demo.ctl().run("audit"), 30, "the audit log is written")
+    assert demo.ctl().run("audit").count("ReadMetadataCopy") == 1

@@ -5,6 +5,7 @@ use std::io::{Seek as _, Write as _};
 use std::num::NonZeroUsize;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use mucura_admin_api::calls::backups::{Backups, ConfirmBackup, CreateBackupKey, DeleteBackupKey};
@@ -20,6 +21,8 @@ use crate::units::bytes;
 
 /// Every run uses this name, so that interrupted runs do not fill the disk.
 const PARTIAL_FILE: &str = "backup.part";
+const PIECE_RETRIES: u32 = 12;
+const RETRY_DELAY: Duration = Duration::from_secs(5);
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct BackupArguments {
@@ -140,12 +143,23 @@ async fn download(client: &Client, file: &mut File) -> anyhow::Result<Downloaded
     file.set_len(0)?;
     file.rewind()?;
     let mut copy = CopyDownload::begin(client).await?;
-    while let Some((_, piece)) = copy.next().await? {
+    while let Some((_, piece)) = next_piece(&mut copy).await? {
         file.write_all(&piece)?;
     }
     file.sync_all()?;
     let site = copy.site.map(|site| site.replace(['/', '\\'], "_"));
     Ok(Downloaded { name: copy.name, bytes: copy.bytes, site })
+}
+
+/// A large backup takes long enough to meet an election.
+async fn next_piece(copy: &mut CopyDownload<'_>) -> Result<Option<(u64, Vec<u8>)>, DownloadError> {
+    for _ in 0..PIECE_RETRIES {
+        match copy.next().await {
+            Err(DownloadError::Call(_)) => tokio::time::sleep(RETRY_DELAY).await,
+            done => return done,
+        }
+    }
+    copy.next().await
 }
 
 /// `GROUP-INDEX-SITE-TIME.snap`, which begins and ends like the name of the copy.

@@ -10,6 +10,7 @@ use bytes::Bytes;
 use http::request::Parts;
 use http::{Method, Request, StatusCode};
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
+use mucura_admin_api::calls::metadata::ReadMetadataCopy;
 use mucura_admin_api::calls::nonces::GetNonce;
 use mucura_admin_api::calls::settings_file::PlanSettings;
 use mucura_admin_api::{Call, DescribedObject as _, ErrorCode, PATH_PREFIX, Role};
@@ -135,12 +136,19 @@ async fn authorise_and_run(node: &Node, request: Request<Body>) -> Result<Respon
     };
     let error = result.as_ref().err().map(AdminError::refusal);
     // Calls that only read are made every few seconds by whatever watches the site.
-    if !only_reads || error.is_some_and(|error| error.code == ErrorCode::AccessDenied) {
+    let is_routine = only_reads || (error.is_none() && continues_backup(call, &body));
+    if !is_routine || error.is_some_and(|error| error.code == ErrorCode::AccessDenied) {
         let signed =
             caller.as_ref().map(|caller| Signed { user: &caller.name, role: caller.role, request: &body });
         node.note(&Act { at_ms, address, call, signed, error: error.map(|error| error.message.as_str()) });
     }
     result
+}
+
+/// A backup has thousands of pieces, which would push everything else out of the audit log.
+fn continues_backup(call: &str, body: &[u8]) -> bool {
+    call == ReadMetadataCopy::NAME
+        && parse::<ReadMetadataCopy>(body).is_ok_and(|piece| piece.copy.is_some() && piece.offset > 0)
 }
 
 async fn run_call(node: &Node, parts: &Parts, body: Bytes, caller: &Caller) -> Result<Response, AdminError> {
