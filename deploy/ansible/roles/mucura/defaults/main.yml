@@ -36,6 +36,7 @@ mucura_grid_packages: []
 mucura_grid_security_dir: ""
 
 # The networks of operators and Prometheus. If there are any, a firewall restricts the node's ports. It leaves other ports alone.
+# Without any, you must open the ports of the nodes in firewalld yourself.
 mucura_admin_networks: []
 
 # A settings file for `mucuractl apply`. The files that it refers to must be beside or below it.

@@ -3,7 +3,7 @@
   check_mode: false
   vars:
     mucura_reference: >-
-      (?m)^[^#\n]*_file\s*=\s*["']([^/][^"']*)
+      _file\s*=\s*["']([^/][^"']*)
     mucura_applied_files: "{{ [mucura_site_file | basename] + lookup('file', mucura_site_file) | regex_findall(mucura_reference) }}"
   block:
     - name: Create a private directory
@@ -19,6 +19,8 @@
         dest: "{{ mucura_apply_dir.path }}/{{ item | dirname }}/"
         mode: "0600"
       loop: "{{ mucura_applied_files }}"
+      # mucuractl decides whether a missing secret matters.
+      when: ([playbook_dir, mucura_site_file | dirname, item] | path_join) is file
       changed_when: false
       diff: false
 

@@ -45,11 +45,18 @@
         mode: "0600"
       no_log: true
 
-    - name: Make the first backup
-      ansible.builtin.systemd_service:
-        name: mucura-backup.service
-        state: started
-        daemon_reload: true
+- name: Look for backups
+  ansible.builtin.find:
+    paths: "{{ mucura_backup_dir }}"
+    patterns: "*.snap"
+  register: mucura_backups
+
+- name: Make the first backup
+  ansible.builtin.systemd_service:
+    name: mucura-backup.service
+    state: started
+    daemon_reload: true
+  when: mucura_backups.matched == 0 and not ansible_check_mode
 
 - name: Start the timer
   ansible.builtin.systemd_service:

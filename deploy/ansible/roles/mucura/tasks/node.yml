@@ -7,12 +7,12 @@
   ansible.builtin.copy:
     content: "{% for file in item.value %}{{ lookup('file', file) }}\n{% endfor %}"
     dest: /srv/mucura/{{ item.key }}.pem
+    backup: true
     owner: mucura
     group: mucura
     mode: "0600"
   loop: "{{ {'https': mucura_https_files, 'grid': mucura_grid_files if mucura_grid_name else []} | dict2items | selectattr('value') }}"
   diff: false
-  register: mucura_certificates
 
 - name: Install the files that the node reads when it starts
   ansible.builtin.copy:
@@ -48,10 +48,10 @@
     validate: mucura serve --check-config --config %s
   notify: Node changed
 
-- name: Check the new certificates # noqa: no-handler
+- name: Check that the node can start with all its files
   ansible.builtin.command: mucura serve --check-config --config /srv/mucura/mucura.toml
   changed_when: false
-  when: mucura_certificates is changed
+  when: not ansible_check_mode
 
 - name: Start the node
   ansible.builtin.systemd_service:
@@ -66,9 +66,11 @@
   ansible.builtin.shell: |
     set -o pipefail
     about() { systemctl show --property "$1" --value mucura; }
+    cd /srv/mucura
+    set -- mucura.toml /etc/systemd/system/mucura.service.d/ansible.conf {{ 'extra-ca.pem' if mucura_ca_file else '' }}
+    set -- "$@" {{ mucura_node_files | map('basename') | map('quote') | join(' ') }}
     test "$(readlink "/proc/$(about MainPID)/exe")" = /usr/bin/mucura &&
-        test "$(stat --format %Y /srv/mucura/mucura.toml /etc/systemd/system/mucura.service.d/ansible.conf | sort -n | tail -1)" \
-            -le "$(date --date "$(about ExecMainStartTimestamp)" +%s)"
+        test "$(stat --format %Y "$@" | sort -n | tail -1)" -le "$(date --date "$(about ExecMainStartTimestamp)" +%s)"
   args:
     executable: /bin/bash
   check_mode: false
