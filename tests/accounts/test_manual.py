@@ -29,6 +29,12 @@ def test_from_an_empty_site_to_a_first_upload_a_job_and_a_group(new_demo, folder
         (folder / "secret.txt").write_text(f"{CLIENT_SECRET}\n")
         values = {"https://iam.example.org/": f"{provider.url} --audience job"}
         operator = Terminal("docs/operators/accounts.md", folder, values).connect(demo)
+        operator.values["https://sso.example.org/realms/centre"] = provider.url
+        operator.run("mucuractl issuer set sso")
+        provider.describe("kim", groups=["/juno"])
+        Researcher(demo, folder, "kim").sign_in_through(provider)
+        assert "kim" in demo.ctl().run("user", "list")
+        demo.ctl().run("issuer", "remove", "sso", "--yes")
         operator.run("mucuractl issuer set iam")
         provider.describe("alice", **{"wlcg.groups": ["/juno"]})
         alice.sign_in_through(provider)
