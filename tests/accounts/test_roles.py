@@ -17,11 +17,13 @@ from harness.site import Keys
 from harness.site_log import Provoked
 from harness.waiting import wait_for
 
-ROLES = ["auditor", "operator", "root"]
+# No role below root includes that of backup keys.
+ROLES = ["auditor", "operator", "backup", "root"]
 # These reach other people's data, directly or through a key, a machine or a site.
 ROOT_ONLY = """AcceptSite AdmitNode CreateJoinToken CreateKey CreateUser GrantRole HandOverUser InviteSite
-LinkIdentity ReadEvents ReadMetadataCopy ReplicateBucket ResetPassword RotateAuthority RotateRootKey
-SetGroupMapping SetGroupMember SetIssuer SetKeyEnabled AddWebhook"""
+LinkIdentity ReadEvents CreateBackupKey ReplicateBucket ResetPassword RotateAuthority RotateRootKey
+SetGroupMapping SetGroupMember SetIssuer SetKeyEnabled AddWebhook UpdateWebhook ExportSettings PlanSettings
+TestService"""
 
 
 def holder(demo, role):

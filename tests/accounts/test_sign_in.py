@@ -13,6 +13,7 @@ from harness.browser import Browser
 from harness.errors import refused
 from harness.identity_provider import CLIENT_SECRET, IdentityProvider
 from harness.researcher import PASSWORD, ROLE, Researcher, client, unique, works
+from harness.site_log import Provoked
 from harness.waiting import wait_for
 
 DEVICE_GRANT = "urn:ietf:params:oauth:grant-type:device_code"
@@ -165,6 +166,7 @@ def test_a_callback_works_once_and_only_in_its_own_browser(demo, folder, provide
 
 def test_an_unreachable_provider_is_named_and_new_keys_are_fetched_when_it_returns(new_demo, folder):
     demo = new_demo(nodes=1)
+    demo.log.announce(Provoked("the provider stops"))
     with IdentityProvider(demo) as provider:
         provider.register(demo, "--admit-all")
         marie = Researcher(demo, folder, "marie")

@@ -27,6 +27,8 @@ def test_a_burst_of_tokens_with_a_new_key_waits_for_one_fetch(site, place, kid):
         metrics = site.request("GET", f"{site.demo.health[0]}/metrics").text
         return int(metrics.split("\nmucura_s3_open_requests ")[1].split()[0])
 
+    # That job fetches the keys too.
+    site.ctl.run("jobs", "pause", "outside-services")
     with SlowIssuer() as issuer, ThreadPoolExecutor(4) as pool:
         site.set_juno("--issuer", issuer.url)
         path, old = site.store(f"{place}/a"), issuer.token("storage.read:/")
