@@ -48,9 +48,8 @@ pub(crate) struct ApplyArguments {
 }
 
 pub(super) async fn export(client: &Client, out: &Output) -> anyhow::Result<()> {
-    let file = client.call(&ExportSettings {}).await?;
-    let text = toml::to_string(&file)?;
-    out.print(&file, |_| format!("{HEADER}\n{text}"))
+    let exported = client.call(&ExportSettings {}).await?;
+    out.print(&exported.file, |_| format!("{HEADER}\n{}", exported.toml))
 }
 
 impl ApplyArguments {

@@ -19,7 +19,19 @@ object! {
     pub struct ExportSettings {}
 }
 
-call!(ExportSettings => SettingsFile, GET, Root, (Self {}, file()));
+object! {
+    /// The settings of a site, in forms that a client can pass on without knowing all their keys.
+    pub struct ExportedSettings {
+        /// The text of a settings file.
+        pub toml: String,
+        /// The same contents, as `PlanSettings` takes them.
+        pub file: Value,
+    }
+}
+
+call!(ExportSettings => ExportedSettings, GET, Root, {
+    (Self {}, ExportedSettings { toml: "[settings]\nstorage.scrub_days = 60\n".to_owned(), file: json!(file()) })
+});
 
 object! {
     /// Checks a settings file, and returns the calls that would make the site match it. It changes nothing.

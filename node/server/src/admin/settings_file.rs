@@ -13,9 +13,10 @@ mod planner;
 mod webhooks;
 
 use mucura_admin_api::ErrorCode;
-use mucura_admin_api::calls::settings_file::{ExportSettings, PlanSettings, SettingsFault, SettingsPlan};
-use mucura_admin_api::settings_file::SettingsFile;
-use mucura_identity::Accounts;
+use mucura_admin_api::calls::settings_file::{
+    ExportSettings, ExportedSettings, PlanSettings, SettingsFault, SettingsPlan,
+};
+use mucura_identity::{AccountError, Accounts};
 use mucura_metadata::Draft;
 use mucura_store::Apply;
 use tokio::time::Instant;
@@ -29,8 +30,10 @@ use crate::serve::Node;
 pub(super) const ROUTES: &[Route] = &[Route::to::<ExportSettings>(), Route::to::<PlanSettings>()];
 
 impl Handler for ExportSettings {
-    async fn handle(self, node: &Node, _deadline: Instant) -> Result<SettingsFile, AdminError> {
-        Ok(node.accounts.read(export::site).await?)
+    async fn handle(self, node: &Node, _deadline: Instant) -> Result<ExportedSettings, AdminError> {
+        let file = node.accounts.read(export::site).await?;
+        let toml = toml::to_string(&file).map_err(|error| AccountError::Internal(error.to_string()))?;
+        Ok(ExportedSettings { toml, file: serde_json::json!(file) })
     }
 }
 

@@ -1,4 +1,4 @@
-//! Plans webhooks.
+//! Plans the webhooks of a settings file.
 
 use std::collections::BTreeSet;
 
