@@ -37,7 +37,7 @@ pub(crate) async fn check_config(
     environment: Environment,
 ) -> anyhow::Result<String> {
     let user = ServiceUser::of(&settings.node.dir).await;
-    let check = async move || {
+    let check = async move {
         let runtime = machine(THREADS, &environment);
         let mut warnings = settings.address_warnings();
         warnings.extend(hidden_files(&settings));
@@ -51,7 +51,7 @@ pub(crate) async fn check_config(
         }
         Ok(warnings.iter().fold(valid, |text, warning| format!("{text}\nWarning: {warning}")))
     };
-    let Some(user) = user else { return check().await };
+    let Some(user) = user else { return check.await };
     let context = format!("as the user {}, who owns the node directory", user.name);
     user.run(check).await.context(context)
 }

@@ -5,7 +5,6 @@ use std::path::Path;
 use anyhow::Context as _;
 use rustix::process::{Gid, Uid, geteuid};
 use rustix::thread::{set_thread_groups, set_thread_res_gid, set_thread_res_uid};
-use tokio::sync::oneshot;
 
 pub(super) struct ServiceUser {
     pub(super) name: String,
@@ -26,25 +25,24 @@ impl ServiceUser {
         Some(Self { name, id: Uid::from_raw(owner.st_uid), group, groups })
     }
 
-    /// On Linux, each thread has its own credentials, which it passes on. So the check gets a runtime of its own.
-    pub(super) async fn run<T: Send + 'static>(
+    /// On Linux, each thread has its own credentials, which it passes on to the threads that it starts. So the check gets a
+    /// runtime of its own, with a single worker.
+    pub(super) async fn run(
         self,
-        check: impl AsyncFnOnce() -> anyhow::Result<T> + Send + 'static,
-    ) -> anyhow::Result<T> {
-        let (result, receiver) = oneshot::channel();
-        let run = move || {
+        check: impl Future<Output = anyhow::Result<String>> + Send + 'static,
+    ) -> anyhow::Result<String> {
+        let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
+        let task = runtime.spawn(async move {
             set_thread_groups(&self.groups)
                 .and_then(|()| set_thread_res_gid(self.group, self.group, self.group))
                 .and_then(|()| set_thread_res_uid(self.id, self.id, self.id))
                 .context("change the user")?;
-            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-            let checked = runtime.block_on(check());
-            // A drive that hangs must not hold up the result.
-            runtime.shutdown_background();
-            checked
-        };
-        std::thread::Builder::new().spawn(move || result.send(run()).ok())?;
-        receiver.await?
+            check.await
+        });
+        let checked = task.await;
+        // A drive that hangs must not hold up the result.
+        runtime.shutdown_background();
+        checked?
     }
 }
 
