@@ -93,7 +93,11 @@ mod tests {
     /// Time is simulated: it jumps ahead whenever all tasks wait.
     #[tokio::test(start_paused = true)]
     async fn a_port_in_use_is_waited_for_then_reported_or_skipped() {
-        let held = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+        // The connections of other tests take ephemeral ports at any time.
+        let held = (15_000..16_000)
+            .step_by(50)
+            .find_map(|port| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).ok())
+            .unwrap();
         let port = held.local_addr().unwrap().port();
         let error = Ports::choose(Some(port), 1).await.unwrap_err().to_string();
         assert!(error.contains(&port.to_string()), "{error}");
