@@ -8,7 +8,7 @@ FIRST_PORT = 20_000
 BLOCK_PORTS = 32
 BLOCKS = 300
 # The admin ports of the sites in tests/recorded. A rebuild from their copies stops if anything listens there.
-RECORDED_PORTS = {20_130, 21_378, 22_018, 22_338, 23_330, 24_258, 24_514, 24_578, 25_250, 25_378, 26_882, 27_010, 28_642, 28_866}
+RECORDED_PORTS = {20_130, 21_378, 22_018, 22_338, 23_330, 24_258, 24_514, 24_578, 25_250, 25_378, 26_882, 20_258, 28_642, 28_866}
 
 
 class PortBlock:

@@ -89,7 +89,7 @@ def test_a_recorded_site_is_served_and_repaired(folder: Path, version: str, sour
         assert checked["counter"] == checked["recount"]
         fleet.assert_holds(fleet.fill(2))
         stamp = machine.folder / "format"
-        wait_for(lambda: stamp.read_text() == "mucura node directory, format version 13\n", 30, "the directory is stamped")
+        wait_for(lambda: stamp.read_text() == "mucura node directory, format version 14\n", 30, "the directory is stamped")
 
 
 def shards_of(drives: list[Path]) -> dict[tuple[Path, str], bytes]:
@@ -164,6 +164,7 @@ def place_and_import(fleet: Fleet, s3: Any) -> None:
     ctl.run("class", "set", "STANDARD_IA", "--code", "2+2", "--wait")
     keys = keys_file(fleet.root, fleet.site().keys)
     ctl.verdict("import", "start", "imported", "--from", f"{fleet.site().endpoints[0]}/recorded", "--keys-file", keys, "--wait")
+    wait_for(lambda: ctl.json("backend", "list")["backends"][0]["blobs"] == 2, 60, "the imported copy is on the back end too")
 
 
 def stated_mtime(fleet: Fleet) -> str:
