@@ -32,7 +32,9 @@ def test_from_an_empty_site_to_a_first_upload_a_job_and_a_group(new_demo, folder
         operator.values["https://sso.example.org/realms/centre"] = provider.url
         operator.run("mucuractl issuer set sso")
         provider.describe("kim", groups=["/juno"])
-        Researcher(demo, folder, "kim").sign_in_through(provider)
+        kim = Researcher(demo, folder, "kim")
+        kim.browser.open(f"{kim.console}/auth/oidc/sso")
+        provider.authenticate(kim.browser, "kim")
         assert "kim" in demo.ctl().run("user", "list")
         demo.ctl().run("issuer", "remove", "sso", "--yes")
         operator.run("mucuractl issuer set iam")

@@ -16,7 +16,11 @@ from harness.manual import commands
 from harness.waiting import wait_for
 
 TOP, CONSOLE = Path.cwd(), "https://console.lyon.example.org"
-COPY, COPY_SECRETS, PLAY, PROFILE, DOCTOR, INVITE, CHECK = commands(PAGE)
+COPY = "cp -r deploy/ansible ~/lyon && cp mucura_*.deb ~/lyon"
+COPY_SECRETS = "cp -r ~/certificates ~/lyon/secrets && cd ~/lyon"
+PLAY = "ansible-playbook --inventory inventory.yml playbook.yml"
+PROFILE = "export MUCURA_PROFILE=~/lyon/secrets/kept/profile.toml"
+DOCTOR, INVITE, CHECK = "mucuractl doctor", "mucuractl user invite alice", f"{PLAY} --check --diff"
 
 
 def shell(command, status=0, folder="lyon"):
@@ -138,6 +142,7 @@ def check_unit_and_package():
 
 
 if __name__ == "__main__":
+    assert commands(PAGE) == [COPY, COPY_SECRETS, PLAY, PROFILE, DOCTOR, INVITE, CHECK]
     grid = Pki(TOP / "pki")
     describe_site(grid)
     install()

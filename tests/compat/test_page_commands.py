@@ -7,7 +7,7 @@ from harness import manual, surface
 from harness.demo import REPOSITORY
 
 # A test that imports one of these takes its commands from the pages.
-READERS = re.compile(r"import .*\b(Page|Pages|Terminal)\b|^class Page\b", re.M)
+READERS = re.compile(r"import .*\b(Page|Pages|Terminal|commands)\b|^class Page\b", re.M)
 
 
 def strings_of_page_tests():

@@ -86,7 +86,8 @@ def test_an_export_gives_an_empty_site_the_same_export(
     (folder / "secrets/issuer-iam").write_text("another")
     assert "~ issuers.iam: new contents" in apply(site, folder, example)
     (folder / "secrets").rename(folder / "elsewhere")
-    assert Terminal(PAGE, folder).connect(site).run_all().count("The site matches the file.") == 2
+    terminal = Terminal("docs/reference/settings-file.md", folder).connect(site)
+    assert terminal.run_all().count("The site matches the file.") == 2
     assert apply(site, folder, example).count("does not exist, so the site keeps") == 3
     assert "does not exist" in apply(site, folder, example.replace("/events", "/new"), status=1)
 
