@@ -65,7 +65,7 @@ def test_what_is_newer_than_a_backup_is_found_on_the_disks(folder: Path) -> None
     with Machines(folder, 3) as machines:
         site = installed(machines)
         site.client("put", "first")
-        backup = PAGE.shown("mucuractl metadata backup").replace("/backup", "/mnt/backup")
+        backup = PAGE.shown("mucuractl metadata backup /backup").replace("/backup", "/mnt/backup")
         written = site.ctl(backup)
         assert written["bytes"] > 1000
         assert machines.run(1, f"stat -c %a {written['file']}").strip() == "600", "others may read the back-up"
