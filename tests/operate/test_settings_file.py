@@ -195,3 +195,24 @@ def test_no_access_is_widened_unseen(site, folder):
     site.ctl().run("vo", "remove", "juno", "--yes")
     assert "lose the role writer" in apply(site, folder, text, "--prune", "--yes")
     apply(site, folder, text, "--dry-run")
+
+
+def test_the_trash_is_shortened_only_after_a_confirmation_and_shares_stay(site, folder):
+    text = "[settings]\ntrash.max_days = {}\nstorage.gc_grace_s = {}\n"
+    apply(site, folder, text.format(30, 200_000))
+    ada, bo = (Researcher.invited(site, folder, name) for name in ("ada", "bo"))
+    share = ada.json("share", "add", f"{ada.bucket}/runs/", "--with", bo.name)
+    s3 = ada.s3()
+    s3.put_object(Bucket=ada.bucket, Key="thesis", Body=b"text")
+    s3.delete_object(Bucket=ada.bucket, Key="thesis")
+
+    apply(site, folder, text.format(60, 200_000))
+    for shorter in (text.format(0, 200_000), text.format(60, 0)):
+        assert "needs --prune" in apply(site, folder, shorter, "--yes", status=1)
+    for shorter in (text.format(0, 0), "[settings]\ntrash.max_days = 60\n"):
+        assert "permanently deleted" in apply(site, folder, shorter, "--prune", status=1)
+    assert ada.json("trash", "list", ada.bucket)["versions"]
+
+    apply(site, folder, text.format(0, 0), "--prune", "--yes")
+    wait_for(lambda: not ada.json("trash", "list", ada.bucket)["versions"], 60, "the trash is empty")
+    assert bo.json("share", "list")["received"] == [share]

@@ -190,6 +190,11 @@ pub enum SettingError {
 }
 
 impl Setting {
+    /// Whether a lower value makes the trash delete versions sooner.
+    pub fn is_trash_period(&self) -> bool {
+        [GC_GRACE_S.name, TRASH_DAYS_MAX.name].contains(&self.name)
+    }
+
     /// Reads a value as operators write it.
     pub fn read(&self, text: &str) -> Result<u64, SettingError> {
         let wrong = || SettingError::Value {

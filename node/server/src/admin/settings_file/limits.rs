@@ -18,6 +18,8 @@ use crate::admin::error::AdminError;
 
 type Table = BTreeMap<String, Value>;
 
+const TRASH_LOSS: &str = "versions that have been in the trash for longer can be permanently deleted";
+
 /// The limits that were set for a target, without defaults.
 pub(super) fn quota(accounts: &Accounts<'_>, target: Target) -> Result<Table, AccountError> {
     let Settings { quota, rate, .. } = quotas::settings(accounts, target)?;
@@ -70,6 +72,13 @@ pub(super) fn site_settings(accounts: &Accounts<'_>) -> Result<Table, AccountErr
         Some((setting.name.to_owned(), show_setting(setting, *value)))
     };
     Ok(SETTINGS.iter().filter_map(changed).collect())
+}
+
+fn setting_named(name: &str) -> Result<&'static Setting, SettingError> {
+    SETTINGS
+        .iter()
+        .find(|setting| setting.name == name)
+        .ok_or_else(|| SettingError::NotFound(name.to_owned()))
 }
 
 fn show_setting(setting: &Setting, value: u64) -> Value {
@@ -154,8 +163,7 @@ impl Planner<'_> {
         for (path, value) in values {
             self.enter(&path);
             let (name, text) = (path[1..].join("."), as_typed(value));
-            let setting = SETTINGS.iter().find(|setting| setting.name == name);
-            let setting = setting.ok_or_else(|| SettingError::NotFound(name.clone()))?;
+            let setting = setting_named(&name)?;
             if wanted.insert(name.clone(), value).is_some() {
                 return Err(AdminError::invalid("it is set twice"));
             }
@@ -166,7 +174,13 @@ impl Planner<'_> {
                 .cloned()
                 .unwrap_or_else(|| show_setting(setting, setting.default));
             let new = show_setting(setting, setting.read(&text)?);
-            if self.set(Some(&old), &new, &ChangeSetting { name, value: Some(text.clone()) })
+            let request = ChangeSetting { name, value: Some(text.clone()) };
+            if self.shortens_trash(setting, &old, &new)? {
+                let consequence = format!("{old} -> {new}; {TRASH_LOSS}");
+                if !self.remove(&consequence, &request) {
+                    return Err(AdminError::invalid(format!("{consequence}, so this change needs --prune")));
+                }
+            } else if self.set(Some(&old), &new, &request)
                 && setting.values == Values::Profile
                 && let code @ Some(_) = parse_profile(&text)?
             {
@@ -175,8 +189,21 @@ impl Planner<'_> {
         }
         for name in lacking(&self.site.settings, &wanted) {
             self.enter(&["settings", name]);
-            self.remove("it returns to its default", &ChangeSetting { name: name.clone(), value: None });
+            let setting = setting_named(name)?;
+            let consequence =
+                match self.shortens_trash(setting, &self.site.settings[name], &json!(setting.default))? {
+                    true => format!("it returns to its default; {TRASH_LOSS}"),
+                    false => "it returns to its default".to_owned(),
+                };
+            self.remove(&consequence, &ChangeSetting { name: name.clone(), value: None });
         }
         Ok(())
+    }
+
+    /// A site whose trash is empty, such as a new one, has nothing to lose.
+    fn shortens_trash(&self, setting: &Setting, old: &Value, new: &Value) -> Result<bool, AccountError> {
+        Ok(setting.is_trash_period()
+            && new.as_u64() < old.as_u64()
+            && !mucura_metadata::all_trash(self.accounts.view, None, 1)?.is_empty())
     }
 }
