@@ -154,5 +154,8 @@ def test_root_checks_the_files_as_the_owner_of_the_node_directory(node, folder):
     assert status == 1 and "as the user nobody" in said and f"{password}: Permission denied" in said, said
     subprocess.run(["chown", "nobody", password], check=True)
     assert check(node, **mail)[0] == 0
+    (folder / "id").write_text("#!/bin/sh\nexec /usr/bin/tail -f /dev/null\n")
+    (folder / "id").chmod(0o755)
+    assert check(node, PATH=str(folder))[0] == 0, "a lookup of the user that hangs is given up"
     node.drives[0].chmod(0o500)
     assert "is not writable" in check(node)[1]

@@ -36,7 +36,9 @@ async fn test(client: &Client, request: &TestService) -> anyhow::Result<()> {
             Ok(Ok(tested)) => {
                 failures.extend(tested.failure.map(|reason| format!("\n  {}: {reason}", node.name)))
             }
-            Ok(Err(ClientError::Refused(error))) if error.code != ErrorCode::NotFound => {}
+            Ok(Err(ClientError::Refused(error))) if error.code != ErrorCode::NotFound => {
+                failures.push(format!("\n  {}: {}", node.name, error.message));
+            }
             _ => eprintln!("Warning: {} could not be asked to test the service.", escape(&node.name)),
         }
     }

@@ -1,10 +1,16 @@
 //! Runs a check with the permissions of the user who owns the node directory, because root can read every file.
 
 use std::path::Path;
+use std::time::Duration;
 
 use anyhow::Context as _;
 use rustix::process::{Gid, Uid, geteuid};
 use rustix::thread::{set_thread_groups, set_thread_res_gid, set_thread_res_uid};
+use tokio::process::Command;
+use tokio::time::timeout;
+
+/// If a directory service does not answer in this time, the check uses only the owner and the group of the node directory.
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) struct ServiceUser {
     pub(super) name: String,
@@ -48,6 +54,7 @@ impl ServiceUser {
 
 /// Asks `id`, which also knows the users and groups of LDAP.
 async fn look_up(option: &str, user: u32) -> Option<String> {
-    let output = tokio::process::Command::new("id").arg(option).arg(user.to_string()).output().await.ok()?;
+    let output = Command::new("id").arg(option).arg(user.to_string()).kill_on_drop(true).output();
+    let output = timeout(LOOKUP_TIMEOUT, output).await.ok()?.ok()?;
     output.status.success().then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
 }
