@@ -43,6 +43,10 @@ def test_every_port_serves_large_and_unusual_requests(new_demo, folder, monkeypa
         got = requests.get(link, verify=ca, timeout=30)
         assert got.headers["Content-Length"] == "396" and got.headers["Server"] == "Mucura"
         assert requests.get(f"{console}/status.php", verify=ca, timeout=30).json()["installed"]
+        upward = ["curl", "-sS", "--path-as-is", "--cacert", ca, f"{s3.meta.endpoint_url}/runs/../../key"]
+        assert {"nginx": b"400 Bad Request", "haproxy": b"AccessDenied"}[proxy] in subprocess.check_output(
+            upward
+        )
 
         # The node knows the address of a client on both ports that serve objects.
         s3.put_object(Bucket="runs", Key="near", Body=b"data")

@@ -3,8 +3,13 @@
 import fcntl
 import getpass
 import re
+import select
+import socket
+import socketserver
+import threading
 import time
 import tomllib
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -15,7 +20,7 @@ from harness.ctl import Ctl
 from harness.demo import binary
 from harness.fleet import Fleet
 from harness.manual import Terminal
-from harness.site import Keys
+from harness.site import Keys, host_and_port
 from harness.waiting import wait_for
 
 
@@ -52,6 +57,10 @@ def test_old_backups_go_only_after_a_new_one_from_which_the_site_can_be_rebuilt(
         fleet.found(1)
         (machine,), ctl, place, files = fleet.machines, fleet.ctl(), folder / "backups", []
         backup = ("metadata", "backup", str(place), "--keep")
+        s3, body = boto3_client(fleet.site()), b"thesis" * 50_000
+        s3.create_bucket(Bucket="runs")
+        s3.put_object(Bucket="runs", Key="deleted", Body=body)
+        s3.delete_object(Bucket="runs", Key="deleted")
         for name in ("ada", "bob", "cy"):
             ctl.create_user(name)
             files.append(Path(ctl.json(*backup, "2")["file"]))
@@ -67,9 +76,26 @@ def test_old_backups_go_only_after_a_new_one_from_which_the_site_can_be_rebuilt(
         machine.make_node("rebuild-metadata", "--kept", fleet.kept, "--copy", files[1])
         machine.start()
         assert {user["name"] for user in ctl.json("user", "list")["users"]} == {"ada", "bob"}
+        assert ctl.json("undelete", "runs")["restored"] == 1
+        assert s3.get_object(Bucket="runs", Key="deleted")["Body"].read() == body
 
 
-def test_a_backup_of_several_pieces_is_one_line_of_the_audit_log(new_demo, folder):
+class BreakingRelay(socketserver.BaseRequestHandler):
+    """Forwards connections to `server.target`, and breaks one after `server.remaining` bytes in all."""
+
+    def handle(self):
+        with suppress(OSError), socket.create_connection(self.server.target) as node:
+            peers = {node: self.request, self.request: node}
+            while data := (source := select.select(list(peers), [], [])[0][0]).recv(1 << 16):
+                self.server.remaining -= len(data)
+                if -len(data) <= self.server.remaining < 0:
+                    return
+                peers[source].sendall(data)
+
+
+def test_a_backup_of_several_pieces_is_one_line_of_the_audit_log_and_survives_a_broken_connection(
+    new_demo, folder
+):
     demo = new_demo(nodes=1)
     s3 = boto3_client(demo.site())
     s3.create_bucket(Bucket="runs")
@@ -79,3 +105,12 @@ def test_a_backup_of_several_pieces_is_one_line_of_the_audit_log(new_demo, folde
     assert len(backup) > 4 << 20 and b"private!" not in backup
     wait_for(lambda: "ConfirmBackup" in demo.ctl().run("audit"), 30, "the audit log is written")
     assert demo.ctl().run("audit").count("ReadMetadataCopy") == 1
+
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), BreakingRelay) as relay:
+        # The pieces travel in base64. The connection breaks within the last one.
+        relay.target, relay.remaining = host_and_port(demo.admin[0]), len(backup) * 4 // 3 - 100_000
+        threading.Thread(target=relay.serve_forever, daemon=True).start()
+        url = f"{demo.admin[0].rpartition(':')[0]}:{relay.server_address[1]}"
+        second = Ctl(binary("mucuractl"), url, demo.keys).json("metadata", "backup", str(folder / "second"))
+        relay.shutdown()
+    assert relay.remaining < -200_000 and Path(second["file"]).read_bytes().startswith(backup)
