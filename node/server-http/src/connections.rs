@@ -74,6 +74,7 @@ pub(crate) struct Place {
     all: Arc<Connections>,
     number: u64,
     pub(crate) is_sending: Arc<AtomicBool>,
+    is_busy: AtomicBool,
     closed: CancellationToken,
 }
 
@@ -124,7 +125,7 @@ impl Connections {
         let idle = Some(Instant::now() + FIRST_REQUEST);
         let entry = Entry { network, idle, is_sending: is_sending.clone(), closed: closed.clone() };
         guests.seated.insert(number, entry);
-        Place { all: self.clone(), number, is_sending, closed }
+        Place { all: self.clone(), number, is_sending, is_busy: AtomicBool::new(false), closed }
     }
 
     /// Takes a place back, and gives it to a newcomer.
@@ -260,9 +261,15 @@ impl Place {
 
     /// Notes whether a request is being served on the connection.
     pub(crate) fn set_busy(&self, busy: bool) {
+        self.is_busy.store(busy, Ordering::Relaxed);
         if let Some(entry) = self.all.guests().seated.get_mut(&self.number) {
             entry.idle = (!busy).then(Instant::now);
         }
+    }
+
+    /// Whether no request is being served, and no response waits to be sent.
+    pub(crate) fn is_idle(&self) -> bool {
+        !self.is_busy.load(Ordering::Relaxed) && !self.is_sending.load(Ordering::Relaxed)
     }
 
     /// Whether a newcomer waits for a place. Connections then end with their response, so that clients that send one

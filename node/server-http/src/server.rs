@@ -8,12 +8,13 @@ use std::time::Duration;
 use anyhow::Context as _;
 use axum::Router;
 use axum::body::Body;
+use futures_util::FutureExt as _;
 use http::{HeaderValue, Request, Response, StatusCode, Version, header};
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use mucura_s3::{ClientChain, Connection};
-use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{Instant, sleep, timeout_at};
 use tokio_util::sync::CancellationToken;
@@ -127,8 +128,13 @@ impl Serving {
     async fn serve(self, stream: TcpStream, peer: SocketAddr, place: Place) {
         let place = Arc::new(place);
         tokio::select! {
-            () = place.closed() => tracing::debug!(%peer, "a connection was closed to make space for a new one"),
+            // The connection comes first, so that an idle one can close itself in order.
+            biased;
             () = self.begin(stream, peer, &place) => {}
+            () = place.closed() => {}
+        }
+        if place.closed().now_or_never().is_some() {
+            tracing::debug!(%peer, "a connection was closed to make space for a new one");
         }
     }
 
@@ -192,25 +198,39 @@ impl Serving {
                 Ok::<_, Infallible>(response.map(|body| ResponseBody::new(body, busy)))
             }
         });
-        let connection = http1::Builder::new()
+        let mut connection = http1::Builder::new()
             .timer(TokioTimer::new())
             .header_read_timeout(HEAD_TIMEOUT)
             .max_headers(HEADERS_MAX)
             .max_header_size(HEAD_BYTES_MAX)
             .max_buf_size(READ_BYTES_MAX)
             .serve_connection(TokioIo::new(stream), service);
-        tokio::pin!(connection);
         let ended = tokio::select! {
-            ended = connection.as_mut() => ended,
+            ended = &mut connection => ended,
+            () = place.closed() => {
+                if place.is_idle() {
+                    close_idle(connection.into_parts().io.into_inner());
+                }
+                return;
+            }
             () = self.cancel.cancelled() => {
-                connection.as_mut().graceful_shutdown();
-                connection.await
+                std::pin::Pin::new(&mut connection).graceful_shutdown();
+                (&mut connection).await
             }
         };
         if let Err(error) = ended {
             tracing::debug!(%error, "connection ended");
+            if error.is_timeout() {
+                close_idle(connection.into_parts().io.into_inner());
+            }
         }
     }
+}
+
+/// Sends the TLS alert `close_notify`, without waiting. If it is missing, gfal fails its next request instead of connecting again.
+/// A response that breaks off must not get it, because it could then seem complete.
+fn close_idle(mut stream: impl AsyncWrite + Unpin) {
+    stream.shutdown().now_or_never();
 }
 
 /// Whether a request has one `Host` header, as HTTP/1.1 demands (RFC 9112, section 3.2). Of two, a proxy in front of
@@ -227,7 +247,7 @@ mod tests {
     use super::*;
     use axum::routing::get;
     use futures_util::stream;
-    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+    use tokio::io::AsyncReadExt as _;
     use tokio::net::TcpSocket;
     use tokio::sync::Semaphore;
 
@@ -309,6 +329,43 @@ mod tests {
             assert!(answer.expect("it waits behind the others").ends_with("done"));
         }
         server.stop(Instant::now()).await;
+    }
+
+    #[tokio::test]
+    async fn an_idle_tls_connection_ends_with_close_notify() {
+        let made = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
+        let (certificate, key) =
+            (made.cert.der().clone(), made.signing_key.serialize_der().try_into().unwrap());
+        let mut roots = rustls::RootCertStore::empty();
+        roots.add(certificate.clone()).unwrap();
+        let client = rustls::ClientConfig::builder().with_root_certificates(roots).with_no_client_auth();
+        let client = tokio_rustls::TlsConnector::from(Arc::new(client));
+        let tls = rustls::ServerConfig::builder()
+            .with_no_client_auth()
+            .with_single_cert(vec![certificate], key)
+            .unwrap();
+        let listener = HttpServer::bind("127.0.0.1:0".parse().unwrap()).await.unwrap();
+        let addr = listener.local_addr().unwrap();
+        let _server = HttpServer::start(
+            listener,
+            Router::new(),
+            Some(Tls::new(tls.into())),
+            TrustedProxies::default(),
+            1,
+        );
+        let connect = async || {
+            let tcp = TcpStream::connect(addr).await.unwrap();
+            let mut stream = client.connect("localhost".try_into().unwrap(), tcp).await.unwrap();
+            stream.write_all(b"GET / HTTP/1.1\r\nhost: x\r\n\r\n").await.unwrap();
+            stream.read_u8().await.unwrap();
+            stream
+        };
+
+        // Without the alert, rustls reports an unexpected end.
+        let (mut evicted, mut timed_out) = (connect().await, connect().await);
+        evicted.read_to_end(&mut Vec::new()).await.unwrap();
+        tokio::time::pause();
+        timed_out.read_to_end(&mut Vec::new()).await.unwrap();
     }
 
     #[tokio::test]
