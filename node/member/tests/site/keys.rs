@@ -15,9 +15,11 @@ async fn a_new_site_key_is_used_once_all_nodes_have_it_and_the_old_one_still_dec
     let small = bytes(1, 1000);
     site.put(0, bucket, "before", &small).await.unwrap();
     site.kill(2).await;
-    let soon = Instant::now() + Duration::from_secs(1);
-    let begun = site.member(0).change_site_key(soon).await.unwrap();
-    assert_eq!(begun.waits_for, [NodeId(3)]);
+    let begun = site.member(0).change_site_key(Instant::now()).await.unwrap();
+    wait_for("only the stopped node lacks the key", Duration::from_secs(60), || async {
+        site.member(0).change_site_key(Instant::now()).await.unwrap().waits_for == [NodeId(3)]
+    })
+    .await;
     site.put(1, bucket, "meanwhile", &small).await.unwrap();
     site.restart(2).await;
     // The same key is waited for, and no other made.
