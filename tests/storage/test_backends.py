@@ -52,6 +52,23 @@ def test_objects_move_to_another_s3_store_over_tls_and_back(new_demo, folder):
     check_life_of_backend(new_demo(nodes=1), S3Backend(new_demo(nodes=1, options=["--tls"]).site(), folder))
 
 
+def test_no_node_reports_the_marker_of_a_removed_back_end_as_missing(new_demo, folder):
+    demo, backend = new_demo(), DirectoryBackend(folder / "lustre")
+    ctl = demo.ctl()
+
+    def add_and_remove():
+        for number in range(15):
+            ctl.run("backend", "add", f"disk{number}", *backend.options)
+            ctl.run("backend", "remove", f"disk{number}")
+
+    with ThreadPoolExecutor(1) as pool:
+        changes = pool.submit(add_and_remove)
+        while not changes.done():
+            ctl.run("jobs", "run", "backend-probe")
+        changes.result()
+    demo.log.check()
+
+
 def test_lifecycle_copies_and_deletions_work_on_a_back_end(new_demo, folder):
     demo, backend = (
         new_demo(nodes=1, environment={"MUCURA_LIFECYCLE_DAY_S": "1"}),

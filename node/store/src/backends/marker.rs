@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use mucura_backends::BackendError;
 use mucura_metadata::placement::{MarkerRecord, MarkerStep, marker};
-use mucura_types::Timestamp;
+use mucura_types::{BackendId, Timestamp};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::backends::breaker::BackendState;
@@ -103,6 +103,13 @@ impl BackendHandle {
         })
     }
 
+    /// Removing a back end deletes its marker, perhaps before this node has learnt of the removal. That is not a fault.
+    async fn was_removed(&self) -> bool {
+        self.id != BackendId(0)
+            && self.metadata.consensus.linearize(PROBE_TIMEOUT).await.is_ok()
+            && self.metadata.topology().await.is_ok_and(|topology| !topology.backends.contains_key(&self.id))
+    }
+
     /// Reads the marker, also while the circuit breaker is open. The result opens or closes it.
     pub(crate) async fn ownership(&self) -> Ownership {
         let begun = Instant::now();
@@ -111,7 +118,12 @@ impl BackendHandle {
             Err(BackendError::NotFound) => Ownership::Missing,
             Err(error) => Ownership::Down(error),
         };
-        self.set_state(ownership.state(), begun);
+        let state = ownership.state();
+        let lacks_marker = matches!(state, BackendState::Unmarked | BackendState::Unclaimed);
+        if lacks_marker && state != self.state() && self.was_removed().await {
+            return Ownership::Missing;
+        }
+        self.set_state(state, begun);
         ownership
     }
 
