@@ -20,7 +20,7 @@ from harness.demo import READY_S, binary, first_line
 from harness.ports import PortBlock
 from harness.site import Keys, host_and_port
 
-from .network import Certificates, enter_private_network
+from .network import ETHERNET_MTU, Certificates, enter_private_network
 from .stores import Ceph, Garage, Minio, Store
 
 PEERS = {"minio": ("MinIO", Minio), "ceph": ("Ceph RGW", Ceph), "garage": ("Garage", Garage)}
@@ -153,7 +153,8 @@ def parse_options():
     parser.add_argument(
         "--mtu",
         type=int,
-        help="the longest IP packet, such as 1500 for Ethernet; by default that of loopback",
+        default=ETHERNET_MTU,
+        help="the longest IP packet, such as 9000 for jumbo frames; by default 1500",
     )
     parser.add_argument("--dir", type=Path, help="a directory on the disk to use; it needs 20 GB")
     options = parser.parse_args()
@@ -167,14 +168,15 @@ def parse_options():
 
 def main():
     options = parse_options()
-    enter_private_network("speed.compare")
-    if options.mtu:
-        subprocess.run(["ip", "link", "set", "lo", "mtu", str(options.mtu)], check=True)
+    enter_private_network("speed.compare", options.mtu)
     peers = [(PEERS[name][0], PEERS[name][1], PEERS[name][1].has_tls) for name in options.stores]
     if options.build:
         peers.append(("Other build", functools.partial(Mucura, program=options.build), True))
     print("A cell is Mucura's CPU time / elapsed time, each divided by the other store's.\n", file=sys.stderr)
-    print("| Workload | CPU time of Mucura |", *(f"{title} |" for title, _, _ in peers))
+    print(
+        f"| Workload at an MTU of {options.mtu:,} | CPU time of Mucura |",
+        *(f"{title} |" for title, _, _ in peers),
+    )
     print("|---" * (2 + len(peers)) + "|")
     for workload in (WORKLOADS[name] for name in options.workloads):
         cost, cells = None, []

@@ -16,6 +16,8 @@ from harness.clients import boto3_client
 from harness.demo import Demo
 from harness.tiering import run_import
 
+from .network import enter_private_network
+
 TIMEOUT_S = 3600
 
 
@@ -61,6 +63,7 @@ def main():
     parser.add_argument("--rounds", type=int, default=3, help="by default 3")
     parser.add_argument("--dir", type=Path, help="a directory on the disk to use")
     options = parser.parse_args()
+    enter_private_network("speed.imports")
     with (
         tempfile.TemporaryDirectory(dir=options.dir) as scratch,
         other_stores.minio(Path(scratch) / "minio") as minio,

@@ -12,16 +12,17 @@ from harness.grid_pki import PEM, certify, name_of
 
 # MinIO refuses to form a cluster on 127.x addresses.
 ADDRESSES = ("10.99.0.1", "10.99.0.2", "10.99.0.3")
+ETHERNET_MTU = 1500
 _INSIDE = "MUCURA_SPEED_NAMESPACE"
 
 
-def enter_private_network(module):
+def enter_private_network(module, mtu=ETHERNET_MTU):
     """Runs this program again in a network namespace of its own, where no store can reach another machine."""
     if _INSIDE not in os.environ:
         as_root = [] if os.geteuid() == 0 else ["--map-root-user"]
         command = ["unshare", *as_root, "--net", sys.executable, "-m", module, *sys.argv[1:]]
         os.execvpe("unshare", command, os.environ | {_INSIDE: "1"})
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    subprocess.run(["ip", "link", "set", "lo", "up", "mtu", str(mtu)], check=True)
     for address in ADDRESSES:
         subprocess.run(["ip", "address", "add", f"{address}/32", "dev", "lo"], check=True)
 

@@ -33,6 +33,7 @@ def test_the_comparison_prints_a_table(peer, folder):
     table = output_of(
         "compare", "--stores", peer, "--workloads=put-1m", "--rounds=1", "--scale=0.1", f"--dir={folder}"
     )
+    assert "at an MTU of 1,500" in table
     assert re.search(r"^\| PUT 1 MiB, c8 \| [\d.]+ s/GB \| [\d.]+ / [\d.]+ \|$", table, re.M), table
 
 
@@ -63,13 +64,13 @@ def test_the_distance_benchmark_runs_both_clients(folder):
 
 
 @pytest.mark.root
-def test_the_comparison_runs_with_the_packets_of_ethernet(folder):
-    options = ["--mtu=1500", "--workloads=get-1m", "--rounds=1", "--scale=0.1", f"--dir={folder}"]
+def test_the_comparison_runs_with_jumbo_frames(folder):
+    options = ["--mtu=9000", "--workloads=get-1m", "--rounds=1", "--scale=0.1", f"--dir={folder}"]
     table = output_of("compare", "--stores", f"--build={binary('mucura')}", *options)
     assert re.search(r"^\| GET 1 MiB, c8 \| [\d.]+ s/GB \| [\d.]+ / [\d.]+ \|$", table, re.M), table
 
 
-@pytest.mark.full
+@pytest.mark.root
 @pytest.mark.needs("minio", "rclone")
 def test_the_import_benchmark_runs_both_tools(folder):
     report = output_of("imports", "--objects=2", "--size-mb=5", "--rounds=1", f"--dir={folder}")
