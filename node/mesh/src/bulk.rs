@@ -25,7 +25,7 @@ use crate::trace::current_trace;
 /// The longest header that opens a bulk stream, in bytes.
 pub(crate) const BULK_HEADER_BYTES_MAX: usize = 64 << 10;
 /// How many pieces are taken from quinn in one call.
-const PIECES: usize = 32;
+const PIECES: usize = 128;
 
 pub(crate) async fn open(
     shared: &Arc<Shared>,
@@ -194,7 +194,7 @@ impl BulkRecv {
 
     fn read_pieces(&mut self) -> BoxFuture<'_, Result<(), CallError>> {
         Box::pin(async move {
-            let mut bufs: [Bytes; PIECES] = Default::default();
+            let mut bufs = [const { Bytes::new() }; PIECES];
             let read = async { self.stream.read_chunks(&mut bufs).await.map_err(read_error) };
             match self.time.bound(read).await? {
                 None => self.ended = true,
@@ -226,14 +226,16 @@ impl BulkRecv {
     pub fn recv_into<'a>(&'a mut self, mut bytes: &'a mut [u8]) -> BoxFuture<'a, Result<(), CallError>> {
         Box::pin(async move {
             while !bytes.is_empty() {
-                let mut piece = self.recv().await?.ok_or(CallError::PeerClosed)?;
-                let count = piece.len().min(bytes.len());
-                let (now, later) = bytes.split_at_mut(count);
-                piece.copy_to_slice(now);
-                if !piece.is_empty() {
-                    self.pieces.push_front(piece);
+                if !self.has_more().await? {
+                    return Err(CallError::PeerClosed);
                 }
-                bytes = later;
+                for piece in &mut self.pieces {
+                    let (now, later) = bytes.split_at_mut(piece.len().min(bytes.len()));
+                    piece.copy_to_slice(now);
+                    bytes = later;
+                }
+                // Dropping a piece is an atomic operation, which waits for all earlier writes to memory. So it follows the last copy.
+                while self.pieces.pop_front_if(|piece| piece.is_empty()).is_some() {}
             }
             Ok(())
         })
