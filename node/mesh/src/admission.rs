@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::stream::{SelectAll, StreamExt as _, unfold};
 use mucura_types::{NodeId, StoreId};
 use quinn::crypto::rustls::HandshakeData;
 use quinn::{Connection, ConnectionError, Incoming, TransportErrorCode};
@@ -42,10 +43,14 @@ pub(crate) async fn run(shared: Arc<Shared>) {
     let mut tasks = JoinSet::new();
     let mut sample = interval(SAMPLE_EVERY);
     sample.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut arrivals = SelectAll::new();
+    for endpoint in &shared.endpoints {
+        arrivals.push(Box::pin(unfold((), move |()| async move { Some((endpoint.accept().await, ())) })));
+    }
     loop {
         tokio::select! {
-            incoming = shared.endpoint.accept() => {
-                let Some(incoming) = incoming else { break };
+            incoming = arrivals.next() => {
+                let Some(incoming) = incoming.flatten() else { break };
                 let is_known = shared.book.has_address(incoming.remote_address().ip());
                 if let Some((incoming, place)) = places.admit(incoming, is_known) {
                     tasks.spawn(accept(shared.clone(), incoming, place, joiners.clone()));

@@ -8,16 +8,10 @@ use mucura_types::{MIB, NodeId, SiteId, StoreId};
 use crate::error::StartError;
 use crate::identity::NodeIdentity;
 
-/// The largest UDP payload that may be used, in bytes. quinn hands up to ten
-/// datagrams to the kernel in one send, which takes at most 65,507 bytes: above
-/// 6,550 bytes a datagram sends fail and throughput collapses.
-pub const MTU_MAX: u16 = 6500;
-/// The most datagrams that quinn puts into one send.
-const SEND_SEGMENTS_MAX: u32 = 10;
-const _: () = assert!(MTU_MAX as u32 * SEND_SEGMENTS_MAX < 65_507);
-
-/// The UDP payload between nodes that listen on loopback addresses. One such datagram costs less than ten short ones.
-pub(crate) const LOOPBACK_MTU: u16 = 65_000;
+/// The longest IP packet that a node sends, in bytes.
+pub const JUMBO_FRAME_MTU: u16 = 9000;
+/// The largest UDP payload that may be used: a jumbo frame less IPv4 and UDP headers.
+pub const MTU_MAX: u16 = JUMBO_FRAME_MTU - 28;
 
 /// The largest UDP payload that fits every Ethernet: 1,500 bytes less IPv6 and
 /// UDP headers.
@@ -83,9 +77,6 @@ pub struct Limits {
     pub backoff_max: Duration,
     /// The largest UDP payload that MTU discovery tries, at most [`MTU_MAX`].
     pub mtu: u16,
-    /// Whether connections to loopback addresses use `mtu` from the start,
-    /// without discovery. A node that itself listens on such an address uses datagrams of 65,000 bytes.
-    pub loopback_jumbo: bool,
     /// Flow-control window of one stream, receiving, in bytes.
     pub stream_window: u32,
     /// Flow-control window of one connection, receiving, in bytes.
@@ -117,7 +108,6 @@ impl Default for Limits {
             backoff_min: Duration::from_millis(50),
             backoff_max: Duration::from_secs(1),
             mtu: MTU_MAX,
-            loopback_jumbo: true,
             stream_window: 4 << 20,
             connection_window: 32 << 20,
             send_window: 16 << 20,
@@ -140,7 +130,6 @@ impl Limits {
             stall_timeout: Duration::from_secs(60),
             backoff_max: Duration::from_secs(5),
             mtu: ETHERNET_MTU,
-            loopback_jumbo: false,
             stream_window: 64 << 20,
             connection_window: 128 << 20,
             send_window: 128 << 20,
@@ -152,7 +141,7 @@ impl Limits {
     pub(crate) fn check(&self) -> Result<(), StartError> {
         let wrong = |what| Err(StartError::Limits(what));
         if !(QUIC_MTU_MIN..=MTU_MAX).contains(&self.mtu) {
-            return wrong("mtu is not between 1200 and 6500");
+            return wrong("mtu is not between 1200 and 8972");
         }
         if !(1..=BULK_CONNECTIONS_MAX).contains(&self.bulk_connections) {
             return wrong("bulk_connections is not between 1 and 8");

@@ -16,6 +16,9 @@ use crate::hello::Kind;
 use crate::identity::NodeCertificate;
 use crate::shared::lock;
 
+/// quinn gives up a size of datagram after this many lost probes.
+const PROBES_PER_SIZE: u64 = 3;
+
 /// A connection whose handshake is complete, dialled or accepted.
 pub(crate) struct PeerConnection {
     pub(crate) node: NodeId,
@@ -46,6 +49,8 @@ pub struct PeerState {
     pub bytes_out: u64,
     /// The longest datagrams that reach it, in bytes; `None` if it is not connected.
     pub mtu: Option<u16>,
+    /// The longest datagrams of its most limited connection, among those on which longer ones were tried and lost.
+    pub limited_mtu: Option<u16>,
     /// Datagrams sent on its present connections, and how many of them were lost.
     pub sent: u64,
     pub lost: u64,
@@ -157,6 +162,7 @@ impl Connections {
             bytes_in: past.map_or(0, |p| p.0),
             bytes_out: past.map_or(0, |p| p.1),
             mtu: None,
+            limited_mtu: None,
             sent: 0,
             lost: 0,
         };
@@ -175,6 +181,9 @@ impl Connections {
             state.bytes_in += stats.udp_rx.bytes;
             state.bytes_out += stats.udp_tx.bytes;
             state.mtu = state.mtu.max(Some(stats.path.current_mtu));
+            if stats.path.lost_plpmtud_probes >= PROBES_PER_SIZE {
+                state.limited_mtu = Some(stats.path.current_mtu.min(state.limited_mtu.unwrap_or(u16::MAX)));
+            }
             state.sent += stats.path.sent_packets;
             state.lost += stats.path.lost_packets;
             if state.rtt.is_none() || *kind == Kind::Control {

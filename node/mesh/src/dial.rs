@@ -113,7 +113,7 @@ async fn dial(
     let NodeName { site, node } = shared.name_of(peer.node);
     let name = dns_name(site, node);
     let connecting = shared
-        .endpoint
+        .endpoint_for(addr)
         .connect_with(config, addr, &name)
         .map_err(|e| CallError::Unreachable { reason: e.to_string() })?;
     let connection = connecting.await.map_err(|e| connect_error(&e))?;

@@ -1,6 +1,6 @@
 //! The settings of quinn: transport parameters, randomness, client and server.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -14,88 +14,69 @@ use quinn::{
 };
 use ring::{hkdf, hmac};
 
-use crate::config::{ETHERNET_MTU, LOOPBACK_MTU, Limits, QUIC_MTU_MIN};
+use crate::config::{ETHERNET_MTU, Limits, QUIC_MTU_MIN};
 use crate::congestion::LongLines;
 use crate::error::StartError;
+use crate::route::{header_bytes, route_mtu};
 use crate::tls::Tls;
 
-/// With large datagrams, acknowledging only every tenth saves CPU.
-const ACK_EVERY: u32 = 10;
+/// Within a site, a receiver may wait for this many datagrams or bytes before it acknowledges them. More would stall a sender whose
+/// congestion window is smaller. Datagrams that arrive together get one acknowledgement in any case.
+const UNACKNOWLEDGED_DATAGRAMS: u16 = 10;
+const UNACKNOWLEDGED_BYTES: u16 = 32 << 10;
+/// quinn can mistake congestion for a smaller MTU. It then sends the shortest datagrams for this long.
+const BLACK_HOLE_COOLDOWN: Duration = Duration::from_secs(1);
 
-/// quinn's transport settings, for peers on this machine and for others.
+/// Makes quinn's transport settings for each connection.
 pub(crate) struct Transports {
-    loopback: Arc<TransportConfig>,
-    network: Arc<TransportConfig>,
+    limits: Limits,
+    idle: IdleTimeout,
+    simulated: bool,
 }
 
 impl Transports {
-    /// With `jumbo`, connections to loopback addresses use the longest datagrams from the start.
-    pub(crate) fn new(limits: &Limits, simulated: bool, jumbo: bool) -> Result<Self, StartError> {
-        let jumbo = jumbo && !simulated;
-        Ok(Self {
-            loopback: Arc::new(transport(limits, simulated, jumbo)?),
-            network: Arc::new(transport(limits, simulated, false)?),
-        })
-    }
-
-    /// For a socket that can reach no other machine, and sends datagrams of [`LOOPBACK_MTU`].
-    pub(crate) fn on_large_loopback(limits: &Limits) -> Result<Self, StartError> {
-        let (mut config, mut congestion) = (transport(limits, false, true)?, CubicConfig::default());
-        // The default window is smaller than one datagram.
-        congestion.initial_window(10 * u64::from(LOOPBACK_MTU));
-        // quinn takes a series of losses for a smaller MTU, but here they come from a full socket buffer.
-        let mut discovery = MtuDiscoveryConfig::default();
-        discovery.upper_bound(LOOPBACK_MTU).black_hole_cooldown(Duration::from_secs(1));
-        // It also pads handshake packets to the lowest MTU, and these must be shorter than 16 KiB.
-        config.initial_mtu(LOOPBACK_MTU).min_mtu(limits.mtu).mtu_discovery_config(Some(discovery));
-        config.congestion_controller_factory(Arc::new(congestion));
-        let config = Arc::new(config);
-        Ok(Self { loopback: config.clone(), network: config })
+    pub(crate) fn new(limits: &Limits, simulated: bool) -> Result<Self, StartError> {
+        let idle = IdleTimeout::try_from(limits.idle_timeout)
+            .map_err(|_| StartError::Limits("idle_timeout is too long"))?;
+        Ok(Self { limits: limits.clone(), idle, simulated })
     }
 
     pub(crate) fn towards(&self, peer: SocketAddr) -> Arc<TransportConfig> {
-        if is_loopback(peer.ip()) { self.loopback.clone() } else { self.network.clone() }
+        let (limits, mut config) = (&self.limits, TransportConfig::default());
+        config
+            .max_concurrent_bidi_streams(VarInt::from_u32(limits.open_streams()))
+            .max_concurrent_uni_streams(VarInt::from_u32(0))
+            .datagram_receive_buffer_size(None)
+            .max_idle_timeout(Some(self.idle))
+            .keep_alive_interval(Some(limits.keep_alive))
+            .stream_receive_window(VarInt::from_u32(limits.stream_window))
+            .receive_window(VarInt::from_u32(limits.connection_window))
+            .send_window(u64::from(limits.send_window));
+        if limits.long_lines {
+            config.congestion_controller_factory(Arc::new(LongLines));
+        }
+        if self.simulated {
+            config
+                .initial_mtu(ETHERNET_MTU.min(limits.mtu))
+                .mtu_discovery_config(None)
+                .enable_segmentation_offload(false);
+            return Arc::new(config);
+        }
+        // Discovery starts with the shortest datagrams, so that a connection never uses or reports a size that has not arrived.
+        let mut discovery = MtuDiscoveryConfig::default();
+        discovery.upper_bound(limits.mtu);
+        if !limits.long_lines {
+            let routed = route_mtu(peer).map(|mtu| mtu.saturating_sub(header_bytes(peer)));
+            let longest = routed.unwrap_or(limits.mtu).min(limits.mtu).max(QUIC_MTU_MIN);
+            discovery.upper_bound(longest).minimum_change(1).black_hole_cooldown(BLACK_HOLE_COOLDOWN);
+            let (mut acks, mut congestion) = (AckFrequencyConfig::default(), CubicConfig::default());
+            acks.ack_eliciting_threshold(UNACKNOWLEDGED_DATAGRAMS.min(UNACKNOWLEDGED_BYTES / longest).into());
+            congestion.initial_window(2 * u64::from(UNACKNOWLEDGED_BYTES));
+            config.ack_frequency_config(Some(acks)).congestion_controller_factory(Arc::new(congestion));
+        }
+        config.initial_mtu(QUIC_MTU_MIN).mtu_discovery_config(Some(discovery));
+        Arc::new(config)
     }
-}
-
-/// A dual-stack socket reports IPv4 peers with IPv4-mapped IPv6 addresses.
-fn is_loopback(ip: IpAddr) -> bool {
-    ip.to_canonical().is_loopback()
-}
-
-fn transport(limits: &Limits, simulated: bool, jumbo: bool) -> Result<TransportConfig, StartError> {
-    let idle = IdleTimeout::try_from(limits.idle_timeout)
-        .map_err(|_| StartError::Limits("idle_timeout is too long"))?;
-    let initial_mtu = match (jumbo, simulated) {
-        (true, _) => limits.mtu,
-        (false, true) => ETHERNET_MTU.min(limits.mtu),
-        // Discovery raises it, so that a connection never uses or reports a size that has not arrived.
-        (false, false) => QUIC_MTU_MIN,
-    };
-    let mut config = TransportConfig::default();
-    config
-        .max_concurrent_bidi_streams(VarInt::from_u32(limits.open_streams()))
-        .max_concurrent_uni_streams(VarInt::from_u32(0))
-        .datagram_receive_buffer_size(None)
-        .max_idle_timeout(Some(idle))
-        .keep_alive_interval(Some(limits.keep_alive))
-        .stream_receive_window(VarInt::from_u32(limits.stream_window))
-        .receive_window(VarInt::from_u32(limits.connection_window))
-        .send_window(u64::from(limits.send_window))
-        .initial_mtu(initial_mtu)
-        .enable_segmentation_offload(!simulated);
-    if limits.long_lines {
-        config.congestion_controller_factory(Arc::new(LongLines));
-    }
-    let mut discovery = MtuDiscoveryConfig::default();
-    discovery.upper_bound(limits.mtu);
-    config.mtu_discovery_config((!simulated).then_some(discovery));
-    if jumbo || (!simulated && limits.mtu > ETHERNET_MTU) {
-        let mut acks = AckFrequencyConfig::default();
-        acks.ack_eliciting_threshold(VarInt::from_u32(ACK_EVERY));
-        config.ack_frequency_config(Some(acks));
-    }
-    Ok(config)
 }
 
 /// The random values that quinn needs, drawn once from the runtime, so that a

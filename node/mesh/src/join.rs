@@ -10,6 +10,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 use tracing::debug;
 
 use crate::admission::canonical_addr;
+use crate::batching::BatchingSocket;
 use crate::call::exchange;
 use crate::codes::{self, connect_error};
 use crate::config::Limits;
@@ -71,11 +72,11 @@ pub fn ask<'a>(
         let in_bind = |source| unready(StartError::Socket { addr: any, source });
         let socket = sockets.bind(any, limits.socket_buffer).map_err(in_bind)?;
         let config = seeds.endpoint(limits.mtu, &secret).map_err(unready)?;
+        let socket = Arc::new(BatchingSocket { socket, mtu: limits.mtu });
         let endpoint =
-            Endpoint::new_with_abstract_socket(config, None, socket, Arc::new(quinn::TokioRuntime))
-                .map_err(in_bind)?;
+            Endpoint::new_with_abstract_socket(config, None, socket.clone(), socket).map_err(in_bind)?;
         let crypto = tls::joiner(ca_fingerprint, runtime.clock.clone()).map_err(|e| unready(e.into()))?;
-        let transports = Transports::new(&limits, sockets.is_simulated(), false).map_err(unready)?;
+        let transports = Transports::new(&limits, sockets.is_simulated()).map_err(unready)?;
         let mut client = seeds.client(crypto);
         client.transport_config(transports.towards(contact));
 

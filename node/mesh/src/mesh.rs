@@ -9,6 +9,7 @@ use bytes::Bytes;
 use mucura_runtime::{BoxFuture, Runtime, Timing, Timings};
 use mucura_types::{NodeId, SiteId};
 use quinn::Endpoint;
+use tokio::runtime::Handle;
 use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -17,7 +18,7 @@ use crate::authorities::Authorities;
 use crate::batching::BatchingSocket;
 use crate::book::{AddressBook, PeerInfo, Strangers};
 use crate::bulk::{self, BulkRecv, BulkSend};
-use crate::config::{LOOPBACK_MTU, MeshConfig};
+use crate::config::MeshConfig;
 use crate::connections::{Connected, Connections, PeerState};
 use crate::endpoint::{Seeds, Transports};
 use crate::error::{CallError, IdentityError, Refused, StartError};
@@ -27,6 +28,7 @@ use crate::resolver::Resolver;
 use crate::service::{JoinHandler, Service};
 use crate::shared::Shared;
 use crate::socket::SocketFactory;
+use crate::steering::sockets_for;
 use crate::tls::Tls;
 use crate::{admission, call, codes};
 
@@ -39,8 +41,7 @@ struct Owner(Arc<Shared>);
 
 impl Drop for Owner {
     fn drop(&mut self) {
-        self.0.cancel.cancel();
-        self.0.endpoint.close(codes::SHUTDOWN, b"shutdown");
+        self.0.close();
     }
 }
 
@@ -60,24 +61,23 @@ impl Mesh {
         let node = if between_sites { NodeId::at_site(site, node) } else { node };
         let seeds = Seeds::draw(runtime.entropy.as_ref())?;
         let in_bind = |source| StartError::Socket { addr: listen, source };
-        let socket = sockets.bind(listen, limits.socket_buffer).map_err(in_bind)?;
-        let (mtu, transports) = match sockets.loopback_payload(listen).filter(|_| limits.loopback_jumbo) {
-            Some(payload) if payload >= LOOPBACK_MTU.into() => {
-                (LOOPBACK_MTU, Transports::on_large_loopback(&limits)?)
-            }
-            payload => {
-                let jumbo =
-                    limits.loopback_jumbo && payload.is_none_or(|payload| payload >= limits.mtu.into());
-                (limits.mtu, Transports::new(&limits, sockets.is_simulated(), jumbo)?)
-            }
+        let transports = Transports::new(&limits, sockets.is_simulated())?;
+        let endpoint_config = seeds.endpoint(limits.mtu, identity.key_pem.as_bytes())?;
+        let start_endpoint = |socket| {
+            let socket = Arc::new(BatchingSocket { socket, mtu: limits.mtu });
+            Endpoint::new_with_abstract_socket(
+                endpoint_config.clone(),
+                Some(seeds.server(&tls)),
+                socket.clone(),
+                socket,
+            )
         };
-        let endpoint = Endpoint::new_with_abstract_socket(
-            seeds.endpoint(mtu, identity.key_pem.as_bytes())?,
-            Some(seeds.server(&tls)),
-            Arc::new(BatchingSocket { socket, mtu }),
-            Arc::new(quinn::TokioRuntime),
-        )
-        .map_err(in_bind)?;
+        // One socket is enough for a node's share of a WAN link.
+        let count = if between_sites { 1 } else { sockets_for(Handle::current().metrics().num_workers()) };
+        let endpoints = sockets
+            .bind_several(listen, limits.socket_buffer, count)
+            .and_then(|sockets| sockets.into_iter().map(start_endpoint).collect())
+            .map_err(in_bind)?;
         build.truncate(build.floor_char_boundary(64));
         let shared = Arc::new(Shared {
             site,
@@ -86,7 +86,7 @@ impl Mesh {
             store,
             build,
             runtime: runtime.clone(),
-            endpoint,
+            endpoints,
             transports,
             seeds,
             tls: RwLock::new(Arc::new(tls)),
@@ -246,7 +246,7 @@ impl Mesh {
     /// # Errors
     /// The operating system's.
     pub fn local_addr(&self) -> std::io::Result<SocketAddr> {
-        self.shared().endpoint.local_addr()
+        self.shared().endpoints[0].local_addr()
     }
 
     /// Returns when this endpoint no longer accepts connections: after
@@ -260,8 +260,7 @@ impl Mesh {
     pub fn shutdown(&self, deadline: Instant) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             let shared = self.shared();
-            shared.cancel.cancel();
-            shared.endpoint.close(codes::SHUTDOWN, b"shutdown");
+            shared.close();
             shared.tasks.close();
             // These may hold clones of this mesh, which would otherwise never be
             // dropped.
@@ -269,7 +268,9 @@ impl Mesh {
             *shared.join_handler.write().unwrap_or_else(PoisonError::into_inner) = None;
             let ended = async {
                 shared.tasks.wait().await;
-                shared.endpoint.wait_idle().await;
+                for endpoint in &shared.endpoints {
+                    endpoint.wait_idle().await;
+                }
             };
             if timeout_at(deadline, ended).await.is_err() {
                 tracing::debug!("not all peers confirmed the shutdown before its deadline");

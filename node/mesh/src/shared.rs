@@ -11,6 +11,7 @@ use tokio_util::task::TaskTracker;
 
 use crate::authorities::Authorities;
 use crate::book::AddressBook;
+use crate::codes;
 use crate::config::Limits;
 use crate::connections::Connections;
 use crate::endpoint::{Seeds, Transports};
@@ -18,6 +19,7 @@ use crate::identity::NodeName;
 use crate::notices::Notices;
 use crate::resolver::Resolver;
 use crate::service::{JoinHandler, Service};
+use crate::steering::socket_of;
 use crate::tls::Tls;
 
 /// What all tasks of one mesh endpoint share.
@@ -30,7 +32,8 @@ pub(crate) struct Shared {
     pub(crate) build: String,
     pub(crate) limits: Limits,
     pub(crate) runtime: Runtime,
-    pub(crate) endpoint: Endpoint,
+    /// One for each socket, and at least one.
+    pub(crate) endpoints: Vec<Endpoint>,
     pub(crate) transports: Transports,
     pub(crate) seeds: Seeds,
     pub(crate) tls: RwLock<Arc<Tls>>,
@@ -57,6 +60,17 @@ impl Shared {
             // not matter here.
             cancel.run_until_cancelled(work).await;
         });
+    }
+
+    /// Ends all tasks and connections.
+    pub(crate) fn close(&self) {
+        self.cancel.cancel();
+        self.endpoints.iter().for_each(|endpoint| endpoint.close(codes::SHUTDOWN, b"shutdown"));
+    }
+
+    /// The endpoint at which the datagrams of `peer` arrive.
+    pub(crate) fn endpoint_for(&self, peer: SocketAddr) -> &Endpoint {
+        &self.endpoints[socket_of(peer.ip(), self.endpoints.len())]
     }
 
     pub(crate) fn authorities(&self) -> Option<Arc<Authorities>> {

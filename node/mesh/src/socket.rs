@@ -6,15 +6,15 @@ use std::sync::Arc;
 
 use quinn::{AsyncUdpSocket, Runtime as _};
 use rustix::net::sockopt;
-use tracing::warn;
+use tracing::{info, warn};
+
+use crate::steering;
 
 /// The traits and types that a simulated socket implements and uses.
 pub mod datagrams {
     pub use quinn::udp::{RecvMeta, Transmit};
     pub use quinn::{AsyncUdpSocket, UdpPoller};
 }
-
-const IP_AND_UDP_HEADER_BYTES: u32 = 48;
 
 /// Creates a simulated socket that is bound to the address.
 type Make = dyn Fn(SocketAddr) -> io::Result<Arc<dyn AsyncUdpSocket>> + Send + Sync;
@@ -68,18 +68,24 @@ impl SocketFactory {
         matches!(self.0, Kind::Simulated(_))
     }
 
-    /// The longest UDP payload that the loopback device carries, if a socket at `addr` can use no other device.
-    pub(crate) fn loopback_payload(&self, addr: SocketAddr) -> Option<u32> {
-        if self.is_simulated() || !addr.ip().is_loopback() {
-            return None;
+    /// Binds up to `count` sockets to one port, in the order of [`steering::socket_of`].
+    pub(crate) fn bind_several(
+        &self,
+        addr: SocketAddr,
+        buffer: usize,
+        count: u32,
+    ) -> io::Result<Vec<Arc<dyn AsyncUdpSocket>>> {
+        if self.is_simulated() || count == 1 {
+            return Ok(vec![self.bind(addr, buffer)?]);
         }
-        let device_mtu = || -> io::Result<u32> {
-            // Connecting a UDP socket only looks up the route.
-            let probe = UdpSocket::bind((addr.ip(), 0))?;
-            probe.connect(probe.local_addr()?)?;
-            Ok(if addr.is_ipv4() { sockopt::ip_mtu(&probe)? } else { sockopt::ipv6_mtu(&probe)? })
-        };
-        Some(device_mtu().ok()?.saturating_sub(IP_AND_UDP_HEADER_BYTES))
+        let first = UdpSocket::bind(addr)?;
+        size_buffers(&first, buffer)?;
+        let others = steering::bind_beside(&first, count).unwrap_or_else(|error| {
+            info!(%error, "this system cannot spread UDP traffic over several sockets, so one core receives all of it");
+            Vec::new()
+        });
+        others.iter().try_for_each(|socket| request_buffers(socket, buffer))?;
+        [first].into_iter().chain(others).map(|socket| quinn::TokioRuntime.wrap_udp_socket(socket)).collect()
     }
 
     pub(crate) fn bind(&self, addr: SocketAddr, buffer: usize) -> io::Result<Arc<dyn AsyncUdpSocket>> {
@@ -96,13 +102,19 @@ impl SocketFactory {
 
 /// Sets the size of the socket's buffers, past the system's limit if this
 /// process may. Buffers that overflow cost as much CPU as the transfer itself.
-fn size_buffers(socket: &UdpSocket, bytes: usize) -> io::Result<()> {
+fn request_buffers(socket: &UdpSocket, bytes: usize) -> io::Result<()> {
     if sockopt::set_socket_recv_buffer_size_force(socket, bytes).is_err() {
         sockopt::set_socket_recv_buffer_size(socket, bytes)?;
     }
     if sockopt::set_socket_send_buffer_size_force(socket, bytes).is_err() {
         sockopt::set_socket_send_buffer_size(socket, bytes)?;
     }
+    Ok(())
+}
+
+/// As [`request_buffers`], and warns if the system grants less.
+fn size_buffers(socket: &UdpSocket, bytes: usize) -> io::Result<()> {
+    request_buffers(socket, bytes)?;
     // Linux reports twice the size that was set, because it counts its own
     // overhead.
     let received = sockopt::socket_recv_buffer_size(socket)? / 2;

@@ -1,6 +1,7 @@
 //! Tests of whole mesh endpoints, which talk over real sockets on this machine.
 
 mod admission;
+mod batching;
 mod between_sites;
 mod bulk;
 mod calls;
@@ -9,3 +10,4 @@ mod flood;
 mod hostile;
 mod join;
 mod liveness;
+mod steering;

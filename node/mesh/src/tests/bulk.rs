@@ -34,12 +34,16 @@ async fn bulk_bytes_arrive_whole_in_both_directions_at_once() {
 }
 
 #[tokio::test]
-async fn only_a_node_that_listens_on_loopback_sends_the_longest_datagrams() {
+async fn datagrams_grow_until_they_fill_a_jumbo_frame() {
     let site = Site::new(1);
     let (a, _b, _) = site.pair();
-    echo(&a, 2).await.unwrap();
-    assert_eq!(a.peers().iter().find(|peer| peer.node == TWO).unwrap().mtu, Some(config::LOOPBACK_MTU));
-    assert_eq!(SocketFactory::udp().loopback_payload("0.0.0.0:0".parse().unwrap()), None);
+    let discovery = async {
+        while a.peers()[0].mtu != Some(8972) {
+            echo(&a, 2).await.unwrap();
+        }
+    };
+    soon(10_000, discovery).await;
+    assert_eq!(a.peers()[0].limited_mtu, None);
 }
 
 #[tokio::test]

@@ -100,11 +100,11 @@ async fn waiting_calls_share_one_attempt_and_fail_by_their_deadlines() {
         assert!(matches!(outcome.unwrap_err(), CallError::Unreachable { .. }));
         assert!(took < Duration::from_millis(most_ms), "{took:?}");
     }
-    assert_eq!(a.shared().endpoint.stats().outgoing_handshakes, 1);
+    assert_eq!(a.shared().endpoints[0].stats().outgoing_handshakes, 1);
     // During the pause after a failed attempt, calls fail without another
     // attempt.
     assert!(matches!(call(10_000).await.unwrap_err(), CallError::Unreachable { .. }));
-    assert_eq!(a.shared().endpoint.stats().outgoing_handshakes, 1);
+    assert_eq!(a.shared().endpoints[0].stats().outgoing_handshakes, 1);
 }
 
 #[tokio::test]
