@@ -6,6 +6,7 @@ mod file_systems;
 mod grid;
 mod metadata;
 mod network;
+mod packet_size;
 mod services;
 
 use std::path::Path;

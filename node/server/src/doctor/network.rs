@@ -9,19 +9,19 @@ use mucura_types::NodeId;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use super::{fault, fine, warning};
+use super::{fault, fine, packet_size, warning};
 use crate::serve::Node;
 
 const CONNECT: Duration = Duration::from_secs(3);
 /// Nodes of a site are in one building. Every write waits for some round trips between them.
 const FAR: Duration = Duration::from_millis(5);
-/// What an Ethernet without tunnels lets through, without the headers.
-const DATAGRAM: u16 = 1400;
 /// Lost datagrams of a thousand that are worth a look.
 const LOST_PER_MILLE: u64 = 10;
 
 pub(super) async fn examine(node: &Node) -> Vec<Finding> {
-    let mut findings: Vec<Finding> = node.store.peers().iter().map(examine_line).collect();
+    let peers = node.store.peers();
+    let mut findings: Vec<Finding> = peers.iter().map(examine_line).collect();
+    findings.extend(peers.iter().filter_map(packet_size::examine));
     let unresolved = node.store.unresolved_names().into_iter();
     findings.extend(
         unresolved.map(|(name, reason)| warning("DNS", format!("{name} does not resolve: {reason}"))),
@@ -45,17 +45,12 @@ fn examine_line(peer: &PeerState) -> Finding {
     }
     let rtt = peer.rtt.unwrap_or_default();
     let text = format!("{at} responds in {:.1} ms", rtt.as_secs_f64() * 1000.0);
-    match peer.mtu {
-        _ if peer.lost * 1000 > peer.sent * LOST_PER_MILLE => {
-            warning(&subject, format!("{text}, and {} of {} datagrams were lost", peer.lost, peer.sent))
-        }
-        _ if rtt > FAR => {
-            warning(&subject, format!("{text}: this latency is too high for nodes of one site"))
-        }
-        Some(mtu) if mtu < DATAGRAM => {
-            warning(&subject, format!("{text}, with datagrams of at most {mtu} bytes: check the MTU"))
-        }
-        _ => fine(&subject, text),
+    if peer.lost * 1000 > peer.sent * LOST_PER_MILLE {
+        warning(&subject, format!("{text}, and {} of {} datagrams were lost", peer.lost, peer.sent))
+    } else if rtt > FAR {
+        warning(&subject, format!("{text}: this latency is too high for nodes of one site"))
+    } else {
+        fine(&subject, text)
     }
 }
 
@@ -97,6 +92,7 @@ mod tests {
             bytes_in: 0,
             bytes_out: 0,
             mtu: Some(1452),
+            limited_mtu: None,
             sent: 1000,
             lost: 1,
         };
@@ -104,7 +100,6 @@ mod tests {
         let far = PeerState { rtt: Some(Duration::from_millis(20)), ..good.clone() };
         for (line, part) in [
             (PeerState { lost: 50, ..good.clone() }, "50 of 1000 datagrams were lost"),
-            (PeerState { mtu: Some(1200), ..good.clone() }, "check the MTU"),
             (far, "latency is too high"),
         ] {
             let found = examine_line(&line);
