@@ -24,8 +24,6 @@ const QUINN_DATAGRAMS_PER_CALL: usize = 10;
 const QUINN_DATAGRAMS_PER_POLL: usize = 20;
 /// A task yields after it has sent about this much, which takes some 200 µs.
 const TURN_BYTES: usize = 480 << 10;
-/// quinn offers 32 buffers of 64 kB for one call. The first would have left the processor's cache before the kernel has filled the last.
-const RECEIVE_BUFFERS: usize = 4;
 
 tokio::task_local! {
     static BATCH: RefCell<Batch>;
@@ -170,8 +168,7 @@ impl AsyncUdpSocket for BatchingSocket {
         buffers: &mut [IoSliceMut<'_>],
         meta: &mut [RecvMeta],
     ) -> Poll<io::Result<usize>> {
-        let count = buffers.len().min(RECEIVE_BUFFERS);
-        self.socket.poll_recv(cx, &mut buffers[..count], meta)
+        self.socket.poll_recv(cx, buffers, meta)
     }
 
     fn local_addr(&self) -> io::Result<SocketAddr> {
