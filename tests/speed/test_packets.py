@@ -44,14 +44,17 @@ def drop_jumbo_frames():
     subprocess.run(["nft", f"table inet switch {{ chain input {{ {chain} }}; }}"], check=True)
 
 
-def udp_send_calls():
-    lines = Path("/proc/thread-self/net/snmp").read_text().splitlines()
-    names, values = (line.split() for line in lines if line.startswith("Udp:"))
-    return int(values[names.index("OutDatagrams")])
+def count_long_batches():
+    """Returns a function that gives the bytes sent since then in calls of more than ten Ethernet frames."""
+    chain = "type filter hook output priority 0; meta l4proto udp meta length > 15000 counter name long;"
+    subprocess.run(
+        ["nft", f"table inet batches {{ counter long {{}}; chain output {{ {chain} }}; }}"], check=True
+    )
+    listing = ["nft", "--json", "list counter inet batches long"]
+    return lambda: json.loads(subprocess.check_output(listing))["nftables"][-1]["counter"]["bytes"]
 
 
 def transfer(fleet):
-    """With the code 2+1, one and a half times the body passes between the nodes."""
     client, body = fleet.client(), os.urandom(BODY_BYTES)
     client.request("PUT", "/data")
     assert client.put("data", "file", body).status == 200
@@ -73,10 +76,9 @@ def wait_for_findings(fleet, count, severity, text):
 def test_datagrams_fill_the_frames_and_share_system_calls(fleet, mtu, remark):
     set_link(f"mtu {mtu}")
     fleet.found(3)
-    before = udp_send_calls()
+    batched_bytes = count_long_batches()
     transfer(fleet)
-    # Without batches, no call carries 15 kB at an MTU of 1,500. Acknowledgements and heartbeats count too.
-    assert 1.5 * BODY_BYTES / (udp_send_calls() - before) > 16_000
+    assert batched_bytes() > BODY_BYTES / 2
     wait_for_findings(fleet, 6, "fine", f"up to {mtu} bytes{remark}")
 
 
