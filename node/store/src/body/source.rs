@@ -18,19 +18,17 @@ impl<'a> Source<'a> {
         Self { body, piece: Bytes::new(), left: most, ended: false }
     }
 
-    /// Fills `memory`. It fails if the body ends before.
-    pub(crate) async fn fill(&mut self, memory: &mut [u8]) -> Result<(), BodyFailed> {
-        let read = self.read(memory).await?;
-        if read == memory.len() { Ok(()) } else { Err(BodyFailed) }
-    }
-
-    /// Fills `memory` and returns its length. At the end of the body it returns less: the bytes that were
-    /// left.
-    pub(crate) async fn read(&mut self, memory: &mut [u8]) -> Result<usize, BodyFailed> {
+    /// Appends `count` bytes to `memory`, or fewer at the end of the body. Returns how many it appended.
+    pub(crate) async fn append_to(
+        &mut self,
+        memory: &mut Vec<u8>,
+        count: usize,
+    ) -> Result<usize, BodyFailed> {
         let mut read = 0;
-        while read < memory.len() && self.advance().await? {
-            let len = self.piece.len().min(memory.len() - read);
-            self.piece.copy_to_slice(&mut memory[read..read + len]);
+        while read < count && self.advance().await? {
+            let len = self.piece.len().min(count - read);
+            memory.extend_from_slice(&self.piece[..len]);
+            self.piece.advance(len);
             read += len;
         }
         Ok(read)

@@ -71,22 +71,21 @@ fn last_change(view: &dyn View) -> Result<Option<u64>, ExecuteError> {
 /// Reads all of a body that is small enough to be stored in the metadata. Returns `None` if it is larger;
 /// `source` then still supplies all of it.
 async fn read_small(source: &mut Source<'_>, size: BodySize) -> Result<Option<Vec<u8>>, BodyFailed> {
-    let mut memory = match size {
+    let wanted = match size {
         BodySize::Exact(size) => match usize::try_from(size) {
-            Ok(size) if size <= INLINE_BYTES_MAX => vec![0; size],
+            Ok(size) if size <= INLINE_BYTES_MAX => size,
             _ => return Ok(None),
         },
-        BodySize::AtMost(_) => vec![0; INLINE_BYTES_MAX + 1],
+        BodySize::AtMost(_) => INLINE_BYTES_MAX + 1,
     };
-    match size {
-        BodySize::Exact(_) => source.fill(&mut memory).await?,
-        BodySize::AtMost(_) => match source.read(&mut memory).await? {
-            read if read > INLINE_BYTES_MAX => {
-                source.put_back(&memory);
-                return Ok(None);
-            }
-            read => memory.truncate(read),
-        },
+    let mut memory = Vec::with_capacity(wanted);
+    let read = source.append_to(&mut memory, wanted).await?;
+    if read > INLINE_BYTES_MAX {
+        source.put_back(&memory);
+        return Ok(None);
+    }
+    if matches!(size, BodySize::Exact(_)) && read < wanted {
+        return Err(BodyFailed);
     }
     source.end().await?;
     Ok(Some(memory))

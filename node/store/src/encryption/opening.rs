@@ -3,7 +3,7 @@
 use std::future::ready;
 use std::sync::Arc;
 
-use bytes::{Buf, Bytes};
+use bytes::Bytes;
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 use mucura_runtime::Blocking;
 
@@ -72,16 +72,14 @@ impl Batches {
             return Ok(None);
         }
         let range = self.span.layout.sealed_range(first..end);
-        let mut memory = vec![0; usize::try_from(range.end - range.start).map_err(StoreError::internal)?];
-        let mut rest = memory.as_mut_slice();
-        while !rest.is_empty() {
+        let len = usize::try_from(range.end - range.start).map_err(StoreError::internal)?;
+        let mut memory = Vec::with_capacity(len);
+        while memory.len() < len {
             if self.piece.is_empty() {
                 let piece = self.sealed.next().await.transpose()?;
                 self.piece = piece.ok_or_else(|| StoreError::internal("encrypted data is truncated"))?;
             }
-            let len = self.piece.len().min(rest.len());
-            self.piece.copy_to_slice(&mut rest[..len]);
-            rest = &mut rest[len..];
+            memory.extend_from_slice(&self.piece.split_to(self.piece.len().min(len - memory.len())));
         }
         self.next = end;
         Ok(Some(Batch { span: self.span.clone(), first, memory }))

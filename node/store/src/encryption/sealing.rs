@@ -37,6 +37,8 @@ pub struct SealingBody<'a> {
     /// The next segment to be read; none after the last.
     next: Option<u64>,
     plain_len: u64,
+    /// The next batch starts with this capacity, so that a client of steady speed causes no reallocation.
+    last_batch_bytes: usize,
     stage: Stage,
     /// Why this body ended early, if the other body was not the cause.
     error: Option<StoreError>,
@@ -83,7 +85,17 @@ impl<'a> SealingBody<'a> {
     pub fn new(body: &'a mut dyn Body, size: BodySize, key: Arc<BodyKey>, blocking: Blocking) -> Self {
         let stage = Stage::Idle(Box::new(BodyHasher::new(body.plan())));
         let source = Source::new(body, size.most());
-        Self { source, size, key, blocking, next: Some(0), plain_len: 0, stage, error: None }
+        Self {
+            source,
+            size,
+            key,
+            blocking,
+            next: Some(0),
+            plain_len: 0,
+            last_batch_bytes: 0,
+            stage,
+            error: None,
+        }
     }
 
     /// Bytes of plaintext that were read so far.
@@ -126,14 +138,13 @@ impl<'a> SealingBody<'a> {
     /// The next batch of plaintext; none after the last.
     async fn read(&mut self) -> Result<Option<Batch>, Fault> {
         let Some(first) = self.next else { return Ok(None) };
-        let mut memory = Vec::new();
+        let mut memory = Vec::with_capacity(self.last_batch_bytes);
         let mut number = first;
         let began = Instant::now();
         let last = loop {
-            let start = memory.len();
-            memory.resize(start + SEALED_SEGMENT_BYTES, 0);
-            let read = self.source.read(&mut memory[start..start + SEGMENT_BYTES]).await?;
-            memory.truncate(start + read + TAG_BYTES);
+            memory.reserve(SEALED_SEGMENT_BYTES);
+            let read = self.source.append_to(&mut memory, SEGMENT_BYTES).await?;
+            memory.extend_from_slice(&[0; TAG_BYTES]);
             self.plain_len += read as u64;
             // The nonce of the last segment marks it as the last. So look whether the body goes on.
             if !self.source.has_more().await? {
@@ -150,6 +161,7 @@ impl<'a> SealingBody<'a> {
             return Err(Fault::Body);
         }
         self.next = last.is_none().then_some(number);
+        self.last_batch_bytes = memory.len();
         Ok(Some(Batch { first, last, memory }))
     }
 
