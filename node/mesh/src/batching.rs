@@ -90,7 +90,7 @@ impl BatchingSocket {
         } else if (self.max_transmit_segments()..datagrams_per_call(&*self.socket, size))
             .contains(&(len / size))
         {
-            // quinn has stopped at its limit, so more is likely to follow, and a call has room for it.
+            // quinn has stopped at its limit, so more is likely to follow, and the kernel accepts more in one call.
             batch.header = Some(Transmit { contents: &[], segment_size: Some(size), ..*transmit });
             batch.bytes.reserve(CALL_BYTES_MAX + len);
             batch.bytes.extend_from_slice(transmit.contents);

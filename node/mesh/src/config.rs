@@ -108,7 +108,9 @@ impl Default for Limits {
             backoff_min: Duration::from_millis(50),
             backoff_max: Duration::from_secs(1),
             mtu: MTU_MAX,
-            stream_window: 4 << 20,
+            // quinn copies the unread bytes of a stream whenever they fill more than 2,048 packets. With a larger window, that would
+            // happen to most bytes that wait for a drive.
+            stream_window: 2 << 20,
             connection_window: 32 << 20,
             send_window: 16 << 20,
             socket_buffer: 8 * MIB,

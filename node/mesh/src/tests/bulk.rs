@@ -46,6 +46,31 @@ async fn datagrams_grow_until_they_fill_a_jumbo_frame() {
     assert_eq!(a.peers()[0].limited_mtu, None);
 }
 
+/// A piece that is longer than a packet shows that quinn has copied the bytes.
+#[tokio::test]
+async fn bytes_that_wait_for_a_slow_reader_stay_in_their_packets() {
+    const MTU: u16 = 1452;
+    let site = Site::new(1);
+    let (a, _) = site.node(1, |limits| limits.mtu = MTU);
+    let (b, _) = site.node(2, |_| {});
+    know(&a, &[(2, &b)]);
+    let (mut send, mut recv) = a.open(TWO, ECHO, Bytes::new(), within(60_000)).await.unwrap();
+    let mut sent = 0;
+    // Sending stops when the windows of both directions are full.
+    while let Ok(result) = tokio::time::timeout(Duration::from_secs(1), send.send(pattern(1 << 20, 1))).await
+    {
+        result.unwrap();
+        sent += 1 << 20;
+    }
+    send.finish().unwrap();
+    let (mut received, mut copied) = (0, 0);
+    while let Some(piece) = recv.recv().await.unwrap() {
+        received += piece.len();
+        copied += if piece.len() > MTU.into() { piece.len() } else { 0 };
+    }
+    assert!(received >= sent && copied < received / 10, "{copied} of {received} bytes were copied");
+}
+
 #[tokio::test]
 async fn bulk_has_connections_of_its_own() {
     let site = Site::new(1);
