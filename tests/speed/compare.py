@@ -1,7 +1,8 @@
 """Compares Mucura with MinIO, Ceph RGW, Garage or another build of Mucura, and prints a Markdown table.
 
 Run it from `tests` with `python -m speed.compare`. MUCURA_BIN_DIR must name a release build. Each workload
-gets new stores, so that none inherits data or background jobs.
+gets new stores, so that none inherits data or background jobs. If a request fails, its cell says so, the
+other measurements go on, and the exit status is 1.
 """
 
 import argparse
@@ -98,7 +99,7 @@ class Mucura(Store):
 
 
 def measure(workload, peer, folder, options):
-    """Returns the medians and ratios of `mucuractl bench --against`."""
+    """Returns the report of `mucuractl bench --against`, or None if that has failed and printed why."""
     certificates = Certificates(folder) if workload.tls else None
     with ExitStack() as stack:
         site = stack.enter_context(Mucura(folder / "site", certificates, binary("mucura")))
@@ -119,9 +120,8 @@ def measure(workload, peer, folder, options):
             "MUCURA_AGAINST_ACCESS_KEY": other.keys.access_key,
             "MUCURA_AGAINST_SECRET_KEY": other.keys.secret_key,
         }
-        return json.loads(
-            subprocess.run(command, env=environment, stdout=subprocess.PIPE, check=True).stdout
-        )["medians"]
+        done = subprocess.run(command, env=environment, stdout=subprocess.PIPE, check=False)
+        return json.loads(done.stdout) if done.returncode == 0 else None
 
 
 def cost_of(workload, medians):
@@ -133,6 +133,11 @@ def cost_of(workload, medians):
 def ratios_of(medians):
     cpu, rate = medians["cpu_us_per_request"]["ratio"], medians["requests_per_s"]["ratio"]
     return f"{'-' if cpu is None else f'{cpu:.2f}'} / {1 / rate:.2f}"
+
+
+def spread_of(rounds):
+    ratios = [pair["site"]["cpu_s"] / pair["other"]["cpu_s"] for pair in rounds if pair["other"]["cpu_s"]]
+    return f" ({min(ratios):.2f} to {max(ratios):.2f})" if ratios else ""
 
 
 def parse_options():
@@ -156,6 +161,9 @@ def parse_options():
         default=ETHERNET_MTU,
         help="the longest IP packet, such as 9000 for jumbo frames; by default 1500",
     )
+    parser.add_argument(
+        "--spread", action="store_true", help="add the lowest and highest ratio of CPU time in a round"
+    )
     parser.add_argument("--dir", type=Path, help="a directory on the disk to use; it needs 20 GB")
     options = parser.parse_args()
     missing = [name for store in options.stores for name in PEERS[store][1].missing_programs()]
@@ -178,6 +186,7 @@ def main():
         *(f"{title} |" for title, _, _ in peers),
     )
     print("|---" * (2 + len(peers)) + "|")
+    has_failed = False
     for workload in (WORKLOADS[name] for name in options.workloads):
         cost, cells = None, []
         for _, peer, has_tls in peers:
@@ -185,11 +194,18 @@ def main():
                 cells.append("")
                 continue
             with tempfile.TemporaryDirectory(dir=options.dir) as folder:
-                medians = measure(workload, peer, Path(folder).resolve(), options)
-            cost = cost or cost_of(workload, medians)
-            cells.append(ratios_of(medians))
-        if cost:
-            print(f"| {workload.title} | {cost} |", *(f"{cell} |" for cell in cells), flush=True)
+                report = measure(workload, peer, Path(folder).resolve(), options)
+            if report is None:
+                has_failed = True
+                cells.append("failed")
+                continue
+            cost = cost or cost_of(workload, report["medians"])
+            cells.append(
+                ratios_of(report["medians"]) + (spread_of(report["rounds"]) if options.spread else "")
+            )
+        if any(cells):
+            print(f"| {workload.title} | {cost or '-'} |", *(f"{cell} |" for cell in cells), flush=True)
+    sys.exit(int(has_failed))
 
 
 if __name__ == "__main__":

@@ -9,12 +9,12 @@ import pytest
 from harness.demo import REPOSITORY, binary
 
 
-def output_of(module, *arguments):
+def output_of(module, *arguments, status=0):
     command = [sys.executable, "-m", f"speed.{module}", *arguments]
     done = subprocess.run(
         command, cwd=REPOSITORY / "tests", capture_output=True, text=True, timeout=900, check=False
     )
-    assert done.returncode == 0, done.stdout + done.stderr
+    assert done.returncode == status, done.stdout + done.stderr
     return done.stdout
 
 
@@ -68,6 +68,19 @@ def test_the_comparison_runs_with_jumbo_frames(folder):
     options = ["--mtu=9000", "--workloads=get-1m", "--rounds=1", "--scale=0.1", f"--dir={folder}"]
     table = output_of("compare", "--stores", f"--build={binary('mucura')}", *options)
     assert re.search(r"^\| GET 1 MiB, c8 \| [\d.]+ s/GB \| [\d.]+ / [\d.]+ \|$", table, re.M), table
+
+
+@pytest.mark.root
+def test_the_comparison_goes_on_after_a_failed_workload(folder, monkeypatch):
+    server, client = binary("mucura"), folder / "mucuractl"
+    (folder / "mucura").symlink_to(server)
+    client.write_text(f'#!/bin/sh\n[ "$2" != put ] && exec "{binary("mucuractl")}" "$@"\n')
+    client.chmod(0o755)
+    monkeypatch.setenv("MUCURA_BIN_DIR", str(folder))
+    options = ["--workloads", "put-4k", "head", "--rounds=2", "--scale=0.2", "--spread", f"--dir={folder}"]
+    table = output_of("compare", "--stores", f"--build={server}", *options, status=1)
+    assert "| PUT 4 KiB, c16 | - | failed |" in table
+    assert re.search(r"^\| HEAD, c16 \| .* \([\d.]+ to [\d.]+\) \|$", table, re.M), table
 
 
 @pytest.mark.root
