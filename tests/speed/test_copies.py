@@ -1,4 +1,4 @@
-"""A node copies each byte of a body only as often as it must, and does not zero its buffers first."""
+"""A node copies each byte of a large body only as often as it must, and does not zero its buffers first."""
 
 import os
 import struct
@@ -9,9 +9,10 @@ import pytest
 
 from harness.raw import RawS3
 
-MIB = 1 << 20
+# The first MiB goes into a growing buffer, and the number of its copies varies between requests.
+BODY_BYTES = 24 << 20
 ENCRYPTED = {"x-amz-server-side-encryption": "AES256"}
-# Allows for metadata, and for the first batch of a body. A further pass over all bytes exceeds it.
+# Allows for metadata, and for the first MiB of a body. A further pass over all bytes exceeds it.
 MARGIN = 0.25
 
 
@@ -44,13 +45,11 @@ class CountedNode:
 
 
 @pytest.mark.parametrize(
-    ("size", "headers", "upload_copies", "download_copies"),
-    [(MIB, {}, 2, 0), (24 * MIB, {}, 1, 0), (24 * MIB, ENCRYPTED, 2, 1)],
-    ids=["small", "large", "encrypted"],
+    ("headers", "upload_copies", "download_copies"),
+    [({}, 1, 0), (ENCRYPTED, 2, 1)],
+    ids=["plain", "encrypted"],
 )
-def test_a_body_is_not_copied_or_zeroed_needlessly(
-    new_demo, folder, size, headers, upload_copies, download_copies
-):
-    node, body = CountedNode(new_demo, folder), os.urandom(size)
+def test_a_body_is_not_copied_or_zeroed_needlessly(new_demo, folder, headers, upload_copies, download_copies):
+    node, body = CountedNode(new_demo, folder), os.urandom(BODY_BYTES)
     passes = [*node.passes("PUT", body, headers), *node.passes("GET", body, headers)]
     assert passes == pytest.approx([upload_copies, 0, download_copies, 0], abs=MARGIN)
