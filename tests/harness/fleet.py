@@ -182,13 +182,16 @@ class Fleet:
         client = self.client()
         client.request("PUT", "/data")
         for key, body in bodies.items():
-            assert client.put("data", key, body).status == 200
+            response = client.put("data", key, body)
+            assert response.status == 200, f"PUT {key}: {response.status} {response.body!r}"
         return bodies
 
     def assert_holds(self, bodies: dict[str, bytes]) -> None:
         client = self.client()
         wait_for(lambda: client.request("HEAD", "/data").status == 200, 30, "the site has a leader")
-        assert not [key for key, body in bodies.items() if client.get("data", key).body != body]
+        for key, body in bodies.items():
+            response = client.get("data", key)
+            assert response.body == body, f"GET {key}: {response.status} {response.body[:500]!r}"
 
     def client(self) -> RawS3:
         return RawS3.of(self.site(), self.machines.index(self.running()[0]))

@@ -4,6 +4,7 @@ mod client;
 mod drive_audit;
 mod keeper;
 mod protocol;
+mod startup;
 
 pub(crate) use client::ShardClient;
 pub(crate) use drive_audit::DriveAudit;

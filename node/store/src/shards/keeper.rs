@@ -21,6 +21,7 @@ use super::protocol::{
     DriveDetails, DriveHealth, DriveRef, DriveServiceState, ReadHeader, RemoveRequest, ShardFault,
     ShardNames, ShardRef, WriteHeader, WritePart, decode, encode,
 };
+use super::startup::DriveStartup;
 use crate::work::Bell;
 
 /// Bytes of a shard that are read and sent to a peer at a time.
@@ -48,6 +49,7 @@ pub(crate) struct Keeper {
     /// uploads: those wait for peers, and peers must never wait for them in turn.
     pool: BufferPool,
     next_check: Mutex<Instant>,
+    startup: Mutex<DriveStartup>,
     /// A node can learn of its rollback before it has opened its drives.
     was_rolled_back: AtomicBool,
     /// Wakes the repair of drives when damage was found.
@@ -74,6 +76,7 @@ impl Keeper {
             drives: Mutex::default(),
             failed: Mutex::default(),
             next_check: Instant::now().into(),
+            startup: Mutex::default(),
             was_rolled_back: AtomicBool::new(false),
             pool,
             found_damage,
@@ -88,11 +91,21 @@ impl Keeper {
     /// Takes a drive into service. It replaces the one that had the same number.
     pub(crate) fn install(&self, drive: Drive, mut audit: DriveAudit) {
         let id = drive.identity().drive;
+        self.startup().record_open_drive();
         self.failed().remove(&id);
         let mut in_service = self.in_service();
         audit.was_rolled_back |= self.was_rolled_back.load(Ordering::SeqCst);
         in_service.insert(id, ServedDrive { drive, audit });
         self.found_damage.ring();
+    }
+
+    /// Whether the node has just started, and still waits for drives to open.
+    pub(crate) fn is_starting(&self) -> bool {
+        self.startup().is_waiting()
+    }
+
+    pub(crate) fn finish_startup(&self) {
+        *self.startup() = DriveStartup::Finished;
     }
 
     /// Lets go of the drives that have failed, and returns them. Their files are closed once the last request that
@@ -373,6 +386,10 @@ impl Keeper {
             (served.audit.complete, served.audit.due, served.audit.was_rolled_back) = (false, true, true);
         }
         self.found_damage.ring();
+    }
+
+    fn startup(&self) -> MutexGuard<'_, DriveStartup> {
+        self.startup.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn failed(&self) -> MutexGuard<'_, BTreeMap<DriveId, FailedDrive>> {

@@ -237,6 +237,9 @@ impl Work for ServeDrives {
                 }
             }
         }
+        if self.waiting.values().all(|reason| !reason.is_empty()) {
+            self.drives.keeper.finish_startup();
+        }
         self.drives.let_go_of_removed().await?;
         let failed = self.take_back(run).await;
         self.drives.use_format_version(self.drives.keeper.drives()).await?;

@@ -365,6 +365,8 @@ impl Nodes {
             let drives = self.keeper.health().await;
             if drives.iter().all(|drive| drive.state == DriveServiceState::Failed) && self.has_drives {
                 reasons.push("none of the node's drives is in service".to_owned());
+            } else if self.has_drives && self.keeper.is_starting() {
+                reasons.push("the node is still opening its drives".to_owned());
             }
             if self.metadata.topology().await.is_ok_and(|topology| topology.table().is_none()) {
                 reasons.push("the site has no drives that accept new data yet".to_owned());
