@@ -156,6 +156,10 @@ fn plan(
     draft.fill(profile.shards());
     if groups > PLACEMENT_GROUPS {
         draft.spread();
+        // With such a rack, the faster search moves about 5% more data than necessary.
+        if !draft.has_oversized_rack(profile.shards()) {
+            draft.level_roughly();
+        }
     }
     draft.level();
     Some(PlacementTable { id, profile, groups: draft.in_order(), made_for })

@@ -1,6 +1,6 @@
 //! Chooses the drives of each group of a new placement table.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{DriveSeat, PLACEMENT_GROUPS, PlacementTable};
 use crate::ids::DriveId;
@@ -113,6 +113,69 @@ impl<'a> Draft<'a> {
         to.is_some()
     }
 
+    /// Whether a rack has more capacity than its limit of shards per group lets it use.
+    pub(super) fn has_oversized_rack(&self, shards: usize) -> bool {
+        let mut weights = BTreeMap::<_, u128>::new();
+        for seat in &self.drives {
+            *weights.entry(seat.rack).or_default() += u128::from(seat.weight);
+        }
+        let limit = weights.values().sum::<u128>() * self.rack_share as u128;
+        weights.iter().any(|(rack, weight)| rack.is_some() && weight * shards as u128 > limit)
+    }
+
+    /// Moves places from the fullest drives to the least filled ones, until the table is nearly even. Each move
+    /// searches the groups of one drive. The last moves are left to [`Draft::level`], which searches all groups to move
+    /// as little data as possible.
+    pub(super) fn level_roughly(&mut self) {
+        let count = self.drives.len();
+        let mut groups_of = vec![Vec::new(); count];
+        for group in self.all_groups() {
+            self.members(group).iter().for_each(|&drive| groups_of[drive].push(group));
+        }
+        // For each node, the drives that may still have a place for it.
+        let mut donors_by_node = BTreeMap::new();
+        let mut open: Vec<usize> = (0..count).collect();
+        while let Some(to) = open.iter().copied().min_by_key(|&drive| self.fills[drive].0) {
+            let donors: &mut Vec<usize> =
+                donors_by_node.entry(self.drives[to].node).or_insert_with(|| (0..count).collect());
+            let fullest = donors.iter().copied().max_by_key(|&drive| self.fills[drive].1);
+            let fill_after = self.fill_at(to, self.load[to] + 1);
+            let Some(from) = fullest.filter(|&from| self.fills[from].1 > fill_after) else {
+                take_one(&mut open, to);
+                continue;
+            };
+            if let Some(group) = self.best_group(&groups_of[from], from, to) {
+                self.leave(group, from);
+                self.join(group, to);
+                take_one(&mut groups_of[from], group);
+                groups_of[to].push(group);
+            } else {
+                take_one(donors, from);
+            }
+        }
+    }
+
+    /// The best of these groups for `to` to replace `from` in. Those in which `from` has no data yet come first.
+    fn best_group(&self, groups: &[u16], from: usize, to: usize) -> Option<u16> {
+        let (donor, taker) = (self.drives[from].drive, self.drives[to].drive);
+        let improves = |group: u16| {
+            let members = self.members(group);
+            let index = members.iter().position(|&member| member == from).filter(|_| !members.contains(&to));
+            index.is_some_and(|index| {
+                self.rank(to, self.others(group, index), self.fills[to].0)
+                    < self.rank(from, self.others(group, index), self.fills[from].1)
+            })
+        };
+        let mut best = None;
+        for &group in groups {
+            let candidate = Some((!self.before(group).contains(&donor), self.tie(group, taker), group));
+            if candidate > best && improves(group) {
+                best = candidate;
+            }
+        }
+        best.map(|(_, _, group)| group)
+    }
+
     /// Moves places, one by one, to drives with a lower rank for them, starting with the least filled drive,
     /// until no move helps. This ends, because each move makes the table more even.
     pub(super) fn level(&mut self) {
@@ -206,9 +269,13 @@ impl<'a> Draft<'a> {
         Rank { same, crowded, beside, fill }
     }
 
+    fn fill_at(&self, drive: usize, load: u64) -> i128 {
+        (i128::from(load) << 64) / i128::from(self.drives[drive].weight.max(1))
+    }
+
     fn set_load(&mut self, drive: usize, load: u64) {
-        let fill = |load: u64| (i128::from(load) << 64) / i128::from(self.drives[drive].weight.max(1));
-        (self.load[drive], self.fills[drive]) = (load, (fill(load), fill(load.saturating_sub(1))));
+        self.load[drive] = load;
+        self.fills[drive] = (self.fill_at(drive, load), self.fill_at(drive, load.saturating_sub(1)));
     }
 
     fn all_groups(&self) -> std::ops::Range<u16> {

@@ -284,7 +284,7 @@ fn a_table_of_256_groups_uses_the_first_byte_of_the_hash() {
 
 #[test]
 fn a_site_that_grows_by_many_nodes_moves_little_more_than_their_share() {
-    for (before, after, each) in [(1, 24, 12), (5, 6, 24)] {
+    for (before, after, each) in [(1, 24, 12), (5, 6, 24), (12, 24, 12)] {
         let drives = site(&vec![vec![1; each]; after]);
         let old = split(&drives[..before * each], None);
         let new = split(&drives, Some(&old));
@@ -294,4 +294,32 @@ fn a_site_that_grows_by_many_nodes_moves_little_more_than_their_share() {
         let share = new.groups.len() * WIDE.shards() * (after - before) / after;
         assert!(moved * 100 <= share * 105, "{moved} places have moved, for a share of {share}");
     }
+}
+
+/// A move of the last step searches the whole table, so their number decides how long planning takes.
+#[test]
+fn doubling_a_site_leaves_fewer_moves_than_drives_to_the_full_search() {
+    let drives = site(&vec![vec![1; 12]; 24]);
+    let old = split(&drives[..144], None);
+    let mut draft = Draft::keep(drives.clone(), 4096, WIDE.shards(), Some(&old));
+    draft.level_roughly();
+    let (rough, planned) = (draft.in_order(), split(&drives, Some(&old)).groups);
+    assert_eq!(rough.len(), planned.len());
+    let added = |(rough, planned): (&Vec<DriveId>, &Vec<DriveId>)| {
+        planned.iter().filter(|drive| !rough.contains(drive)).count()
+    };
+    let moved: usize = rough.iter().zip(&planned).map(added).sum();
+    assert!(moved < drives.len(), "{moved} moves");
+}
+
+#[test]
+fn shards_move_only_to_new_drives_when_racks_grow_unevenly() {
+    let mut drives = site(&vec![vec![1; 12]; 6]);
+    for (node, rack) in drives.chunks_mut(12).zip((0..4).cycle()) {
+        node.iter_mut().for_each(|seat| seat.rack = Some(rack));
+    }
+    let old = split(&drives[..48], None);
+    let new = split(&drives, Some(&old));
+    let places = old.groups.iter().cycle().zip(&new.groups).flat_map(|(old, new)| old.iter().zip(new));
+    assert_eq!(places.filter(|(from, to)| from != to && old.made_for.contains(to)).count(), 0);
 }
