@@ -77,6 +77,14 @@ def test_a_drained_drive_is_removed_without_loss(demo: Demo, objects: dict[str, 
     assert_every_node_serves(demo, objects)
 
 
+def test_an_empty_drive_is_removed_as_soon_as_its_drain_has_begun(demo: Demo) -> None:
+    count = len(drives_of(demo))
+    wait_for(lambda: demo.status()["placement"]["drives"] == count, 60, "new data goes to all drives")
+    demo.ctl().run("drive", "drain", "1")
+    demo.ctl().run("drive", "remove", "1")
+    wait_for(lambda: len(demo.status()["drives"]) == count - 1, 30, "the drive is no longer listed")
+
+
 def drives_of(demo: Demo) -> list[Path]:
     return [drive for node in range(demo.nodes) for drive in layout.drives(demo.path(node))]
 

@@ -53,8 +53,6 @@ def test_a_failed_drive_is_noticed_and_replaced_and_another_is_drained_and_remov
     root.do("Stop draining", on=name)
     root.do("Drain", on=name)
     expect(line).to_contain_text("Drained", timeout=90_000)
-    # An empty drive is shown as drained before the placement table has dropped it.
-    wait_for(lambda: demo.status()["placement"]["drives"] == len(drives) - 1, 60, "new data avoids the drive")
     root.do("Remove", on=name)
     expect(line).to_have_count(0)
     assert all(s3.get_object(Bucket="runs", Key=str(key))["Body"].read() for key in range(12))

@@ -172,7 +172,7 @@ impl From<LeavingError> for AdminError {
     fn from(error: LeavingError) -> Self {
         let code = match error {
             LeavingError::Unsafe(_) => ErrorCode::Unsafe,
-            LeavingError::NotEmpty { .. } => ErrorCode::Conflict,
+            LeavingError::NotEmpty { .. } | LeavingError::StillInTable { .. } => ErrorCode::Conflict,
             LeavingError::Store(error) => return error.into(),
         };
         Self::new(code, error.to_string())

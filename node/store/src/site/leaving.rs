@@ -17,6 +17,10 @@ use crate::store::Store;
 
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long a removal waits for a placement table without the drive. The leader delays a new table by 30 s while
+/// another drive is offline.
+const NEW_TABLE_TIMEOUT: Duration = Duration::from_secs(45);
+const NEW_TABLE_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Why drives are not emptied, or not removed.
 #[derive(Debug, thiserror::Error)]
@@ -28,6 +32,11 @@ pub enum LeavingError {
          shows no shards"
     )]
     NotEmpty { drive: DriveId, shards: u64 },
+    #[error(
+        "drive {drive} is draining, but the placement table still uses it. Check the job `placement` with \
+         `mucuractl work`, and try again"
+    )]
+    StillInTable { drive: DriveId },
     #[error(transparent)]
     Store(#[from] StoreError),
 }
@@ -83,9 +92,8 @@ impl Store {
     pub fn remove_drive(&self, drive: DriveId) -> BoxFuture<'_, Result<(), LeavingError>> {
         Box::pin(async move {
             self.fresh(Instant::now() + READ_TIMEOUT).await?;
-            if !self.metadata().topology().await?.drives.contains_key(&drive) {
-                return Err(StoreError::from(Rejection::NoSuchDrive).into());
-            }
+            // This comes before the count, because the drive can get new shards while the table uses it.
+            self.wait_for_table_without(drive).await?;
             let shards = self.survey().count_shards_on(drive).await?;
             if shards > 0 {
                 return Err(LeavingError::NotEmpty { drive, shards });
@@ -95,6 +103,23 @@ impl Store {
             tracing::info!(%drive, "an operator removed a drive");
             Ok(())
         })
+    }
+
+    /// Waits until the placement table for new data no longer uses a draining drive. A drive without shards looks
+    /// drained before that. Returns at once if the drive is not draining.
+    async fn wait_for_table_without(&self, drive: DriveId) -> Result<(), LeavingError> {
+        let deadline = Instant::now() + NEW_TABLE_TIMEOUT;
+        loop {
+            let topology = self.metadata().topology().await?;
+            let record = topology.drives.get(&drive).ok_or(StoreError::from(Rejection::NoSuchDrive))?;
+            if !record.leaves || !topology.table().is_some_and(|table| table.made_for.contains(&drive)) {
+                return Ok(());
+            }
+            if Instant::now() >= deadline {
+                return Err(LeavingError::StillInTable { drive });
+            }
+            tokio::time::sleep(NEW_TABLE_POLL_INTERVAL).await;
+        }
     }
 }
 
