@@ -38,7 +38,9 @@ def test_a_linked_site_is_rebuilt_under_load(seed: int) -> None:
     assert "the site has recovered objects that are newer than the backup" in report["faults"][0]["evidence"]
 
 
+@pytest.mark.packaged
 def test_a_site_of_24_nodes_with_12_drives_each_survives_the_loss_of_a_node(seed: int) -> None:
+    """In the test build, 24 nodes under the lowest load need more than two cores of a 2 GHz Xeon."""
     hold(KEPT_REPORTS, "run", "lose-node", "--nodes=24", "--drives=12", "--rate=1", f"--seed={seed}")
 
 

@@ -173,7 +173,10 @@ suite_packages() {
     done
     install_full_tier || return 1
     local -x MUCURA_BIN_DIR=$work/deb/usr/bin
-    pytest_side_by_side -m "not alone and not drill" "${PACKAGE_TESTS[@]}" "$@"
+    local together=0 alone=0
+    pytest_side_by_side -m "not alone and not drill" "${PACKAGE_TESTS[@]}" "$@" || together=$?
+    pytest -m packaged drills "$@" || alone=$?
+    both_passed $together $alone
 }
 
 # These tests compile the last release, which would starve the nodes of a test beside them.
@@ -187,7 +190,7 @@ suite_alone() {
 }
 
 suite_drills() {
-    prepare_full_tier && pytest --ignore-glob 'compat/*' -m drill "$@"
+    prepare_full_tier && pytest --ignore-glob 'compat/*' -m "drill and not packaged" "$@"
 }
 
 suite_coverage() {
@@ -223,7 +226,12 @@ pytest_folder() {
     prepare_full_tier || return 1
     pytest_side_by_side -m "not alone and not drill" "$@" || together=$?
     pytest -m "alone or drill" "$@" || alone=$?
-    [[ "$together $alone" =~ ^(0 0|0 $NO_TESTS|$NO_TESTS 0)$ ]]
+    both_passed $together $alone
+}
+
+# Takes the statuses of two runs of pytest, one of which may have found no test.
+both_passed() {
+    [[ "$1 $2" =~ ^(0 0|0 $NO_TESTS|$NO_TESTS 0)$ ]]
 }
 
 # What the suites share.
