@@ -175,7 +175,8 @@ suite_packages() {
     local -x MUCURA_BIN_DIR=$work/deb/usr/bin
     local together=0 alone=0
     pytest_side_by_side -m "not alone and not drill" "${PACKAGE_TESTS[@]}" "$@" || together=$?
-    pytest -m packaged drills "$@" || alone=$?
+    # A testbed has its own /dev/shm, so it cannot run the identical programs that were unpacked there.
+    MUCURA_BIN_DIR=$TARGET/release pytest -m packaged drills "$@" || alone=$?
     both_passed $together $alone
 }
 
