@@ -13,6 +13,7 @@ mod connections;
 mod crypto_provider;
 mod gate;
 mod handshake;
+mod linger;
 mod mail;
 pub mod notify;
 mod proxies;

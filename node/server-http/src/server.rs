@@ -3,6 +3,7 @@
 use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -10,7 +11,7 @@ use axum::Router;
 use axum::body::Body;
 use futures_util::FutureExt as _;
 use http::{HeaderValue, Request, Response, StatusCode, Version, header};
-use hyper::body::Incoming;
+use hyper::body::{Body as _, Incoming};
 use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use mucura_s3::{ClientChain, Connection};
@@ -23,6 +24,7 @@ use tower_service::Service as _;
 
 use crate::connections::{Connections, Place};
 use crate::handshake::Tls;
+use crate::linger::linger;
 use crate::proxies::TrustedProxies;
 use crate::response_body::{BusyPlace, ResponseBody};
 use crate::wire::Wire;
@@ -174,7 +176,9 @@ impl Serving {
         place: &Arc<Place>,
     ) {
         let (router, proxies) = (self.router, self.proxies);
+        let last_had_body = &AtomicBool::new(false);
         let service = hyper::service::service_fn(move |mut request: Request<Incoming>| {
+            last_had_body.store(!request.body().is_end_stream(), Ordering::Relaxed);
             let mut router = router.clone();
             let client = proxies.client(over, request.headers());
             place.set_address(client.peer.ip());
@@ -223,6 +227,9 @@ impl Serving {
             if error.is_timeout() {
                 close_idle(connection.into_parts().io.into_inner());
             }
+        } else if last_had_body.load(Ordering::Relaxed) {
+            let stream = connection.into_parts().io.into_inner();
+            self.cancel.run_until_cancelled(Box::pin(linger(stream))).await;
         }
     }
 }
@@ -366,6 +373,20 @@ mod tests {
         evicted.read_to_end(&mut Vec::new()).await.unwrap();
         tokio::time::pause();
         timed_out.read_to_end(&mut Vec::new()).await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn a_client_that_keeps_sending_a_refused_body_gets_the_response() {
+        let (server, addr) = start(Router::new().fallback(async || StatusCode::FORBIDDEN)).await;
+        let body = vec![0; 64 << 20];
+        for expect in ["", "expect: 100-continue\r\n"] {
+            let mut stream = TcpStream::connect(addr).await.unwrap();
+            let head = format!("PUT / HTTP/1.1\r\nhost: x\r\n{expect}content-length: {}\r\n\r\n", body.len());
+            stream.write_all(head.as_bytes()).await.unwrap();
+            stream.write_all(&body).await.unwrap();
+            assert!(ask_on(stream, "").await.contains("HTTP/1.1 403"));
+        }
+        assert!(server.stop(Instant::now() + Duration::from_secs(5)).await);
     }
 
     #[tokio::test]
