@@ -62,6 +62,8 @@ pub struct Limits {
     pub connections: usize,
     /// How long dialling and handshake may take.
     pub connect_timeout: Duration,
+    /// How long connections must keep being refused before that is logged as a warning.
+    pub refusal_grace: Duration,
     /// A connection on which nothing arrives for this long is closed.
     pub idle_timeout: Duration,
     /// How often an idle connection sends a keep-alive packet.
@@ -100,6 +102,7 @@ impl Default for Limits {
             bulk_connections: 2,
             connections: 1024,
             connect_timeout: Duration::from_secs(2),
+            refusal_grace: Duration::ZERO,
             idle_timeout: Duration::from_millis(2300),
             // Nodes ask each other for the health of their drives every second, which makes keep-alive packets unnecessary.
             keep_alive: Duration::from_millis(1100),
@@ -125,6 +128,8 @@ impl Limits {
         Self {
             bulk_connections: 4,
             connect_timeout: Duration::from_secs(10),
+            // When two sites are linked, one learns of it first, and dials before the other trusts it.
+            refusal_grace: Duration::from_secs(10),
             idle_timeout: Duration::from_secs(30),
             keep_alive: Duration::from_secs(5),
             // A new connection needs many round trips to reach its speed.

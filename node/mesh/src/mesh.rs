@@ -93,7 +93,7 @@ impl Mesh {
             book,
             connections: Arc::new(Connections::new(limits.connections)),
             resolver: Resolver::new(sockets.clone(), listen),
-            notices: Notices::default(),
+            notices: Notices::with_grace(limits.refusal_grace),
             timings: Timings::default(),
             limits,
             service: RwLock::default(),

@@ -27,24 +27,39 @@ pub(crate) enum Notice {
     Dates(NodeId),
 }
 
-/// When each notice was last logged.
+/// The notices that have occurred within the last period.
 #[derive(Default)]
-pub(crate) struct Notices(Mutex<BTreeMap<Notice, Instant>>);
+pub(crate) struct Notices {
+    grace: Duration,
+    recent: Mutex<BTreeMap<Notice, Occurrence>>,
+}
+
+struct Occurrence {
+    first: Instant,
+    is_logged: bool,
+}
 
 impl Notices {
+    /// A refusal is logged only if it still occurs after `grace`.
+    pub(crate) fn with_grace(grace: Duration) -> Self {
+        Self { grace, ..Self::default() }
+    }
+
     /// Whether to log a notice now. The caller then does so.
     pub(crate) fn is_due(&self, notice: Notice) -> bool {
         let now = Instant::now();
-        let mut logged = lock(&self.0);
-        logged.retain(|_, at| now.duration_since(*at) < PERIOD);
+        let mut recent = lock(&self.recent);
+        recent.retain(|_, occurrence| now.duration_since(occurrence.first) < PERIOD);
         let is_address = |notice: &Notice| matches!(notice, Notice::Accepted(_));
         let too_many =
-            is_address(&notice) && logged.keys().filter(|key| is_address(key)).count() >= ADDRESSES_MAX;
-        if too_many || logged.contains_key(&notice) {
+            is_address(&notice) && recent.keys().filter(|key| is_address(key)).count() >= ADDRESSES_MAX;
+        if too_many && !recent.contains_key(&notice) {
             return false;
         }
-        logged.insert(notice, now);
-        true
+        let occurrence = recent.entry(notice).or_insert(Occurrence { first: now, is_logged: false });
+        let has_lasted =
+            matches!(notice, Notice::Dates(_)) || now.duration_since(occurrence.first) >= self.grace;
+        has_lasted && !std::mem::replace(&mut occurrence.is_logged, true)
     }
 }
 
@@ -64,5 +79,14 @@ mod tests {
         assert_eq!((0..1000).filter(|n| accepted(*n)).count(), ADDRESSES_MAX);
         tokio::time::advance(PERIOD / 2).await;
         assert!(dialled(1) && !accepted(7) && dialled(3));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_refusal_is_logged_only_if_it_outlasts_the_grace_period() {
+        let notices = Notices::with_grace(PERIOD / 6);
+        let dialled = || notices.is_due(Notice::Dialled(NodeId(1)));
+        assert!(!dialled() && !dialled() && notices.is_due(Notice::Dates(NodeId(1))));
+        tokio::time::advance(PERIOD / 6).await;
+        assert!(dialled() && !dialled());
     }
 }
