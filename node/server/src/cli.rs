@@ -220,6 +220,9 @@ pub struct Demo {
     /// Number of drives of each node, 1 to 16; 2 for a new demo.
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=16))]
     pub drives: Option<u16>,
+    /// The metadata engine of a new demo; sled by default. With a list such as redb,sled, the nodes alternate.
+    #[arg(long, value_delimiter = ',', value_parser = ["sled", "redb"])]
+    pub engine: Vec<String>,
     /// Serve HTTPS, with certificates from the demo's own CA.
     #[arg(long)]
     pub tls: bool,

@@ -17,10 +17,18 @@ const KEY_FILE: &str = "s3.key";
 /// Memory of each node for bodies in transfer. The nodes share a machine, so none may take the share of a whole one.
 const BUFFERS_MIB: u32 = 256;
 
-pub(super) async fn make(runtime: &Runtime, dir: &Path, state: &DemoState) -> anyhow::Result<Founded> {
+pub(super) async fn make(
+    runtime: &Runtime,
+    dir: &Path,
+    state: &DemoState,
+    engines: &[String],
+) -> anyhow::Result<Founded> {
     let root = RootKey::new(&state.access_key, &state.secret_key).map_err(|e| anyhow::anyhow!("{e}"))?;
-    let plans: Vec<NodePlan> =
+    let mut plans: Vec<NodePlan> =
         (0..usize::from(state.nodes)).filter_map(|index| plan(dir, state, index)).collect();
+    for (plan, engine) in plans.iter_mut().zip(engines.iter().cycle()) {
+        plan.settings.metadata.engine.clone_from(engine);
+    }
     let founded = found_site(runtime, &state.name, &root, &plans).await?;
     if state.tls {
         certify(runtime, dir, &plans)?;

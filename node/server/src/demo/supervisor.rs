@@ -10,9 +10,10 @@ use std::time::Duration;
 use anyhow::{Context as _, bail};
 use mucura_admin_api::Client;
 use mucura_admin_api::calls::site::{GetStatus, NodeState, SiteStatus};
+use mucura_member::NodeDir;
 use mucura_runtime::{Clock as _, Disk, Runtime, SystemClock};
-use mucura_types::Timestamp;
 use mucura_types::text::error_chain;
+use mucura_types::{NodeId, Timestamp};
 use serde::Serialize;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
@@ -46,6 +47,8 @@ pub struct DemoOptions {
     pub nodes: Option<u16>,
     /// Number of drives of each node.
     pub drives: Option<u16>,
+    /// The metadata engines that the nodes of a new demo get in turn.
+    pub engines: Vec<String>,
     /// Whether the S3 endpoints are to speak HTTPS.
     pub tls: bool,
     /// The first of the ports, which are consecutive.
@@ -174,7 +177,7 @@ async fn load_or_make(runtime: &Runtime, dir: &Path, options: &DemoOptions) -> a
             );
         }
     }
-    site::make(runtime, dir, &state).await?;
+    site::make(runtime, dir, &state, &options.engines).await?;
     state.save(disk, dir)?;
     Ok(state)
 }
@@ -224,15 +227,18 @@ impl Demo {
 
     /// Starts all nodes, and returns once the site is ready.
     pub(super) async fn start_all(&mut self) -> anyhow::Result<()> {
+        // Nodes are recognised by their IDs, because the site may still list a node under an earlier address.
+        let mut ids = Vec::new();
         for number in 1..=self.nodes.len() {
+            ids.push(NodeDir::at(DemoState::node_dir(&self.dir, number)).membership(&*self.disk)?.node);
             self.start(number, &BTreeMap::new())?;
         }
-        let status = self.wait_until_ready().await?;
+        let status = self.wait_until_ready(&ids).await?;
         if !self.state.was_complete {
             self.state.was_complete = true;
             self.state.save(&*self.disk, &self.dir)?;
         }
-        self.stop_removed(&status).await
+        self.stop_removed(&ids, &status).await
     }
 
     fn node(&mut self, number: usize) -> anyhow::Result<&mut NodeProcess> {
@@ -279,7 +285,7 @@ impl Demo {
     }
 
     /// Waits until the site has all its nodes and drives, and every node is ready.
-    async fn wait_until_ready(&mut self) -> anyhow::Result<SiteStatus> {
+    async fn wait_until_ready(&mut self, ids: &[NodeId]) -> anyhow::Result<SiteStatus> {
         let client = self.client()?;
         let end = Instant::now() + READY_TIMEOUT;
         loop {
@@ -288,7 +294,7 @@ impl Demo {
             for url in self.state.admin_urls() {
                 self.check_all_run()?;
                 waits_for = match client.with_url(&url).call(&GetStatus {}).await {
-                    Ok(status) => match self.lacks(&status) {
+                    Ok(status) => match self.lacks(ids, &status) {
                         None => return Ok(status),
                         Some(lacking) => lacking,
                     },
@@ -308,9 +314,8 @@ impl Demo {
 
     /// What the site must still wait for; none if it is ready. At first it must have all nodes and drives of the demo. Later an
     /// operator may have removed some, and others may have joined that the demo does not start.
-    fn lacks(&self, status: &SiteStatus) -> Option<String> {
-        let urls = self.state.admin_urls();
-        let own: Vec<_> = status.nodes.iter().filter(|node| urls.contains(&node.admin)).collect();
+    fn lacks(&self, ids: &[NodeId], status: &SiteStatus) -> Option<String> {
+        let own: Vec<_> = status.nodes.iter().filter(|node| ids.contains(&node.id)).collect();
         let in_use = status.drives.iter().filter(|drive| !drive.draining).count();
         let (nodes, drives) = match self.state.was_complete {
             true => (own.len().max(1), in_use.max(1)),
@@ -334,9 +339,9 @@ impl Demo {
     }
 
     /// Stops the nodes that the site has no more. The others refuse them.
-    async fn stop_removed(&mut self, status: &SiteStatus) -> anyhow::Result<()> {
-        for (number, admin) in (1..).zip(self.state.admin_urls()) {
-            if status.nodes.iter().all(|node| node.admin != admin) {
+    async fn stop_removed(&mut self, ids: &[NodeId], status: &SiteStatus) -> anyhow::Result<()> {
+        for (number, id) in (1..).zip(ids) {
+            if status.nodes.iter().all(|node| node.id != *id) {
                 self.node(number)?.stop().await?;
                 tracing::info!(node = number, "node stopped, because it was removed from the site");
             }
