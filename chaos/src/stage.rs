@@ -148,6 +148,7 @@ impl Site {
         let mut command = Command::new(plan.programs.join("mucura"));
         command.args(["demo", "--json", "--name", name]).arg("--dir").arg(&dir);
         command.args(["--nodes", &plan.nodes.to_string(), "--drives", &plan.drives.to_string()]);
+        command.args(["--engine", "redb,sled"]);
         command.args(["--sites-advertise", &LINES.to_string()]);
         if let Some(port) = first_port {
             command.args(["--s3-port", &port.to_string()]);

@@ -106,8 +106,9 @@ impl Testbed {
     ) -> anyhow::Result<Machine> {
         let (ip, line) = (Ipv4Addr::new(10, site, 0, node), Ipv4Addr::new(10, site, 1, node));
         let dir = self.root.join(&name);
+        let engine = if node % 2 == 1 { "redb" } else { "sled" };
         let definitions = format!(
-            "DIR={}\nexport {NODE_SETTINGS} MUCURA_SITES_LISTEN={ip}:{SITES_PORT} MUCURA_SITES_ADVERTISE={line}:{SITES_PORT}\n{}",
+            "DIR={}\nENGINE={engine}\nexport {NODE_SETTINGS} MUCURA_SITES_LISTEN={ip}:{SITES_PORT} MUCURA_SITES_ADVERTISE={line}:{SITES_PORT}\n{}",
             quoted(&dir),
             include_str!("testbed/service.sh")
         );

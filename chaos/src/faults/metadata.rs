@@ -50,8 +50,8 @@ pub(super) const FAULTS: &[Fault] = &[
 ];
 
 const METADATA: &str = r#""$DIR"/system/node/meta"#;
-const STATE_FILES: &str = "state/sled-*/db";
-/// sled may panic on a damaged file, which the node catches.
+const STATE_FILES: &str = "state/*/db";
+/// Either engine may panic on a damaged file, which the node catches.
 const STATE_DAMAGED: &[&str] = &[
     "state store is unusable",
     "state store is corrupt",
@@ -59,6 +59,7 @@ const STATE_DAMAGED: &[&str] = &[
     "state store does not open",
     "state store was not closed cleanly",
     "/sled-0.",
+    "/redb-",
 ];
 const FLIPS: usize = 40;
 

@@ -1,4 +1,4 @@
-# What stands in for systemd on a machine of the testbed. DIR is the machine's directory.
+# What stands in for systemd on a machine of the testbed. DIR is the machine's directory, and ENGINE its metadata engine.
 
 STATE=$DIR/fault
 CPU=${CPU_CGROUP:+$CPU_CGROUP/${DIR##*/}}
@@ -10,7 +10,10 @@ stop_node() { end_node TERM; }
 kill_node() { end_node KILL; }
 
 start_node() {
+    # Early releases have only sled, and reject the variable.
+    engine=$(if "$DIR/mucura" serve --print-example-config | grep redb >/dev/null; then echo "$ENGINE"; fi)
     (
+        export MUCURA_METADATA_ENGINE="$engine"
         for group in "$CPU" "$MEMORY"; do
             [ -z "$group" ] || echo 0 >"$group/cgroup.procs"
         done
