@@ -2,7 +2,7 @@
 // Usage: npm run api-types -- PATH-OF-MUCURACTL
 
 import { execFileSync } from "node:child_process";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 
 interface Schema {
   $ref?: string;
@@ -73,7 +73,6 @@ const lines = [
   `export interface AdminCalls ${callsOf(admin)}`,
   `export interface OwnCalls ${callsOf(own)}`,
 ];
-const path = "src/api/generated.ts";
-const text = `${lines.join("\n")}\n`;
-// Cargo builds the server again whenever a file in `src` has been written.
-if (!existsSync(path) || readFileSync(path, "utf8") !== text) writeFileSync(path, text);
+// Cargo would build the server again for a file in `src`.
+mkdirSync("generated", { recursive: true });
+writeFileSync("generated/api.ts", `${lines.join("\n")}\n`);
