@@ -4,28 +4,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use mucura_metadata::merge::{Context, Dot, Dots};
-use mucura_metadata::{
-    AbortUpload, AcceptClock, AccessKeyRecord, Acknowledged, Acl, AddDrive, AddNode, AddSiteKey, AddWebhook,
-    AdoptDrive, Attributes, Body, BringBack, BucketChange, BucketDocument, BucketRecord, ChangeAuthority,
-    ChangeBucket, ChangeRootKey, ChangeSetting, ChangeVersion, Checksum, ChecksumAlgorithm, ChecksumKind,
-    ChecksumType, ChunkRecord, ClosePeer, Command, CompleteUpload, CreateBucket, CreateKey, CreateUpload,
-    CreateUser, DefaultRetention, DeleteBucket, DeleteCondition, DeleteKey, DeleteObject, DeleteUser,
-    DirectoryChanges, DirectoryItem, DirectoryRange, DropEvents, ETag, EmptyTrash, Encryption,
-    EncryptionMethod, EndRecovery, EndSession, EventTarget, Exchanged, ForgetGarbage, FoundObject,
-    FoundPlaces, FoundShards, FoundWhat, Garbage, GarbageClass, GarbageItem, GiveUpBody, GiveUpDrives, Grant,
-    Grantee, HoldChanges, InitSite, InviteSite, LabelNodes, LinkEnd, LinkPeer, Lock, MergeState,
-    MissingBytes, MoveChunks, NamedBucket, NewBucket, NewKey, NewPlaces, NewSiteKey, NewWebhook, NodeLabel,
-    NodeRecord, Noncurrent, NoteInStep, NotePeer, NoteProgress, NoteReturned, NoteSetBack, Notification,
-    NotificationRule, ObjectEvent, OpenSession, OtherUsers, Ownership, PartRecord, PauseWork, PeerRecord,
-    Permission, PlaceShards, PublicAccessBlock, PutObject, PutPart, RebuildSite, RedateGarbage,
-    ReleaseChanges, RemoveDrives, RemoveNode, RemoveWebhook, RenameUser, RenewVersion, ReplaceDrive,
-    Replication, ReportNode, RestoreVersion, Retention, RetentionMode, RetentionPeriod, Rewrap, RewrapUpload,
-    RootKeyRecord, Scope, Seal, SearchStage, Seen, SentItem, SentPage, SentVersion, SetKeyEnabled,
-    SetLeaving, SetMaintenance, SetTable, SetTargetUsers, ShardException, ShardHome, SiteChanges, SiteSeed,
-    Software, TakeBack, TakeBody, TakeChanges, TakeDirectory, TakeOver, TakePage, TakenPart, TargetUsers,
-    TrimFeed, UseSiteKey, UserRecord, VersionChange, VersionId, VersionPlace, VersionRecord, VersionSummary,
-    Versioning, WeighDrive, WriteCondition, WritingSites, Written, all_trash, chunks_from, drives,
-};
+use mucura_metadata::*;
 use mucura_types::{
     Adler32, BodySums, BucketId, ChunkId, DriveId, DriveSeat, HybridTime, LegalHold, NodeId, Order, Profile,
     PublicKeyHash, SessionId, SiteId, StoreId, TableId, Timestamp, UserId, WriteId, plan_table,
@@ -33,13 +12,13 @@ use mucura_types::{
 
 /// The wall clock before the first command. It goes on by a millisecond with each command.
 pub const WALL: u64 = 1_800_000_000_000;
-const SITE: SiteId = SiteId(3);
+pub const SITE: SiteId = SiteId(3);
 
 pub fn ada() -> UserId {
     UserId::new(SITE, 1000)
 }
 
-fn text(text: &'static str) -> Bytes {
+pub fn text(text: &'static str) -> Bytes {
     Bytes::from_static(text.as_bytes())
 }
 
@@ -53,7 +32,7 @@ fn garbage(number: u64) -> GarbageItem {
 }
 
 /// One command of each kind, with every field filled.
-pub fn commands() -> Vec<Command> {
+pub fn commands(level: u32) -> Vec<Command> {
     let node = |n: u8| NodeRecord {
         name: format!("node{n}"),
         mesh: format!("192.0.2.{n}:7000"),
@@ -62,7 +41,7 @@ pub fn commands() -> Vec<Command> {
         sites: String::new(),
         store: Some(StoreId([n; 16])),
         key: Some(PublicKeyHash([n; 32])),
-        software: Software { version: "0.1.0".into(), level: 1 },
+        software: Software { version: "0.1.0".into(), level },
     };
     let (bucket, upload) = (BucketId::new(SITE, 1), WriteId { session: SessionId(1), counter: 7 });
     let attributes = Attributes {
@@ -216,7 +195,7 @@ pub fn commands() -> Vec<Command> {
     ]
 }
 
-fn create_bucket(name: &str, settings: NewBucket) -> Command {
+pub fn create_bucket(name: &str, settings: NewBucket) -> Command {
     Command::from(CreateBucket { name: name.into(), owner: ada(), limit: 10, settings })
 }
 
@@ -733,7 +712,7 @@ pub fn commands_of_a_removal() -> Vec<Command> {
 pub fn commands_of_trash(rows: &BTreeMap<Bytes, Bytes>) -> Vec<Command> {
     let mut removed =
         all_trash(rows, None, usize::MAX).unwrap().into_iter().map(|(bucket, place, _)| (bucket, place));
-    let (bucket, place) = removed.next().unwrap();
+    let (bucket, place) = removed.find(|(of, at)| current_version(rows, *of, &at.key) == Ok(None)).unwrap();
     let places: Vec<_> = removed.filter(|(of, _)| *of == bucket).map(|(_, place)| place).collect();
     assert!(!places.is_empty());
     let other = SiteId(9);
@@ -749,7 +728,7 @@ pub fn commands_of_trash(rows: &BTreeMap<Bytes, Bytes>) -> Vec<Command> {
 }
 
 /// All nodes lost their metadata, and the site begins anew with a copy.
-pub fn commands_of_a_rebuild(rows: &BTreeMap<Bytes, Bytes>) -> Vec<Command> {
+pub fn commands_of_a_rebuild(rows: &BTreeMap<Bytes, Bytes>, level: u32) -> Vec<Command> {
     let node = NodeRecord {
         name: "n9".into(),
         mesh: "192.0.2.9:7400".into(),
@@ -758,7 +737,7 @@ pub fn commands_of_a_rebuild(rows: &BTreeMap<Bytes, Bytes>) -> Vec<Command> {
         sites: String::new(),
         store: Some(StoreId([9; 16])),
         key: None,
-        software: Software { version: "0.1.0".into(), level: 1 },
+        software: Software { version: "0.1.0".into(), level },
     };
     let (drive, record) = drives(rows).unwrap().pop_first().unwrap();
     let chunk = chunks_from(rows, None, 1).unwrap().pop().unwrap();

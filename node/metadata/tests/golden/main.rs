@@ -3,74 +3,86 @@
 
 #![allow(unreachable_pub, clippy::unwrap_used, clippy::expect_used, clippy::panic)] // A test fails by panicking.
 
+mod accounts;
 mod commands;
+mod files;
+mod linked_sites;
+mod log;
+mod storage;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 
-use bytes::Bytes;
 use commands::{
-    WALL, ada, commands, commands_of_a_rebuild, commands_of_a_removal, commands_of_events,
-    commands_of_shared_keys, commands_of_sites, commands_of_trash, commands_of_versions,
+    commands, commands_of_a_rebuild, commands_of_a_removal, commands_of_events, commands_of_shared_keys,
+    commands_of_sites, commands_of_trash, commands_of_versions,
 };
-use mucura_metadata::{
-    Batch, ClockReading, Command, Envelope, ObjectCommand, Origin, OriginKind, Reply, RequestIds,
-    UploadCommand, execute,
-};
-use mucura_types::{SessionId, Timestamp};
+use log::Log;
+use mucura_metadata::{EndHold, hold::hold};
+
+/// Runs every command of format version 1 at a site of the given format version.
+fn first_commands(format_version: u32) -> Log {
+    let mut log = Log::default();
+    log.run_all(commands(format_version));
+    log.run_all(commands_of_versions());
+    log.run_all(commands_of_events());
+    log.run_all(commands_of_a_removal());
+    log.run_all(commands_of_shared_keys());
+    log.run_all(commands_of_sites());
+    // The rollback has begun a hold, which would keep the trash.
+    if let Some(hold) = hold(&log.rows).unwrap() {
+        log.run(EndHold { since: hold.since });
+    }
+    log.run_all(commands_of_trash(&log.rows));
+    log.run_all(commands_of_a_rebuild(&log.rows, format_version));
+    log
+}
+
+fn assert_has_every_command(effects: &[String], format_version: u32) {
+    let run = BTreeSet::from_iter(effects.iter().filter_map(|line| line.split(' ').next()));
+    for line in include_str!("command_numbers.txt").lines() {
+        let [_, name, since] = Vec::from_iter(line.split(' '))[..] else { panic!("{line}") };
+        assert!(
+            run.contains(name) || since.parse::<u32>().unwrap() > format_version,
+            "{name} is not in the log"
+        );
+    }
+}
+
+#[test]
+fn every_command_has_its_recorded_effect_at_format_version_14() {
+    let mut site = Log::default();
+    site.run_all(commands(14));
+    site.effects.clear();
+    let mut effects = first_commands(14).effects;
+    for scenario in [
+        accounts::entries_and_usage,
+        accounts::first_count,
+        accounts::imports,
+        files::trash,
+        files::renames,
+        files::sync,
+        linked_sites::accounts_and_copies,
+        linked_sites::own_bucket,
+        storage::pools,
+        storage::backends,
+        storage::search,
+    ] {
+        let mut log = site.clone();
+        scenario(&mut log);
+        effects.extend(log.effects);
+    }
+    assert_has_every_command(&effects, 14);
+    let recorded = Vec::from_iter(include_str!("../../../../tests/recorded/v14/effects.txt").lines());
+    for (line, (found, recorded)) in (1..).zip(effects.iter().zip(&recorded)) {
+        assert_eq!(found, recorded, "line {line}: the encoding or the effect of a command has changed");
+    }
+    assert_eq!(effects.len(), recorded.len());
+}
 
 #[test]
 fn a_recorded_log_comes_to_the_recorded_rows() {
-    let mut rows = BTreeMap::<Bytes, Bytes>::new();
-    let origin = Origin {
-        kind: OriginKind::Copy,
-        user: Some(ada()),
-        source: Some([192, 0, 2, 7].into()),
-        request: RequestIds { request_id: "R".into(), host_id: "H".into() },
-    };
-    let (mut log, mut kinds) = (Vec::new(), BTreeSet::new());
-    let commands = commands().into_iter().chain(commands_of_versions()).chain(commands_of_events());
-    let commands =
-        commands.chain(commands_of_a_removal()).chain(commands_of_shared_keys()).chain(commands_of_sites());
-    let mut commands: VecDeque<Command> = commands.collect();
-    for number in 1u64.. {
-        if commands.is_empty() && !kinds.contains(&57) {
-            commands.extend(commands_of_trash(&rows));
-        } else if commands.is_empty() && !kinds.contains(&64) {
-            commands.extend(commands_of_a_rebuild(&rows));
-        }
-        let Some(command) = commands.pop_front() else { break };
-        kinds.insert(postcard::to_extend(&command, Vec::new()).unwrap()[0]);
-        let session = match command {
-            Command::Object(ObjectCommand::PutObject(_)) | Command::Upload(UploadCommand::PutPart(_)) => {
-                SessionId(1)
-            }
-            _ => SessionId(0),
-        };
-        let batch = Batch {
-            clock: ClockReading::agreed(Timestamp(WALL + number)),
-            commands: vec![Envelope {
-                session,
-                sequence: number,
-                origin: origin.clone(),
-                due: Timestamp(WALL),
-                command,
-            }],
-        };
-        let bytes = batch.encode();
-        assert_eq!(Batch::decode(&bytes).unwrap(), batch);
-        log.extend_from_slice(&bytes);
-        let done = execute(&batch, &rows).unwrap();
-        assert!(done.replies[0].is_ok(), "command {number}: {:?}", done.replies[0]);
-        let missed = matches!(done.replies[0], Ok(Reply::Deleted { existed: false, marker: false, .. }));
-        assert!(!missed && !done.writes.is_empty(), "command {number} did nothing");
-        for (key, value) in done.writes {
-            match value {
-                Some(value) => rows.insert(key, value),
-                None => rows.remove(&key),
-            };
-        }
-    }
-    assert!(kinds.iter().copied().eq(0..=72), "not one of each: {kinds:?}");
+    let Log { rows, bytes: log, effects, .. } = first_commands(1);
+    assert_has_every_command(&effects, 1);
     let mut hash = blake3::Hasher::new();
     for (key, value) in &rows {
         for bytes in [key, value] {
