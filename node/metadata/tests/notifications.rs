@@ -10,11 +10,11 @@ use bytes::Bytes;
 use mucura_metadata::{
     AddWebhook, Attributes, Batch, BucketChange, ChangeBucket, ChangeVersion, ClockReading, Command,
     CompleteUpload, CreateBucket, CreateUpload, DeleteBucket, DeleteCondition, DeleteObject, DropEvents,
-    ETag, Envelope, Event, EventRecord, EventTarget, InitSite, NewBucket, NewWebhook, Notification,
-    NotificationRule, ObjectEvent, Origin, OriginKind, OtherUsers, PutObject, PutPart, QueueRecord,
-    Rejection, RemoveWebhook, Reply, RequestIds, SetTargetUsers, SiteSeed, TargetUsers, VersionChange,
-    VersionId, Versioning, WriteCondition, Written, encode, events, execute, notification_rules, queue,
-    queues, webhooks,
+    ETag, Envelope, Event, EventRecord, EventTarget, InitSite, LEVEL, NewBucket, NewWebhook, NodeRecord,
+    Notification, NotificationRule, ObjectEvent, Origin, OriginKind, OtherUsers, PutObject, PutPart,
+    QueueRecord, Rejection, RemoveWebhook, Reply, RequestIds, SetTargetUsers, SiteSeed, Software,
+    TargetUsers, VersionChange, VersionId, Versioning, WriteCondition, Written, encode, events, execute,
+    notification_rules, queue, queues, webhooks,
 };
 use mucura_types::{Adler32, BodySums, BucketId, SessionId, SiteId, Timestamp, UserId, WriteId};
 use proptest::prelude::*;
@@ -50,12 +50,22 @@ impl Rows {
 
     fn site() -> (Self, BucketId) {
         let mut rows = Self::default();
+        let node = NodeRecord {
+            name: "n1".into(),
+            mesh: String::new(),
+            s3: String::new(),
+            admin: String::new(),
+            sites: String::new(),
+            store: None,
+            key: None,
+            software: Software { version: "test".into(), level: LEVEL },
+        };
         let seed = SiteSeed {
             site: SiteId(2),
             name: "lyon".into(),
             ca_certificate: String::new(),
             sealed_secrets: Bytes::new(),
-            nodes: Vec::new(),
+            nodes: vec![node],
         };
         rows.one(Command::from(InitSite(seed))).unwrap();
         let bucket = rows.bucket("data");

@@ -6,9 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use mucura_metadata::{
     Body, BucketDocument, BucketRecord, Garbage, GarbageClass, GarbageItem, ListQuery, ListedVersion,
-    PartRecord, UploadQuery, UploadRecord, VersionId, VersionRecord, bucket, bucket_document, bucket_name,
-    buckets_of, chunks_at_risk, chunks_from, completed_upload, current_version, garbage, garbage_of_write,
-    list_objects, list_uploads, newest_version, parts_of_upload, progress, sessions, version, versions_from,
+    PartRecord, TrashedVersion, UploadQuery, UploadRecord, VersionId, VersionRecord, all_trash, bucket,
+    bucket_document, bucket_name, buckets_of, chunks_at_risk, chunks_from, completed_upload, current_version,
+    garbage, garbage_of_write, list_objects, list_uploads, newest_version, parts_of_upload, progress,
+    sessions, version, versions_from,
 };
 use mucura_types::{BucketId, HybridTime, Order, WriteId};
 
@@ -33,6 +34,7 @@ pub struct Found {
     buckets: BTreeMap<String, BucketRecord>,
     /// In order of key, then newest first.
     versions: Vec<(BucketId, ListedVersion<VersionRecord>)>,
+    trash: BTreeMap<(BucketId, Order), TrashedVersion>,
     uploads: BTreeMap<WriteId, (BucketId, Bytes, UploadRecord)>,
     /// The parts of uploads, of versions and of garbage.
     parts: BTreeMap<(WriteId, u16), PartRecord>,
@@ -66,8 +68,10 @@ impl Found {
                 uploads.insert(upload.id, (bucket, upload.key, upload.record));
             }
         }
+        let trash = all_trash(rows, None, usize::MAX).unwrap().into_iter();
+        let trash = trash.map(|(bucket, place, trashed)| ((bucket, place.order), trashed)).collect();
         let mut found =
-            Self { buckets, versions, uploads, parts: BTreeMap::new(), garbage: all_garbage(rows) };
+            Self { buckets, versions, trash, uploads, parts: BTreeMap::new(), garbage: all_garbage(rows) };
         for owner in found.owners_of_parts() {
             let parts = parts_of_upload(rows, owner, 0, usize::MAX).unwrap();
             found.parts.extend(parts.into_iter().map(|(number, part)| ((owner, number), part)));
@@ -75,12 +79,18 @@ impl Found {
         found
     }
 
+    /// The versions in buckets and in the trash.
+    fn all_versions(&self) -> impl Iterator<Item = &VersionRecord> {
+        let trashed = self.trash.values().map(|trashed| &trashed.version);
+        self.versions.iter().map(|(_, listed)| &listed.version).chain(trashed)
+    }
+
     /// The uploads whose parts are still needed. Each must belong to one upload, version or item of garbage
     /// only.
     fn owners_of_parts(&self) -> BTreeSet<WriteId> {
         let mut owners: Vec<WriteId> = self.uploads.keys().copied().collect();
-        for (_, listed) in &self.versions {
-            if let Body::Parts(upload) = listed.version.body {
+        for version in self.all_versions() {
+            if let Body::Parts(upload) = version.body {
                 owners.push(upload);
             }
         }
@@ -98,8 +108,7 @@ impl Found {
     /// and each of these has all of its chunks.
     pub fn check_references(&self, rows: &Rows) {
         let mut writes: Vec<(WriteId, Option<u64>)> = Vec::new();
-        let versions = self.versions.iter().map(|(_, listed)| &listed.version);
-        let versions = versions.map(|version| (&version.body, version.summary.size, version.seal));
+        let versions = self.all_versions().map(|version| (&version.body, version.summary.size, version.seal));
         let parts = self.parts.values().map(|part| (&part.body, part.size, part.seal));
         for (body, size, seal) in versions.chain(parts) {
             if let Body::Chunks(write) = body {
@@ -136,6 +145,7 @@ impl Found {
     pub fn check(&self, rows: &Rows, model: &Model) {
         self.check_buckets(rows, model);
         self.check_versions(rows, model);
+        assert_eq!(self.trash, model.trash);
         assert_eq!(self.uploads, model.uploads);
         assert_eq!(self.parts, model.parts);
         let garbage: BTreeSet<_> = self.garbage.iter().map(|item| waste(item.class, item.garbage)).collect();
@@ -151,8 +161,8 @@ impl Found {
             .map(|(id, session)| (id, (session.node, session.nonce)))
             .collect();
         assert_eq!(sessions, model.sessions);
-        // There may also be no rows that no query finds.
-        let of_objects = |table: &u8| (2..=6).contains(table) || (0x30..).contains(table);
+        // There may also be no rows that no query finds. The usage counters in 80 to 82 have a model of their own.
+        let of_objects = |table: &u8| matches!(table, 2..=6 | 0x30..0x80 | 0x83..);
         let tables: BTreeMap<_, _> =
             rows_by_table(rows).into_iter().filter(|(table, _)| of_objects(table)).collect();
         assert_eq!(tables, model.rows_by_table(), "rows by table");

@@ -7,8 +7,8 @@ use bytes::Bytes;
 use mucura_metadata::merge::Dot;
 use mucura_metadata::usage::{Class, Quota};
 use mucura_metadata::{
-    Command, Lineage, Scope, TrimFeed, VersionRecord, Versioning, WriteCondition, format_version, rename,
-    sync,
+    Command, LEVEL, Lineage, Scope, TrimFeed, VersionRecord, Versioning, WriteCondition, format_version,
+    rename, sync,
 };
 use mucura_types::{BucketId, Order};
 use proptest::prelude::*;
@@ -166,7 +166,7 @@ proptest! {
     #[test]
     fn sites_hold_just_what_nobody_removed_who_had_seen_it(
         kind in 0..4,
-        formats in [1..=2u32, 1..=2u32, 1..=2u32],
+        formats in prop::array::uniform3(prop::sample::select(&[1, 2, LEVEL, LEVEL][..])),
         steps in proptest::collection::vec(step(0), 0..60),
     ) {
         let (versioning, locks) = match kind {
@@ -187,20 +187,20 @@ proptest! {
             (Versioning::Enabled, false),
             (Versioning::Enabled, true),
         ][..]),
-        last_format in prop::sample::select(&[7, rename::FORMAT_VERSION][..]),
+        last_format in prop::sample::select(&[7, rename::FORMAT_VERSION, LEVEL][..]),
         steps in proptest::collection::vec(step(9), 0..60),
     ) {
-        let formats = [rename::FORMAT_VERSION, rename::FORMAT_VERSION, last_format];
+        let formats = [LEVEL, LEVEL, last_format];
         play(World::at_formats(versioning, locks, formats), &steps);
     }
 
     #[test]
     fn new_dates_and_renamed_losers_meet_all_other_changes_and_lose_nothing(
         versioning in prop::sample::select(&[Versioning::Never, Versioning::Suspended, Versioning::Enabled][..]),
-        last_format in prop::sample::select(&[7, rename::FORMAT_VERSION, sync::FORMAT_VERSION][..]),
+        last_format in prop::sample::select(&[7, rename::FORMAT_VERSION, sync::FORMAT_VERSION, LEVEL][..]),
         steps in proptest::collection::vec(step_with_sync_clients(), 0..60),
     ) {
-        let mut world = World::at_formats(versioning, false, [sync::FORMAT_VERSION, sync::FORMAT_VERSION, last_format]);
+        let mut world = World::at_formats(versioning, false, [LEVEL, LEVEL, last_format]);
         world.share();
         world.heal();
         play(world, &steps);
@@ -211,10 +211,10 @@ proptest! {
     fn sites_with_quotas_count_exactly_and_converge(
         versioning in prop::sample::select(&[Versioning::Never, Versioning::Suspended, Versioning::Enabled][..]),
         limits in [prop::option::of(1..7u64), prop::option::of(1..7u64)],
-        last_format in 4..=5u32,
+        last_format in prop::sample::select(&[4, 5, LEVEL][..]),
         steps in proptest::collection::vec(step(0), 0..60),
     ) {
-        let mut world = World::at_formats(versioning, false, [5, 5, last_format]);
+        let mut world = World::at_formats(versioning, false, [LEVEL, LEVEL, last_format]);
         for (site, bytes) in world.sites.iter_mut().zip(limits) {
             site.quota = Quota { bytes, objects: bytes.map(|bytes| bytes + 1), buckets: None };
             site.one(set_default_quota(&site.rows, site.id, Class::Bucket, site.quota)).unwrap();

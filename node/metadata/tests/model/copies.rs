@@ -3,28 +3,26 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use mucura_metadata::usage::CEILINGS_FORMAT_VERSION;
 use mucura_metadata::{
     APPROVE_INCOMING, ApproveCopy, Body, BucketChange, BucketDocument, ChangeSetting, ChangeVersion,
-    ClosePeer, Command, CopyNote, DetachCopy, LinkEnd, Loss, NoteCopies, RecallVersions, Rejection,
-    RemoveCopy, Replication, ReplicationCommand, ReplicationDocument, RestoreOver, Scope,
-    SetReplicationDocument, TakeOver, VersionChange, VersionId, Versioning, WritingSites, all_trash,
-    bucket_by_id, bucket_document, copy_notes_for, current_version, losses, lost_versions, overlong_feeds,
-    replaced_versions,
+    ClosePeer, Command, CopyNote, DetachCopy, LEVEL, LinkEnd, Loss, NoteCopies, RecallVersions, Rejection,
+    RemoveCopy, Replication, ReplicationDocument, RestoreOver, Scope, SetReplicationDocument, TakeOver,
+    VersionChange, VersionId, Versioning, WritingSites, all_trash, bucket_by_id, bucket_document,
+    copy_notes_for, current_version, losses, lost_versions, overlong_feeds, replaced_versions,
 };
 use mucura_types::{LegalHold, Timestamp};
 
 use crate::mistakes::give_up;
 use crate::rows::{change_bucket, delete, delete_version, put};
-use crate::sites::{World, ask_for_directory};
+use crate::sites::{World, ask_for_directory, changes_in};
 
 const EVERYTHING: usize = 1 << 20;
 const HOME: usize = 0;
 const COPY: usize = 1;
 
 /// Two sites with the keys `a`, `b` and `c`, whose contents are 0, 1 and 2.
-fn two(versioning: Versioning) -> World {
-    let mut world = World::at_formats(versioning, false, [2; 3]);
+fn two(versioning: Versioning, format_version: u32) -> World {
+    let mut world = World::at_formats(versioning, false, [format_version; 3]);
     world.share();
     world.heal();
     world
@@ -56,7 +54,7 @@ fn is_detached(world: &World) -> Option<bool> {
 /// The copy gets the changes of the home site, but not the data of their versions.
 fn send_without_data(world: &mut World) {
     for mut command in world.exchange(COPY, HOME, EVERYTHING) {
-        if let Command::Replication(ReplicationCommand::TakeChanges(take)) = &mut command {
+        if let Some(take) = changes_in(&mut command) {
             let sent = take.changes.versions.iter_mut().filter_map(|sent| sent.version.as_mut());
             sent.for_each(|version| version.body = Body::Elsewhere);
         }
@@ -67,7 +65,7 @@ fn send_without_data(world: &mut World) {
 #[test]
 fn a_copy_outlives_its_replication_with_its_policy_however_the_changes_are_split() {
     for max_bytes in [1, EVERYTHING] {
-        let mut world = two(Versioning::Never);
+        let mut world = two(Versioning::Never, LEVEL);
         set_policy(&mut world, "first");
         world.heal();
         set_policy(&mut world, "second");
@@ -85,7 +83,7 @@ fn a_copy_outlives_its_replication_with_its_policy_however_the_changes_are_split
 
 #[test]
 fn a_forced_end_of_the_link_detaches_too() {
-    let mut world = two(Versioning::Never);
+    let mut world = two(Versioning::Never, LEVEL);
     let site = world.sites[HOME].id;
     world.sites[COPY].one(ClosePeer { site, end: LinkEnd::Forced }.into()).unwrap();
     world.sites[COPY].collect();
@@ -94,7 +92,7 @@ fn a_forced_end_of_the_link_detaches_too() {
 
 #[test]
 fn only_a_detached_copy_without_locks_can_be_removed() {
-    let mut world = two(Versioning::Never);
+    let mut world = two(Versioning::Never, LEVEL);
     let bucket = world.bucket;
     let remove = |until| Command::from(RemoveCopy { bucket, locked_until: Timestamp(until) });
     assert_eq!(world.sites[COPY].one(remove(0)), Err(Rejection::NotDetached));
@@ -109,7 +107,7 @@ fn only_a_detached_copy_without_locks_can_be_removed() {
 
 #[test]
 fn a_legal_hold_that_is_set_after_the_operator_has_counted_the_locks_keeps_a_detached_copy() {
-    let mut world = World::at_formats(Versioning::Enabled, true, [CEILINGS_FORMAT_VERSION; 3]);
+    let mut world = World::new(Versioning::Enabled, true);
     world.share();
     world.heal();
     world.unshare();
@@ -133,7 +131,7 @@ fn a_legal_hold_that_is_set_after_the_operator_has_counted_the_locks_keeps_a_det
 #[test]
 fn what_a_detached_copy_never_got_is_not_deleted_when_it_is_attached_again() {
     for versioning in [Versioning::Never, Versioning::Suspended, Versioning::Enabled] {
-        let mut world = two(versioning);
+        let mut world = two(versioning, LEVEL);
         write(&mut world, HOME, b"a", 7).unwrap();
         write(&mut world, HOME, b"new", 8).unwrap();
         send_without_data(&mut world);
@@ -154,7 +152,7 @@ fn what_a_detached_copy_never_got_is_not_deleted_when_it_is_attached_again() {
 
 #[test]
 fn a_bucket_waits_for_approval_and_a_refusal_outlasts_a_new_offer() {
-    let mut world = World::at_formats(Versioning::Never, false, [2; 3]);
+    let mut world = World::new(Versioning::Never, false);
     let (bucket, home) = (world.bucket, world.sites[HOME].id);
     let note = |world: &World| copy_notes_for(&world.sites[COPY].rows, home).unwrap().remove(&bucket);
     world.sites[COPY].one(ChangeSetting { name: APPROVE_INCOMING.into(), value: Some(1) }.into()).unwrap();
@@ -185,7 +183,7 @@ fn a_bucket_waits_for_approval_and_a_refusal_outlasts_a_new_offer() {
 
 #[test]
 fn the_home_site_keeps_no_changes_for_a_site_that_refuses_them() {
-    let mut world = two(Versioning::Never);
+    let mut world = two(Versioning::Never, LEVEL);
     write(&mut world, HOME, b"a", 9).unwrap();
     let (bucket, site) = (world.bucket, world.sites[COPY].id);
     let is_dropped = |world: &World| {
@@ -202,8 +200,8 @@ fn the_home_site_keeps_no_changes_for_a_site_that_refuses_them() {
 }
 
 /// The home site has overwritten `a` and written `new`, and is declared lost before their data has arrived.
-fn lose_home(versioning: Versioning) -> World {
-    let mut world = two(versioning);
+fn lose_home(versioning: Versioning, format_version: u32) -> World {
+    let mut world = two(versioning, format_version);
     write(&mut world, HOME, b"a", 7).unwrap();
     write(&mut world, HOME, b"new", 8).unwrap();
     send_without_data(&mut world);
@@ -217,7 +215,7 @@ fn lose_home(versioning: Versioning) -> World {
 #[test]
 fn after_a_site_is_lost_each_key_has_its_newest_complete_version_and_the_rest_is_listed() {
     for versioning in [Versioning::Never, Versioning::Suspended, Versioning::Enabled] {
-        let mut world = lose_home(versioning);
+        let mut world = lose_home(versioning, LEVEL);
         assert_eq!((content(&world, COPY, b"a"), content(&world, COPY, b"new")), (Some(0), None));
         let rows = &world.sites[COPY].rows;
         let lost = lost_versions(rows, None, 10).unwrap();
@@ -240,7 +238,7 @@ fn after_a_site_is_lost_each_key_has_its_newest_complete_version_and_the_rest_is
 
 #[test]
 fn a_site_records_the_settings_that_a_takeover_replaces() {
-    let mut world = two(Versioning::Never);
+    let mut world = two(Versioning::Never, LEVEL);
     set_policy(&mut world, "deny");
     world.sites[HOME]
         .one(change_bucket(world.bucket, BucketChange::Versioning(Versioning::Enabled)))
@@ -259,7 +257,7 @@ fn a_site_records_the_settings_that_a_takeover_replaces() {
 /// Applies the changes of the home site with a brake at two keys.
 fn send_with_brake(world: &mut World) -> Result<(), Rejection> {
     let mut command = world.exchange(COPY, HOME, EVERYTHING).pop().unwrap();
-    let Command::Replication(ReplicationCommand::TakeChanges(take)) = &mut command else { panic!() };
+    let Some(take) = changes_in(&mut command) else { panic!() };
     take.deletions_max = 2;
     world.sites[COPY].one(command).map(drop)
 }
@@ -267,7 +265,7 @@ fn send_with_brake(world: &mut World) -> Result<(), Rejection> {
 #[test]
 fn overwrites_and_deletions_by_id_count_for_the_brake_and_a_busy_key_counts_once() {
     for versioning in [Versioning::Never, Versioning::Enabled] {
-        let mut world = two(versioning);
+        let mut world = two(versioning, LEVEL);
         for (key, order, _) in world.sites[HOME].versions(world.bucket) {
             write(&mut world, HOME, &key, 9).unwrap();
             if versioning == Versioning::Enabled {
@@ -278,7 +276,7 @@ fn overwrites_and_deletions_by_id_count_for_the_brake_and_a_busy_key_counts_once
         }
         assert_eq!(send_with_brake(&mut world), Err(Rejection::TooManyDeletions { emptied: 3 }));
     }
-    let mut world = two(Versioning::Never);
+    let mut world = two(Versioning::Never, LEVEL);
     for content in 10..20 {
         write(&mut world, HOME, b"a", content).unwrap();
         assert_eq!(send_with_brake(&mut world), Ok(()));
@@ -296,7 +294,7 @@ fn restore_commands(world: &World, since: u64) -> Vec<Command> {
 
 #[test]
 fn overwrites_are_undone_to_the_state_at_a_time_and_nothing_is_destroyed_by_that() {
-    let mut world = two(Versioning::Never);
+    let mut world = two(Versioning::Never, LEVEL);
     write(&mut world, HOME, b"a", 5).unwrap();
     let since = world.sites[HOME].wall + 1;
     for (key, content) in [(&b"a"[..], 6), (b"a", 7), (b"new", 8), (b"new", 9), (b"c", 9)] {
@@ -326,10 +324,10 @@ fn the_commands_of_format_version_2_keep_their_bytes_and_their_effects() {
         world.sites[site].one(command).unwrap();
         hash.update(&postcard::to_extend(&world.sites[site].rows, Vec::new()).unwrap());
     };
-    let mut world = lose_home(Versioning::Never);
+    let mut world = lose_home(Versioning::Never, 2);
     let (bucket, home, copy) = (world.bucket, world.sites[HOME].id, world.sites[COPY].id);
     run(&mut world, COPY, RecallVersions { bucket, site: home }.into());
-    let mut world = two(Versioning::Never);
+    let mut world = two(Versioning::Never, 2);
     write(&mut world, HOME, b"a", 9).unwrap();
     let restore = restore_commands(&world, 0).remove(0);
     run(&mut world, HOME, restore);

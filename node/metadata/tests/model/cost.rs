@@ -1,17 +1,22 @@
 //! Counts the rows that listings read: the cost of a page depends on what it lists, not on what lies between.
 
 use mucura_metadata::{
-    Batch, BucketChange, ClockReading, CountUsage, DeleteCondition, Envelope, ListQuery, VersionQuery,
+    Batch, BucketChange, ClockReading, CountUsage, DeleteCondition, Envelope, LEVEL, ListQuery, VersionQuery,
     Versioning, WriteCondition, current_version, execute, list_objects, list_versions,
 };
 use mucura_types::{BucketId, Timestamp};
 
-use crate::rows::{Counted, Node, Rows, change_bucket, delete, put, site};
+use crate::rows::{Counted, Node, Rows, change_bucket, delete, put, site, site_at};
 use crate::usage::upgrade;
 
 /// A bucket with `versions` versions of each key.
 fn bucket_of(keys: &[String], versions: usize) -> (Rows, BucketId) {
-    let (mut rows, bucket, _) = site();
+    bucket_at(LEVEL, keys, versions)
+}
+
+/// The site is upgraded last, because a million writes are much faster without usage counters.
+fn bucket_at(format_version: u32, keys: &[String], versions: usize) -> (Rows, BucketId) {
+    let (mut rows, bucket, _) = site_at(1);
     rows.one(5, change_bucket(bucket, BucketChange::Versioning(Versioning::Enabled))).unwrap();
     for _ in 0..versions {
         let put =
@@ -20,6 +25,7 @@ fn bucket_of(keys: &[String], versions: usize) -> (Rows, BucketId) {
             reply.unwrap();
         }
     }
+    upgrade(&mut rows, 20, format_version);
     (rows, bucket)
 }
 
@@ -145,8 +151,8 @@ fn a_page_of_versions_costs_a_few_rows_for_each() {
 #[test]
 fn counting_adds_a_fixed_number_of_reads_to_a_write() {
     let put_cost = |objects: usize, format_version| {
-        let (mut rows, bucket) = bucket_of(&Vec::from_iter((0..objects).map(|n| n.to_string())), 1);
-        upgrade(&mut rows, 20, format_version);
+        let (mut rows, bucket) =
+            bucket_at(format_version, &Vec::from_iter((0..objects).map(|n| n.to_string())), 1);
         if format_version == 5 {
             rows.one(20, CountUsage { bucket }).unwrap();
         }

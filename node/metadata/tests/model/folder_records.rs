@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use mucura_metadata::folders::{DEPTH_MAX, EMPTY_FOLDER_MS, expired_folders, folder, folders_of};
-use mucura_metadata::rename::FORMAT_VERSION;
 use mucura_metadata::{
     Batch, ClockReading, CountFolders, Envelope, ForgetFolders, ListQuery, ListedObject, Reply, VacatePath,
     VersionRecord, bucket_by_id, execute, list_files,
@@ -13,7 +12,6 @@ use mucura_types::{BucketId, Timestamp};
 use proptest::prelude::*;
 
 use crate::rows::{Counted, Node, Rows, delete, put, site};
-use crate::usage::upgrade;
 
 type Files = Vec<ListedObject<VersionRecord>>;
 
@@ -62,7 +60,6 @@ pub fn check_folders(before: &Rows, rows: &Rows, bucket: BucketId) {
 /// A site that can rename, with these keys in its bucket.
 pub fn bucket_with<K: AsRef<[u8]>>(keys: impl IntoIterator<Item = K>) -> (Rows, BucketId) {
     let (mut rows, bucket, _) = site();
-    upgrade(&mut rows, 5, FORMAT_VERSION);
     let puts = keys.into_iter().map(|key| Envelope::repeatable(put(bucket, key.as_ref(), 1, <_>::default())));
     assert!(rows.run(10, puts.collect()).iter().all(Result::is_ok));
     (rows, bucket)

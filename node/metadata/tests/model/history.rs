@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use mucura_metadata::{
-    AddDrive, ChangeVersion, Command, CreateBucket, DeleteBucket, EndSession, InitSite, NewBucket,
-    NodeRecord, NoteProgress, OpenSession, Reply, SetTable, SiteSeed, Software, VersionChange,
+    AddDrive, ChangeVersion, Command, CreateBucket, DeleteBucket, EndSession, FIRST_LEVEL, InitSite, LEVEL,
+    NewBucket, NodeRecord, NoteProgress, OpenSession, Reply, SetTable, SiteSeed, VersionChange,
     site as site_record,
 };
 use mucura_types::{
@@ -15,13 +15,13 @@ use proptest::prelude::*;
 
 use crate::agreement::rows_by_table;
 use crate::reference::Model;
-use crate::rows::{Node, Rows, SITE, delete_version};
+use crate::rows::{Node, Rows, SITE, delete_version, software};
 use crate::shelf::DAY_MS;
 use crate::steps::{Step, history, history_of_versions};
 use crate::world::World;
 
 /// A site with two nodes, two drives in each, and a placement table. There are no sessions and no buckets.
-pub fn new_site() -> (Rows, Model) {
+pub fn new_site(format_version: u32) -> (Rows, Model) {
     let mut rows = Rows::default();
     let node = |n: u8| NodeRecord {
         name: format!("n{n}"),
@@ -31,7 +31,7 @@ pub fn new_site() -> (Rows, Model) {
         sites: String::new(),
         store: Some(StoreId([n; 16])),
         key: None,
-        software: Software::default(),
+        software: software(format_version),
     };
     let seed = SiteSeed {
         site: SITE,
@@ -63,6 +63,8 @@ pub fn new_site() -> (Rows, Model) {
         parts: BTreeMap::new(),
         completed: BTreeMap::new(),
         chunks: BTreeMap::new(),
+        format_version,
+        trash: BTreeMap::new(),
         garbage: BTreeSet::new(),
         drives,
         table,
@@ -70,6 +72,7 @@ pub fn new_site() -> (Rows, Model) {
         wall: 1,
         clock: HybridTime::default(),
         discarded: BTreeSet::new(),
+        backdated: BTreeMap::new(),
         changes: 0,
     };
     (rows, model)
@@ -102,8 +105,8 @@ fn take_down(world: &mut World) {
 }
 
 /// Takes the steps of a history, and then removes everything that it left.
-fn follow(batches: &[Vec<Step>]) {
-    let (rows, model) = new_site();
+fn follow(format_version: u32, batches: &[Vec<Step>]) {
+    let (rows, model) = new_site(format_version);
     // The tables that must be as at the beginning: all but those of the clock, the counters and the feed.
     let tables = |rows: &Rows| {
         rows_by_table(rows)
@@ -135,16 +138,20 @@ fn follow(batches: &[Vec<Step>]) {
     assert_eq!(tables(&world.rows), at_first);
 }
 
+fn formats() -> impl Strategy<Value = u32> {
+    prop_oneof![1 => Just(FIRST_LEVEL), 2 => Just(LEVEL)]
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(crate::cases(100)) })]
 
     #[test]
-    fn every_answer_and_every_row_is_as_in_the_model(batches in history()) {
-        follow(&batches);
+    fn every_answer_and_every_row_is_as_in_the_model(format_version in formats(), batches in history()) {
+        follow(format_version, &batches);
     }
 
     #[test]
-    fn every_version_is_as_in_the_model(batches in history_of_versions()) {
-        follow(&batches);
+    fn every_version_is_as_in_the_model(format_version in formats(), batches in history_of_versions()) {
+        follow(format_version, &batches);
     }
 }

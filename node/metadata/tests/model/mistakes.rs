@@ -1,15 +1,15 @@
 //! Deletions by mistake in a bucket that several sites have, and what the sites say after they could not reach each other.
 
 use mucura_metadata::{
-    Body, ClosePeer, Command, EmptyTrash, Exchanged, GiveUpBody, HoldChanges, Lag, LinkEnd, MissingBody,
-    NoteInStep, Rejection, ReleaseChanges, RenewVersion, ReplicationCommand, Reply, RestoreVersion,
-    ReturnReport, Scope, TakeOver, TrashPlace, VersionId, VersionPlace, Versioning, all_trash, conflicts,
-    current_version, exchange, lag, last_removed, missing_bodies, missing_bytes, return_reports, scope,
+    Body, ClosePeer, Command, CountUsage, EmptyTrash, Exchanged, GiveUpBody, HoldChanges, Lag, LinkEnd,
+    MissingBody, NoteInStep, Rejection, ReleaseChanges, RenewVersion, Reply, RestoreVersion, ReturnReport,
+    Scope, TakeOver, TrashPlace, VersionId, VersionPlace, Versioning, all_trash, conflicts, current_version,
+    exchange, lag, last_removed, missing_bodies, missing_bytes, return_reports, scope,
 };
 use mucura_types::{Order, SiteId, Timestamp};
 
 use crate::rows::{delete, delete_version, put};
-use crate::sites::{Site, World};
+use crate::sites::{Site, World, changes_in};
 
 const EVERYTHING: usize = 1 << 20;
 
@@ -83,7 +83,7 @@ fn what_was_replaced_stays_until_the_new_bytes_are_here() {
     let old = current(&world.sites[1], &world, b"a").unwrap();
     world.sites[0].one(put(bucket, b"a", 9, <_>::default())).unwrap();
     for mut command in world.exchange(1, 0, EVERYTHING) {
-        if let Command::Replication(ReplicationCommand::TakeChanges(take)) = &mut command {
+        if let Some(take) = changes_in(&mut command) {
             let sent = take.changes.versions.iter_mut().filter_map(|sent| sent.version.as_mut());
             sent.for_each(|version| version.body = Body::Elsewhere);
         }
@@ -129,7 +129,7 @@ fn a_site_that_deletes_a_great_deal_is_held_until_an_operator_has_looked() {
     let limited = |world: &World| {
         let mut found = world.exchange(1, 0, EVERYTHING);
         found.iter_mut().for_each(|command| {
-            if let Command::Replication(ReplicationCommand::TakeChanges(take)) = command {
+            if let Some(take) = changes_in(command) {
                 take.deletions_max = 10;
             }
         });
@@ -241,6 +241,9 @@ fn what_one_site_lacks_without_a_reason_comes_back_when_it_is_told_again() {
     let order = current(&world.sites[0], &world, b"a").unwrap();
     let row = world.sites[1].rows.keys().find(|row| row[0] == 0x40 && row[9..].starts_with(b"a")).cloned();
     world.sites[1].rows.remove(&row.unwrap());
+    // The usage counters are rebuilt, so that they agree with the damaged bucket.
+    world.sites[1].rows.retain(|row, _| !matches!(row[0], 0x80 | 0x81));
+    world.sites[1].one(CountUsage { bucket }.into()).unwrap();
     world.heal();
     assert_eq!(current(&world.sites[1], &world, b"a"), None);
     world.sites[0].one(Command::from(RenewVersion { bucket, key, order })).unwrap();

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use mucura_metadata::{
     AddDrive, Attributes, Batch, ChunkRecord, Command, CompleteUpload, CreateUpload, DeleteBucket,
-    DeleteCondition, ETag, EndSession, Envelope, ForgetGarbage, GarbageClass, ListQuery, OpenSession,
-    PutObject, PutPart, Rejection, ReplaceDrive, Reply, SetTable, ShardException, ShardHome, WriteCondition,
-    Written, chunks_at_risk, chunks_from, current_version, garbage, garbage_of_write, list_objects,
-    parts_of_upload,
+    DeleteCondition, ETag, EmptyTrash, EndSession, Envelope, ForgetGarbage, GarbageClass, ListQuery,
+    OpenSession, PutObject, PutPart, Rejection, ReplaceDrive, Reply, SetTable, ShardException, ShardHome,
+    WriteCondition, Written, all_trash, chunks_at_risk, chunks_from, current_version, garbage,
+    garbage_of_write, list_objects, parts_of_upload,
 };
 use mucura_types::{
     BodySums, BucketId, ChunkId, DriveId, DriveSeat, HybridTime, NodeId, Profile, SessionId, SiteId, StoreId,
@@ -277,6 +277,8 @@ fn an_upload_becomes_an_object_of_the_chosen_parts_and_the_rest_is_garbage() {
 
     // When the object is deleted and collected, only the answer to its Complete may be left.
     rows.one(16, delete(bucket, b"big", DeleteCondition::default())).unwrap();
+    let (_, place, _) = all_trash(&rows, None, 1).unwrap().remove(0);
+    rows.one(16, EmptyTrash { bucket, places: vec![place] }).unwrap();
     // The parts become garbage after the grace period of the upload, and must not wait for another one.
     for class in [GarbageClass::AtOnce, GarbageClass::AfterGrace, GarbageClass::AtOnce] {
         for item in garbage(&rows, class, None, HybridTime(u64::MAX), 10).unwrap() {

@@ -115,7 +115,7 @@ fn shards_are_looked_for_until_no_other_drives_will_come() {
     found.stage = SearchStage::Begins;
     rows.one(6_001, PlaceShards(found.clone())).unwrap();
     assert_eq!(found_objects(&rows, FoundWhat::Lost).unwrap(), []);
-    assert_eq!(found_objects(&rows, FoundWhat::CameBack).unwrap(), [object(FoundWhat::CameBack)]);
+    assert_eq!(found_objects(&rows, FoundWhat::CameBack).unwrap(), [], "the findings list these");
     for stage in [SearchStage::Compared, SearchStage::Whole] {
         found.stage = stage;
         rows.one(6_002, PlaceShards(found.clone())).unwrap();

@@ -5,18 +5,18 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use mucura_metadata::{
     AddNode, Body, BucketChange, BucketDocument, ClosePeer, Command, CreateBucket, CreateUser, DeleteKey,
-    DeleteUser, DirectoryRange, LinkEnd, LinkPeer, NewBucket, NewKey, NodeRecord, NoteReturned, NoteSetBack,
-    OpenSession, RebuildSite, Rejection, Replication, ReplicationCommand, Reply, Scope, SetKeyEnabled,
-    Software, TakeBack, TakeOver, TrimFeed, VersionId, Versioning, WritingSites, bucket, bucket_document,
-    current_version, directory_of, followed_directory, lost_sites, missing_bytes, recovery, scope,
-    site_clock, user_by_key, users, version, was_set_back,
+    DeleteUser, DirectoryRange, LEVEL, LinkEnd, LinkPeer, NewBucket, NewKey, NodeRecord, NoteReturned,
+    NoteSetBack, OpenSession, RebuildSite, Rejection, Replication, Reply, Scope, SetKeyEnabled, TakeBack,
+    TakeOver, TrimFeed, VersionId, Versioning, WritingSites, bucket, bucket_document, current_version,
+    directory_of, followed_directory, lost_sites, missing_bytes, recovery, scope, site_clock, user_by_key,
+    users, version, was_set_back,
 };
 use mucura_types::{BucketId, NodeId, StoreId, UserId};
 use proptest::prelude::*;
 
 use crate::mistakes::give_up;
-use crate::rows::{Rows, change_bucket, delete, delete_version, put};
-use crate::sites::{Mark, Site, What, World};
+use crate::rows::{Rows, change_bucket, delete, delete_version, put, software};
+use crate::sites::{Mark, Site, What, World, changes_in};
 
 /// How far a site has come in the changes of another one, as it says when it asks.
 fn positions(of: &Site, at: &Site, bucket: BucketId) -> [u64; 2] {
@@ -39,7 +39,7 @@ fn node(number: u8) -> NodeRecord {
         sites: String::new(),
         store: Some(StoreId([number; 16])),
         key: None,
-        software: Software::default(),
+        software: software(LEVEL),
     }
 }
 
@@ -197,7 +197,7 @@ fn an_object_whose_bytes_no_site_has_makes_room_for_the_one_before() {
     let first = current(&world.sites[0]);
     world.sites[1].one(put(bucket, b"a", 9, <_>::default())).unwrap();
     for mut command in world.exchange(0, 1, usize::MAX) {
-        if let Command::Replication(ReplicationCommand::TakeChanges(take)) = &mut command {
+        if let Some(take) = changes_in(&mut command) {
             let sent = take.changes.versions.iter_mut().filter_map(|sent| sent.version.as_mut());
             sent.for_each(|version| version.body = Body::Elsewhere);
         }

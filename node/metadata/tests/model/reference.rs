@@ -10,7 +10,7 @@ use mucura_metadata::{
     CreateBucket, CreateUpload, DeleteBucket, ETag, EndSession, Envelope, ForgetGarbage, Garbage,
     GarbageClass, GarbageItem, MaintenanceCommand, NoteProgress, ObjectCommand, OpenSession, Outcome,
     PartRecord, PutPart, Rejection, ReplaceDrive, Reply, SessionCommand, ShardHome, TopologyCommand,
-    UploadCommand, UploadRecord, VersionSummary, Written,
+    TrashedVersion, UploadCommand, UploadRecord, VersionSummary, Written,
 };
 use mucura_types::{
     Adler32, BucketId, ChunkId, DriveId, HybridTime, NodeId, Order, PlacementTable, SessionId, StoreId,
@@ -63,6 +63,8 @@ pub struct Model {
     pub parts: BTreeMap<(WriteId, u16), PartRecord>,
     pub completed: BTreeMap<WriteId, CompletedRecord>,
     pub chunks: BTreeMap<ChunkId, ChunkRecord>,
+    pub format_version: u32,
+    pub trash: BTreeMap<(BucketId, Order), TrashedVersion>,
     pub garbage: BTreeSet<Waste>,
     pub drives: BTreeMap<DriveId, StoreId>,
     pub table: PlacementTable,
@@ -73,6 +75,8 @@ pub struct Model {
     pub clock: HybridTime,
     /// The times at which something became garbage.
     pub discarded: BTreeSet<HybridTime>,
+    /// The times of the garbage that came from the trash.
+    pub backdated: BTreeMap<WriteId, HybridTime>,
     /// How many commands changed a bucket or a version.
     pub changes: u64,
 }
@@ -161,6 +165,8 @@ impl Model {
             (0x43, self.completed.len()),
             (0x44, covered),
             (0x45, versions().count() - current),
+            (0x49, self.trash.len()),
+            (0x83, self.trash.len()),
             (0x50, self.chunks.len()),
             (0x51, at_risk),
             (0x60, self.garbage.len()),
@@ -226,6 +232,9 @@ impl Model {
                 let of_bucket = self.uploads.extract_if(.., |_, (bucket, _, _)| bucket == id);
                 for upload in of_bucket.map(|(upload, _)| upload).collect::<Vec<_>>() {
                     self.discard(GarbageClass::AtOnce, Garbage::Upload(upload));
+                }
+                if self.trash.keys().any(|(bucket, _)| bucket == id) {
+                    self.discard(GarbageClass::AfterGrace, Garbage::Bucket(*id));
                 }
                 true
             }
@@ -368,7 +377,8 @@ impl Model {
             Garbage::Write(write) => self.chunks.retain(|chunk, _| chunk.write != write),
             Garbage::Completed(upload) => drop(self.completed.remove(&upload)),
             Garbage::Copy(_) => panic!("no history moves a body"),
-            Garbage::Bucket(_) | Garbage::Site(_) => panic!("no history has other sites"),
+            Garbage::Bucket(bucket) => self.empty_trash(bucket),
+            Garbage::Site(_) => panic!("no history has other sites"),
             Garbage::Upload(upload) => {
                 let step: Vec<u16> = self.parts_of(upload).map(|(number, _)| number).take(STEP).collect();
                 left = step.len() == STEP;
@@ -383,6 +393,19 @@ impl Model {
             self.garbage.remove(&waste);
         }
         true
+    }
+
+    /// The grace period of the data counts from the removal of its version.
+    fn empty_trash(&mut self, bucket: BucketId) {
+        for (_, trashed) in self.trash.extract_if(.., |(of, _), _| *of == bucket) {
+            let garbage = match trashed.version.body {
+                Body::Chunks(write) => Garbage::Write(write),
+                Body::Parts(upload) => Garbage::Upload(upload),
+                Body::Inline(_) | Body::Elsewhere => continue,
+            };
+            self.backdated.insert(garbage.id(), HybridTime(trashed.removed.0 << 16));
+            assert!(self.garbage.insert(waste(GarbageClass::AfterGrace, garbage)));
+        }
     }
 
     /// What a listing shows of a new version. Whether it is `null` is not known yet.

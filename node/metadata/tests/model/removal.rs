@@ -1,16 +1,16 @@
 //! Tests the removal of a node: what is refused afterwards, and how its chunks find another table.
 
 use mucura_metadata::{
-    AddDrive, AddNode, ChunkRecord, Command, Envelope, GiveUpDrives, MoveChunks, NodeRecord, OpenSession,
-    PutObject, Rejection, RemoveDrives, RemoveNode, Reply, ReportNode, SetLeaving, SetTable, ShardException,
-    Software, WriteCondition, Written, chunk, chunks_at_risk, drives, nodes, removed_nodes,
+    AddDrive, AddNode, ChunkRecord, Command, Envelope, GiveUpDrives, LEVEL, MoveChunks, NodeRecord,
+    OpenSession, PutObject, Rejection, RemoveDrives, RemoveNode, Reply, ReportNode, SetLeaving, SetTable,
+    ShardException, WriteCondition, Written, chunk, chunks_at_risk, drives, nodes, removed_nodes,
 };
 use mucura_types::{
     BucketId, ChunkId, DriveId, DriveSeat, NodeId, Profile, PublicKeyHash, StoreId, TableId, WriteId,
     plan_table,
 };
 
-use crate::rows::{Node, Rows, plain_put, site};
+use crate::rows::{Node, Rows, plain_put, site, site_at, software};
 
 const PROFILE: Profile = Profile::new(1, 1);
 
@@ -24,7 +24,7 @@ pub fn record(n: u8) -> NodeRecord {
         sites: String::new(),
         store: Some(StoreId([n; 16])),
         key: Some(PublicKeyHash([n; 32])),
-        software: Software::default(),
+        software: software(LEVEL),
     }
 }
 
@@ -61,8 +61,7 @@ fn set_table(rows: &mut Rows, id: u32, for_new_chunks: bool) -> Vec<Vec<DriveId>
 
 #[test]
 fn a_table_with_many_groups_needs_format_version_10_and_is_stored_in_several_records() {
-    let (mut rows, bucket, session) = site();
-    crate::usage::upgrade(&mut rows, 10, 9);
+    let (mut rows, bucket, session) = site_at(9);
     for store in 1..=200 {
         add_drive(&mut rows, 1, store).unwrap();
     }
@@ -217,8 +216,8 @@ fn a_drive_that_was_given_up_is_used_again_unless_an_operator_empties_it() {
 
 #[test]
 fn a_site_uses_what_is_new_once_all_nodes_know_it_and_never_goes_back() {
-    let (mut rows, ..) = site();
-    let at = |n: u8, level| NodeRecord { software: Software { version: String::new(), level }, ..record(n) };
+    let (mut rows, ..) = site_at(0);
+    let at = |n: u8, level| NodeRecord { software: software(level), ..record(n) };
     let level = |rows: &Rows| mucura_metadata::site(rows).unwrap().unwrap().level;
     rows.one(10, AddNode { node: at(2, 5) }).unwrap();
     assert_eq!(level(&rows), 0, "the first node does not know it");

@@ -5,12 +5,10 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use mucura_metadata::folders::folder;
 use mucura_metadata::merge::Dot;
-use mucura_metadata::rename::{
-    FOLDER_PAGE, FORMAT_VERSION, FolderRename, Intent, Position, earlier_versions, intents,
-};
+use mucura_metadata::rename::{FOLDER_PAGE, FolderRename, Intent, Position, earlier_versions, intents};
 use mucura_metadata::{
     Batch, BeginFolderRename, Body, BucketChange, ClockReading, Command, ContinueFolderRename, CountFolders,
-    Envelope, FileAction, Garbage, Links, ListQuery, ReadCache, Rejection, RenamePage, RenameVersion,
+    Envelope, FileAction, Garbage, LEVEL, Links, ListQuery, ReadCache, Rejection, RenamePage, RenameVersion,
     Replaces, Reply, UploadQuery, VacatePath, Versioning, all_trash, bucket, chunks_from, current_version,
     execute, list_files, list_objects, list_uploads, parts_of_upload, versions_from,
 };
@@ -241,7 +239,7 @@ proptest! {
     #[test]
     fn each_file_has_one_name_each_body_one_owner_and_each_folder_its_count(steps in steps()) {
         let mut site = Site::with_objects(0);
-        (site.level, site.key_of) = (FORMAT_VERSION, |number| KEYS[usize::from(number)].into());
+        (site.level, site.key_of) = (LEVEL, |number| KEYS[usize::from(number)].into());
         site.take(0, &usage::Step::Count);
         steps.iter().for_each(|step| take(&mut site, step));
         site.finish();

@@ -1,9 +1,8 @@
 //! What a rename costs another site. `convergence.rs` has the random histories.
 
 use bytes::Bytes;
-use mucura_metadata::rename::FORMAT_VERSION;
 use mucura_metadata::{
-    Body, Command, PutObject, Rejection, ReplicationCommand, TakeChangesV2, Versioning, WithLineages,
+    Body, Command, LEVEL, PutObject, Rejection, ReplicationCommand, TakeChangesV2, Versioning, WithLineages,
     Written, all_trash, current_version, missing_bytes,
 };
 
@@ -15,7 +14,7 @@ const DATA: [u8; 1000] = [7; 1000];
 
 /// Two sites that have the files `x` and `y`.
 fn world(versioning: Versioning) -> World {
-    let mut world = World::at_formats(versioning, false, [FORMAT_VERSION; 3]);
+    let mut world = World::at_formats(versioning, false, [LEVEL; 3]);
     for key in [b"x", b"y"] {
         let body = Written::Inline(Bytes::from_static(&DATA));
         let put = PutObject { size: 1000, body, ..plain_put(world.bucket, key, key[0], <_>::default()) };

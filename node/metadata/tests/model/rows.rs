@@ -7,7 +7,7 @@ use std::ops::ControlFlow;
 use bytes::Bytes;
 use mucura_metadata::{
     Attributes, Batch, BucketChange, ChangeBucket, ClockReading, Command, CreateBucket, DeleteCondition,
-    DeleteObject, ETag, Envelope, InitSite, NewBucket, NodeRecord, OpenSession, PutObject, ReadCache,
+    DeleteObject, ETag, Envelope, InitSite, LEVEL, NewBucket, NodeRecord, OpenSession, PutObject, ReadCache,
     Rejection, Reply, SiteSeed, Software, VersionId, View, ViewError, WriteCondition, Written, execute,
 };
 use mucura_types::{Adler32, BucketId, NodeId, SessionId, SiteId, StoreId, Timestamp, UserId};
@@ -74,7 +74,15 @@ impl View for Counted<'_> {
 pub const SITE: SiteId = SiteId(7);
 pub const OWNER: UserId = UserId(1);
 
+pub fn software(level: u32) -> Software {
+    Software { version: "test".into(), level }
+}
+
 pub fn site() -> (Rows, BucketId, SessionId) {
+    site_at(LEVEL)
+}
+
+pub fn site_at(format_version: u32) -> (Rows, BucketId, SessionId) {
     let mut rows = Rows::default();
     let node = NodeRecord {
         name: "n1".into(),
@@ -84,7 +92,7 @@ pub fn site() -> (Rows, BucketId, SessionId) {
         sites: String::new(),
         store: Some(StoreId([1; 16])),
         key: None,
-        software: Software::default(),
+        software: software(format_version),
     };
     let seed = SiteSeed {
         site: SITE,

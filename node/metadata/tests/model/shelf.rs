@@ -4,11 +4,12 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use mucura_metadata::merge::Dot;
 use mucura_metadata::{
     Acl, Attributes, Body, BucketChange, BucketDocument, BucketRecord, ChangeVersion, DefaultRetention,
-    DeleteObject, ETag, GarbageClass, Lock, NewBucket, ObjectLock, Ownership, PublicAccessBlock, PutObject,
-    Reply, Retention, RetentionPeriod, Seal, VersionChange, VersionId, VersionRecord, VersionSummary,
-    Versioning,
+    DeleteObject, ETag, GarbageClass, Lineage, Lock, NewBucket, ObjectLock, Ownership, PublicAccessBlock,
+    PutObject, Reply, Retention, RetentionPeriod, Seal, TrashedVersion, VersionChange, VersionId,
+    VersionRecord, VersionSummary, Versioning, rename, usage,
 };
 use mucura_types::{Adler32, BucketId, Order, Timestamp, UserId};
 
@@ -175,6 +176,9 @@ impl Model {
         let (null, now) = (shelf.keeps != Versioning::Enabled, self.now());
         let lock = if summary.delete_marker { Lock::default() } else { shelf.lock(attributes.lock, now) };
         let newest = self.stack(bucket, key).last().map(|stacked| stacked.order);
+        let has_identity = self.format_version >= rename::FORMAT_VERSION && !summary.delete_marker;
+        let overwritten = self.current(bucket, key).filter(|_| has_identity);
+        let file = overwritten.map(|old| old.record.lineage.file.unwrap_or(Dot::of(old.order)));
         // A key has at most one version `null`, which may lie anywhere in the stack.
         if null {
             self.take_out(bucket, key, VersionId::Null);
@@ -188,7 +192,7 @@ impl Model {
             attributes: Attributes { lock, storage_class: None, ..attributes },
             merge: None,
             seen: None,
-            lineage: <_>::default(),
+            lineage: Lineage { file, renamed: None },
         };
         let stack = self.objects.entry((bucket, key.clone())).or_default();
         stack.iter_mut().for_each(|below| below.covered = true);
@@ -196,7 +200,7 @@ impl Model {
         (order, null)
     }
 
-    /// Removes a version for good, if it exists.
+    /// Removes a version, if it exists.
     fn take_out(&mut self, bucket: BucketId, key: &Bytes, id: VersionId) -> Option<StackedVersion> {
         let stack = self.objects.get_mut(&(bucket, key.clone()))?;
         let place = stack.iter().position(|stacked| stacked.id() == id)?;
@@ -204,7 +208,12 @@ impl Model {
         if stack.is_empty() {
             self.objects.remove(&(bucket, key.clone()));
         }
-        self.discard_body(GarbageClass::AfterGrace, &stacked.record.body);
+        if self.format_version >= usage::FORMAT_VERSION && !stacked.is_marker() {
+            let trashed = TrashedVersion { removed: self.now(), version: stacked.record.clone() };
+            self.trash.insert((bucket, stacked.order), trashed);
+        } else {
+            self.discard_body(GarbageClass::AfterGrace, &stacked.record.body);
+        }
         Some(stacked)
     }
 

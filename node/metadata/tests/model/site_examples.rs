@@ -3,14 +3,14 @@
 use bytes::Bytes;
 use mucura_metadata::{
     Acknowledged, Body, BucketChange, BucketDocument, ChangeVersion, ClosePeer, Command, DeleteBucket,
-    DeleteCondition, Envelope, LinkEnd, ObjectCommand, Rejection, Replication, ReplicationCommand, Reply,
-    Scope, TakeOver, TrimFeed, VersionChange, VersionId, Versioning, WriteCondition, WritingSites, Written,
-    acknowledged, bucket_document, conflicts, current_version, is_handed_over, lag, overlong_feeds,
+    DeleteCondition, Envelope, LinkEnd, ObjectCommand, Rejection, Replication, Reply, Scope, TakeOver,
+    TrimFeed, VersionChange, VersionId, Versioning, WriteCondition, WritingSites, Written, acknowledged,
+    bucket_document, conflicts, current_version, is_handed_over, lag, overlong_feeds,
 };
 use mucura_types::{LegalHold, Order};
 
 use crate::rows::{change_bucket, delete, delete_version, put};
-use crate::sites::World;
+use crate::sites::{World, changes_in};
 
 const KEY: &[u8] = b"a";
 const EVERYTHING: usize = 1 << 20;
@@ -207,7 +207,11 @@ fn the_tags_that_were_set_last_stay() {
 
 #[test]
 fn a_bucket_that_was_not_shared_for_a_while_is_compared_anew() {
-    let mut world = three(Versioning::Never, false);
+    // Later format versions keep a detached copy, which copies.rs tests.
+    let mut world = World::at_formats(Versioning::Never, false, [1; 3]);
+    world.share();
+    world.share();
+    world.heal();
     let old = world.put(0);
     world.heal();
     world.unshare();
@@ -348,7 +352,7 @@ fn a_version_without_bytes_does_not_outlive_its_deletion_elsewhere() {
     let mut world = three(Versioning::Enabled, false);
     let [first, second] = [world.put(0), world.put(0)];
     for mut command in world.exchange(1, 0, EVERYTHING) {
-        if let Command::Replication(ReplicationCommand::TakeChanges(take)) = &mut command {
+        if let Some(take) = changes_in(&mut command) {
             let sent = take.changes.versions.iter_mut().filter_map(|sent| sent.version.as_mut());
             sent.for_each(|version| version.body = Body::Elsewhere);
         }
@@ -398,7 +402,7 @@ fn a_version_is_held_only_where_its_bytes_are() {
     let mut world = three(Versioning::Enabled, true);
     let order = world.put(0);
     for mut command in world.exchange(1, 0, EVERYTHING) {
-        if let Command::Replication(ReplicationCommand::TakeChanges(take)) = &mut command {
+        if let Some(take) = changes_in(&mut command) {
             let sent = take.changes.versions.iter_mut().filter_map(|sent| sent.version.as_mut());
             sent.for_each(|version| version.body = Body::Elsewhere);
         }

@@ -7,12 +7,12 @@ use mucura_metadata::merge::Dot;
 use mucura_metadata::usage::{Quota, recount};
 use mucura_metadata::{
     Acknowledged, BucketChange, ChangeVersion, Command, CountFolders, CreateBucket, Envelope, ForgetGarbage,
-    InitSite, LinkPeer, NewBucket, NodeRecord, NoteSetBack, PeerRecord, PutLocally, Recipient, Rejection,
-    Replication, Scope, SetMtime, SettleConflict, SiteSeed, Software, TakeChanges, TakeChangesV2,
-    TakeDirectory, TakePage, TakePageV2, VersionChange, VersionRecord, Versioning, WithLineages,
-    WriteCondition, WritingSites, bucket_by_id, changes_after, current_version, directory_after,
-    directory_page, followed_directory, format_version, missing_bytes, newest_version, page, rename, scope,
-    sync, version, versions_from, whole_through,
+    InitSite, LEVEL, LinkPeer, NewBucket, NodeRecord, NoteSetBack, PeerRecord, PutLocally, Recipient,
+    Rejection, Replication, ReplicationCommand, Scope, SetMtime, SettleConflict, SiteSeed, Software,
+    TakeChanges, TakeChangesV2, TakeDirectory, TakePage, TakePageV2, VersionChange, VersionRecord,
+    Versioning, WithLineages, WriteCondition, WritingSites, bucket_by_id, changes_after, current_version,
+    directory_after, directory_page, followed_directory, format_version, missing_bytes, newest_version, page,
+    rename, scope, sync, version, versions_from, whole_through,
 };
 use mucura_types::{BucketId, LegalHold, Order, SiteId};
 use proptest::prelude::*;
@@ -38,7 +38,7 @@ pub struct Site {
 
 impl Site {
     pub fn new(id: u16) -> Self {
-        Self::at_format(id, 1)
+        Self::at_format(id, LEVEL)
     }
 
     pub fn at_format(id: u16, level: u32) -> Self {
@@ -152,6 +152,15 @@ pub fn ask(to: &Site, of: &Site, bucket: BucketId, max_bytes: usize) -> Option<C
     Some(if has_lineages { TakePageV2(WithLineages(take)).into() } else { take.into() })
 }
 
+/// The changes that a command of [`ask`] carries, unless it compares the bucket.
+pub fn changes_in(command: &mut Command) -> Option<&mut TakeChanges> {
+    match command {
+        Command::Replication(ReplicationCommand::TakeChanges(take)) => Some(take),
+        Command::Replication(ReplicationCommand::TakeChangesV2(take)) => Some(&mut take.0.0),
+        _ => None,
+    }
+}
+
 /// What `of` says that it has of the changes of `to`.
 fn taken(of: &Site, to: &Site, bucket: BucketId) -> Acknowledged {
     Acknowledged {
@@ -193,7 +202,7 @@ pub struct World {
 
 impl World {
     pub fn new(versioning: Versioning, locks: bool) -> Self {
-        Self::at_formats(versioning, locks, [1; SITES])
+        Self::at_formats(versioning, locks, [LEVEL; SITES])
     }
 
     pub fn at_formats(versioning: Versioning, locks: bool, formats: [u32; SITES]) -> Self {

@@ -2,23 +2,20 @@
 
 use bytes::Bytes;
 use mucura_metadata::folders::{folder, subfolders};
-use mucura_metadata::sync::FORMAT_VERSION;
 use mucura_metadata::sync::chunked::{ChunkedUpload, IDLE_UPLOAD_MS, chunked_uploads};
 use mucura_metadata::sync::locks::{DavLock, LOCKS_PER_USER_MAX, locks_around};
 use mucura_metadata::{
-    AbortChunks, CountFolders, CreateUpload, NameChunks, PutDavLock, PutPart, Rejection, Versioning, Written,
-    rename, upload,
+    AbortChunks, CountFolders, CreateUpload, LEVEL, NameChunks, PutDavLock, PutPart, Rejection, Versioning,
+    Written, rename, upload,
 };
 use mucura_types::{BodySums, BucketId, Timestamp, WriteId};
 
 use crate::renames::begin;
 use crate::rows::{Node, OWNER, Rows, put, site};
 use crate::sites::{World, ask};
-use crate::usage::upgrade;
 
 fn upgraded() -> (Rows, BucketId) {
-    let (mut rows, bucket, _) = site();
-    upgrade(&mut rows, 5, FORMAT_VERSION);
+    let (rows, bucket, _) = site();
     (rows, bucket)
 }
 
@@ -90,7 +87,7 @@ fn a_chunked_upload_is_abandoned_three_days_after_its_last_chunk() {
 #[test]
 fn a_folder_keeps_its_id_at_another_site_and_an_older_site_keeps_the_old_folders() {
     for max_bytes in [1, 100_000] {
-        let formats = [FORMAT_VERSION, FORMAT_VERSION, rename::FORMAT_VERSION];
+        let formats = [LEVEL, LEVEL, rename::FORMAT_VERSION];
         let mut world = World::at_formats(Versioning::Never, false, formats);
         let bucket = world.bucket;
         world.sites[0].one(put(bucket, b"m/sub/file", 1, <_>::default())).unwrap();
@@ -130,7 +127,7 @@ fn a_folder_keeps_its_id_at_another_site_and_an_older_site_keeps_the_old_folders
 
 #[test]
 fn a_folder_keeps_its_place_at_a_site_that_wrote_into_it_during_the_rename() {
-    let mut world = World::at_formats(Versioning::Never, false, [FORMAT_VERSION; 3]);
+    let mut world = World::at_formats(Versioning::Never, false, [LEVEL; 3]);
     let bucket = world.bucket;
     world.sites[0].one(put(bucket, b"m/file", 1, <_>::default())).unwrap();
     world.share();

@@ -12,10 +12,10 @@ use mucura_metadata::usage::{
 use mucura_metadata::{
     AbortUpload, AccountStep, Body, BucketChange, ChangeAccounts, ChunkRecord, Command, CompleteUpload,
     CountUsage, CreateBucket, CreateUpload, DeleteBucket, ETag, EmptyTrash, Envelope, ForgetGarbage, Garbage,
-    GarbageClass, NewBucket, NodeRecord, OpenSession, Ownership, PutEntry, PutObject, PutPart, Rejection,
-    Reply, ReportNode, RestoreOver, Software, StartHold, UploadQuery, Versioning, Written, all_trash, bucket,
-    buckets_from, chunks_from, current_version, format_version, list_uploads, nodes, parts_of_upload, site,
-    site_clock, versions_from,
+    GarbageClass, LEVEL, NewBucket, NodeRecord, OpenSession, Ownership, PutEntry, PutObject, PutPart,
+    Rejection, Reply, ReportNode, RestoreOver, Software, StartHold, UploadQuery, Versioning, Written,
+    all_trash, bucket, buckets_from, chunks_from, current_version, format_version, list_uploads, nodes,
+    parts_of_upload, site, site_clock, versions_from,
 };
 use mucura_types::{
     BodySums, BucketId, NodeId, Profile, SessionId, SiteId, TableId, Timestamp, UserId, WriteId,
@@ -161,8 +161,7 @@ pub struct Site {
 impl Site {
     /// A site at format version 4 with three buckets, of which the first has so many objects.
     pub fn with_objects(count: u16) -> Self {
-        let mut rows = new_site().0;
-        upgrade(&mut rows, 1, 4);
+        let mut rows = new_site(4).0;
         let open = OpenSession { node: NodeId(1), nonce: [0; 16], takes_over: false };
         let Ok(Reply::Session(session)) = rows.one(1, open) else { panic!() };
         let user = |number: u64| AccountStep::CreateUser {
@@ -176,17 +175,8 @@ impl Site {
         )
         .unwrap();
         let (buckets, quotas, last_seen) = <_>::default();
-        let mut site = Self {
-            rows,
-            level: usage::FORMAT_VERSION,
-            wall: 10,
-            key_of,
-            session,
-            writes: 0,
-            buckets,
-            quotas,
-            last_seen,
-        };
+        let mut site =
+            Self { rows, level: LEVEL, wall: 10, key_of, session, writes: 0, buckets, quotas, last_seen };
         (0..NAMES.len()).for_each(|number| site.take(number, &Step::RemoveOrCreate));
         let first = bucket(&site.rows, NAMES[0]).unwrap().unwrap().id;
         let put = |key| Envelope::repeatable(plain_put(first, &key_of(key), 1, <_>::default()));
@@ -388,7 +378,7 @@ proptest! {
     #[test]
     fn counters_are_exact_no_write_passes_a_quota_and_removed_bytes_keep_their_grace(
         steps in steps(0..3),
-        level in prop::sample::select(vec![usage::FORMAT_VERSION, usage::CEILINGS_FORMAT_VERSION]),
+        level in prop::sample::select(vec![usage::FORMAT_VERSION, usage::CEILINGS_FORMAT_VERSION, LEVEL]),
     ) {
         let mut site = Site { level, ..Site::with_objects(0) };
         steps.iter().for_each(|(bucket, step)| site.take(*bucket, step));
@@ -436,7 +426,7 @@ fn a_write_that_just_fits_is_accepted_and_a_full_trash_stops_writes() {
 #[test]
 fn a_hold_that_begins_after_the_trash_job_has_chosen_a_version_keeps_it() {
     let mut site = Site::with_objects(1);
-    upgrade(&mut site.rows, site.wall, usage::CEILINGS_FORMAT_VERSION);
+    upgrade(&mut site.rows, site.wall, LEVEL);
     let bucket = bucket(&site.rows, NAMES[0]).unwrap().unwrap().id;
     site.rows.one(20, delete(bucket, &key_of(0), <_>::default())).unwrap();
     let (_, place, _) = all_trash(&site.rows, None, 1).unwrap().remove(0);

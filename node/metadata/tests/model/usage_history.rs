@@ -6,12 +6,10 @@ use mucura_types::UserId;
 
 use crate::rows::{Node, OWNER, SITE, create_bucket, delete, put, site};
 use crate::shelf::DAY_MS;
-use crate::usage::upgrade;
 
 #[test]
 fn a_month_has_the_traffic_of_its_days_and_the_highest_stored_size() {
     let (mut rows, ..) = site();
-    upgrade(&mut rows, 5, 5);
     let Ok(Reply::Bucket(bucket)) = rows.one(5, create_bucket("runs")) else { panic!() };
     let (reader, traffic) = (UserId::new(SITE, 9), Traffic { requests: 2, uploaded: 0, downloaded: 70 });
     for (day, command) in [

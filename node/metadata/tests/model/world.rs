@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use mucura_metadata::{Command, CompleteUpload, Envelope, ForgetGarbage, GarbageItem, Reply, VersionId};
+use mucura_metadata::{
+    Command, CompleteUpload, Envelope, ForgetGarbage, GarbageClass, GarbageItem, Reply, VersionId,
+};
 use mucura_types::{BucketId, HybridTime, Order, SessionId, WriteId};
 
 use crate::agreement::{Found, all_garbage};
@@ -101,7 +103,15 @@ impl World {
         for item in &found.garbage {
             if !self.garbage.contains(item) {
                 self.garbage.push(*item);
-                times.push(item.since);
+                match self
+                    .model
+                    .backdated
+                    .get(&item.garbage.id())
+                    .filter(|_| item.class == GarbageClass::AfterGrace)
+                {
+                    Some(removed) => assert_eq!(item.since, *removed),
+                    None => times.push(item.since),
+                }
             }
         }
         let distinct: BTreeSet<HybridTime> = times.iter().copied().collect();
