@@ -10,8 +10,8 @@ use mucura_metadata::placement::{moved_body, pools_of_drives, pools_of_tables};
 use mucura_metadata::usage::{Usage, bucket_usage, owner_usages, quota_of_bucket, recount};
 use mucura_metadata::{
     Body, ETag, ExecuteError, Garbage, GarbageClass, ListQuery, VersionSummary, View, all_trash,
-    buckets_from, chunks_from, chunks_of_write, drives, garbage, list_objects, parts_of_upload, rebuild,
-    site_clock, tables, versions_from,
+    buckets_from, chunks_from, chunks_of_write, drives, format_version, garbage, list_objects,
+    parts_of_upload, rebuild, site_clock, tables, versions_from,
 };
 use mucura_types::{BucketId, HybridTime, Order, SiteId, Timestamp, UserId, WriteId};
 use tokio::time::sleep;
@@ -30,6 +30,7 @@ struct Audit {
     bodies: BTreeMap<WriteId, (BucketId, u64)>,
     /// What listings showed of each version when it was first seen.
     summaries: BTreeMap<(BucketId, Order), (ETag, Timestamp, u64)>,
+    format_version: u32,
     wrong: Vec<String>,
 }
 
@@ -48,6 +49,7 @@ pub(crate) async fn watch(node: usize, site: SiteId, consensus: Consensus, monit
             Ok(Err(error)) => audit.wrong.push(error.to_string()),
             Err(_) => {}
         }
+        monitor.note_format_version(audit.format_version);
         if let Some(what) = audit.wrong.first() {
             return monitor.wrong(format!("{}: {what}", name(node)));
         }
@@ -56,6 +58,7 @@ pub(crate) async fn watch(node: usize, site: SiteId, consensus: Consensus, monit
 
 impl Audit {
     fn look(&mut self, view: &dyn View, site: SiteId, trusts_clocks: bool) -> Result<(), ExecuteError> {
+        self.format_version = format_version(view)?;
         let buckets =
             Vec::from_iter(buckets_from(view, "", usize::MAX)?.into_iter().map(|(_, bucket)| bucket));
         self.owners.extend(buckets.iter().map(|bucket| (bucket.id, bucket.owner)));

@@ -9,6 +9,7 @@ use tracing::field::{Field, Visit};
 use tracing_subscriber::layer::{Context, Layer};
 
 use crate::rename_steps::Crash;
+use crate::site::upgrade;
 use crate::{faults, renames, sites, tenants};
 
 /// What nodes log on code paths that are seldom taken, and the name of each path in the table. The message
@@ -144,7 +145,7 @@ pub(crate) fn of_one_site() -> Vec<String> {
     let faults = faults::KINDS.into_iter().map(|kind| format!("fault: {kind}"));
     let paths = PATHS.into_iter().map(|(_, name)| name).filter(|name| !name.is_empty());
     let operations = OPERATIONS.into_iter().chain(tenants::OPERATIONS).chain(renames::OPERATIONS);
-    let rest = operations.chain(paths).chain([TORN.1]).map(str::to_owned);
+    let rest = operations.chain(paths).chain([TORN.1, upgrade::RAISED]).map(str::to_owned);
     faults.chain(rest).chain(Crash::all().iter().map(Crash::to_string)).collect()
 }
 

@@ -42,6 +42,8 @@ struct Inner {
     leader: Option<(u64, usize)>,
     changes_of_leader: u64,
     has_wrong_clock: bool,
+    /// The highest format version that the metadata of any node has shown.
+    format_version: u32,
 }
 
 impl Monitor {
@@ -178,6 +180,15 @@ impl Monitor {
 
     pub(crate) fn trusts_clocks(&self) -> bool {
         !self.inner.lock().unwrap().has_wrong_clock
+    }
+
+    pub(crate) fn note_format_version(&self, version: u32) {
+        let mut inner = self.inner.lock().unwrap();
+        inner.format_version = inner.format_version.max(version);
+    }
+
+    pub(crate) fn format_version(&self) -> u32 {
+        self.inner.lock().unwrap().format_version
     }
 
     pub(crate) fn wrong(&self, what: String) {

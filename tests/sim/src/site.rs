@@ -2,10 +2,12 @@
 //! went wrong.
 
 mod live;
+pub(crate) mod upgrade;
 
 use std::time::Duration;
 
 use mucura_member::new_site;
+use mucura_metadata::{FIRST_LEVEL, hold, rename, usage};
 use turmoil::Sim;
 
 use crate::backends::SimBackends;
@@ -21,6 +23,8 @@ use crate::renames::has_renames;
 use crate::scenario::Outcome;
 use crate::shape::Shape;
 use crate::shared_state::SharedState;
+use crate::site::upgrade::Upgrade;
+use crate::tenants::has_tenants;
 use crate::trace::Trace;
 use crate::workload::{SETTLE, Workload};
 use crate::world::{World, add_host, empty_simulation};
@@ -37,6 +41,7 @@ pub(crate) fn simulate(seed: u64, has_moves: bool, trace: &Trace, coverage: &Cov
     let mut machines = machines(&sim, seed, shape, has_names, &history);
     let backends = has_moves.then(|| SimBackends::new(seed, history.clone()));
     machines.iter_mut().for_each(|machine| machine.backends.clone_from(&backends));
+    let upgrade = Upgrade::of(seed, &plan, oldest_format(seed, has_moves), &mut machines);
     let shared = SharedState::new(shape.nodes, machines[0].monitor.clone());
     let first = machines[0].record.clone();
     let mut founding =
@@ -54,7 +59,7 @@ pub(crate) fn simulate(seed: u64, has_moves: bool, trace: &Trace, coverage: &Cov
     let choices = Choices::new(seed, "damage");
     let mut world = World { sim, machines, shared, history: history.clone(), choices, snapshot: None };
     let disturbed = backends.map_or(Ok(()), |backends| world.disturb_moves(&backends));
-    match disturbed.and_then(|()| world.live(&plan, has_renames(seed))) {
+    match disturbed.and_then(|()| world.live(&plan, upgrade.as_ref(), has_renames(seed))) {
         Ok(()) => world.inspect(std::iter::once(0..shape.nodes)),
         Err(error) => history.wrong(error),
     }
@@ -62,6 +67,16 @@ pub(crate) fn simulate(seed: u64, has_moves: bool, trace: &Trace, coverage: &Cov
     let faults = plan.weather.iter().chain(plan.faults.iter().map(|planned| &planned.fault));
     let faults = faults.map(|fault| fault.kind()).collect();
     Outcome::new(&history, format!("{}x{} drives", shape.nodes, shape.drives), faults, world.sim.elapsed())
+}
+
+/// The first format version with all the features that the workload of a seed uses.
+fn oldest_format(seed: u64, has_moves: bool) -> u32 {
+    let needs = [
+        (has_renames(seed), rename::FORMAT_VERSION),
+        (has_tenants(seed), usage::CEILINGS_FORMAT_VERSION),
+        (has_moves, hold::FORMAT_VERSION),
+    ];
+    needs.into_iter().filter_map(|(is_used, version)| is_used.then_some(version)).fold(FIRST_LEVEL, u32::max)
 }
 
 fn machines(sim: &Sim<'_>, seed: u64, shape: Shape, has_names: bool, history: &History) -> Vec<Machine> {

@@ -61,10 +61,14 @@ impl Finished {
     }
 }
 
+pub(crate) fn has_tenants(seed: u64) -> bool {
+    Choices::new(seed, "tenants").below(4) == 0
+}
+
 impl Tenants {
     /// The tenants of a run; most seeds have none.
     pub(crate) fn of(seed: u64, console: &Console, sites: Vec<Range<usize>>) -> Option<Self> {
-        (Choices::new(seed, "tenants").below(4) == 0).then(|| Self { seed, console: console.clone(), sites })
+        has_tenants(seed).then(|| Self { seed, console: console.clone(), sites })
     }
 
     async fn ask(&self, node: usize, ask: TenantAsk) -> Result<Vec<String>, String> {

@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+use mucura_metadata::LEVEL;
+
+use super::upgrade::{Upgrade, expect_format};
 use crate::faults::{Fault, JUDGED_MS, Plan};
 use crate::shared_state::Order;
 use crate::world::World;
@@ -16,12 +19,17 @@ const WHOLE: Duration = Duration::from_secs(60);
 impl World<'_> {
     /// Waits until the clients work, lets the faults of the plan happen one after another, and then runs
     /// until the clients have ended.
-    pub(super) fn live(&mut self, plan: &Plan, has_renames: bool) -> Result<(), String> {
+    pub(super) fn live(
+        &mut self,
+        plan: &Plan,
+        upgrade: Option<&Upgrade>,
+        has_renames: bool,
+    ) -> Result<(), String> {
         self.await_clients()?;
         // By then there are objects and locks that a wrong clock could end.
         self.pass(WEATHER_AFTER)?;
         let mut weather = plan.weather.map(|weather| self.begin(weather)).transpose()?;
-        for planned in &plan.faults {
+        for (index, planned) in plan.faults.iter().enumerate() {
             self.pass(planned.after)?;
             if let Fault::RolledBack { node, .. } = planned.fault {
                 // A snapshot from before the replacement of a drive would lose that drive a second time.
@@ -31,6 +39,9 @@ impl World<'_> {
             }
             if planned.fault.needs_whole_site() {
                 self.await_whole(&mut weather)?;
+            }
+            if let Some(upgrade) = upgrade.filter(|upgrade| upgrade.fault == index) {
+                upgrade.restart(self)?;
             }
             let changes = self.history.counts().changes;
             let fault = self.begin(planned.fault)?;
@@ -55,7 +66,7 @@ impl World<'_> {
         }
         self.shared.heal();
         while !self.step()? {}
-        Ok(())
+        expect_format(self, LEVEL)
     }
 
     fn await_whole(&mut self, weather: &mut Option<Fault>) -> Result<(), String> {

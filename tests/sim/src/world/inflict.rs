@@ -181,12 +181,12 @@ impl World<'_> {
         self.machines[node].clock.set(ClockError { ms, ..ClockError::default() });
     }
 
-    pub(super) fn stop(&mut self, node: usize) {
+    pub(crate) fn stop(&mut self, node: usize) {
         self.shared.open(node, None);
         self.sim.crash(name(node));
     }
 
-    pub(super) fn restart(&mut self, node: usize) {
+    pub(crate) fn restart(&mut self, node: usize) {
         self.machines[node].disk.restart();
         self.shared.excuse(node, false);
         self.sim.bounce(name(node));
