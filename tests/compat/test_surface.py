@@ -47,4 +47,4 @@ def test_version_shows_the_commit_and_the_format_version(program: str) -> None:
     release = re.findall(r'^version = "(.+)"', (REPOSITORY / "Cargo.toml").read_text(), re.M)[0]
     commit = "[0-9a-f]{12}" if (REPOSITORY / ".git").exists() else r"\w+"
     printed = subprocess.check_output([binary(program), "--version"], text=True, timeout=30)
-    assert re.fullmatch(rf"{program} {release} \(commit {commit}, format version 14\)\n", printed)
+    assert re.fullmatch(rf"{program} {release} \(commit {commit}, format version 15\)\n", printed)

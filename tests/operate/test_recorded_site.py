@@ -89,7 +89,7 @@ def test_a_recorded_site_is_served_and_repaired(folder: Path, version: str, sour
         assert checked["counter"] == checked["recount"]
         fleet.assert_holds(fleet.fill(2))
         stamp = machine.folder / "format"
-        wait_for(lambda: stamp.read_text() == "mucura node directory, format version 14\n", 30, "the directory is stamped")
+        wait_for(lambda: stamp.read_text() == "mucura node directory, format version 15\n", 30, "the directory is stamped")
 
 
 def shards_of(drives: list[Path]) -> dict[tuple[Path, str], bytes]:

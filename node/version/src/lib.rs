@@ -16,7 +16,7 @@ use crate::commit::Commit;
 
 /// Repeats `mucura_metadata::LEVEL` for the programs that do not link that crate. The server does not
 /// compile if the two differ.
-const FORMAT_VERSION: u32 = 14;
+const FORMAT_VERSION: u32 = 15;
 /// How many hexadecimal digits of the commit id are printed.
 const COMMIT_DIGITS: usize = 12;
 

@@ -4,7 +4,15 @@ use crate::tree::Tree;
 
 /// Our crates by layer, lowest first.
 const LAYERS: [&[&str]; 9] = [
-    &["mucura-types", "mucura-line", "mucura-manual", "mucura-outbound", "mucura-recorded", "mucura-version"],
+    &[
+        "mucura-types",
+        "mucura-line",
+        "mucura-log-check",
+        "mucura-manual",
+        "mucura-outbound",
+        "mucura-recorded",
+        "mucura-version",
+    ],
     &["mucura-s3-wire", "mucura-metadata", "mucura-runtime", "mucura-telemetry", "mucura-grid"],
     &["mucura-access", "mucura-admin-api", "mucura-backends", "mucura-chunks", "mucura-mesh"],
     &["mucura-consensus", "mucura-identity"],

@@ -41,7 +41,10 @@ const PATHS: [Restricted; 9] = [
         ],
     },
     Restricted { name: "tokio::fs", owners: &["cluster-tools"] },
-    Restricted { name: "std::thread", owners: &["runtime", "telemetry", "cluster-tools", "tests", "sim"] },
+    Restricted {
+        name: "std::thread",
+        owners: &["runtime", "telemetry", "cluster-tools", "tests", "sim", "log-check"],
+    },
     Restricted { name: "spawn_blocking", owners: &["runtime"] },
     Restricted { name: "block_in_place", owners: &["runtime"] },
     Restricted { name: "SystemTime", owners: &["runtime", "chaos", "cluster-tools", "tests"] },

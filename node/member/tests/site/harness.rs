@@ -10,9 +10,11 @@ use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use mucura_consensus::ConsensusConfig;
+use mucura_consensus::{ConsensusConfig, StoreKind};
+use mucura_log_check::LogCheck;
 use mucura_member::{CERTIFICATE_LIFE, KnownNode, LockedDir, Member, MemberConfig, NodeDir, join, new_site};
 use mucura_mesh::{Mesh, PeerInfo, SocketFactory, Strangers};
+use mucura_metadata::{LEVEL, Software};
 use mucura_runtime::{Clock, Runtime, SystemClock};
 use mucura_store::{PART_BYTES_MIN, SiteSettings, Store, StoreConfig};
 use mucura_types::{NodeId, SiteId};
@@ -38,8 +40,6 @@ pub(crate) struct Plan {
     pub(crate) lifecycle_changes_per_s: u64,
     pub(crate) metadata_reserve_bytes: Option<u64>,
     pub(crate) part_bytes_max: u64,
-    /// The format version that the nodes report. With 0, the site stays at the first one.
-    pub(crate) format_version: u32,
 }
 
 impl Default for Plan {
@@ -53,13 +53,14 @@ impl Default for Plan {
             lifecycle_changes_per_s: 200,
             metadata_reserve_bytes: Some(0),
             part_bytes_max: 5 << 30,
-            format_version: 0,
         }
     }
 }
 
 pub(crate) struct Site {
     pub(crate) plan: Plan,
+    /// It is dropped before the directory, whose removal would make running nodes log errors.
+    _log: LogCheck,
     dir: TempDir,
     addrs: Vec<SocketAddr>,
     nodes: Vec<Option<Member>>,
@@ -98,17 +99,12 @@ impl Site {
 
     /// Makes the site, starts its nodes, and waits until writes can use every drive.
     pub(crate) async fn start_as(plan: Plan) -> Self {
-        // With RUST_LOG=info, the nodes log what they do. If another test has set up the log before, this
-        // call changes nothing.
-        if let Some(level) = std::env::var("RUST_LOG").ok().and_then(|l| l.parse::<tracing::Level>().ok()) {
-            tracing_subscriber::fmt().with_max_level(level).try_init().ok();
-        }
         let sockets: Vec<UdpSocket> =
             (0..plan.nodes).map(|_| UdpSocket::bind("127.0.0.1:0").unwrap()).collect();
         let addrs = sockets.iter().map(|socket| socket.local_addr().unwrap()).collect();
         drop(sockets);
         let (dir, clocks_ahead) = (tempfile::tempdir().unwrap(), Duration::ZERO);
-        let mut site = Self { plan, dir, addrs, nodes: Vec::new(), clocks_ahead };
+        let mut site = Self { plan, _log: LogCheck::start(), dir, addrs, nodes: Vec::new(), clocks_ahead };
         site.make().await;
         for node in 0..plan.nodes {
             let started = site.start_node(node).await;
@@ -153,12 +149,16 @@ impl Site {
                 .with("storage.gc_grace_s", 0)
                 .with("lifecycle.changes_per_s", self.plan.lifecycle_changes_per_s),
         };
+        let mut log = ConsensusConfig::new(id, dir.dir().meta());
+        if node.is_multiple_of(2) {
+            log.store = StoreKind::Redb { cache_bytes: 16 << 20 };
+        }
         let config = MemberConfig {
             listen: self.addrs[node],
             moved: Default::default(),
             sites_listen: None,
             own: self.record(node),
-            log: ConsensusConfig::new(id, dir.dir().meta()),
+            log,
             store,
             region: "test".into(),
             certificate_life: CERTIFICATE_LIFE,
@@ -176,7 +176,7 @@ impl Site {
             sites: String::new(),
             store: None,
             key: None,
-            software: mucura_metadata::Software { version: String::new(), level: self.plan.format_version },
+            software: Software { version: String::new(), level: LEVEL },
         }
     }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mucura_metadata::sync::chunked::{IDLE_UPLOAD_MS, chunked_uploads};
-use mucura_metadata::{ChecksumAlgorithm, LEVEL, Rejection, UploadQuery, WriteCondition};
+use mucura_metadata::{ChecksumAlgorithm, Rejection, UploadQuery, WriteCondition};
 use mucura_runtime::{Clock as _, SystemClock};
 use mucura_s3_wire::checksum::BodyHasher;
 use mucura_store::{
@@ -22,14 +22,8 @@ const ALL_DIGESTS: BodyPlan = BodyPlan {
 };
 
 async fn start() -> (Site, BucketId) {
-    let site = Site::start_as(Plan {
-        nodes: 1,
-        drives: 3,
-        part_bytes_max: PART as u64,
-        format_version: LEVEL,
-        ..Plan::default()
-    })
-    .await;
+    let site =
+        Site::start_as(Plan { nodes: 1, drives: 3, part_bytes_max: PART as u64, ..Plan::default() }).await;
     wait_for("the format version is enabled", Duration::from_secs(30), || async {
         site.fresh(0).await.can_sync().await.unwrap()
     })

@@ -6,6 +6,7 @@ use std::path::Path;
 
 use futures_util::future::join_all;
 use mucura_admin_api::{Declaration, PATH_PREFIX, SIGNED_FOR, calls};
+use mucura_log_check::LogCheck;
 use mucura_member::NodeDir;
 use mucura_runtime::Runtime;
 use mucura_s3_wire::sigv4::Credentials;
@@ -30,6 +31,7 @@ pub(crate) struct Site {
     name: String,
     settings: Vec<Settings>,
     nodes: Vec<Option<EmbeddedNode>>,
+    _log: LogCheck,
     dir: TempDir,
 }
 
@@ -47,18 +49,13 @@ impl Site {
         nodes: usize,
         configure: fn(&mut Settings),
     ) -> Self {
-        // With RUST_LOG=info, the nodes log what they do. Only the first call has an effect.
-        if let Some(level) =
-            std::env::var("RUST_LOG").ok().and_then(|level| level.parse::<tracing::Level>().ok())
-        {
-            tracing_subscriber::fmt().with_max_level(level).try_init().ok();
-        }
         let dir = tempfile::tempdir().unwrap();
         let mut site = Self {
             world: world.clone(),
             name: name.to_owned(),
             settings: Vec::new(),
             nodes: Vec::new(),
+            _log: LogCheck::start(),
             dir,
         };
         let mut plans: Vec<NodePlan> = (1..=nodes).map(|number| site.plan(number)).collect();
@@ -95,6 +92,7 @@ impl Site {
         settings.console.url = self.console_url();
         settings.storage.drives = vec!["drive1".into(), "drive2".into()];
         settings.storage.buffers_mib = 128;
+        settings.metadata.engine = if number % 2 == 1 { "redb" } else { "sled" }.to_owned();
         let name = format!("node{number}");
         NodePlan { dir: self.dir.path().join(&name), name, settings }
     }

@@ -60,7 +60,7 @@ impl Site {
         }
         let copy = SiteCopy::list(&runtime, backup.to_owned()).await.unwrap().remove(0).unwrap();
         let (own, engine) =
-            (copy.nodes().values().next().unwrap().clone(), StoreKind::Sled { cache_bytes: 1 << 24 });
+            (copy.nodes().values().next().unwrap().clone(), StoreKind::Redb { cache_bytes: 1 << 24 });
         let papers = Box::pin(copy.rebuild(&runtime, own, &dir, engine, &kept)).await.unwrap();
         papers.settle(&runtime, &dir, &[]).await.unwrap();
         self.start_with_drives().await;
