@@ -10,6 +10,7 @@ use tokio::runtime::{Handle, Id};
 use tracing::field::Field;
 use tracing::level_filters::LevelFilter;
 use tracing::{Event, Subscriber};
+use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::{Context, Layer, SubscriberExt as _};
 use tracing_subscriber::util::SubscriberInitExt as _;
 
@@ -30,10 +31,10 @@ impl LogCheck {
         INSTALL.call_once(|| {
             let level = std::env::var("RUST_LOG").ok().and_then(|level| level.parse().ok());
             let printer = tracing_subscriber::fmt::layer().with_filter(level.unwrap_or(LevelFilter::OFF));
-            tracing_subscriber::registry()
-                .with(printer)
-                .with(Recorder.with_filter(LevelFilter::ERROR))
-                .init();
+            // As in the default log filter of a node: openraft logs errors during an orderly shutdown.
+            let errors =
+                Targets::new().with_default(LevelFilter::ERROR).with_target("openraft", LevelFilter::OFF);
+            tracing_subscriber::registry().with(printer).with(Recorder.with_filter(errors)).init();
             let print = std::panic::take_hook();
             std::panic::set_hook(Box::new(move |panic| {
                 // A test that fails without a runtime is reported anyway, and must not fail another one.

@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
+use mucura_log_check::ExpectedError;
 use mucura_store::DriveServiceState;
 use mucura_types::{DriveId, SiteId};
 
@@ -33,6 +34,7 @@ async fn a_drive_that_failed_is_let_go_of_and_comes_back_once_it_is_mended() {
         (drive.id, drive.health.map(|health| health.state))
     };
 
+    let failure = ExpectedError::new("drive out of service");
     std::fs::rename(&dir, &away).unwrap();
     wait_for("the drive is out of service", MINUTE, || async {
         state().await.1 == Some(DriveServiceState::Failed)
@@ -56,6 +58,7 @@ async fn a_drive_that_failed_is_let_go_of_and_comes_back_once_it_is_mended() {
         state().await.1 == Some(DriveServiceState::Online) && site.at_risk().await == 0
     })
     .await;
+    drop(failure);
     for (n, body) in bodies.iter().enumerate() {
         assert_eq!(site.try_get(1, bucket, &format!("k{n}")).await.as_ref(), Some(body));
     }

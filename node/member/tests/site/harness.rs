@@ -7,6 +7,7 @@ mod shards;
 use std::future::Future;
 use std::net::{SocketAddr, UdpSocket};
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -76,6 +77,16 @@ impl Clock for ClockAhead {
     }
 }
 
+/// No two tests get the same port. It is below those that the kernel assigns, so it stays free while its node is down.
+fn free_address() -> SocketAddr {
+    static TAKEN: AtomicU32 = AtomicU32::new(0);
+    let next = |_| {
+        let offset = (std::process::id() * 500 + TAKEN.fetch_add(1, Ordering::Relaxed)) % 10_000;
+        UdpSocket::bind(format!("127.0.0.1:{}", 10_000 + offset)).ok()
+    };
+    (0..100).find_map(next).unwrap().local_addr().unwrap()
+}
+
 pub(crate) fn deadline() -> Instant {
     Instant::now() + Duration::from_secs(10)
 }
@@ -99,10 +110,7 @@ impl Site {
 
     /// Makes the site, starts its nodes, and waits until writes can use every drive.
     pub(crate) async fn start_as(plan: Plan) -> Self {
-        let sockets: Vec<UdpSocket> =
-            (0..plan.nodes).map(|_| UdpSocket::bind("127.0.0.1:0").unwrap()).collect();
-        let addrs = sockets.iter().map(|socket| socket.local_addr().unwrap()).collect();
-        drop(sockets);
+        let addrs = (0..plan.nodes).map(|_| free_address()).collect();
         let (dir, clocks_ahead) = (tempfile::tempdir().unwrap(), Duration::ZERO);
         let mut site = Self { plan, _log: LogCheck::start(), dir, addrs, nodes: Vec::new(), clocks_ahead };
         site.make().await;
@@ -182,8 +190,7 @@ impl Site {
 
     /// Lets another machine join through a node, with as many drives as the others have, and starts it.
     pub(crate) async fn join(&mut self, through: usize) {
-        let free = UdpSocket::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
-        self.join_at(free, through).await;
+        self.join_at(free_address(), through).await;
     }
 
     pub(crate) async fn join_at(&mut self, addr: SocketAddr, through: usize) {

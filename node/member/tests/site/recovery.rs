@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use futures_util::StreamExt;
+use mucura_log_check::ExpectedError;
 use mucura_store::{DriveServiceState, StoreError};
 use mucura_types::DriveId;
 
@@ -105,6 +106,7 @@ async fn a_replaced_drive_is_filled_again() {
     }
     let before = site.shard_paths();
     let dir = site.drive_dir(DriveId(1)).await;
+    let _loss = ExpectedError::new("drive out of service");
     std::fs::remove_dir_all(&dir).unwrap();
     wait_for("the loss is noticed", Duration::from_secs(20), || async { site.at_risk().await > 0 }).await;
     site.store(0).replace_drive(DriveId(1), None).await.unwrap();

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use mucura_log_check::ExpectedError;
 use mucura_mesh::{CallError, Refused};
 use mucura_metadata::{Origin, Rejection};
 use mucura_store::{DriveServiceState, Removal, RemovalError, StoreError};
@@ -93,6 +94,7 @@ async fn site_with_unreadable_objects() -> (Site, BucketId) {
         site.put(0, bucket, &format!("k{n}"), &bytes(n, 100_000)).await.unwrap();
     }
     // Each chunk has two shards on three drives. A third of them are on the two drives that are lost.
+    let _loss = ExpectedError::new("drive out of service");
     std::fs::remove_dir_all(site.node_dir(1).path().join("drive0")).unwrap();
     site.kill(2).await;
     site.leader().await;

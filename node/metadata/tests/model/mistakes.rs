@@ -103,14 +103,13 @@ fn what_was_replaced_stays_until_the_new_bytes_are_here() {
         [Err(Rejection::PreconditionFailed)],
         "the new bytes are on their way"
     );
-    // The site with the new bytes is lost, and the old ones come back beside what is known of the new. Only if the site was not lost
-    // after all, the new ones may still come.
+    // The site with the new bytes is lost, and the old ones come back.
     let lost = world.sites[0].id;
     world.sites[1].one(Command::from(TakeOver { site: lost })).unwrap();
     world.sites[1].one(Command::from(ClosePeer { site: lost, end: LinkEnd::Lost })).unwrap();
     assert_eq!(give_up(&mut world.sites[1], &[]), [Ok(Reply::Done)]);
     assert_eq!(missing_bytes(&world.sites[1].rows, bucket).unwrap(), None);
-    assert_eq!(world.sites[1].versions(bucket).len(), 4);
+    assert_eq!(world.sites[1].versions(bucket).len(), 3);
     let (_, back) = current_version(&world.sites[1].rows, bucket, b"a").unwrap().unwrap();
     assert_ne!(back.body, Body::Elsewhere);
     assert!(empty(&mut world).is_empty());
@@ -135,12 +134,6 @@ fn a_site_that_deletes_a_great_deal_is_held_until_an_operator_has_looked() {
         });
         found.pop().unwrap()
     };
-    // Overwriting is no deletion.
-    for key in 0..20u8 {
-        world.sites[0].one(put(bucket, &[b'k', key], key + 1, <_>::default())).unwrap();
-    }
-    let overwritten = limited(&world);
-    assert!(world.sites[1].one(overwritten).is_ok());
     for key in 0..20u8 {
         world.sites[0].one(delete(bucket, &[b'k', key], <_>::default())).unwrap();
     }

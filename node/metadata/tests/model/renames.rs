@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use mucura_metadata::folders::folder;
+use mucura_metadata::folders::{folder, visible_folder};
 use mucura_metadata::merge::Dot;
 use mucura_metadata::rename::{FOLDER_PAGE, FolderRename, Intent, Position, earlier_versions, intents};
 use mucura_metadata::{
@@ -202,7 +202,12 @@ fn rename(site: &mut Site, bucket: BucketId, step: &Step) {
                 let id =
                     |rows, path: &str| folder(rows, bucket, path.as_bytes()).unwrap().map(|it| it.record.id);
                 if running(&site.rows, bucket).iter().all(|intent| intent.rename.from != *from) {
-                    assert_eq!(id(&site.rows, to), id(&before, from), "the folder keeps its identity");
+                    // An empty destination that sync clients still list keeps its own identity, and so does the source.
+                    let is_listed = visible_folder(&before, bucket, to.as_bytes()).unwrap().is_some();
+                    for (old, new) in if is_listed { vec![(from, from), (to, to)] } else { vec![(from, to)] }
+                    {
+                        assert_eq!(id(&site.rows, new), id(&before, old), "the folder keeps its identity");
+                    }
                 }
             }
         }
