@@ -18,7 +18,6 @@ import pytest
 from harness import exercised, tiers
 from harness.demo import REPOSITORY, STEADY_LEADER, Demo
 from harness.drills import KEPT_REPORTS, Drill, hold
-from harness.provoked import LINK_BEGUN
 from harness.site_log import UnannouncedLines, check_all_sites, logs_of_all_sites
 
 FULL = os.environ.get("MUCURA_FULL_SIZE") == "1"
@@ -57,7 +56,7 @@ def pytest_runtest_call(item: pytest.Item):
             check_all_sites()
         raise
     check_all_sites()
-    exercised.save()
+    exercised.save(exercised.noted())
     return result
 
 
@@ -175,7 +174,7 @@ def linked_demos(request: pytest.FixtureRequest) -> Iterator[tuple[Demo, Demo]]:
         lyon, beijing = (Demo(root / name, nodes=1, options=["--name", name]) for name in ("lyon", "beijing"))
         try:
             for demo in (lyon, beijing):
-                demo.start().log.announce(LINK_BEGUN)
+                demo.start()
             beijing.ctl().run("site", "accept", "--yes", lyon.ctl().json("site", "invite")["invitation"])
             yield lyon, beijing
         finally:

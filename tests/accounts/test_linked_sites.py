@@ -7,9 +7,7 @@ import pytest
 from cluster.test_set_back import copy_disks, set_back
 from cluster.test_sites import link
 from harness.identity_provider import IdentityProvider
-from harness.provoked import LINK_BEGUN
 from harness.researcher import Researcher, client, session_of, works
-from harness.site_log import Provoked
 from harness.stage import Stage
 from harness.waiting import wait_for
 
@@ -21,7 +19,6 @@ def test_both_sites_sign_people_in_during_a_partition_and_revocations_hold_after
         lyon, beijing = stage.demos
         for demo in stage.demos:
             provider.register(demo, "--admit-all", "--replicate")
-            demo.log.announce(Provoked("the WAN link was cut"))
         marie = Researcher(lyon, folder, "marie")
         marie.sign_in_through(provider)
         marie.log_in()
@@ -83,8 +80,6 @@ def test_both_sites_sign_people_in_during_a_partition_and_revocations_hold_after
 @pytest.mark.full
 def test_a_site_that_was_rolled_back_gets_its_revocations_and_accounts_back(new_demo, folder):
     lyon, beijing = (new_demo(nodes=1, options=["--name", name]) for name in ("lyon", "beijing"))
-    for demo in (lyon, beijing):
-        demo.log.announce(LINK_BEGUN)
     link(lyon, beijing)
     ada = Researcher.invited(lyon, folder, "ada")
     revoked = ada.json("account", "create-key", "stolen")

@@ -12,6 +12,7 @@ from harness.browser import Browser
 from harness.errors import refused
 from harness.people import may
 from harness.programs import run
+from harness.requirements import skip_without
 from harness.researcher import client, unique
 from harness.waiting import wait_for
 
@@ -35,6 +36,7 @@ def ada(invite):
 
 
 def curl(*arguments):
+    skip_without("curl")
     return run("curl", "--fail", "--location", "--silent", "--show-error", *arguments, environment={})
 
 

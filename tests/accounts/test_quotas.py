@@ -13,6 +13,7 @@ from harness.errors import refused
 from harness.mail import MailServer
 from harness.programs import environment_for, rclone_environment
 from harness.raw import RawS3
+from harness.rclone_computer import use_recent_rclone
 from harness.researcher import Researcher, client, unique
 from harness.site import Keys, Site
 from harness.waiting import wait_for
@@ -97,12 +98,20 @@ def test_the_counters_split_the_usage_and_the_error_says_what_uses_the_space(dem
     assert checked["counter"] == checked["recount"] and checked["recount"]["trash"]["bytes"] == 97_000
 
 
-def test_a_large_upload_is_rejected_before_its_body_and_rclone_shows_why(demo, folder):
+def test_a_large_upload_is_rejected_before_its_body(demo):
     name, keys = new_user(demo, "--bytes", "1MB")
     keys = Keys(keys["access_key"], keys["secret_key"])
     response = RawS3(demo.endpoints[0], keys, "us-east-1").put_and_hang_up(name, "big", 4 << 30, b"")
     assert (response.status, response.code) == (403, "QuotaExceeded")
 
+
+@pytest.mark.needs("rclone")
+@pytest.mark.parametrize("version", ["installed", pytest.param("recent", marks=pytest.mark.full)])
+def test_rclone_shows_why_a_large_upload_is_rejected(demo, folder, monkeypatch, version):
+    if version == "recent":
+        use_recent_rclone(monkeypatch)
+    name, keys = new_user(demo, "--bytes", "1MB")
+    keys = Keys(keys["access_key"], keys["secret_key"])
     (folder / "big").write_bytes(bytes(30 * MIB))
     environment = environment_for(rclone_environment(Site(tuple(demo.endpoints), keys, "us-east-1", None)))
     command = ["rclone", "copy", folder / "big", f"node0:{name}"]

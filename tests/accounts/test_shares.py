@@ -10,7 +10,6 @@ from harness.people import may
 from harness.programs import rclone
 from harness.researcher import Researcher, client, unique
 from harness.site import Keys, Site
-from harness.site_log import Provoked
 from harness.stage import Stage
 from harness.waiting import wait_for
 
@@ -35,6 +34,7 @@ def bucket_names(s3):
     return [bucket["Name"] for bucket in s3.list_buckets()["Buckets"]]
 
 
+@pytest.mark.needs("rclone")
 def test_a_recipient_finds_the_folder_with_rclone_and_sees_nothing_else(demo, ada, invite, folder):
     bo = invite("bo")
     key = bo.json("account", "create-key", "laptop")
@@ -110,8 +110,6 @@ def test_a_share_ends_at_its_time_and_a_recipient_or_an_operator_can_end_it(demo
 def test_two_sites_fill_a_quota_and_revoke_a_share_during_a_partition_and_converge(folder):
     with closing(Stage(folder)) as stage:
         lyon, beijing = stage.demos
-        for demo in stage.demos:
-            demo.log.announce(Provoked("the WAN link was cut"))
         ada, bo = (
             Researcher.invited(lyon, folder, "ada", "--replicate"),
             Researcher.invited(lyon, folder, "bo"),

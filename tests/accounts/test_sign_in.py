@@ -166,12 +166,12 @@ def test_a_callback_works_once_and_only_in_its_own_browser(demo, folder, provide
 
 def test_an_unreachable_provider_is_named_and_new_keys_are_fetched_when_it_returns(new_demo, folder):
     demo = new_demo(nodes=1)
-    demo.log.announce(Provoked("the provider stops"))
     with IdentityProvider(demo) as provider:
         provider.register(demo, "--admit-all")
         marie = Researcher(demo, folder, "marie")
         callback = marie.sign_in_through(provider, until="/auth/callback")
         old_token, unknown_key = provider.token("pierre"), provider.token("pierre", header={"kid": "next"})
+        demo.log.announce(outage := Provoked("the provider stops"))
         provider.stop()
         assert marie.browser.open(callback).status_code == 502 and provider.url in marie.browser.text
         assert user_names(demo) == set()
@@ -192,6 +192,7 @@ def test_an_unreachable_provider_is_named_and_new_keys_are_fetched_when_it_retur
             assume(unknown_key)
         provider.start()
         wait_for(lambda: assume(provider.token("pierre")), 30, "the new keys are fetched", 0.5)
+        demo.log.end(outage)
         with refused("InvalidIdentityToken", 400):
             assume(old_token)
 

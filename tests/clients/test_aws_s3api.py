@@ -27,6 +27,7 @@ def exercise(site: Site, bucket: str, folder: Path) -> None:
     assert digests(back) == digests(there)
 
 
+@pytest.mark.full
 def test_streams_and_trees(site: Site, bucket: str, folder: Path) -> None:
     exercise(site, bucket, folder)
 
@@ -42,6 +43,7 @@ def test_buckets(site: Site, bucket: str) -> None:
     s3api(site, "wait", "bucket-not-exists", *made)
 
 
+@pytest.mark.full
 def test_objects(site: Site, bucket: str, folder: Path) -> None:
     named = ("--bucket", bucket, "--key", "a b/ü")
     file = folder / "file"

@@ -166,6 +166,7 @@ def test_a_broken_file_changes_nothing(demo: Demo, s3: Any, folder: Path, keep: 
     good.write_text(papers(demo, 1)[1].read_text())
     give(demo, papers(demo, 1)[0], good)
     wait_for(lambda: keep().certificate != first, TAKEN_S, "a good one is taken again")
+    demo.log.end(BAD_CERTIFICATE)
     assert len(warnings(demo)) == told == 3, "each is told once"
     assert not log_lines(demo, "ERROR")
     s3.put_object(Bucket=BUCKET, Key="k", Body=b"x")

@@ -1,8 +1,11 @@
 """The demo stops only the nodes that were removed from its site."""
 
+import pytest
+
 from harness.waiting import wait_for
 
 
+@pytest.mark.full
 def test_a_node_that_the_site_lists_under_another_address_keeps_running(new_demo):
     demo = new_demo()
     demo.stop()

@@ -17,7 +17,6 @@ SAFE_S = 90
 def test_data_of_a_node_that_stays_away_is_rebuilt_and_the_node_used_again(new_demo: Callable[..., Demo]) -> None:
     demo = new_demo(nodes=5, drives=1)
     demo.ctl().json("config", "set", "storage.lost_after_s", "10")
-    demo.log.announce(GIVEN_UP)
     client = boto3_client(demo.site())
     client.create_bucket(Bucket="data")
     bodies = {f"k{number}": bytes([number]) * 100_000 for number in range(12)}
@@ -29,6 +28,7 @@ def test_data_of_a_node_that_stays_away_is_rebuilt_and_the_node_used_again(new_d
 
     until = demo.ctl(0).json("node", "maintenance", "5", "--for", "1h")["until_ms"]
     assert until > 0
+    demo.log.announce(GIVEN_UP)
     demo.kill(4)
     wait_for(lambda: demo.ctl(0).json("node", "maintenance", "5", "--end"), 30, "the maintenance ends")
     wait_for(lambda: drive(5)["draining"], SAFE_S, "the drive is given up")
@@ -37,4 +37,5 @@ def test_data_of_a_node_that_stays_away_is_rebuilt_and_the_node_used_again(new_d
         assert client.get_object(Bucket="data", Key=key)["Body"].read() == body
     demo.start_node(4)
     wait_for(lambda: not drive(5)["draining"], SAFE_S, "the drive is used again")
+    demo.log.end(GIVEN_UP)
     demo.wait_until_whole(SAFE_S)

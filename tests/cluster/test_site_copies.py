@@ -68,10 +68,10 @@ def test_a_version_is_pending_again_while_a_change_of_it_is_unsent(linked_demos)
 def test_an_ended_replication_leaves_a_readable_copy_until_its_operator_removes_it(bucket):
     bucket.replicate().put("overwritten", LARGE)
     bucket.wait_until_completed("overwritten")
-    bucket.beijing.log.announce(DATA_IN_FLIGHT)
     ctl = bucket.beijing.ctl()
     assert "not a detached copy" in ctl.attempt("bucket", "remove", bucket.name, "--yes").stderr
     bucket.lyon.ctl().run("bucket", "replicate", bucket.name, "--writes", "home")
+    bucket.beijing.log.announce(DATA_IN_FLIGHT)
     with bucket.backlog():
         for key in ("overwritten", "unsent"):
             bucket.put(key, os.urandom(100_000))
@@ -84,6 +84,7 @@ def test_an_ended_replication_leaves_a_readable_copy_until_its_operator_removes_
     wait_for(
         lambda: bucket.read(bucket.copy, "overwritten") == LARGE, ARRIVES_S, "the last whole version is read"
     )
+    bucket.beijing.log.end(DATA_IN_FLIGHT)
     with refused("AccessDenied", 403):
         bucket.copy.delete_object(Bucket=bucket.name, Key="first")
 
@@ -181,6 +182,7 @@ def test_a_broken_job_is_held_and_its_overwrites_are_undone(bucket):
 
     ctl.run("bucket", "release", bucket.name)
     wait_for(lambda: bucket.read(bucket.copy, keys[-1]) == b"", ARRIVES_S, "the overwrites arrive")
+    bucket.beijing.log.end(CHANGES_HELD)
     assert "--replaced" in ctl.run("undelete", bucket.name)
     assert ctl.attempt("undelete", bucket.name, "--replaced").returncode == 1
     restore = ("undelete", bucket.name, "--replaced", "--yes")

@@ -94,7 +94,6 @@ def log_lines(demo: Demo, *parts: str) -> list[str]:
 def test_a_site_goes_over_to_a_new_key_while_it_runs(
     demo: Demo, key_file: KeyFile, first: SiteKey, second: SiteKey
 ) -> None:
-    demo.log.announce(BAD_KEYS)
     wait_for_keys(demo, 1, [1])
     old = put(demo, "old", **SITE)
     key_file.write(first, second)
@@ -104,6 +103,7 @@ def test_a_site_goes_over_to_a_new_key_while_it_runs(
     new = put(demo, "new", **SITE)
     read_all(demo, old | new)
     # The first key is removed too early: objects that it encrypts are refused, but no others.
+    demo.log.announce(BAD_KEYS)
     key_file.write(second)
     wait_for_keys(demo, 2, [2])
     read_all(demo, new)
@@ -114,6 +114,7 @@ def test_a_site_goes_over_to_a_new_key_while_it_runs(
     assert log_lines(demo, "ERROR", "site encryption key with the number 1"), "the operator is told which key"
     key_file.write(second, first)
     wait_for_keys(demo, 2, [1, 2])
+    demo.log.end(BAD_KEYS)
     read_all(demo, old | new)
     assert not log_lines(demo, first.text[:20]) and not log_lines(demo, second.text[:20])
 
@@ -165,9 +166,9 @@ def test_rewrapped_objects_need_the_old_keys_no_more(
 def test_rewrapping_goes_on_under_another_leader_and_tells_what_it_cannot_open(
     demo: Demo, key_file: KeyFile, first: SiteKey, second: SiteKey
 ) -> None:
-    demo.log.announce(BAD_KEYS)
     old = put(demo, "old", **SITE)
     third = SiteKey.random(3)
+    demo.log.announce(BAD_KEYS)
     key_file.write(second)
     wait_for_keys(demo, 2, [2])
     with pytest.raises(CtlFailed, match="Do not remove the old key yet"):
@@ -179,6 +180,7 @@ def test_rewrapping_goes_on_under_another_leader_and_tells_what_it_cannot_open(
     other = (leader + 1) % demo.nodes
     done = wait_for(lambda: _rewrapped(demo, other), 60, "another leader does it")
     assert done["left"] == 0
+    demo.log.end(BAD_KEYS)
     demo.start_node(leader)
     key_file.write(third)
     wait_for_keys(demo, 3, [3])
@@ -206,9 +208,9 @@ def test_what_the_site_sealed_by_its_own_key_stays_readable(
 
 
 def test_a_file_that_cannot_be_used_changes_nothing(demo: Demo, key_file: KeyFile, first: SiteKey) -> None:
-    demo.log.announce(BAD_KEYS)
     bodies = put(demo, "k", **SITE)
     wait_for_keys(demo, 1, [1])
+    demo.log.announce(BAD_KEYS)
     spoilt = [
         ("nonsense\n", 0o600, "line 1"),
         (f"1:{first.text} active\n", 0o640, "chmod 600"),
@@ -223,6 +225,7 @@ def test_a_file_that_cannot_be_used_changes_nothing(demo: Demo, key_file: KeyFil
     read_all(demo, bodies)
     key_file.write(first)
     wait_for(lambda: log_lines(demo, "reloaded the encryption keys"), TAKEN_S, "a good file is taken")
+    demo.log.end(BAD_KEYS)
     assert len(log_lines(demo, "WARN", "keys")) == len(spoilt), "each is told once"
     assert not log_lines(demo, "nonsense") and not log_lines(demo, first.text[:20])
 
@@ -256,9 +259,9 @@ def test_keys_of_a_command_are_read_when_the_node_is_told_to(
 def test_nodes_with_different_keys_are_told(
     demo: Demo, key_file: KeyFile, folder: Path, first: SiteKey, second: SiteKey
 ) -> None:
-    demo.log.announce(BAD_KEYS)
     wait_for_keys(demo, 1, [1])
     assert "different encryption keys" not in demo.ctl().run("status")
+    demo.log.announce(BAD_KEYS)
     demo.terminate(2)
     alone = KeyFile(folder / "other.keys", second, first)
     demo.environment["MUCURA_ENCRYPTION_KEY_FILE"] = str(alone.path)

@@ -7,7 +7,7 @@ from contextlib import closing
 import pytest
 from botocore.exceptions import ClientError
 
-from harness.provoked import DATA_IN_FLIGHT, TAKEN_OVER
+from harness.provoked import DATA_IN_FLIGHT, LINK_ENDED, TAKEN_OVER
 from harness.replicated import ARRIVES_S, ReplicatedBucket
 from harness.stage import Stage
 from harness.waiting import wait_for
@@ -44,6 +44,7 @@ def test_after_site_lost_each_key_is_readable_and_the_report_names_the_rest(stag
     assert [(found["key"], found["replaced"]) for found in lost] == [("overwritten", True), ("unsent", False)]
 
     # The site was not lost after all, and still has the data.
+    bucket.lyon.log.announce(LINK_ENDED)
     bucket.lyon.start_node(0)
     bucket.lyon.ctl().run("site", "accept", "--yes", ctl.json("site", "invite")["invitation"])
     ctl.run("bucket", "replicate", bucket.name, "--to", "lyon")

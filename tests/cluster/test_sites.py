@@ -374,6 +374,7 @@ def test_mistakes_at_one_site_are_held_at_the_other_and_undone(new_demo: Callabl
     # It was meant, so the operator lets it pass. Then somebody wants the objects back.
     beijing.ctl().run("bucket", "release", BUCKET)
     arrives("the deletions", lambda: "Contents" not in there.list_objects_v2(Bucket=BUCKET))
+    beijing.log.end(CHANGES_HELD)
     here.put_object(Bucket=BUCKET, Key=names[0], Body=b"new")
     assert lyon.ctl().json("undelete", BUCKET, "--within", "1h")["restored"] == 40
     for s3 in (here, there):

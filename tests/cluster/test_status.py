@@ -3,13 +3,11 @@
 import re
 
 from harness.clients import boto3_client
-from harness.provoked import NODE_DOWN
 from harness.waiting import wait_for
 
 
 def test_the_first_word_follows_the_health_of_the_site(new_demo):
     demo = new_demo(drives=1)
-    demo.log.announce(NODE_DOWN)
     ctl = demo.ctl(0)
     s3 = boto3_client(demo.site())
     s3.create_bucket(Bucket="data")

@@ -1,13 +1,19 @@
 """Tests what operators see of background work, and that a pause holds for the whole site."""
 
+import os
 from collections.abc import Callable
 from typing import Any
 
 import pytest
 
+from cluster.test_drive_failures import drives_of, wait_for_all_shards
+from harness import layout
 from harness.clients import boto3_client
 from harness.ctl import CtlFailed
 from harness.demo import STEADY_LEADER, Demo
+from harness.faults import flip_bytes
+from harness.provoked import SHARDS_DAMAGED
+from harness.shard_files import read_shard
 from harness.waiting import wait_for
 
 pytestmark = pytest.mark.full
@@ -55,7 +61,16 @@ def test_operators_see_every_work_and_can_begin_one(new_demo: Callable[..., Demo
     demo = new_demo(environment=STEADY_LEADER)
     s3 = boto3_client(demo.site(), 0)
     s3.create_bucket(Bucket="data")
-    s3.put_object(Bucket="data", Key="k", Body=bytes(1 << 20))
+    bodies = {str(node): os.urandom(1 << 20) for node in range(3)}
+    for key, body in bodies.items():
+        s3.put_object(Bucket="data", Key=key, Body=body)
+    wait_for_all_shards(drives_of(demo), bodies)
+    # Each node gets a corrupt shard of another object. No client reads them, so only a scrub that verifies shards finds them.
+    demo.log.announce(SHARDS_DAMAGED)
+    for drive in drives_of(demo):
+        for path in layout.shards(drive):
+            if drive.parent == demo.path(int(read_shard(drive, path.read_bytes()).key)):
+                flip_bytes(path, 1, 1, start=0.4, end=0.6)
     assert set(_works(demo, "scrub")) == {1, 2, 3}
 
     def completed() -> bool:
@@ -66,6 +81,10 @@ def test_operators_see_every_work_and_can_begin_one(new_demo: Callable[..., Demo
     begun = demo.ctl().json("work", "run", "scrub")
     assert begun["nodes"] == [1, 2, 3]
     wait_for(completed, 60, "every node has verified its shards")
+    logs = [demo.path(node) / "log" / "node.log" for node in range(3)]
+    wait_for(lambda: all("scrub found a corrupt shard" in log.read_text() for log in logs), 60, "every scrub finds its shard")
+    wait_for_all_shards(drives_of(demo), bodies)
+    demo.log.end(SHARDS_DAMAGED)
 
     table = demo.ctl().run("work", "--all")
     for name in ["scrub", "repair", "session", "placement", "garbage", "lifecycle", "webhooks"]:

@@ -11,7 +11,7 @@ from compat.test_upgrade import write_with_one_retry
 from harness.demo import binary
 from harness.fleet import Fleet
 from harness.raw import RawS3
-from harness.releases import BUILD_TIMEOUT_S, old_programs
+from harness.releases import BUILD_TIMEOUT_S, FIRST_RELEASE, programs_of
 from harness.waiting import wait_for
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(BUILD_TIMEOUT_S)]
@@ -54,7 +54,7 @@ def test_existing_objects_are_counted_without_a_failed_request(folder, objects):
     upgraded, counted = threading.Event(), threading.Event()
     with Fleet(folder, 3, 2) as fleet, ThreadPoolExecutor() as pool:
         for machine in fleet.machines:
-            machine.program = old_programs() / "mucura"
+            machine.install(programs_of(FIRST_RELEASE) / "mucura")
         fleet.found(3)
         fleet.fill(1)
         options = ("--size=100", f"--count={objects}", "--concurrency=128", "--keep")

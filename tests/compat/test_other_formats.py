@@ -19,7 +19,7 @@ from harness.waiting import wait_for
 
 RECORDED = REPOSITORY / "tests" / "recorded"
 OLDER = ("format version 0", "old program", "CHANGELOG.md")
-NEWER = ("format version 15", "Run the newer program")
+NEWER = ("format version 16", "Run the newer program")
 DAMAGED = ("format stamp", "is corrupt", "from another node")
 # Commands that are given a node's directory and a drive.
 NEW_NODE = "--dir={node} --drive={drive} {addresses}"
@@ -100,7 +100,7 @@ def test_a_node_of_format_0_is_refused(folder: Path, change: str) -> None:
 
 @pytest.mark.parametrize(
     ("stamp", "words"),
-    [(b"mucura node directory, format version 15\n", NEWER), (b"", DAMAGED), (b"\xff" * 40, DAMAGED)],
+    [(b"mucura node directory, format version 16\n", NEWER), (b"", DAMAGED), (b"\xff" * 40, DAMAGED)],
     ids=["newer", "empty", "overwritten"],
 )
 def test_a_node_with_a_newer_or_damaged_stamp_is_refused(
@@ -116,7 +116,7 @@ def test_a_node_with_a_newer_or_damaged_stamp_is_refused(
     assert_refused(folder, WITH_DIRECTORY, words, **paths)
 
 
-@pytest.mark.parametrize(("version", "words"), [(0, OLDER), (15, NEWER)])
+@pytest.mark.parametrize(("version", "words"), [(0, OLDER), (16, NEWER)])
 def test_a_drive_of_another_format_is_refused_before_anything_is_written(
     folder: Path, version: int, words: tuple[str, ...]
 ) -> None:
@@ -146,7 +146,7 @@ def test_a_running_node_takes_no_drive_of_another_format(folder: Path) -> None:
     with Fleet(folder, 1, 2) as fleet:
         fleet.found(1)
         (machine,) = fleet.machines
-        for version, words in ((0, OLDER), (15, NEWER)):
+        for version, words in ((0, OLDER), (16, NEWER)):
             drive = foreign_drive(folder / str(version), version)
             before = contents(drive)
             # The drive of format 0 has the same number as the one that it is to replace.
@@ -164,7 +164,7 @@ def test_a_running_node_takes_no_drive_of_another_format(folder: Path) -> None:
         fleet.log.announce(Provoked("a disk was swapped for one of a newer format", NEWER[:1]))
         id_file = (added / "mucura-drive").read_bytes()
         shutil.copy(drive / "mucura-drive", added)
-        with pytest.raises(CtlFailed, match="format version 15"):
+        with pytest.raises(CtlFailed, match="format version 16"):
             fleet.ctl().run("doctor")
         (added / "mucura-drive").write_bytes(id_file)
         machine.stop()

@@ -1,4 +1,4 @@
-"""The previous release and this program work together: in one site, and in two linked sites."""
+"""Earlier releases and this program work together: in one site, and in two linked sites."""
 
 import os
 import re
@@ -16,7 +16,7 @@ from harness.fleet import Fleet, Machine
 from harness.linked_fleets import linked_fleets
 from harness.pages import Pages
 from harness.raw import RawS3
-from harness.releases import BUILD_TIMEOUT_S, old_programs
+from harness.releases import BUILD_TIMEOUT_S, FIRST_RELEASE, old_programs, programs_of
 from harness.researcher import client, session_of, works
 from harness.shard_files import not_whole
 from harness.site import Keys
@@ -26,21 +26,22 @@ from harness.workload import Workload
 pytestmark = [pytest.mark.full, pytest.mark.timeout(BUILD_TIMEOUT_S)]
 
 
-@pytest.fixture
-def old() -> Path:
-    return old_programs() / "mucura"
+@pytest.fixture(params=["first", "previous"])
+def old(request: pytest.FixtureRequest) -> Path:
+    return (programs_of(FIRST_RELEASE) if request.param == "first" else old_programs()) / "mucura"
 
 
-def current_format() -> int:
-    version = subprocess.check_output([binary("mucura"), "--version"], text=True)
-    return int(re.search(r"format version (\d+)", version)[1])
+def format_of(program: Path) -> int:
+    version = subprocess.check_output([program, "--version"], text=True)
+    found = re.search(r"format version (\d+)", version)
+    return int(found[1]) if found else 1
 
 
 def test_a_site_is_upgraded_and_taken_back_under_load(folder: Path, seed: int, old: Path) -> None:
     page, ends = Pages("upgrade"), threading.Event()
     with Fleet(folder, 3, 2) as fleet, ThreadPoolExecutor() as pool:
         for machine in fleet.machines:
-            machine.program = old
+            machine.install(old)
         fleet.found(3)
         bodies = fleet.fill(20)
         user = fleet.ctl().create_user("ada")
@@ -52,15 +53,16 @@ def test_a_site_is_upgraded_and_taken_back_under_load(folder: Path, seed: int, o
             with Workload(fleet.site(), seed) as load:
                 # The way back stays open until the last node runs the new program.
                 new = binary("mucura")
-                for program, machines, level in ((new, 2, 1), (old, 2, 1), (new, 3, current_format())):
+                for program, machines in ((new, 2), (old, 2), (new, 3)):
+                    level = format_of(new if machines == 3 else old)
                     replace_programs(fleet, fleet.machines[:machines], program, page, load)
                     wait_for(
                         lambda n=level: page.run(fleet, "upgrade check")["level"] == n,
                         30,
                         f"the format version is {level}",
                     )
+                    bodies |= fleet.fill(5, prefix=f"mixed-{len(bodies)}")
                     if level == 1:
-                        bodies |= fleet.fill(5, prefix=f"mixed-{len(bodies)}")
                         assert not [drive for drive in fleet.drives() if (drive / "shards/segments").exists()]
         finally:
             ends.set()
@@ -118,13 +120,13 @@ def test_an_old_and_a_new_site_replicate_both_ways(folder: Path, old: Path, home
         here, there = (RawS3(site.endpoints[0], keys, site.region) for site in (home.site(), other.site()))
         assert here.request("PUT", "/runs").status == 200
         home.ctl().run("bucket", "replicate", "runs", "--to", "beijing", "--writes", "any")
-        if home_is == "new":
+        if home_is == "new" and format_of(old) == 1:
             assert_the_old_site_allows_no_more(home, other, user)
         assert_replicates(here, there, "from-home")
         assert_replicates(there, here, "to-home")
 
 
-def test_a_rename_reaches_an_old_site_as_a_deletion_and_a_write(folder: Path, old: Path) -> None:
+def test_a_rename_reaches_an_old_site(folder: Path, old: Path) -> None:
     with linked_fleets(folder, (None, old)) as (new, other):
         user = new.ctl().create_user("ada")
         here, there = (client("s3", fleet.site(), user) for fleet in (new, other))

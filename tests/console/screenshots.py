@@ -29,7 +29,6 @@ from harness.console import (
 )
 from harness.demo import REPOSITORY, STEADY_LEADER
 from harness.documents import pdf
-from harness.provoked import LINK_BEGUN
 from harness.researcher import PASSWORD, Researcher
 from harness.waiting import wait_for
 
@@ -120,8 +119,6 @@ def alice(new_demo, new_page, folder):
         new_demo(nodes, environment=STEADY_LEADER, options=["--name", name])
         for nodes, name in ((3, "lyon"), (1, "beijing"))
     )
-    for demo in (lyon, beijing):
-        demo.log.announce(LINK_BEGUN)
     ctl = lyon.ctl()
     beijing.ctl().run("site", "accept", "--yes", ctl.json("site", "invite")["invitation"])
     alice, bob = (Researcher(lyon, folder, name) for name in ("alice", "bob"))

@@ -45,6 +45,7 @@ def test_a_failed_drive_is_noticed_and_replaced_and_another_is_drained_and_remov
     root.open("Nodes and drives").do("Replace", on=f"Drive {number}")
     wait_for(lambda: layout.shards(lost), 90, "the new drive holds shards")
     expect(root.open("Overview").card("Health")).to_contain_text("fully protected", timeout=90_000)
+    demo.log.end(DRIVE_LOST)
 
     (drained,) = (drive for drive in drives if drive["path"] == str(layout.drives(demo.path(0))[0]))
     name, line = f"Drive {drained['id']}", root.line(drained["path"])
@@ -115,7 +116,7 @@ def test_a_machine_joins_is_maintained_and_is_removed(root, folder):
     wait_for(lambda: demo.leader() == follower, 60, "the leader has changed")
     assert "Node" in root.do("Check all nodes")
 
-    machine = Machine(folder, "node4", 1, demo.environment)
+    machine = Machine(demo.log, "node4", 1, demo.environment)
     token = root.do("Create a join token").splitlines()[1]
     with ThreadPoolExecutor() as pool:
         fingerprint = machine.mucura("fingerprint", f"--dir={machine.folder}").strip()

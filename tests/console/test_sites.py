@@ -1,13 +1,11 @@
 """The console shows which sites have a file, and lets people link sites and resolve conflicts."""
 
-import itertools
-
 import pytest
 from playwright.sync_api import expect
 
 from harness.console import confirm, copied, press
 from harness.console_operator import Operator
-from harness.provoked import CHANGES_HELD, LINK_BEGUN, LINK_ENDED, NODE_DOWN, TAKEN_OVER
+from harness.provoked import CHANGES_HELD, LINK_ENDED, TAKEN_OVER
 from harness.replicated import ReplicatedBucket
 from harness.researcher import client
 from harness.waiting import wait_for
@@ -50,9 +48,6 @@ def test_a_file_is_on_its_way_then_in_conflict_and_then_at_both_sites(linked_dem
 @pytest.mark.full
 def test_two_operators_link_their_sites_replicate_a_bucket_and_part_again(new_demo, new_page):
     demos = [new_demo(nodes=1, options=["--name", name]) for name in ("lyon", "beijing")]
-    for demo in demos:
-        for fault in (LINK_BEGUN, LINK_ENDED):
-            demo.log.announce(fault)
     lyon, beijing = (Operator(new_page(), demo).open("Linked sites") for demo in demos)
     here, there = (client("s3", demo, demo.described) for demo in demos)
     invitation = lyon.do("Invite a site")
@@ -79,6 +74,8 @@ def test_two_operators_link_their_sites_replicate_a_bucket_and_part_again(new_de
     expect(copies).to_contain_text("Detached", timeout=60_000)
     beijing.do("Delete the copy", on="runs", within=copies)
     assert "1 version" in beijing.plan and there.list_buckets()["Buckets"] == []
+    for demo in demos:
+        demo.log.announce(LINK_ENDED)
     lyon.open("Linked sites").do("End the link", on="beijing")
     expect(lyon.card("Sites")).to_contain_text("No other site is linked")
     assert here.get_object(Bucket="runs", Key="a")["Body"].read() == b"a"
@@ -87,13 +84,12 @@ def test_two_operators_link_their_sites_replicate_a_bucket_and_part_again(new_de
 @pytest.mark.full
 def test_an_operator_applies_a_mass_deletion_and_takes_over_from_a_lost_site(new_demo, new_page):
     lyon, beijing = (new_demo(nodes=1, options=["--name", name]) for name in ("lyon", "beijing"))
-    for demo, fault in itertools.product((lyon, beijing), (LINK_BEGUN, CHANGES_HELD, TAKEN_OVER, NODE_DOWN)):
-        demo.log.announce(fault)
     beijing.ctl().run("site", "accept", "--yes", lyon.ctl().json("site", "invite")["invitation"])
     bucket, keys = ReplicatedBucket(lyon, beijing), [f"run/{number}" for number in range(10)]
     for key in keys:
         bucket.put(key, b"good")
     bucket.replicate("--deletions-max", "3")
+    beijing.log.announce(CHANGES_HELD)
     for key in keys:
         bucket.home.delete_object(Bucket=bucket.name, Key=key)
     operator = Operator(new_page(), beijing).open("Linked sites")
@@ -101,7 +97,9 @@ def test_an_operator_applies_a_mass_deletion_and_takes_over_from_a_lost_site(new
     expect(replicas).to_contain_text("Paused after a mass deletion", timeout=60_000)
     operator.do("Apply the deletions", on=bucket.name, within=replicas)
     wait_for(lambda: bucket.keys(bucket.copy) == ["first"], 60, "the deletions are applied")
+    beijing.log.end(CHANGES_HELD)
 
+    beijing.log.announce(TAKEN_OVER)
     lyon.kill_all()
     expect(operator.card("Sites")).to_contain_text("Unreachable", timeout=120_000)
     operator.do("Take over its buckets", on="lyon")

@@ -131,6 +131,7 @@ def test_unsent_work_survives_a_sync_in_the_middle_of_a_rename_in_steps(new_demo
     unmounted.rename(backend.path)
     listing = {"headers": {"User-Agent": "mirall", "Depth": "1"}, "auth": ada.login, "timeout": 60}
     wait_for(lambda: requests.request("PROPFIND", url, **listing).ok, 240, "the site completes the rename", 1)
+    ada.demo.log.end(BACKEND_FAILS)
     synchronise(*computers * 3)
     assert [computer.files() for computer in computers] == [expected] * 2
 
@@ -140,7 +141,6 @@ def test_a_site_that_is_rebuilt_from_an_old_backup_costs_the_computer_no_work(fo
     address = f"127.0.0.1:{ports.first}"
     with Fleet(folder, 1, 3, MUCURA_CONSOLE_LISTEN=address, MUCURA_CONSOLE_URL=f"http://{address}") as fleet:
         fleet.found(1)
-        fleet.log.announce(UPLOADS_LEFT)
         fleet.endpoints = fleet.site().endpoints
         fleet.described = {"console": [f"http://{address}"], "sync_url": f"http://{address}"}
         ada, ctl, (machine,) = Desk.new(fleet, folder), fleet.ctl(), fleet.machines
@@ -159,6 +159,7 @@ def test_a_site_that_is_rebuilt_from_an_old_backup_costs_the_computer_no_work(fo
         computer.write("new/unsent", b"unsent")
         saved = computer.files()
 
+        fleet.log.announce(UPLOADS_LEFT)
         machine.lose_metadata()
         machine.make_node("rebuild-metadata", "--kept", fleet.kept, "--copy", folder / "backup")
         machine.start()

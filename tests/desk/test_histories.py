@@ -12,7 +12,6 @@ import requests
 from harness.demo import Demo
 from harness.desk import Desk, synchronise
 from harness.provoked import NODE_DOWN
-from harness.site_log import Provoked
 from harness.stage import Stage
 from harness.sync_client import CURRENT, STABLE
 from harness.sync_history import History
@@ -35,6 +34,7 @@ def lost_quorum(history):
     """Leaves only the node that the running client uses."""
     demo = history.desk.demo
     others = [demo.pid(node) for node in ((1, 2), (0, 1))[history.running]]
+    demo.log.announce(NODE_DOWN)
     for pid in others:
         os.kill(pid, signal.SIGSTOP)
     try:
@@ -43,6 +43,7 @@ def lost_quorum(history):
         for pid in others:
             os.kill(pid, signal.SIGCONT)
     demo.wait_for_leader()
+    demo.log.end(NODE_DOWN)
 
 
 @contextmanager
@@ -81,7 +82,6 @@ def rate_limit(history):
 @pytest.fixture(scope="module")
 def demo(module_folder):
     running = Demo(module_folder / "site")
-    running.log.announce(NODE_DOWN)
     try:
         yield running.start()
     finally:
@@ -124,11 +124,10 @@ def test_histories_at_one_site(demo, folder, fault, seeds):
 
 
 @pytest.mark.full
-def test_histories_at_two_sites_with_a_partition(folder):
+@pytest.mark.parametrize("seeds", [range(169, 173), range(173, 201)], ids=["few", "many"])
+def test_histories_at_two_sites_with_a_partition(folder, seeds):
     with closing(Stage(folder)) as stage, ExitStack() as stack:
-        for demo in stage.demos:
-            demo.log.announce(Provoked("the WAN link was cut"))
-        desks = {seed: Desk.new(stage.demos[0], folder, "ada", "--replicate") for seed in range(169, 201)}
+        desks = {seed: Desk.new(stage.demos[0], folder, "ada", "--replicate") for seed in seeds}
         histories = [
             stack.enter_context(History(desk, stage.demos, PAIRS[seed % 4], seed))
             for seed, desk in desks.items()
@@ -143,9 +142,10 @@ def test_histories_at_two_sites_with_a_partition(folder):
                 synchronise(*history.computers)
             for history in histories * ROUNDS:
                 history.play_round()
-        # The job and the console set no conditions, and could overwrite what is just arriving.
+            for history in histories:
+                history.arriving = history.desk.files(history.sites[1])
         for history in histories:
-            history.play_round(actors=(0, 1))
+            history.play_round()
         for history in histories:
             history.converge(view=lambda files: set(files.values()))
             # If both sites have renamed a file, the client can miss its second name until the daily

@@ -6,8 +6,9 @@ import pytest
 
 from harness.desk import UNTOUCHED, Desk, synchronise
 from harness.manual import Terminal
+from harness.requirements import skip_without
 from harness.researcher import PASSWORD
-from harness.sync_client import STABLE, LocalFolder, skip_without
+from harness.sync_client import STABLE, LocalFolder
 from harness.sync_desktop import desktop
 
 TREE = {f"run/sub{number % 2}/{number}.dat": bytes([65 + number]) * 1000 for number in range(4)}

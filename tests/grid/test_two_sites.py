@@ -4,7 +4,6 @@ from harness import programs
 from harness.demo import binary
 from harness.grid_pki import LIMITED, proxy
 from harness.grid_site import GridSite
-from harness.provoked import LINK_BEGUN
 from harness.researcher import works
 from harness.waiting import wait_for
 
@@ -13,8 +12,6 @@ ARRIVES_S = 90
 
 def test_a_job_uploads_with_aws_cli_and_the_owner_reads_at_the_other_site(folder):
     with GridSite(folder) as lyon, GridSite(folder, lyon.pki, "beijing") as beijing:
-        for site in (lyon, beijing):
-            site.demo.log.announce(LINK_BEGUN)
         beijing.ctl.run("site", "accept", "--yes", lyon.ctl.json("site", "invite")["invitation"])
         lyon.support_juno("--admit", "/juno", "--replicate")
         pki, marie = lyon.pki, lyon.pki.ca.issue("/C=FR/O=Grid/CN=Marie Curie")

@@ -13,7 +13,7 @@ from typing import Any
 from . import layout, processes
 from .ctl import Ctl
 from .ports import BLOCK_PORTS, PortBlock
-from .provoked import NODE_DOWN, ONE_NODE, SMALL_MACHINE
+from .provoked import ONE_NODE, SMALL_MACHINE
 from .site import Keys, Site, host_and_port
 from .site_log import SiteLog
 from .waiting import Final, wait_for
@@ -25,6 +25,8 @@ REPOSITORY = Path(__file__).resolve().parents[2]
 ALLOWED = {"MUCURA_S3_SIGNATURE_V2": "2", "MUCURA_S3_USER_DIRECTORY": "1"}
 # For sites whose test kills no node: on a busy machine, a late heartbeat must not start an election.
 STEADY_LEADER = {"MUCURA_METADATA_ELECTION_TIMEOUT_MS": "5000"}
+# The nodes of a test site get these metadata engines in turn. Benchmark scripts keep the default.
+ENGINES = ("redb", "sled") if "PYTEST_VERSION" in os.environ else ()
 # The demo itself waits two minutes for its nodes.
 READY_S = 150.0
 STOP_S = 60.0
@@ -71,6 +73,8 @@ class Demo:
         self.environment = {**inherited, **ALLOWED, **(environment or {})}
         self._ports = PortBlock()
         shape = ["--nodes", str(nodes), "--drives", str(drives)]
+        if nodes > 1:
+            shape += [f"--engine={engine}" for engine in ENGINES]
         self._arguments = [*shape, "--s3-port", str(self._ports.first), *options]
         self._process: subprocess.Popen[bytes] | None = None
         self._starters: list[subprocess.Popen[bytes]] = []
@@ -99,6 +103,8 @@ class Demo:
             self._described = json.loads(first_line(self._process, READY_S))
         except AssertionError as error:
             raise AssertionError(f"{error}\n{self.log_tail()}") from None
+        for node in range(self.nodes):
+            self.log.node_up(node)
         return self
 
     @classmethod
@@ -121,7 +127,8 @@ class Demo:
 
     def kill_all(self) -> None:
         """Kills the demo and every node at once, with SIGKILL."""
-        self.log.announce(NODE_DOWN)
+        for node in range(self.nodes):
+            self.log.node_down(node)
         self._end_processes()
 
     def _end_processes(self) -> None:
@@ -146,7 +153,7 @@ class Demo:
 
     def kill(self, node: int) -> None:
         """Kills a node with SIGKILL, and waits until its process is gone and the others have a leader."""
-        self.log.announce(NODE_DOWN)
+        self.log.node_down(node)
         pid = self.pid(node)
         if pid is not None:
             processes.kill(pid)
@@ -155,7 +162,7 @@ class Demo:
 
     def terminate(self, node: int) -> None:
         """Shuts one node down in an orderly way."""
-        self.log.announce(NODE_DOWN)
+        self.log.node_down(node)
         pid = self.pid(node)
         assert pid is not None, f"node {node} is not running"
         os.kill(pid, signal.SIGTERM)
@@ -178,6 +185,7 @@ class Demo:
             return self.ready(node)
 
         wait_for(is_ready, ready_s, f"node {node} is ready again")
+        self.log.node_up(node)
 
     def launch_node(self, node: int) -> "subprocess.Popen[bytes]":
         """Starts a node without waiting for it. The process that starts it may stay, or end when the node

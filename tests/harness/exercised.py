@@ -20,13 +20,17 @@ def discard() -> None:
     _notes.clear()
 
 
-def save() -> None:
+def noted() -> list[str]:
+    return sorted(_notes)
+
+
+def save(notes: list[str]) -> None:
     """Appends the notes to the file that `tests/run` names in MUCURA_EXERCISED."""
     path = os.environ.get("MUCURA_EXERCISED")
-    if path and _notes:
+    if path and notes:
         # Several workers append to the file, so each test needs a single write.
         with open(path, "ab", buffering=0) as file:
-            file.write("".join(f"{line}\n" for line in _notes).encode())
+            file.write("".join(f"{line}\n" for line in notes).encode())
 
 
 def read(paths: list[Path], kind: str) -> set[str]:

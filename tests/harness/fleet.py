@@ -1,5 +1,6 @@
 """A site of any size, made by `mucura init` and `mucura join`, whose machines and disks come and go."""
 
+import itertools
 import os
 import shutil
 import subprocess
@@ -7,9 +8,9 @@ from pathlib import Path
 from typing import Any
 
 from .ctl import Ctl
-from .demo import binary
+from .demo import ENGINES, binary
 from .ports import PortBlock
-from .provoked import ADDRESS_REUSED, NODE_DOWN, ONE_NODE, SMALL_MACHINE
+from .provoked import ADDRESS_REUSED, ONE_NODE, SMALL_MACHINE
 from .raw import RawS3
 from .site import Keys, Site
 from .site_log import SiteLog
@@ -25,7 +26,8 @@ PATIENCE_S = WAIT_MAX_S
 class Machine:
     """The folders, ports and process of one node. It keeps its name when it joins again under another number."""
 
-    def __init__(self, root: Path, name: str, drives: int, environment: dict[str, str]):
+    def __init__(self, site_log: SiteLog, name: str, drives: int, environment: dict[str, str]):
+        root, self._site_log = site_log.root, site_log
         self.name = name
         self.folder = root / name / "node"
         self.drives = [root / name / f"disk{number + 1}" for number in range(drives)]
@@ -36,6 +38,12 @@ class Machine:
         self._ports = PortBlock()
         kinds = enumerate(("mesh", "s3", "admin", "health"))
         self.addresses = {kind: f"127.0.0.1:{self._ports.first + number}" for number, kind in kinds}
+
+    def install(self, program: Path) -> None:
+        """Uses this program from the next start on. Early releases have only sled, and reject a choice of engine."""
+        self.program = program
+        if b"redb" not in subprocess.check_output([program, "serve", "--print-example-config"]):
+            self.environment.pop("MUCURA_METADATA_ENGINE", None)
 
     def mucura(self, *arguments: str | Path) -> str:
         done = subprocess.run(
@@ -67,6 +75,7 @@ class Machine:
             return get(f"http://{self.addresses['health']}/health/ready", timeout_s=5).status == 200
 
         wait_for(is_ready, PATIENCE_S, f"{self.name} is ready")
+        self._site_log.node_up(self.name)
 
     def start(self) -> None:
         self.launch()
@@ -74,12 +83,14 @@ class Machine:
 
     def stop(self) -> None:
         assert self.process is not None
+        self._site_log.node_down(self.name)
         self.process.terminate()
         self.process.wait(120)
         self.kill()
 
     def kill(self) -> None:
         if self.process is not None:
+            self._site_log.node_down(self.name)
             self.process.kill()
             self.process.communicate(timeout=120)
             self.process = None
@@ -101,9 +112,11 @@ class Fleet:
         environment = {**inherited, **root_key, "MUCURA_NODE_NOTICE_S": "0", **variables}
         self.root = root
         self.kept = root / "kept"
-        self.machines = [Machine(root, f"node{number + 1}", drives, environment) for number in range(machines)]
         self.log = SiteLog(root)
-        self.log.announce(SMALL_MACHINE, ONE_NODE, NODE_DOWN)
+        self.machines = [Machine(self.log, f"node{number + 1}", drives, environment) for number in range(machines)]
+        for machine, engine in zip(self.machines, itertools.cycle(ENGINES if machines > 1 else ())):
+            machine.environment.setdefault("MUCURA_METADATA_ENGINE", engine)
+        self.log.announce(SMALL_MACHINE, ONE_NODE)
         self.drive_mib = drive_mib
         self._volumes: dict[Path, Volume] = {}
 

@@ -12,6 +12,8 @@ from urllib.parse import parse_qsl
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 
+from .site_log import announce_stopped_service
+
 ANY_AUDIENCE = "https://wlcg.cern.ch/jwt/v1/any"
 
 
@@ -74,6 +76,7 @@ class _Server:
         return self
 
     def __exit__(self, *_):
+        announce_stopped_service(self.url)
         self._server.shutdown()
         self._server.server_close()
 

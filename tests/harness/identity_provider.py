@@ -11,6 +11,8 @@ import pytest
 
 from .browser import Browser
 from .ports import PortBlock
+from .requirements import skip_without
+from .site_log import announce_stopped_service
 from .waiting import Final, Late, wait_for
 
 SCRIPT = Path(__file__).parents[1] / "accounts" / "provider" / "provider.mjs"
@@ -52,6 +54,7 @@ class IdentityProvider:
             self._launch()
 
     def _launch(self):
+        skip_without("node")
         with self._log.open("ab") as log:
             command = ["node", SCRIPT, json.dumps(self._settings)]
             self._process = subprocess.Popen(command, stdout=log, stderr=log)
@@ -64,6 +67,7 @@ class IdentityProvider:
         wait_for(is_listening, 40, "the identity provider listens")
 
     def stop(self):
+        announce_stopped_service(self.url)
         self._process.kill()
         self._process.wait(30)
 

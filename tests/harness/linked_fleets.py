@@ -4,7 +4,12 @@ from contextlib import contextmanager
 
 from .fleet import Fleet
 from .ports import PortBlock
-from .provoked import LINK_BEGUN, LINK_ENDED
+from .site_log import Circumstance
+
+EARLIER_RELEASE = Circumstance(
+    "releases before 0.21 warn if one site connects before the other knows of a new link",
+    ("TLS handshake failed", "peer refused the connection", "the peer is not a valid node"),
+)
 
 
 @contextmanager
@@ -13,9 +18,10 @@ def linked_fleets(folder, programs=(None, None)):
     ports = PortBlock()
     with Fleet(folder / "lyon", 1, 2) as lyon, Fleet(folder / "beijing", 1, 2) as beijing:
         for number, (fleet, program) in enumerate(zip((lyon, beijing), programs, strict=True)):
-            fleet.log.announce(LINK_BEGUN, LINK_ENDED)
             (machine,) = fleet.machines
-            machine.program = program or machine.program
+            if program:
+                machine.install(program)
+                fleet.log.announce(EARLIER_RELEASE)
             machine.environment["MUCURA_SITES_LISTEN"] = f"127.0.0.1:{ports.first + number}"
             fleet.mount_disks(machine)
             machine.make_node("init", f"--site={fleet.root.name}")

@@ -7,6 +7,7 @@ import ssl
 import threading
 from contextlib import suppress
 
+from .site_log import announce_stopped_service
 from .waiting import wait_for
 
 
@@ -61,6 +62,7 @@ class MailServer(socketserver.ThreadingTCPServer):
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def __exit__(self, *error):
+        announce_stopped_service("service=Mail")
         self.shutdown()
         super().__exit__(*error)
 

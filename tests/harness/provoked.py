@@ -18,9 +18,7 @@ NODE_REMOVED = Provoked(
 ADDRESS_REUSED = Provoked(
     "a machine joined under a new number, and the others still call the old number at its address",
 )
-LINK_BEGUN = Provoked(
-    "two sites were linked over a long line, and one may call before the other knows of the link",
-)
+PARTITION = Provoked("the WAN link was cut")
 LINK_ENDED = Provoked("one of two sites has ended their link, and nodes of the other still connect")
 CHANGES_HELD = Provoked("so much was deleted at one site that the other waits for an operator")
 DATA_IN_FLIGHT = Provoked("replication ended while the data of some objects had not arrived")

@@ -8,15 +8,16 @@ from pathlib import Path
 
 from .demo import REPOSITORY
 
-# The release from which an upgrade is tested.
-PREVIOUS_RELEASE = "45b246a"
+# The releases from which an upgrade is tested.
+FIRST_RELEASE = "45b246a"
+PREVIOUS_RELEASE = "c7d50e8c"
 PROGRAMS = ("mucura", "mucuractl")
 # A first build compiles all dependencies of that release.
 BUILD_TIMEOUT_S = 3 * 3600
 
 
 def old_programs() -> Path:
-    """The directory with the old programs. `MUCURA_OLD_PROGRAMS` names ready ones, and `MUCURA_OLD_COMMIT`
+    """The directory of the previous release. `MUCURA_OLD_PROGRAMS` names ready ones, and `MUCURA_OLD_COMMIT`
     another commit to build."""
     if ready := os.environ.get("MUCURA_OLD_PROGRAMS"):
         missing = [name for name in PROGRAMS if not (Path(ready) / name).is_file()]
@@ -28,7 +29,7 @@ def old_programs() -> Path:
 def programs_of(name: str, profile: str = "checked") -> Path:
     """The directory with the programs of a commit, which are built the first time."""
     commit = _resolve(name)
-    cache = Path(os.environ.get("CARGO_TARGET_DIR", REPOSITORY / "target")).resolve() / "releases"
+    cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "mucura" / "releases"
     cache.mkdir(parents=True, exist_ok=True)
     # Several workers of pytest may ask at the same time.
     with (cache / "lock").open("w") as lock:

@@ -11,7 +11,7 @@ from typing import Any
 
 from .demo import ALLOWED, READY_S, Demo, binary, first_line
 from .ports import PortBlock
-from .provoked import LINK_BEGUN
+from .provoked import NODE_DOWN, PARTITION
 
 ROUND_TRIP_MS = 250
 LOSS_PERCENT = 0.1
@@ -40,11 +40,11 @@ class Stage:
             self.close()
             raise
         self.demos = [Demo.running_as(folder / site["name"], site, environment) for site in described]
-        for demo in self.demos:
-            demo.log.announce(LINK_BEGUN)
 
     def close(self) -> None:
         """Stops all sites."""
+        for demo in self.demos:
+            demo.log.announce(NODE_DOWN)
         self._process.terminate()
         try:
             self._process.wait(STOP_S)
@@ -60,9 +60,11 @@ class Stage:
     @contextmanager
     def cut(self) -> Iterator[None]:
         """Lets nothing pass between the sites meanwhile."""
-        self._say("cut")
-        yield
-        self._say("mend")
+        lyon, beijing = self.demos
+        with lyon.log.during(PARTITION), beijing.log.during(PARTITION):
+            self._say("cut")
+            yield
+            self._say("mend")
 
     def count(self, what: str) -> int:
         """How many packets or bytes the lines carried or lost in both directions."""

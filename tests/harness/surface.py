@@ -12,7 +12,6 @@ from typing import Any
 from . import admin_api
 from .ctl import Ctl, CtlFailed
 from .demo import Demo, binary
-from .provoked import LINK_BEGUN
 from .raw import RawS3
 from .site import Keys
 from .tiering import DirectoryBackend, keys_file
@@ -115,8 +114,6 @@ def populate(site: Demo, other: Demo) -> set[str]:
         names.update(_fields(f"json mucuractl {command} $", answer))
         return answer
 
-    for demo in (site, other):
-        demo.log.announce(LINK_BEGUN)
     run(other, "site accept", "--yes", run(site, "site invite")["invitation"])
     user = run(site, "user create", "ada", "--email=ada@example.org")
     run(site, "key create", "ada")

@@ -19,6 +19,7 @@ from urllib.parse import urlsplit
 
 import pytest
 
+from .requirements import skip_without
 from .waiting import Final, Late
 
 # `install_sync_client` in tests/runner/tools.sh unpacks the current client here.
@@ -197,8 +198,3 @@ def _run(command: list[str], environment: dict[str, str], timeout_s: float) -> S
 def require_loopback(url: str) -> None:
     host = urlsplit(url).hostname or ""
     assert host == "localhost" or ipaddress.ip_address(host).is_loopback, f"{url} is not on loopback"
-
-
-def skip_without(*programs: str) -> None:
-    if missing := [program for program in programs if not shutil.which(program)]:
-        pytest.skip(f"needs {', '.join(missing)} (see --install in tests/run --help)")

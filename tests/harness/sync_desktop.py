@@ -15,7 +15,8 @@ from typing import TypeVar
 import pytest
 
 from . import programs
-from .sync_client import CURRENT, JOURNAL, LIBRARIES, LocalFolder, require_loopback, skip_without
+from .requirements import skip_without
+from .sync_client import CURRENT, JOURNAL, LIBRARIES, LocalFolder, require_loopback
 from .waiting import Final, wait_for
 
 T = TypeVar("T")

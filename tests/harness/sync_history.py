@@ -8,6 +8,8 @@ import random
 from contextlib import ExitStack
 from pathlib import PurePosixPath
 
+from botocore.exceptions import ClientError
+
 from .desk import synchronise
 from .interrupter import Interrupter
 from .researcher import client
@@ -15,6 +17,7 @@ from .waiting import wait_for
 
 CONVERGES_S = 90
 CHUNK_BYTES = 10_000
+ACTORS = (0, 1, 0, 1, "job", "console")
 ON_COMPUTER = ("edit", "edit", "create", "delete", "rename file", "rename folder")
 BY_JOB = ("edit", "create", "delete", "copy away")
 IN_CONSOLE = ("edit", "rename file", "rename folder")
@@ -41,6 +44,8 @@ class History(ExitStack):
             computer.set_chunk_size(CHUNK_BYTES)
         # What somebody has saved, and nobody has overwritten or deleted who had it at hand.
         self.saved = set()
+        # While a partition heals: the files of the other site, which may arrive at any moment.
+        self.arriving = {}
         self.seed, self.running = seed, None
         print(f"seed {seed}, clients {', '.join(versions)}")
 
@@ -55,6 +60,19 @@ class History(ExitStack):
         return data
 
     def change(self, who):
+        try:
+            self._change(who)
+        except ClientError as error:
+            # An arriving deletion or rename can remove a key that was just listed.
+            if not self.arriving or error.response["Error"]["Code"] != "NoSuchKey":
+                raise
+
+    def _allow_overwrite(self, key, seen):
+        """The job and the console set no conditions, so they replace what has arrived since they looked."""
+        if self.arriving.get(key) != seen:
+            self.saved.discard(self.arriving.get(key))
+
+    def _change(self, who):
         computer = self.computers[who] if isinstance(who, int) else None
         files = without_conflict_copies((computer or self.desk).files())
         if not (names := [name for name in files if "/" in name]):
@@ -66,6 +84,8 @@ class History(ExitStack):
         print(f"seed {self.seed}, {who}: {action}, {name}, {folder}, {fresh}")
         if action in ("edit", "delete"):
             self.saved.discard(files[name])
+            if not computer:
+                self._allow_overwrite(name, files[name])
         if action in ("edit", "create"):
             self._write(computer or who, name if action == "edit" else inside)
         elif action == "delete":
@@ -73,11 +93,16 @@ class History(ExitStack):
         elif action == "copy away":
             for key in self.desk.listing():
                 if key.startswith(f"{folder}/"):
-                    self.desk.put({beside + key.removeprefix(str(folder)): self.desk.get(key)})
+                    self.desk.put({beside + key.removeprefix(str(folder)): (data := self.desk.get(key))})
+                    self._allow_overwrite(key, data)
                     self._delete(key)
         else:
             pair = (name, inside) if action == "rename file" else (f"{folder}/", f"{beside}/")
-            computer.rename(*pair) if computer else self.desk.rename(*pair).raise_for_status()
+            (computer.rename if computer else self._rename)(*pair)
+
+    def _rename(self, old, new):
+        response = self.desk.rename(old, new)
+        assert response.ok or (self.arriving and response.status_code == 404), response.text
 
     def _write(self, who, name):
         if who == "console":
@@ -92,11 +117,11 @@ class History(ExitStack):
     def _delete(self, key):
         self.desk.job.delete_object(Bucket=self.desk.bucket, Key=key)
 
-    def play_round(self, fault=None, actors=(0, 1, 0, 1, "job", "console")):
+    def play_round(self, fault=None):
         """Makes some changes, and synchronises one computer. `fault` returns a context, which is entered
         during that run. Returns the client's exit status if the fault has occurred."""
         for _ in range(4):
-            self.change(self.random.choice(actors))
+            self.change(self.random.choice(ACTORS))
         number = self.running = self.random.randrange(2)
         computer, relay, site = self.computers[number], self.relays[number], self.sites[-number]
         local, remote = computer.files(), self.desk.listing(site)

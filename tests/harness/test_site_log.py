@@ -1,10 +1,11 @@
 """Tests the rule about log lines, and the ports of sites that run side by side."""
 
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
 
-from harness import provoked
+from harness import provoked, site_log
 from harness.demo import REPOSITORY
 from harness.ports import PortBlock
 from harness.site_log import Provoked, SiteLog, UnannouncedLines, check_all_sites
@@ -59,6 +60,52 @@ def test_after_a_fault_only_errors_and_panics_fail_a_test(tmp_path: Path, log: P
     site.announce(LOST_DRIVE)
     add(log, f"{TIME}  WARN mucura: odd\n{TIME} ERROR mucura: bad\nthread 'x' panicked at src/x.rs:1:2:\n")
     with pytest.raises(UnannouncedLines, match="2 log lines .*\n.*bad\n.*panicked"):
+        site.check()
+
+
+def warn_later(log: Path, text: str) -> None:
+    later = datetime.now(UTC) + timedelta(seconds=site_log.AFTERMATH_S + 1)
+    add(log, f"{later.isoformat()}  WARN mucura: {text}\n")
+
+
+def test_a_fault_excuses_no_warning_before_or_after_it(tmp_path: Path, log: Path) -> None:
+    site = SiteLog(tmp_path)
+    warn_later(log, "before")
+    with site.during(LOST_DRIVE):
+        warn_later(log, "during")
+    warn_later(log, "after")
+    with pytest.raises(UnannouncedLines, match="2 log lines .*\n.*before\n.*after$"):
+        site.check()
+
+
+def test_only_a_node_that_is_still_down_excuses_the_next_test(tmp_path: Path, log: Path) -> None:
+    site = SiteLog(tmp_path)
+    site.announce(LOST_DRIVE)
+    site.node_down(1)
+    site.node_down(2)
+    check_all_sites()
+    for node in (1, 2):
+        site.node_up(node)
+        warn_later(log, f"node {node} is up")
+    with pytest.raises(UnannouncedLines, match="1 log lines .*\n.*node 2 is up$"):
+        site.check()
+
+
+def test_no_fault_excuses_a_flood(tmp_path: Path, log: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(site_log, "FULL_SIZE", False)
+    site = SiteLog(tmp_path)
+    site.announce(LOST_DRIVE)
+    add(log, f"{TIME}  WARN mucura: odd\n" * (site_log.EXCUSED_LINES_MAX + 1))
+    with pytest.raises(UnannouncedLines, match="a flood"):
+        site.check()
+
+
+def test_a_stopped_provider_excuses_no_other_service(tmp_path: Path, log: Path) -> None:
+    site = SiteLog(tmp_path)
+    site_log.announce_stopped_service("http://stopped")
+    for url in ("http://stopped", "http://running"):
+        warn_later(log, f"an outside service cannot be used {url}")
+    with pytest.raises(UnannouncedLines, match="1 log lines .*\n.*running$"):
         site.check()
 
 

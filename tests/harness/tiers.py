@@ -1,10 +1,10 @@
 """Applies the markers of pytest.ini: the tier of each test, its time limit, and when it is skipped."""
 
 import os
-import shutil
 
 import pytest
 
+from .requirements import declared_by, reason_to_skip
 from .waiting import FULL_SIZE
 
 FULL_TIER_LIMIT_S = 900
@@ -48,6 +48,4 @@ def _set_time_limit(item: pytest.Item) -> None:
 def _reason_to_skip(item: pytest.Item) -> str | None:
     if _has(item, "root") and os.geteuid() != 0:
         return "needs root"
-    needed = {program for marker in item.iter_markers("needs") for program in marker.args}
-    missing = sorted(program for program in needed if not shutil.which(program))
-    return f"needs {', '.join(missing)} (see --install in tests/run --help)" if missing else None
+    return reason_to_skip(declared_by(item))

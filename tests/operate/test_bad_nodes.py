@@ -13,7 +13,7 @@ from harness.clients import boto3_client
 from harness.ctl import CtlFailed
 from harness.fake_clock import ahead
 from harness.fleet import Fleet
-from harness.provoked import CLOCK_WRONG
+from harness.provoked import CLOCK_WRONG, NODE_DOWN
 from harness.waiting import wait_for
 from harness.workload import Workload
 
@@ -35,6 +35,7 @@ def test_clients_go_on_while_the_leader_limps_and_then_hangs(folder: Path, seed:
         with Workload(fleet.site(), seed) as load:
             fleet.make_leader(3)
             limping = threading.Thread(target=limp, daemon=True)
+            fleet.log.announce(NODE_DOWN)
             limping.start()
             load.writes_progress(40)
             ends.set()
@@ -49,6 +50,7 @@ def test_clients_go_on_while_the_leader_limps_and_then_hangs(folder: Path, seed:
             load.writes_progress(20)
             load.stop()
             fleet.wait_until_whole()
+            fleet.log.end(NODE_DOWN)
         assert re.search(r"^mucura_mesh_call_failures_total{method=\"0x0211\"} [1-9]", fleet.machines[0].metrics(), re.M)
 
 

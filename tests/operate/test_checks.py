@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from harness.fleet import Fleet
+from harness.requirements import skip_without
 
 BOM = "\ufeff"
 
@@ -41,6 +42,7 @@ def check(machine, **variables):
 
 def certificates(folder: Path) -> dict[str, str]:
     """A CA, and a valid and an expired certificate that it has issued for the key `leaf.key`."""
+    skip_without("openssl")
     new = "-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
     sign = "x509 -req -in leaf.csr -CA ca.pem -CAkey ca.key -copy_extensions copy"
     for command in (

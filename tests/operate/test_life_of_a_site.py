@@ -131,6 +131,7 @@ class Life:
         self.load.writes_progress(30)
         (drive / "foreign").unlink()
         self.wait(lambda: self.fleet.drive(drive)["state"] == "online", "the drive has room again")
+        self.fleet.log.end(DRIVES_FULL)
 
     def rot(self) -> None:
         shards = [path for drive in self.fleet.drives() for path in layout.shards(drive) if holds_archive(path)]

@@ -63,6 +63,7 @@ def test_many_objects_survive_restart_snapshot_and_rebuild(folder: Path, objects
             first.kill()
             first.environment["MUCURA_BOOT_ID"] = "another"
             first.start()
+            fleet.log.end(POWER_CUT)
         fleet.pause("rebalance")
         with measured(fleet, "snapshot to a new node"):
             fleet.join(second)

@@ -80,7 +80,6 @@ def test_the_alerts_fire_on_the_metrics_of_a_real_node(folder, shared_demo):
         GridSite(folder, pki, MUCURA_NODE_EXTRA_CA_FILE=str(pki.ca.file("0")), **mail.environment()) as site,
     ):
         health = site.demo.health[0]
-        site.demo.log.announce(Provoked("a certificate is about to expire"))
 
         def series():
             site.ctl.attempt("doctor")
@@ -100,6 +99,7 @@ def test_the_alerts_fire_on_the_metrics_of_a_real_node(folder, shared_demo):
         with IdentityProvider(shared_demo) as provider:
             provider.register(site.demo)
             assert_firing(folder, series(), [])
+        site.demo.log.announce(Provoked("a certificate is about to expire"))
         mail.__exit__()
         pki.ca.revoke(next_update_s=3600)
         shutil.copy(pki.save(pki.ca.issue("/C=FR/O=Grid/CN=localhost", host=True, end_s=86_400)), pki.host)

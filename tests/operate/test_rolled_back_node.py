@@ -13,7 +13,6 @@ def test_a_node_that_is_rolled_back_catches_up(folder):
     with Fleet(folder, 3, 2) as fleet:
         fleet.found(3)
         fleet.make_leader(1)
-        fleet.log.announce(ROLLED_BACK)
         bodies, machine = fleet.fill(5), fleet.machines[2]
         disks, snapshot = machine.folder.parent, folder / "snapshot"
         machine.stop()
@@ -26,6 +25,7 @@ def test_a_node_that_is_rolled_back_catches_up(folder):
         bodies |= fleet.fill(20, "forgotten")
         fleet.wait_until_whole()
         machine.stop()
+        fleet.log.announce(ROLLED_BACK)
         shutil.rmtree(disks)
         snapshot.rename(disks)
         machine.start()

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from harness.demo import REPOSITORY
+from harness.requirements import skip_without
 
 
 class Checkout:
@@ -15,11 +16,11 @@ class Checkout:
         self.path = path
         (path / "tests" / "runner").mkdir(parents=True)
         shutil.copy(REPOSITORY / "tests" / "run", path / "tests")
-        for pattern in ("*.sh", "*-wrapper"):
+        for pattern in ("*.sh", "*-wrapper", "gate.*", "inputs.py", "file_records.py"):
             for script in (REPOSITORY / "tests" / "runner").glob(pattern):
                 shutil.copy(script, path / "tests" / "runner")
         self.write("tests/runner/suites.sh", suites)
-        self.write(".gitignore", "/target\n/ignored\n")
+        self.write(".gitignore", "/target\n/ignored\n__pycache__\n")
         (path / "ignored").mkdir()
         subprocess.run(["git", "init", "--quiet"], cwd=path, check=True)
 
@@ -49,4 +50,5 @@ class Checkout:
 
 @pytest.fixture
 def new_checkout(tmp_path: Path):
+    skip_without("git")
     return lambda suites: Checkout(tmp_path, suites)

@@ -56,7 +56,6 @@ def test_the_model_agrees_with_the_system_calls_of_a_real_node(folder):
     )
     real, body = [], os.urandom(16 << 20)
     with Fleet(folder, 1, 12, MUCURA_STORAGE_BUFFERS_MIB="16384") as fleet:
-        fleet.log.announce(SHARDS_DAMAGED)
         fleet.found(1)
         (machine,), client = fleet.machines, fleet.client()
         client.request("PUT", "/data")
@@ -80,6 +79,7 @@ def test_the_model_agrees_with_the_system_calls_of_a_real_node(folder):
         with counting(machine, real):
             scrub()
         (first,) = (shard for shard in shards() if shard.suffix == ".0")
+        fleet.log.announce(SHARDS_DAMAGED)
         first.unlink()
         with counting(machine, real):
             scrub()

@@ -49,6 +49,7 @@ def test_a_site_is_rebuilt_and_joined_in_the_chosen_engine(folder):
         return [path.name for path in (machine.folder / "meta" / "state").iterdir() if path.is_dir()]
 
     with Fleet(folder, 2, 1) as fleet:
+        del fleet.machines[0].environment["MUCURA_METADATA_ENGINE"]
         fleet.found(1)
         (first, second), bodies = fleet.machines, fleet.fill(20)
         fleet.ctl().run("metadata", "backup", str(folder / "backup"))
@@ -64,3 +65,8 @@ def test_a_site_is_rebuilt_and_joined_in_the_chosen_engine(folder):
         del second.environment["MUCURA_METADATA_ENGINE"]
         second.start()
         assert stores(first) == stores(second) == ["redb-0"]
+
+
+def test_the_nodes_of_a_test_site_mix_both_engines(shared_demo):
+    stores = [next(shared_demo.path(node).glob("meta/state/*/db")).parent.name for node in range(3)]
+    assert stores == ["redb-0", "sled-0", "redb-0"]

@@ -147,6 +147,7 @@ def test_damaged_blobs_never_reach_a_client_and_are_reported(new_demo, folder):
     for path, blob in saved.items():
         path.write_bytes(blob)
     wait_for(lambda: state_of(demo)["damaged_blobs"] == 0, MOVED_S, "restored blobs are recognised")
+    demo.log.end(BACKEND_FAILS)
     assert {read(s3, "runs", key) for key in blobs} == {BODY}
 
 
@@ -216,6 +217,7 @@ def test_a_back_end_that_hangs_affects_only_its_own_objects(new_demo, folder):
     finally:
         os.kill(stopped, signal.SIGCONT)
     wait_until_drives_hold(demo, {"warm"})
+    demo.log.end(BACKEND_FAILS)
     assert [read(s3, "runs", key) for key in ("cold", "waiting")] == [large, large]
     assert state_of(demo)["damaged_blobs"] == 0
 
@@ -249,6 +251,7 @@ def test_a_directory_that_is_not_mounted_gets_nothing_and_loses_nothing(new_demo
     ctl.run("backend", "update", "archive", "--directory", str(away))
     ctl.run("jobs", "run", "move")
     wait_until_drives_hold(demo, set())
+    demo.log.end(BACKEND_FAILS)
     assert [read(s3, "runs", key) for key in ("kept", "new")] == [BODY, BODY]
 
 
@@ -309,6 +312,7 @@ def test_a_linked_site_gives_up_nothing_while_a_back_end_hangs(linked_demos, new
         os.kill(stopped, signal.SIGCONT)
     bucket.wait_until_completed("cold")
     assert read(bucket.copy, bucket.name, "cold") == BODY
+    lyon.log.end(BACKEND_FAILS)
     lyon.ctl().run("backend", "drain", "hanging", "--wait", timeout_s=MOVED_S)
     wait_for(lambda: lyon.ctl().json("backend", "remove", "hanging"), MOVED_S, "it can be removed", 1)
 
@@ -357,7 +361,6 @@ def test_a_rebuild_from_an_old_backup_finds_moved_objects_and_revives_none(folde
     backend = DirectoryBackend(folder / "d")
     with Fleet(folder, 1, 3) as fleet:
         fleet.found(1)
-        fleet.log.announce(UPLOADS_LEFT, BACKEND_FAILS)
         (machine,), s3, ctl = fleet.machines, with_bucket(fleet), fleet.ctl()
         set_versioning(s3, "runs")
         use_backend(fleet, backend)
@@ -382,6 +385,7 @@ def test_a_rebuild_from_an_old_backup_finds_moved_objects_and_revives_none(folde
             return sum(drive["usage"]["shards"] for drive in ctl.json("drive", "list")["drives"])
 
         wait_for(lambda: shards() == 3, MOVED_S, "the old copies are gone")
+        fleet.log.announce(UPLOADS_LEFT, BACKEND_FAILS)
         machine.lose_metadata()
         machine.make_node("rebuild-metadata", "--kept", fleet.kept, "--copy", folder / "backup")
         machine.start()
@@ -407,7 +411,6 @@ def test_the_only_copy_survives_a_rebuild_from_a_backup_that_is_older_than_its_b
     backend = DirectoryBackend(folder / "d")
     with Fleet(folder, 1, 3) as fleet:
         fleet.found(1)
-        fleet.log.announce(UPLOADS_LEFT, BACKEND_FAILS)
         (machine,), s3, ctl = fleet.machines, with_bucket(fleet), fleet.ctl()
         for setting in ("storage.gc_grace_s", "backend.orphan_days"):
             ctl.run("config", "set", setting, "0")
@@ -415,6 +418,7 @@ def test_the_only_copy_survives_a_rebuild_from_a_backup_that_is_older_than_its_b
         ctl.run("metadata", "backup", str(folder / "backup"))
         use_backend(fleet, backend)
         (blob,) = backend.files()
+        fleet.log.announce(UPLOADS_LEFT, BACKEND_FAILS)
         machine.lose_metadata()
         machine.make_node("rebuild-metadata", "--kept", fleet.kept, "--copy", folder / "backup")
         machine.start()
@@ -434,7 +438,6 @@ def test_the_report_names_a_blob_whose_site_key_was_not_saved(folder):
     backend = DirectoryBackend(folder / "d")
     with Fleet(folder, 1, 3) as fleet:
         fleet.found(1)
-        fleet.log.announce(UPLOADS_LEFT, BACKEND_FAILS)
         (machine,), s3, ctl = fleet.machines, with_bucket(fleet), fleet.ctl()
         use_backend(fleet, backend)
         ctl.run("metadata", "backup", str(folder / "backup"))
@@ -442,6 +445,7 @@ def test_the_report_names_a_blob_whose_site_key_was_not_saved(folder):
         put_cold(s3, "newer")
         settle(fleet)
         (blob,) = backend.files()
+        fleet.log.announce(UPLOADS_LEFT, BACKEND_FAILS)
         machine.lose_metadata()
         machine.make_node("rebuild-metadata", "--kept", fleet.kept, "--copy", folder / "backup")
         machine.start()

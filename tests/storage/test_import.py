@@ -282,7 +282,6 @@ def test_lifecycle_waits_for_the_end_of_the_import_which_warns_of_it(old, new_de
 def test_a_rebuild_recovers_later_writes_once_the_import_is_finished_again(old, folder):
     with Fleet(folder, 1, 3) as fleet:
         fleet.found(1)
-        fleet.log.announce(UPLOADS_LEFT)
         (machine,), ctl, s3 = fleet.machines, fleet.ctl(), boto3_client(fleet.site())
         bucket, body = unique("runs"), noise("new", 100_000)
         boto3_client(old.site()).create_bucket(Bucket=bucket)
@@ -290,6 +289,7 @@ def test_a_rebuild_recovers_later_writes_once_the_import_is_finished_again(old, 
         ctl.run("metadata", "backup", str(folder / "backup"))
         ctl.run("import", "finish", bucket, "--yes")
         s3.put_object(Bucket=bucket, Key="new", Body=body)
+        fleet.log.announce(UPLOADS_LEFT)
         machine.lose_metadata()
         machine.make_node("rebuild-metadata", "--kept", fleet.kept, "--copy", folder / "backup")
         machine.start()

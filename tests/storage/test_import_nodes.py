@@ -1,11 +1,14 @@
 """The nodes of a site divide the buckets of imports among themselves."""
 
+import pytest
+
 from harness.clients import boto3_client
 from harness.metrics import metric
 from harness.tiering import run_import
 from harness.waiting import wait_for
 
 
+@pytest.mark.full
 def test_every_node_imports_some_buckets_also_when_one_is_down(new_demo, folder):
     source, demo = new_demo(nodes=1, drives=2, options=["--name", "old"]), new_demo(nodes=3, drives=1)
     old, new = boto3_client(source.site()), boto3_client(demo.site())

@@ -12,12 +12,12 @@ MIB = 1 << 20
 def test_reads_of_several_stripes_return_the_right_bytes_also_without_a_shard(folder):
     body = os.urandom(27 * MIB + 5)
     with Fleet(folder, 3, 3, MUCURA_STORAGE_BUFFERS_MIB="8192") as fleet:
-        fleet.log.announce(SHARDS_DAMAGED)
         fleet.found(3)
         client = fleet.client()
         client.request("PUT", "/data")
         assert client.put("data", "key", body).status == 200
         fleet.pause("repair")
+        fleet.log.announce(SHARDS_DAMAGED)
         for lost in ((), (".1",), (".0", ".1")):
             for drive in fleet.drives():
                 for shard in layout.shards(drive):

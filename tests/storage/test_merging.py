@@ -11,7 +11,6 @@ from harness import layout
 from harness.fleet import Fleet
 from harness.histories import FAR, MIB, SSE_C, history, noise, put_parts
 from harness.ports import PortBlock
-from harness.provoked import LINK_BEGUN
 from harness.waiting import wait_for
 
 pytestmark = pytest.mark.full
@@ -80,7 +79,6 @@ def test_bodies_of_every_kind_are_merged_once_and_survive_a_rebuild(folder, new_
     ports = PortBlock()
     with Fleet(folder / "lyon", 1, 12, **FEW_BUFFERS) as lyon:
         lyon.machines[0].environment["MUCURA_SITES_LISTEN"] = f"127.0.0.1:{ports.first}"
-        lyon.log.announce(LINK_BEGUN)
         lyon.found(1)
         link(lyon, beijing)
         ctl, keys = lyon.ctl(), user_of(lyon)

@@ -2,7 +2,6 @@
 
 from harness.clients import boto3_client
 from harness.histories import MIB, SSE_C, history, noise, put_parts
-from harness.provoked import NODE_DOWN
 from harness.tiering import MOVED_S, stored_shards
 from harness.waiting import wait_for
 
@@ -59,7 +58,6 @@ def test_shards_stay_in_the_pool_of_their_class(new_demo):
 
     # Without a node, no drive of another pool stands in. The mover is paused, so uploads go there directly.
     ctl.run("jobs", "pause", "move")
-    demo.log.announce(NODE_DOWN)
     demo.terminate(2)
     fill(s3, "default", 20)
     fill(s3, "fast", 20, StorageClass="STANDARD_IA")
