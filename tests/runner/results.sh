@@ -118,10 +118,13 @@ print_summary() {
     note_time total $SECONDS
     cat "$scratch/times"
     if [[ -s $scratch/reasons ]]; then
-        awk '!seen[$0]++' "$scratch/reasons" | cut -c1-300 | tail -n $REASONS_MAX
+        sed -n 's/^SKIPPED .* - \(Skipped: \)\?//p' "$scratch/reasons" | sort | uniq --count |
+            sed -E 's/^ *([0-9]+) /SKIPPED \1 of the tests above: /'
+        awk '!/^SKIPPED .* - / && !seen[$0]++' "$scratch/reasons" | cut -c1-300 | tail -n $REASONS_MAX
     fi
     ((${#suites_unchanged[@]} == 0)) ||
         echo "skipped, because they have passed with the same inputs: ${suites_unchanged[*]} (--rerun runs them)"
+    [[ ! -s $scratch/gate.left ]] || echo "changed, but left to the full tier: $(paste --serial --delimiters ' ' "$scratch/gate.left")"
     ! has_failed || echo "failed: $(paste --serial --delimiters ' ' "$scratch/failed")"
     ((${#suites_not_run[@]} == 0)) || echo "not run: ${suites_not_run[*]} (--keep-going runs them)"
     touch "$scratch/totals"

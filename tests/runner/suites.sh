@@ -9,6 +9,8 @@ RUST_WORKERS=$(((WORKERS + 1) / 2))
 PYTHON_SUITES=(sites extended upgrade alone drills)
 # What runs against the packaged programs: all clients, the sites of earlier formats, and the installation.
 PACKAGE_TESTS=(operate/test_recorded_site.py cluster/test_package.py console/test_builds.py clients)
+# The Python tests that read the whole repository, or the prose of the manual. They belong to the suite `repo`.
+REPOSITORY_TESTS=(runner compat/test_{limits_page,page_commands,reference_pages}.py)
 SIMULATION_LIMIT_S=1800
 # The status of pytest when it has found no test to run.
 NO_TESTS=5
@@ -24,7 +26,19 @@ suite_unit() {
 }
 
 suite_sites() {
-    once install install_tools && install_provider && build && pytest_side_by_side -m "not full" "$@"
+    local others=("${REPOSITORY_TESTS[@]/%/*}")
+    once install install_tools && install_provider && build &&
+        pytest_side_by_side "${others[@]/#/--ignore-glob=}" -m "not full" "$@"
+}
+
+suite_repo() {
+    once install install_tools && build && once build-tests build_tests || return 1
+    # `unit` includes the Rust tests that read the manual.
+    if [[ " ${suites[*]} " != *" unit "* ]]; then
+        run_rust_tests --only tests/tests/tidy/main.rs
+        run_rust_tests ::the_reference_ its_runbook
+    fi
+    pytest "${REPOSITORY_TESTS[@]}" "$@"
 }
 
 suite_sim() {
@@ -41,7 +55,6 @@ suite_lint() {
     once install install_tools || return 1
     check "$PYTHON" -m ruff check --config tests/ruff.toml --no-cache .
     check "$PYTHON" -m ruff format --config tests/ruff.toml --no-cache --diff .
-    # The console's types are written last, because Cargo would rebuild the server for them.
     build && once build-tests build_tests || return 1
     yield_processor
     lint_rust
@@ -71,7 +84,10 @@ lint_web() {
         skip "tsc and biome: npm is missing"
         return
     fi
+    touch "$work/began"
     npm --prefix "$WEB" run --silent api-types -- "$TARGET/checked/mucuractl" || return 1
+    # Cargo would build the server again for any new file there.
+    check test -z "$(find "$WEB"/{src,tools} -newer "$work/began")"
     check env --chdir "$WEB" node_modules/.bin/tsc
     check env --chdir "$WEB" node_modules/.bin/biome ci --error-on-warnings
 }
@@ -162,7 +178,7 @@ suite_packages() {
             return
         fi
     done
-    command=$(sed -n 's/^    \(cargo build .*\)/\1/p' docs/operators/install.md)
+    command=$(package_build_command)
     once build-release bash -xc "${command:?the installation guide shows no build}" || return 1
     check deploy/debian/build "$TARGET/release" "$work" && check deploy/rpm/build "$TARGET/release" "$work" || return 1
     mkdir "$work"/{deb,rpm}
@@ -178,6 +194,10 @@ suite_packages() {
     # A testbed has its own /dev/shm, so it cannot run the identical programs that were unpacked there.
     MUCURA_BIN_DIR=$TARGET/release pytest -m packaged drills "$@" || alone=$?
     both_passed $together $alone
+}
+
+package_build_command() {
+    sed -n 's/^    \(cargo build .*\)/\1/p' docs/operators/install.md
 }
 
 # These tests compile the last release, which would starve the nodes of a test beside them.
@@ -295,7 +315,9 @@ pytest_side_by_side() {
 }
 
 pytest() {
+    local programs=programs
+    [[ $suite != packages ]] || programs=packaged-programs
     # Without cached bytecode, every call of aws-cli takes several times as long.
-    count env --chdir tests --unset PYTHONDONTWRITEBYTECODE MUCURA_TEST_DIR="$scratch" \
-        MUCURA_EXERCISED="$work/exercised" "$PYTHON" -m pytest --basetemp "$scratch/pytest" "$@"
+    with_file_records $programs count env --chdir tests --unset PYTHONDONTWRITEBYTECODE MUCURA_TEST_DIR="$scratch" \
+        MUCURA_EXERCISED="$work/exercised" "$PYTHON" -m pytest --basetemp "$work/pytest" "$@"
 }

@@ -1,6 +1,7 @@
 """Tests `tests/run` itself, with stand-ins for its suites, and the time limits of tests."""
 
 import re
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -49,6 +50,7 @@ suite_sites() { prepare && check timeout 60 cat ignored/meeting; }
 # The programs of a suite must not inherit an ignored SIGINT.
 suite_sim() { check test -z "$(bash -c 'trap -p INT')"; }
 suite_lint() { check "${LINT:-true}"; }
+suite_repo() { :; }
 suite_seeds() { check true; }
 """
 
@@ -60,7 +62,7 @@ def test_the_default_tier_runs_side_by_side_on_one_build_and_prints_all_times(ne
     assert "sites | hello" in lines
     assert (checkout.path / "ignored" / "builds").read_text() == "\n"
     timed = [line.split()[0] for line in lines if re.match(r"\w+ +\d+:\d\d", line)]
-    assert sorted(timed) == ["build", "lint", "sim", "sites", "total", "unit"]
+    assert sorted(timed) == ["build", "lint", "repo", "sim", "sites", "total", "unit"]
 
 
 @pytest.mark.parametrize(
@@ -132,3 +134,13 @@ def test_every_python_package_is_pinned() -> None:
     pinned = {line.partition("==")[0].replace("_", "-") for line in entries(TESTS / "constraints.txt")}
     assert {name for file in TESTS.glob("requirements*.txt") for name in entries(file)} - pinned == set()
     assert all("==" in line for line in entries(TESTS / "constraints.txt"))
+
+
+def test_ci_says_at_once_which_toolchains_are_missing(tmp_path: Path) -> None:
+    for program in ("node", "rustc", "rustup"):
+        (tmp_path / program).symlink_to("/bin/false")
+    environment = {"PATH": f"{tmp_path}:/usr/bin:/bin", "HOME": str(tmp_path)}
+    command = ["bash", REPOSITORY / ".ci/run", "--help"]
+    done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+    assert done.returncode == 2
+    assert re.findall(r"missing: (\S+)", done.stderr) == ["Rust", "Node.js"]

@@ -19,7 +19,7 @@ SYNC_CLIENT_PACKAGES=(nextcloud-desktop nextcloud-desktop-cmd qt6-qpa-plugins qt
     qml6-module-qtquick-effects qml6-module-qtquick-dialogs)
 
 # Programs or files, each with the Debian package that has it.
-DEFAULT_TIER_PROGRAMS=(git:git rclone:rclone curl:curl node:nodejs npm:npm chromium:chromium
+DEFAULT_TIER_PROGRAMS=(cc:build-essential git:git openssl:openssl rclone:rclone curl:curl node:nodejs npm:npm chromium:chromium
     chromium-headless-shell:chromium-headless-shell nextcloudcmd:nextcloud-desktop-cmd)
 FULL_TIER_PROGRAMS=(
     # Clients.
@@ -61,11 +61,27 @@ choose_rust() {
 }
 
 has_pinned_rust() {
-    [[ $(rustc --version) == "rustc $RUST_VERSION "* ]]
+    [[ $(rustc --version 2>/dev/null) == "rustc $RUST_VERSION "* ]]
 }
 
 has_pinned_clippy() {
     has_pinned_rust && clippy-driver --version &>/dev/null
+}
+
+has_recent_node() {
+    node --eval 'process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)' 2>/dev/null
+}
+
+# Names what a run without skipped tests needs, and Debian 12 cannot install.
+require_toolchains() {
+    local missing=()
+    choose_rust
+    has_pinned_clippy && cargo fmt --version &>/dev/null ||
+        missing+=("Rust $RUST_VERSION with clippy and rustfmt (rustup toolchain install $RUST_VERSION)")
+    has_recent_node || missing+=("Node.js 20 or later with npm (Debian 12 has only Node.js 18)")
+    ((${#missing[@]})) || return 0
+    printf 'missing: %s\n' "${missing[@]}" >&2
+    return 2
 }
 
 # Installs the Debian packages that these suites use and this machine lacks.
@@ -86,17 +102,21 @@ install_packages() {
     done
     can_make_venv || missing+=(python3-venv)
     ((${#missing[@]})) || return 0
+    if ((EUID != 0)) || ! command -v apt-get >/dev/null; then
+        echo "these Debian packages are missing, and only root on Debian can install them: ${missing[*]}" >&2
+        exit 2
+    fi
     echo "installing ${missing[*]}"
     apt-get update >/dev/null
     DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends "${missing[@]}" >/dev/null
 }
 
-# Installs MinIO, its client, Garage and a recent rclone into the user's cache, where `install_full_tier` finds them.
+# Installs MinIO, its client, Garage, actionlint and a recent rclone into the user's cache, where `install_full_tier` finds them.
 install_other_stores() {
     command -v micromamba >/dev/null || return 0
-    [[ -x $OTHER_STORES/bin/minio && -x $OTHER_STORES/bin/mc && -x $OTHER_STORES/bin/garage ]] ||
+    [[ -x $OTHER_STORES/bin/minio && -x $OTHER_STORES/bin/mc && -x $OTHER_STORES/bin/garage && -x $OTHER_STORES/bin/actionlint ]] ||
         micromamba create --yes --quiet --prefix "$OTHER_STORES" --override-channels --channel conda-forge \
-            minio-server minio-client garage
+            minio-server minio-client garage actionlint
     [[ -x $RECENT_RCLONE/bin/rclone ]] ||
         micromamba create --yes --quiet --prefix "$RECENT_RCLONE" --override-channels --channel conda-forge rclone
 }
@@ -206,7 +226,7 @@ install_web_tools() {
 
 # Installs the OpenID Connect provider in the same way. It needs Node.js 20.
 install_provider() {
-    node --eval 'process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)' 2>/dev/null || return 0
+    has_recent_node || return 0
     install_npm tests/accounts/provider "${XDG_CACHE_HOME:-$HOME/.cache}/mucura/provider" MUCURA_PROVIDER_MODULES
 }
 
