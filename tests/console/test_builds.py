@@ -1,5 +1,6 @@
 """The console is in every way of installing Mucura, and a build without npm says why it has none."""
 
+import json
 import os
 import re
 import shutil
@@ -20,6 +21,11 @@ def use_console(demo, page):
     expect(page.get_by_text("This folder is empty")).to_be_visible()
     page.get_by_role("link", name="Operate").click()
     expect(page.get_by_role("region", name="Health")).to_contain_text("All data can be read")
+
+
+def test_overrides_are_versions_because_the_npm_of_debian_12_rejects_paths():
+    overrides = json.loads((WEB / "package.json").read_text())["overrides"]
+    assert all(re.fullmatch(r"[\d.]+", spec) for group in overrides.values() for spec in group.values())
 
 
 @pytest.fixture(scope="module")
