@@ -73,7 +73,9 @@ class SiteLog:
     def announce(self, *faults: Provoked) -> None:
         """Expects lines about these faults from now until `end` is called, or the test ends."""
         with self._lock:
-            self._read()
+            # A circumstance also explains what a site has logged before the test got hold of it.
+            if not all(type(fault) is Circumstance for fault in faults):
+                self._read()
             self._lasting.update(faults)
 
     def end(self, *faults: Provoked) -> None:

@@ -91,6 +91,14 @@ def test_only_a_node_that_is_still_down_excuses_the_next_test(tmp_path: Path, lo
         site.check()
 
 
+def test_a_circumstance_covers_the_start_of_a_site_that_was_already_running(tmp_path: Path, log: Path) -> None:
+    add(log, f"{TIME}  WARN mucura: UDP send buffer is too small\n{TIME}  WARN mucura: odd\n")
+    site = SiteLog(tmp_path)
+    site.announce(provoked.SMALL_MACHINE)
+    with pytest.raises(UnannouncedLines, match="1 log lines .*\n.*odd$"):
+        site.check()
+
+
 def test_no_fault_excuses_a_flood(tmp_path: Path, log: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(site_log, "FULL_SIZE", False)
     site = SiteLog(tmp_path)
