@@ -1,4 +1,5 @@
-"""Random histories with real clients and faults. No saved content may be lost, or be only in the trash."""
+"""Random histories in which a fault begins or ends while a client runs. Those of tests/collaboration have
+their faults between the steps. No saved content may be lost, or be only in the trash."""
 
 import os
 import signal
@@ -102,16 +103,10 @@ def play(demo, folder, seed, versions, fault):
         return status
 
 
-def test_one_history_with_the_stable_client(shared_demo, folder):
-    play(shared_demo, folder, 0, (STABLE, STABLE), full_quota)
-
-
 @pytest.mark.full
 @pytest.mark.parametrize(
     ("fault", "seeds"),
     [
-        (None, range(1, 51)),
-        (None, range(51, 101)),
         (full_quota, range(101, 141)),
         (killed_node, range(141, 156)),
         (lost_quorum, range(156, 164)),
@@ -120,12 +115,12 @@ def test_one_history_with_the_stable_client(shared_demo, folder):
 )
 def test_histories_at_one_site(demo, folder, fault, seeds):
     statuses = [play(demo, folder, seed, PAIRS[seed % 4], fault) for seed in seeds]
-    assert fault is None or any(statuses), "no client has noticed the fault"
+    assert any(statuses), "no client has noticed the fault"
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("seeds", [range(169, 173), range(173, 201)], ids=["few", "many"])
-def test_histories_at_two_sites_with_a_partition(folder, seeds):
+def test_histories_at_two_sites_with_a_partition(folder):
+    seeds = range(169, 169 + len(PAIRS))
     with closing(Stage(folder)) as stage, ExitStack() as stack:
         desks = {seed: Desk.new(stage.demos[0], folder, "ada", "--replicate") for seed in seeds}
         histories = [
@@ -136,7 +131,7 @@ def test_histories_at_two_sites_with_a_partition(folder, seeds):
             history.begin()
         with stage.cut():
             # Random conflicts are rare, and a later change may remove their files. None touches this file.
-            for history in (conflicting := histories[: len(PAIRS)]):
+            for history in histories:
                 for number, computer in enumerate(history.computers):
                     computer.write("notes", b"from computer %d" % number)
                 synchronise(*history.computers)
@@ -156,7 +151,7 @@ def test_histories_at_two_sites_with_a_partition(folder, seeds):
             )
         for history in histories:
             history.converge()
-        for history in conflicting:
+        for history in histories:
             files = history.desk.files()
             (loser,) = (key for key in files if key.startswith("notes (from "))
             assert {files["notes"], files[loser]} == {b"from computer 0", b"from computer 1"}

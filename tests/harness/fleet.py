@@ -129,14 +129,14 @@ class Fleet:
         for volume in self._volumes.values():
             volume.unmount()
 
-    def found(self, nodes: int) -> None:
+    def found(self, nodes: int, name: str = "lyon") -> None:
         """Makes a site of the first machines."""
         first = self.machines[0]
         self.mount_disks(first)
-        first.make_node("init", "--site=lyon")
+        first.make_node("init", f"--site={name}")
         self.kept.mkdir()
-        for name in KEPT_FILES:
-            shutil.copy(first.folder / name, self.kept)
+        for file in KEPT_FILES:
+            shutil.copy(first.folder / file, self.kept)
         first.start()
         self.join(*self.machines[1:nodes])
         self.wait_until_laid_out()

@@ -29,6 +29,8 @@ JOURNAL = ".sync_*.db"
 # The journal with the temporary files of SQLite, the logs, and unfinished downloads.
 CLIENT_FILES = (JOURNAL, f"{JOURNAL}-*", ".nextcloud*.log", ".*.~*")
 SYNC_TIMEOUT_S = 60
+# Starts a program without root's right to ignore file modes.
+AS_ORDINARY_USER = ("setpriv", "--bounding-set=-dac_override,-dac_read_search") if os.geteuid() == 0 else ()
 # After this line, the stable client waits for a dialog that only its graphical version has.
 QUESTION = b"All the files are going to be changed, asking the user"
 
@@ -134,9 +136,10 @@ class Computer(LocalFolder):
         password: str,
         client: Client = STABLE,
         options: Sequence[str] = (),
+        wrapper: Sequence[str] = (),
     ) -> None:
         super().__init__(folder)
-        self._command = client.command("nextcloudcmd")
+        self._command = [*wrapper, *client.command("nextcloudcmd")]
         self.url, self.user, self.password = url, user, password
         self.client, self.options = client, options
         self.home = folder.with_name(f"{folder.name}-home")

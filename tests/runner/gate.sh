@@ -16,6 +16,11 @@ suite_few_seeds() {
     build && simulate --seeds 6..46
 }
 
+# The seeds are fixed, so that the gate judges the change. The full tier plays new ones.
+suite_short_collaboration() {
+    suite_collaboration --minutes 5 --first-seed 0 --shrink-minutes 2
+}
+
 # The tests that the gate has selected. Only their files are recorded, because the selection differs from run to run.
 suite_selected() {
     local tests together=0 alone=0

@@ -87,8 +87,9 @@ def _digest_of_source(source: Path) -> str:
 
 
 def digest(test: Path) -> str:
-    """Covers the file, the fixtures and scripts beside it, and all that these import or name."""
+    """Covers the file, the fixtures, scripts and packages beside it, and all that these import or name."""
     beside = [file for file in test.parent.glob("*.py") if not file.name.startswith("test_")]
+    beside += [file for package in test.parent.glob("*/__init__.py") for file in package.parent.glob("*.py")]
     sources = sorted(with_imports(test, *beside, *TESTS.glob("conftest.py")))
     return hashlib.sha256("".join(map(_digest_of_source, sources)).encode()).hexdigest()
 

@@ -214,6 +214,16 @@ suite_drills() {
     prepare_full_tier && pytest --ignore-glob 'compat/*' -m "drill and not packaged" "$@"
 }
 
+suite_collaboration() {
+    once install install_tools || return 1
+    if [[ " $* " != *" --"@(replay|known|seed|help)[\ =]* ]] && ! has_both_sync_clients; then
+        skip "collaboration: a version of nextcloudcmd is missing (tests/run collaboration --install)"
+        return
+    fi
+    [[ -n ${MUCURA_BIN_DIR:-} || " $* " == *" --"@(programs|help)[\ =]* ]] || build || return 1
+    count env --unset PYTHONDONTWRITEBYTECODE PYTHONPATH=tests MUCURA_TEST_DIR="$work" "$PYTHON" -m collaboration "$@"
+}
+
 suite_coverage() {
     local other missing=() records=()
     for other in "${PYTHON_SUITES[@]}"; do

@@ -111,6 +111,10 @@ install_packages() {
     DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends "${missing[@]}" >/dev/null
 }
 
+has_both_sync_clients() {
+    command -v nextcloudcmd >/dev/null && [[ -e $SYNC_CLIENT/installed ]]
+}
+
 # Installs MinIO, its client, Garage, actionlint and a recent rclone into the user's cache, where `install_full_tier` finds them.
 install_other_stores() {
     command -v micromamba >/dev/null || return 0

@@ -1,0 +1,123 @@
+"""Waits until the reachable sites have caught up, so that only faults make changes concurrent."""
+
+from contextlib import suppress
+
+from harness.site import Keys
+
+from .centre import eventually
+from .checks.agreement import check_order
+from .client import Refused
+from .model import INLINE_MAX
+
+
+def catch_up(world, buckets, is_thorough):
+    flows = world.flows()
+    pending = {
+        (source, target)
+        for event in world.events
+        for source, target in flows
+        if source in event.senders and target not in event.known_at
+        if not event.bucket or target in event.bucket.sites
+    }
+    for source, target in flows:
+        for bucket in buckets:
+            if source in bucket.sites and target in bucket.sites:
+                _await_files(world, source, target, bucket, is_thorough)
+    for source, target in flows:
+        if is_thorough or (source, target) in pending:
+            _await_accounts(world, source, target)
+            for event in world.events:
+                event.pass_on(source, target, world.step)
+    for bucket in buckets:
+        for site in world.running(bucket):
+            with suppress(Refused):
+                _note_copies(world, site, bucket)
+
+
+def resolve_conflicts(world):
+    """Has the losers of conflicts renamed now, and not in the middle of a later step."""
+    buckets = [it for it in world.buckets if it.sites[1:] and it.desktop_keys]
+    if any(not version.is_current for it in buckets for listing in it.seen.values() for version in listing):
+        for site in world.running():
+            with suppress(Refused):
+                site.run_job("conflicts")
+        catch_up(world, buckets, is_thorough=True)
+
+
+def _await_accounts(world, source, target):
+    """No figure shows the lag of accounts, so new keys are markers. Those with an expiry travel apart."""
+    name = f"marker-{source}"
+
+    def make_keys():
+        with suppress(Refused):
+            source.client.admin("CreateUser", name=name)
+        return [source.client.admin("CreateKey", user=name, lifetime_s=it) for it in (None, 3600)]
+
+    def have_arrived():
+        return all(
+            target.client.s3(Keys(it["access_key"], it["secret_key"]), "GET", "").status == 200 for it in keys
+        )
+
+    keys = eventually(make_keys)
+    world.expect(keys and eventually(have_arrived), target, f"new keys from {source} do not arrive")
+    for key in keys:
+        with suppress(Refused):
+            source.client.admin("DeleteKey", access_key=key["access_key"])
+
+
+def _states(site, bucket):
+    lines = site.client.admin("ListSharedBuckets")["buckets"]
+    return {line["site"]: line for line in lines if line["bucket"] == bucket.name}
+
+
+def _await_files(world, source, target, bucket, is_thorough):
+    states = []
+
+    def has_arrived():
+        looks_equal = False
+        with suppress(Refused):
+            looks_equal = bucket.look(source) == bucket.look(target)
+            check_order(world, source, target, bucket)
+        sent, received = states[:] = (
+            _states(source, bucket).get(target.name),
+            _states(target, bucket).get(source.name),
+        )
+        if not sent or not received:
+            # Only the home site tells a site of a new replica.
+            return not {(bucket.home, source), (bucket.home, target)} <= {*world.flows(), (bucket.home,) * 2}
+        if received["held"]:
+            bucket.paused_at.add(target)
+            bucket.facts.add("paused after a mass deletion")
+            return True
+        if received["missing"] and _can_fetch(world, target, bucket):
+            return False
+        # The lag falls only with the next confirmation, which takes seconds.
+        is_confirmed = sent["behind"]["changes"] == 0
+        return sent["behind"]["seconds"] is not None and (is_confirmed or (looks_equal and not is_thorough))
+
+    if world.is_connected and not bucket.paused_at:
+        world.expect(eventually(has_arrived), target, f"{bucket} does not catch up with {source}: {states}")
+    else:
+        # What one site sends may have to wait for a site that is unreachable.
+        eventually(has_arrived, 20 if is_thorough else 4)
+
+
+def _can_fetch(world, site, bucket):
+    if "site-bytes" in site.paused_jobs:
+        return False
+    sources = {site} | {source for source, target in world.flows() if target is site}
+    listed = (bucket.holdings.get(version.size) for version in bucket.seen.get(site, ()))
+    return all(holding and sources & holding.stored_at.keys() for holding in listed)
+
+
+def _note_copies(world, site, bucket):
+    listed = {version.size for version in bucket.look(site)}
+    new = [
+        it
+        for it in bucket.holdings.values()
+        if it.size in listed and it.stored_at and site not in it.stored_at
+    ]
+    has_all_data = new and not any(state["missing"] for state in _states(site, bucket).values())
+    for holding in new:
+        if (has_all_data or holding.size <= INLINE_MAX) and "ruined replica" not in holding.facts:
+            holding.stored_at[site] = world.step

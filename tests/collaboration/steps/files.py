@@ -1,0 +1,293 @@
+"""Researchers write, rename, copy, delete and restore files."""
+
+import time
+from contextlib import ExitStack
+from urllib.parse import quote
+
+from harness.fleet import KEYS
+
+from ..actor import ROUTES, Actor
+from ..centre import eventually
+from ..changes import changing_files, listed_shares
+from ..checks import GRACE_S, confirm
+from ..checks.access import judge_read
+from ..client import Refused, ensure, parse_xml, require
+from ..draw import FOLDERS, NAMES, TOP_FOLDERS
+from ..model import PART_BYTES, Departure, bytes_of, covers, is_folder
+from ..permissions import WRITERS, may, must
+from ..world import Violation
+from .registry import step
+
+CHUNK_BYTES = 40_000
+
+
+@step(20, path="file_name", size=("inline",) * 5 + ("small",) * 5 + ("large",))
+def write(world, site, user, bucket, path, size, route):
+    actor = Actor(world, site, user, route)
+    _upload(actor, bucket, path, size, lambda data: actor.request("PUT", bucket, path, body=data))
+
+
+@step(1, path="file_name")
+def write_if_absent(world, site, user, bucket, path):
+    actor, condition = Actor(world, site, user, "s3"), {"If-None-Match": "*"}
+    existed = bucket.files(site, path)
+    facts = ["conditional write away from home"] * (site is not bucket.home)
+    _upload(
+        actor,
+        bucket,
+        path,
+        "inline",
+        lambda data: actor.request("PUT", bucket, path, condition, data),
+        *facts,
+    )
+    if existed:
+        actor.report("trashed", bucket, path, f"replaces {bucket}/{path} despite If-None-Match")
+
+
+@step(3, path="file_name", size=("one-part",) * 7 + ("two-parts",))
+def write_parts(world, site, user, bucket, path, size):
+    actor = Actor(world, site, user, "s3")
+
+    def send(data):
+        upload = parse_xml(actor.request("POST", bucket, path, uploads="")).findtext("{*}UploadId")
+        parts = ""
+        for number, at in enumerate(range(0, len(data), PART_BYTES), 1):
+            part = data[at : at + PART_BYTES]
+            sent = actor.request("PUT", bucket, path, body=part, uploadId=upload, partNumber=str(number))
+            parts += f"<Part><PartNumber>{number}</PartNumber><ETag>{sent.headers['etag']}</ETag></Part>"
+        body = f"<CompleteMultipartUpload>{parts}</CompleteMultipartUpload>".encode()
+        actor.request("POST", bucket, path, body=body, uploadId=upload)
+
+    _upload(actor, bucket, path, size, send)
+
+
+@step(1, path="file_name")
+def write_chunks(world, site, user, bucket, path):
+    actor = Actor(world, site, user, "sync")
+
+    def send(data):
+        upload = f"{site.client.console_url}/remote.php/dav/uploads/{user}/{time.monotonic_ns()}"
+        destination = {"Destination": actor.url(bucket, path)}
+        actor.webdav("MKCOL", upload, destination)
+        for number, at in enumerate(range(0, len(data), CHUNK_BYTES), 1):
+            actor.webdav("PUT", f"{upload}/{number}", destination, data[at : at + CHUNK_BYTES])
+        actor.webdav("MOVE", f"{upload}/.file", destination | {"Overwrite": "T"})
+
+    _upload(actor, bucket, path, "chunked", send)
+
+
+@step(0.5, folder=FOLDERS, count=(6, 6, 6, 150))
+def write_many(world, site, user, bucket, folder, count):
+    """The larger count makes a backlog that does not arrive in one piece."""
+    require(len(world.contents) < 150, "the history has enough files")
+    actor = Actor(world, site, user, "s3")
+    paths = [f"{folder}part-{number:03}" for number in range(int(count))]
+    with changing_files(world, site, bucket) as change:
+        change.removes(*paths)
+        for path in paths:
+            actor.request("PUT", bucket, path, body=bytes_of(world.new_content("job-output")))
+    actor.has_changed(bucket, paths[0])
+
+
+def _upload(actor, bucket, path, kind, send, *facts):
+    world, site, size = actor.world, actor.site, actor.world.new_content(kind)
+    with changing_files(world, site, bucket, actor.route) as change:
+        change.removes(path)
+        actor.make_parents(bucket, path)
+        try:
+            send(bytes_of(size))
+        except Refused as error:
+            is_due = (
+                world.is_calm and actor.credential.keys and must(site).writes(actor.credential, bucket, path)
+            )
+            if not is_due or not _is_unexplained(error, site, bucket):
+                raise
+            if not eventually(lambda: [actor.make_parents(bucket, path), send(bytes_of(size))], GRACE_S):
+                actor.report("refused", bucket, path, f"gets {error} for a write of {bucket}/{path}", *facts)
+                raise
+    actor.has_changed(bucket, path)
+    _expect_files(actor, bucket, {path: size})
+
+
+def _is_unexplained(error, site, bucket):
+    if "quota" in str(error).lower() or bucket.deny.at(site) != {None} or site.damaged_drive:
+        return False
+    return str(error).startswith(("401", "403", "5"))
+
+
+def _expect_files(actor, bucket, expected):
+    """A site is strongly consistent, so the next listing shows an acknowledged change."""
+    files = bucket.files(actor.site)
+    for key, size in expected.items():
+        if files.get(key) != size:
+            action = f"finds {files.get(key)} instead of {size} bytes at {bucket}/{key} after a change"
+            actor.report("no-effect", bucket, key, action)
+
+
+@step(10, route=lambda draw: draw.one_of(it for it in ROUTES if it != "s3" or not is_folder(draw.path)))
+def rename(world, site, user, bucket, path, to, route):
+    _transfer(Actor(world, site, user, route), "MOVE", bucket, path, bucket, to)
+
+
+def _other_bucket(draw):
+    others = [it for it in draw.world.buckets_at(draw.site) if it is not draw.bucket]
+    return draw.one_of(it for it in others if may(draw.site).has_role(draw.user, it, WRITERS))
+
+
+@step(3, into=_other_bucket, route=("webdav", "sync"))
+def move_to_bucket(world, site, user, bucket, path, into, to, route):
+    _transfer(Actor(world, site, user, route), "MOVE", bucket, path, into, to)
+
+
+@step(3, into=lambda draw: draw.bucket if draw.random.random() < 0.6 else _other_bucket(draw))
+def copy(world, site, user, bucket, path, into, to, route):
+    _transfer(Actor(world, site, user, route), "COPY", bucket, path, into, to)
+
+
+def _transfer(actor, method, bucket, path, into, to):
+    world, site, route = actor.world, actor.site, actor.route
+    with ExitStack() as stack:
+        changes = {it: stack.enter_context(changing_files(world, site, it, route)) for it in {bucket, into}}
+        sources = require(bucket.files(site, path), "nothing is there")
+        new_keys = {key: Departure(path, to).follow(key) for key in sources}
+        changes[into].removes(*new_keys.values())
+        if method == "MOVE":
+            (changes[bucket].removes_old_versions if into is bucket else changes[bucket].removes)(path)
+        actor.make_parents(into, to)
+        if route in ("webdav", "sync"):
+            headers = {"Destination": actor.url(into, to), "Overwrite": "F" if is_folder(to) else "T"}
+            actor.request(method, bucket, path, headers)
+        elif method == "MOVE":
+            actor.request(
+                "PUT", into, to, {"x-amz-rename-source": quote(f"/{bucket}/{path}")}, renameObject=""
+            )
+        else:
+            for old, new in new_keys.items():
+                response = actor.request("PUT", into, new, {"x-amz-copy-source": quote(f"/{bucket}/{old}")})
+                ensure(not response.code, response.code)
+        actor.has_changed(into, *new_keys.values())
+        for key, size in sources.items():
+            for violation in judge_read(world, site, bucket, actor.credential, method, [key], size):
+                world.report(violation)
+        if method == "MOVE":
+            actor.has_changed(bucket, *sources)
+            _depart(actor, changes[bucket], Departure(path, to if into is bucket else None))
+    _expect_files(actor, into, {new_keys[key]: size for key, size in sources.items()})
+
+
+def _depart(actor, change, departure):
+    site, bucket, path = actor.site, change.bucket, departure.old
+    grants = [it for it in may(site).grants(actor.credential, bucket, path) if it.may_write]
+    is_shared_folder = grants and all(it.path.at(site) == {path} for it in grants)
+    if is_shared_folder and not may(site).has_role(actor.user, bucket, WRITERS):
+        listed = listed_shares(site, bucket)
+        if any(listed.get(it.id, {}).get("path") == path for it in grants):
+            return
+        if is_folder(path):
+            actor.report(
+                "unauthorised", bucket, path, f"takes the shared folder {bucket}/{path} away from its shares"
+            )
+    change.departs(departure, actor.route)
+
+
+@step(6, path=lambda draw: draw.file if draw.random.random() < 0.65 else draw.folder)
+def delete(world, site, user, bucket, path, route):
+    actor = Actor(world, site, user, route)
+    with changing_files(world, site, bucket) as change:
+        keys = require(bucket.files(site, path), "nothing is there")
+        change.removes(path)
+        for target in keys if route in ("s3", "console") else [path]:
+            actor.request("DELETE", bucket, target)
+        actor.has_changed(bucket, *keys)
+        if route == "console":
+            _delete_markers_of_folders(actor, bucket, path)
+            actor.request("DELETE", bucket, path, **{"x-mucura-vacate": "1"})
+        if route != "s3":
+            _depart(actor, change, Departure(path, None))
+    _expect_files(actor, bucket, dict.fromkeys(keys))
+
+
+def _delete_markers_of_folders(actor, bucket, path):
+    listing = parse_xml(actor.client.s3(KEYS, "GET", bucket.name, prefix=path))
+    for key in (it.text for it in listing.iterfind("*/{*}Key")):
+        if is_folder(key) and covers(path, key):
+            actor.request("DELETE", bucket, key)
+
+
+def _trashed_key(draw):
+    keys = (it["key"] for it in draw.site.client.trash(draw.bucket.name))
+    return draw.one_of(key for key in keys if set(key.split("/")) <= NAMES)
+
+
+@step(3, user="manager", path=_trashed_key)
+def restore_version(world, site, user, bucket, path):
+    """Restores the last version of a key that went to the trash."""
+    actor = Actor(world, site, user)
+    versions = [
+        it
+        for it in actor.call("ListOwnTrash", bucket=bucket.name, prefix=path)["versions"]
+        if it["key"] == path
+    ]
+    restore(actor, bucket, max(require(versions, "the trash lacks it"), key=lambda it: it["removed"]))
+
+
+def restore(actor, bucket, version):
+    with changing_files(actor.world, actor.site, bucket) as change:
+        change.is_restore = True
+        change.removes(version["key"])
+        result = actor.call("RestoreOwnVersion", bucket=bucket.name, key=version["key"], id=version["id"])
+        ensure(result["restored"], "nothing was restored")
+    actor.has_managed(bucket, WRITERS, "restores a version")
+    if version["size"] not in bucket.files(actor.site).values():
+        actor.report(
+            "no-effect", bucket, version["key"], f"does not find the restored {bucket}/{version['key']}"
+        )
+
+
+@step(2, user="manager", folder=("", "", *TOP_FOLDERS))
+def restore_folder(world, site, user, bucket, folder):
+    actor = Actor(world, site, user)
+    with changing_files(world, site, bucket) as change:
+        change.is_restore = True
+        restored, place = 0, None
+        while True:
+            page = actor.call("RestoreOwnObjects", bucket=bucket.name, prefix=folder, place=place)
+            restored += page["restored"]
+            if not (place := page["place"]):
+                break
+        ensure(restored, "nothing was restored")
+    actor.has_managed(bucket, WRITERS, "restores files")
+
+
+def prove_trash(world, site, bucket):
+    """At the end of a history, the owner restores and reads what the oracle has only seen in the trash."""
+    owners = [
+        it
+        for it in world.present_users()
+        if must(site).has_role(it, bucket, WRITERS) and must(site).is_active(it)
+    ]
+    require(owners and bucket.deny.at(site) == {None}, "nobody can restore")
+    actor, listed = Actor(world, site, owners[0]), {it.size for it in bucket.look(site)}
+
+    def violations(version, holding):
+        bucket.look(site)
+        for key in [key for key, size in bucket.files(site).items() if size == holding.size][:1]:
+            if site.client.s3(KEYS, "GET", f"{bucket}/{key}").body == bytes_of(holding.size):
+                return
+        reason = version.get("error", "it is unreadable")
+        text = f"{bucket}/{holding} cannot be restored from the trash at {site}: {reason}"
+        yield Violation("unreadable", holding, text, site.facts | bucket.facts_of(holding.size))
+
+    trash = site.client.trash(bucket.name)
+    for version in trash:
+        holding = bucket.holdings.get(version["size"])
+        is_only_copy = (
+            version["size"] not in listed and [it["size"] for it in trash].count(version["size"]) == 1
+        )
+        if holding and site in holding.stored_at and is_only_copy and "part-" not in version["key"]:
+            try:
+                restore(actor, bucket, version)
+            except Refused as error:
+                require("quota" not in str(error).lower(), error)
+                version["error"] = error
+            confirm(world, lambda version=version, holding=holding: violations(version, holding))

@@ -1,0 +1,214 @@
+"""Laptops hold unsent work, and synchronise with the real client."""
+
+import os
+import stat
+import subprocess
+from contextlib import ExitStack, suppress
+
+from harness.sync_client import AS_ORDINARY_USER, Client, Computer
+from harness.waiting import Final, Late
+
+from ..changes import changing_files
+from ..client import Refused, ensure, require
+from ..draw import FILES, FOLDERS, folder_of, folders_of
+from ..model import bytes_of, covers, is_folder, size_in
+from ..permissions import must
+from ..world import Violation
+from .registry import step
+from .sharing import create_key
+
+LAPTOPS_MAX = 2
+CHUNK_BYTES = 40_000
+
+
+class Laptop(Computer):
+    def __init__(self, folder, site, credential, client):
+        keys = credential.keys
+        super().__init__(
+            folder, site.sync_url, keys.access_key, keys.secret_key, client, wrapper=AS_ORDINARY_USER
+        )
+        self.name, self.site, self.credential = folder.name, site, credential
+        self.set_chunk_size(CHUNK_BYTES)
+        # The sizes of the contents that no site has.
+        self.unsent = set()
+        # What its user has done since the last complete run.
+        self.facts = set()
+
+    def __str__(self):
+        return self.name
+
+    def sizes(self, path=""):
+        return {name: size_in(data) for name, data in self.files().items() if covers(path, name)}
+
+    def own_files(self):
+        """Those whose names are the same in every replay."""
+        return [it for it in self.sizes() if it.rpartition("/")[2] in FILES]
+
+    def mounts(self):
+        return sorted(f"Shared/{it.name}/" for it in self.folder.glob("Shared/*"))
+
+    def require_writable(self, *names):
+        """The test may run as root, whom no file mode stops."""
+        for name in names:
+            existing = next(it for it in (self.folder / name, *(self.folder / name).parents) if it.exists())
+            require(existing.stat().st_mode & stat.S_IWUSR, f"{name} is read-only")
+            require(
+                not name.startswith("Shared/") or any(covers(it, name) for it in self.mounts()),
+                "no such share",
+            )
+
+
+@step(
+    15,
+    site=lambda draw: draw.anybody.home,
+    user="anybody",
+    client=("stable", "current", "current"),
+    name=lambda draw: draw.label("laptop"),
+)
+def connect_laptop(world, site, user, client, name):
+    require(len(world.laptops) < LAPTOPS_MAX, "there are enough laptops")
+    laptop = world.laptops[name] = Laptop(
+        world.folder / name, site, create_key(world, site, user, name), Client(client)
+    )
+    # The stable client hangs if a run removes a file and leaves none unchanged.
+    laptop.write(f"untouched-{name}", bytes_of(world.new_content("inline")))
+    # The first request makes the site count the folders.
+    site.await_sync_endpoint(laptop.credential.keys)
+    sync(world, laptop)
+
+
+def _local_name(draw):
+    folders = [it for it in folders_of(draw.laptop.own_files()) if it != "Shared/"] + draw.laptop.mounts()
+    return draw.mostly(folders, FOLDERS, 0.8) + draw.one_of(FILES)
+
+
+def _local_path(draw):
+    files = draw.laptop.own_files()
+    draw.path = draw.mostly(
+        files, [it for it in folders_of(files) if it not in ("Shared/", *draw.laptop.mounts())], 0.6
+    )
+    return draw.path
+
+
+@step(12, path=_local_name, size=("inline", "small", "chunked"))
+def edit_on_laptop(world, laptop, path, size):
+    laptop.require_writable(path)
+    _discard(world, laptop, laptop.sizes(path).values())
+    laptop.unsent.add(size := world.new_content(size))
+    laptop.write(path, bytes_of(size))
+
+
+def _local_destination(draw):
+    if is_folder(draw.path):
+        return folder_of(draw.path) + draw.one_of(FOLDERS).split("/")[-2] + "/"
+    return _local_name(draw)
+
+
+@step(4, path=_local_path, to=_local_destination)
+def rename_on_laptop(world, laptop, path, to):
+    require(
+        laptop.sizes(path) and not (laptop.folder / to).exists(),
+        "the source is missing, or the name is taken",
+    )
+    laptop.require_writable(folder_of(path), folder_of(to))
+    mounts = [{it for it in laptop.mounts() if covers(it, name)} for name in (path, to)]
+    if mounts[0] != mounts[1]:
+        # It leaves its bucket, so the laptop answers for it until it has arrived in the other.
+        _discard(world, laptop, set(laptop.sizes(path).values()) - laptop.unsent)
+    laptop.rename(path, to)
+    laptop.facts.add("renamed a folder on the laptop" if is_folder(path) else "renamed a file on the laptop")
+
+
+@step(3, path=_local_path)
+def delete_on_laptop(world, laptop, path):
+    _discard(world, laptop, _remove(laptop, path))
+    if is_folder(path):
+        laptop.facts.add("deleted a folder on the laptop")
+
+
+@step(0.7, path=lambda draw: draw.one_of(draw.laptop.mounts()))
+def drop_local_copy(world, laptop, path):
+    """Removes an entry of Shared, which the manual says cannot be deleted at the site."""
+    laptop.unsent -= _remove(laptop, path)
+    laptop.facts.add("dropped an entry of Shared")
+
+
+def _remove(laptop, path):
+    before = laptop.sizes(path)
+    subprocess.run([*AS_ORDINARY_USER, "rm", "-rf", laptop.folder / path], capture_output=True, check=False)
+    return require(
+        {size for name, size in before.items() if not os.path.exists(laptop.folder / name)},
+        "nothing was removed",
+    )
+
+
+def _discard(world, laptop, sizes):
+    for size in list(sizes):
+        laptop.unsent.discard(size)
+        for bucket in (it for it in world.buckets if size in it.holdings):
+            bucket.holdings[size].remove()
+
+
+@step(9)
+def sync(world, laptop):
+    site, before = laptop.site, laptop.sizes()
+    require(site.is_up, "its site is down")
+    status, changes = None, []
+    with ExitStack() as stack:
+        for bucket in world.buckets_at(site):
+            changes.append(stack.enter_context(changing_files(world, site, bucket, "sync")))
+            changes[-1].removes_old_versions("")
+        with suppress(Final, Late):
+            status, log = laptop.sync()
+            (world.folder / f"{laptop}-step{world.step}.log").write_text(log)
+        for change in changes:
+            change.asks_where_shares_are()
+    facts = laptop.facts | {f"{laptop.client} client"}
+    for change in changes:
+        bucket = change.bucket
+        laptop.unsent -= {version.size for version in bucket.seen[site]}
+        for size in (set(change.files.values()) - set(bucket.files(site).values())) & bucket.holdings.keys():
+            bucket.holdings[size].facts |= facts
+    _check_unsent_work(world, laptop, before, facts)
+    ensure(status == 0, f"the client exits with {status}")
+    laptop.facts.clear()
+
+
+def _check_unsent_work(world, laptop, before, facts):
+    lost = laptop.unsent - set(laptop.sizes().values())
+    laptop.unsent -= lost
+    for name, size in before.items():
+        if size in lost:
+            more = set()
+            if name.startswith("Shared/") and not any(covers(it, name) for it in laptop.mounts()):
+                more.add("its entry of Shared is gone")
+            elif not (laptop.folder / name).parent.exists():
+                more.add("its folder is gone")
+            text = f"{laptop} has lost {name} ({size} bytes), which no site has"
+            world.report(Violation("unsent-lost", size, text, facts | more | laptop.site.facts))
+
+
+def check_converges(world, laptop):
+    """At the end of a history, a few runs make the laptop equal to the personal bucket."""
+    site, user = laptop.site, laptop.credential.user
+    buckets = [
+        it for it in world.buckets_at(site) if it.name == f"user-{user}" and it.owner.at(site) == {user}
+    ]
+    for _ in range(4):
+        with suppress(Refused):
+            sync(world, laptop)
+        if not buckets or not must(site).accepts(laptop.credential) or user.has_quota:
+            return
+        (bucket,) = buckets
+        local = {it for it in laptop.sizes().items() if not it[0].startswith("Shared/")}
+        different = [it for it in local ^ bucket.files(site).items() if "conflicted copy" not in it[0]]
+        if not different or not all(must(site).is_not_denied(user, bucket, key) for key, _ in different):
+            return
+    shown = (
+        f"{key} ({size} bytes) only {'on the laptop' if (key, size) in local else 'at the site'}"
+        for key, size in sorted(different)[:4]
+    )
+    facts = site.facts.union(*(bucket.facts_of(size) for _, size in different), {f"{laptop.client} client"})
+    world.report(
+        Violation("disagree", laptop, f"{laptop} and {bucket} stay different: {', '.join(shown)}", facts)
+    )
