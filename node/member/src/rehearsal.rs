@@ -3,6 +3,7 @@
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, VecDeque};
 use std::path::Path;
+use std::time::Duration;
 
 use mucura_consensus::{Consensus, StoreKind};
 use mucura_metadata::placement::is_live;
@@ -15,6 +16,7 @@ use crate::rebuild::{CLOSE, KeptFiles, SiteCopy};
 
 /// A rehearsal runs beside a node, so it uses the engine whose memory does not grow with the number of records.
 const ENGINE: StoreKind = StoreKind::Redb { cache_bytes: 32 << 20 };
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(30);
 const PAGE: usize = 1024;
 /// The most entries of one kind and fate that are named. All are counted.
 const NAMED_MAX: usize = 20;
@@ -71,6 +73,9 @@ impl SiteCopy {
 }
 
 async fn compare(copy: &Consensus, live: &Consensus) -> Result<Difference, MemberError> {
+    // A log that has just started accepts commands before it serves reads.
+    copy.linearize(CATCH_UP_TIMEOUT).await?;
+    live.linearize(CATCH_UP_TIMEOUT).await?;
     let [mut old, mut new] =
         [copy, live].map(|log| Entries { log, page: VecDeque::new(), after: Some(Vec::new()) });
     let (mut was, mut is, mut difference) = (old.next().await?, new.next().await?, Difference::new());
