@@ -32,7 +32,7 @@ pub(crate) fn close_code(refused: &Refused) -> VarInt {
     match refused {
         Refused::Certificate { .. } => NO_CERTIFICATE,
         Refused::WrongSite => WRONG_SITE,
-        Refused::WrongNode => WRONG_NODE,
+        Refused::WrongNode | Refused::Replaced { .. } => WRONG_NODE,
         Refused::WrongStore => WRONG_STORE,
         Refused::WrongKey => WRONG_KEY,
         Refused::Removed => REMOVED,

@@ -142,6 +142,9 @@ async fn exchange_hello(
     connection: &Connection,
 ) -> Result<(NodeCertificate, Welcome), CallError> {
     let certificate = peer_certificate(shared, connection)?;
+    if shared.authorities().is_some() {
+        check_name_at_other_site(shared, peer.node, &certificate)?;
+    }
     let hello = Hello {
         versions: VERSIONS,
         site: shared.site,
@@ -168,6 +171,23 @@ async fn exchange_hello(
     let welcome = Welcome::decode(&bytes).ok_or(Refused::Malformed)?;
     check(shared, peer.node, &certificate, &welcome)?;
     Ok((certificate, welcome))
+}
+
+fn check_name_at_other_site(
+    shared: &Shared,
+    dialled: NodeId,
+    certificate: &NodeCertificate,
+) -> Result<(), Refused> {
+    let (wanted, found) = (shared.name_of(dialled), certificate.name);
+    if found == wanted {
+        Ok(())
+    } else if found.site != wanted.site {
+        Err(Refused::WrongSite)
+    } else if certificate.validity.contains(shared.runtime.clock.now_ms()) {
+        Err(Refused::Replaced { by: found.node })
+    } else {
+        Err(Refused::WrongNode)
+    }
 }
 
 fn check(

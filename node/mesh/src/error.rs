@@ -50,6 +50,9 @@ pub enum Refused {
     WrongSite,
     #[error("the node is not the one that its certificate names")]
     WrongNode,
+    /// Another node of the same linked site has that address, as after a rebuild of its metadata.
+    #[error("node {by} of that site has this address now")]
+    Replaced { by: NodeId },
     /// The node has another metadata store than before: it was wiped.
     #[error("the node is registered with another metadata store")]
     WrongStore,

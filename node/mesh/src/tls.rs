@@ -67,7 +67,11 @@ impl Tls {
         let mut server = rustls::ServerConfig::builder_with_details(provider.clone(), time.clone())
             .with_protocol_versions(&[&TLS13])
             .map_err(failed)?
-            .with_client_cert_verifier(Arc::new(Undated { verifier, book: Arc::downgrade(book) }))
+            .with_client_cert_verifier(Arc::new(Undated {
+                verifier,
+                book: Arc::downgrade(book),
+                accepts_any_name: false,
+            }))
             .with_single_cert(chain.clone(), identity.key()?)
             .map_err(failed)?;
         server.alpn_protocols = vec![ALPN_MESH.to_vec(), ALPN_JOIN.to_vec()];
@@ -83,7 +87,11 @@ impl Tls {
             .with_protocol_versions(&[&TLS13])
             .map_err(failed)?
             .dangerous()
-            .with_custom_certificate_verifier(Arc::new(Undated { verifier, book: Arc::downgrade(book) }))
+            .with_custom_certificate_verifier(Arc::new(Undated {
+                verifier,
+                book: Arc::downgrade(book),
+                accepts_any_name: others.is_some(),
+            }))
             .with_client_auth_cert(chain, identity.key()?)
             .map_err(failed)?;
         client.alpn_protocols = vec![ALPN_MESH.to_vec()];

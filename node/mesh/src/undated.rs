@@ -17,7 +17,7 @@ use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};
 
 use crate::book::AddressBook;
-use crate::identity::{NodeCertificate, Validity};
+use crate::identity::{NodeCertificate, Validity, dns_name};
 
 /// Has another verifier check each certificate as if it were within its dates,
 /// unless the address book knows the node by this key.
@@ -26,6 +26,9 @@ pub(crate) struct Undated<V: ?Sized> {
     pub(crate) verifier: Arc<V>,
     /// It does not keep the book: the book has the connections, which have this.
     pub(crate) book: Weak<AddressBook>,
+    /// Whether a server may be another node than the one that was dialled. The dialler then refuses it
+    /// after the handshake, and so learns which node has that address now.
+    pub(crate) accepts_any_name: bool,
 }
 
 impl<V: ?Sized> Undated<V> {
@@ -34,6 +37,11 @@ impl<V: ?Sized> Undated<V> {
         let (Some(certificate), Some(book)) = (certificate, self.book.upgrade()) else { return false };
         book.knows(certificate.name.node, certificate.key)
     }
+}
+
+fn own_name(cert: &CertificateDer<'_>) -> Option<ServerName<'static>> {
+    let name = NodeCertificate::read(cert).ok()?.name;
+    ServerName::try_from(dns_name(name.site, name.node)).ok()
 }
 
 /// The moment nearest to now at which the certificate is valid.
@@ -59,7 +67,9 @@ impl ServerCertVerifier for Undated<WebPkiServerVerifier> {
             return Ok(ServerCertVerified::assertion());
         }
         let now = valid_moment(end_entity, now);
-        self.verifier.verify_server_cert(end_entity, intermediates, server_name, ocsp_response, now)
+        let own_name = own_name(end_entity).filter(|_| self.accepts_any_name);
+        let name = own_name.as_ref().unwrap_or(server_name);
+        self.verifier.verify_server_cert(end_entity, intermediates, name, ocsp_response, now)
     }
 
     fn verify_tls12_signature(

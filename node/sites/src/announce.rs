@@ -3,6 +3,7 @@
 //! A site usually learns of new nodes by asking the old ones, but then none of these is left to ask.
 
 use bytes::Bytes;
+use mucura_mesh::{CallError, Refused};
 use mucura_metadata::{NotePeer, PeerRecord, peers};
 use mucura_types::{NodeId, SiteId};
 
@@ -19,10 +20,31 @@ impl Sites {
         let known = self.read(peers).await?.remove(&site).ok_or(SitesError::NoSuchSite)?;
         let nodes = renumbered(&known.nodes, &decode::<Vec<_>>(request)?);
         if known.nodes != nodes && self.ping(site, &known).await.iter().all(Result::is_err) {
-            tracing::info!(%site, ?nodes, "the nodes of another site have new numbers");
-            self.propose(NotePeer { site, peer: PeerRecord { nodes, ..known } }).await?;
+            self.renumber(site, PeerRecord { nodes, ..known }).await?;
         }
         Ok(Bytes::new())
+    }
+
+    /// Adopts the nodes that respond at the known addresses, if no known node does. Two sites that were both
+    /// rebuilt cannot announce their nodes to each other.
+    pub(crate) async fn find_new_nodes(&self, site: SiteId) -> Result<(), SitesError> {
+        let known = self.read(peers).await?.remove(&site).ok_or(SitesError::NoSuchSite)?;
+        let responses = self.ping(site, &known).await;
+        let mut nodes = known.nodes.clone();
+        for ((node, _), response) in nodes.iter_mut().zip(&responses) {
+            if let Err(CallError::Refused(Refused::Replaced { by })) = response {
+                *node = *by;
+            }
+        }
+        if known.nodes != nodes && responses.iter().all(Result::is_err) {
+            self.renumber(site, PeerRecord { nodes, ..known }).await?;
+        }
+        Ok(())
+    }
+
+    async fn renumber(&self, site: SiteId, peer: PeerRecord) -> Result<(), SitesError> {
+        tracing::info!(%site, nodes = ?peer.nodes, "the nodes of another site have new numbers");
+        self.propose(NotePeer { site, peer }).await
     }
 }
 

@@ -201,7 +201,11 @@ impl Follower {
         sleep(ANNOUNCE_PERIOD).await;
         let nodes = self.sites.about().await?.record.nodes;
         // The other lanes report a site that does not answer, and one with an older program does not know this call.
-        self.turn += usize::from(self.sites.ask(self.site, self.turn, NODES, encode(&nodes)).await.is_err());
+        let response = self.sites.ask(self.site, self.turn, NODES, encode(&nodes)).await;
+        self.turn += usize::from(response.is_err());
+        if let Err(SitesError::Unreachable(CallError::Refused(Refused::Replaced { .. }))) = response {
+            self.sites.find_new_nodes(self.site).await?;
+        }
         Ok(())
     }
 

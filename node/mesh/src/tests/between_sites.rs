@@ -75,3 +75,22 @@ async fn sites_that_are_not_linked_and_nodes_of_the_own_site_are_refused() {
     let colleague = start(&beijing, 2, &[&beijing]);
     assert!(matches!(call(&colleague, id(&beijing, 1), &b).await, Err(CallError::Refused(_))));
 }
+
+#[tokio::test]
+async fn only_a_valid_node_of_the_dialled_site_counts_as_its_replacement() {
+    let (lyon, beijing, rogue) = (Site::new(7), Site::new(9), Site::new(11));
+    let caller = start(&lyon, 1, &[&beijing, &rogue]);
+    let refusal = async |at: &Mesh| match call(&caller, id(&beijing, 1), at).await {
+        Err(CallError::Refused(refused)) => refused,
+        other => panic!("{other:?}"),
+    };
+    let now_ms = rogue.runtime.clock.now_ms();
+    let issue = |ca, at_ms| identity::issue(ca, beijing.id, NodeId(2), at_ms, YEAR).unwrap();
+    let forged = start_with(&beijing, issue(&rogue.ca, now_ms), 2, &[&lyon]);
+    let not_yet_valid = start_with(&beijing, issue(&beijing.ca, now_ms + 30 * 86_400_000), 2, &[&lyon]);
+    let (successor, foreign) = (start(&beijing, 2, &[&lyon]), start(&rogue, 1, &[&lyon]));
+    assert_eq!(refusal(&successor).await, Refused::Replaced { by: NodeId(2) });
+    assert_eq!(refusal(&foreign).await, Refused::WrongSite);
+    assert_eq!(refusal(&not_yet_valid).await, Refused::WrongNode);
+    assert!(matches!(refusal(&forged).await, Refused::Certificate { .. }));
+}
