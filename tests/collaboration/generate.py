@@ -11,7 +11,7 @@ from .draw import Draw
 from .history import Step
 from .steps import STEPS
 
-SUCCESSES = 80
+SUCCESSES = 100
 ATTEMPTS_MAX = 5000
 # These steps leave less to explore, so they wait for so many successes.
 NOT_BEFORE = {"declare_lost": 50, "replace_site": 60, "ruin_replica": 60, "hand_over": 30}
@@ -31,7 +31,11 @@ class Generator:
         self.seed, self._random, self._deadline = seed, random.Random(seed), deadline
         self.sites, self.nodes = (sites, 1) if sites else LAYOUTS[seed % len(LAYOUTS)]
         themes = {it: self._random.choice((0.3, 1, 2)) for it in sorted({it.theme for it in STEPS.values()})}
-        themes |= {"files": 1, "sharing": max(themes["sharing"], 1), "laptops": self._random.choice((0, 0, 1))}
+        themes |= {
+            "files": 1,
+            "sharing": max(themes["sharing"], 1),
+            "laptops": self._random.choice((0, 0, 1)),
+        }
         if self.sites > 1:
             themes["sites"] = max(themes["sites"], 1)
         self._weights = {

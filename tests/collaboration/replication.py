@@ -89,7 +89,8 @@ def _await_files(world, source, target, bucket, is_thorough):
             bucket.paused_at.add(target)
             bucket.facts.add("paused after a mass deletion")
             return True
-        if received["missing"] and _can_fetch(world, target, bucket):
+        has_source = world.is_calm or not sent["missing"]
+        if received["missing"] and has_source and _can_fetch(world, target, bucket):
             return False
         # The lag falls only with the next confirmation, which takes seconds.
         is_confirmed = sent["behind"]["changes"] == 0

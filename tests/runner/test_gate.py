@@ -25,6 +25,18 @@ def test_a_path_selects_its_own_tests(path, selected, not_selected):
     assert selected in plan.tests and not_selected not in plan.tests
 
 
+@pytest.mark.parametrize(
+    ("path", "is_selected"),
+    [
+        ("node/identity/src/users.rs", True),
+        ("tests/collaboration/known_faults.toml", True),
+        ("deploy/file", False),
+    ],
+)
+def test_the_code_of_the_product_selects_the_collaboration_test(path, is_selected):
+    assert ("short-collaboration" in gate.plan([path], []).suites) == is_selected
+
+
 def test_the_tests_of_a_page_run_only_if_its_commands_change():
     pages = ["docs/users/quota.md"]
     assert gate.plan(pages, []) == gate.Plan(["repo"])

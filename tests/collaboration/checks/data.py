@@ -4,6 +4,7 @@ from harness.fleet import KEYS
 
 from ..client import describe
 from ..model import bytes_of
+from ..permissions import MANAGERS, must
 from ..world import Violation
 from .verdicts import check_admits_unreadable
 
@@ -30,14 +31,21 @@ def accept_loss(violation):
 
 
 def check_readable(world, site, bucket):
+    """Reads as the owner, or as root if the owner may have no working key here."""
     # A stopped node and a damaged drive together exceed what the erasure code tolerates.
     if site.stopped_machines:
         return
+    owners = [
+        it
+        for it in world.credentials()
+        if it.keys and world.is_calm and must(site).has_role(it.user, bucket, MANAGERS)
+    ]
     for version in sample(bucket.look(site)):
         holding = bucket.holdings.get(version.size)
         if not holding or site not in holding.stored_at:
             continue
-        response = site.client.s3(KEYS, "GET", f"{bucket}/{version.key}", versionId=version.id)
+        readers = (it.keys for it in owners if must(site).reads(it, bucket, version.key, version.size))
+        response = site.client.s3(next(readers, KEYS), "GET", f"{bucket}/{version.key}", versionId=version.id)
         # A copy or a restore has data of its own, which may still be on its way.
         is_on_its_way = holding.renamed_in and not world.is_calm and "not have arrived" in describe(response)
         if response.body != bytes_of(version.size) and not is_on_its_way:

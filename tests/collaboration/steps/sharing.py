@@ -2,11 +2,13 @@
 
 import json
 from contextlib import contextmanager
+from datetime import UTC, datetime
 from urllib.parse import urlsplit
 
 from harness.site import Keys
 
 from ..actor import Actor, issue
+from ..centre import eventually
 from ..changes import listed_shares
 from ..client import Unavailable, checked, require
 from ..draw import folders_of
@@ -97,6 +99,17 @@ def revoke(world, site, user, bucket, name):
     with world.changing(grant.is_active, False, site, bucket, always_wins=True):
         actor.call("RevokeOwnShare", id=grant.id)
     grant.facts.add("share revoked")
+
+
+@step(1, user="manager", name=_grant)
+def expire_link(world, site, user, bucket, name):
+    """Shortens a link to one second, which then passes."""
+    actor, grant = Actor(world, site, user), find(bucket.grants, name)
+    require(isinstance(grant.recipient, Credential), "it is no link")
+    with world.changing(grant.is_active, False, site, bucket, always_wins=True):
+        expires = datetime.fromisoformat(actor.call("ChangeOwnLink", id=grant.id, lifetime_s=1)["expires"])
+    eventually(lambda: datetime.now(UTC) > expires)
+    grant.facts.add("link expired")
 
 
 @step(2, user="manager", name=lambda draw: _grant(draw, has_ended=True))
