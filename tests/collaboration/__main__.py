@@ -54,7 +54,7 @@ def make_parser():
     add("--known", nargs="?", const="", metavar="PREFIX", help="play only the histories of known faults")
     add("--shrink-to", metavar="FAULT", help="shrink a history that meets this known fault")
     add("--shrink-minutes", type=float, default=10, metavar="N", help="time to shrink an alarm (default: 10)")
-    add("--jobs", type=positive, metavar="N", help="histories side by side (default: 8 for each core)")
+    add("--jobs", type=positive, metavar="N", help="histories side by side (default: 6 for each core)")
     add("--json", action="store_true", help="print the summary as JSON")
     return parser
 
@@ -91,7 +91,7 @@ def main():
     check_programs(parser, is_whole or options.seed or any("connect_laptop" in it for it in texts))
 
     folder = Path(os.environ.get("MUCURA_TEST_LOGS", REPOSITORY / "target/test-logs")) / "collaboration"
-    jobs = max(1, int(options.jobs or 8 * len(os.sched_getaffinity(0))))
+    jobs = max(1, int(options.jobs or 6 * len(os.sched_getaffinity(0))))
     with Run(jobs, faults, folder) as run:
         run.say(f"the histories are written to {folder}")
         stored = [*(run.replay_task(*it) for it in histories), *map(run.known_task, chosen)]

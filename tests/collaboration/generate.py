@@ -11,7 +11,7 @@ from .draw import Draw
 from .history import Step
 from .steps import STEPS
 
-SUCCESSES = 100
+SUCCESSES = 80
 ATTEMPTS_MAX = 5000
 # These steps leave less to explore, so they wait for so many successes.
 NOT_BEFORE = {"declare_lost": 50, "replace_site": 60, "ruin_replica": 60, "hand_over": 30}

@@ -1,5 +1,6 @@
 """Waits until the reachable sites have caught up, so that only faults make changes concurrent."""
 
+import time
 from contextlib import suppress
 
 from harness.site import Keys
@@ -8,6 +9,9 @@ from .centre import eventually
 from .checks.agreement import check_order
 from .client import Refused
 from .model import INLINE_MAX
+
+# How long to wait for changes whose arrival may never be confirmed.
+UNCONFIRMED_S = 4
 
 
 def catch_up(world, buckets, is_thorough):
@@ -71,7 +75,7 @@ def _states(site, bucket):
 
 
 def _await_files(world, source, target, bucket, is_thorough):
-    states = []
+    states, start = [], time.monotonic()
 
     def has_arrived():
         looks_equal = False
@@ -85,9 +89,11 @@ def _await_files(world, source, target, bucket, is_thorough):
         if not sent or not received:
             # Only the home site tells a site of a new replica.
             return not {(bucket.home, source), (bucket.home, target)} <= {*world.flows(), (bucket.home,) * 2}
-        if received["held"]:
-            bucket.paused_at.add(target)
+        if paused := [site for site, state in ((source, sent), (target, received)) if state["held"]]:
+            bucket.paused_at.update(paused)
             bucket.facts.add("paused after a mass deletion")
+        # A site that has paused a bucket no longer learns how far the other one has come.
+        if target in paused or (paused and time.monotonic() > start + UNCONFIRMED_S):
             return True
         has_source = world.is_calm or not sent["missing"]
         if received["missing"] and has_source and _can_fetch(world, target, bucket):
@@ -97,10 +103,18 @@ def _await_files(world, source, target, bucket, is_thorough):
         return sent["behind"]["seconds"] is not None and (is_confirmed or (looks_equal and not is_thorough))
 
     if world.is_connected and not bucket.paused_at:
-        world.expect(eventually(has_arrived), target, f"{bucket} does not catch up with {source}: {states}")
+        world.expect(
+            eventually(has_arrived) or _is_paused_anywhere(bucket),
+            target,
+            f"{bucket} does not catch up with {source}: {states}",
+        )
     else:
         # What one site sends may have to wait for a site that is unreachable.
-        eventually(has_arrived, 20 if is_thorough else 4)
+        eventually(has_arrived, 20 if is_thorough else UNCONFIRMED_S)
+
+
+def _is_paused_anywhere(bucket):
+    return any(state["held"] for site in bucket.sites for state in _states(site, bucket).values())
 
 
 def _can_fetch(world, site, bucket):

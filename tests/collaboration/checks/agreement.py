@@ -80,6 +80,17 @@ def check_settings(world, site, bucket):
     yield from _compare(bucket, site, first, found, allowed, world.facts_of_owner(bucket) | bucket.facts)
 
 
+def trash_period(world, site, bucket):
+    """The period in force at a site. One that nobody has set is a violation, also while sites are apart."""
+    days = _settings(site, bucket)["trash period"]
+    found, allowed = {site: {"trash period": days}}, {"trash period": bucket.trash_days.at(site)}
+    for violation in _compare(
+        bucket, site, site, found, allowed, world.facts_of_owner(bucket) | bucket.facts
+    ):
+        world.report(violation)
+    return days
+
+
 def check_accounts(world, site):
     first = world.sites[0]
     states, roles = {}, {}

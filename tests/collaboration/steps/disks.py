@@ -3,6 +3,7 @@
 import shutil
 
 from ..centre import eventually
+from ..checks.agreement import trash_period
 from ..client import require
 from ..model import INLINE_MAX, label_of
 from .registry import step
@@ -124,7 +125,7 @@ def pass_a_day(world, site):
     for bucket in world.buckets_at(site):
         owners = [it for it in world.users if it in bucket.owner.at(None)]
         has_ceiling = any(it.has_quota or "had a quota" in it.facts for it in owners)
-        if 0 in bucket.trash_days.at(site) or has_ceiling:
+        if 0 in bucket.trash_days.at(site) | {trash_period(world, site, bucket)} or has_ceiling:
             listed = {it.size for it in bucket.look(site)}
             for holding in bucket.holdings.values():
                 if holding.size not in listed:
@@ -144,4 +145,6 @@ def pass_a_day(world, site):
     )
     passes.clear()
     eventually(has_collected, 3)
+    if not all(drive.exists() for drive in site.drives):
+        site.facts.add("grace period raised while a disk was out")
     site.note_since_backup("a day since the backup")

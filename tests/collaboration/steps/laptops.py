@@ -29,8 +29,9 @@ class Laptop(Computer):
         )
         self.name, self.site, self.credential = folder.name, site, credential
         self.set_chunk_size(CHUNK_BYTES)
-        # The sizes of the contents that no site has.
-        self.unsent = set()
+        # The sizes of the contents that no site has, and of those that its user has renamed.
+        self.unsent, self.renamed = set(), set()
+        self.synced_folders = set()
         # What its user has done since the last complete run.
         self.facts = set()
 
@@ -46,6 +47,12 @@ class Laptop(Computer):
 
     def mounts(self):
         return sorted(f"Shared/{it.name}/" for it in self.folder.glob("Shared/*"))
+
+    def has_lost_folder(self, name):
+        """Whether the site lacks a folder above this file that the last run has left on the laptop."""
+        client, keys = self.site.client, self.credential.keys
+        urls = (client.sync_url(it) for it in folders_of([name]) if it in self.synced_folders)
+        return any(client.webdav(keys, "PROPFIND", url, {"Depth": "0"}).status == 404 for url in urls)
 
     def require_writable(self, *names):
         """The test may run as root, whom no file mode stops."""
@@ -113,8 +120,9 @@ def rename_on_laptop(world, laptop, path, to):
     laptop.require_writable(folder_of(path), folder_of(to))
     mounts = [{it for it in laptop.mounts() if covers(it, name)} for name in (path, to)]
     if mounts[0] != mounts[1]:
-        # It leaves its bucket, so the laptop answers for it until it has arrived in the other.
+        # It leaves its bucket, whose trash then has it.
         _discard(world, laptop, set(laptop.sizes(path).values()) - laptop.unsent)
+    laptop.renamed.update(laptop.sizes(path).values())
     laptop.rename(path, to)
     laptop.facts.add("renamed a folder on the laptop" if is_folder(path) else "renamed a file on the laptop")
 
@@ -153,6 +161,9 @@ def _discard(world, laptop, sizes):
 def sync(world, laptop):
     site, before = laptop.site, laptop.sizes()
     require(site.is_up, "its site is down")
+    orphans = [
+        name for name, size in before.items() if size in laptop.unsent and laptop.has_lost_folder(name)
+    ]
     status, changes = None, []
     with ExitStack() as stack:
         for bucket in world.buckets_at(site):
@@ -169,12 +180,16 @@ def sync(world, laptop):
         laptop.unsent -= {version.size for version in bucket.seen[site]}
         for size in (set(change.files.values()) - set(bucket.files(site).values())) & bucket.holdings.keys():
             bucket.holdings[size].facts |= facts
-    _check_unsent_work(world, laptop, before, facts)
+            # The client may send a rename as a deletion, and an upload that fails or meets a conflict.
+            if size in laptop.renamed and size in laptop.sizes().values():
+                bucket.holdings[size].remove()
+    _check_unsent_work(world, laptop, before, orphans, facts)
+    laptop.synced_folders = {f"{it.relative_to(laptop.folder)}/" for it in laptop.folder.glob("**")}
     ensure(status == 0, f"the client exits with {status}")
     laptop.facts.clear()
 
 
-def _check_unsent_work(world, laptop, before, facts):
+def _check_unsent_work(world, laptop, before, orphans, facts):
     lost = laptop.unsent - set(laptop.sizes().values())
     laptop.unsent -= lost
     for name, size in before.items():
@@ -182,7 +197,7 @@ def _check_unsent_work(world, laptop, before, facts):
             more = set()
             if name.startswith("Shared/") and not any(covers(it, name) for it in laptop.mounts()):
                 more.add("its entry of Shared is gone")
-            elif not (laptop.folder / name).parent.exists():
+            elif not (laptop.folder / name).parent.exists() or name in orphans:
                 more.add("its folder is gone")
             text = f"{laptop} has lost {name} ({size} bytes), which no site has"
             world.report(Violation("unsent-lost", size, text, facts | more | laptop.site.facts))
@@ -195,13 +210,17 @@ def check_converges(world, laptop):
         it for it in world.buckets_at(site) if it.name == f"user-{user}" and it.owner.at(site) == {user}
     ]
     for _ in range(4):
+        has_succeeded = False
         with suppress(Refused):
             sync(world, laptop)
+            has_succeeded = True
         if not buckets or not must(site).accepts(laptop.credential) or user.has_quota:
             return
         (bucket,) = buckets
         local = {it for it in laptop.sizes().items() if not it[0].startswith("Shared/")}
         different = [it for it in local ^ bucket.files(site).items() if "conflicted copy" not in it[0]]
+        # A run with errors may put off its deletions, and tells the user that it is incomplete.
+        different = [it for it in different if has_succeeded or it in local]
         if not different or not all(must(site).is_not_denied(user, bucket, key) for key, _ in different):
             return
     shown = (
@@ -209,6 +228,8 @@ def check_converges(world, laptop):
         for key, size in sorted(different)[:4]
     )
     facts = site.facts.union(*(bucket.facts_of(size) for _, size in different), {f"{laptop.client} client"})
+    if all(laptop.has_lost_folder(key) for key, _ in different):
+        facts.add("its folder is gone")
     world.report(
         Violation("disagree", laptop, f"{laptop} and {bucket} stay different: {', '.join(shown)}", facts)
     )
