@@ -178,6 +178,10 @@ def _transfer(actor, method, bucket, path, into, to):
 def _depart(actor, change, departure):
     site, bucket, path = actor.site, change.bucket, departure.old
     grants = [it for it in may(site).grants(actor.credential, bucket, path) if it.may_write]
+    if not may(site).writes(actor.credential, bucket, path):
+        # A recipient has deleted the files of a share, and has no say about the folder above it.
+        change.asks_where_shares_are()
+        return
     is_shared_folder = grants and all(it.path.at(site) == {path} for it in grants)
     if is_shared_folder and not may(site).has_role(actor.user, bucket, WRITERS):
         listed = listed_shares(site, bucket)

@@ -184,6 +184,10 @@ def declare_lost(world, site, other):
         bucket.sites.remove(other)
         bucket.paused_at.clear()
         bucket.facts.add("bucket was at the lost site")
+        if len({frozenset(bucket.seen.get(it, ())) for it in bucket.sites}) > 1:
+            bucket.facts.add("the survivors had different files")
+        if bucket.home not in (site, other):
+            bucket.facts.add("its home is the third site")
         if bucket.home is other and site in bucket.sites:
             _change_home(bucket, site)
         if bucket.home is site and bucket.sites[1:]:
@@ -205,6 +209,9 @@ def _bury(world, site, lost):
         if world.sites[1:]:
             survivor.facts.add("one of three sites was lost")
     for event in world.events:
+        if lost in event.senders and event.known_at - {lost}:
+            for survivor in set(event.bucket.sites if event.bucket else world.sites) - event.known_at:
+                survivor.facts.add("only the other survivor got a change")
         event.forget_at(lost)
     for user in (it for it in world.users if it.home is lost):
         user.home = site
