@@ -53,7 +53,7 @@ def rot_shard(world, site, bucket, path):
     flip_byte(*places[0])
 
 
-@step(1.5, is_fault=True, is_thorough=True, path=_file_with_shards)
+@step(8, is_fault=True, is_thorough=True, path=_file_with_shards)
 def ruin_replica(world, site, bucket, path):
     """More shards rot than the erasure code tolerates, but the site that wrote the file has a good copy."""
     holding = require(bucket.holdings.get(bucket.files(site).get(path)), "nothing is there")

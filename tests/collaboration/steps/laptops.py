@@ -134,7 +134,7 @@ def delete_on_laptop(world, laptop, path):
         laptop.facts.add("deleted a folder on the laptop")
 
 
-@step(0.7, path=lambda draw: draw.one_of(draw.laptop.mounts()))
+@step(3, path=lambda draw: draw.one_of(draw.laptop.mounts()))
 def drop_local_copy(world, laptop, path):
     """Removes an entry of Shared, which the manual says cannot be deleted at the site."""
     laptop.unsent -= _remove(laptop, path)
