@@ -6,12 +6,12 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use mucura_runtime::{Blocking, Runtime};
+use mucura_snapshot::{Redo, SnapshotError, SnapshotItem, SnapshotWriter, snapshot_path};
 
 use crate::consensus::{Consensus, LogIndex};
 use crate::dump::{Dump, DumpError, DumpSink, WhenSlow};
 use crate::encoding::{self, WireSnapshotMeta};
 use crate::error::ConsensusError;
-use crate::snapshot_file::{Redo, SnapshotError, SnapshotItem, SnapshotWriter, snapshot_path};
 use crate::state::State;
 use crate::supervisor::make_dir;
 

@@ -5,9 +5,9 @@ use std::ops::ControlFlow;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
+use mucura_snapshot::{Redo, SnapshotError, SnapshotWriter};
 use mucura_types::{PlantedBug, is_planted};
 
-use crate::snapshot_file::{Redo, SnapshotError, SnapshotWriter};
 use crate::state::{Applied, FIRST_ROW, State};
 use crate::state_store::StoreError;
 

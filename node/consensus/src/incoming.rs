@@ -3,6 +3,7 @@
 use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use mucura_snapshot::{SnapshotError, SnapshotReceiver};
 use mucura_types::NodeId;
 use openraft::type_config::alias::SnapshotOf;
 
@@ -10,7 +11,6 @@ use crate::encoding::WireSnapshotMeta;
 use crate::message::{SnapshotPiece, SnapshotReply};
 use crate::raft_types::{SnapshotMeta, Types};
 use crate::running::Running;
-use crate::snapshot_file::{SnapshotError, SnapshotReceiver};
 use crate::snapshots::{Snapshots, StoredSnapshot};
 use crate::transport::HandleError;
 

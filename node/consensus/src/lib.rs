@@ -56,7 +56,6 @@ mod running;
 mod shared;
 mod shortage;
 mod sled_store;
-mod snapshot_file;
 mod snapshot_policy;
 mod snapshots;
 mod state;

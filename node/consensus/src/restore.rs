@@ -6,6 +6,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use mucura_runtime::{Disk, Runtime};
+use mucura_snapshot::{
+    Redo, SnapshotError, SnapshotItem, SnapshotReader, SnapshotWriter, list_copies, snapshot_path,
+};
 use mucura_types::GroupId;
 use openraft::BasicNode;
 
@@ -14,9 +17,6 @@ use crate::encoding::{self, WireSnapshotMeta};
 use crate::error::FatalError;
 use crate::raft_types::{LeaderId, LogId, Membership, SnapshotMeta, StoredMembership, Vote};
 use crate::row_digest::RowDigest;
-use crate::snapshot_file::{
-    Redo, SnapshotError, SnapshotItem, SnapshotReader, SnapshotWriter, list_copies, snapshot_path,
-};
 use crate::supervisor::make_dir;
 use crate::wal::{Wal, WalOptions};
 

@@ -6,6 +6,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use mucura_runtime::{BlockingError, Runtime};
+use mucura_snapshot::{
+    Redo, SnapshotError, SnapshotItem, SnapshotReader, SnapshotWriter, list_snapshots, prune_snapshots,
+    remove_unfinished_snapshots, snapshot_path,
+};
 use mucura_types::GroupId;
 
 use crate::catch_up::CatchUp;
@@ -13,10 +17,6 @@ use crate::dump::{DumpError, WhenSlow};
 use crate::encoding::{self, WireSnapshotMeta};
 use crate::raft_types::{LogId, SnapshotMeta};
 use crate::row_digest::RowDigest;
-use crate::snapshot_file::{
-    Redo, SnapshotError, SnapshotItem, SnapshotReader, SnapshotWriter, list_snapshots, prune_snapshots,
-    remove_unfinished_snapshots, snapshot_path,
-};
 use crate::state::{Applied, State};
 use crate::state_store::StoreError;
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 /// Why a snapshot file could not be read or written.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum SnapshotError {
+pub enum SnapshotError {
     /// The file is damaged. The caller should use another snapshot.
     #[error("{path} is corrupt at byte {offset}: {what}")]
     Damaged { path: PathBuf, offset: u64, what: &'static str },

@@ -7,15 +7,15 @@ use bytes::{Buf, Bytes};
 use mucura_runtime::{Disk, File, OpenMode, read_exact_at};
 use mucura_types::GroupId;
 
-use super::error::SnapshotError;
-use super::layout::{
+use crate::error::SnapshotError;
+use crate::layout::{
     CHECK, Check, FOOTER, FRAME_HEAD, FrameHead, HEADER_FIXED, Header, Kind, Trailer, take_bytes, trailer_at,
 };
-use super::writer::{Redo, SnapshotSummary};
+use crate::writer::{Redo, SnapshotSummary};
 
 /// One row or write of a snapshot. They must be applied in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum SnapshotItem {
+pub enum SnapshotItem {
     /// A row. Rows come in the order of their keys.
     Row { key: Bytes, value: Bytes },
     /// What became of a row that came before.
@@ -23,7 +23,7 @@ pub(crate) enum SnapshotItem {
 }
 
 /// An open snapshot file. Its header and trailer were verified.
-pub(crate) struct SnapshotReader {
+pub struct SnapshotReader {
     path: PathBuf,
     file: Arc<dyn File>,
     len: u64,
@@ -48,7 +48,7 @@ impl SnapshotReader {
     /// # Errors
     /// [`SnapshotError::Damaged`], [`SnapshotError::UnknownFormat`],
     /// [`SnapshotError::Io`].
-    pub(crate) fn open(disk: &dyn Disk, path: &Path) -> Result<Self, SnapshotError> {
+    pub fn open(disk: &dyn Disk, path: &Path) -> Result<Self, SnapshotError> {
         let file = disk.open(path, OpenMode::Read).map_err(SnapshotError::io("open", path))?;
         let len = file.len().map_err(SnapshotError::io("measure", path))?;
         Self::open_until(path, file, len)
@@ -59,7 +59,7 @@ impl SnapshotReader {
     ///
     /// # Errors
     /// As [`SnapshotReader::open`].
-    pub(crate) fn open_grown(disk: &dyn Disk, path: &Path) -> Result<Self, SnapshotError> {
+    pub fn open_grown(disk: &dyn Disk, path: &Path) -> Result<Self, SnapshotError> {
         let file = disk.open(path, OpenMode::Read).map_err(SnapshotError::io("open", path))?;
         let len = file.len().map_err(SnapshotError::io("measure", path))?;
         let (header, check) = read_header(path, &*file, len)?;
@@ -120,24 +120,24 @@ impl SnapshotReader {
     }
 
     /// The Raft group of the snapshot.
-    pub(crate) fn group(&self) -> GroupId {
+    pub fn group(&self) -> GroupId {
         self.header.group
     }
 
     /// The metadata from the header.
     #[cfg(test)]
-    pub(crate) fn header_meta(&self) -> &Bytes {
+    pub fn header_meta(&self) -> &Bytes {
         &self.header.meta
     }
 
     /// The metadata from the trailer.
-    pub(crate) fn meta(&self) -> &Bytes {
+    pub fn meta(&self) -> &Bytes {
         &self.trailer.meta
     }
 
     /// The counts and the hash from the trailer. Only
     /// [`SnapshotReader::verify`] checks that the file matches them.
-    pub(crate) fn summary(&self) -> SnapshotSummary {
+    pub fn summary(&self) -> SnapshotSummary {
         SnapshotSummary { rows: self.trailer.rows, redo: self.trailer.redo, bytes: self.len, hash: self.hash }
     }
 
@@ -145,7 +145,7 @@ impl SnapshotReader {
     /// verified before any of it is returned. After an error the iterator ends:
     /// what it returned before is correct but incomplete, so use it only where
     /// a part can be undone.
-    pub(crate) fn items(&self) -> SnapshotItems<'_> {
+    pub fn items(&self) -> SnapshotItems<'_> {
         SnapshotItems {
             reader: self,
             at: self.frames_at,
@@ -165,7 +165,7 @@ impl SnapshotReader {
     ///
     /// # Errors
     /// [`SnapshotError::Damaged`], [`SnapshotError::Io`].
-    pub(crate) fn verify(&self) -> Result<SnapshotSummary, SnapshotError> {
+    pub fn verify(&self) -> Result<SnapshotSummary, SnapshotError> {
         for item in self.items() {
             item?;
         }
@@ -178,7 +178,7 @@ impl SnapshotReader {
 }
 
 /// The iterator that [`SnapshotReader::items`] returns.
-pub(crate) struct SnapshotItems<'a> {
+pub struct SnapshotItems<'a> {
     reader: &'a SnapshotReader,
     at: u64,
     sequence: u64,

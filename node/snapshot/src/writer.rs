@@ -7,16 +7,16 @@ use bytes::{BufMut, Bytes};
 use mucura_runtime::{Disk, File, OpenMode};
 use mucura_types::GroupId;
 
-use super::error::SnapshotError;
-use super::folder::part_path;
-use super::layout::{
+use crate::error::SnapshotError;
+use crate::folder::part_path;
+use crate::layout::{
     Check, FRAME_BYTES, Header, Kind, PIECE_BYTES_MAX, Trailer, footer, frame_head, put_bytes,
 };
 
 /// A write to a row that the dump had passed. It must be applied after that
 /// row.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Redo {
+pub enum Redo {
     /// Sets the value of a key.
     Put { key: Bytes, value: Bytes },
     /// Removes a key.
@@ -25,18 +25,18 @@ pub(crate) enum Redo {
 
 /// The size and hash of a complete snapshot.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct SnapshotSummary {
-    pub(crate) rows: u64,
+pub struct SnapshotSummary {
+    pub rows: u64,
     /// The number of writes after the rows.
-    pub(crate) redo: u64,
-    pub(crate) bytes: u64,
+    pub redo: u64,
+    pub bytes: u64,
     /// A blake3 hash that covers the whole file.
-    pub(crate) hash: [u8; 32],
+    pub hash: [u8; 32],
 }
 
 /// Writes a snapshot: rows in the order of their keys, and in between what became of earlier ones. If it
 /// is dropped before [`SnapshotWriter::finish`], it leaves a `.part` file.
-pub(crate) struct SnapshotWriter {
+pub struct SnapshotWriter {
     disk: Arc<dyn Disk>,
     path: PathBuf,
     part: PathBuf,
@@ -59,7 +59,7 @@ impl SnapshotWriter {
     ///
     /// # Errors
     /// [`SnapshotError::TooLarge`], [`SnapshotError::Io`].
-    pub(crate) fn create(
+    pub fn create(
         disk: Arc<dyn Disk>,
         path: &Path,
         group: GroupId,
@@ -92,7 +92,7 @@ impl SnapshotWriter {
     /// # Errors
     /// [`SnapshotError::OutOfOrder`]: the key is not greater;
     /// [`SnapshotError::TooLarge`], [`SnapshotError::Io`].
-    pub(crate) fn row(&mut self, key: &[u8], value: &[u8]) -> Result<(), SnapshotError> {
+    pub fn row(&mut self, key: &[u8], value: &[u8]) -> Result<(), SnapshotError> {
         check_size(key.len().saturating_add(value.len()))?;
         if self.kind != Kind::Rows {
             self.write_frame()?;
@@ -114,7 +114,7 @@ impl SnapshotWriter {
     ///
     /// # Errors
     /// [`SnapshotError::TooLarge`], [`SnapshotError::Io`].
-    pub(crate) fn redo(&mut self, redo: &Redo) -> Result<(), SnapshotError> {
+    pub fn redo(&mut self, redo: &Redo) -> Result<(), SnapshotError> {
         if self.kind == Kind::Rows {
             self.write_frame()?;
             self.kind = Kind::Redo;
@@ -141,7 +141,7 @@ impl SnapshotWriter {
     ///
     /// # Errors
     /// [`SnapshotError::TooLarge`], [`SnapshotError::Io`].
-    pub(crate) fn finish(mut self, meta: Bytes) -> Result<SnapshotSummary, SnapshotError> {
+    pub fn finish(mut self, meta: Bytes) -> Result<SnapshotSummary, SnapshotError> {
         self.complete(meta)
     }
 
@@ -150,7 +150,7 @@ impl SnapshotWriter {
     ///
     /// # Errors
     /// [`SnapshotError::TooLarge`], [`SnapshotError::Io`].
-    pub(crate) fn complete(&mut self, meta: Bytes) -> Result<SnapshotSummary, SnapshotError> {
+    pub fn complete(&mut self, meta: Bytes) -> Result<SnapshotSummary, SnapshotError> {
         check_size(meta.len())?;
         self.write_frame()?;
         let trailer_at = self.end;

@@ -8,7 +8,7 @@
 //! ends in `.part`. The format is in `docs/formats/snapshot.md`.
 //!
 //! All calls block, so async callers must run them on `runtime::Blocking`. This
-//! module does not know what rows and metadata mean.
+//! crate does not know what rows and metadata mean.
 
 mod error;
 mod folder;
@@ -20,10 +20,10 @@ mod writer;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use error::SnapshotError;
-pub(crate) use folder::{
-    list_copies, list_snapshots, prune_snapshots, remove_unfinished_snapshots, snapshot_path,
+pub use error::SnapshotError;
+pub use folder::{
+    SnapshotEntry, list_copies, list_snapshots, prune_snapshots, remove_unfinished_snapshots, snapshot_path,
 };
-pub(crate) use reader::{SnapshotItem, SnapshotReader};
-pub(crate) use receiver::SnapshotReceiver;
-pub(crate) use writer::{Redo, SnapshotWriter};
+pub use reader::{SnapshotItem, SnapshotItems, SnapshotReader};
+pub use receiver::SnapshotReceiver;
+pub use writer::{Redo, SnapshotSummary, SnapshotWriter};

@@ -5,21 +5,21 @@ use std::path::{Path, PathBuf};
 use mucura_runtime::Disk;
 use mucura_types::GroupId;
 
-use super::error::SnapshotError;
+use crate::error::SnapshotError;
 
 const FINISHED: &str = ".snap";
 const UNFINISHED: &str = ".snap.part";
 
 /// A complete snapshot in a directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct SnapshotEntry {
+pub struct SnapshotEntry {
     /// The index of the last log entry that it covers, as its name says.
-    pub(crate) index: u64,
-    pub(crate) path: PathBuf,
+    pub index: u64,
+    pub path: PathBuf,
 }
 
 /// The path of the snapshot of `group` that covers all entries up to `index`.
-pub(crate) fn snapshot_path(dir: &Path, group: GroupId, index: u64) -> PathBuf {
+pub fn snapshot_path(dir: &Path, group: GroupId, index: u64) -> PathBuf {
     dir.join(format!("{}{index:020}{FINISHED}", prefix(group)))
 }
 
@@ -35,7 +35,7 @@ pub(super) fn part_path(path: &Path) -> PathBuf {
 ///
 /// # Errors
 /// [`SnapshotError::Io`].
-pub(crate) fn list_snapshots(
+pub fn list_snapshots(
     disk: &dyn Disk,
     dir: &Path,
     group: GroupId,
@@ -55,11 +55,7 @@ pub(crate) fn list_snapshots(
 }
 
 /// Like [`list_snapshots`], but also takes backups, whose names continue after the index. `place` may be one such file.
-pub(crate) fn list_copies(
-    disk: &dyn Disk,
-    place: &Path,
-    group: GroupId,
-) -> Result<Vec<PathBuf>, SnapshotError> {
+pub fn list_copies(disk: &dyn Disk, place: &Path, group: GroupId) -> Result<Vec<PathBuf>, SnapshotError> {
     let is_copy = |path: &Path| {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         name.starts_with(&prefix(group)) && name.ends_with(FINISHED)
@@ -82,7 +78,7 @@ pub(crate) fn list_copies(
 ///
 /// # Errors
 /// [`SnapshotError::Io`].
-pub(crate) fn prune_snapshots(
+pub fn prune_snapshots(
     disk: &dyn Disk,
     dir: &Path,
     group: GroupId,
@@ -106,7 +102,7 @@ pub(crate) fn prune_snapshots(
 ///
 /// # Errors
 /// [`SnapshotError::Io`].
-pub(crate) fn remove_unfinished_snapshots(disk: &dyn Disk, dir: &Path) -> Result<(), SnapshotError> {
+pub fn remove_unfinished_snapshots(disk: &dyn Disk, dir: &Path) -> Result<(), SnapshotError> {
     if !disk.exists(dir).map_err(SnapshotError::io("look for", dir))? {
         return Ok(());
     }

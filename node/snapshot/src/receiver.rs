@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use mucura_runtime::{Disk, File, OpenMode};
 
-use super::error::SnapshotError;
-use super::folder::part_path;
-use super::reader::SnapshotReader;
-use super::writer::{SnapshotSummary, publish};
+use crate::error::SnapshotError;
+use crate::folder::part_path;
+use crate::reader::SnapshotReader;
+use crate::writer::{SnapshotSummary, publish};
 
 /// Writes a snapshot file that arrives in pieces. If it is dropped before
 /// [`SnapshotReceiver::finish`], it leaves a `.part` file.
-pub(crate) struct SnapshotReceiver {
+pub struct SnapshotReceiver {
     disk: Arc<dyn Disk>,
     path: PathBuf,
     part: PathBuf,
@@ -25,14 +25,14 @@ impl SnapshotReceiver {
     ///
     /// # Errors
     /// [`SnapshotError::Io`].
-    pub(crate) fn create(disk: Arc<dyn Disk>, path: &Path) -> Result<Self, SnapshotError> {
+    pub fn create(disk: Arc<dyn Disk>, path: &Path) -> Result<Self, SnapshotError> {
         let part = part_path(path);
         let file = disk.open(&part, OpenMode::Truncate).map_err(SnapshotError::io("create", &part))?;
         Ok(Self { disk, path: path.to_owned(), part, file, received: 0 })
     }
 
     /// How many bytes have arrived, which is the offset of the next piece.
-    pub(crate) fn received(&self) -> u64 {
+    pub fn received(&self) -> u64 {
         self.received
     }
 
@@ -41,7 +41,7 @@ impl SnapshotReceiver {
     /// # Errors
     /// [`SnapshotError::OutOfOrder`]: the piece does not follow, and was not
     /// written; [`SnapshotError::Io`].
-    pub(crate) fn write(&mut self, offset: u64, bytes: &[u8]) -> Result<(), SnapshotError> {
+    pub fn write(&mut self, offset: u64, bytes: &[u8]) -> Result<(), SnapshotError> {
         if offset != self.received {
             return Err(SnapshotError::OutOfOrder {
                 path: self.part.clone(),
@@ -59,7 +59,7 @@ impl SnapshotReceiver {
     /// # Errors
     /// [`SnapshotError::Damaged`]: the file is damaged or incomplete;
     /// [`SnapshotError::UnknownFormat`], [`SnapshotError::Io`].
-    pub(crate) fn finish(self) -> Result<SnapshotSummary, SnapshotError> {
+    pub fn finish(self) -> Result<SnapshotSummary, SnapshotError> {
         let summary = SnapshotReader::open(&*self.disk, &self.part)?.verify()?;
         publish(&*self.disk, &*self.file, &self.part, &self.path)?;
         Ok(summary)
