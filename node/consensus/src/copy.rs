@@ -2,11 +2,11 @@
 //! lost their metadata (restore.rs).
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
-use mucura_runtime::{Blocking, Runtime};
-use mucura_snapshot::{Redo, SnapshotError, SnapshotItem, SnapshotWriter, snapshot_path};
+use mucura_runtime::Runtime;
+use mucura_snapshot::{PieceHashes, Redo, SnapshotError, SnapshotItem, SnapshotWriter, snapshot_path};
 
 use crate::consensus::{Consensus, LogIndex};
 use crate::dump::{Dump, DumpError, DumpSink, WhenSlow};
@@ -23,6 +23,8 @@ pub enum CopyError {
     Overtaken,
     #[error("the metadata copy cannot be written: {0}")]
     Disk(String),
+    #[error("the metadata copy is damaged: {0}")]
+    Damaged(String),
 }
 
 impl From<DumpError> for CopyError {
@@ -56,11 +58,40 @@ pub struct CopyProgress {
 pub struct MetadataCopy {
     state: Arc<State>,
     dump: Arc<Dump>,
-    blocking: Blocking,
-    path: PathBuf,
+    reader: CopyReader,
     /// None after a step that failed or was given up.
     file: Option<SnapshotWriter>,
     progress: CopyProgress,
+}
+
+/// Reads a copy while it grows, and verifies every byte.
+#[derive(Clone)]
+pub struct CopyReader {
+    runtime: Runtime,
+    path: PathBuf,
+    hashes: PieceHashes,
+    damage: Arc<OnceLock<String>>,
+}
+
+impl CopyReader {
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    pub fn is_damaged(&self) -> bool {
+        self.damage.get().is_some()
+    }
+
+    /// Returns up to 4 MiB from `offset` on, and the length at which the copy was last complete.
+    ///
+    /// # Errors
+    /// `Damaged`. The copy then ends at its next step.
+    pub async fn read(&self, offset: u64) -> Result<(Bytes, u64), CopyError> {
+        let Self { runtime, path, hashes, damage } = self.clone();
+        let read = runtime.blocking.run(move || hashes.read(&*runtime.disk, &path, offset)).await;
+        let read = read.map_err(|error| CopyError::Disk(error.to_string()))?;
+        read.map_err(|error| CopyError::Damaged(damage.get_or_init(|| error.to_string()).clone()))
+    }
 }
 
 impl Consensus {
@@ -76,34 +107,53 @@ impl Consensus {
         let path = snapshot_path(dir, group, state.applied().index().unwrap_or(0));
         let blocking = runtime.blocking.clone();
         let (disk, dir, file) = (runtime.disk.clone(), dir.to_owned(), path.clone());
+        let reader = CopyReader {
+            runtime: runtime.clone(),
+            path,
+            hashes: PieceHashes::default(),
+            damage: Arc::default(),
+        };
+        let hashes = Some(reader.hashes.clone());
         let begin = move || {
             make_dir(&*disk, &dir).map_err(|e| CopyError::Disk(format!("create {}: {e}", dir.display())))?;
-            Ok::<_, CopyError>(SnapshotWriter::create(disk, &file, group, Bytes::new())?)
+            Ok::<_, CopyError>(SnapshotWriter::create_hashed(disk, &file, group, Bytes::new(), hashes)?)
         };
         let file = blocking.run(begin).await.map_err(|e| CopyError::Disk(e.to_string()))??;
         let dump = Arc::new(state.dumps.begin(WhenSlow::GiveUp));
-        Ok(MetadataCopy { state, dump, blocking, path, file: Some(file), progress: CopyProgress::default() })
+        Ok(MetadataCopy { state, dump, reader, file: Some(file), progress: CopyProgress::default() })
     }
 }
 
 impl MetadataCopy {
     pub fn path(&self) -> &Path {
-        &self.path
+        &self.reader.path
+    }
+
+    pub fn reader(&self) -> &CopyReader {
+        &self.reader
     }
 
     /// Writes some more rows. Call it again at once until the copy is current, and then from time to time.
     ///
     /// # Errors
-    /// `Overtaken`, `Disk`. The copy has then ended.
+    /// `Overtaken`, `Disk`, `Damaged`. The copy has then ended.
     pub async fn step(&mut self) -> Result<CopyProgress, CopyError> {
         let (state, dump, before) = (self.state.clone(), self.dump.clone(), self.progress);
         let Some(mut file) = self.file.take() else { return Err(CopyError::Overtaken) };
+        let CopyReader { runtime, path, damage, .. } = self.reader.clone();
+        if let Some(damage) = damage.get() {
+            return Err(CopyError::Damaged(damage.clone()));
+        }
         let step = move || {
+            // Writes to an open file still succeed after it was deleted.
+            if before.reached.is_some() && matches!(runtime.disk.exists(&path), Ok(false)) {
+                return Err(CopyError::Damaged(format!("{} is missing", path.display())));
+            }
             let progress = write_some(&state, &dump, &mut file, before)?;
             Ok::<_, CopyError>((progress, file))
         };
         let (progress, file) =
-            self.blocking.run(step).await.map_err(|e| CopyError::Disk(e.to_string()))??;
+            runtime.blocking.run(step).await.map_err(|e| CopyError::Disk(e.to_string()))??;
         (self.progress, self.file) = (progress, Some(file));
         Ok(progress)
     }

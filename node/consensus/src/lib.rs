@@ -75,7 +75,7 @@ pub use batcher::PROPOSAL_BYTES_MAX;
 pub use clocks::ClockStatus;
 pub use config::{ConsensusConfig, StoreKind, Timing};
 pub use consensus::{Consensus, LogIndex};
-pub use copy::{CopyError, CopyProgress, MetadataCopy};
+pub use copy::{CopyError, CopyProgress, CopyReader, MetadataCopy};
 pub use error::{ConsensusError, FatalError};
 pub use format_0::read_format_0;
 pub use frozen::FrozenRange;

@@ -27,6 +27,7 @@ pub struct FoundCopy {
     digest: RowDigest,
     /// How many items the file had for this digest. A node that runs goes on appending to it.
     items: usize,
+    damage: Option<String>,
     rows: BTreeMap<Bytes, Bytes>,
 }
 
@@ -65,16 +66,21 @@ impl FoundCopy {
                 }
             }
         }
-        Ok(Self { path, last, digest, items, rows })
+        Ok(Self { path, last, digest, items, damage: reader.damage().map(ToString::to_string), rows })
     }
 
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// Of two copies of a site, that with the greater position is the newer.
+    /// The Raft term and the log index.
     pub fn position(&self) -> (u64, u64) {
         (self.last.committed_leader_id().term, self.last.index())
+    }
+
+    /// Why the end of the file cannot be used, if that is so.
+    pub fn damage(&self) -> Option<&str> {
+        self.damage.as_deref()
     }
 
     /// The rows that were wanted.

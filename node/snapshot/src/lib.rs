@@ -13,8 +13,10 @@
 mod error;
 mod folder;
 mod layout;
+mod pieces;
 mod reader;
 mod receiver;
+mod scan;
 mod writer;
 
 #[cfg(test)]
@@ -24,6 +26,8 @@ pub use error::SnapshotError;
 pub use folder::{
     SnapshotEntry, list_copies, list_snapshots, prune_snapshots, remove_unfinished_snapshots, snapshot_path,
 };
+pub use pieces::PieceHashes;
 pub use reader::{SnapshotItem, SnapshotItems, SnapshotReader};
 pub use receiver::SnapshotReceiver;
+pub use scan::{Checkpoint, Scan};
 pub use writer::{Redo, SnapshotSummary, SnapshotWriter};

@@ -11,6 +11,7 @@ use crate::error::SnapshotError;
 use crate::layout::{
     CHECK, Check, FOOTER, FRAME_HEAD, FrameHead, HEADER_FIXED, Header, Kind, Trailer, take_bytes, trailer_at,
 };
+use crate::scan::Scan;
 use crate::writer::{Redo, SnapshotSummary};
 
 /// One row or write of a snapshot. They must be applied in order.
@@ -33,13 +34,14 @@ pub struct SnapshotReader {
     trailer: Trailer,
     trailer_at: u64,
     hash: Check,
+    damage: Option<SnapshotError>,
 }
 
 /// A frame that matches its checksum.
-struct Frame {
-    head: FrameHead,
-    check: Check,
-    payload: Bytes,
+pub(crate) struct Frame {
+    pub(crate) head: FrameHead,
+    pub(crate) check: Check,
+    pub(crate) payload: Bytes,
 }
 
 impl SnapshotReader {
@@ -61,30 +63,13 @@ impl SnapshotReader {
     /// As [`SnapshotReader::open`].
     pub fn open_grown(disk: &dyn Disk, path: &Path) -> Result<Self, SnapshotError> {
         let file = disk.open(path, OpenMode::Read).map_err(SnapshotError::io("open", path))?;
-        let len = file.len().map_err(SnapshotError::io("measure", path))?;
-        let (header, check) = read_header(path, &*file, len)?;
-        let (mut at, mut previous, mut end) = (header.bytes(), check, None);
-        while let Ok(frame) = read_frame(path, &*file, at, len)
-            && frame.head.previous == previous
-        {
-            previous = frame.check;
-            let start = at;
-            at += (FRAME_HEAD + frame.payload.len()) as u64;
-            if frame.head.kind == Kind::Trailer {
-                let mut footer = [0; FOOTER];
-                let has_room = at + FOOTER as u64 <= len;
-                if !has_room
-                    || read_exact_at(&*file, &mut footer, at).is_err()
-                    || trailer_at(&footer) != Some(start)
-                {
-                    break;
-                }
-                at += FOOTER as u64;
-                end = Some(at);
-            }
-        }
-        let end = end.ok_or_else(|| SnapshotError::damaged(path, at, "it was never completed"))?;
-        Self::open_until(path, file, end)
+        let Scan { intact, damage } = Scan::of_file(path, &*file, None)?;
+        Ok(Self { damage, ..Self::open_until(path, file, intact.bytes)? })
+    }
+
+    /// Why [`SnapshotReader::open_grown`] has left out the end of the file, if it has.
+    pub fn damage(&self) -> Option<&SnapshotError> {
+        self.damage.as_ref()
     }
 
     fn open_until(path: &Path, file: Arc<dyn File>, len: u64) -> Result<Self, SnapshotError> {
@@ -116,6 +101,7 @@ impl SnapshotReader {
             trailer,
             trailer_at,
             hash: frame.check,
+            damage: None,
         })
     }
 
@@ -267,7 +253,7 @@ impl SnapshotItems<'_> {
 }
 
 /// Reads and verifies the header, and returns it with its check.
-fn read_header(path: &Path, file: &dyn File, len: u64) -> Result<(Header, Check), SnapshotError> {
+pub(crate) fn read_header(path: &Path, file: &dyn File, len: u64) -> Result<(Header, Check), SnapshotError> {
     let io = |op| SnapshotError::io(op, path);
     let short = || SnapshotError::damaged(path, len, "the file is truncated");
     let mut fixed = [0; HEADER_FIXED];
@@ -289,7 +275,7 @@ fn read_header(path: &Path, file: &dyn File, len: u64) -> Result<(Header, Check)
         .ok_or_else(|| SnapshotError::damaged(path, 0, "the header does not match its checksum"))
 }
 
-fn read_frame(path: &Path, file: &dyn File, at: u64, end: u64) -> Result<Frame, SnapshotError> {
+pub(crate) fn read_frame(path: &Path, file: &dyn File, at: u64, end: u64) -> Result<Frame, SnapshotError> {
     let bad = |what| SnapshotError::damaged(path, at, what);
     let room = end.checked_sub(at).filter(|room| *room >= FRAME_HEAD as u64);
     let room = room.ok_or_else(|| bad("the file is truncated"))?;

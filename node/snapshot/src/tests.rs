@@ -352,7 +352,8 @@ proptest! {
         plant(&disk, 8, &bytes);
         let expected = whole.iter().rev().find(|(end, _)| *end <= good as u64);
         match (SnapshotReader::open_grown(&disk, &path(8)), expected) {
-            (Ok(reader), Some((_, expected))) => {
+            (Ok(reader), Some((end, expected))) => {
+                prop_assert_eq!(reader.damage().is_some(), *end < bytes.len() as u64);
                 prop_assert_eq!(&reader.items().collect::<Result<Vec<_>, _>>().unwrap(), expected);
                 prop_assert_eq!(reader.meta(), &Bytes::from(expected.len().to_string()));
             }

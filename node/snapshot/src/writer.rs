@@ -12,6 +12,7 @@ use crate::folder::part_path;
 use crate::layout::{
     Check, FRAME_BYTES, Header, Kind, PIECE_BYTES_MAX, Trailer, footer, frame_head, put_bytes,
 };
+use crate::pieces::PieceHashes;
 
 /// A write to a row that the dump had passed. It must be applied after that
 /// row.
@@ -51,6 +52,7 @@ pub struct SnapshotWriter {
     redo: u64,
     /// Whether the file has its final name.
     is_published: bool,
+    hashes: Option<PieceHashes>,
 }
 
 impl SnapshotWriter {
@@ -65,11 +67,23 @@ impl SnapshotWriter {
         group: GroupId,
         meta: Bytes,
     ) -> Result<Self, SnapshotError> {
+        Self::create_hashed(disk, path, group, meta, None)
+    }
+
+    /// As [`SnapshotWriter::create`], and adds every byte of the file to `hashes`.
+    pub fn create_hashed(
+        disk: Arc<dyn Disk>,
+        path: &Path,
+        group: GroupId,
+        meta: Bytes,
+        hashes: Option<PieceHashes>,
+    ) -> Result<Self, SnapshotError> {
         check_size(meta.len())?;
         let part = part_path(path);
         let file = disk.open(&part, OpenMode::Truncate).map_err(SnapshotError::io("create", &part))?;
         let (header, check) = Header { group, meta }.encode();
         file.write_at(&header, 0).map_err(SnapshotError::io("write", &part))?;
+        hashes.iter().for_each(|hashes| hashes.append(&header));
         Ok(Self {
             disk,
             path: path.to_owned(),
@@ -84,6 +98,7 @@ impl SnapshotWriter {
             rows: 0,
             redo: 0,
             is_published: false,
+            hashes,
         })
     }
 
@@ -167,6 +182,10 @@ impl SnapshotWriter {
             publish(&*self.disk, &*self.file, &self.part, &self.path)?;
             self.is_published = true;
         }
+        if let Some(hashes) = &self.hashes {
+            hashes.append(&footer);
+            hashes.mark_complete(self.end);
+        }
         Ok(SnapshotSummary { rows: self.rows, redo: self.redo, bytes: self.end, hash: self.previous })
     }
 
@@ -182,6 +201,10 @@ impl SnapshotWriter {
         let payload_at = self.end + head.len() as u64;
         self.file.write_at(&head, self.end).map_err(SnapshotError::io("write", &self.part))?;
         self.file.write_at(&self.payload, payload_at).map_err(SnapshotError::io("write", &self.part))?;
+        if let Some(hashes) = &self.hashes {
+            hashes.append(&head);
+            hashes.append(&self.payload);
+        }
         self.end = payload_at + self.payload.len() as u64;
         self.sequence += 1;
         self.previous = check;

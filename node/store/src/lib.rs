@@ -46,7 +46,7 @@ pub use gateway::PendingReply;
 pub use mucura_metadata::Deleted;
 pub use objects::events::QueueStatus;
 pub use throttling::{Admitted, Pacer, RateLimits, Throttled};
-pub use upkeep::copies::{COPIES_DIR, CopyPiece, METADATA_COPIES};
+pub use upkeep::copies::{COPIES_DIR, CopyPiece, EARLIER_COPIES_PREFIX, METADATA_COPIES};
 pub use upkeep::deliver::{Courier, NotDelivered, Webhook};
 // `Body` has the types of `s3-wire` that are exported here in its signatures.
 pub use body::reader::ObjectReader;

@@ -217,7 +217,7 @@ impl Machine {
         for place in if has_backup { vec![BACKUP_DIR.into()] } else { self.drives() } {
             copies.extend(SiteCopy::list(&self.runtime, place).await?.into_iter().flatten());
         }
-        let newest = copies.into_iter().max_by_key(SiteCopy::position);
+        let newest = copies.into_iter().max_by_key(SiteCopy::recency);
         let copy = newest.ok_or_else(|| MemberError::Rebuild("there is no metadata copy".to_owned()))?;
         copy.rebuild(&self.runtime, self.record.clone(), dir, StoreKind::Memory, &kept).await
     }

@@ -171,6 +171,9 @@ object! {
         pub copy: Option<String>,
         /// Number of bytes that were already read.
         pub offset: u64,
+        /// Wait until the named copy has all that was acknowledged before this call. The first call always does.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub current: Option<bool>,
     }
 }
 
@@ -187,6 +190,9 @@ object! {
         /// The name of the site.
         #[serde(default)]
         pub site: Option<String>,
+        /// Whether the site was rebuilt and its hold has not ended. No backup should be deleted meanwhile.
+        #[serde(default)]
+        pub keep_backups: bool,
     }
 }
 
@@ -259,7 +265,8 @@ impl Call for ReadMetadataCopy {
             copy_bytes: 48_213_992,
             part: "TVVDVVNOQVA=".to_owned(),
             site: Some("lyon".to_owned()),
+            keep_backups: false,
         };
-        (Self { copy: Some(copy), offset: 0 }, answer)
+        (Self { copy: Some(copy), offset: 0, current: Some(true) }, answer)
     }
 }

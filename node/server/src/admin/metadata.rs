@@ -6,6 +6,7 @@ use mucura_admin_api::calls::metadata::{
     CopyPart, Finding, Findings, FoundObject, FoundWhat, GetMetadata, ListFindings, MetadataState,
     NodeCopies, Outcome, ReadMetadataCopy, Rebuilt,
 };
+use mucura_metadata::hold::HoldCause;
 use mucura_metadata::search::{Fate, FateGroup};
 use mucura_store::{METADATA_COPIES, NamedFinding, RebuildReport, WorkStatus};
 use mucura_types::NodeId;
@@ -138,9 +139,15 @@ fn reason(fate: &Fate) -> (&'static str, String) {
 
 impl Handler for ReadMetadataCopy {
     async fn handle(self, node: &Node, _deadline: Instant) -> Result<CopyPart, AdminError> {
-        let piece = node.store.read_metadata_copy(self.copy.as_deref(), self.offset).await?;
+        let is_current = self.copy.is_none() || self.current == Some(true);
+        let piece = node.store.read_metadata_copy(self.copy.as_deref(), self.offset, is_current).await?;
+        let piece = piece.ok_or_else(|| {
+            AdminError::not_found("the metadata copy was replaced or is damaged: start the backup again")
+        })?;
+        let hold = node.store.hold().await?;
         Ok(CopyPart {
             copy: piece.name,
+            keep_backups: hold.is_some_and(|status| status.hold.causes.contains(&HoldCause::Rebuild)),
             site: Some(node.membership.site_name.clone()),
             copy_bytes: piece.copy_bytes,
             part: BASE64_STANDARD.encode(&piece.bytes),

@@ -1,6 +1,9 @@
 //! Background work that keeps copies of all metadata on this node's drives, so that a site can be recovered whose nodes have
 //! all lost theirs.
 
+mod earlier;
+mod reading;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -10,8 +13,9 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use mucura_chunks::{Drive, DriveState};
 use mucura_consensus::{Consensus, CopyProgress, MetadataCopy};
+use mucura_metadata::rebuild;
 use mucura_runtime::{OpenMode, Runtime, read_exact_at};
-use mucura_types::{MIB, StoreId};
+use mucura_types::{MIB, StoreId, Timestamp};
 use tokio::time::{Instant, timeout};
 
 use crate::error::StoreError;
@@ -20,16 +24,17 @@ use crate::site::metadata::SiteMetadata;
 use crate::store::Store;
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
+pub use reading::CopyPiece;
+pub(crate) use reading::WholeCopies;
+
 /// The name of this work.
 pub const METADATA_COPIES: &str = "metadata-copies";
 /// The directory of a drive that holds copies of the metadata.
 pub const COPIES_DIR: &str = "metadata";
-/// The most bytes of a copy that are read at once.
-const PIECE_BYTES: u64 = 4 * MIB as u64;
+/// Begins the name of a directory beside it, which keeps the copies from before a rebuild until its hold ends.
+pub const EARLIER_COPIES_PREFIX: &str = "metadata-before-";
 /// How old a copy may become while the metadata changes.
 const PERIOD: Duration = Duration::from_secs(1);
-/// How long a back-up waits for the copy that it begins with.
-const UP_TO_DATE: Duration = Duration::from_secs(4);
 /// How long a disk may take for one step of a copy.
 const STEP_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a disk that took longer is left alone, if there is another one.
@@ -60,72 +65,13 @@ struct Copies {
     next: Option<Copy>,
     /// Until then, other drives are taken rather than this one, which was too slow.
     avoided_until: Option<Instant>,
+    /// The last rebuild for which the earlier copies were set aside or removed, and whether its hold had ended.
+    handled_rebuild: Option<(Timestamp, bool)>,
 }
 
 struct Copy {
     file: MetadataCopy,
     progress: CopyProgress,
-}
-
-/// The copies on this node that are whole up to some length. They only grow.
-#[derive(Default)]
-pub(crate) struct WholeCopies(Mutex<Vec<WholeCopy>>);
-
-#[derive(Clone)]
-struct WholeCopy {
-    path: PathBuf,
-    bytes: u64,
-}
-
-/// Some bytes of a copy of the metadata.
-#[derive(Clone, Debug)]
-pub struct CopyPiece {
-    /// The name of the file.
-    pub name: String,
-    /// How many bytes the copy had at the moment. It is whole with these, and may grow.
-    pub copy_bytes: u64,
-    pub bytes: Bytes,
-}
-
-impl Store {
-    /// Reads bytes from `offset` on of the copy of the metadata that has this name, or of any on this node.
-    ///
-    /// # Errors
-    /// `Unavailable`: there is no such copy, perhaps no more.
-    pub fn read_metadata_copy<'a>(
-        &'a self,
-        name: Option<&'a str>,
-        offset: u64,
-    ) -> BoxFuture<'a, Result<CopyPiece, StoreError>> {
-        Box::pin(async move {
-            if name.is_none() {
-                // A back-up has everything that was acknowledged before it was asked for.
-                self.metadata().consensus.linearize(UP_TO_DATE).await.map_err(StoreError::unavailable)?;
-                self.runner().next_step(METADATA_COPIES, UP_TO_DATE).await;
-            }
-            let is_meant = |copy: &&WholeCopy| name.is_none_or(|name| copy.path.ends_with(name));
-            let found = self.copies().lock().iter().find(is_meant).cloned();
-            let gone = "this node no longer has that metadata copy, because it was replaced by a newer one: \
-                        start the backup again";
-            let WholeCopy { path, bytes: copy_bytes } = found.ok_or_else(|| StoreError::unavailable(gone))?;
-            let (disk, file) = (self.runtime().disk.clone(), path.clone());
-            let read = move || {
-                let len = copy_bytes.saturating_sub(offset).min(PIECE_BYTES);
-                let mut memory = vec![0; usize::try_from(len).unwrap_or(0)];
-                read_exact_at(&*disk.open(&file, OpenMode::Read)?, &mut memory, offset)?;
-                Ok::<_, std::io::Error>(memory)
-            };
-            let memory = self.runtime().blocking.run(read).await.map_err(StoreError::internal)?;
-            let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
-            Ok(CopyPiece { name, copy_bytes, bytes: memory.map_err(StoreError::unavailable)?.into() })
-        })
-    }
-}
-
-impl WholeCopies {
-    fn lock(&self) -> MutexGuard<'_, Vec<WholeCopy>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 impl CopyMetadata {
@@ -177,7 +123,7 @@ impl CopyMetadata {
 
 impl Copies {
     fn new(drive: Drive, runtime: Runtime) -> Self {
-        Self { drive, runtime, current: None, next: None, avoided_until: None }
+        Self { drive, runtime, current: None, next: None, avoided_until: None, handled_rebuild: None }
     }
 
     fn is_avoided(&self) -> bool {
@@ -220,18 +166,23 @@ impl Copies {
     }
 
     async fn begin(&mut self, consensus: &Consensus) -> Result<Copy, StepFailed> {
-        // A disk that was unmounted leaves a directory in which nothing may be written.
+        self.check_mounted().await?;
+        // What broke off is of no use, and would fill the drive.
+        self.clean(|found| found.extension().is_some_and(|extension| extension == "part")).await?;
+        let (dir, runtime) = (self.drive.dir().join(COPIES_DIR), self.runtime.clone());
+        let begin = async { consensus.begin_copy(&runtime, &dir).await.map_err(StepFailed::new) };
+        Ok(Copy { file: self.in_time(begin).await?, progress: CopyProgress::default() })
+    }
+
+    /// A disk that was unmounted leaves a directory in which nothing may be written.
+    async fn check_mounted(&mut self) -> Result<(), StepFailed> {
         let (dir, runtime) = (self.drive.dir().to_owned(), self.runtime.clone());
         let found =
             self.in_time(async { Drive::identify(&runtime, &dir).await.map_err(StepFailed::new) }).await?;
         if found.store != self.drive.identity().store {
             return Err(StepFailed::new(format!("{} is another drive", dir.display())));
         }
-        // What broke off is of no use, and would fill the drive.
-        self.clean(|found| found.extension().is_some_and(|extension| extension == "part")).await?;
-        let dir = dir.join(COPIES_DIR);
-        let begin = async { consensus.begin_copy(&runtime, &dir).await.map_err(StepFailed::new) };
-        Ok(Copy { file: self.in_time(begin).await?, progress: CopyProgress::default() })
+        Ok(())
     }
 
     /// Removes copies on the drive.
@@ -249,10 +200,17 @@ impl Copies {
             }
             disk.sync_dir(&dir)
         };
+        self.on_disk(clean).await
+    }
+
+    async fn on_disk(
+        &mut self,
+        work: impl FnOnce() -> std::io::Result<()> + Send + 'static,
+    ) -> Result<(), StepFailed> {
         let blocking = self.runtime.blocking.clone();
-        let cleaned = async move { blocking.run(clean).await.map_err(StepFailed::new) };
-        let cleaned: std::io::Result<()> = self.in_time(cleaned).await?;
-        cleaned.map_err(StepFailed::new)
+        self.in_time(async move { blocking.run(work).await.map_err(StepFailed::new) })
+            .await?
+            .map_err(StepFailed::new)
     }
 
     /// Waits for the disk, but not for ever. One that is too slow is left alone for a while.
@@ -300,18 +258,29 @@ impl Work for CopyMetadata {
         let next = Instant::now() + PERIOD;
         let chosen = self.choose_drives().await?;
         let (mut done, mut failed) = (0, None);
+        let rebuild =
+            self.metadata.read(rebuild).await?.map(|rebuild| (rebuild.begun, rebuild.ended.is_some()));
+        for (store, copies) in &mut self.drives {
+            let is_usable = !(copies.drive.is_hung() || copies.is_avoided());
+            if (is_usable || chosen.contains(store))
+                && let Err(error) = copies.handle_rebuild(rebuild).await
+            {
+                failed = Some(error);
+            }
+        }
         for store in &chosen {
-            let Some(copies) = self.drives.get_mut(store) else { continue };
+            let Some(copies) = self.drives.get_mut(store).filter(|it| it.handled_rebuild == rebuild) else {
+                continue;
+            };
             match copies.keep_up(&self.metadata.consensus).await {
                 Ok(is_current) => done += u64::from(is_current),
                 Err(error) => failed = Some(error),
             }
         }
         let whole = self.drives.values().filter_map(|copies| copies.current.as_ref());
-        let whole = whole.filter(|copy| copy.progress.reached.is_some());
-        let whole = whole
-            .map(|Copy { file, progress }| WholeCopy { path: file.path().to_owned(), bytes: progress.bytes });
-        *self.whole.lock() = whole.collect();
+        self.whole.set(
+            whole.filter_map(|copy| Some((copy.file.reader().clone(), copy.progress.reached?))).collect(),
+        );
         let wanted = chosen.len() as u64;
         run.begin("copies", done, Some(wanted));
         match failed {

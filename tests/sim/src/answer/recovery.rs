@@ -121,10 +121,11 @@ impl Handler {
     }
 
     async fn back_up(&self) -> Result<Backup, Error> {
-        let first = self.store.read_metadata_copy(None, 0).await?;
+        let first = self.store.read_metadata_copy(None, 0, true).await?.ok_or("there is no copy")?;
         let mut bytes = first.bytes.to_vec();
         while (bytes.len() as u64) < first.copy_bytes {
-            bytes.extend(self.store.read_metadata_copy(Some(&first.name), bytes.len() as u64).await?.bytes);
+            let piece = self.store.read_metadata_copy(Some(&first.name), bytes.len() as u64, false).await?;
+            bytes.extend(piece.ok_or("the copy was replaced")?.bytes);
         }
         Ok(Backup { name: first.name, bytes: bytes.into() })
     }
