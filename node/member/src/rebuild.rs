@@ -11,10 +11,10 @@ use mucura_consensus::{
 };
 use mucura_mesh::identity::{self, SiteCa};
 use mucura_metadata::{
-    Envelope, RebuildSite, SiteRecord, is_about_site, nodes, removed_nodes, site, site_clock,
+    Envelope, RebuildSite, SiteRecord, is_about_site, nodes, rebuild, removed_nodes, site, site_clock,
 };
 use mucura_runtime::Runtime;
-use mucura_store::COPIES_DIR;
+use mucura_store::{COPIES_DIR, EARLIER_COPIES_PREFIX};
 use mucura_types::{NodeId, SiteId, Timestamp};
 use tokio::time::{Instant, sleep};
 
@@ -36,6 +36,7 @@ pub struct SiteCopy {
     nodes: BTreeMap<NodeId, KnownNode>,
     removed: BTreeSet<NodeId>,
     last_change: Timestamp,
+    rebuilt: Option<Timestamp>,
 }
 
 /// The files of a node that operators keep elsewhere.
@@ -47,7 +48,7 @@ pub struct KeptFiles {
 }
 
 impl SiteCopy {
-    /// Reads the copies in the directory `metadata` of a drive, or in another directory, the newest first. One that cannot be
+    /// Reads the copies on a drive, the backups in a directory, or one file. One that cannot be
     /// used is in the list with the reason.
     ///
     /// # Errors
@@ -56,9 +57,13 @@ impl SiteCopy {
     pub async fn list(runtime: &Runtime, dir: PathBuf) -> Result<Vec<Result<Self, String>>, MemberError> {
         let disk = runtime.disk.clone();
         let list = move || {
-            let copies = dir.join(COPIES_DIR);
-            let dir = if disk.exists(&copies).unwrap_or(false) { copies } else { dir };
-            FoundCopy::list(&*disk, &dir, is_about_site)
+            let entries = disk.list(&dir).unwrap_or_default().into_iter().filter(|entry| entry.is_dir);
+            let has_copies = |name: &String| name == COPIES_DIR || name.starts_with(EARLIER_COPIES_PREFIX);
+            let mut found = FoundCopy::list(&*disk, &dir, is_about_site)?;
+            for name in entries.map(|entry| entry.name).filter(has_copies) {
+                found.extend(FoundCopy::list(&*disk, &dir.join(name), is_about_site)?);
+            }
+            Ok(found)
         };
         let found = runtime.blocking.run(list).await?.map_err(MemberError::Rebuild)?;
         found.iter().flatten().try_for_each(|copy| check_copy(copy.path(), copy.rows()))?;
@@ -74,7 +79,8 @@ impl SiteCopy {
         let (record, nodes, removed, clock) = read().map_err(|error| error.to_string())?;
         let record = record.ok_or("it contains no site")?;
         let last_change = clock.last.timestamp().max(record.created);
-        Ok(Self { record, nodes, removed, last_change, found })
+        let rebuilt = rebuild(rows).map_err(|error| error.to_string())?.map(|rebuild| rebuild.begun);
+        Ok(Self { record, nodes, removed, last_change, rebuilt, found })
     }
 
     pub fn path(&self) -> &std::path::Path {
@@ -99,7 +105,17 @@ impl SiteCopy {
         self.last_change
     }
 
-    /// Of two copies of a site, that with the greater position is the newer.
+    /// Why the end of the file cannot be used, if that is so. Everything else here describes the part before the damage.
+    pub fn damage(&self) -> Option<&str> {
+        self.found.damage()
+    }
+
+    /// Greater for the newer of two copies of a site, or else for the intact one. A rebuild sets the log position back.
+    pub fn recency(&self) -> (Option<Timestamp>, (u64, u64), bool) {
+        (self.rebuilt, self.position(), self.damage().is_none())
+    }
+
+    /// The Raft term and the log index.
     pub fn position(&self) -> (u64, u64) {
         self.found.position()
     }

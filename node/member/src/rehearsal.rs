@@ -9,6 +9,7 @@ use mucura_consensus::{Consensus, StoreKind};
 use mucura_metadata::placement::is_live;
 use mucura_metadata::{Entry, EntryKind, ExecuteError, View, bucket_name, entries};
 use mucura_runtime::Runtime;
+use mucura_types::Timestamp;
 
 use crate::error::MemberError;
 use crate::node_dir::NodeDir;
@@ -31,6 +32,8 @@ pub enum Fate {
     AtOtherSite,
     /// It was restored from the trash after the copy, and would be there again.
     InTrash,
+    /// It was renamed after the copy, and would have its old name again.
+    Renamed,
     /// It is newer than the copy, and nothing else tells of it.
     Lost,
     /// It was changed after the copy, and would be as before.
@@ -62,7 +65,7 @@ impl SiteCopy {
         let compared = async {
             let (_, new) =
                 live.restore(runtime, own.clone(), &NodeDir::at(scratch.join("new")), ENGINE, kept).await?;
-            let compared = compare(&old, &new).await;
+            let compared = compare(&old, &new, self.last_change()).await;
             new.shutdown(CLOSE).await?;
             compared
         };
@@ -72,7 +75,7 @@ impl SiteCopy {
     }
 }
 
-async fn compare(copy: &Consensus, live: &Consensus) -> Result<Difference, MemberError> {
+async fn compare(copy: &Consensus, live: &Consensus, copied: Timestamp) -> Result<Difference, MemberError> {
     // A log that has just started accepts commands before it serves reads.
     copy.linearize(CATCH_UP_TIMEOUT).await?;
     live.linearize(CATCH_UP_TIMEOUT).await?;
@@ -87,7 +90,7 @@ async fn compare(copy: &Consensus, live: &Consensus) -> Result<Difference, Membe
             }
             (Some(was), Some(is)) if was.row < is.row => (Ordering::Less, Fate::Revived, was),
             (Some(was), None) => (Ordering::Less, Fate::Revived, was),
-            (_, Some(is)) => (Ordering::Greater, fate_of_new(is, copy).await?, is),
+            (_, Some(is)) => (Ordering::Greater, fate_of_new(is, copy, copied).await?, is),
         };
         let (count, names) = difference.entry((fate, entry.kind)).or_default();
         *count += 1;
@@ -102,9 +105,12 @@ async fn compare(copy: &Consensus, live: &Consensus) -> Result<Difference, Membe
 }
 
 /// Shards bring an object back only into a bucket that the copy has, and only if the copy does not know them.
-async fn fate_of_new(entry: &Entry, copy: &Consensus) -> Result<Fate, MemberError> {
+async fn fate_of_new(entry: &Entry, copy: &Consensus, copied: Timestamp) -> Result<Fate, MemberError> {
     if entry.is_at_other_site {
         return Ok(Fate::AtOtherSite);
+    }
+    if entry.until_rename.as_ref().is_some_and(|period| period.contains(&copied)) {
+        return Ok(Fate::Renamed);
     }
     let Some((bucket, body)) = entry.found_as else { return Ok(Fate::Lost) };
     let fate = move |view: &dyn View| {

@@ -169,34 +169,22 @@ async fn join_token(arguments: JoinToken, environment: &Environment) -> anyhow::
 async fn metadata_copies(arguments: MetadataCopies, environment: &Environment) -> anyhow::Result<()> {
     let runtime = machine(THREADS, environment);
     let dirs = arguments.dirs.iter().map(|dir| absolute(dir)).collect::<anyhow::Result<Vec<_>>>()?;
-    let (copies, faults) = rebuild::find_copies(&runtime, &dirs).await?;
+    let sources = rebuild::Sources::find(&runtime, &dirs).await?;
     if arguments.json {
         let json = |copy: &SiteCopy| {
             let (term, entry) = copy.position();
             let (last_change, path) = (iso8601(copy.last_change().0), copy.path().display().to_string());
             serde_json::json!({
-                "site": copy.site_name(), "path": path, "last_change": last_change, "term": term, "entry": entry
+                "site": copy.site_name(), "path": path, "last_change": last_change, "term": term, "entry": entry,
+                "damage": copy.damage()
             })
         };
-        let copies: Vec<_> = copies.iter().map(json).collect();
-        say!("{}", serde_json::json!({ "copies": copies, "unusable": faults }));
-        ensure!(!copies.is_empty(), NO_COPY);
-        return Ok(());
+        let copies: Vec<_> = sources.copies.iter().map(json).collect();
+        say!("{}", serde_json::json!({ "copies": copies, "unusable": sources.unusable }));
+    } else {
+        say!("{}", sources.table(runtime.clock.now_ms()));
     }
-    if !copies.is_empty() {
-        say!("{:<20} {:<26} {:>12}  COPY", "SITE", "LAST CHANGE", "LOG ENTRY");
-    }
-    for copy in &copies {
-        let entry = copy.position().1;
-        // A copy from before the first change has no time.
-        let last_change =
-            Some(copy.last_change().0).filter(|ms| *ms > 0).map_or_else(|| "unknown".to_owned(), iso8601);
-        say!("{:<20} {last_change:<26} {entry:>12}  {}", copy.site_name(), copy.path().display());
-    }
-    for fault in faults {
-        say!("Cannot be used: {fault}");
-    }
-    ensure!(!copies.is_empty(), NO_COPY);
+    ensure!(!sources.copies.is_empty(), NO_COPY);
     Ok(())
 }
 
@@ -208,7 +196,11 @@ async fn rebuild_metadata(arguments: RebuildMetadata, environment: &Environment)
     }
     let RebuildMetadata { kept, copy, new_node, .. } = arguments;
     let plan = plan(new_node).await?;
-    let (membership, copy) = rebuild::rebuild(&runtime, &plan, &kept, copy.as_deref(), environment).await?;
+    let show = |choice: &rebuild::Choice| {
+        say!("{}Rebuilding from {}.\n", choice.text(), choice.copy.path().display());
+    };
+    let (membership, copy) =
+        rebuild::rebuild(&runtime, &plan, &kept, copy.as_deref(), environment, show).await?;
     let config = plan.dir.join(mucura_member::CONFIG_FILE);
     say!("Site {} is restored to its state at {}.", copy.site_name(), iso8601(copy.last_change().0));
     say!("This machine is its node {}, in {}.", membership.node, plan.dir.display());

@@ -1,5 +1,7 @@
 //! `mucura metadata-copies` and `mucura rebuild-metadata`: what to do when all nodes of a site have lost their metadata.
 
+mod sources;
+
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -15,28 +17,10 @@ use crate::formats;
 use crate::found::{NodePlan, check_plan, drives_of, make_node, node_record};
 use crate::serve::state_store;
 
+pub(crate) use sources::{Choice, Sources};
+
 /// How long a node that runs may take to accept a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// The copies of the metadata in these directories, each a drive or a directory of its own, the newest first; and those that
-/// cannot be used, with the reason.
-pub(crate) async fn find_copies(
-    runtime: &Runtime,
-    dirs: &[PathBuf],
-) -> anyhow::Result<(Vec<SiteCopy>, Vec<String>)> {
-    formats::check_all(runtime, dirs).await?;
-    let (mut copies, mut faults) = (Vec::new(), Vec::new());
-    for dir in dirs {
-        for found in SiteCopy::list(runtime, dir.clone()).await? {
-            match found {
-                Ok(copy) => copies.push(copy),
-                Err(fault) => faults.push(fault),
-            }
-        }
-    }
-    copies.sort_by_key(|copy| std::cmp::Reverse(copy.position()));
-    Ok((copies, faults))
-}
 
 /// Makes this machine the first node of the site again, with the newest copy in `copies`, or on the drives of the plan.
 pub(crate) async fn rebuild(
@@ -45,10 +29,13 @@ pub(crate) async fn rebuild(
     kept: &Path,
     copies: Option<&Path>,
     environment: &Environment,
+    on_choice: impl FnOnce(&Choice),
 ) -> anyhow::Result<(Membership, SiteCopy)> {
     let drives = drives_of(plan)?;
     formats::check_node(runtime, &plan.dir, &drives).await?;
-    let copy = newest_copy(runtime, copies, &drives).await?;
+    let choice = Choice::make(runtime, copies, &drives).await?;
+    on_choice(&choice);
+    let copy = choice.copy;
     check_plan(runtime, plan).await?;
     refuse_if_alive(&copy).await?;
     let (kept, root) = kept_files(runtime, kept, environment).await?;
@@ -57,18 +44,6 @@ pub(crate) async fn rebuild(
     let membership = papers.membership.clone();
     make_node(runtime, plan, &root, papers, &drives).await?;
     Ok((membership, copy))
-}
-
-/// The newest copy in the directory `copies`, or without that on the drives.
-pub(crate) async fn newest_copy(
-    runtime: &Runtime,
-    copies: Option<&Path>,
-    drives: &[PathBuf],
-) -> anyhow::Result<SiteCopy> {
-    let from = copies.map_or_else(|| drives.to_vec(), |dir| vec![dir.to_owned()]);
-    let (found, faults) = find_copies(runtime, &from).await?;
-    let faults = if faults.is_empty() { String::new() } else { format!(": {}", faults.join("; ")) };
-    found.into_iter().next().with_context(|| format!("no usable metadata copy was found{faults}"))
 }
 
 pub(crate) async fn kept_files(

@@ -13,7 +13,7 @@ use crate::admin_client::admin_client;
 use crate::cli::RebuildMetadata;
 use crate::config::Environment;
 use crate::formats;
-use crate::rebuild::{kept_files, newest_copy};
+use crate::rebuild::{Choice, kept_files};
 
 /// A rehearsal needs up to this many times the size of the copy: for it, two snapshots and two state stores. It must not
 /// fill the disk of a node that runs.
@@ -27,7 +27,8 @@ pub(crate) async fn rehearse(
 ) -> anyhow::Result<String> {
     let node = &arguments.new_node;
     formats::check(runtime, &node.dir).await?;
-    let copy = newest_copy(runtime, arguments.copy.as_deref(), &node.drives).await?;
+    let choice = Choice::make(runtime, arguments.copy.as_deref(), &node.drives).await?;
+    let copy = &choice.copy;
     let (kept, root) = kept_files(runtime, &arguments.kept, environment).await?;
     let named = (!node.admin.is_empty()).then(|| format!("https://{}", node.admin));
     let urls = named.into_iter().chain(copy.nodes().values().map(|node| node.admin.clone())).collect();
@@ -41,7 +42,11 @@ pub(crate) async fn rehearse(
     let removed = runtime.blocking.run(move || disk.remove_dir_all(&dir)).await?;
     let difference = compared?;
     removed.with_context(|| format!("remove {}", scratch.display()))?;
-    Ok(if arguments.json { json(&copy, &difference) } else { text(&copy, &difference) })
+    Ok(if arguments.json {
+        json(&choice, &difference)
+    } else {
+        format!("{}\n{}", choice.text(), text(copy, &difference))
+    })
 }
 
 async fn download(runtime: &Runtime, client: &Client, scratch: &Path) -> anyhow::Result<SiteCopy> {
@@ -60,7 +65,9 @@ async fn download(runtime: &Runtime, client: &Client, scratch: &Path) -> anyhow:
         let file = file.clone();
         runtime.blocking.run(move || file.write_at(&bytes, offset)).await??;
     }
-    newest_copy(runtime, Some(scratch), &[]).await
+    let live = Choice::make(runtime, Some(scratch), &[]).await?;
+    ensure!(live.warnings.is_empty(), "the site has sent damaged metadata: {}", live.warnings.join(" "));
+    Ok(live.copy)
 }
 
 fn text(copy: &SiteCopy, difference: &Difference) -> String {
@@ -83,12 +90,12 @@ fn text(copy: &SiteCopy, difference: &Difference) -> String {
     lines.join("\n")
 }
 
-fn json(copy: &SiteCopy, difference: &Difference) -> String {
+fn json(Choice { copy, warnings, .. }: &Choice, difference: &Difference) -> String {
     let rows = difference.iter().map(|((fate, kind), (count, names))| {
         serde_json::json!({ "fate": words(*fate).0, "kind": plural(*kind), "count": count, "names": names })
     });
     let (path, time) = (copy.path().display().to_string(), iso8601(copy.last_change().0));
-    serde_json::json!({ "copy": path, "last_change": time, "entries": rows.collect::<Vec<_>>() }).to_string()
+    serde_json::json!({ "copy": path, "last_change": time, "warnings": warnings, "entries": rows.collect::<Vec<_>>() }).to_string()
 }
 
 /// What a fate is called for programs, and for people.
@@ -98,9 +105,10 @@ fn words(fate: Fate) -> (&'static str, &'static str) {
         Fate::InShards => ("in_shards", "Newer than the copy; would be recovered from the drives"),
         Fate::AtOtherSite => ("at_other_site", "Newer than the copy; would be fetched from a linked site"),
         Fate::InTrash => ("in_trash", "Restored since the copy; would be in the trash again"),
+        Fate::Renamed => ("renamed", "Renamed since the copy; would have its old name again"),
         Fate::Lost => ("lost", "Newer than the copy; WOULD BE LOST"),
         Fate::Reverted => ("reverted", "Changed since the copy; would be reverted"),
-        Fate::Revived => ("revived", "Deleted or overwritten since the copy; would be listed again"),
+        Fate::Revived => ("revived", "Deleted, overwritten or renamed since the copy; would be listed again"),
     }
 }
 

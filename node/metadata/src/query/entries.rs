@@ -1,8 +1,8 @@
 //! Lists all that users and operators have made, so that two states of the metadata can be compared.
 
-use std::ops::ControlFlow;
+use std::ops::{ControlFlow, Range};
 
-use mucura_types::{BucketId, Order, WriteId};
+use mucura_types::{BucketId, Order, Timestamp, WriteId};
 
 use super::{Found, acknowledged, bucket_by_id, bucket_name, each, site};
 use crate::codec::decode;
@@ -37,6 +37,8 @@ pub struct Entry {
     pub found_as: Option<(BucketId, WriteId)>,
     /// Whether it is a version that a linked site has, with its data.
     pub is_at_other_site: bool,
+    /// For a renamed version, the time from its upload to its last rename.
+    pub until_rename: Option<Range<Timestamp>>,
 }
 
 /// The tables that hold entries.
@@ -78,10 +80,12 @@ fn entry(view: &dyn View, kind: EntryKind, row: Vec<u8>, value: Vec<u8>) -> Foun
     let rest = row.get(1..).unwrap_or_default();
     let id = BucketId(rest.first_chunk().copied().map_or(0, u64::from_be_bytes));
     let bucket = || bucket_name(view, id).map(Option::unwrap_or_default);
+    let mut until_rename = None;
     let (name, found_as, is_at_other_site) = match kind {
         EntryKind::Version => {
             let (key, order) = keys::parse_version(&row).unwrap_or_default();
             let version: VersionRecord = decode(&value)?;
+            until_rename = version.lineage.renamed.map(|renamed| version.summary.modified..renamed.at);
             let method = version.attributes.encryption.map(|encryption| encryption.method);
             let needs_client_key = matches!(method, Some(EncryptionMethod::SseC { .. }));
             let name = format!("{}/{}", bucket()?, String::from_utf8_lossy(&key));
@@ -94,7 +98,7 @@ fn entry(view: &dyn View, kind: EntryKind, row: Vec<u8>, value: Vec<u8>) -> Foun
         EntryKind::BucketDocument => (bucket()?, None, false),
         _ => (String::from_utf8_lossy(rest).into_owned(), None, false),
     };
-    Ok(Entry { row, kind, name, value, found_as, is_at_other_site })
+    Ok(Entry { row, kind, name, value, found_as, is_at_other_site, until_rename })
 }
 
 fn is_at_other_site(view: &dyn View, bucket: BucketId, order: Order) -> Found<bool> {
