@@ -48,7 +48,7 @@ fi
 # The argument is 0 when the package is removed, and 1 when it is upgraded. The node's data always stays.
 %preun
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
-    systemctl disable --now mucura-backup.timer mucura.service || :
+    systemctl disable --now mucura-backup-follow.service mucura-backup.timer mucura.service || :
 fi
 
 %postun

@@ -37,7 +37,7 @@ test "${COMPREPLY[*]}" = drain
 zsh -n /usr/share/zsh/*/_mucuractl
 runuser -u mucura -- test -w /srv/mucura
 runuser -u mucura -- test -r /usr/share/doc/mucura/docs/runbooks/failed-drive.md
-systemd-analyze verify mucura.service mucura-backup.timer
+systemd-analyze verify mucura.service mucura-backup-follow.service mucura-backup.timer
 runuser -u mucura -- touch /srv/mucura/data
 """
 CLIENT_ONLY = "/usr/bin/mucuractl --version; man mucuractl-login >/dev/null; test ! -e /usr/bin/mucura"

@@ -111,8 +111,8 @@ def check_firewall_and_backups():
     shell("curl -sk --interface 10.0.0.50 https://s3.lyon.example.org")
     for port in (8443, 9000, 9001, 9400, 9401):
         shell(f"curl --interface 10.0.0.50 http://10.0.0.1:{port}", status=7)
-    on(100, "systemctl is-active mucura-backup.timer; systemctl start mucura-backup")
-    assert len(on(100, "ls /var/lib/mucura-backup/*-lyon-*").split()) == 2
+    on(100, "systemctl is-active mucura-backup-follow; systemctl start mucura-backup")
+    assert len(on(100, "ls /var/lib/mucura-backup/*-lyon-*.snap").split()) == 3
     shell("../ssh 10.0.0.100 'tar -cC /var/lib mucura-backup' | tar -x")
     shell("mucuractl metadata restore mucura-backup --verify --kept secrets/kept --dir .")
 

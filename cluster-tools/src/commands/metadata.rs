@@ -20,6 +20,7 @@ pub(super) const EXAMPLES: &str = "Examples:
   mucuractl metadata
   mucuractl metadata report
   mucuractl metadata backup /backup/mucura --keep 14
+  mucuractl metadata backup /backup/mucura --keep 14 --follow
   (umask 077 && mucuractl metadata backup-key vault1 > backup.toml)
   mucuractl metadata restore /backup/mucura --verify --kept /mnt/kept --dir /var/tmp";
 

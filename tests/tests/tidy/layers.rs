@@ -35,7 +35,15 @@ const BESIDE: [(&str, &[&str]); 6] = [
     ("mucura-chaos", &["mucura-line", "mucura-manual", "mucura-version"]),
     (
         "mucura-cluster-tools",
-        &["mucura-types", "mucura-s3-wire", "mucura-admin-api", "mucura-manual", "mucura-version"],
+        &[
+            "mucura-types",
+            "mucura-s3-wire",
+            "mucura-admin-api",
+            "mucura-manual",
+            "mucura-runtime",
+            "mucura-snapshot",
+            "mucura-version",
+        ],
     ),
     ("mucura-tests", &[]),
     ("mucura-load", &["mucura-types", "mucura-metadata", "mucura-runtime", "mucura-consensus"]),

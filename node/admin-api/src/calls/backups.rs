@@ -52,7 +52,11 @@ call!(DeleteBackupKey => Deleted, POST, Root, {
 object! {
     /// Tells the site that a backup has reached stable storage. The metrics show how long ago that was.
     #[serde(deny_unknown_fields)]
-    pub struct ConfirmBackup {}
+    pub struct ConfirmBackup {
+        /// Whether a continuous backup has only appended changes. The audit log leaves such calls out.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub appended: Option<bool>,
+    }
 }
 
 object! {
@@ -66,5 +70,5 @@ object! {
 }
 
 call!(ConfirmBackup => Backups, POST, Backup, {
-    (Self {}, Backups { last_ms: Some(1_798_077_600_000), keys: vec!["vault1".to_owned()] })
+    (Self { appended: Some(false) }, Backups { last_ms: Some(1_798_077_600_000), keys: vec!["vault1".to_owned()] })
 });

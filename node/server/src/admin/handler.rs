@@ -10,6 +10,7 @@ use bytes::Bytes;
 use http::request::Parts;
 use http::{Method, Request, StatusCode};
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
+use mucura_admin_api::calls::backups::ConfirmBackup;
 use mucura_admin_api::calls::metadata::ReadMetadataCopy;
 use mucura_admin_api::calls::nonces::GetNonce;
 use mucura_admin_api::calls::settings_file::PlanSettings;
@@ -147,8 +148,13 @@ async fn authorise_and_run(node: &Node, request: Request<Body>) -> Result<Respon
 
 /// A backup has thousands of pieces, which would push everything else out of the audit log.
 fn continues_backup(call: &str, body: &[u8]) -> bool {
-    call == ReadMetadataCopy::NAME
-        && parse::<ReadMetadataCopy>(body).is_ok_and(|piece| piece.copy.is_some() && piece.offset > 0)
+    match call {
+        ReadMetadataCopy::NAME => {
+            parse::<ReadMetadataCopy>(body).is_ok_and(|piece| piece.copy.is_some() && piece.offset > 0)
+        }
+        ConfirmBackup::NAME => parse::<ConfirmBackup>(body).is_ok_and(|backup| backup.appended == Some(true)),
+        _ => false,
+    }
 }
 
 async fn run_call(node: &Node, parts: &Parts, body: Bytes, caller: &Caller) -> Result<Response, AdminError> {

@@ -11,16 +11,19 @@
   loop:
     - {path: /etc/mucura, owner: root, mode: "0755"}
     - {path: /etc/systemd/system/mucura-backup.service.d, owner: root, mode: "0755"}
+    - {path: /etc/systemd/system/mucura-backup-follow.service.d, owner: root, mode: "0755"}
     - {path: "{{ mucura_backup_dir }}", owner: mucura, mode: "0700"}
 
-- name: Write the unit's drop-in
+- name: Write the units' drop-ins
   ansible.builtin.copy:
     content: |
       [Service]
       Environment="DIRECTORY={{ mucura_backup_dir }}" KEEP={{ mucura_backup_count }} MUCURA_ADMIN={{ mucura_admin_urls | join(',') }}
       ReadWritePaths="{{ mucura_backup_dir }}"
-    dest: /etc/systemd/system/mucura-backup.service.d/ansible.conf
+    dest: /etc/systemd/system/{{ item }}.service.d/ansible.conf
     mode: "0644"
+  loop: [mucura-backup, mucura-backup-follow]
+  register: mucura_backup_drop_ins
 
 - name: Check whether the machine has a backup key
   ansible.builtin.stat:
@@ -58,10 +61,17 @@
     daemon_reload: true
   when: mucura_backups.matched == 0 and not ansible_check_mode
 
-- name: Start the timer
+- name: Start the continuous backup
+  ansible.builtin.systemd_service:
+    name: mucura-backup-follow.service
+    enabled: true
+    state: "{{ 'restarted' if mucura_backup_drop_ins.changed or not mucura_backup_profile.stat.exists else 'started' }}"
+    daemon_reload: true
+  when: not (ansible_check_mode and mucura_backup_drop_ins.changed)
+
+- name: Stop the nightly backup
   ansible.builtin.systemd_service:
     name: mucura-backup.timer
-    enabled: true
-    state: started
-    daemon_reload: true
+    enabled: false
+    state: stopped
   when: mucura_backup_profile.stat.exists or not ansible_check_mode
