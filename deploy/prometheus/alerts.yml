@@ -198,6 +198,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no up-to-date metadata copy on its drives"
           runbook: docs/runbooks/failing-work.md
+      - alert: MucuraMetadataDiffers
+        expr: mucura_metadata_differs_state == 1
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} has other metadata than the rest of its site"
+          runbook: docs/runbooks/metadata-differs.md
       - alert: MucuraScrubOverdue
         expr: mucura_work_completed_age_seconds{work="scrub"} > ignoring (work) mucura_scrub_period_seconds
         for: 1h

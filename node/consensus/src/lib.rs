@@ -27,6 +27,7 @@ mod config;
 mod consensus;
 mod copy;
 mod counted_view;
+mod digests;
 mod dump;
 mod encoding;
 mod error;

@@ -1,6 +1,7 @@
 //! The replicated rows: applies committed entries to them, and lets readers see
 //! one log index.
 
+use std::collections::VecDeque;
 use std::ops::ControlFlow;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -25,6 +26,8 @@ use crate::verification::Verifications;
 pub(crate) const FIRST_ROW: &[u8] = &[1];
 const APPLIED_ROW: &[u8] = &[0, 1];
 const MEMBERSHIP_ROW: &[u8] = &[0, 2];
+/// Other nodes can ask for the digest at this many recent log indexes.
+const RECENT_DIGESTS: usize = 1 << 14;
 
 /// Why an entry could not be applied.
 #[derive(Debug, thiserror::Error)]
@@ -89,6 +92,7 @@ pub(crate) struct State {
     gate: RwLock<Applied>,
     /// What long reads need to see the rows of their beginning.
     undo: Mutex<UndoLog>,
+    recent_digests: Mutex<VecDeque<(Option<u64>, RowDigest)>>,
     pub(crate) dumps: Dumps,
     pub(crate) frozen: FrozenRanges,
     pub(crate) verifications: Verifications,
@@ -136,6 +140,7 @@ impl State {
             bad: watch::Sender::new(None),
             gate: RwLock::new(applied),
             undo: Mutex::default(),
+            recent_digests: Mutex::default(),
         })
     }
 
@@ -235,6 +240,7 @@ impl State {
         self.verifications.note_writes(&overwritten, &writes);
         self.frozen.note(&overwritten);
         self.undo().note(overwritten);
+        self.remember_digest(&gate);
         *gate = applied;
         drop(gate);
         self.applied.send_replace(Some(entry.log_id.index()));
@@ -277,6 +283,26 @@ impl State {
     pub(crate) fn digest(&self) -> (Option<u64>, [u8; 32]) {
         let gate = self.gate_read();
         (gate.index(), gate.digest.to_bytes())
+    }
+
+    /// The digest that the rows have or recently had at this index.
+    pub(crate) fn digest_at(&self, index: u64) -> Option<[u8; 32]> {
+        let current = {
+            let gate = self.gate_read();
+            (gate.index(), gate.digest)
+        };
+        let recent = self.recent_digests.lock().unwrap_or_else(PoisonError::into_inner);
+        [&current]
+            .into_iter()
+            .chain(&*recent)
+            .find(|(at, _)| *at == Some(index))
+            .map(|(_, digest)| digest.to_bytes())
+    }
+
+    fn remember_digest(&self, applied: &Applied) {
+        let mut recent = self.recent_digests.lock().unwrap_or_else(PoisonError::into_inner);
+        recent.truncate(RECENT_DIGESTS - 1);
+        recent.push_front((applied.index(), applied.digest));
     }
 
     /// Whether a read would have to wait for a change that is being written.

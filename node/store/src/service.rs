@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use mucura_consensus::LogIndex;
 use mucura_mesh::{BoxFuture, BulkRecv, BulkSend, Refusal, Service};
 use mucura_types::NodeId;
 use tokio::time::Instant;
@@ -10,6 +11,7 @@ use tokio::time::Instant;
 use crate::error::StoreError;
 use crate::shards::{Method, NodeHealth, decode, encode};
 use crate::store::Store;
+use crate::upkeep::compare_metadata::DIGEST_TIMEOUT;
 
 /// How long this node may take to send a peer a range of a shard.
 const SERVE_READ_TIMEOUT: Duration = Duration::from_secs(30);
@@ -54,6 +56,12 @@ impl Service for Store {
                 Some(Method::TestBackend) => {
                     let record = decode(&payload).map_err(|_| Refusal::Malformed)?;
                     Ok(encode(&Box::pin(self.objects().backends.test(&record)).await).into())
+                }
+                Some(Method::Digest) => {
+                    let index = LogIndex(decode(&payload).map_err(|_| Refusal::Malformed)?);
+                    let digest =
+                        self.metadata().consensus.digest_at(index, Instant::now() + DIGEST_TIMEOUT).await;
+                    Ok(encode(&digest).into())
                 }
                 Some(Method::Works) => Ok(encode(&self.own_works()).into()),
                 Some(Method::Hears) => {

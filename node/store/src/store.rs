@@ -43,6 +43,7 @@ use crate::upkeep::backend_scrub::ScrubBackends;
 use crate::upkeep::chunked_uploads::ExpireChunkedUploads;
 use crate::upkeep::cleanup::RemoveGivenUp;
 use crate::upkeep::collect::CollectGarbage;
+use crate::upkeep::compare_metadata::CompareMetadata;
 use crate::upkeep::conflicts::RenameLosers;
 use crate::upkeep::copies::{CopyMetadata, WholeCopies};
 use crate::upkeep::find_shards::{FindShards, ShardFinder};
@@ -212,7 +213,14 @@ impl Store {
             packs: config.packs_small_shards,
         });
         let has_drives = !config.drives.is_empty();
-        let nodes = Nodes { metadata: metadata.clone(), mesh, keys: keys.clone(), keeper, has_drives };
+        let nodes = Nodes {
+            metadata: metadata.clone(),
+            mesh,
+            keys: keys.clone(),
+            keeper,
+            has_drives,
+            has_different_metadata: Arc::default(),
+        };
         let (fetches, copies) = (Arc::default(), Arc::default());
         let parts = Parts {
             config,
@@ -379,6 +387,8 @@ impl Parts {
             (metadata(), self.runtime.clone(), keeper(), self.copies.clone()),
             |(metadata, runtime, keeper, whole)| CopyMetadata::new(metadata, runtime, keeper, whole),
         );
+        let (mesh, differs) = (self.nodes.mesh.clone(), self.nodes.has_different_metadata.clone());
+        self.start(CompareMetadata { metadata: metadata(), mesh, differs }, identity);
         self.start(ShardFinder { metadata: metadata(), objects: self.objects.clone() }, FindShards::new);
         let collect = CollectGarbage {
             metadata: metadata(),

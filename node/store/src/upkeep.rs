@@ -6,6 +6,7 @@ pub(crate) mod backend_probe;
 pub(crate) mod backend_scrub;
 pub(crate) mod cleanup;
 pub(crate) mod collect;
+pub(crate) mod compare_metadata;
 pub(crate) mod copies;
 pub(crate) mod deliver;
 pub(crate) mod find_shards;

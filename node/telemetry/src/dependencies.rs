@@ -67,7 +67,10 @@ impl DependencyMetrics {
     }
 }
 
-fn set<'a, const N: usize>(gauges: &IntGaugeVec, values: impl IntoIterator<Item = ([&'a str; N], u64)>) {
+pub(crate) fn set<'a, const N: usize>(
+    gauges: &IntGaugeVec,
+    values: impl IntoIterator<Item = ([&'a str; N], u64)>,
+) {
     gauges.reset();
     for (labels, value) in values {
         gauges.with_label_values(&labels).set(i64::try_from(value).unwrap_or(i64::MAX));

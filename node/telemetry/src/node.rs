@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use crate::backends::{BackendMetrics, BackendSample};
 use crate::define;
 use crate::dependencies::{DependencyMetrics, DependencySample};
+use crate::integrity::{IntegrityMetrics, IntegritySample};
 use crate::operations::{OperationMetrics, OperationSample};
 use crate::work::{WorkMetrics, WorkSample};
 
@@ -52,6 +53,7 @@ pub struct NodeSample {
     pub works: Vec<WorkSample>,
     pub backends: Vec<BackendSample>,
     pub dependencies: DependencySample,
+    pub integrity: IntegritySample,
     /// Labelled by drive and operation.
     pub drive_operations: Vec<OperationSample>,
     /// Labelled by the number of the method.
@@ -174,6 +176,7 @@ pub(crate) struct NodeGauges {
     works: WorkMetrics,
     backends: BackendMetrics,
     dependencies: DependencyMetrics,
+    integrity: IntegrityMetrics,
     drive_operations: OperationMetrics,
     mesh_calls: OperationMetrics,
     admin_calls: OperationMetrics,
@@ -353,6 +356,7 @@ impl NodeGauges {
             works: WorkMetrics::new(registry)?,
             backends: BackendMetrics::new(registry)?,
             dependencies: DependencyMetrics::new(registry)?,
+            integrity: IntegrityMetrics::new(registry)?,
             drive_operations: OperationMetrics::new(
                 registry,
                 "mucura_drive_operation",
@@ -462,6 +466,7 @@ impl NodeGauges {
         self.works.set(&now.works);
         self.backends.set(&now.backends);
         self.dependencies.set(&now.dependencies);
+        self.integrity.set(&now.integrity);
         self.drive_operations.set(&now.drive_operations);
         self.mesh_calls.set(&now.mesh_calls);
         self.admin_calls.set(&now.admin_calls);

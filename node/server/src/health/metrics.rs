@@ -10,8 +10,8 @@ use mucura_runtime::Timing;
 use mucura_sites::PeerStatus;
 use mucura_store::{BackendState, BackendStatus, DriveServiceState, WorkStatus};
 use mucura_telemetry::{
-    BackendSample, DiskSample, DriveSample, Metrics, NodeSample, OperationSample, OtherSiteSample,
-    RaftSample, WorkSample,
+    BackendSample, DiskSample, DriveSample, IntegritySample, Metrics, NodeSample, OperationSample,
+    OtherSiteSample, RaftSample, WorkSample,
 };
 use mucura_types::Timestamp;
 
@@ -77,6 +77,7 @@ async fn sample(node: &Node) -> NodeSample {
             .s3_certificate()
             .map(|dates| dates.until_ms.saturating_sub(now_ms) / 1000),
         dependencies: super::dependencies::sample(node).await,
+        integrity: IntegritySample { has_different_metadata: node.store.has_different_metadata() },
         site: node.counted(),
         scrub_period_s: node.store.scrub_period().await.ok().map(|period| period.as_secs()),
         has_hold: node.store.hold().await.ok().map(|hold| hold.is_some()),

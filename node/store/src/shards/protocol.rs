@@ -50,6 +50,8 @@ pub(crate) enum Method {
     Backends = 0x0223,
     /// Call: runs the conformance suite against a back end.
     TestBackend = 0x0224,
+    /// Call: reports the digest of the metadata at a log index.
+    Digest = 0x0225,
 }
 
 impl Method {
@@ -72,6 +74,7 @@ impl Method {
             Self::Demand,
             Self::Backends,
             Self::TestBackend,
+            Self::Digest,
         ]
         .into_iter()
         .find(|method| *method as u16 == number)

@@ -1,6 +1,7 @@
 //! The part of maintenance that reports on this node and asks other nodes for their state.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use mucura_mesh::Mesh;
 
@@ -16,4 +17,5 @@ pub(crate) struct Nodes {
     pub(crate) keeper: Arc<Keeper>,
     /// Whether any drive is configured on this node.
     pub(crate) has_drives: bool,
+    pub(crate) has_different_metadata: Arc<AtomicBool>,
 }
