@@ -142,6 +142,7 @@ fn state(drive: &Drive) -> String {
     };
     let state = match drive.state {
         _ if drive.hung => "hung".to_owned(),
+        DriveState::Full if drive.read_only => "read-only".to_owned(),
         DriveState::Full if drive.limited_by_inodes => "full (no free inodes)".to_owned(),
         state => state.to_string(),
     };

@@ -69,8 +69,9 @@ impl SiteStatus {
     fn problems(&self) -> Vec<String> {
         let down = self.nodes.iter().filter(|node| node.state == NodeState::Down).count();
         let not_ready = self.nodes.iter().filter(|node| !node.obstacles.is_empty()).count();
-        let drives =
-            |state: DriveState| self.drives.iter().filter(|drive| drive.state == state).count() as u64;
+        let drives = |state: DriveState| {
+            self.drives.iter().filter(|drive| drive.state == state && !drive.read_only).count() as u64
+        };
         let slow = self.drives.iter().filter(|drive| drive.slow).count();
         let keys: Vec<_> = self.nodes.iter().filter_map(|node| node.encryption.as_ref()).collect();
         let has_invalid_certificate = self.nodes.iter().any(|node| node.certificate_valid == Some(false));
@@ -80,6 +81,7 @@ impl SiteStatus {
             counted(drives(DriveState::Failed), "drive", "out of service"),
             counted(drives(DriveState::Unknown), "drive", "not responding"),
             counted(drives(DriveState::Full), "drive", "full"),
+            counted(self.drives.iter().filter(|drive| drive.read_only).count() as u64, "drive", "read-only"),
             counted(slow as u64, "drive", "slow"),
             when(self.counting, "degraded chunks are being counted"),
             counted(if self.counting { 0 } else { self.stripes_at_risk }, "chunk", "degraded"),

@@ -47,7 +47,9 @@ impl Volume {
             other => return other,
         }
         match read() {
-            Err(ReadFault::Disk(error)) if is_media_error(&error) && self.bad_sectors.record(shard) => {
+            Err(ReadFault::Disk(error))
+                if is_media_error(&error) && (self.is_read_only || self.bad_sectors.record(shard)) =>
+            {
                 Err(ReadFault::Corrupt("a sector is unreadable"))
             }
             other => other,
@@ -62,7 +64,8 @@ impl Volume {
             file.sync()
         };
         self.check_present().is_ok()
-            && write().err().is_none_or(|error| error.kind() == io::ErrorKind::StorageFull)
+            && (self.is_read_only
+                || write().err().is_none_or(|error| error.kind() == io::ErrorKind::StorageFull))
     }
 }
 

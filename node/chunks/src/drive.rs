@@ -96,8 +96,18 @@ impl Drive {
         store: StoreId,
         drive: DriveId,
     ) -> Result<DriveIdentity, ChunkError> {
+        Self::renumber(runtime, dir, store, [DriveId(0), drive]).await
+    }
+
+    /// As [`Drive::number`], for a drive that has the first of these numbers. It keeps its shards.
+    pub async fn renumber(
+        runtime: &Runtime,
+        dir: &Path,
+        store: StoreId,
+        numbers: [DriveId; 2],
+    ) -> Result<DriveIdentity, ChunkError> {
         let (disk, dir) = (runtime.disk.clone(), dir.to_owned());
-        run(&runtime.blocking, move || DriveIdentity::number(&*disk, &dir, store, drive)).await
+        run(&runtime.blocking, move || DriveIdentity::number(&*disk, &dir, store, numbers)).await
     }
 
     /// Reads the id file of a drive's directory.
@@ -119,11 +129,23 @@ impl Drive {
         expected: StoreId,
         options: DriveOptions,
     ) -> Result<Self, ChunkError> {
+        Self::open_as(runtime, dir, expected, options, false).await
+    }
+
+    /// As [`Drive::open`]. A drive that `is_read_only` writes nothing, counts as full, and skips unreadable directories.
+    pub async fn open_as(
+        runtime: &Runtime,
+        dir: &Path,
+        expected: StoreId,
+        options: DriveOptions,
+        is_read_only: bool,
+    ) -> Result<Self, ChunkError> {
         let workers = Workers::new(&runtime.blocking, dir);
         let (disk, dir) = (runtime.disk.clone(), dir.to_owned());
         let DriveOptions { pool, reserve_bytes, abandoned, inventory_entries_max } = options;
-        let open =
-            move || Volume::open(disk, &dir, expected, reserve_bytes, abandoned, inventory_entries_max);
+        let open = move || {
+            Volume::open(disk, &dir, expected, reserve_bytes, abandoned, inventory_entries_max, is_read_only)
+        };
         let volume = workers.untimed(open).await?;
         Ok(Self { volume: Arc::new(volume), workers, pool })
     }
@@ -176,6 +198,14 @@ impl Drive {
     /// Returns the sessions whose uploads have stored shards here since the last call.
     pub fn take_written_sessions(&self) -> BTreeSet<SessionId> {
         std::mem::take(&mut self.volume.written_sessions())
+    }
+
+    pub fn is_read_only(&self) -> bool {
+        self.volume.is_read_only
+    }
+
+    pub fn was_closed_cleanly(&self) -> bool {
+        self.volume.was_closed_cleanly
     }
 
     /// The number of shards on the drive. Does no I/O.

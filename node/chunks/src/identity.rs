@@ -138,7 +138,7 @@ impl DriveIdentity {
         Ok(identity)
     }
 
-    /// Stores the number that the site assigned to a drive without one.
+    /// Stores the number that the site assigned to a drive, in place of `old`.
     ///
     /// # Errors
     /// `WrongDrive`: the directory holds another drive, or has another number;
@@ -147,10 +147,10 @@ impl DriveIdentity {
         disk: &dyn Disk,
         dir: &Path,
         store: StoreId,
-        drive: DriveId,
+        [old, drive]: [DriveId; 2],
     ) -> Result<Self, ChunkError> {
         let found = Self::read(disk, dir)?;
-        if found.store != store || (found.drive != UNNUMBERED && found.drive != drive) {
+        if found.store != store || ![old, drive].contains(&found.drive) {
             let found = format!("drive {}, store {}", found.drive, found.store);
             return Err(ChunkError::WrongDrive { path: dir.to_owned(), found });
         }
@@ -166,6 +166,27 @@ impl DriveIdentity {
         disk.sync_dir(&shards_dir(dir))?;
         let raised = Self { format: PACKING_FORMAT, ..self.clone() };
         replace_file(disk, &dir.join(ID_FILE), raised.text().as_bytes())
+    }
+
+    /// Creates the directories that are missing, as after a check of the file system.
+    pub(crate) fn restore_directories(&self, disk: &dyn Disk, dir: &Path) -> Result<(), ChunkError> {
+        let segments = (self.format >= PACKING_FORMAT).then(|| segments_dir(dir));
+        let levels = (0..=self.levels).flat_map(|level| leaf_dirs(dir, level));
+        for path in levels.chain(segments).chain([quarantine_dir(dir)]) {
+            let restore = || {
+                if disk.exists(&path)? {
+                    return Ok(());
+                }
+                tracing::warn!(dir = %path.display(), "directory is missing; creating it, and repairing its shards");
+                disk.create_dir_all(&path).and_then(|()| disk.sync_dir(&parent(&path)))
+            };
+            restore().map_err(|source| ChunkError::Io {
+                op: "restore the directory",
+                path: path.clone(),
+                source,
+            })?;
+        }
+        Ok(())
     }
 
     /// The directory that holds the file of `shard`.
@@ -314,7 +335,7 @@ mod tests {
             let dir = tempfile::tempdir().unwrap();
             let (dir, id_file) = (dir.path(), dir.path().join(ID_FILE));
             replace_file(&RealDisk, &id_file, text.as_bytes()).unwrap();
-            let numbered = DriveIdentity::number(&RealDisk, dir, old.store, DriveId(1));
+            let numbered = DriveIdentity::number(&RealDisk, dir, old.store, [UNNUMBERED, DriveId(1)]);
             for result in [DriveIdentity::read(&RealDisk, dir), format(dir, 0), numbered] {
                 assert!(matches!(result, Err(ChunkError::OtherFormat { found, .. }) if found == version));
             }

@@ -34,6 +34,7 @@ mod matrix;
 mod memory_file;
 mod open_shards;
 mod quarantine;
+mod read_only;
 mod reads;
 mod reports;
 mod segment;

@@ -34,7 +34,9 @@ impl Place {
     ) -> io::Result<()> {
         let Self { disk, dir, identity, segments } = self;
         for leaf in identity.leaf_dirs(dir) {
-            for file in disk.list(&leaf)?.into_iter().filter(|file| !file.is_dir) {
+            let named =
+                |error: io::Error| io::Error::new(error.kind(), format!("{}: {error}", leaf.display()));
+            for file in disk.list(&leaf).map_err(named)?.into_iter().filter(|file| !file.is_dir) {
                 if let Some(shard) =
                     file.name.strip_suffix(TEMPORARY_SUFFIX).and_then(|name| name.parse().ok())
                 {

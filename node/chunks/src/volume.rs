@@ -17,6 +17,7 @@ use crate::index_mark;
 use crate::inventory::{Entry, Inventory};
 use crate::listing::{Place, TEMPORARY_SUFFIX};
 use crate::open_shards::OpenShards;
+use crate::read_only::ReadOnlyDisk;
 use crate::reports::ReportQueue;
 use crate::segment::Record;
 use crate::segments::{Segments, ignore_missing};
@@ -50,6 +51,8 @@ pub(crate) struct Volume {
     /// Whether the files found at the start may not be on stable storage yet,
     /// because the process was killed while the machine went on.
     pub(crate) unsynced_start: bool,
+    pub(crate) was_closed_cleanly: bool,
+    pub(crate) is_read_only: bool,
     /// Whether a shard that the metadata places on this drive is whole if its name exists.
     trusts_names: AtomicBool,
     /// Whether a shard is synced only after its trailer, and not also before.
@@ -95,7 +98,9 @@ impl Volume {
         reserve_bytes: Option<u64>,
         abandoned: AbandonedWrites,
         inventory_entries_max: usize,
+        is_read_only: bool,
     ) -> Result<Self, ChunkError> {
+        let disk = if is_read_only { Arc::new(ReadOnlyDisk(disk)) } else { disk };
         let identity = DriveIdentity::read(&*disk, dir)?;
         if identity.store != store {
             let found =
@@ -107,6 +112,9 @@ impl Volume {
             io::ErrorKind::WouldBlock => ChunkError::InUse { path: dir.to_owned() },
             _ => io("lock drive")(error),
         })?;
+        if !is_read_only {
+            identity.restore_directories(&*disk, dir)?;
+        }
         let unfinished = abandoned.names();
         for shard in &unfinished {
             ignore_missing(disk.remove_file(&identity.leaf_dir(dir, *shard).join(shard.to_string())))
@@ -124,8 +132,13 @@ impl Volume {
             identity: identity.clone(),
             segments: segments.clone(),
         };
-        let mut inventory = Inventory::open(place, saved, mark == StopMark::Clean, inventory_entries_max)
-            .map_err(io("list shards of"))?;
+        let mut inventory = Inventory::open(
+            place,
+            saved.filter(|_| !is_read_only),
+            mark == StopMark::Clean,
+            inventory_entries_max,
+        )
+        .map_err(io("list shards of"))?;
         for shard in unfinished {
             let removed = inventory.remove(shard).and_then(|entry| match entry {
                 Some(Entry { record: Some(record), .. }) => ignore_missing(segments.remove(shard, record)),
@@ -146,7 +159,9 @@ impl Volume {
             segments,
             identity,
             reserve_bytes,
-            unsynced_start: mark == StopMark::SameBoot,
+            unsynced_start: mark == StopMark::SameBoot && !is_read_only,
+            was_closed_cleanly: mark == StopMark::Clean,
+            is_read_only,
             trusts_names: trusts_names.into(),
             syncs_once: AtomicBool::default(),
             written_sessions: Mutex::default(),
@@ -157,7 +172,7 @@ impl Volume {
             inventory: Mutex::new(inventory),
             open: Mutex::default(),
             reports: Mutex::default(),
-            state: Mutex::new(DriveState::Online),
+            state: Mutex::new(if is_read_only { DriveState::Full } else { DriveState::Online }),
             abandoned,
             synced_dirs: Mutex::default(),
             unsynced_removals: Mutex::default(),

@@ -16,3 +16,6 @@ pub(crate) use notes::{
     LastRemoval, ReachedPeer, forget_notes, note_reached, note_removal, note_removed_version,
 };
 pub(crate) use recover::recover;
+
+/// The format version from which the search adopts replaced disks and moved shards, assembles uploads, and has lost-and-found buckets.
+pub const FORMAT_VERSION: u32 = 15;

@@ -34,7 +34,8 @@ impl Service for Store {
                     let fetches = self.fetches().of(self.config().node);
                     let serves_clients = self.chunk_io().clients.is_here();
                     let health = NodeHealth { drives, metadata_is_short, fetches, serves_clients };
-                    Ok(encode(&(health, self.local_drives().keeper.details())).into())
+                    let keeper = &self.local_drives().keeper;
+                    Ok(encode(&(health, keeper.details(), keeper.read_only_drives())).into())
                 }
                 Some(Method::Header) => {
                     let (drive, shard) = decode(&payload).map_err(|_| Refusal::Malformed)?;

@@ -60,6 +60,7 @@ pub(super) async fn follow(arguments: &BackupArguments, client: &Client, out: &O
     follower.resume().await?;
     let mut last_error = None;
     loop {
+        let begun = Instant::now();
         let error = follower.update().await.err().map(|error| format!("{error:#}"));
         match &error {
             _ if error == last_error => {}
@@ -71,8 +72,9 @@ pub(super) async fn follow(arguments: &BackupArguments, client: &Client, out: &O
         {
             eprintln!("Warning: the dated backup has failed; retrying: {}", escape(&format!("{error:#}")));
         }
+        // A large download that keeps failing must not occupy the network all the time.
+        sleep(if error.is_some() { POLL_INTERVAL.max(begun.elapsed() / 2) } else { POLL_INTERVAL }).await;
         last_error = error;
-        sleep(POLL_INTERVAL).await;
     }
 }
 

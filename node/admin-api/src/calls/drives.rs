@@ -73,6 +73,9 @@ object! {
         /// Whether the drive will run out of inodes before it runs out of space.
         #[serde(default)]
         pub limited_by_inodes: bool,
+        /// Whether the drive only serves its shards, because its disk is read-only or damaged. Its state is then `full`.
+        #[serde(default)]
+        pub read_only: bool,
         /// The usage of the drive; `null` if its node is unreachable.
         pub usage: Option<DriveUsage>,
     }
@@ -115,6 +118,7 @@ pub(super) fn example_drive(id: DriveId) -> Drive {
         slow: false,
         hung: false,
         limited_by_inodes: false,
+        read_only: false,
         usage: Some(usage),
     }
 }

@@ -14,7 +14,7 @@ use crate::reply::{MalformedCommand, Rejection};
 use crate::reply_type::StoredVersion;
 use crate::site_clock::Stamps;
 use crate::view::View;
-use crate::{hold, keys, placement};
+use crate::{hold, keys, placement, search};
 
 /// So many drives may have joined after the copy was written. They keep their numbers, which new ones do not get.
 const DRIVES_APART: u32 = 100;
@@ -90,6 +90,9 @@ pub(crate) fn adopt_drive(
         return Err(Rejection::NoSuchNode.into());
     }
     let before = match query::drives(rows)?.remove(&id) {
+        Some(drive) if drive.store != store && may_be_replaced(&drive, rows)? => {
+            DriveRecord { store, weight: weight.max(1), ..drive }
+        }
         Some(drive) if drive.store != store => return Err(Rejection::NoSuchDrive.into()),
         Some(drive) if drive.node == node && drive.path == path => return Ok(id),
         Some(drive) => drive,
@@ -109,6 +112,13 @@ pub(crate) fn adopt_drive(
     topology::pass_labels_on(before.node, node, rows)?;
     rows.put(keys::drive(id), &DriveRecord { node, path: path.to_owned(), epoch, ..before });
     Ok(id)
+}
+
+/// Whether only the metadata copy knows this disk, so that another one may have replaced it since.
+fn may_be_replaced(drive: &DriveRecord, rows: &Overlay<'_>) -> Result<bool, ExecuteError> {
+    Ok(rows.format_version() >= search::FORMAT_VERSION
+        && query::unended_rebuild(rows)?.is_some()
+        && query::node(rows, drive.node)?.is_none())
 }
 
 fn may_be_late(id: DriveId, rows: &Overlay<'_>) -> Result<bool, ExecuteError> {

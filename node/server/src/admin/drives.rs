@@ -57,6 +57,7 @@ pub(super) fn drive_answer(drive: DriveStatus) -> Drive {
         draining: drive.leaves,
         given_up: drive.given_up,
         slow: drive.slow,
+        read_only: drive.is_read_only,
         hung,
         limited_by_inodes: drive.details.is_some_and(|details| details.is_limited_by_inodes),
         usage,

@@ -47,7 +47,8 @@ async fn sample(node: &Node) -> NodeSample {
     let details = |drive| details.iter().find(|details| details.drive == drive);
     let drives = drives.iter().map(|drive| DriveSample {
         drive: drive.drive.to_string(),
-        online: drive.state != DriveServiceState::Failed,
+        online: drive.state != DriveServiceState::Failed
+            && !node.store.own_read_only_drives().contains(&drive.drive),
         total_bytes: drive.bytes_total,
         free_bytes: drive.bytes_free,
         hung: details(drive.drive).is_some_and(|details| details.is_hung),

@@ -379,6 +379,14 @@ impl Keeper {
         self.drives().iter().map(details).collect()
     }
 
+    pub(crate) fn read_only_drives(&self) -> Vec<DriveId> {
+        self.drives()
+            .iter()
+            .filter(|drive| drive.is_read_only())
+            .map(|drive| drive.identity().drive)
+            .collect()
+    }
+
     /// Has every shard checked again, because the machine was rolled back.
     pub(crate) fn audit_all(&self) {
         self.was_rolled_back.store(true, Ordering::SeqCst);

@@ -283,10 +283,16 @@ pub struct DriveDetails {
     pub inodes: Option<(u64, u64)>,
 }
 
-/// Decodes the response to [`Method::Health`].
-pub(crate) fn decode_health(bytes: &[u8]) -> Result<(NodeHealth, Vec<DriveDetails>), ShardFault> {
+/// Decodes the response to [`Method::Health`]. Its last list has the drives that are read-only.
+pub(crate) fn decode_health(
+    bytes: &[u8],
+) -> Result<(NodeHealth, Vec<DriveDetails>, Vec<DriveId>), ShardFault> {
     let (health, rest) = postcard::take_from_bytes(bytes).map_err(|_| ShardFault::Malformed)?;
-    Ok((health, if rest.is_empty() { Vec::new() } else { decode(rest)? }))
+    if rest.is_empty() {
+        return Ok((health, Vec::new(), Vec::new()));
+    }
+    let (details, rest) = postcard::take_from_bytes(rest).map_err(|_| ShardFault::Malformed)?;
+    Ok((health, details, if rest.is_empty() { Vec::new() } else { decode(rest)? }))
 }
 
 pub(crate) fn encode<T: Serialize>(message: &T) -> Vec<u8> {

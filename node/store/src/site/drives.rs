@@ -1,5 +1,8 @@
 //! Formats, adds, opens and replaces the drives of this node.
 
+use std::io::ErrorKind;
+mod opening;
+
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -13,11 +16,12 @@ use mucura_chunks::{
 use mucura_mesh::{CallError, Mesh};
 use mucura_metadata::{
     AddDrive, AdoptDrive, DriveRecord, Rejection, ReplaceDrive, WeighDrive, format_version, rebuild,
+    unended_rebuild,
 };
 use mucura_runtime::Runtime;
 use mucura_types::{DriveId, NodeId, SiteId};
 use serde::{Deserialize, Serialize};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 use crate::error::StoreError;
 use crate::shards::{
@@ -27,15 +31,11 @@ use crate::site::metadata::SiteMetadata;
 use crate::store::Store;
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
+pub(crate) use opening::ServeDrives;
+
 /// Levels of directories by which a new drive sorts its shard files.
 const LEVELS: u8 = 1;
-/// Time between two tries to take a drive into service.
-const RETRY: Duration = Duration::from_millis(500);
-/// How long a drive rests after its first failure. The rest doubles with each further one.
-const FIRST_PAUSE: Duration = Duration::from_secs(2);
-const PAUSE_MAX: Duration = Duration::from_secs(3600);
-/// A drive that has served for so long has no earlier failures any more.
-const GOOD_STRETCH: Duration = Duration::from_secs(6 * 3600);
+const IDENTIFY_TIMEOUT: Duration = Duration::from_secs(10);
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -149,119 +149,22 @@ impl Store {
     }
 }
 
-/// Background work that takes the configured drives into service, each as soon as it can be used, also if it
-/// failed and was mended since.
-pub(crate) struct ServeDrives {
-    drives: Arc<LocalDrives>,
-    /// The directories that were not in service yet, and the last reason; empty before the first.
-    waiting: BTreeMap<PathBuf, String>,
-    /// The failures of drives that were in service.
-    failures: BTreeMap<DriveId, Failures>,
-}
-
-/// How often a drive has failed, without a good stretch in between, and when it did last.
-struct Failures {
-    count: u32,
-    last: Instant,
-}
-
-impl Failures {
-    /// When the drive may be tried again. A drive that only seems to work must not come and go all the time.
-    fn retry_at(&self) -> Instant {
-        let times = 2_u32.saturating_pow(self.count.saturating_sub(1));
-        self.last + FIRST_PAUSE.saturating_mul(times).min(PAUSE_MAX)
-    }
-}
-
-impl ServeDrives {
-    pub(crate) fn new(drives: Arc<LocalDrives>) -> Self {
-        let waiting = drives.dirs.iter().map(|dir| (dir.clone(), String::new())).collect();
-        Self { drives, waiting, failures: BTreeMap::new() }
-    }
-
-    /// Lets go of drives that have failed, and takes back those that can be used again. Returns why one cannot.
-    async fn take_back(&mut self, run: &WorkRun) -> Option<String> {
-        for drive in self.drives.keeper.let_go_of_failed() {
-            let now = Instant::now();
-            let failures =
-                self.failures.entry(drive.identity.drive).or_insert(Failures { count: 0, last: now });
-            let is_new = failures.last.elapsed() > GOOD_STRETCH;
-            *failures = Failures { count: if is_new { 1 } else { failures.count + 1 }, last: now };
-        }
-        let mut reason = None;
-        for failed in self.drives.keeper.failed_drives() {
-            let drive = failed.identity.drive;
-            let retry_at = self.failures.get(&drive).map(Failures::retry_at);
-            if retry_at.is_some_and(|at| Instant::now() < at) && !run.is_requested() {
-                reason = Some(format!("{}: {}", failed.dir.display(), failed.reason));
-                continue;
-            }
-            match self.drives.reopen(&failed).await {
-                Ok(()) => tracing::info!(%drive, dir = %failed.dir.display(), "drive back in service"),
-                Err(error) => reason = Some(format!("{}: {error}", failed.dir.display())),
-            }
-        }
-        reason
-    }
-}
-
-impl Work for ServeDrives {
-    const KIND: WorkKind = WorkKind {
-        name: "open-drives",
-        runs_on: RunsOn::EveryNode,
-        pausing: Pausing::Never { because: "the node would not serve the data on its drives" },
-        rest_max: RETRY,
-    };
-
-    async fn step(&mut self, run: &WorkRun) -> Result<Next, StepFailed> {
-        // The metadata says which drives there are, so a node that starts must read it first.
-        self.drives.metadata.topology().await?;
-        // `drive replace` and `drive add` take a directory into service themselves.
-        let served = self.drives.keeper.drives();
-        self.waiting.retain(|dir, _| !served.iter().any(|drive| drive.dir() == dir));
-        drop(served);
-        for (dir, result) in self.drives.take_all_into_service(self.waiting.keys().cloned().collect()).await {
-            match result {
-                Ok(()) => {
-                    self.waiting.remove(&dir);
-                }
-                // A node that starts may not have caught up with the metadata.
-                Err(StoreError::TimedOut) => {}
-                Err(error) => {
-                    let error = error.to_string();
-                    // Each reason is logged once, not at every try.
-                    if self.waiting.get(&dir) != Some(&error) {
-                        tracing::warn!(dir = %dir.display(), error, "drive not in service");
-                        self.waiting.insert(dir, error);
-                    }
-                }
-            }
-        }
-        if self.waiting.values().all(|reason| !reason.is_empty()) {
-            self.drives.keeper.finish_startup();
-        }
-        self.drives.let_go_of_removed().await?;
-        let failed = self.take_back(run).await;
-        self.drives.use_format_version(self.drives.keeper.drives()).await?;
-        let left = (self.waiting.len() + self.drives.keeper.failed_drives().len()) as u64;
-        let served = self.drives.keeper.drives().len() as u64;
-        run.begin("drives", served, Some(served + left));
-        let waiting = self.waiting.iter().find(|(_, reason)| !reason.is_empty());
-        let problem = waiting.map(|(dir, reason)| format!("{}: {reason}", dir.display())).or(failed);
-        self.drives.problem.lock().unwrap_or_else(PoisonError::into_inner).clone_from(&problem);
-        match problem {
-            Some(reason) => Err(StepFailed::new(reason)),
-            None => Ok(Next::after(RETRY)),
-        }
-    }
-}
-
 /// Whether a drive can be taken into service here.
 enum Seat {
     /// The metadata says so.
     Here,
     /// Its disk came from a machine that no longer serves it.
     Free,
+    /// Another disk has its number in a site that is being rebuilt.
+    Taken,
+}
+
+/// When a drive that cannot be opened in the usual way is opened read-only.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Rescue {
+    Never,
+    IfMountedReadOnly,
+    AfterAnyDiskError,
 }
 
 /// The share of the shards that a drive gets: its size in GiB.
@@ -270,55 +173,43 @@ pub(crate) fn weight_of(bytes: u64) -> u64 {
 }
 
 impl LocalDrives {
-    /// Opens drives concurrently, because listing a full one takes minutes. New ones get their numbers in order.
-    async fn take_all_into_service(&self, dirs: Vec<PathBuf>) -> Vec<(PathBuf, Result<(), StoreError>)> {
-        let mut numbered = Vec::new();
-        for dir in dirs {
-            match self.numbered(&dir).await {
-                // In the first moments of a new site, the metadata does not list its nodes yet.
-                Err(StoreError::Rejected(Rejection::NoSuchNode)) => break,
-                identity => numbered.push((dir, identity)),
-            }
-        }
-        let opens = numbered.into_iter().map(|(dir, identity)| async move {
-            let opened = match identity {
-                Ok(identity) => self.serve(&dir, &identity).await.inspect(|()| {
-                    tracing::info!(drive = %identity.drive, dir = %dir.display(), "drive in service");
-                }),
-                Err(error) => Err(error),
-            };
-            (dir, opened)
-        });
-        join_all(opens).await
-    }
-
     async fn take_into_service(&self, dir: &Path) -> Result<DriveId, StoreError> {
-        let identity = self.numbered(dir).await?;
-        self.serve(dir, &identity).await.map(|()| identity.drive)
+        let found = self.identify(&self.runtime, dir).await?;
+        // Only the operator knows whether the disk has shards that a rebuilt site needs, or was replaced for a reason.
+        let needs_number = found.drive == DriveId(0) || matches!(self.seat_of(&found).await?, Seat::Taken);
+        let identity = if needs_number { self.number(dir, &found).await? } else { found };
+        self.serve(dir, &identity, Rescue::Never).await.map(|()| identity.drive)
     }
 
-    /// Identifies a drive. If it is new, the site gives it a number first.
-    fn numbered<'a>(&'a self, dir: &'a Path) -> BoxFuture<'a, Result<DriveIdentity, StoreError>> {
+    async fn identify(&self, runtime: &Runtime, dir: &Path) -> Result<DriveIdentity, StoreError> {
+        let read = timeout(IDENTIFY_TIMEOUT, Drive::identify(runtime, dir)).await;
+        let identity = read
+            .map_err(|_| StoreError::unavailable("the disk does not respond"))?
+            .map_err(StoreError::unavailable)?;
+        if identity.site != self.metadata.site {
+            return Err(StoreError::unavailable("the drive belongs to another site"));
+        }
+        Ok(identity)
+    }
+
+    /// Has the site give a drive a new number.
+    fn number<'a>(
+        &'a self,
+        dir: &'a Path,
+        found: &'a DriveIdentity,
+    ) -> BoxFuture<'a, Result<DriveIdentity, StoreError>> {
         Box::pin(async move {
-            let unusable = |error: ChunkError| StoreError::unavailable(error);
-            let mut identity = Drive::identify(&self.runtime, dir).await.map_err(unusable)?;
-            if identity.site != self.metadata.site {
-                return Err(StoreError::unavailable("the drive belongs to another site"));
-            }
-            if identity.drive == DriveId(0) {
-                let space = self.runtime.disk.space(dir).map_err(StoreError::unavailable)?;
-                let command = AddDrive {
-                    node: self.metadata.node,
-                    store: identity.store,
-                    weight: weight_of(space.total),
-                    path: dir.display().to_string(),
-                };
-                let number =
-                    self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
-                identity =
-                    Drive::number(&self.runtime, dir, identity.store, number).await.map_err(unusable)?;
-            }
-            Ok(identity)
+            let space = self.runtime.disk.space(dir).map_err(StoreError::unavailable)?;
+            let command = AddDrive {
+                node: self.metadata.node,
+                store: found.store,
+                weight: weight_of(space.total),
+                path: dir.display().to_string(),
+            };
+            let number = self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
+            Drive::renumber(&self.runtime, dir, found.store, [found.drive, number])
+                .await
+                .map_err(StoreError::unavailable)
         })
     }
 
@@ -326,19 +217,49 @@ impl LocalDrives {
         &'a self,
         dir: &'a Path,
         identity: &'a DriveIdentity,
+        rescue: Rescue,
     ) -> BoxFuture<'a, Result<(), StoreError>> {
         Box::pin(async move {
             match self.seat_of(identity).await? {
-                Seat::Here => self.open_drive(dir, identity, AbandonedWrites::default()).await,
-                Seat::Free => self.adopt_drive(dir, identity).await,
+                Seat::Here => self.open_drive(dir, identity, AbandonedWrites::default(), rescue).await,
+                Seat::Free => self.adopt_drive(dir, identity, rescue).await,
+                Seat::Taken => Err(StoreError::unavailable(format!(
+                    "another disk is drive {} now. If the rebuilt site needs this one too, `mucuractl drive add` adopts it with its shards",
+                    identity.drive
+                ))),
             }
         })
     }
 
+    /// Records where the drives were opened, because disks may change their mount points.
+    async fn update_paths(&self) -> Result<(), StoreError> {
+        let places = Vec::from_iter(
+            self.keeper.drives().iter().map(|it| (it.identity().clone(), it.dir().display().to_string())),
+        );
+        for (DriveIdentity { drive, store, .. }, path) in places {
+            let node = self.metadata.node;
+            let has_moved =
+                |record: &DriveRecord| (record.node, record.store) == (node, store) && record.path != path;
+            if self.metadata.topology().await?.drives.get(&drive).is_some_and(has_moved)
+                && self.metadata.consensus.linearize(READ_TIMEOUT).await.is_ok()
+                && self.metadata.topology().await?.drives.get(&drive).is_some_and(has_moved)
+            {
+                let command = AdoptDrive { drive, store, node, weight: 0, path };
+                self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
+            }
+        }
+        Ok(())
+    }
+
     /// Takes over a drive with all it holds, whose disk was put into this machine.
-    async fn adopt_drive(&self, dir: &Path, identity: &DriveIdentity) -> Result<(), StoreError> {
+    async fn adopt_drive(
+        &self,
+        dir: &Path,
+        identity: &DriveIdentity,
+        rescue: Rescue,
+    ) -> Result<(), StoreError> {
         // An open drive is locked, so that no other process of this machine has it.
-        let drive = self.opened(dir, identity, AbandonedWrites::default()).await?;
+        let drive = self.opened(dir, identity, AbandonedWrites::default(), rescue).await?;
         let space = self.runtime.disk.space(dir).map_err(StoreError::unavailable)?;
         let command = AdoptDrive {
             drive: identity.drive,
@@ -377,11 +298,11 @@ impl LocalDrives {
 
     /// Opens a drive again that failed. This fails as long as its disk does, and while a request from before still
     /// has files of it open.
-    async fn reopen(&self, failed: &FailedDrive) -> Result<(), StoreError> {
+    async fn reopen(&self, failed: &FailedDrive, rescue: Rescue) -> Result<(), StoreError> {
         let Seat::Here = self.seat_of(&failed.identity).await? else {
             return Err(StoreError::unavailable("another node has taken it over"));
         };
-        self.open_drive(&failed.dir, &failed.identity, failed.abandoned.clone()).await
+        self.open_drive(&failed.dir, &failed.identity, failed.abandoned.clone(), rescue).await
     }
 
     /// Returns an error if a drive is in service, or will be by itself.
@@ -411,7 +332,13 @@ impl LocalDrives {
             topology = self.metadata.topology().await?;
         }
         let DriveIdentity { drive, store, .. } = identity;
+        let is_rebuilding = self.metadata.read(unended_rebuild).await?.is_some();
         Err(StoreError::unavailable(match topology.drives.get(drive) {
+            // It may have replaced the disk that the metadata copy knows, unless a node has adopted that one.
+            Some(&DriveRecord { node, store: known, .. }) if known != *store && is_rebuilding => {
+                let owner = self.metadata.read(move |view| mucura_metadata::node(view, node)).await?;
+                return Ok(if owner.is_some() { Seat::Taken } else { Seat::Free });
+            }
             Some(record) if record.store != *store => "the drive was replaced by another".to_owned(),
             Some(record) if record.node != self.metadata.node => {
                 if !self.is_served_by(record.node, *drive).await? {
@@ -421,7 +348,7 @@ impl LocalDrives {
             }
             Some(_) => return Ok(Seat::Here),
             // The site was rebuilt from a copy of its metadata, which may be older than the drive.
-            None if self.metadata.read(rebuild).await?.is_some_and(|rebuild| rebuild.ended.is_none()) => {
+            None if is_rebuilding => {
                 return Ok(Seat::Free);
             }
             None => format!(
@@ -457,9 +384,16 @@ impl LocalDrives {
         dir: &Path,
         identity: &DriveIdentity,
         abandoned: AbandonedWrites,
+        rescue: Rescue,
     ) -> Result<(), StoreError> {
         let begun = Instant::now();
-        let drive = self.opened(dir, identity, abandoned).await?;
+        let drive = self.opened(dir, identity, abandoned, rescue).await?;
+        // An operator may have replaced the drive while its disk was slow to open.
+        let record = self.metadata.topology().await?.target(identity.drive);
+        let is_successor = |other: &Drive| record.is_some_and(|it| it.store == other.identity().store);
+        if self.keeper.drives().iter().any(is_successor) {
+            return Err(StoreError::unavailable("the drive was replaced by another"));
+        }
         self.keeper.install(drive, DriveAudit::after_opening(begun.elapsed()));
         Ok(())
     }
@@ -469,6 +403,7 @@ impl LocalDrives {
         dir: &Path,
         identity: &DriveIdentity,
         abandoned: AbandonedWrites,
+        rescue: Rescue,
     ) -> Result<Drive, StoreError> {
         let (pool, reserve_bytes) = (self.keeper.pool().clone(), self.reserve_bytes);
         let options = DriveOptions {
@@ -477,9 +412,18 @@ impl LocalDrives {
             abandoned,
             inventory_entries_max: mucura_chunks::INVENTORY_ENTRIES_MAX,
         };
-        let drive = Drive::open(&self.runtime, dir, identity.store, options)
-            .await
-            .map_err(StoreError::unavailable)?;
+        let allows_rescue = |kind| {
+            rescue == Rescue::AfterAnyDiskError
+                || (rescue, kind) == (Rescue::IfMountedReadOnly, ErrorKind::ReadOnlyFilesystem)
+        };
+        let drive = match Drive::open(&self.runtime, dir, identity.store, options.clone()).await {
+            Err(ChunkError::Io { source, .. }) if allows_rescue(source.kind()) => {
+                let opened = Drive::open_as(&self.runtime, dir, identity.store, options, true).await;
+                opened.inspect(|_| tracing::warn!(dir = %dir.display(), error = %source, "drive opened read-only; drain and replace it"))
+            }
+            opened => opened,
+        };
+        let drive = drive.map_err(StoreError::unavailable)?;
         self.use_format_version(vec![drive.clone()]).await?;
         Ok(drive)
     }
@@ -519,7 +463,7 @@ impl LocalDrives {
                     // An earlier call may have replaced the drive, or taken the old one out of service, and
                     // then failed.
                     self.check_unused(&found)?;
-                    return self.open_drive(&dir, &found, AbandonedWrites::default()).await;
+                    return self.open_drive(&dir, &found, AbandonedWrites::default(), Rescue::Never).await;
                 }
                 Ok(found) if found.drive != DriveId(0) => {
                     return Err(StoreError::unavailable(format!(
@@ -549,7 +493,7 @@ impl LocalDrives {
             let replaces = record.store;
             let command = ReplaceDrive { drive: request.drive, replaces, store: identity.store, path };
             self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await?;
-            self.open_drive(&dir, &identity, AbandonedWrites::default()).await
+            self.open_drive(&dir, &identity, AbandonedWrites::default(), Rescue::Never).await
         })
     }
 }

@@ -39,6 +39,7 @@ struct Entry {
     suspect_until: Option<Instant>,
     health: DriveHealth,
     details: Option<DriveDetails>,
+    is_read_only: bool,
 }
 
 impl HealthBoard {
@@ -54,7 +55,11 @@ impl HealthBoard {
             returned |= !was_there && is_readable(health.state);
             let suspect_until = known.and_then(|entry| entry.suspect_until);
             let details = known.filter(|_| is_readable(health.state)).and_then(|entry| entry.details);
-            board.insert(health.drive, Entry { node, heard: now, suspect_until, health, details });
+            let is_read_only = known.is_some_and(|entry| entry.is_read_only);
+            board.insert(
+                health.drive,
+                Entry { node, heard: now, suspect_until, health, details, is_read_only },
+            );
         }
         if returned {
             self.returns.send_modify(|count| *count += 1);
@@ -79,6 +84,16 @@ impl HealthBoard {
     pub(crate) fn details(&self, target: Target) -> Option<DriveDetails> {
         self.health(target)?;
         self.board().get(&target.drive)?.details
+    }
+
+    pub(crate) fn heard_read_only(&self, node: NodeId, drives: &[DriveId]) {
+        for (drive, entry) in self.board().iter_mut().filter(|(_, entry)| entry.node == node) {
+            entry.is_read_only = drives.contains(drive);
+        }
+    }
+
+    pub(crate) fn is_read_only(&self, drive: DriveId) -> bool {
+        self.board().get(&drive).is_some_and(|entry| entry.is_read_only)
     }
 
     fn is_hung(&self, target: Target) -> bool {

@@ -138,6 +138,7 @@ pub struct DriveStatus {
     /// The last report of its node; none if that does not answer.
     pub health: Option<DriveHealth>,
     pub details: Option<DriveDetails>,
+    pub is_read_only: bool,
 }
 
 impl Store {
@@ -163,6 +164,7 @@ impl Store {
                     path: record.path.clone(),
                     leaves: record.leaves,
                     given_up: record.given_up,
+                    is_read_only: self.chunk_io().health.is_read_only(id),
                     slow: (record.leaves && slow.contains(&id))
                         || topology.target(id).is_some_and(|target| self.chunk_io().health.is_slow(target)),
                     health: topology.target(id).and_then(|target| self.chunk_io().health.health(target)),
@@ -243,6 +245,10 @@ impl Store {
     /// Returns the details of those drives of this node that are in service.
     pub fn own_drive_details(&self) -> Vec<DriveDetails> {
         self.local_drives().keeper.details()
+    }
+
+    pub fn own_read_only_drives(&self) -> Vec<DriveId> {
+        self.local_drives().keeper.read_only_drives()
     }
 
     /// What each drive of this node has done since it was opened, by operation.

@@ -89,8 +89,13 @@ impl CopyMetadata {
         let topology = self.metadata.topology().await?;
         let nodes: BTreeSet<_> = topology.drives.values().map(|record| record.node).collect();
         let wanted = if nodes.len() < NODES_FOR_ONE { 2 } else { 1 };
-        let served: BTreeMap<StoreId, Drive> =
-            self.keeper.drives().into_iter().map(|drive| (drive.identity().store, drive)).collect();
+        let served: BTreeMap<StoreId, Drive> = self
+            .keeper
+            .drives()
+            .into_iter()
+            .filter(|drive| !drive.is_read_only())
+            .map(|drive| (drive.identity().store, drive))
+            .collect();
         self.drives.retain(|store, copies| {
             served.contains_key(store) && !matches!(copies.drive.state(), DriveState::Failed { .. })
         });

@@ -101,8 +101,10 @@ impl GiveUpLostDrives {
     /// The drives that have not answered for longer than `patience`, and that nobody has excused.
     async fn overdue(&mut self, patience: Duration) -> Result<BTreeSet<DriveId>, StoreError> {
         let (topology, excused) = (self.metadata.topology().await?, self.metadata.maintained().await?);
-        let is_silent =
-            |target: &Target| !self.health.responds(*target) && !excused.contains_key(&target.node);
+        let is_silent = |target: &Target| {
+            (!self.health.responds(*target) || self.health.is_read_only(target.drive))
+                && !excused.contains_key(&target.node)
+        };
         let silent = topology.targets().filter(is_silent).map(|target| target.drive).collect();
         let mut overdue = self.answers.overdue(&topology.drives.keys().copied().collect(), &silent, patience);
         overdue.retain(|drive| topology.drives.get(drive).is_some_and(|record| !record.leaves));

@@ -78,6 +78,7 @@ impl PollDrives {
     async fn poll_nodes(&self) {
         self.health.heard(self.metadata.node, self.keeper.health().await);
         self.health.heard_details(&self.keeper.details());
+        self.health.heard_read_only(self.metadata.node, &self.keeper.read_only_drives());
         if let Some(space) = self.metadata.consensus.space().await {
             self.metadata.room.measured(space);
         }
@@ -94,13 +95,18 @@ impl PollDrives {
         let answer = self.mesh.call(node, Method::Health as u16, Vec::new().into(), deadline).await;
         match answer {
             Ok(bytes) => match decode_health(&bytes) {
-                Ok((NodeHealth { drives, metadata_is_short, fetches, serves_clients }, details)) => {
+                Ok((
+                    NodeHealth { drives, metadata_is_short, fetches, serves_clients },
+                    details,
+                    read_only,
+                )) => {
                     if serves_clients {
                         self.clients.heard();
                     }
                     self.fetches.heard(node, fetches);
                     self.health.heard(node, drives);
                     self.health.heard_details(&details);
+                    self.health.heard_read_only(node, &read_only);
                     self.metadata.room.heard(node, metadata_is_short);
                 }
                 Err(fault) => tracing::warn!(%node, %fault, "request the state of a node's drives"),
