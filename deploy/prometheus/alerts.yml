@@ -205,11 +205,11 @@ groups:
           summary: "{{ $labels.instance }} has other metadata than the rest of its site"
           runbook: docs/runbooks/metadata-differs.md
       - alert: MucuraScrubOverdue
-        expr: mucura_work_completed_age_seconds{work="scrub"} > ignoring (work) mucura_scrub_period_seconds
+        expr: mucura_drive_scrub_age_seconds > ignoring (drive) group_left mucura_scrub_period_seconds
         for: 1h
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} has not verified all its data within storage.scrub_days"
+          summary: "{{ $labels.instance }} has not verified drive {{ $labels.drive }} within storage.scrub_days"
           runbook: docs/runbooks/failing-work.md
       - alert: MucuraEventsLost
         expr: delta(mucura_site_lost_events[1h]) > 0

@@ -38,7 +38,7 @@ FAULTS = {
     "WorkFails": ("mucura_work_failures_total", "0+0", "0+9"),
     "MetadataCopyOld": ('mucura_work_completed_age_seconds{work="metadata-copies"}', "1+0", "700+0"),
     "MetadataDiffers": ("mucura_metadata_differs_state", "0+0", "1+0"),
-    "ScrubOverdue": ('mucura_work_completed_age_seconds{work="scrub"}', "99+0", "101+0"),
+    "ScrubOverdue": ('mucura_drive_scrub_age_seconds{drive="1"}', "99+0", "101+0"),
     "EventsLost": ("mucura_site_lost_events", "5+0", "5+1"),
     "AuditLinesLost": ("mucura_audit_lost_lines", "5+0", "5+1"),
     "SiteAway": ("mucura_site_connected_state", "1+0", "0+0"),

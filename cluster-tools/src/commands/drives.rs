@@ -7,6 +7,7 @@ use clap::Subcommand;
 use mucura_admin_api::Client;
 use mucura_admin_api::calls::drives::{AddDrive, Drive, DriveState, ListDrives, RemoveDrive, ReplaceDrive};
 use mucura_admin_api::calls::site::{GetStatus, Node};
+use mucura_s3_wire::time::iso8601;
 use mucura_types::DriveId;
 
 use crate::commands::drain::{drain, undrain};
@@ -150,8 +151,10 @@ fn state(drive: &Drive) -> String {
 }
 
 pub(super) fn table(drives: &[Drive]) -> Table {
-    let mut table =
-        Table::new(&["DRIVE", "NODE", "STATE", "FREE", "SIZE", "SHARDS", "MISSING", "LATENCY", "PATH"]);
+    let mut table = Table::new(&[
+        "DRIVE", "NODE", "STATE", "FREE", "SIZE", "SHARDS", "MISSING", "LATENCY", "CORRUPT", "SCRUBBED",
+        "PATH",
+    ]);
     for drive in drives {
         let usage = drive.usage.as_ref();
         table.row([
@@ -163,6 +166,8 @@ pub(super) fn table(drives: &[Drive]) -> Table {
             or_dash(usage.map(|usage| usage.shards)),
             or_dash(usage.map(|usage| usage.missing_shards)),
             or_dash(usage.and_then(|usage| usage.latency_ms).map(|ms| format!("{ms} ms"))),
+            drive.corrupt_shards.to_string(),
+            or_dash(drive.scrubbed_ms.map(|at_ms| format!("{:.10}", iso8601(at_ms)))),
             drive.path.clone(),
         ]);
     }

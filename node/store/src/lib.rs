@@ -84,6 +84,7 @@ pub use site::status::{DriveStatus, NodeStatus, RaftStatus, SiteStatus};
 pub use site::unreadable::UnreadableObject;
 pub use store::{Store, StoreConfig};
 pub use upkeep::rewrap::RewrapStatus;
+pub use upkeep::scrub::DriveScrub;
 pub use work::{
     Division, Next, NodeWorks, Pausing, RunsOn, StepFailed, Work, WorkError, WorkFault, WorkKind,
     WorkProgress, WorkRun, WorkState, WorkStatus,

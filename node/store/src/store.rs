@@ -380,9 +380,10 @@ impl Parts {
         self.start((metadata(), health(), self.survey.clone()), |(metadata, health, survey)| {
             EmptySlowDrives::new(metadata, health, survey)
         });
-        self.start((metadata(), keeper(), throttle()), |(metadata, keeper, throttle)| {
-            Scrub::new(metadata, keeper, throttle)
-        });
+        self.start(
+            (metadata(), keeper(), throttle(), self.copies.clone()),
+            |(metadata, keeper, throttle, copies)| Scrub::new(metadata, keeper, throttle, copies),
+        );
         self.start(
             (metadata(), self.runtime.clone(), keeper(), self.copies.clone()),
             |(metadata, runtime, keeper, whole)| CopyMetadata::new(metadata, runtime, keeper, whole),

@@ -76,6 +76,12 @@ object! {
         /// Whether the drive only serves its shards, because its disk is read-only or damaged. Its state is then `full`.
         #[serde(default)]
         pub read_only: bool,
+        /// When the scrub last finished this disk, in milliseconds since 1970; `null` if it has not yet.
+        #[serde(default)]
+        pub scrubbed_ms: Option<u64>,
+        /// Number of corrupt or missing shards that the scrub has ever found on this disk.
+        #[serde(default)]
+        pub corrupt_shards: u64,
         /// The usage of the drive; `null` if its node is unreachable.
         pub usage: Option<DriveUsage>,
     }
@@ -119,6 +125,8 @@ pub(super) fn example_drive(id: DriveId) -> Drive {
         hung: false,
         limited_by_inodes: false,
         read_only: false,
+        scrubbed_ms: Some(1_798_077_600_000),
+        corrupt_shards: 0,
         usage: Some(usage),
     }
 }

@@ -57,6 +57,8 @@ pub(super) fn drive_answer(drive: DriveStatus) -> Drive {
         draining: drive.leaves,
         given_up: drive.given_up,
         slow: drive.slow,
+        scrubbed_ms: drive.scrub.and_then(|scrub| scrub.completed_ms),
+        corrupt_shards: drive.scrub.map_or(0, |scrub| scrub.corrupt_shards),
         read_only: drive.is_read_only,
         hung,
         limited_by_inodes: drive.details.is_some_and(|details| details.is_limited_by_inodes),

@@ -8,7 +8,7 @@ use http::{StatusCode, header};
 use mucura_consensus::Role;
 use mucura_runtime::Timing;
 use mucura_sites::PeerStatus;
-use mucura_store::{BackendState, BackendStatus, DriveServiceState, WorkStatus};
+use mucura_store::{BackendState, BackendStatus, DriveScrub, DriveServiceState, WorkStatus};
 use mucura_telemetry::{
     BackendSample, DiskSample, DriveSample, IntegritySample, Metrics, NodeSample, OperationSample,
     OtherSiteSample, RaftSample, WorkSample,
@@ -78,7 +78,7 @@ async fn sample(node: &Node) -> NodeSample {
             .s3_certificate()
             .map(|dates| dates.until_ms.saturating_sub(now_ms) / 1000),
         dependencies: super::dependencies::sample(node).await,
-        integrity: IntegritySample { has_different_metadata: node.store.has_different_metadata() },
+        integrity: integrity(node, now_ms).await,
         site: node.counted(),
         scrub_period_s: node.store.scrub_period().await.ok().map(|period| period.as_secs()),
         has_hold: node.store.hold().await.ok().map(|hold| hold.is_some()),
@@ -102,6 +102,20 @@ async fn sample(node: &Node) -> NodeSample {
             .map(sample_backend)
             .collect(),
         works: node.store.own_works().into_iter().map(|work| sample_work(work, now_ms)).collect(),
+    }
+}
+
+async fn integrity(node: &Node, now_ms: u64) -> IntegritySample {
+    let scrubs = node.store.drive_scrubs(Some(node.membership.node)).await.unwrap_or_default();
+    let of_drives = |value: &dyn Fn(&DriveScrub) -> u64| {
+        scrubs.iter().map(|(drive, scrub)| (drive.to_string(), value(scrub))).collect()
+    };
+    IntegritySample {
+        has_different_metadata: node.store.has_different_metadata(),
+        scrub_ages_s: of_drives(&|scrub| {
+            now_ms.saturating_sub(scrub.completed_ms.unwrap_or(scrub.first_seen_ms)) / 1000
+        }),
+        corrupt_shards: of_drives(&|scrub| scrub.corrupt_shards),
     }
 }
 

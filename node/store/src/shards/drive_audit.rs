@@ -27,6 +27,10 @@ pub(crate) struct DriveAudit {
     pub(crate) is_slow: bool,
     /// Whether the next audit must check every file.
     pub(crate) was_rolled_back: bool,
+    /// Whether the next audit must look for every file, because an operator has asked for it.
+    pub(crate) looks_for_files: bool,
+    /// Whether the shards from just before an unclean stop are still to be verified.
+    pub(crate) has_unverified_writes: bool,
     /// Whether shards may have moved away or been rebuilt in vain since the last audit began.
     pub(crate) may_have_leftovers: bool,
     /// Shards that should be on the drive and are missing or damaged, or are suspected to be.

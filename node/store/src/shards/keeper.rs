@@ -95,6 +95,7 @@ impl Keeper {
         self.failed().remove(&id);
         let mut in_service = self.in_service();
         audit.was_rolled_back |= self.was_rolled_back.load(Ordering::SeqCst);
+        audit.has_unverified_writes = !drive.was_closed_cleanly() && drive.shards() > 0;
         in_service.insert(id, ServedDrive { drive, audit });
         self.found_damage.ring();
     }

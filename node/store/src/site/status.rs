@@ -22,6 +22,7 @@ use crate::site::clock::NodeClock;
 use crate::site::nodes::Nodes;
 use crate::site::safety::DataSafety;
 use crate::store::Store;
+use crate::upkeep::scrub::DriveScrub;
 use crate::upkeep::slow_drives::emptied_as_slow;
 
 const NODE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -139,6 +140,7 @@ pub struct DriveStatus {
     pub health: Option<DriveHealth>,
     pub details: Option<DriveDetails>,
     pub is_read_only: bool,
+    pub scrub: Option<DriveScrub>,
 }
 
 impl Store {
@@ -155,6 +157,7 @@ impl Store {
             let maintained = self.metadata().maintained().await?;
             let (mut labels, slow) =
                 (self.metadata().read(node_labels).await?, emptied_as_slow(self.metadata()).await?);
+            let scrubs = self.drive_scrubs(None).await?;
             let drives: Vec<DriveStatus> = topology
                 .drives
                 .iter()
@@ -164,6 +167,7 @@ impl Store {
                     path: record.path.clone(),
                     leaves: record.leaves,
                     given_up: record.given_up,
+                    scrub: scrubs.get(&id).copied(),
                     is_read_only: self.chunk_io().health.is_read_only(id),
                     slow: (record.leaves && slow.contains(&id))
                         || topology.target(id).is_some_and(|target| self.chunk_io().health.is_slow(target)),

@@ -1,6 +1,9 @@
 //! The background job that reads and verifies every shard of this node once in the configured time, so that damage is
 //! found also in data that nobody reads. All drives are scrubbed concurrently.
 
+mod drive_results;
+mod recent;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -16,8 +19,11 @@ use crate::shards::{DriveRef, Keeper, ShardRef};
 use crate::site::chunk_records::{PAGE, expected_on};
 use crate::site::metadata::SiteMetadata;
 use crate::site::settings::SCRUB_DAYS;
+use crate::upkeep::copies::WholeCopies;
 use crate::upkeep::pace::Throttle;
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
+
+pub use drive_results::DriveScrub;
 
 /// The longest time between two shards of a drive. Without it, a drive with few shards would wait for days between them.
 const WAIT_MAX: Duration = Duration::from_secs(60);
@@ -35,6 +41,12 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 pub(crate) struct Scrub {
     scrubber: Arc<Scrubber>,
     pass: Option<Pass>,
+    copies: Arc<WholeCopies>,
+    /// When the metadata copies were last verified. A pass may take a month, so they have a period of their own.
+    copies_verified: Instant,
+    /// The drives whose recent shards are being verified, and their tasks.
+    verifying: BTreeSet<DriveId>,
+    verifications: JoinSet<DriveId>,
 }
 
 struct Scrubber {
@@ -102,8 +114,60 @@ struct Place {
 }
 
 impl Scrub {
-    pub(crate) fn new(metadata: Arc<SiteMetadata>, keeper: Arc<Keeper>, throttle: Throttle) -> Self {
-        Self { scrubber: Arc::new(Scrubber { metadata, keeper, throttle }), pass: None }
+    pub(crate) fn new(
+        metadata: Arc<SiteMetadata>,
+        keeper: Arc<Keeper>,
+        throttle: Throttle,
+        copies: Arc<WholeCopies>,
+    ) -> Self {
+        Self {
+            scrubber: Arc::new(Scrubber { metadata, keeper, throttle }),
+            pass: None,
+            copies,
+            copies_verified: Instant::now(),
+            verifying: BTreeSet::new(),
+            verifications: JoinSet::new(),
+        }
+    }
+
+    fn verify_recent_shards(&mut self, drives: &[Drive], run: &WorkRun) -> Result<(), StepFailed> {
+        while let Some(ended) = self.verifications.try_join_next() {
+            self.verifying.remove(&ended?);
+        }
+        for drive in drives {
+            let is_due = self
+                .scrubber
+                .keeper
+                .with_audit_of(drive, |audit| audit.complete && audit.has_unverified_writes);
+            let (scrubber, reference, run) = (self.scrubber.clone(), reference_to(drive), run.clone());
+            if is_due == Some(true) && self.verifying.insert(reference.drive) {
+                // After an interruption the drive is still due.
+                self.verifications.spawn(async move {
+                    scrubber.verify_recent(reference, &run).await.ok();
+                    reference.drive
+                });
+            }
+        }
+        Ok(())
+    }
+
+    /// A pass is complete only if it has read every drive that is to stay.
+    async fn end(&self, pass: Pass, run: &WorkRun) -> Result<(), StepFailed> {
+        let (scrubber, topology) = (&self.scrubber, self.scrubber.metadata.topology().await?);
+        let own =
+            topology.drives.iter().filter(|(_, drive)| drive.node == scrubber.metadata.node && !drive.leaves);
+        match own.map(|(id, _)| id).find(|id| !pass.started.contains(id) || pass.interrupted.contains(id)) {
+            Some(drive) => {
+                run.note_failure(format_args!("drive {drive} was not verified, because it is out of service"))
+            }
+            None => {
+                let now_ms = scrubber.metadata.clock.now_ms();
+                run.completed(now_ms);
+                scrubber.save(self.note_name(), &Note { completed_ms: Some(now_ms), place: None }).await;
+            }
+        }
+        scrubber.save(self.cursors_name(), &Cursors::default()).await;
+        Ok(())
     }
 
     /// Begins a pass, or continues the one that the node was in when it stopped. A pass that an operator asked for always
@@ -127,13 +191,6 @@ impl Scrub {
         Pass { is_paced, cursors, started, interrupted, tasks: JoinSet::new(), begun: now, noted: now }
     }
 
-    /// If a note is lost, some shards are verified twice after a restart.
-    async fn save(&self, name: String, note: &(impl Record + Sync)) {
-        if let Err(error) = self.scrubber.metadata.note(&name, note).await {
-            tracing::debug!(%error, "save the progress of scrub");
-        }
-    }
-
     fn note_name(&self) -> String {
         format!("scrub of node {}", self.scrubber.metadata.node)
     }
@@ -154,10 +211,19 @@ impl Work for Scrub {
             self.pass = None;
             return Ok(Next::after(POLL_INTERVAL));
         }
+        self.verify_recent_shards(&drives, run)?;
         let mut pass = match self.pass.take().filter(|_| !run.is_requested()) {
             Some(pass) => pass,
             None => self.begin(run).await,
         };
+        if run.is_requested() || self.copies_verified.elapsed() >= Duration::from_millis(DAY_MS) {
+            let copies = self.copies.clone();
+            pass.tasks.spawn(async move {
+                copies.scrub().await;
+                Ok(())
+            });
+            self.copies_verified = Instant::now();
+        }
         // A node opens its drives at different times.
         for drive in drives {
             let id = drive.identity().drive;
@@ -177,16 +243,13 @@ impl Work for Scrub {
             if !pass.is_paced {
                 tracing::info!(seconds = pass.begun.elapsed().as_secs_f64(), "scrub finished");
             }
-            let now_ms = self.scrubber.metadata.clock.now_ms();
-            run.completed(now_ms);
-            self.save(self.note_name(), &Note { completed_ms: Some(now_ms), place: None }).await;
-            self.save(self.cursors_name(), &Cursors::default()).await;
+            self.end(pass, run).await?;
             return Ok(Next::after(WAIT_MAX));
         }
         if pass.noted.elapsed() >= NOTE_PERIOD {
             let mut cursors = pass.cursors.lock().unwrap_or_else(PoisonError::into_inner).clone();
             cursors.drives = cursors.drives.into_iter().take(NOTED_DRIVES_MAX).collect();
-            self.save(self.cursors_name(), &cursors).await;
+            self.scrubber.save(self.cursors_name(), &cursors).await;
             pass.noted = Instant::now();
         }
         let pause = if pass.is_paced { POLL_INTERVAL } else { Duration::ZERO };
@@ -202,7 +265,22 @@ fn next_due(due: Instant, days: u64, shards: u64) -> Instant {
     due.max(earliest) + Duration::from_millis(interval_ms).min(WAIT_MAX)
 }
 
+fn reference_to(drive: &Drive) -> DriveRef {
+    DriveRef { drive: drive.identity().drive, store: drive.identity().store }
+}
+
 impl Scrubber {
+    /// If a note is lost, some shards are verified twice after a restart.
+    async fn save(&self, name: String, note: &(impl Record + Sync)) {
+        if let Err(error) = self.metadata.note(&name, note).await {
+            tracing::debug!(%error, "save the progress of scrub");
+        }
+    }
+
+    fn drive(&self, reference: DriveRef) -> Result<Drive, Interrupted> {
+        self.keeper.drive(reference).map_err(|_| Interrupted(reference.drive))
+    }
+
     /// Verifies the shards of a drive from its cursor on.
     async fn scrub_drive(
         &self,
@@ -215,8 +293,9 @@ impl Scrubber {
         let cursors = || cursors.lock().unwrap_or_else(PoisonError::into_inner);
 
         // The task must not keep the files of a failed drive open while it waits.
-        let reference = DriveRef { drive: id, store: drive.identity().store };
+        let reference = reference_to(&drive);
         drop(drive);
+        self.record(reference, |_| ()).await;
         if is_paced {
             // Otherwise a pass could end before the node has opened its other drives.
             sleep(WAIT_MAX).await;
@@ -232,10 +311,12 @@ impl Scrubber {
             if due > Instant::now() {
                 sleep_until(due).await;
             }
-            let drive = self.keeper.drive(reference).map_err(|_| Interrupted(id))?;
+            let drive = self.drive(reference)?;
             let Some(shard) = page.pop_front() else {
                 let listed = drive.list(after, PAGE).await.map_err(|_| Interrupted(id))?;
                 if listed.shards.is_empty() && listed.next.is_none() {
+                    self.record(reference, |scrub| scrub.completed_ms = Some(self.metadata.clock.now_ms()))
+                        .await;
                     cursors().drives.insert(id, Cursor::Done);
                     return Ok(());
                 }
@@ -280,6 +361,7 @@ impl Scrubber {
                 tracing::warn!(drive = %id, %error, "scrub found a corrupt shard; it will be rebuilt");
                 self.keeper.with_audit(id, |audit| audit.missing.insert(ShardRef::from(shard)));
                 self.keeper.found_damage.ring();
+                self.record(reference_to(drive), |scrub| scrub.corrupt_shards += 1).await;
             }
             ChunkError::Failed { .. } => return Err(Interrupted(id)),
             other => tracing::info!(drive = %id, error = %other, "scrub a shard"),
