@@ -321,6 +321,11 @@ impl Drive {
         .await
     }
 
+    /// Reads and verifies one hash group of a shard, also if the shard is in quarantine for damage elsewhere.
+    pub async fn salvage(&self, shard: ShardName, group: u32) -> Result<(ShardHeader, Bytes), ChunkError> {
+        self.run(move |volume| volume.salvage(shard, group)).await
+    }
+
     /// Whether the drive holds the whole shard on stable storage. Does not read
     /// its cells.
     ///
@@ -344,6 +349,11 @@ impl Drive {
     /// `Failed`, `Busy`.
     pub async fn lacking_committed(&self, shards: Vec<ShardName>) -> Result<Vec<ShardName>, ChunkError> {
         self.lacking_by(shards, Volume::contains_committed).await
+    }
+
+    /// As [`Drive::lacking_committed`], but asks the file system for each file.
+    pub async fn lacking_files(&self, shards: Vec<ShardName>) -> Result<Vec<ShardName>, ChunkError> {
+        self.lacking_by(shards, Volume::contains_file).await
     }
 
     async fn lacking_by(

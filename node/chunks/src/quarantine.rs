@@ -1,9 +1,11 @@
-//! Takes corrupt shards out of service, and keeps some of them for people to examine.
+//! Takes corrupt shards out of service, and keeps some of them, because a repair may need their intact blocks.
 
 use std::io;
 use std::sync::PoisonError;
 
+use bytes::Bytes;
 use mucura_runtime::{OpenMode, read_exact_at};
+use mucura_types::HASH_GROUP_BYTES;
 
 use crate::error::ChunkError;
 use crate::identity::quarantine_dir;
@@ -11,10 +13,11 @@ use crate::inventory::Entry;
 use crate::reports::{Report, ReportKind};
 use crate::segment::Record;
 use crate::segments::ignore_missing;
-use crate::shard::ShardName;
+use crate::shard::{ShardHeader, ShardName};
+use crate::shard_reader::ShardReader;
 use crate::volume::Volume;
 
-/// How many damaged shards stay in quarantine. When it is full, damaged shards are deleted instead.
+/// How many damaged shards stay in quarantine. When it is full of shards that are not repaired yet, further ones are deleted.
 const QUARANTINE_MAX: usize = 256;
 
 impl Volume {
@@ -52,7 +55,13 @@ impl Volume {
     }
 
     fn move_to_quarantine(&self, shard: ShardName, record: Option<Record>) -> io::Result<()> {
+        if self.is_read_only {
+            return Ok(());
+        }
         let mut count = self.quarantined.lock().unwrap_or_else(PoisonError::into_inner);
+        if *count >= QUARANTINE_MAX {
+            *count = self.evict_repaired()?;
+        }
         match record {
             _ if *count >= QUARANTINE_MAX => ignore_missing(self.unlink(shard, record)),
             Some(record) => {
@@ -69,7 +78,37 @@ impl Volume {
         }
     }
 
+    /// Deletes the files of the shards that the drive has again, and returns the number of the others.
+    fn evict_repaired(&self) -> io::Result<usize> {
+        let (dir, mut left) = (quarantine_dir(&self.dir), 0);
+        for file in self.disk.list(&dir)? {
+            match file.name.parse().is_ok_and(|shard| matches!(self.entry(shard), Ok(Some(_)))) {
+                true => ignore_missing(self.disk.remove_file(&dir.join(file.name)))?,
+                false => left += 1,
+            }
+        }
+        Ok(left)
+    }
+
+    /// A group past the end of the shard is empty, so that the header can be read alone.
+    pub(crate) fn salvage(&self, shard: ShardName, group: u32) -> Result<(ShardHeader, Bytes), ChunkError> {
+        self.ready()?;
+        let reader = match self.entry(shard)? {
+            Some(entry) => self.open_file(shard, entry.record, true),
+            None if self.is_read_only => self.open_file(shard, None, true),
+            None => ShardReader::open(&*self.disk, &quarantine_dir(&self.dir).join(shard.to_string()), shard),
+        };
+        let read = reader.and_then(|reader| {
+            let (start, mut memory) = (u64::from(group) * HASH_GROUP_BYTES as u64, vec![0; HASH_GROUP_BYTES]);
+            let range = start..reader.shard_len().min(start + HASH_GROUP_BYTES as u64);
+            let at = if range.is_empty() { 0..0 } else { reader.read(&range, &mut memory)? };
+            Ok((reader.header().clone(), Bytes::from(memory).slice(at)))
+        });
+        read.map_err(|_| ChunkError::NotFound { shard })
+    }
+
     fn sync_quarantined(&self, shard: ShardName, record: Option<Record>) -> io::Result<()> {
+        ignore_missing(self.disk.sync_dir(&quarantine_dir(&self.dir)))?;
         match record {
             Some(_) => self.segments.sync_removals(),
             None => self.dir_syncs.sync(&*self.disk, &self.leaf(shard)),
@@ -80,7 +119,8 @@ impl Volume {
         let mut bytes = vec![0; record.len as usize];
         read_exact_at(&*self.segments.open_record(record)?, &mut bytes, 0)?;
         let path = quarantine_dir(&self.dir).join(shard.to_string());
-        self.disk.open(&path, OpenMode::Truncate)?.write_at(&bytes, 0)
+        let file = self.disk.open(&path, OpenMode::Truncate)?;
+        file.write_at(&bytes, 0).and_then(|()| file.sync())
     }
 
     /// The number of shards in quarantine.

@@ -173,6 +173,22 @@ impl Volume {
         }
     }
 
+    /// As [`Volume::contains_committed`], but also notices a file that has vanished since the drive was opened.
+    pub(crate) fn contains_file(&self, shard: ShardName) -> Result<bool, ChunkError> {
+        if !self.contains_committed(shard)? {
+            return Ok(false);
+        }
+        let Some(entry) = self.entry(shard)? else { return Ok(false) };
+        let path = entry.record.map_or_else(|| self.path(shard), |record| self.segments.path(record.segment));
+        if !matches!(self.disk.exists(&path), Ok(false)) {
+            return Ok(true);
+        }
+        match self.drop_unreadable(shard, entry, ReadFault::Missing) {
+            ChunkError::NotFound { .. } => Ok(false),
+            error => Err(error),
+        }
+    }
+
     /// Lists the whole shards among the next `limit` names after `after`.
     pub(crate) fn page(&self, after: Option<ShardName>, limit: usize) -> Result<ShardPage, ChunkError> {
         self.ready()?;

@@ -57,7 +57,7 @@ impl Segments {
         self.tail.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn path(&self, number: u32) -> PathBuf {
+    pub(crate) fn path(&self, number: u32) -> PathBuf {
         self.dir.join(file_name(number))
     }
 

@@ -12,6 +12,7 @@ pub(crate) mod pools;
 mod read;
 pub(crate) mod rebuild;
 mod received;
+mod salvage;
 pub(crate) mod stripe_span;
 mod upload;
 pub(crate) mod write;

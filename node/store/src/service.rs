@@ -41,6 +41,10 @@ impl Service for Store {
                     let (drive, shard) = decode(&payload).map_err(|_| Refusal::Malformed)?;
                     Ok(encode(&self.local_drives().keeper.header(drive, shard).await).into())
                 }
+                Some(Method::Salvage) => {
+                    let (drive, shard, group) = decode(&payload).map_err(|_| Refusal::Malformed)?;
+                    Ok(encode(&self.local_drives().keeper.salvage(drive, shard, group).await).into())
+                }
                 Some(Method::List) => {
                     let (drive, after) = decode(&payload).map_err(|_| Refusal::Malformed)?;
                     Ok(encode(&self.local_drives().keeper.list(drive, after).await).into())

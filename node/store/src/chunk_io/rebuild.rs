@@ -127,7 +127,7 @@ impl ChunkIo {
             {
                 return Ok(bytes);
             }
-            let mut reads = FuturesUnordered::new();
+            let (mut reads, mut has_met_damage) = (FuturesUnordered::new(), false);
             let mut got: Vec<(usize, Bytes)> = Vec::new();
             while got.len() < profile.data() {
                 while got.len() + reads.len() < profile.data()
@@ -139,6 +139,7 @@ impl ChunkIo {
                     Some((position, _, Ok(bytes))) => got.push((position, bytes)),
                     Some((position, target, Err(fault))) => {
                         self.health.blame(target, fault);
+                        has_met_damage |= matches!(fault, ShardFault::NotFound | ShardFault::Corrupt);
                         let (chunk, drive) = (place.chunk, target.drive);
                         tracing::debug!(%chunk, position, %drive, %fault, "read for recovery");
                     }
@@ -146,6 +147,9 @@ impl ChunkIo {
                         if let Some(copy) = fallback
                             && let (_, _, Ok(bytes)) = self.read_cell(place, copy, range.clone()).await
                         {
+                            return Ok(bytes);
+                        }
+                        if has_met_damage && let Some(bytes) = self.salvage(place, wanted, range).await {
                             return Ok(bytes);
                         }
                         return Err(StoreError::NotEnoughShards {
@@ -204,7 +208,7 @@ impl ChunkIo {
         (position, target, self.read_shard(target, shard, range, &self.pools.recovery, deadline).await)
     }
 
-    async fn compute(
+    pub(super) async fn compute(
         &self,
         place: &ChunkPlace,
         wanted: usize,

@@ -117,6 +117,22 @@ impl ShardClient {
         })
     }
 
+    /// Reads the header and one hash group of a shard that may be in quarantine.
+    pub(crate) async fn salvage(
+        &self,
+        target: Target,
+        shard: ShardRef,
+        group: u32,
+        deadline: Instant,
+    ) -> Result<(WriteHeader, Bytes), ShardFault> {
+        let drive = DriveRef { drive: target.drive, store: target.store };
+        if target.node == self.node {
+            return self.keeper.salvage(drive, shard, group).await;
+        }
+        let payload = encode(&(drive, shard, group));
+        decode(&self.mesh.call(target.node, Method::Salvage as u16, payload.into(), deadline).await?)?
+    }
+
     /// The names of shards on a drive, in order, from behind `after` on, and the name after which the next page begins.
     pub(crate) fn list(
         &self,

@@ -306,6 +306,17 @@ impl Keeper {
         Ok(WriteHeader::new(drive, &header))
     }
 
+    pub(crate) async fn salvage(
+        &self,
+        drive: DriveRef,
+        shard: ShardRef,
+        group: u32,
+    ) -> Result<(WriteHeader, Bytes), ShardFault> {
+        let (header, bytes) =
+            self.drive(drive)?.salvage(shard.into(), group).await.map_err(|e| ShardFault::from(&e))?;
+        Ok((WriteHeader::new(drive, &header), bytes))
+    }
+
     /// A page of the shards on a drive, in order.
     pub(crate) async fn list(
         &self,

@@ -52,6 +52,8 @@ pub(crate) enum Method {
     TestBackend = 0x0224,
     /// Call: reports the digest of the metadata at a log index.
     Digest = 0x0225,
+    /// Call: reads one hash group of a shard that may be in quarantine.
+    Salvage = 0x0226,
 }
 
 impl Method {
@@ -75,6 +77,7 @@ impl Method {
             Self::Backends,
             Self::TestBackend,
             Self::Digest,
+            Self::Salvage,
         ]
         .into_iter()
         .find(|method| *method as u16 == number)

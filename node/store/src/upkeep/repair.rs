@@ -321,6 +321,9 @@ impl Work for RepairDrives {
         }
         if run.is_requested() {
             (self.site, self.next_search) = (None, Instant::now());
+            for drive in self.repairer.keeper.drives() {
+                self.repairer.with_audit(&drive, |audit| audit.looks_for_files = true);
+            }
         }
         let Repaired { done, failed } = self.repair_drives(run).await?.total;
         match (done, failed) {

@@ -24,6 +24,7 @@ struct Comparison {
     drive: Drive,
     window: MissingWindow,
     missing: usize,
+    looks_for_files: bool,
     /// Why the drive has left the pass.
     exit: Option<Exit>,
 }
@@ -89,7 +90,8 @@ impl Repairer {
             self.with_audit(&drive, |audit| audit.was_rolled_back = true);
             exit = Some(Exit::Failed(error.to_string()));
         }
-        Comparison { drive, window: MissingWindow::new(start, LISTED_MAX), missing: 0, exit }
+        let looks_for_files = self.with_audit(&drive, |audit| std::mem::take(&mut audit.looks_for_files));
+        Comparison { drive, looks_for_files, window: MissingWindow::new(start, LISTED_MAX), missing: 0, exit }
     }
 
     async fn find_missing(&self, pass: &mut [Comparison], is_paced: bool) -> Result<(), StoreError> {
@@ -148,6 +150,7 @@ impl Repairer {
     async fn compare(&self, part: &mut Comparison, expected: Vec<ShardName>, is_held: bool) -> Option<Exit> {
         let lacking = match is_held {
             true => part.drive.lacking(expected).await,
+            false if part.looks_for_files => part.drive.lacking_files(expected).await,
             false => part.drive.lacking_committed(expected).await,
         };
         let lacking = match lacking {
@@ -167,7 +170,8 @@ impl Repairer {
         begun: Instant,
         is_paced: bool,
     ) -> (StoreId, Repaired) {
-        let Comparison { drive, window, missing, exit } = part;
+        let Comparison { drive, window, missing, looks_for_files, exit } = part;
+        self.with_audit(&drive, |audit| audit.looks_for_files |= looks_for_files && exit.is_some());
         let (id, store) = (drive.identity().drive, drive.identity().store);
         let removed = match exit {
             Some(Exit::TooSlow) => {

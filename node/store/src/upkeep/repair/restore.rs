@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt};
 use mucura_chunks::{Drive, ShardHeader, WriteKind};
-use mucura_metadata::{ChunkRecord, chunk};
+use mucura_metadata::{ChunkRecord, chunk, garbage_of_write};
 use mucura_types::ChunkId;
 use tokio::time::{Instant, sleep};
 
@@ -97,7 +97,10 @@ impl Repairer {
         }
         let Some(claim) = self.claims.try_claim(target.drive, shard) else { return Ok(false) };
         let begun = Instant::now();
-        self.restore(&topology, shard, &record, target, WriteKind::Repair).await?;
+        if let Err(error) = self.restore(&topology, shard, &record, target, WriteKind::Repair).await {
+            // The garbage collection may have removed the other shards before the grace period was raised or a hold began.
+            self.metadata.read(move |view| garbage_of_write(view, shard.chunk.write)).await?.ok_or(error)?;
+        }
         drop(claim);
         // The chunk may have been deleted or moved meanwhile.
         self.with_audit(drive, |audit| audit.may_have_leftovers = true);
@@ -162,7 +165,8 @@ impl Repairer {
                 Err(fault) => last = fault,
             }
         }
-        Err(StoreError::unavailable(last))
+        let header = self.chunks.salvage_header(place).await.ok_or_else(|| StoreError::unavailable(last))?;
+        Ok(ShardHeader { shard: shard.into(), ..header })
     }
 
     pub(super) fn own_target(&self, drive: &Drive) -> Target {
