@@ -195,6 +195,11 @@ impl Setting {
         [GC_GRACE_S.name, TRASH_DAYS_MAX.name].contains(&self.name)
     }
 
+    /// Whether a lower value makes the scrub of the back ends delete unknown blobs sooner.
+    pub fn is_orphan_period(&self) -> bool {
+        self.name == ORPHAN_DAYS.name
+    }
+
     /// Reads a value as operators write it.
     pub fn read(&self, text: &str) -> Result<u64, SettingError> {
         let wrong = || SettingError::Value {

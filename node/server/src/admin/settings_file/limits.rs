@@ -2,14 +2,17 @@
 
 use std::collections::BTreeMap;
 
+use mucura_admin_api::Call;
 use mucura_admin_api::calls::config::ChangeSetting;
 use mucura_admin_api::calls::quotas::{ConsumerKind, LimitName, Limits, SetQuota};
 use mucura_console::describe::quotas::class_of;
 use mucura_identity::quotas::{self, Settings, Target};
 use mucura_identity::{AccountError, Accounts, groups};
 use mucura_metadata::placement::DEFAULT_POOL;
-use mucura_metadata::usage::UNLIMITED;
+use mucura_metadata::usage::{Limit, UNLIMITED, limits_of, owner_usages};
+use mucura_metadata::{all_trash, buckets_of};
 use mucura_store::{SETTINGS, Setting, SettingError, Values, parse_profile};
+use mucura_types::UserId;
 use mucura_types::units::parse_size;
 use serde_json::{Value, json};
 
@@ -19,6 +22,8 @@ use crate::admin::error::AdminError;
 type Table = BTreeMap<String, Value>;
 
 const TRASH_LOSS: &str = "versions that have been in the trash for longer can be permanently deleted";
+const CEILING_LOSS: &str = "a trash holds more than this quota, and the excess can be permanently deleted";
+const ORPHAN_LOSS: &str = "older files on back ends that the site does not know can be permanently deleted";
 
 /// The limits that were set for a target, without defaults.
 pub(super) fn quota(accounts: &Accounts<'_>, target: Target) -> Result<Table, AccountError> {
@@ -134,21 +139,66 @@ impl Planner<'_> {
                     LimitName::Requests => request.set.requests_per_s = Some(limit),
                     LimitName::Bandwidth => request.set.bytes_per_s = Some(limit),
                 }
-                self.rehearse(|plan| {
-                    quotas::change(plan, target, |limits| crate::admin::quotas::apply(&request, limits))
-                })?;
-                self.set(old.get(key), &show_limit(name, limit), &request);
+                let new = show_limit(name, limit);
+                if old.get(key) != Some(&new) && self.rehearse_quota(target, &request)? {
+                    let old = old.get(key).map_or("(not set)".to_owned(), Value::to_string);
+                    self.change_with_loss(&format!("{old} -> {new}; {CEILING_LOSS}"), &request)?;
+                } else {
+                    self.set(old.get(key), &new, &request);
+                }
             } else {
-                let consequence = if request.name.is_some() {
+                request.reset.push(name);
+                let effect = if request.name.is_some() {
                     "the default applies"
                 } else {
                     "there is no such limit by default"
                 };
-                self.remove(consequence, &SetQuota { reset: vec![name], ..request });
+                let loss = if self.request.prune && self.rehearse_quota(target, &request)? {
+                    format!("; {CEILING_LOSS}")
+                } else {
+                    String::new()
+                };
+                self.remove(&format!("{effect}{loss}"), &request);
             }
             self.path.pop();
         }
         Ok(())
+    }
+
+    /// Changes a quota in the draft, and returns whether that makes a trash drop more versions.
+    fn rehearse_quota(&self, target: Target, request: &SetQuota) -> Result<bool, AdminError> {
+        let before = self.trash_above_ceilings()?;
+        self.rehearse(|plan| {
+            quotas::change(plan, target, |limits| crate::admin::quotas::apply(request, limits))
+        })?;
+        Ok(self.trash_above_ceilings()?.iter().zip(&before).any(|(after, before)| after > before))
+    }
+
+    /// For each limit of each bucket with a trash, by how many bytes and versions the trash exceeds it.
+    fn trash_above_ceilings(&self) -> Result<Vec<u64>, AccountError> {
+        let (view, mut excess) = (self.accounts.view, Vec::new());
+        for (owner, _) in owner_usages(view, UserId(0), usize::MAX)?
+            .into_iter()
+            .filter(|(_, usage)| usage.trash.objects > 0)
+        {
+            for (_, bucket) in buckets_of(view, owner, usize::MAX)? {
+                for Limit { ceiling, usage, .. } in limits_of(view, self.store.site(), bucket.id, owner)? {
+                    let amounts =
+                        [(usage.trash.bytes, ceiling.bytes), (usage.trash.objects, ceiling.objects)];
+                    excess
+                        .extend(amounts.map(|(used, limit)| used.saturating_sub(limit.unwrap_or(UNLIMITED))));
+                }
+            }
+        }
+        Ok(excess)
+    }
+
+    /// Plans a change that deletes data, as a removal for which `apply` asks.
+    fn change_with_loss(&mut self, consequence: &str, request: &impl Call) -> Result<(), AdminError> {
+        match self.remove(consequence, request) {
+            true => Ok(()),
+            false => Err(AdminError::invalid(format!("{consequence}, so this change needs --prune"))),
+        }
     }
 
     pub(super) fn plan_site_settings(&mut self) -> Result<(), AdminError> {
@@ -175,11 +225,8 @@ impl Planner<'_> {
                 .unwrap_or_else(|| show_setting(setting, setting.default));
             let new = show_setting(setting, setting.read(&text)?);
             let request = ChangeSetting { name, value: Some(text.clone()) };
-            if self.shortens_trash(setting, &old, &new)? {
-                let consequence = format!("{old} -> {new}; {TRASH_LOSS}");
-                if !self.remove(&consequence, &request) {
-                    return Err(AdminError::invalid(format!("{consequence}, so this change needs --prune")));
-                }
+            if let Some(loss) = self.loss_by(setting, &old, &new)? {
+                self.change_with_loss(&format!("{old} -> {new}; {loss}"), &request)?;
             } else if self.set(Some(&old), &new, &request)
                 && setting.values == Values::Profile
                 && let code @ Some(_) = parse_profile(&text)?
@@ -191,19 +238,28 @@ impl Planner<'_> {
             self.enter(&["settings", name]);
             let setting = setting_named(name)?;
             let consequence =
-                match self.shortens_trash(setting, &self.site.settings[name], &json!(setting.default))? {
-                    true => format!("it returns to its default; {TRASH_LOSS}"),
-                    false => "it returns to its default".to_owned(),
+                match self.loss_by(setting, &self.site.settings[name], &json!(setting.default))? {
+                    Some(loss) => format!("it returns to its default; {loss}"),
+                    None => "it returns to its default".to_owned(),
                 };
             self.remove(&consequence, &ChangeSetting { name: name.clone(), value: None });
         }
         Ok(())
     }
 
-    /// A site whose trash is empty, such as a new one, has nothing to lose.
-    fn shortens_trash(&self, setting: &Setting, old: &Value, new: &Value) -> Result<bool, AccountError> {
-        Ok(setting.is_trash_period()
-            && new.as_u64() < old.as_u64()
-            && !mucura_metadata::all_trash(self.accounts.view, None, 1)?.is_empty())
+    /// What a change of a setting can delete. A site without trash or back ends, such as a new one, has nothing to lose.
+    fn loss_by(
+        &self,
+        setting: &Setting,
+        old: &Value,
+        new: &Value,
+    ) -> Result<Option<&'static str>, AccountError> {
+        Ok(match new.as_u64() < old.as_u64() {
+            true if setting.is_trash_period() => {
+                all_trash(self.accounts.view, None, 1)?.first().map(|_| TRASH_LOSS)
+            }
+            true if setting.is_orphan_period() && !self.site.backends.is_empty() => Some(ORPHAN_LOSS),
+            _ => None,
+        })
     }
 }
