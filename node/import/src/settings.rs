@@ -6,6 +6,7 @@ use mucura_backends::{Reply, S3Request};
 use mucura_metadata::imports::Severity;
 use mucura_metadata::{BucketChange, BucketDocument, ImportStep, ObjectLock, Ownership, Versioning};
 use mucura_s3::imported::{bucket_change, known_classes, notification_change};
+use mucura_s3_wire::config::encryption::EncryptionConfiguration;
 use mucura_s3_wire::config::lifecycle::{MINIMUM_SIZE_HEADER, MinimumSize};
 use mucura_s3_wire::{ErrorCode, S3Error};
 
@@ -133,7 +134,23 @@ impl Pass {
         if setting == BucketSetting::Lifecycle {
             reply = reply.map(|reply| self.usable_rules(reply)).transpose()?.flatten();
         }
+        if setting == BucketSetting::Encryption {
+            reply = reply.map(|reply| self.usable_encryption(reply)).transpose()?;
+        }
         self.apply(self.change_for(setting, reply)?.unwrap_or(removal)).await
+    }
+
+    fn usable_encryption(&self, reply: Reply) -> Result<Reply, ImportError> {
+        let report = |name: &str| {
+            self.report(
+                Severity::NotCopied,
+                None,
+                format_args!("default encryption: Mucura does not support its option {name}"),
+            );
+            Ok(())
+        };
+        let kept = EncryptionConfiguration::parse_with(&reply.body, report).map_err(rejected)?;
+        Ok(Reply { body: kept.to_xml().into(), ..reply })
     }
 
     /// Reports the lifecycle rules that cannot be applied here, and returns the others; `None` if there are none.

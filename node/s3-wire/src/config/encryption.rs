@@ -49,6 +49,14 @@ impl EncryptionConfiguration {
     /// `InvalidArgument` for a key id beside `AES256`, and with `NotImplemented` for `aws:kms:dsse` and
     /// `BlockedEncryptionTypes`.
     pub fn parse(body: &[u8]) -> Result<Self, S3Error> {
+        Self::parse_with(body, |name| Err(not_implemented(name)))
+    }
+
+    /// As [`EncryptionConfiguration::parse`], but leaves out each unsupported element that `on_unsupported` accepts.
+    pub fn parse_with(
+        body: &[u8],
+        on_unsupported: impl Fn(&str) -> Result<(), S3Error>,
+    ) -> Result<Self, S3Error> {
         let root = document(body, Self::LEN_MAX, ROOT)?;
         let [rule] = root.children.as_slice() else { return Err(malformed()) };
         if rule.name != "Rule" {
@@ -59,7 +67,7 @@ impl EncryptionConfiguration {
             match child.name.as_str() {
                 "ApplyServerSideEncryptionByDefault" => set(&mut default, parse_default(child)?)?,
                 "BucketKeyEnabled" => set(&mut bucket_key_enabled, flag(child)?)?,
-                "BlockedEncryptionTypes" => return Err(not_implemented(&child.name)),
+                "BlockedEncryptionTypes" => on_unsupported(&child.name)?,
                 _ => return Err(malformed()),
             }
         }
