@@ -120,6 +120,10 @@ pub(super) fn line(moves: &Moves) -> String {
     let reencoding =
         moves.reencoding.as_ref().map(|code| format!(", re-encoding to {code}")).unwrap_or_default();
     match moves {
+        Moves { settled: true, stranded_blobs: lost @ 1.., .. } => format!(
+            "Some objects cannot be moved: a drained back end has lost {}. `mucuractl unreadable` lists them.",
+            counted(lost, "blob")
+        ),
         Moves { settled: true, .. } => "All objects are where they belong.".to_owned(),
         Moves { left_bytes: 0, .. } => format!("Looking for objects to move{reencoding}."),
         Moves { left_bytes, total_bytes, queued_versions, .. } => {

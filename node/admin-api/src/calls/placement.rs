@@ -72,8 +72,11 @@ object! {
 object! {
     /// The progress of the mover.
     pub struct Moves {
-        /// Whether all objects are where they belong.
+        /// Whether all objects that can be moved are where they belong.
         pub settled: bool,
+        /// The lost blobs of back ends that are being drained. Their objects cannot be moved.
+        #[serde(default)]
+        pub stranded_blobs: u64,
         /// The versions in the queues.
         pub queued_versions: u64,
         /// The bytes that are known to need moving.
@@ -107,6 +110,7 @@ impl Call for GetPlacement {
         };
         let moves = Moves {
             settled: false,
+            stranded_blobs: 0,
             queued_versions: 120,
             left_bytes: 30 << 30,
             total_bytes: 50 << 30,

@@ -124,6 +124,11 @@ pub(crate) fn note_damage(
         // Another site may have the body.
         note_change(rows, |_| ())?;
     }
+    if state == BlobState::Intact && damage.is_lost && rows.format_version() >= crate::search::FORMAT_VERSION
+    {
+        // A drain has skipped the body.
+        note_change(rows, |_| ())?;
+    }
     Ok(set_damage(backend, blob, new, rows)?)
 }
 

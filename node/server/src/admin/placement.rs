@@ -166,6 +166,7 @@ fn moves(status: &PlacementStatus) -> Moves {
     let left_bytes = status.queued.bytes + status.unqueued_bytes;
     Moves {
         settled: status.is_settled,
+        stranded_blobs: status.stranded_blobs,
         queued_versions: status.queued.versions,
         left_bytes,
         total_bytes: status.total_bytes.max(left_bytes),

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use mucura_metadata::placement::{ClassTarget, DEFAULT_POOL, Destination, MoveSum, move_sums};
+use mucura_metadata::placement::{ClassTarget, DEFAULT_POOL, Destination, MoveSum, blob_sum, move_sums};
 use mucura_metadata::{LabelDrives, Rejection, SetClass, SetReencoding, View};
 use mucura_runtime::BoxFuture;
 use mucura_types::{DriveId, Profile, Timestamp, choose_profile};
@@ -112,6 +112,8 @@ pub struct PlacementStatus {
     pub unqueued_bytes: u64,
     /// Whether a scan has found everything in its place since the last change, and nothing is queued.
     pub is_settled: bool,
+    /// The lost blobs of back ends that are being drained. Their objects cannot be moved.
+    pub stranded_blobs: u64,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -165,6 +167,12 @@ impl Store {
                 bytes: sum.bytes + queue.bytes,
                 backlog_bytes: sum.backlog_bytes + queue.backlog_bytes,
             };
+            let mut stranded_blobs = 0;
+            for id in topology.backends.keys().copied() {
+                if topology.classes.values().all(|target| target.destination() != Destination::Backend(id)) {
+                    stranded_blobs += metadata.read(move |view| blob_sum(view, id)).await?.lost;
+                }
+            }
             let is_scanned = scan.trigger == trigger && scan.finished.is_some();
             Ok(PlacementStatus {
                 classes: topology.classes.iter().map(class).collect(),
@@ -174,6 +182,7 @@ impl Store {
                 queued: queues.values().fold(MoveSum::default(), add),
                 total_bytes: scan.total_bytes,
                 unqueued_bytes: scan.unqueued_bytes,
+                stranded_blobs,
                 is_settled: !topology.has_placement
                     || (is_scanned && !is_searching && queues.is_empty() && topology.reencoding.is_none()),
             })
