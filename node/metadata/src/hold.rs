@@ -18,6 +18,7 @@ use crate::site_clock::Stamps;
 use crate::sync::renew_fingerprint;
 use crate::usage::{Amount, CEILINGS_FORMAT_VERSION, Holder};
 use crate::view::View;
+use crate::{placement, search};
 
 /// The format version from which a site has holds, counters in its back ends' markers, and [`crate::search`].
 pub const FORMAT_VERSION: u32 = 8;
@@ -102,6 +103,10 @@ pub(crate) fn end(since: Timestamp, stamps: &Stamps, rows: &Overlay<'_>) -> Deci
             return Err(Rejection::OutOfTurn.into());
         }
         rows.put(keys::REBUILD, &RebuildRecord { ended: Some(stamps.timestamp()), ..rebuild });
+        if rows.format_version() >= search::FORMAT_VERSION && placement::placement(rows)?.is_some() {
+            // Found data was not moved during the hold.
+            placement::note_change(rows, |_| ())?;
+        }
     }
     Ok(())
 }

@@ -12,6 +12,7 @@ pub(crate) mod deliver;
 pub(crate) mod find_shards;
 mod found_blobs;
 pub(crate) mod found_bodies;
+mod found_places;
 mod found_uploads;
 pub(crate) mod lifecycle;
 pub(crate) mod lost_drives;

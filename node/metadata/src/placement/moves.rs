@@ -26,8 +26,10 @@ pub(crate) fn swap_body(swap: &SwapBody, stamps: &mut Stamps, rows: &Overlay<'_>
         None => chunks_of_write(rows, swap.body)?.iter().map(|(_, chunk)| u64::from(chunk.len)).sum(),
     };
     let copy = match &swap.to {
-        NewCopy::Drives(written) => store_chunks(written, size, rows)?,
-        NewCopy::Blobs { backend, write, blobs } => store_blobs(*backend, *write, blobs, size, rows)?,
+        NewCopy::Drives(written) if rows.format_version() < crate::search::FORMAT_VERSION => {
+            store_chunks(written, size, rows)?
+        }
+        copy => store_copy(copy, size, rows)?,
     };
     rows.put(keys::moved_body(swap.body), &MovedBody { copy, size });
     discard_copy(old, GarbageClass::Moved, stamps, rows);
@@ -41,18 +43,23 @@ fn was_found(write: WriteId, rows: &Overlay<'_>) -> Found<bool> {
 
 /// Records the copy of a body that a rebuilt site has found, and that its metadata lacks.
 pub(crate) fn attach_body(body: WriteId, found: &NewCopy, size: u64, rows: &Overlay<'_>) -> Decided {
-    let copy = match found {
+    let copy = store_copy(found, size, rows)?;
+    if copy.write != body {
+        rows.put(keys::moved_body(body), &MovedBody { copy, size });
+    }
+    Ok(())
+}
+
+/// Found chunks need neither an open session nor all their shards.
+fn store_copy(copy: &NewCopy, size: u64, rows: &Overlay<'_>) -> Decided<BodyCopy> {
+    Ok(match copy {
         NewCopy::Drives(Written::Chunks { write, chunks, epoch }) if was_found(*write, rows)? => {
             object::store_chunks((*write, chunks, *epoch), size, rows)?;
             BodyCopy { write: *write, backend: None }
         }
         NewCopy::Drives(written) => store_chunks(written, size, rows)?,
         NewCopy::Blobs { backend, write, blobs } => store_blobs(*backend, *write, blobs, size, rows)?,
-    };
-    if copy.write != body {
-        rows.put(keys::moved_body(body), &MovedBody { copy, size });
-    }
-    Ok(())
+    })
 }
 
 fn store_chunks(written: &Written, size: u64, rows: &Overlay<'_>) -> Decided<BodyCopy> {

@@ -105,7 +105,7 @@ impl Objects {
     }
 
     /// Writes `size` stored bytes to the drives, and reads them back. The caller commits them.
-    pub(crate) fn copy_to_drives<'a>(
+    fn copy_to_drives<'a>(
         self: &'a Arc<Self>,
         (size, label): (u64, &'a Label),
         bytes: ObjectStream,

@@ -6,7 +6,7 @@ use mucura_metadata::placement::{
 };
 use mucura_metadata::{
     Body, BucketRecord, ExecuteError, ListedUpload, ListedVersion, Replication, Seal, TrashPlace,
-    VersionRecord, View, all_trash, bucket_by_id, chunk, parts_of_upload,
+    VersionRecord, View, all_trash, bucket_by_id, chunk, parts_of_upload, unended_rebuild,
 };
 use mucura_types::{BucketId, ChunkId, Order, Timestamp, WriteId};
 
@@ -89,6 +89,7 @@ impl Rules<'_> {
                 (false, true) => {
                     piece.copy.backend.is_some_and(|backend| !self.is_used(Destination::Backend(backend)))
                 }
+                (false, false) if self.is_adopted(&piece, target)? => false,
                 (false, false) => {
                     !self.is_in_place(piece.copy, class, target)? || self.is_fragmented(&piece)?
                 }
@@ -96,6 +97,16 @@ impl Rules<'_> {
             misplaced.extend(must_move.then_some(piece));
         }
         Ok((target.map_or(Destination::Drives, ClassTarget::destination), misplaced))
+    }
+
+    /// Whether a rebuilt site has found this body on drives that its outdated settings do not give it. Moving it back during
+    /// the hold, which keeps every old copy, would fill the drives.
+    fn is_adopted(&self, piece: &StoredPiece, target: Option<&ClassTarget>) -> Found<bool> {
+        let stays_on_drives =
+            piece.copy.backend.is_none() && !matches!(target, Some(ClassTarget::Backend { .. }));
+        Ok(stays_on_drives
+            && self.topology.rebuilt.is_some()
+            && unended_rebuild(self.view)?.is_some_and(|rebuild| rebuild.may_lack(piece.copy.write.session)))
     }
 
     /// A body that was moved before does not count. Otherwise a node that is short of memory could rewrite it for ever.

@@ -31,7 +31,7 @@ pub(crate) struct Topology {
     /// The table for new chunks of each class on drives, as far as there is one.
     pub(crate) class_tables: BTreeMap<String, TableId>,
     pub(crate) backends: BTreeMap<BackendId, BackendRecord>,
-    /// Whether an operator has ever used a pool, a class, a back end or re-encoding.
+    /// Whether bodies may have been moved. A rebuilt site can find moves that its metadata copy did not know.
     pub(crate) has_placement: bool,
     pub(crate) reencoding: Option<Profile>,
     /// When the site was created, and when it was last rebuilt. Both identify it to its back ends.
@@ -220,6 +220,7 @@ impl TopologyCache {
             return Ok(last);
         }
         let placement = placement::placement(view)?;
+        let rebuilt = rebuild(view)?.map(|rebuild| rebuild.begun);
         let mut topology = Topology {
             epoch: site.epoch,
             format_version: site.level,
@@ -235,10 +236,10 @@ impl TopologyCache {
             classes: placement::classes(view)?,
             class_tables: BTreeMap::new(),
             backends: placement::backends(view)?,
-            has_placement: placement.is_some(),
+            has_placement: placement.is_some() || rebuilt.is_some(),
             reencoding: placement.and_then(|placement| placement.reencoding),
             created: site.created,
-            rebuilt: rebuild(view)?.map(|rebuild| rebuild.begun),
+            rebuilt,
         };
         topology.find_class_tables();
         let topology = Arc::new(topology);

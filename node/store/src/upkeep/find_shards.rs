@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures_util::future::try_join_all;
 use mucura_chunks::ShardHeader;
-use mucura_metadata::search::has_obsolete_notes;
+use mucura_metadata::search::{FORMAT_VERSION, has_obsolete_notes};
 use mucura_metadata::{
     ChunkRecord, Completion, ExecuteError, ForgetSearchNotes, FoundObject, FoundPlaces, FoundShards,
     FoundWhat, MOVED_CHUNKS_MAX, NewPlaces, PlaceShards, RebuildRecord, Record, SearchStage, ShardException,
@@ -164,8 +164,8 @@ impl Work for FindShards {
             return Ok(if has_more { Next::now() } else { Next::Finished });
         };
         self.is_requested |= run.is_requested();
-        if format_version < hold::FORMAT_VERSION {
-            return Err(StepFailed::new("the search needs format version 8: upgrade all nodes"));
+        if format_version < FORMAT_VERSION {
+            return Err(StepFailed::new("the search needs format version 15: upgrade all nodes"));
         }
         if !others.is_empty() {
             return Err(StepFailed::new(

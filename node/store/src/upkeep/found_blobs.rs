@@ -75,6 +75,10 @@ impl ShardFinder {
         if is_known && found.is_whole() {
             return match self.reattach(&found, current.write).await {
                 Ok(()) | Err(StoreError::Rejected(Rejection::PreconditionFailed)) => Ok(None),
+                // An earlier search has stored only the beginning of the body.
+                Err(error @ StoreError::Rejected(Rejection::Malformed(_))) => {
+                    self.report(found.finding(failed(&error))).await.map(|()| None)
+                }
                 Err(error) => Err(error),
             };
         }
@@ -88,25 +92,8 @@ impl ShardFinder {
         if can_read(0).await && can_read(size.saturating_sub(1)).await {
             return Ok(());
         }
-        match &found.places {
-            FoundPlaces::Blobs(places) => {
-                let Some(BlobPlace { backend, .. }) = places.first() else { return Ok(()) };
-                let to = NewCopy::Blobs {
-                    backend: *backend,
-                    write: found.write,
-                    blobs: places.iter().map(|place| place.record).collect(),
-                };
-                self.metadata
-                    .gateway
-                    .once(SwapBody { body, from, to }, Instant::now() + PROPOSE_TIMEOUT)
-                    .await?;
-            }
-            // No placement table of the metadata copy may describe these shards, so they are written again.
-            FoundPlaces::Chunks(_) => {
-                let item = BodyToMove { body, from, size, label: found.label.clone() };
-                self.objects.move_to_drives(&item, self.open_stored(found).await?, None).await?;
-            }
-        }
+        let swap = SwapBody { body, from, to: self.copy_in_place(found).await? };
+        self.metadata.gateway.once(swap, Instant::now() + PROPOSE_TIMEOUT).await?;
         tracing::info!(bucket = %found.label.bucket, key = found.label.key, "found data that was moved after the metadata copy");
         Ok(())
     }

@@ -105,7 +105,7 @@ impl ScanForMoves {
         progress: &mut ScanProgress,
     ) -> Result<Next, StoreError> {
         let (page, next) = self.page(position).await?;
-        if !page.found.is_empty() && !self.metadata.topology().await?.has_placement {
+        if !page.found.is_empty() && self.metadata.read(placement).await?.is_none() {
             self.create_placement_record().await?;
         }
         let bytes = bytes + page.found.iter().map(|(_, bytes, _)| (*bytes).max(1)).sum::<u64>();

@@ -105,26 +105,6 @@ pub(super) fn was_sent_again(view: &dyn View, own: SiteId, label: &Label) -> Res
     Ok(versions_since(view, label.bucket, label.key.as_bytes(), note.begun)?.iter().any(fits))
 }
 
-/// The records of found chunks, if the site has a placement table of their erasure code.
-fn chunk_records(
-    places: &[ChunkPlace],
-    class: Option<&str>,
-    topology: &Topology,
-) -> Option<Vec<ChunkRecord>> {
-    let mut start = 0;
-    let record = |ChunkPlace { chunk, layout, targets }: &ChunkPlace| {
-        let mut tables = topology.table_for(class).into_iter().chain(topology.tables.values().rev());
-        let table = tables.find(|table| table.profile == layout.profile())?;
-        let len = u32::try_from(layout.len()).ok()?;
-        let record =
-            ChunkRecord { start, len, profile: table.profile, table: table.id, exceptions: Vec::new() };
-        let holders = (0..).zip(targets).filter_map(|(position, at)| Some((position, vec![(*at)?.drive])));
-        start += layout.len();
-        Some(ChunkRecord { exceptions: place(table.drives(*chunk), &record, &holders.collect()), ..record })
-    };
-    places.iter().map(record).collect()
-}
-
 impl ShardFinder {
     /// # Errors
     /// It may succeed later.
@@ -209,26 +189,8 @@ impl ShardFinder {
             written,
             after: note.after,
         };
-        let (topology, class) = (self.metadata.topology().await?, attributes.storage_class.clone());
-        let copy = match &body.places {
-            FoundPlaces::Blobs(places) => places.first().map(|first| NewCopy::Blobs {
-                backend: first.backend,
-                write: body.write,
-                blobs: places.iter().map(|place| place.record).collect(),
-            }),
-            FoundPlaces::Chunks(places) => chunk_records(places, class.as_deref(), &topology).map(|chunks| {
-                NewCopy::Drives(Written::Chunks { write: body.write, chunks, epoch: topology.epoch })
-            }),
-        };
-        if let Some(copy) = copy {
-            return self.metadata.gateway.repeatable(command(copy), Instant::now() + PROPOSE_TIMEOUT).await;
-        }
-        // The erasure code is newer than the metadata copy.
-        let of = BodyOf::Moved { body: body.origin(), attributes: Some(attributes.clone()) };
-        let label = Label { note: BodyNote { of, ..note.clone() }, class, ..label.clone() };
-        let stored = self.open_stored(body).await?;
-        let stored = self.objects.copy_to_drives((body.stored_bytes(), &label), stored, None).await?;
-        self.objects.commit(stored, &Origin::default(), |written| command(NewCopy::Drives(written))).await
+        let command = command(self.copy_in_place(body).await?);
+        self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await
     }
 
     /// Gives a body the name that a linked site knows it by, if the file was renamed and still waits for its data.
