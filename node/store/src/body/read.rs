@@ -8,7 +8,9 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, Stream, StreamExt, TryStreamExt};
 use mucura_metadata::placement::{BlobRecord, BodyCopy, blob, current_copy};
-use mucura_metadata::{Body, ExecuteError, PartPlace, View, chunk, chunk_at, parts_within};
+use mucura_metadata::{
+    Body, ExecuteError, PartPlace, Seal, VersionRecord, View, chunk, chunk_at, parts_of_upload, parts_within,
+};
 use mucura_types::{BackendId, CHUNK_BYTES_MAX, ChunkId, WriteId};
 
 use crate::backends::blobs::read_steps;
@@ -159,6 +161,37 @@ impl Objects {
             Step::Remote { body, range } => Ok(vec![body.read_stored(&self.remote, range).await?]),
         }
     }
+}
+
+/// The copies that a GET of the whole version would read. `None` if the metadata does not lead to all of its bytes.
+pub(crate) fn copies_read(
+    view: &dyn View,
+    topology: &Topology,
+    version: &VersionRecord,
+) -> Result<Option<Vec<BodyCopy>>, ExecuteError> {
+    let stored = |size: u64, seal: Option<Seal>| seal.map_or(size, |seal| seal.stored);
+    let bodies = match version.body {
+        Body::Parts(upload) => Vec::from_iter(
+            parts_of_upload(view, upload, 0, usize::MAX)?
+                .into_iter()
+                .map(|(_, part)| (part.body, part.size, part.seal)),
+        ),
+        _ => vec![(version.body.clone(), version.summary.size, version.seal)],
+    };
+    let (mut extents, mut total) = (Vec::new(), 0);
+    for (body, size, seal) in bodies {
+        match lay_out(view, topology, &body, 0..stored(size, seal), &mut PartPlace::default(), &mut extents) {
+            Ok(()) => total += size,
+            Err(LayoutFault::Rows(error)) => return Err(error),
+            Err(LayoutFault::Damage(_)) => return Ok(None),
+        }
+    }
+    let copy = |extent: &Extent| match extent {
+        Extent::Chunk { place, .. } => Some(BodyCopy { write: place.chunk.write, backend: None }),
+        Extent::Blob { place, .. } => Some(BodyCopy { write: place.id.write, backend: Some(place.backend) }),
+        Extent::Inline { .. } | Extent::Remote { .. } => None,
+    };
+    Ok((total == version.summary.size).then(|| extents.iter().filter_map(copy).collect()))
 }
 
 /// Finds where the bytes `range` of a body are stored. All rows are read as of one log index, so they agree.

@@ -9,16 +9,18 @@ use futures_util::future::BoxFuture;
 use mucura_metadata::placement::{BodyCopy, blob_damage, current_copy};
 use mucura_metadata::{
     Body, BucketRecord, ChunkRecord, ExecuteError, ListedUpload, ListedVersion, VersionRecord, View,
-    parts_of_upload,
+    parts_of_upload, unended_rebuild,
 };
 use mucura_types::{BackendId, ChunkId, DriveId, Timestamp, WriteId};
 use tokio::time::{Instant, sleep};
 
 use crate::backends::breaker::BackendState;
+use crate::body::read::copies_read;
 use crate::body::remote::Location;
 use crate::error::StoreError;
 use crate::shards::{DriveServiceState, ShardRef};
 use crate::site::chunk_records::PAGE;
+use crate::site::metadata::SiteMetadata;
 use crate::site::survey::{POLL_INTERVAL, Survey};
 use crate::site::topology::Topology;
 use crate::store::Store;
@@ -92,7 +94,7 @@ impl Store {
     /// `Unavailable`: this node's metadata cannot be read, or the answer depends on drives that are not checked yet.
     pub fn unreadable_objects(&self) -> BoxFuture<'_, Result<(u64, Vec<UnreadableObject>), StoreError>> {
         Box::pin(async move {
-            let writes = Arc::new(self.survey().unreadable_writes().await?);
+            let writes = self.survey().unreadable_writes().await?;
             let (backends, topology) = (self.backends(true).await?, self.metadata().topology().await?);
             let has_damage = !writes.is_empty() || backends.iter().any(|backend| backend.stored.damaged > 0);
             let down: BTreeSet<BackendId> = backends
@@ -102,30 +104,42 @@ impl Store {
                 })
                 .filter_map(|backend| Some(topology.backend_named(&backend.record.name).ok()?.0))
                 .collect();
-            let (mut count, mut named, mut place) =
-                (0, Vec::new(), (has_damage || !down.is_empty()).then(Place::default));
-            while let Some(from) = place {
-                let (writes, down) = (writes.clone(), down.clone());
-                let read = move |view: &dyn View| {
-                    let mut found = Collector::default();
-                    let next = page(view, from, PAGE, &mut found)?.next;
-                    let mut unreadable = Vec::new();
-                    for (object, body) in found.versions {
-                        if is_unreadable(view, &body, &writes, &down)? {
-                            unreadable.push(object);
-                        }
-                    }
-                    Ok((unreadable, next))
-                };
-                let (unreadable, next) = self.metadata().scan(read).await?;
-                count += unreadable.len() as u64;
-                named.extend(unreadable);
-                named.truncate(NAMED_MAX);
-                place = next;
+            // After a rebuild, the metadata itself may lead to no data.
+            if !has_damage && down.is_empty() && self.metadata().read(unended_rebuild).await?.is_none() {
+                return Ok((0, Vec::new()));
             }
-            Ok((count, named))
+            versions_needing(self.metadata(), writes, down).await
         })
     }
+}
+
+/// Counts the versions that cannot be read without these writes and back ends, and names the first.
+pub(crate) async fn versions_needing(
+    metadata: &SiteMetadata,
+    writes: BTreeSet<WriteId>,
+    down: BTreeSet<BackendId>,
+) -> Result<(u64, Vec<UnreadableObject>), StoreError> {
+    let (writes, mut count, mut named, mut place) = (Arc::new(writes), 0, Vec::new(), Some(Place::default()));
+    while let Some(from) = place {
+        let (writes, down, topology) = (writes.clone(), down.clone(), metadata.topology.clone());
+        let read = move |view: &dyn View| {
+            let (mut found, mut unreadable, topology) =
+                (Collector::default(), Vec::new(), topology.of(view)?);
+            let next = page(view, from, PAGE, &mut found)?.next;
+            for (object, version) in found.versions {
+                if is_unreadable(view, copies_read(view, &topology, &version)?, &writes, &down)? {
+                    unreadable.push(object);
+                }
+            }
+            Ok((unreadable, next))
+        };
+        let (unreadable, next) = metadata.scan(read).await?;
+        count += unreadable.len() as u64;
+        named.extend(unreadable);
+        named.truncate(NAMED_MAX);
+        place = next;
+    }
+    Ok((count, named))
 }
 
 impl Survey {
@@ -192,24 +206,17 @@ impl Survey {
 /// Whether a body has a chunk among `writes`, or a blob that is damaged or on a back end that is `down`.
 fn is_unreadable(
     view: &dyn View,
-    body: &Body,
+    copies: Option<Vec<BodyCopy>>,
     writes: &BTreeSet<WriteId>,
     down: &BTreeSet<BackendId>,
 ) -> Result<bool, ExecuteError> {
-    Ok(match Location::of(body) {
-        Location::Chunks(body) => match current_copy(view, body)? {
-            BodyCopy { write, backend: None } => writes.contains(&write),
-            BodyCopy { write, backend: Some(backend) } => {
-                down.contains(&backend) || !blob_damage(view, backend, write)?.is_empty()
-            }
-        },
-        Location::Parts(upload) => {
-            let mut parts = parts_of_upload(view, upload, 0, usize::MAX)?.into_iter();
-            parts.try_fold(false, |found, (_, part)| {
-                Ok::<_, ExecuteError>(found || is_unreadable(view, &part.body, writes, down)?)
-            })?
-        }
-        Location::Inline(_) | Location::Remote(_) => false,
+    let Some(copies) = copies else { return Ok(true) };
+    copies.into_iter().try_fold(false, |found, BodyCopy { write, backend }| {
+        Ok(found
+            || match backend {
+                None => writes.contains(&write),
+                Some(backend) => down.contains(&backend) || !blob_damage(view, backend, write)?.is_empty(),
+            })
     })
 }
 
@@ -217,7 +224,7 @@ fn is_unreadable(
 #[derive(Default)]
 struct Collector {
     bucket: String,
-    versions: Vec<(UnreadableObject, Body)>,
+    versions: Vec<(UnreadableObject, VersionRecord)>,
 }
 
 impl Visitor for Collector {
@@ -243,6 +250,6 @@ impl Visitor for Collector {
             size: version.summary.size,
             modified: version.summary.modified,
         };
-        self.versions.push((object, version.body.clone()));
+        self.versions.push((object, version.clone()));
     }
 }

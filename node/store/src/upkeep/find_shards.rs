@@ -11,7 +11,8 @@ use mucura_metadata::search::{FORMAT_VERSION, has_obsolete_notes};
 use mucura_metadata::{
     ChunkRecord, Completion, ExecuteError, ForgetSearchNotes, FoundObject, FoundPlaces, FoundShards,
     FoundWhat, MOVED_CHUNKS_MAX, NewPlaces, PlaceShards, RebuildRecord, Record, SearchStage, ShardException,
-    Version, View, chunk, chunks_from, format_version, garbage_of_write, hold, recovery, unended_rebuild,
+    Version, View, bucket, chunk, chunks_from, format_version, garbage_of_write, hold, recovery,
+    unended_rebuild,
 };
 use mucura_types::{BackendId, ChunkId, DriveId, SessionId, WriteId};
 use serde::{Deserialize, Serialize};
@@ -22,6 +23,7 @@ use crate::objects::Objects;
 use crate::shards::{ShardFault, ShardRef, encode};
 use crate::site::metadata::SiteMetadata;
 use crate::site::topology::Topology;
+use crate::site::unreadable::{UnreadableObject, versions_needing};
 use crate::upkeep::found_bodies::{FoundBody, Strays, sort_for_recovery};
 use crate::upkeep::found_uploads::OpenUpload;
 use crate::upkeep::recover_body::Attempt;
@@ -373,7 +375,22 @@ impl ShardFinder {
         let lost = self.metadata.scan(still_lost).await?;
         let replaced = (search.lost.len() - lost.len()) as u64;
         let total = FoundShards { lost: search.total.lost.saturating_sub(replaced), ..search.total };
-        let objects: BTreeSet<FoundObject> = lost.into_values().flatten().collect();
+        let writes =
+            BTreeSet::from_iter(lost.iter().filter(|(_, name)| name.is_none()).map(|(chunk, _)| chunk.write));
+        let mut objects: BTreeSet<FoundObject> = lost.into_values().flatten().collect();
+        // Without any shard, only the versions tell the names.
+        if !writes.is_empty() {
+            for UnreadableObject { bucket: name, key, .. } in
+                versions_needing(&self.metadata, writes, BTreeSet::new()).await?.1
+            {
+                let record = self.metadata.read(move |view| bucket(view, &name)).await?;
+                objects.extend(record.map(|record| FoundObject {
+                    what: FoundWhat::Lost,
+                    bucket: record.id,
+                    key,
+                }));
+            }
+        }
         for objects in Vec::from_iter(objects.into_iter().take(LISTED_MAX)).chunks(LISTED_AT_ONCE) {
             self.note_found(Vec::new(), objects, total, SearchStage::GoesOn).await?;
         }
