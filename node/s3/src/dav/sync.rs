@@ -73,6 +73,12 @@ pub(crate) async fn serve(
     let url = SyncUrl::parse(incoming.head.uri.path())?;
     let mut call = authenticate(incoming).await?;
     check_format_version(&call).await?;
+    // A client would replace the files that are not found yet by its outdated copies.
+    if call.fresh.is_searching().await? {
+        let message =
+            "The site is recovering files after a failure. Synchronisation continues when that has finished.";
+        return Err(S3Error::with_message(ErrorCode::ServiceUnavailable, message).into());
+    }
     let (root, path) = match url {
         SyncUrl::Files { root, path } => (root, path),
         SyncUrl::Upload { folder, name, chunk } => {

@@ -8,7 +8,7 @@ use mucura_metadata::sync::chunked::{ChunkedUpload, chunked_upload};
 use mucura_metadata::sync::locks::{DavLock, locks_around};
 use mucura_metadata::{
     AbortChunks, CompleteChunks, Encryption, ExecuteError, NameChunks, Origin, PutDavLock, RemoveDavLocks,
-    SetMtime, UploadRecord, View, format_version,
+    SetMtime, UploadRecord, View, format_version, is_searching,
 };
 use mucura_types::{BucketId, Timestamp, UserId, WriteId};
 use tokio::time::Instant;
@@ -88,6 +88,11 @@ impl Fresh {
     /// Whether all nodes know the commands for sync clients and WebDAV locks.
     pub async fn can_sync(&self) -> Result<bool, StoreError> {
         Ok(self.store.metadata().look_up(format_version).await? >= FORMAT_VERSION)
+    }
+
+    /// Whether the site was rebuilt, and may still find newer files on its drives.
+    pub async fn is_searching(&self) -> Result<bool, StoreError> {
+        self.store.metadata().look_up(is_searching).await
     }
 
     /// The WebDAV locks of a path, of the folders above it, and of everything below it.
