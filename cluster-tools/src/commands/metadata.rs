@@ -6,7 +6,7 @@ use anyhow::Context as _;
 use clap::Subcommand;
 use mucura_admin_api::Client;
 use mucura_admin_api::calls::metadata::{
-    Finding, FoundWhat, GetMetadata, ListFindings, MetadataState, Rebuilt,
+    Finding, FoundWhat, GetMetadata, ListFindings, MetadataState, Outcome, Rebuilt,
 };
 use mucura_s3_wire::time::iso8601;
 use serde::Serialize;
@@ -86,14 +86,26 @@ impl Report {
 
     fn text(&self) -> String {
         let Some(site) = &self.rebuilt else { return "The site was never rebuilt.\n".to_owned() };
-        let mut table = Table::new(&["OUTCOME", "BUCKET", "KEY", "SIZE", "WRITTEN", "REASON"]);
+        let mut table = Table::new(&["OUTCOME", "OWNER", "BUCKET", "KEY", "SIZE", "WRITTEN", "REASON"]);
         for object in site.objects.iter().filter(|object| object.what == FoundWhat::Lost) {
-            let row = ["lost", &object.bucket, &object.key, "-", "-", "too few of its shards are left"];
+            let row = ["lost", "-", &object.bucket, &object.key, "-", "-", "too few of its shards are left"];
             table.row(row.map(str::to_owned));
         }
-        for Finding { outcome, bucket, key, size, written_ms, reason, .. } in &self.findings {
+        let mut findings = Vec::from_iter(&self.findings);
+        findings.sort_by_key(|it| !matches!(it.outcome, Outcome::NotStored | Outcome::LostAndFound));
+        for Finding { outcome, bucket, key, size, written_ms, reason, owner, location, .. } in findings {
+            let reason =
+                location.as_ref().map_or(reason.clone(), |place| format!("{reason}; it is at {place}"));
             let (size, written) = (or_dash(size.map(bytes)), or_dash(written_ms.map(iso8601)));
-            table.row([outcome.to_string(), bucket.clone(), key.clone(), size, written, reason.clone()]);
+            table.row([
+                outcome.to_string(),
+                or_dash(owner.as_ref()),
+                bucket.clone(),
+                key.clone(),
+                size,
+                written,
+                reason,
+            ]);
         }
         let is_empty = self.findings.is_empty() && site.objects.is_empty();
         summary(site) + &if is_empty { String::new() } else { format!("\n{table}") }
@@ -139,6 +151,12 @@ pub(super) fn counts(site: &Rebuilt) -> String {
         "Chunks that had moved: {}, lost: {}. Newer objects that were recovered: {}, not recovered: {}, put into the trash: {}.",
         site.moved_chunks, site.lost_chunks, site.objects_back, site.objects_unknown, site.objects_in_trash
     );
+    if site.objects_in_lost_and_found > 0 {
+        text += &format!(
+            "\nFound objects that are in lost-and-found buckets: {}.",
+            site.objects_in_lost_and_found
+        );
+    }
     if site.objects_at_other_site + site.removed_again > 0 {
         text += &format!(
             "\nFound objects that a linked site had sent again: {}. Removals that it knew of, and that were repeated: {}.",

@@ -104,7 +104,7 @@ async fn compare(copy: &Consensus, live: &Consensus, copied: Timestamp) -> Resul
     }
 }
 
-/// Shards bring an object back only into a bucket that the copy has, and only if the copy does not know them.
+/// Shards bring an object back only if the copy does not know them.
 async fn fate_of_new(entry: &Entry, copy: &Consensus, copied: Timestamp) -> Result<Fate, MemberError> {
     if entry.is_at_other_site {
         return Ok(Fate::AtOtherSite);
@@ -115,9 +115,8 @@ async fn fate_of_new(entry: &Entry, copy: &Consensus, copied: Timestamp) -> Resu
     let Some((bucket, body)) = entry.found_as else { return Ok(Fate::Lost) };
     let fate = move |view: &dyn View| {
         Ok(match (bucket_name(view, bucket)?, is_live(view, body)?) {
-            (None, _) => Fate::Lost,
             (Some(_), true) => Fate::InTrash,
-            (Some(_), false) => Fate::InShards,
+            _ => Fate::InShards,
         })
     };
     copy.read(move |view, _| fate(view)).await?.map_err(unreadable)

@@ -124,6 +124,7 @@ pub(crate) const CHUNKED_UPLOAD: u8 = 0x8a;
 pub(crate) const SYNCED_BUCKET: u8 = 0x8b;
 pub(crate) const LOSER: u8 = 0x8c;
 pub(crate) const KEPT_SOURCE: u8 = 0x8d;
+pub(crate) const LAST_RENAME: u8 = 0x8e;
 pub(crate) const IMPORT_SOURCE: u8 = 0x90;
 pub(crate) const IMPORT_PROGRESS: u8 = 0x91;
 pub(crate) const IMPORT_PROBLEM: u8 = 0x92;

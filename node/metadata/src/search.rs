@@ -5,17 +5,26 @@
 
 mod findings;
 mod history;
+mod key_state;
+mod lost_and_found;
 mod notes;
 mod recover;
+mod uploads;
 
-pub use findings::{Fate, FateGroup, Finding, FindingCounts, finding_counts, findings};
+pub use findings::{Fate, FateGroup, Finding, FindingCounts, count_lost_and_found, finding_counts, findings};
 pub(crate) use findings::{note_findings, note_removed_again};
 pub use history::{date_above_recovered, versions_since};
+pub use key_state::KeyState;
+pub(crate) use key_state::{LastRename, forget_renames, note_rename};
+pub(crate) use lost_and_found::open_lost_and_found;
+pub use lost_and_found::{Doubt, lost_and_found_key};
 pub use notes::has_obsolete_notes;
 pub(crate) use notes::{
     LastRemoval, ReachedPeer, forget_notes, note_reached, note_removal, note_removed_version,
 };
-pub(crate) use recover::recover;
+pub(crate) use recover::{recover_file, recover_version};
+pub(crate) use uploads::note_upload;
+pub use uploads::{FoundUpload, UploadEnd, found_uploads, pending_upload};
 
 /// The format version from which the search adopts replaced disks and moved shards, assembles uploads, and has lost-and-found buckets.
 pub const FORMAT_VERSION: u32 = 15;

@@ -72,6 +72,9 @@ object! {
         /// Number of objects that are newer than the copy and were put into the trash.
         #[serde(default)]
         pub objects_in_trash: u64,
+        /// Number of objects that are newer than the copy and were put into lost-and-found buckets.
+        #[serde(default)]
+        pub objects_in_lost_and_found: u64,
         /// Number of objects that were found, and that a linked site had already sent again.
         #[serde(default)]
         pub objects_at_other_site: u64,
@@ -102,7 +105,7 @@ choice! {
         Back = "back",
         /// Too few of the object's shards are left to read it.
         Lost = "lost",
-        /// The object is newer than the copy, and was not recovered or is in the trash.
+        /// The object is newer than the copy, and has not returned to its name.
         Unknown = "unknown",
     }
 }
@@ -143,6 +146,12 @@ object! {
         pub size: Option<u64>,
         /// When it was written, in milliseconds since 1970; `null` if that is unknown.
         pub written_ms: Option<u64>,
+        /// The user or group that owns the bucket which has it now; `null` if there is no such bucket.
+        #[serde(default)]
+        pub owner: Option<String>,
+        /// Its `BUCKET/KEY` if it is in a lost-and-found bucket, otherwise `null`.
+        #[serde(default)]
+        pub location: Option<String>,
     }
 }
 
@@ -159,6 +168,8 @@ choice! {
         Recovered = "recovered",
         /// A linked site had already sent it again.
         AtOtherSite = "at-other-site",
+        /// It may be incomplete, or cannot return to its name, so it is in a private bucket of its owner.
+        LostAndFound = "lost-and-found",
     }
 }
 
@@ -221,6 +232,7 @@ impl Call for GetMetadata {
             objects_back: 1,
             objects_unknown: 0,
             objects_in_trash: 0,
+            objects_in_lost_and_found: 0,
             objects_at_other_site: 0,
             removed_again: 0,
             objects: vec![object(FoundWhat::Lost, "2026/raw-17"), object(FoundWhat::Back, "2026/raw-18")],
@@ -247,6 +259,8 @@ impl Call for ListFindings {
             bucket: "runs".to_owned(),
             key: "2026/raw-16".to_owned(),
             size: Some(314_572_800),
+            owner: Some("ada".to_owned()),
+            location: None,
             written_ms: Some(1_798_117_150_000),
         };
         (Self { place: None }, Findings { findings: vec![finding], place: None })

@@ -1,16 +1,18 @@
 //! Commands that rebuild a site from a copy of its metadata.
 
 use bytes::Bytes;
-use mucura_types::{BucketId, ChunkId, DriveId, NodeId, StoreId, Timestamp, WriteId};
+use mucura_types::{BucketId, ChunkId, DriveId, NodeId, Order, StoreId, Timestamp, UserId, WriteId};
 use serde::{Deserialize, Serialize};
 
 use super::declaration::commands;
 use super::{NewCopy, PutObject};
 use crate::decide::rebuild;
 use crate::hold::{self, HoldCause};
-use crate::record::{Attributes, FoundObject, FoundShards, NodeRecord, Seal, ShardException, VersionSummary};
+use crate::record::{
+    Attributes, FoundObject, FoundShards, NodeRecord, PartRecord, Seal, ShardException, VersionSummary,
+};
 use crate::reply_type::{Completion, StoredVersion};
-use crate::search::{self, Finding};
+use crate::search::{self, Doubt, Finding, FoundUpload, KeyState};
 
 commands! {
     pub enum RebuildCommand {
@@ -36,7 +38,7 @@ commands! {
         RecoverVersion {
             number: 106, since: 8, reply: (),
             stores_data: true,
-            decide: |c, cx| search::recover(c, cx.stamps, cx.rows),
+            decide: |c, cx| search::recover_version(c, cx.stamps, cx.rows),
         }
         NoteFindings {
             number: 107, since: 8, reply: (),
@@ -54,6 +56,20 @@ commands! {
         EndHold {
             number: 110, since: 8, reply: (),
             decide: |c, cx| hold::end(c.since, cx.stamps, cx.rows),
+        }
+        RecoverFile {
+            number: 132, since: 15, reply: (),
+            stores_data: true,
+            decide: |c, cx| search::recover_file(c, cx.stamps, cx.rows),
+        }
+        NoteFoundUpload {
+            number: 133, since: 15, reply: (),
+            stores_data: true,
+            decide: |c, cx| search::note_upload(c, cx.stamps, cx.rows),
+        }
+        OpenLostAndFound {
+            number: 134, since: 15, reply: BucketId,
+            decide: |c, cx| search::open_lost_and_found(c, cx.stamps, cx.rows),
         }
     }
 }
@@ -91,7 +107,7 @@ pub struct BringBack {
     pub written: Timestamp,
 }
 
-/// Stores a version that was written before the site was rebuilt, and that its metadata did not know.
+/// What releases before format version 15 sent instead of [`RecoverFile`]. Their logs still hold it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct RecoverVersion {
     pub bucket: BucketId,
@@ -106,6 +122,79 @@ pub struct RecoverVersion {
     pub written: Timestamp,
     /// The site's last change when the upload began. Data from before format version 8 does not say.
     pub after: Option<u64>,
+}
+
+/// Stores a file that was written before the site was rebuilt, and that its metadata did not know.
+/// `PreconditionFailed` means that its claim does not hold.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct RecoverFile {
+    pub bucket: BucketId,
+    pub key: Bytes,
+    pub data: FoundData,
+    pub summary: VersionSummary,
+    pub attributes: Attributes,
+    /// These two are as in [`RecoverVersion`].
+    pub written: Timestamp,
+    pub after: Option<u64>,
+    pub claim: KeyClaim,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum FoundData {
+    /// `body` is the write that first stored it. The command does nothing if the metadata knows that write.
+    Body { body: WriteId, copy: NewCopy, seal: Option<Seal> },
+    /// The parts that [`NoteFoundUpload`] has added. `same_key` are the versions that are encrypted with their data key.
+    Upload { id: WriteId, same_key: Vec<Order> },
+}
+
+impl FoundData {
+    pub fn write(&self) -> WriteId {
+        match self {
+            Self::Body { body: write, .. } | Self::Upload { id: write, .. } => *write,
+        }
+    }
+
+    pub fn seal(&self) -> Option<Seal> {
+        match self {
+            Self::Body { seal, .. } => *seal,
+            Self::Upload { .. } => None,
+        }
+    }
+}
+
+/// On which condition a found file gets the key.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum KeyClaim {
+    /// On none, as with [`RecoverVersion`].
+    Unconditional,
+    /// It displaces no other file. Shards from before format version 15 do not have the state of their key.
+    Uncontested(Option<KeyState>),
+    /// A linked site has sent a version with the same data, which proves it complete.
+    SameData,
+    /// The key is a free one in a lost-and-found bucket. These fields say where the file was uploaded.
+    LostAndFound { doubt: Doubt, bucket: BucketId, key: Bytes },
+}
+
+/// Adds a found part to its upload or, without a part, notes an upload that the metadata copy has as open.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct NoteFoundUpload {
+    pub id: WriteId,
+    pub upload: FoundUpload,
+    pub part: Option<FoundPart>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct FoundPart {
+    pub number: u16,
+    pub record: PartRecord,
+    pub copy: NewCopy,
+}
+
+/// Returns the lost-and-found bucket for a file whose shards name this bucket and owner, and creates it if necessary.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct OpenLostAndFound {
+    pub bucket: BucketId,
+    pub owner: UserId,
 }
 
 /// Adds to the report what was found and is not stored.

@@ -17,7 +17,7 @@ use crate::record::{
 use crate::reply::{MalformedCommand, Rejection};
 use crate::site_clock::Stamps;
 use crate::usage::{CEILINGS_FORMAT_VERSION, has_protected_trash};
-use crate::{accounts, folders, imports, keys};
+use crate::{accounts, folders, imports, keys, search};
 
 /// The most uploads under way that a deletion of their bucket aborts.
 const UPLOADS_ABORTED_MAX: usize = 1000;
@@ -130,6 +130,7 @@ pub(crate) fn remove(
         rows.put_document(bucket.id, *document, None)?;
     }
     rows.remove_bucket(name, bucket);
+    search::forget_renames(bucket.id, rows);
     let was_imported = imports::forget(bucket.id, rows)?;
     if bucket.replication.is_some() {
         let record = ScopeRecord { is_leftover: true, ..ScopeRecord::default() };

@@ -19,7 +19,7 @@ use crate::{imports, keys, placement, rename};
 const STEP: usize = 256;
 
 /// Lists the bytes of a body as garbage. Inline bytes need no item, as they go with their row.
-pub(super) fn discard_body(body: &Body, class: GarbageClass, stamps: &mut Stamps, rows: &Overlay<'_>) {
+pub(crate) fn discard_body(body: &Body, class: GarbageClass, stamps: &mut Stamps, rows: &Overlay<'_>) {
     if let Some(garbage) = garbage_of(body) {
         discard(class, garbage, stamps, rows);
     }

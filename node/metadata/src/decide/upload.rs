@@ -223,6 +223,11 @@ pub(crate) fn abort(
         return Err(Rejection::NoSuchUpload.into());
     }
     rows.delete(keys::upload(bucket, key, upload));
-    discard_upload(upload, stamps, rows);
+    // Without a part to show that the upload is garbage, a rebuilt site could add found parts to it.
+    if rows.format_version() < crate::search::FORMAT_VERSION
+        || !query::parts_of_upload(rows, upload, 0, 1)?.is_empty()
+    {
+        discard_upload(upload, stamps, rows);
+    }
     Ok(())
 }

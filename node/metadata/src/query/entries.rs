@@ -4,7 +4,7 @@ use std::ops::{ControlFlow, Range};
 
 use mucura_types::{BucketId, Order, Timestamp, WriteId};
 
-use super::{Found, acknowledged, bucket_by_id, bucket_name, each, site};
+use super::{Found, acknowledged, bucket_by_id, bucket_name, each, parts_of_upload, site};
 use crate::codec::decode;
 use crate::keys;
 use crate::record::{Body, EncryptionMethod, Scope, VersionRecord};
@@ -91,6 +91,11 @@ fn entry(view: &dyn View, kind: EntryKind, row: Vec<u8>, value: Vec<u8>) -> Foun
             let name = format!("{}/{}", bucket()?, String::from_utf8_lossy(&key));
             let found_as = match version.body {
                 Body::Chunks(write) if !needs_client_key => Some((id, write)),
+                Body::Parts(upload) if !needs_client_key => {
+                    parts_of_upload(view, upload, 0, 1)?.pop().and_then(|(_, part)| {
+                        if let Body::Chunks(write) = part.body { Some((id, write)) } else { None }
+                    })
+                }
                 _ => None,
             };
             (name, found_as, is_at_other_site(view, id, order)?)

@@ -13,7 +13,7 @@ use crate::placement::{
     PlacementRecord, PoolName, QueuedMove,
 };
 use crate::rename::{BodyOwner, Intent};
-use crate::search::{Finding, FindingCounts, LastRemoval, ReachedPeer};
+use crate::search::{Finding, FindingCounts, FoundUpload, LastRemoval, LastRename, ReachedPeer};
 use crate::site_clock::SiteClock;
 use crate::sync::StateLost;
 use crate::sync::chunked::ChunkedUpload;
@@ -68,6 +68,7 @@ records! {
     FollowedDirectory, "followed directory": [Version::current(1)];
     FormerUser, "former user": [Version::current(1)];
     FormerVersion, "former version": [Version::current(1)];
+    FoundUpload, "found upload": [Version::current(1)];
     GarbageItem, "garbage": [Version::current(1)];
     Hold, "hold": [Version::current(1)];
     ImportProblem, "import problem": [Version::current(1)];
@@ -78,6 +79,7 @@ records! {
     Invitation, "invitation": [Version::current(1)];
     LastDirectoryChange, "last directory change": [Version::current(1)];
     LastRemoval, "last removal": [Version::current(1)];
+    LastRename, "last rename": [Version::current(1)];
     Loser, "loser": [Version::current(1)];
     LossRecord, "loss": [Version::current(1)];
     LostSites, "lost sites": [Version::current(1)];

@@ -126,6 +126,7 @@ impl FileRename<'_> {
     ) -> Decided<Option<VersionPlace>> {
         let (source, bucket) = (self.source, self.source.bucket());
         search::note_removal(bucket.id, source.key(), stamps.timestamp(), rows)?;
+        search::note_rename(bucket.id, stamps.timestamp(), rows);
         if is_planted(PlantedBug::RenamedSourceTrashed) {
             source.remove((self.order, old), stamps, rows)?;
         }

@@ -1,16 +1,17 @@
 //! The report of a rebuilt site: one record for everything that it has found, with what became of it.
 
-use std::ops::Range;
+use std::ops::{ControlFlow, Range};
 
 use bytes::Bytes;
 use mucura_types::{BucketId, Timestamp, WriteId};
 use serde::{Deserialize, Serialize};
 
+use super::lost_and_found::Doubt;
 use crate::decide::{Decided, check_text};
 use crate::hold::FORMAT_VERSION;
 use crate::keys::{self, FINDING, FINDING_COUNTS};
 use crate::overlay::Overlay;
-use crate::query::{self, Found, get, records};
+use crate::query::{self, Found, each, get, records};
 use crate::reply::{MalformedCommand, Rejection};
 use crate::view::View;
 
@@ -66,6 +67,14 @@ pub enum Fate {
     ShareRevoked,
     /// It is a moved copy of a version that was removed before the metadata copy was made.
     RemovedBeforeCopy,
+    /// It became the current version, and the one that it had overwritten is in the trash. From format version 15.
+    Overwrote,
+    /// It has this key in a lost-and-found bucket. From format version 15.
+    LostAndFound {
+        doubt: Doubt,
+        bucket: BucketId,
+        key: Bytes,
+    },
 }
 
 /// The report is sorted by these groups.
@@ -77,17 +86,14 @@ pub enum FateGroup {
     RemovedAgain = 2,
     Recovered = 3,
     AtOtherSite = 4,
-}
-
-impl FateGroup {
-    pub const ALL: [Self; 5] =
-        [Self::NotStored, Self::InTrash, Self::RemovedAgain, Self::Recovered, Self::AtOtherSite];
+    LostAndFound = 5,
 }
 
 impl Fate {
     pub fn group(&self) -> FateGroup {
         match self {
-            Self::Current | Self::Older | Self::Completed => FateGroup::Recovered,
+            Self::LostAndFound { .. } => FateGroup::LostAndFound,
+            Self::Current | Self::Overwrote | Self::Older | Self::Completed => FateGroup::Recovered,
             Self::AtOtherSite => FateGroup::AtOtherSite,
             Self::Superseded | Self::MaybeRemoved => FateGroup::InTrash,
             Self::NoBucket
@@ -106,7 +112,7 @@ impl Fate {
     }
 }
 
-/// The number of findings in each group.
+/// The number of findings in each group, apart from those that [`count_lost_and_found`] counts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FindingCounts {
     /// When the rebuild began to which they belong.
@@ -116,11 +122,13 @@ pub struct FindingCounts {
 
 impl FindingCounts {
     pub fn of(&self, group: FateGroup) -> u64 {
-        self.counts[group as usize]
+        self.counts.get(group as usize).copied().unwrap_or(0)
     }
 
     pub(super) fn change(&mut self, group: FateGroup, by: i64) {
-        self.counts[group as usize] = self.of(group).saturating_add_signed(by);
+        if let Some(count) = self.counts.get_mut(group as usize) {
+            *count = count.saturating_add_signed(by);
+        }
     }
 }
 
@@ -142,6 +150,15 @@ fn key_of(rebuild: Timestamp, group: FateGroup, finding: &Finding) -> Vec<u8> {
 pub fn finding_counts(view: &dyn View, rebuild: Timestamp) -> Found<FindingCounts> {
     let stored = get::<FindingCounts>(view, FINDING_COUNTS)?.filter(|counts| counts.rebuild == rebuild);
     Ok(stored.unwrap_or(FindingCounts { rebuild, counts: [0; 5] }))
+}
+
+pub fn count_lost_and_found(view: &dyn View, rebuild: Timestamp) -> Found<u64> {
+    let mut count = 0;
+    each(view, keys::all(&of_group(rebuild, FateGroup::LostAndFound)), |_, _| {
+        count += 1;
+        Ok(ControlFlow::Continue(()))
+    })?;
+    Ok(count)
 }
 
 /// Up to `max` findings of a rebuild, each with its position in the report. They follow the position `after`, which is

@@ -48,7 +48,7 @@ pub fn date_above_recovered(
     let (dates, mut latest) = (Dates::in_bucket(view, bucket)?, rebuild.copied);
     for (order, version) in versions_since(view, bucket, key, written)? {
         let date = dates.of(order, &version);
-        if let Body::Chunks(body) = version.body
+        if let Body::Chunks(body) | Body::Parts(body) = version.body
             && version.summary.modified <= written
             && is_recovered(view, rebuild.begun, (bucket, key), body)?
         {

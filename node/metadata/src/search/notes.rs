@@ -28,7 +28,7 @@ pub(crate) struct ReachedPeer(u64);
 pub(crate) struct LastRemoval(Timestamp);
 
 /// No object has the empty key, which stands for the bucket.
-fn key_of(bucket: BucketId, key: &[u8]) -> Vec<u8> {
+pub(super) fn key_of(bucket: BucketId, key: &[u8]) -> Vec<u8> {
     keys::key(SEARCH_NOTE, &[&bucket.0.to_be_bytes(), key])
 }
 

@@ -7,7 +7,7 @@ use mucura_admin_api::calls::metadata::{
     NodeCopies, Outcome, ReadMetadataCopy, Rebuilt,
 };
 use mucura_metadata::hold::HoldCause;
-use mucura_metadata::search::{Fate, FateGroup};
+use mucura_metadata::search::{Doubt, Fate, FateGroup};
 use mucura_store::{METADATA_COPIES, NamedFinding, RebuildReport, WorkStatus};
 use mucura_types::NodeId;
 use tokio::time::Instant;
@@ -44,11 +44,11 @@ fn copies_answer(node: NodeId, work: WorkStatus) -> NodeCopies {
 }
 
 fn rebuilt_answer(report: RebuildReport, findings: Vec<NamedFinding>) -> Rebuilt {
-    let RebuildReport { record, objects, counts } = report;
+    let RebuildReport { record, objects, counts, lost_and_found } = report;
     let found =
         findings.into_iter().map(finding_answer).filter_map(|Finding { outcome, bucket, key, .. }| {
             let what = match outcome {
-                Outcome::NotStored | Outcome::InTrash => FoundWhat::Unknown,
+                Outcome::NotStored | Outcome::InTrash | Outcome::LostAndFound => FoundWhat::Unknown,
                 Outcome::Recovered | Outcome::AtOtherSite => FoundWhat::Back,
                 Outcome::RemovedAgain => return None,
             };
@@ -71,6 +71,7 @@ fn rebuilt_answer(report: RebuildReport, findings: Vec<NamedFinding>) -> Rebuilt
         lost_chunks: record.found.lost,
         objects_back: record.found.objects + counts.of(FateGroup::Recovered),
         objects_unknown: record.found.unknown + counts.of(FateGroup::NotStored),
+        objects_in_lost_and_found: lost_and_found,
         objects_in_trash: counts.of(FateGroup::InTrash),
         objects_at_other_site: counts.of(FateGroup::AtOtherSite),
         removed_again: counts.of(FateGroup::RemovedAgain),
@@ -89,10 +90,11 @@ impl Handler for ListFindings {
     }
 }
 
-fn finding_answer(NamedFinding { finding, bucket, .. }: NamedFinding) -> Finding {
+fn finding_answer(NamedFinding { finding, bucket, owner, location, .. }: NamedFinding) -> Finding {
     let outcome = match finding.fate.group() {
         FateGroup::NotStored => Outcome::NotStored,
         FateGroup::InTrash => Outcome::InTrash,
+        FateGroup::LostAndFound => Outcome::LostAndFound,
         FateGroup::RemovedAgain => Outcome::RemovedAgain,
         FateGroup::Recovered => Outcome::Recovered,
         FateGroup::AtOtherSite => Outcome::AtOtherSite,
@@ -100,13 +102,25 @@ fn finding_answer(NamedFinding { finding, bucket, .. }: NamedFinding) -> Finding
     let (code, reason) = reason(&finding.fate);
     let key = String::from_utf8_lossy(&finding.key).into_owned();
     let (size, written_ms) = (finding.size, finding.written.map(|at| at.0));
-    Finding { outcome, code: code.to_owned(), reason, bucket, key, size, written_ms }
+    Finding { outcome, code: code.to_owned(), reason, bucket, key, size, written_ms, owner, location }
 }
 
 /// What a fate is called for programs, and for people.
 fn reason(fate: &Fate) -> (&'static str, String) {
     let (code, reason) = match fate {
         Fate::Current => ("current", "it became the current version"),
+        Fate::Overwrote => {
+            ("current", "it became the current version; the one that it had overwritten is in the trash")
+        }
+        Fate::LostAndFound { doubt, .. } => match doubt {
+            Doubt::Unverified => ("unverified", "nothing shows whether its upload was complete"),
+            Doubt::Truncated => return reason(&Fate::Incomplete),
+            Doubt::NameTaken => {
+                ("name-taken", "another file has its name; one of them may have been renamed")
+            }
+            Doubt::NoBucket => return reason(&Fate::NoBucket),
+            Doubt::NotWritable => ("not-writable", "its bucket is detached, or lacks Object Lock"),
+        },
         Fate::Older => ("older", "it became an older version"),
         Fate::Completed => ("completed", "a linked site had the version, but not its data"),
         Fate::AtOtherSite => ("sent-again", "a linked site or an import has sent it again"),
@@ -116,7 +130,7 @@ fn reason(fate: &Fate) -> (&'static str, String) {
         }
         Fate::NoBucket => ("no-bucket", "the metadata copy does not have its bucket"),
         Fate::Part => {
-            ("multipart", "it is a part of a multipart upload, or a moved copy of another site's object")
+            ("multipart", "it belongs to a multipart upload that is open again, or that cannot be assembled")
         }
         Fate::CustomerKey => ("customer-key", "it is encrypted with a customer's key"),
         Fate::UnknownSize => ("unknown-size", "its size was not given, so it may be incomplete"),

@@ -1,10 +1,11 @@
 //! Tells operators how a site was rebuilt from a copy of its metadata, and lets them start and end the hold on deletions.
 
+use mucura_identity::{ROOT_NAME, ROOT_USER};
 use mucura_metadata::hold::{self, Hold};
-use mucura_metadata::search::{Finding, FindingCounts, finding_counts, findings};
+use mucura_metadata::search::{Fate, Finding, FindingCounts, count_lost_and_found, finding_counts, findings};
 use mucura_metadata::{
-    EndHold, ExecuteError, FoundWhat, RebuildRecord, StartHold, View, bucket_name, found_objects,
-    is_searching, rebuild, site,
+    EndHold, ExecuteError, FoundWhat, RebuildRecord, StartHold, View, bucket_by_id, bucket_name,
+    found_objects, is_searching, rebuild, site, user,
 };
 use mucura_types::{BucketId, Timestamp};
 use tokio::time::Instant;
@@ -19,6 +20,7 @@ pub struct RebuildReport {
     /// Up to 1,000 objects whose shards are lost, with their buckets, and what a search before format version 8 has named.
     pub objects: Vec<(FoundWhat, String, String)>,
     pub counts: FindingCounts,
+    pub lost_and_found: u64,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,6 +28,10 @@ pub struct NamedFinding {
     pub finding: Finding,
     /// Empty if it belongs to no bucket.
     pub bucket: String,
+    /// Who owns the bucket that has it now.
+    pub owner: Option<String>,
+    /// `BUCKET/KEY` in a lost-and-found bucket.
+    pub location: Option<String>,
     /// The next page follows this position.
     pub position: Vec<u8>,
 }
@@ -40,6 +46,14 @@ pub struct HoldStatus {
 fn name_of(view: &dyn View, bucket: BucketId) -> Result<String, ExecuteError> {
     let unknown = || if bucket == BucketId(0) { String::new() } else { format!("bucket {bucket}") };
     Ok(bucket_name(view, bucket)?.unwrap_or_else(unknown))
+}
+
+fn owner_of(view: &dyn View, bucket: BucketId) -> Result<Option<String>, ExecuteError> {
+    Ok(match bucket_by_id(view, bucket)?.map(|bucket| bucket.owner) {
+        Some(ROOT_USER) => Some(ROOT_NAME.to_owned()),
+        Some(owner) => user(view, owner)?.map(|user| user.name),
+        None => None,
+    })
 }
 
 impl Store {
@@ -59,9 +73,14 @@ impl Store {
                     objects.push((what, name_of(view, object.bucket)?, key));
                 }
             }
-            Ok(Some(RebuildReport { counts: finding_counts(view, record.begun)?, record, objects }))
+            Ok(Some(RebuildReport {
+                lost_and_found: count_lost_and_found(view, record.begun)?,
+                counts: finding_counts(view, record.begun)?,
+                record,
+                objects,
+            }))
         };
-        self.metadata().read(read).await
+        self.metadata().scan(read).await
     }
 
     /// Up to `max` findings of the last rebuild that follow the position `after`, which is empty for the first page.
@@ -69,7 +88,20 @@ impl Store {
         let read = move |view: &dyn View| {
             let Some(record) = rebuild(view)? else { return Ok(Vec::new()) };
             let named = |(position, finding): (Vec<u8>, Finding)| {
-                Ok(NamedFinding { bucket: name_of(view, finding.bucket)?, finding, position })
+                let (holder, location) = match &finding.fate {
+                    Fate::LostAndFound { bucket, key, .. } => (
+                        *bucket,
+                        Some(format!("{}/{}", name_of(view, *bucket)?, String::from_utf8_lossy(key))),
+                    ),
+                    _ => (finding.bucket, None),
+                };
+                Ok(NamedFinding {
+                    owner: owner_of(view, holder)?,
+                    location,
+                    bucket: name_of(view, finding.bucket)?,
+                    finding,
+                    position,
+                })
             };
             findings(view, record.begun, &after, max)?.into_iter().map(named).collect()
         };
