@@ -390,7 +390,14 @@ impl Parts {
         );
         let (mesh, differs) = (self.nodes.mesh.clone(), self.nodes.has_different_metadata.clone());
         self.start(CompareMetadata { metadata: metadata(), mesh, differs }, identity);
-        self.start(ShardFinder { metadata: metadata(), objects: self.objects.clone() }, FindShards::new);
+        self.start(
+            ShardFinder {
+                metadata: metadata(),
+                objects: self.objects.clone(),
+                part_bytes_max: self.config.part_bytes_max,
+            },
+            FindShards::new,
+        );
         let collect = CollectGarbage {
             metadata: metadata(),
             health: health(),

@@ -29,6 +29,8 @@ pub(crate) mod poll;
 pub(crate) mod rates;
 pub(crate) mod rebalance;
 mod recover_body;
+mod recover_file;
+mod recover_upload;
 pub(crate) mod renames;
 pub(crate) mod repair;
 pub(crate) mod rewrap;

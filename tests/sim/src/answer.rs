@@ -147,6 +147,7 @@ impl Handler {
             }
             Ask::Part { key, upload, number, body } => {
                 let request = PutPartRequest {
+                    is_chunk: false,
                     bucket: self.bucket(&self.fresh().await?).await?,
                     key,
                     owner: ROOT_USER,

@@ -105,6 +105,7 @@ async fn parts_become_an_object_and_deleted_bytes_come_back() {
     let mut parts = Vec::new();
     for (number, body) in (1u16..).zip(&bodies) {
         let request = PutPartRequest {
+            is_chunk: false,
             bucket,
             key: "big".into(),
             owner: OWNER,

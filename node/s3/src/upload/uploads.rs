@@ -92,6 +92,7 @@ pub(crate) fn new_part(
 ) -> Result<PutPartRequest, Failure> {
     let UploadToContinue { id, record } = upload;
     Ok(PutPartRequest {
+        is_chunk: false,
         bucket: key.bucket.record.id,
         key: key.name.clone(),
         owner: record.owner,

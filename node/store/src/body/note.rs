@@ -3,6 +3,7 @@
 
 use bytes::Bytes;
 use mucura_chunks::NOTE_BYTES_MAX;
+use mucura_metadata::search::{self, KeyState, UploadEnd};
 use mucura_metadata::{Attributes, DecodeError, FIRST_LEVEL, Record, Version, decode, encode, hold};
 use mucura_types::{Timestamp, WriteId};
 use serde::{Deserialize, Serialize};
@@ -18,6 +19,18 @@ pub(crate) struct BodyNote {
     pub(crate) of: BodyOf,
     /// The number of a change that the site made before it committed the body's version. From format version 8.
     pub(crate) after: Option<u64>,
+    /// From format version 15, which alone has the next field too.
+    pub(crate) key_state: Option<KeyState>,
+    pub(crate) part: Option<PartNote>,
+}
+
+/// What a part, or a moved copy of one, needs to be assembled with the others.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct PartNote {
+    pub(crate) upload: WriteId,
+    pub(crate) number: u16,
+    pub(crate) end: UploadEnd,
+    pub(crate) attributes: Attributes,
 }
 
 pub(crate) mod v1 {
@@ -33,7 +46,7 @@ pub(crate) mod v1 {
 
     impl From<BodyNote> for super::BodyNote {
         fn from(BodyNote { begun, size, salt, of }: BodyNote) -> Self {
-            Self { begun, size, salt, of, after: None }
+            Self { begun, size, salt, of, after: None, key_state: None, part: None }
         }
     }
 
@@ -44,10 +57,29 @@ pub(crate) mod v1 {
     }
 }
 
+/// The fields of version 1, and `after`.
+#[derive(Serialize, Deserialize)]
+struct BodyNoteV2(v1::BodyNote, Option<u64>);
+
+impl From<BodyNoteV2> for BodyNote {
+    fn from(BodyNoteV2(first, after): BodyNoteV2) -> Self {
+        Self { after, ..first.into() }
+    }
+}
+
+impl From<&BodyNote> for BodyNoteV2 {
+    fn from(note: &BodyNote) -> Self {
+        Self(note.into(), note.after)
+    }
+}
+
 impl Record for BodyNote {
     const NAME: &str = "shard note";
-    const VERSIONS: &[Version<Self>] =
-        &[Version::older::<v1::BodyNote>(1), Version::current(hold::FORMAT_VERSION)];
+    const VERSIONS: &[Version<Self>] = &[
+        Version::older::<v1::BodyNote>(1),
+        Version::older::<BodyNoteV2>(hold::FORMAT_VERSION),
+        Version::current(search::FORMAT_VERSION),
+    ];
 }
 
 /// What a body belongs to.
@@ -69,36 +101,42 @@ pub(crate) enum BodyOf {
     },
 }
 
-impl BodyOf {
-    /// The attributes with which a body that the metadata lacks becomes an object again.
+impl BodyNote {
+    pub(crate) fn new(begun: Timestamp, size: Option<u64>, of: BodyOf) -> Self {
+        Self { begun, size, salt: None, of, after: None, key_state: None, part: None }
+    }
+
+    /// The attributes with which a body that the metadata lacks becomes an object, or a part of one, again.
     pub(crate) fn attributes(&self) -> Option<&Attributes> {
-        match self {
-            Self::Object(attributes) => Some(attributes),
-            Self::Moved { attributes, .. } => attributes.as_ref(),
-            Self::Part { .. } | Self::OtherSite => None,
+        match &self.of {
+            BodyOf::Object(attributes) | BodyOf::Moved { attributes: Some(attributes), .. } => {
+                Some(attributes)
+            }
+            _ => self.part.as_ref().map(|part| &part.attributes),
         }
     }
-}
 
-impl BodyNote {
     /// Encodes the note. If that is too long for a header, only what the object cannot be read or kept without stays of its
     /// attributes.
     pub(crate) fn encode(&self) -> Bytes {
-        let format_version = if self.after.is_some() { hold::FORMAT_VERSION } else { FIRST_LEVEL };
-        let whole = encode(self, format_version);
-        let encoded = match self.of.attributes() {
-            Some(attributes) if whole.len() > NOTE_BYTES_MAX => {
-                let Attributes { encryption, lock, .. } = attributes.clone();
-                let short = Attributes { encryption, lock, ..Attributes::default() };
-                let of = match self.of {
-                    BodyOf::Moved { body, .. } => BodyOf::Moved { body, attributes: Some(short) },
-                    _ => BodyOf::Object(short),
-                };
-                encode(&Self { of, ..self.clone() }, format_version)
-            }
-            _ => whole,
+        let format_version = match (self.key_state, self.after) {
+            (Some(_), _) => search::FORMAT_VERSION,
+            (None, Some(_)) => hold::FORMAT_VERSION,
+            (None, None) => FIRST_LEVEL,
         };
-        encoded.into()
+        let whole = encode(self, format_version);
+        let Some(Attributes { encryption, lock, .. }) =
+            self.attributes().filter(|_| whole.len() > NOTE_BYTES_MAX).cloned()
+        else {
+            return whole.into();
+        };
+        let (mut note, short) = (self.clone(), Attributes { encryption, lock, ..Attributes::default() });
+        match (&mut note.of, &mut note.part) {
+            (BodyOf::Object(attributes) | BodyOf::Moved { attributes: Some(attributes), .. }, _)
+            | (_, Some(PartNote { attributes, .. })) => *attributes = short,
+            _ => {}
+        }
+        encode(&note, format_version).into()
     }
 
     pub(crate) fn decode(note: &[u8]) -> Result<Self, DecodeError> {
@@ -111,6 +149,11 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_additions_of_format_version_15_keep_their_bytes() {
+        mucura_recorded::replay!("store", Postcard: PartNote, KeyState);
+    }
+
+    #[test]
     fn a_note_reads_back_and_fits_its_place() {
         let user = |len| vec![("name".to_owned(), "x".repeat(len))];
         let headers = vec![("content-type".to_owned(), "text/plain".to_owned())];
@@ -119,7 +162,7 @@ mod tests {
                 Attributes { user: user(len), headers: headers.clone(), ..Attributes::default() };
             let of = BodyOf::Object(attributes);
             let note =
-                BodyNote { begun: Timestamp(7), size: Some(9), salt: Some([1; 16]), of, after: Some(3) };
+                BodyNote { salt: Some([1; 16]), after: Some(3), ..BodyNote::new(Timestamp(7), Some(9), of) };
             let encoded = note.encode();
             assert!(encoded.len() <= NOTE_BYTES_MAX);
             let BodyOf::Object(read) = BodyNote::decode(&encoded).unwrap().of else { panic!() };
@@ -130,8 +173,7 @@ mod tests {
 
     #[test]
     fn a_note_without_a_change_has_the_version_that_older_releases_read() {
-        let note =
-            |after| BodyNote { begun: Timestamp(7), size: None, salt: None, of: BodyOf::OtherSite, after };
+        let note = |after| BodyNote { after, ..BodyNote::new(Timestamp(7), None, BodyOf::OtherSite) };
         for (after, bytes) in [(None, &[5, 7, 0, 0, 2][..]), (Some(9), &[6, 7, 0, 0, 2, 1, 9])] {
             assert_eq!(note(after).encode(), bytes);
             assert_eq!(BodyNote::decode(bytes).unwrap(), note(after));

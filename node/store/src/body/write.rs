@@ -1,9 +1,10 @@
 //! Writes bodies: small ones into the metadata, others in chunks whose shards go to a write quorum of drives.
 
 use futures_util::future::BoxFuture;
+use mucura_metadata::search::{self, KeyState};
 use mucura_metadata::{ExecuteError, View, Written, format_version, hold, site_clock};
 use mucura_s3_wire::checksum::BodyHasher;
-use mucura_types::{INLINE_BYTES_MAX, Timestamp};
+use mucura_types::{BucketId, INLINE_BYTES_MAX, Timestamp};
 
 use crate::body::note::{BodyNote, BodyOf};
 use crate::body::request_body::{Body, BodyFailed, BodySize};
@@ -26,13 +27,7 @@ impl Objects {
             BodySize::Exact(size) => Some(size),
             BodySize::AtMost(_) => None,
         };
-        BodyNote {
-            begun: Timestamp(self.metadata.consensus.clock().now_ms()),
-            size,
-            salt: None,
-            of,
-            after: None,
-        }
+        BodyNote::new(Timestamp(self.metadata.consensus.clock().now_ms()), size, of)
     }
 
     /// Stores a body. A small one will be part of the metadata command; others are in chunks, which are
@@ -48,7 +43,10 @@ impl Objects {
             self.metadata.room.check()?;
             let plan = body.plan();
             let mut source = Source::new(body, size.most());
-            if let Some(memory) = read_small(&mut source, size).await? {
+            // Without the short end of a large file, a rebuild could not use its other parts.
+            let is_later_part = label.note.part.as_ref().is_some_and(|part| part.number > 1);
+            let inline_bytes_max = if is_later_part { 0 } else { INLINE_BYTES_MAX };
+            if let Some(memory) = read_small(&mut source, size, inline_bytes_max).await? {
                 let mut hashing = BodyHasher::new(plan);
                 hashing.update(&memory);
                 let sealed = self.keys.site_keys().seal(BODY_PURPOSE, &memory, &*self.keys.entropy)?;
@@ -56,10 +54,23 @@ impl Objects {
                 let (written, size) = (Written::Inline(sealed.into()), memory.len() as u64);
                 return Ok(StoredBody { written, size, digests: hashing.finish(), shards, session: None });
             }
-            label.note.after = self.metadata.look_up(last_change).await?;
+            let (bucket, key) = (label.bucket, label.key.clone());
+            let read = move |view: &dyn View| Ok((last_change(view)?, key_state(view, bucket, &key)?));
+            (label.note.after, label.note.key_state) = self.metadata.look_up(read).await?;
             self.chunks.write(source, size, plan, &label).await
         })
     }
+}
+
+/// The state of a key, if all nodes can read a note that has it.
+pub(crate) fn key_state(
+    view: &dyn View,
+    bucket: BucketId,
+    key: &str,
+) -> Result<Option<KeyState>, ExecuteError> {
+    (format_version(view)? >= search::FORMAT_VERSION)
+        .then(|| KeyState::read(view, bucket, key.as_bytes()))
+        .transpose()
 }
 
 /// The site's last change, if all its nodes can read a note that has it.
@@ -70,17 +81,21 @@ fn last_change(view: &dyn View) -> Result<Option<u64>, ExecuteError> {
 
 /// Reads all of a body that is small enough to be stored in the metadata. Returns `None` if it is larger;
 /// `source` then still supplies all of it.
-async fn read_small(source: &mut Source<'_>, size: BodySize) -> Result<Option<Vec<u8>>, BodyFailed> {
+async fn read_small(
+    source: &mut Source<'_>,
+    size: BodySize,
+    max: usize,
+) -> Result<Option<Vec<u8>>, BodyFailed> {
     let wanted = match size {
         BodySize::Exact(size) => match usize::try_from(size) {
-            Ok(size) if size <= INLINE_BYTES_MAX => size,
+            Ok(size) if size <= max => size,
             _ => return Ok(None),
         },
-        BodySize::AtMost(_) => INLINE_BYTES_MAX + 1,
+        BodySize::AtMost(_) => max + 1,
     };
     let mut memory = Vec::with_capacity(wanted);
     let read = source.append_to(&mut memory, wanted).await?;
-    if read > INLINE_BYTES_MAX {
+    if read > max {
         source.put_back(&memory);
         return Ok(None);
     }

@@ -34,6 +34,12 @@ impl SealedLayout {
         (plain_len <= PLAIN_BYTES_MAX).then_some(Self { plain_len })
     }
 
+    /// The layout whose sealed form has this length, if there is one.
+    pub fn of_sealed(sealed_len: u64) -> Option<Self> {
+        Self::of_plain(sealed_len.checked_sub(sealed_len.div_ceil(SEALED_SEGMENT) * TAG)?)
+            .filter(|layout| layout.sealed_len() == sealed_len)
+    }
+
     /// Bytes of the plaintext.
     pub fn plain_len(self) -> u64 {
         self.plain_len

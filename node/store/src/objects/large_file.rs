@@ -2,17 +2,19 @@
 //!
 //! Each part is committed on its own, so neither memory nor a log entry grows with the file.
 
+use mucura_metadata::search::UploadEnd;
 use mucura_metadata::sync::FORMAT_VERSION;
 use mucura_metadata::sync::chunked::ChunkedUpload;
 use mucura_metadata::{
     AbortUpload, CompleteChunks, CompleteUpload, CompletedUpload, CreateUpload, NameChunks, Origin, PutPart,
     Returning, Seal, format_version,
 };
+use mucura_types::WriteId;
 use tokio::time::Instant;
 
 use crate::ANONYMOUS_USER;
 use crate::body::digest::{Sums, multipart_etag};
-use crate::body::note::BodyOf;
+use crate::body::note::{BodyOf, PartNote};
 use crate::body::request_body::BodySize;
 use crate::body::split::SplitBody;
 use crate::chunk_io::write::StoredBody;
@@ -48,11 +50,7 @@ impl LargeFile<'_> {
     pub(super) async fn store(mut self) -> Result<Stored, StoreError> {
         let (objects, request) = (self.objects, self.request);
         let id = objects.metadata.gateway.session(deadline()).await?.next_write();
-        let of = match request.size {
-            BodySize::Exact(_) => BodyOf::Part { upload: id, number: 1 },
-            BodySize::AtMost(_) => BodyOf::Object(request.attributes.clone()),
-        };
-        let first = self.write_part(of).await?;
+        let first = self.write_part(id, 1).await?;
         if first.is_last {
             let sums = Sums { checksum: self.body.verify()?, ..first.sums };
             return objects.commit_object(request, self.options, (first.stored, first.seal), sums).await;
@@ -71,9 +69,19 @@ impl LargeFile<'_> {
         result
     }
 
-    async fn write_part(&mut self, of: BodyOf) -> Result<WrittenPart, StoreError> {
+    async fn write_part(&mut self, upload: WriteId, number: u16) -> Result<WrittenPart, StoreError> {
         let size = self.body.begin_part();
-        let label = self.objects.label(self.request, size, of);
+        let mut label = self.objects.label(self.request, size, BodyOf::Part { upload, number });
+        let (mut attributes, mut end) = (self.request.attributes.clone(), UploadEnd::Unknown);
+        match self.request.size {
+            BodySize::Exact(total) => end = UploadEnd::Total(total),
+            // It may turn out to be the whole object.
+            BodySize::AtMost(_) if number == 1 => {
+                label.note.of = BodyOf::Object(std::mem::take(&mut attributes))
+            }
+            BodySize::AtMost(_) => {}
+        }
+        label.note.part = Some(PartNote { upload, number, end, attributes });
         let written = self.objects.store_body(&mut self.body, size, self.data_key, label).await;
         let (stored, seal, digests) = written.map_err(|error| self.body.take_error().unwrap_or(error))?;
         let sums = Sums::of(&digests, None)?;
@@ -104,7 +112,7 @@ impl LargeFile<'_> {
             if is_last {
                 return self.complete(upload, parts).await;
             }
-            part = self.write_part(BodyOf::Part { upload: upload.id, number: number + 1 }).await?;
+            part = self.write_part(upload.id, number + 1).await?;
         }
         Err(StoreError::internal("the metadata accepts too many parts"))
     }

@@ -7,8 +7,8 @@ use mucura_metadata::sync::FORMAT_VERSION;
 use mucura_metadata::sync::chunked::{ChunkedUpload, chunked_upload};
 use mucura_metadata::sync::locks::{DavLock, locks_around};
 use mucura_metadata::{
-    AbortChunks, CompleteChunks, Encryption, ExecuteError, NameChunks, Origin, PutDavLock, RemoveDavLocks,
-    SetMtime, UploadRecord, View, format_version, is_searching,
+    AbortChunks, Attributes, CompleteChunks, Encryption, ExecuteError, NameChunks, Origin, PutDavLock,
+    RemoveDavLocks, SetMtime, UploadRecord, View, format_version, is_searching,
 };
 use mucura_types::{BucketId, Timestamp, UserId, WriteId};
 use tokio::time::Instant;
@@ -18,6 +18,14 @@ use crate::error::StoreError;
 use crate::fresh::Fresh;
 use crate::objects::uploads::{COMPLETE_TIMEOUT, NewUpload};
 use crate::store::Store;
+
+/// A chunked upload whose key is its destination keeps the announced size among its headers, for the notes of its parts.
+/// The file gets other attributes when it is completed.
+const TOTAL_LENGTH: &str = "oc-total-length";
+
+pub(crate) fn take_total_length(attributes: &mut Attributes) -> Option<u64> {
+    attributes.headers.pop_if(|(name, _)| name == TOTAL_LENGTH)?.1.parse().ok()
+}
 
 impl Store {
     pub async fn put_dav_lock(&self, put: PutDavLock, deadline: Instant) -> Result<(), StoreError> {
@@ -44,15 +52,18 @@ impl Store {
     /// Begins a chunked upload with this name, unless the announced bytes would exceed a quota.
     pub async fn begin_chunks(
         &self,
-        new: NewUpload,
+        mut new: NewUpload,
         name: &str,
-        bytes: u64,
+        (bytes, is_final_key): (u64, bool),
         deadline: Instant,
     ) -> Result<(), StoreError> {
         let (user, bucket, key) = (new.initiator, new.bucket, new.key.clone());
         self.objects()
             .check_quota((bucket, &key), Some((WriteId::default(), 1)), BodySize::Exact(bytes))
             .await?;
+        if is_final_key && bytes > 0 {
+            new.attributes.headers.push((TOTAL_LENGTH.to_owned(), bytes.to_string()));
+        }
         let id = self.create_upload(new, deadline).await?;
         let upload = ChunkedUpload { user, name: name.to_owned(), bucket, key, id };
         let named = self.metadata().gateway.once(NameChunks(upload.clone()), deadline).await;

@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use mucura_metadata as metadata;
+use mucura_metadata::search::UploadEnd;
 use mucura_metadata::{
     AbortUpload, Attributes, Checksum, CompleteUpload, CompletedUpload, CreateUpload, ETag, Encryption,
     Origin, PartPage, PartRecord, PutPart, UploadPage, UploadQuery, UploadRecord, View, WriteCondition,
@@ -12,7 +13,7 @@ use mucura_types::{BucketId, ChecksumAlgorithm, ChecksumType, UserId, WriteId};
 use tokio::time::{Duration, Instant};
 
 use crate::body::digest::Sums;
-use crate::body::note::BodyOf;
+use crate::body::note::{BodyOf, PartNote};
 use crate::body::request_body::{Body, BodySize};
 use crate::chunk_io::write::Label;
 use crate::encryption::CustomerKey;
@@ -20,6 +21,7 @@ use crate::encryption::encrypted::SealWith;
 use crate::error::StoreError;
 use crate::fresh::Fresh;
 use crate::objects::object::Stored;
+use crate::objects::sync::take_total_length;
 use crate::store::Store;
 
 /// The smallest size in bytes that S3 allows for a part which is not the last (multipart upload limits).
@@ -58,6 +60,8 @@ pub struct PutPartRequest {
     pub encryption: Option<Encryption>,
     /// The customer's key (SSE-C) in the request.
     pub customer_key: Option<CustomerKey>,
+    /// Whether it is a chunk of a sync client, which may have any size.
+    pub is_chunk: bool,
 }
 
 /// A part that was just stored.
@@ -121,15 +125,23 @@ impl Store {
         Box::pin(async move {
             let part = Some((request.upload, request.number));
             self.objects().check_quota((request.bucket, &request.key), part, request.size).await?;
-            let note = self
+            let mut note = self
                 .objects()
                 .body_note(request.size, BodyOf::Part { upload: request.upload, number: request.number });
             let (bucket, key, id) = (request.bucket, request.key.clone(), request.upload);
-            let class_of = move |view: &dyn View| {
-                Ok(metadata::upload(view, bucket, key.as_bytes(), id)?
-                    .and_then(|upload| upload.attributes.storage_class))
+            let record = self
+                .metadata()
+                .look_up(move |view| metadata::upload(view, bucket, key.as_bytes(), id))
+                .await?;
+            let mut attributes = record.map(|record| record.attributes).unwrap_or_default();
+            attributes.encryption.clone_from(&request.encryption);
+            let end = match take_total_length(&mut attributes) {
+                Some(total) => UploadEnd::Total(total),
+                None if request.is_chunk => UploadEnd::Unknown,
+                None => UploadEnd::PartBelow(self.config().part_bytes_min),
             };
-            let class = self.objects().placed_class(class_of).await?;
+            let class = attributes.storage_class.clone();
+            note.part = Some(PartNote { upload: id, number: request.number, end, attributes });
             self.objects().check_backlog(class.as_deref(), request.size).await?;
             let label = Label { bucket, owner: request.owner, key: request.key.clone(), note, class };
             let unwrap = |encryption| {

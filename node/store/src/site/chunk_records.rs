@@ -122,7 +122,7 @@ pub(crate) struct ChunkRows {
 }
 
 /// Whether the record itself says that too few shards are left.
-fn lacks_shards(record: &ChunkRecord) -> bool {
+pub(crate) fn lacks_shards(record: &ChunkRecord) -> bool {
     record.exceptions.iter().filter(|exception| exception.at.is_none()).count() > record.profile.parity()
 }
 

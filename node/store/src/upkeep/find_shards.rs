@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::try_join_all;
+use futures_util::future::{join_all, try_join_all};
 use mucura_chunks::ShardHeader;
 use mucura_metadata::search::{FORMAT_VERSION, has_obsolete_notes};
 use mucura_metadata::{
@@ -27,6 +27,7 @@ use crate::site::unreadable::{UnreadableObject, versions_needing};
 use crate::upkeep::found_bodies::{FoundBody, Strays, sort_for_recovery};
 use crate::upkeep::found_uploads::OpenUpload;
 use crate::upkeep::recover_body::Attempt;
+use crate::upkeep::recover_upload::PendingUpload;
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
 /// The most chunk records that are compared at once.
@@ -38,6 +39,9 @@ const LISTED_MAX: usize = 1000;
 const BODIES_MAX: usize = 50_000;
 /// Time between two looks whether other drives have come.
 const LOOK: Duration = Duration::from_secs(5);
+const PARTS_AT_ONCE: usize = 8;
+const NOT_YET: &str = "some objects cannot be recovered yet: the import of their bucket must be finished again, \
+    or other sites have not reported which changes this site has lost";
 const LIST_TIMEOUT: Duration = Duration::from_secs(30);
 const HEADER_TIMEOUT: Duration = Duration::from_secs(5);
 pub(super) const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -47,6 +51,7 @@ pub(super) const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
 pub(crate) struct ShardFinder {
     pub(crate) metadata: Arc<SiteMetadata>,
     pub(crate) objects: Arc<Objects>,
+    pub(crate) part_bytes_max: u64,
 }
 
 pub(crate) struct FindShards {
@@ -97,6 +102,9 @@ struct Search {
     is_again: bool,
     /// The back end and the folder that are searched next; none once all were.
     next_folder: Option<(BackendId, u8)>,
+    /// The uploads that are to be assembled, the oldest last, and those that cannot be yet.
+    uploads: Vec<PendingUpload>,
+    later_uploads: Vec<PendingUpload>,
     /// The last open upload that was examined.
     last_upload: Option<OpenUpload>,
 }
@@ -106,6 +114,7 @@ enum Stage {
     Compares,
     SearchesBackends,
     BringsBack,
+    AssemblesUploads,
     Done,
 }
 
@@ -126,6 +135,7 @@ impl FindShards {
         let total = FoundShards { moved: record.found.moved, ..FoundShards::default() };
         self.finder.note_found(Vec::new(), &[], total, SearchStage::Begins).await?;
         while self.finder.forget_notes().await? == Completion::More {}
+        self.finder.note_open_uploads(record).await?;
         self.is_requested = false;
         Ok(Search {
             sources,
@@ -140,6 +150,8 @@ impl FindShards {
             more_from: None,
             is_again: false,
             next_folder: Some((BackendId(0), 0)),
+            uploads: Vec::new(),
+            later_uploads: Vec::new(),
             last_upload: None,
         })
     }
@@ -203,7 +215,8 @@ impl Work for FindShards {
         let done = match search.stage {
             Stage::Compares => self.finder.compare(&mut search, &state, &topology, run).await,
             Stage::SearchesBackends => self.finder.search_next_folder(&mut search, &state, &topology).await,
-            Stage::BringsBack | Stage::Done => self.finder.bring_next_back(&mut search, &state).await,
+            Stage::BringsBack => self.finder.bring_next_back(&mut search).await,
+            Stage::AssemblesUploads | Stage::Done => self.finder.assemble_next(&mut search, &state).await,
         };
         self.search = Some(search);
         done.map(|()| Next::now())
@@ -331,33 +344,62 @@ impl ShardFinder {
         Ok(())
     }
 
-    /// Brings the next object back, or ends the search if there is none.
-    async fn bring_next_back(&self, search: &mut Search, state: &RebuildRecord) -> Result<(), StepFailed> {
-        let Some(body) = search.bodies.last_mut() else {
-            if !search.later.is_empty() {
-                search.bodies = search.later.drain(..).rev().collect();
-                return Err(StepFailed::new(
-                    "some objects cannot be recovered yet: the import of their bucket must be finished again, \
-                     or other sites have not reported which changes this site has lost",
-                ));
+    /// Brings the next object or the next parts back, or goes on to the next stage.
+    async fn bring_next_back(&self, search: &mut Search) -> Result<(), StepFailed> {
+        if !search.bodies.is_empty() {
+            // The order matters only among whole objects.
+            let parts = search
+                .bodies
+                .iter()
+                .rev()
+                .take(PARTS_AT_ONCE)
+                .take_while(|body| body.part(self.part_bytes_max).is_some())
+                .count();
+            let (mut bodies, mut result) =
+                (search.bodies.split_off(search.bodies.len() - parts.max(1)), Ok(()));
+            let attempts = join_all(Vec::from_iter(bodies.iter_mut().map(|body| self.recover(body)))).await;
+            for (body, attempt) in bodies.into_iter().zip(attempts) {
+                match attempt {
+                    Ok(Attempt::Done) => {}
+                    Ok(Attempt::Later) => search.later.push(body),
+                    Err(error) => {
+                        search.bodies.push(body);
+                        result = Err(error.into());
+                    }
+                }
             }
-            if search.next_folder.is_some() {
-                search.stage = Stage::SearchesBackends;
-                return Ok(());
-            }
-            if let Some(write) = search.more_from.take() {
-                let from = before(ChunkId { write, number: 0 });
-                (search.stage, search.after, search.is_again) = (Stage::Compares, Some(from), true);
-                return Ok(());
-            }
-            search.last_upload = self.report_open_uploads(search.last_upload.clone(), state).await?;
-            if search.last_upload.is_none() {
-                self.finish(search).await?;
-            }
+            return result;
+        }
+        if !search.later.is_empty() {
+            search.bodies = search.later.drain(..).rev().collect();
+            return Err(StepFailed::new(NOT_YET));
+        }
+        if search.next_folder.is_some() {
+            search.stage = Stage::SearchesBackends;
+        } else if let Some(write) = search.more_from.take() {
+            let from = before(ChunkId { write, number: 0 });
+            (search.stage, search.after, search.is_again) = (Stage::Compares, Some(from), true);
+        } else {
+            (search.uploads, search.stage) = (self.pending_uploads().await?, Stage::AssemblesUploads);
+        }
+        Ok(())
+    }
+
+    /// Makes a file of the next upload, or ends the search if there is none.
+    async fn assemble_next(&self, search: &mut Search, state: &RebuildRecord) -> Result<(), StepFailed> {
+        if let Some(upload) = search.uploads.last_mut() {
+            let attempt = Box::pin(self.recover_upload(upload, state)).await?;
+            search.later_uploads.extend(search.uploads.pop().filter(|_| attempt == Attempt::Later));
             return Ok(());
-        };
-        let attempt = self.recover(body).await?;
-        search.later.extend(search.bodies.pop().filter(|_| attempt == Attempt::Later));
+        }
+        if !search.later_uploads.is_empty() {
+            search.uploads = search.later_uploads.drain(..).rev().collect();
+            return Err(StepFailed::new(NOT_YET));
+        }
+        search.last_upload = self.report_open_uploads(search.last_upload.clone(), state).await?;
+        if search.last_upload.is_none() {
+            self.finish(search).await?;
+        }
         Ok(())
     }
 

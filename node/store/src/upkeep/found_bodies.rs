@@ -85,6 +85,24 @@ impl FoundBody {
         }
     }
 
+    /// The size of what was found, without encryption. `None` if no encrypted body has that length.
+    pub(super) fn plain_bytes(&self) -> Option<u64> {
+        let stored = self.stored_bytes();
+        self.label
+            .note
+            .salt
+            .map_or(Some(stored), |_| SealedLayout::of_sealed(stored).map(SealedLayout::plain_len))
+    }
+
+    /// Its upload and number, if it is a part. The beginning of a stream is one only if it has the full size of a part.
+    pub(super) fn part(&self, part_bytes_max: u64) -> Option<(WriteId, u16)> {
+        match self.label.note.of {
+            BodyOf::Part { upload, number } => Some((upload, number)),
+            BodyOf::Object(_) if self.plain_bytes() != Some(part_bytes_max) => None,
+            _ => self.label.note.part.as_ref().map(|part| (part.upload, part.number)),
+        }
+    }
+
     /// Whether all of it is there. It is not if the upload broke off.
     pub(super) fn is_whole(&self) -> bool {
         let note = &self.label.note;
@@ -104,14 +122,9 @@ pub(super) fn sort_for_recovery(bodies: &mut Vec<FoundBody>) {
     bodies.sort_by_cached_key(|body| {
         (key(body), body.label.note.after, body.label.note.begun, Reverse(body.write))
     });
-    let upload = |body: &FoundBody| match body.label.note.of {
-        BodyOf::Part { upload, .. } => Some(upload),
-        _ => None,
-    };
-    bodies.dedup_by(|next, last| upload(next).is_some() && upload(next) == upload(last));
     for of_key in bodies.chunk_by_mut(|one, other| key(one) == key(other)) {
         let mut latest = Timestamp::default();
-        let has_change = |note: &BodyNote| note.after.is_some() && note.of.attributes().is_some();
+        let has_change = |note: &BodyNote| note.after.is_some() && note.attributes().is_some();
         for body in of_key.iter_mut().filter(|body| has_change(&body.label.note)) {
             latest = latest.max(body.written);
             body.written = latest;

@@ -54,7 +54,7 @@ impl ShardFinder {
                         topology = self.add_table(&topology, place.layout.profile()).await?;
                     }
                 }
-                let class = body.label.note.of.attributes().and_then(|it| it.storage_class.as_deref());
+                let class = body.label.note.attributes().and_then(|it| it.storage_class.as_deref());
                 chunk_records(places, class, &topology)
                     .map(|chunks| NewCopy::Drives(Written::Chunks { write, chunks, epoch: topology.epoch }))
             }

@@ -1,4 +1,4 @@
-//! Makes a found body a version again, or reports why that is not possible.
+//! Makes a found body a file or a part again, or reports why that is not possible.
 //!
 //! The body is read once for its checksums, and stays where it is. The metadata decides on its place among the versions.
 
@@ -9,11 +9,11 @@ use futures_util::StreamExt as _;
 use mucura_metadata::imports::{self, ImportState};
 use mucura_metadata::placement::is_live;
 use mucura_metadata::rename::renamed_without_data;
-use mucura_metadata::search::{Fate, Finding, date_above_recovered, versions_since};
+use mucura_metadata::search::{Doubt, Fate, Finding, date_above_recovered, versions_since};
 use mucura_metadata::{
-    Attributes, ChunkRecord, ETag, EncryptionMethod, ExecuteError, NewCopy, NoteFindings, Origin,
-    RecoverVersion, Rejection, Seal, VersionRecord, VersionSummary, View, Written, bucket_name,
-    is_incomplete, rebuild, recovery,
+    Attributes, Body, ChunkRecord, ETag, EncryptionMethod, ExecuteError, FoundData, NewCopy, NoteFindings,
+    Origin, PartRecord, RecoverVersion, Rejection, Seal, VersionRecord, VersionSummary, View, Written,
+    bucket_name, is_incomplete, rebuild, recovery,
 };
 use mucura_s3_wire::checksum::{BodyHasher, BodyPlan};
 use mucura_types::{Order, SiteId};
@@ -21,6 +21,7 @@ use tokio::time::Instant;
 
 use crate::body::digest::Sums;
 use crate::body::note::{BodyNote, BodyOf};
+use crate::body::remote::Location;
 use crate::chunk_io::rebuild::ChunkPlace;
 use crate::chunk_io::write::Label;
 use crate::encryption::{BodyKey, BodySalt, KeyContext, SealedLayout, WrappedKey, open_sealed};
@@ -29,6 +30,7 @@ use crate::objects::object::ObjectStream;
 use crate::site::topology::Topology;
 use crate::upkeep::find_shards::{PROPOSE_TIMEOUT, ShardFinder, place};
 use crate::upkeep::found_bodies::{FoundBody, FoundPlaces};
+use crate::upkeep::recover_file::FoundFile;
 
 /// How often a body that cannot be read or stored is tried before it is reported.
 const TRIES: u32 = 3;
@@ -46,18 +48,23 @@ pub(super) fn failed(error: &StoreError) -> Fate {
     Fate::Failed(error.to_string().chars().take(ERROR_CHARS_MAX).collect())
 }
 
-/// Why a body cannot become a version, as far as its note shows.
-fn obstacle(body: &FoundBody) -> Option<Fate> {
+pub(super) fn needs_customer_key(attributes: &Attributes) -> bool {
+    attributes.encryption.as_ref().is_some_and(|it| matches!(it.method, EncryptionMethod::SseC { .. }))
+}
+
+/// Why a body cannot be stored at all, as far as its note shows.
+fn obstacle(body: &FoundBody, is_part: bool) -> Option<Fate> {
     let note = &body.label.note;
-    let encryption = note.of.attributes().and_then(|attributes| attributes.encryption.as_ref());
+    let is_truncated = note.size.is_some() && !body.is_whole();
     match note.of {
-        BodyOf::Part { .. } | BodyOf::Moved { attributes: None, .. } => Some(Fate::Part),
+        BodyOf::Moved { attributes: None, .. } if !is_part => Some(Fate::Part),
         BodyOf::OtherSite => Some(Fate::Copy),
-        _ if note.size.is_none() => Some(Fate::UnknownSize),
-        _ if !body.is_whole() => Some(Fate::Incomplete),
-        _ => encryption
-            .filter(|it| matches!(it.method, EncryptionMethod::SseC { .. }))
-            .map(|_| Fate::CustomerKey),
+        _ if body.stored_bytes() == 0 || body.plain_bytes().is_none() => Some(Fate::Incomplete),
+        // The whole of a part or of a moved body may be found elsewhere, and encryption does not allow for a missing end.
+        _ if is_truncated && (is_part || body.origin() != body.write || note.salt.is_some()) => {
+            Some(Fate::Incomplete)
+        }
+        _ => note.attributes().is_some_and(needs_customer_key).then_some(Fate::CustomerKey),
     }
 }
 
@@ -79,13 +86,26 @@ fn obstacle_of_moved(
 }
 
 /// The changes of this site that its metadata has lost, and that came after the beginning of an upload.
-fn lost_changes(view: &dyn View, note: &BodyNote) -> Result<RangeInclusive<u64>, ExecuteError> {
+pub(super) fn lost_changes(view: &dyn View, note: &BodyNote) -> Result<RangeInclusive<u64>, ExecuteError> {
     let recovery = recovery(view)?;
     Ok(note.after.unwrap_or(0).max(recovery.last).saturating_add(1)..=recovery.through)
 }
 
-/// Whether a linked site or an import has sent a version that fits the note of a body whose checksum is not known.
+/// Whether a body is not needed, because a linked site or an import has sent its version. For a version of this site, only
+/// the arrival of its data shows that the other site had it.
 pub(super) fn was_sent_again(view: &dyn View, own: SiteId, label: &Label) -> Result<bool, ExecuteError> {
+    let has_data = |(order, version): &(Order, VersionRecord)| {
+        order.site != own || !matches!(Location::of(&version.body), Location::Remote(_))
+    };
+    Ok(versions_like(view, own, label)?.iter().any(has_data))
+}
+
+/// The versions from a linked site or an import that fit the note of a body whose checksum is not known.
+pub(super) fn versions_like(
+    view: &dyn View,
+    own: SiteId,
+    label: &Label,
+) -> Result<Vec<(Order, VersionRecord)>, ExecuteError> {
     let (note, lost) = (&label.note, lost_changes(view, &label.note)?);
     let is_import = imports::progress(view, label.bucket)?.is_some();
     let fits = |(order, version): &(Order, VersionRecord)| {
@@ -102,7 +122,29 @@ pub(super) fn was_sent_again(view: &dyn View, own: SiteId, label: &Label) -> Res
                 }
             }
     };
-    Ok(versions_since(view, label.bucket, label.key.as_bytes(), note.begun)?.iter().any(fits))
+    Ok(versions_since(view, label.bucket, label.key.as_bytes(), note.begun)?
+        .into_iter()
+        .filter(fits)
+        .collect())
+}
+
+/// Returns the error while another try may succeed soon, and `None` if the bucket is not ready yet.
+pub(super) fn judge_failure(error: StoreError, tries: &mut u32) -> Result<Option<Fate>, StoreError> {
+    match error {
+        StoreError::Rejected(Rejection::Importing | Rejection::BucketMoves | Rejection::BucketRecovers) => {
+            Ok(None)
+        }
+        StoreError::Rejected(Rejection::NoSuchUpload) => Ok(Some(Fate::Part)),
+        StoreError::NoKey { number } => Ok(Some(Fate::UnknownKey(number))),
+        StoreError::TimedOut
+        | StoreError::Busy
+        | StoreError::MetadataFull
+        | StoreError::Rejected(Rejection::StaleEpoch { .. }) => Err(error),
+        _ => {
+            *tries += 1;
+            if *tries < TRIES { Err(error) } else { Ok(Some(failed(&error))) }
+        }
+    }
 }
 
 impl ShardFinder {
@@ -111,51 +153,37 @@ impl ShardFinder {
     pub(super) async fn recover(&self, body: &mut FoundBody) -> Result<Attempt, StoreError> {
         let (label, origin, own) = (body.label.clone(), body.origin(), self.metadata.site);
         let read = move |view: &dyn View| {
-            let has_bucket = bucket_name(view, label.bucket)?.is_some();
             // Only data that a client may have written waits for the end of an import.
             let awaits_import =
-                label.note.of.attributes().is_some() && imports::is_importing(view, label.bucket)?;
+                label.note.attributes().is_some() && imports::is_importing(view, label.bucket)?;
             let is_incomplete = awaits_import || is_incomplete(view, label.bucket)?;
             let was_sent_again = was_sent_again(view, own, &label)?;
-            let state = [is_live(view, origin)?, has_bucket, is_incomplete, was_sent_again];
+            let state = [is_live(view, origin)?, is_incomplete, was_sent_again];
             Ok((state, obstacle_of_moved(view, &label, was_sent_again)?))
         };
-        let ([is_known, has_bucket, is_incomplete, was_sent_again], of_moved) =
-            self.metadata.scan(read).await?;
-        let fate = match obstacle(body).or(of_moved) {
+        let ([is_known, is_incomplete, was_sent_again], of_moved) = self.metadata.scan(read).await?;
+        let part = body.part(self.part_bytes_max);
+        let fate = match obstacle(body, part.is_some()).or(of_moved) {
             _ if is_known => return Ok(Attempt::Done),
-            _ if !has_bucket => Fate::NoBucket,
             _ if is_incomplete => return Ok(Attempt::Later),
             Some(_) if was_sent_again => Fate::AtOtherSite,
             Some(fate) => fate,
-            None => match self.store_found(body).await {
-                Ok(()) => return Ok(Attempt::Done),
-                Err(StoreError::Rejected(
-                    Rejection::Importing | Rejection::BucketMoves | Rejection::BucketRecovers,
-                )) => {
-                    return Ok(Attempt::Later);
+            None => {
+                let stored = match part {
+                    Some(part) => Box::pin(self.store_part(body, part)).await,
+                    None => Box::pin(self.store_body(body)).await,
+                };
+                let Err(error) = stored else { return Ok(Attempt::Done) };
+                if let FoundPlaces::Blobs(places) = &body.places
+                    && let Some(first) = places.first()
+                {
+                    self.objects.backends.get(first.backend)?.check_mounted().await?;
                 }
-                Err(StoreError::NoKey { number }) => Fate::UnknownKey(number),
-                Err(error) => self.judge_failure(body, error).await?,
-            },
+                let Some(fate) = judge_failure(error, &mut body.tries)? else { return Ok(Attempt::Later) };
+                fate
+            }
         };
         self.report(body.finding(fate)).await.map(|()| Attempt::Done)
-    }
-
-    /// Returns the error while another try may succeed.
-    async fn judge_failure(&self, body: &mut FoundBody, error: StoreError) -> Result<Fate, StoreError> {
-        if let FoundPlaces::Blobs(places) = &body.places
-            && let Some(first) = places.first()
-        {
-            self.objects.backends.get(first.backend)?.check_mounted().await?;
-        }
-        body.tries +=
-            u32::from(!matches!(error, StoreError::TimedOut | StoreError::Busy | StoreError::MetadataFull));
-        match error {
-            StoreError::Rejected(Rejection::NoObjectLock | Rejection::Detached) => Ok(failed(&error)),
-            error if body.tries >= TRIES => Ok(failed(&error)),
-            error => Err(error),
-        }
     }
 
     pub(super) async fn report(&self, finding: Finding) -> Result<(), StoreError> {
@@ -165,63 +193,28 @@ impl ShardFinder {
         self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await
     }
 
-    async fn store_found(&self, body: &FoundBody) -> Result<(), StoreError> {
-        let (label, note) = (&body.label, &body.label.note);
-        let (Some(attributes), Some(size)) = (note.of.attributes(), note.size) else {
-            return Err(StoreError::internal("the note of a shard is inconsistent"));
+    async fn store_body(&self, body: &FoundBody) -> Result<(), StoreError> {
+        let (label, note) = (body.label.clone(), &body.label.note);
+        let attributes = note.attributes().cloned().unwrap_or_default();
+        let PartRecord { size, md5, checksum, sums, seal, .. } = self.read_record(body, &attributes).await?;
+        let doubt = match note.size {
+            None => Some(Doubt::Unverified),
+            Some(_) => (!body.is_whole()).then_some(Doubt::Truncated),
         };
-        let plain = self.open_plain(body, attributes, size).await?;
-        let summary = self.summarise(plain, label, (size, attributes)).await?;
-        let seal = note.salt.map(|salt| Seal { salt, stored: body.stored_bytes() });
-        let attributes = self.with_active_key(attributes, label)?;
-        let (label, attributes) = self.under_present_name(label, attributes, (&summary, seal)).await?;
-        let (bucket, key, begun) = (label.bucket, label.key.clone(), body.written);
-        let written =
-            self.metadata.scan(move |view| date_above_recovered(view, bucket, key.as_bytes(), begun)).await?;
-        let command = |copy| RecoverVersion {
-            bucket: label.bucket,
-            key: label.key.clone().into(),
-            body: body.origin(),
-            copy,
-            summary: summary.clone(),
-            seal,
-            attributes: attributes.clone(),
-            written,
-            after: note.after,
-        };
-        let command = command(self.copy_in_place(body).await?);
-        self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await
+        let data = FoundData::Body { body: body.origin(), copy: self.copy_in_place(body).await?, seal };
+        let (etag, adler32, written) = (ETag { md5, parts: None }, sums.adler32, body.written);
+        self.store_file(FoundFile { label, attributes, data, size, etag, checksum, adler32, written, doubt })
+            .await
     }
 
-    /// Gives a body the name that a linked site knows it by, if the file was renamed and still waits for its data.
-    async fn under_present_name(
+    /// Reads a body for its checksums.
+    pub(super) async fn read_record(
         &self,
-        label: &Label,
-        mut attributes: Attributes,
-        (summary, seal): (&VersionSummary, Option<Seal>),
-    ) -> Result<(Label, Attributes), StoreError> {
-        let (found, own, data) = (label.clone(), self.metadata.site, (summary.size, summary.etag, seal));
-        let read = move |view: &dyn View| {
-            if was_sent_again(view, own, &found)? {
-                return Ok(None);
-            }
-            let has_same_data = |it: &VersionRecord| (it.summary.size, it.summary.etag, it.seal) == data;
-            renamed_without_data(view, (found.bucket, own), lost_changes(view, &found.note)?, has_same_data)
-        };
-        let Some(key) = self.metadata.scan(read).await? else { return Ok((label.clone(), attributes)) };
-        if let Some(encryption) = &mut attributes.encryption {
-            encryption.wrapped_key =
-                self.objects.keys.wrap_for(encryption, label.bucket, [label.key.as_bytes(), &key])?;
-        }
-        Ok((Label { key: String::from_utf8_lossy(&key).into_owned(), ..label.clone() }, attributes))
-    }
-
-    async fn summarise(
-        &self,
-        mut plain: ObjectStream,
-        label: &Label,
-        (size, attributes): (u64, &Attributes),
-    ) -> Result<VersionSummary, StoreError> {
+        body: &FoundBody,
+        attributes: &Attributes,
+    ) -> Result<PartRecord, StoreError> {
+        let (note, size) = (&body.label.note, body.plain_bytes().unwrap_or(0));
+        let mut plain = self.open_plain(body, attributes, size).await?;
         let mut hasher = BodyHasher::new(BodyPlan::default());
         while let Some(piece) = plain.next().await.transpose()? {
             let hashed = self.objects.chunks.blocking.compute(piece.len(), move || {
@@ -231,16 +224,15 @@ impl ShardFinder {
             hasher = hashed.await.map_err(StoreError::internal)?;
         }
         let Sums { md5, sums, checksum } = Sums::of(&hasher.finish(), None)?;
-        Ok(VersionSummary {
-            delete_marker: false,
-            null: false,
+        let seal = note.salt.map(|salt| Seal { salt, stored: body.stored_bytes() });
+        Ok(PartRecord {
             size,
-            etag: ETag { md5, parts: None },
-            modified: label.note.begun,
-            owner: label.owner,
+            md5,
+            modified: note.begun,
             checksum: Some(checksum),
-            adler32: sums.adler32,
-            storage_class: attributes.storage_class.clone(),
+            sums,
+            body: Body::Chunks(body.origin()),
+            seal,
         })
     }
 
@@ -260,19 +252,5 @@ impl ShardFinder {
         let span = span.ok_or_else(|| StoreError::internal("the size of an encrypted object is invalid"))?;
         open_sealed(self.open_stored(body).await?, Arc::new(key), span, self.objects.chunks.blocking.clone())
             .await
-    }
-
-    /// Wraps the data key with the active key, because the job that retires old keys may have passed this object.
-    fn with_active_key(&self, attributes: &Attributes, label: &Label) -> Result<Attributes, StoreError> {
-        let (mut attributes, keys) = (attributes.clone(), &self.objects.keys);
-        if let Some(encryption) = &mut attributes.encryption {
-            let wrapped = WrappedKey::from_bytes(&encryption.wrapped_key).map_err(StoreError::internal)?;
-            let context = KeyContext { bucket: label.bucket, key: &label.key };
-            let next = keys.encryption.ring().rewrap(&wrapped, context, &*keys.entropy);
-            if let Some(next) = next.map_err(StoreError::internal)? {
-                encryption.wrapped_key = next.to_bytes().into();
-            }
-        }
-        Ok(attributes)
     }
 }

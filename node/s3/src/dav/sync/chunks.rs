@@ -153,7 +153,10 @@ async fn begin(call: &Call<'_>, name: &str) -> Result<Answer, Failure> {
         checksum: None,
         seal,
     };
-    call.store().begin_chunks(new, name, total_length(call)?.unwrap_or(0), call.deadline()).await?;
+    let is_final_key = call.facts.head.headers.contains_key("destination");
+    call.store()
+        .begin_chunks(new, name, (total_length(call)?.unwrap_or(0), is_final_key), call.deadline())
+        .await?;
     Ok(Answer::created())
 }
 
@@ -195,6 +198,7 @@ async fn put(
         size: upload_body::size_of(&put.body),
         encryption: record.attributes.encryption,
         customer_key: None,
+        is_chunk: true,
     };
     let mut body = call.upload(put.body, payload)?;
     let stored = call.store_part(part, &mut body).await;

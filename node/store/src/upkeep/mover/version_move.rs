@@ -4,17 +4,19 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use mucura_metadata::placement::{Destination, MoveKey, is_live};
+use mucura_metadata::search::{KeyState, UploadEnd};
 use mucura_metadata::{
-    Attributes, ExecuteError, Rejection, VersionRecord, View, format_version, hold, rebuild, trashed_at,
-    version_at,
+    Attributes, Body, ExecuteError, Rejection, VersionRecord, View, format_version, hold, rebuild,
+    trashed_at, version_at,
 };
 use mucura_runtime::BoxFuture;
 use mucura_types::Timestamp;
 use tokio::time::{Instant, sleep_until};
 
 use crate::body::moving::BodyToMove;
-use crate::body::note::{BodyNote, BodyOf};
+use crate::body::note::{BodyNote, BodyOf, PartNote};
 use crate::body::reader::first_bytes;
+use crate::body::write::key_state;
 use crate::chunk_io::write::Label;
 use crate::error::StoreError;
 use crate::objects::Objects;
@@ -134,6 +136,10 @@ impl VersionMover {
         if objects.metadata.read(move |view| is_ordered_by_change(view, modified)).await? {
             label.note.after = Some(item.order.sequence.saturating_sub(1));
         }
+        let (bucket, key, file) =
+            (item.bucket, label.key.clone(), Some((version.file(item.order), version.summary.etag)));
+        let state = objects.metadata.read(move |view| key_state(view, bucket, &key)).await?;
+        label.note.key_state = state.map(|state| KeyState { file, ..state });
         let body = BodyToMove { body: piece.body, from: piece.copy.write, size, label };
         if let (Destination::Backend(backend), false) = (destination, piece.is_lost) {
             return objects.move_to_backend(&body, backend).await;
@@ -167,15 +173,26 @@ impl VersionMover {
 
     fn label(&self, item: &MoveKey, version: &VersionRecord, piece: &StoredPiece) -> Label {
         let class = version.summary.storage_class.clone();
-        let is_own_object = piece.part.is_none() && item.order.site == self.objects.metadata.site;
-        let attributes =
-            is_own_object.then(|| Attributes { storage_class: class.clone(), ..version.attributes.clone() });
+        let is_own = item.order.site == self.objects.metadata.site;
+        let mut attributes =
+            is_own.then(|| Attributes { storage_class: class.clone(), ..version.attributes.clone() });
+        let part = match (&version.body, piece.part) {
+            (&Body::Parts(upload), Some(number)) => attributes.take().map(|attributes| PartNote {
+                upload,
+                number,
+                end: UploadEnd::Total(version.summary.size),
+                attributes,
+            }),
+            _ => None,
+        };
         let note = BodyNote {
             begun: version.summary.modified,
             size: Some(piece.size),
             salt: piece.seal.map(|seal| seal.salt),
             of: BodyOf::Moved { body: piece.body, attributes },
             after: None,
+            key_state: None,
+            part,
         };
         let key = String::from_utf8_lossy(&item.key).into_owned();
         Label { bucket: item.bucket, owner: version.summary.owner, key, note, class }
