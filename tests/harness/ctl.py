@@ -3,6 +3,8 @@
 import json
 import os
 import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -32,6 +34,16 @@ class Ctl:
     def attempt(self, *arguments: str, typed: str = "") -> "subprocess.CompletedProcess[str]":
         """Runs a command that may fail. `typed` is the answer to its question."""
         return self._done(*arguments, timeout_s=90, typed=typed)
+
+    @contextmanager
+    def running(self, *arguments: str, log: Path) -> Iterator["subprocess.Popen[bytes]"]:
+        """Runs a command that does not end by itself, and kills it afterwards."""
+        command = [str(self._program), *arguments]
+        with log.open("w") as out, subprocess.Popen(command, env=self._environment, stdout=out, stderr=out) as process:
+            try:
+                yield process
+            finally:
+                process.kill()
 
     def verdict(self, *arguments: str, timeout_s: float = 60) -> Any:
         """The JSON answer of a check, whether that is yes (exit code 0) or no (exit code 3)."""

@@ -211,6 +211,11 @@ def test_the_trash_is_shortened_only_after_a_confirmation_and_shares_stay(site, 
         assert "needs --prune" in apply(site, folder, shorter, "--yes", status=1)
     for shorter in (text.format(0, 0), "[settings]\ntrash.max_days = 60\n"):
         assert "permanently deleted" in apply(site, folder, shorter, "--prune", status=1)
+    for kind, limit in (("user", "bytes = 3"), ("bucket", "objects = 0")):
+        lower = f"{text.format(60, 200_000)}[default_quotas.{kind}]\n{limit}\n"
+        assert "needs --prune" in apply(site, folder, lower, "--yes", status=1)
+        assert "permanently deleted" in apply(site, folder, lower, "--prune", status=1)
+    apply(site, folder, f"{text.format(60, 200_000)}[default_quotas.user]\nbytes = 4\n")
     assert ada.json("trash", "list", ada.bucket)["versions"]
 
     apply(site, folder, text.format(0, 0), "--prune", "--yes")

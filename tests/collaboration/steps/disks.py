@@ -2,6 +2,8 @@
 
 import shutil
 
+from harness.rebuilds import flip_byte
+
 from ..centre import eventually
 from ..checks.agreement import trash_period
 from ..client import require
@@ -18,14 +20,6 @@ def damage(site, drive):
         "the site is degraded",
     )
     site.damaged_drive = drive
-
-
-def flip_byte(path, offset):
-    with path.open("r+b") as file:
-        file.seek(offset)
-        byte = file.read(1)[0]
-        file.seek(offset)
-        file.write(bytes([byte ^ 1]))
 
 
 def _shards(site, size):
@@ -145,6 +139,4 @@ def pass_a_day(world, site):
     )
     passes.clear()
     eventually(has_collected, 3)
-    if not all(drive.exists() for drive in site.drives):
-        site.facts.add("grace period raised while a disk was out")
     site.note_since_backup("a day since the backup")

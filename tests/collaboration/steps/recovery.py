@@ -5,11 +5,13 @@ import subprocess
 import time
 from typing import NamedTuple
 
+from harness.rebuilds import flip_byte
+
 from ..centre import TIMEOUT_S, eventually
-from ..client import require
+from ..client import ensure, require
+from ..checks.lost_and_found import collect_lost_and_found
 from ..model import GROUP, INLINE_MAX
 from ..world import Violation
-from .disks import flip_byte
 from .registry import step
 
 
@@ -31,7 +33,21 @@ def _mucura(site, *words):
 def back_up(world, site):
     """A backup that has succeeded must pass the test of the recovery."""
     require(not site.stopped_machines, "a node is down")
-    file = site.ctl("metadata", "backup", site.fleet.root / f"backup{world.step}")["file"]
+    _verify(world, site, site.ctl("metadata", "backup", site.fleet.root / f"backup{world.step}")["file"])
+
+
+@step(1, site="any_site")
+def follow_site(world, site):
+    """Runs the continuous backup until it has caught up, and kills it."""
+    require(not site.stopped_machines, "a node is down")
+    place, log = site.fleet.root / "followed", site.fleet.root / "follow.txt"
+    with site.fleet.ctl().running("metadata", "backup", str(place), "--follow", log=log) as process:
+        eventually(lambda: "latest.snap" in log.read_text() or process.poll() is not None)
+    ensure("latest.snap" in log.read_text(), log.read_text())
+    _verify(world, site, place)
+
+
+def _verify(world, site, file):
     facts = {"backup of a rotten copy"} if site.rotten_copies else set()
     is_usable, told = _mucura(site, "--verify", "--dir", site.fleet.root, "--copy", file)
     if is_usable:
@@ -89,11 +105,12 @@ def rebuild(world, site, source):
         eventually(lambda job=job: site.ctl("jobs", "resume", job))
     has_searched = eventually(lambda: site.client.admin("GetMetadata")["rebuilt"]["searched_ms"])
     world.expect(has_searched, site, "the search after the rebuild does not end")
+    rescued = collect_lost_and_found(world, site)
     if backup:
-        _forget_since(world, site, backup)
+        _forget_since(world, site, backup, rescued)
 
 
-def _forget_since(world, site, backup):
+def _forget_since(world, site, backup, rescued):
     """Releases the site from the promises that the manual or the report withdraws."""
     for event in world.events:
         if event.learned_in.get(site, 0) > backup.step:
@@ -105,6 +122,9 @@ def _forget_since(world, site, backup):
             _judge_holding(
                 world, site, backup, holding, [it for it in findings if it["bucket"] == bucket.name]
             )
+        for holding in bucket.holdings.values():
+            if holding.size in rescued and holding.stored_at.get(site, 0) > backup.step:
+                del holding.stored_at[site]
         for event, departure in bucket.departures:
             for grant in bucket.grants if event.step > backup.step else ():
                 if any(departure.follow(it) != it for it in grant.path.at(None)):

@@ -49,7 +49,8 @@ pub(crate) fn to_meet() -> Vec<String> {
         "AtOtherSite",
         "Superseded",
         "MaybeRemoved",
-        "Part",
+        "Overwrote",
+        "LostAndFound",
         "ObjectRemoved",
     ];
     let others = script::EVENTS

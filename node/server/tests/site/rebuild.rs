@@ -142,7 +142,7 @@ async fn found_versions_keep_their_place_however_often_the_search_runs() {
         root.put(&format!("/plain/{name}"), body(name)).await;
     }
     let upload = root.s3("POST", "/plain/parts?uploads").await.expect(200).elements("UploadId").remove(0);
-    root.put(&format!("/plain/parts?partNumber=1&uploadId={upload}"), body("part")).await;
+    root.put(&format!("/plain/parts?partNumber=2&uploadId={upload}"), body("part")).await;
     root.create_bucket("newer").await;
     root.put("/newer/homeless", body("homeless")).await;
     drop(root);
@@ -161,11 +161,11 @@ async fn found_versions_keep_their_place_however_often_the_search_runs() {
         findings.sort();
         let expected = [
             "deleted: in-trash superseded",
-            "homeless: not-stored no-bucket",
+            "homeless: lost-and-found no-bucket",
             "ledger: recovered older",
             "ledger: recovered older",
             "overwritten: in-trash superseded",
-            "parts: not-stored multipart",
+            "parts: lost-and-found unverified",
             "untouched: recovered current",
         ];
         assert_eq!(findings, expected);
@@ -234,15 +234,14 @@ async fn a_multipart_upload_that_was_completed_after_the_backup_is_reported() {
     root.s3("POST", &complete).body(&list).await.expect(200);
     drop(root);
     site.rebuild(&backup).await;
-    assert_eq!(site.findings().await, ["whole: not-stored multipart"]);
-
+    assert_eq!(site.findings().await, ["whole: lost-and-found unverified"]);
     let root = site.root();
     let newer = create(&root, "newer").await;
     root.put(&format!("/runs/newer?partNumber=1&uploadId={newer}"), body("part")).await;
-    root.s3("POST", &complete).body(&list).await.expect(200);
-    assert!(has(&root, "/runs/whole", "part").await);
     site.search_again().await;
-    assert_eq!(site.findings().await, [""; 0]);
+    let findings = site.admin("ListFindings", json!({})).await;
+    let [finding] = &findings["findings"].as_array().unwrap()[..] else { panic!("{findings}") };
+    assert!(has(&root, &format!("/{}", finding["location"].as_str().unwrap()), "part").await);
 }
 
 #[tokio::test(flavor = "multi_thread")]

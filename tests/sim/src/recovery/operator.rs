@@ -166,7 +166,7 @@ impl Operator {
         let history = &self.console.history;
         for finding in &own.findings {
             history.event(&format!("report: {finding:?}"));
-            history.coverage.count(&format!("finding: {:?}", finding.fate));
+            history.coverage.count(format!("finding: {:?}", finding.fate).split(" {").next().unwrap());
         }
         for Client { key, ledger, .. } in clients {
             for change in &mut ledger.changes {
@@ -176,7 +176,9 @@ impl Operator {
                 let mut findings = own.findings.iter().filter(|finding| finding.key == *key);
                 let is_named = findings.any(|finding| match finding.fate {
                     Fate::MaybeRemoved => finding.size == Some(size as u64),
-                    Fate::Part => storage == Storage::Parts,
+                    Fate::LostAndFound { .. } => {
+                        storage == Storage::Parts && finding.size == Some(size as u64)
+                    }
                     _ => false,
                 });
                 change.is_reported |= is_named || lost.contains(&tag.to_string());
