@@ -93,3 +93,9 @@ def test_the_import_benchmark_runs_both_tools(folder):
 @pytest.mark.full
 def test_the_idle_benchmark_prints_a_ratio():
     assert re.search(r"^Ratio of the mean loads: [\d.]+$", output_of("idle", "1", "2", "--settle-s=0"), re.M)
+
+
+@pytest.mark.full
+def test_the_backup_benchmark_follows_and_restores(folder):
+    report = output_of("backups", "--objects=20000", "--writes=500", f"--dir={folder}")
+    assert re.search(r"memory of the follower: \d+ MiB.*transferred [\d.]+ times", report, re.S), report
