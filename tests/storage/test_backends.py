@@ -144,9 +144,14 @@ def test_damaged_blobs_never_reach_a_client_and_are_reported(new_demo, folder):
     wait_for(lambda: state_of(demo)["lost_blobs"] == 4, MOVED_S, "the blobs count as lost")
     assert "4 blobs are lost" in demo.status()["summary"]["reasons"]
     assert metric(demo.health[0], "mucura_backend_lost_blobs", backend="archive") == 4
+    ctl.run("config", "set", "storage.gc_grace_s", "0")
+    ctl.run("backend", "drain", "archive")
+    wait_for(lambda: "has lost 4 blobs" in ctl.run("moves"), MOVED_S, "the drain says what it has left")
+    del saved[blobs["intact"]]
     for path, blob in saved.items():
         path.write_bytes(blob)
     wait_for(lambda: state_of(demo)["damaged_blobs"] == 0, MOVED_S, "restored blobs are recognised")
+    wait_for(lambda: state_of(demo)["blobs"] == 0, MOVED_S, "the drain has moved the restored blobs")
     demo.log.end(BACKEND_FAILS)
     assert {read(s3, "runs", key) for key in blobs} == {BODY}
 

@@ -468,3 +468,26 @@ def test_a_foreign_policy_is_never_applied_to_another_bucket_or_user(demo_of_mod
             assert problems(of_tenant, *(f"--map={former}={ann['name']}" for former in ids)) == []
             stored = boto3_client(demo.site()).get_bucket_policy(Bucket=bucket)["Policy"]
             assert json.loads(stored) == policy_for(f"{bucket}*", f"arn:aws:iam:::user/{ann['id']}")
+
+
+class StoreThatBlocksSseC(LenientStore):
+    """As new buckets at AWS do."""
+
+    def do_GET(self):
+        if "?encryption" not in self.path:
+            return super().do_GET()
+        return self.respond(
+            200,
+            b"<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault>"
+            b"<SSEAlgorithm>AES256</SSEAlgorithm></ApplyServerSideEncryptionByDefault>"
+            b"<BlockedEncryptionTypes><EncryptionType>SSE-C</EncryptionType></BlockedEncryptionTypes>"
+            b"</Rule></ServerSideEncryptionConfiguration>",
+        )
+
+
+def test_the_default_encryption_is_kept_without_an_unsupported_option(demo_of_module, folder):
+    demo, bucket = demo_of_module, unique("runs")
+    with serving(StoreThatBlocksSseC) as url:
+        report = run_import(demo, Site((url,), Keys("any", "any"), "us-east-1"), bucket, folder)
+    assert "BlockedEncryptionTypes" in str(report["problems"])
+    assert "AES256" in str(boto3_client(demo.site()).get_bucket_encryption(Bucket=bucket))
