@@ -97,15 +97,45 @@ impl Repairer {
         }
         let Some(claim) = self.claims.try_claim(target.drive, shard) else { return Ok(false) };
         let begun = Instant::now();
-        if let Err(error) = self.restore(&topology, shard, &record, target, WriteKind::Repair).await {
-            // The garbage collection may have removed the other shards before the grace period was raised or a hold began.
-            self.metadata.read(move |view| garbage_of_write(view, shard.chunk.write)).await?.ok_or(error)?;
+        if let Err(error) = self.restore(&topology, shard, &record, target, WriteKind::Repair).await
+            && !self.is_half_collected(&topology, shard, &record).await?
+        {
+            return Err(error);
         }
         drop(claim);
         // The chunk may have been deleted or moved meanwhile.
         self.with_audit(drive, |audit| audit.may_have_leftovers = true);
         self.make_way(self.sure_spare(&topology, shard.chunk, &record), begun, run).await;
         Ok(true)
+    }
+
+    /// Whether the garbage collection had removed too many shards before the grace period was raised or a hold began.
+    async fn is_half_collected(
+        &self,
+        topology: &Topology,
+        missing: ShardRef,
+        record: &ChunkRecord,
+    ) -> Result<bool, StoreError> {
+        let chunk = missing.chunk;
+        if self.metadata.read(move |view| garbage_of_write(view, chunk.write)).await?.is_none() {
+            return Ok(false);
+        }
+        let mut gone = 1;
+        for position in (0..=u8::MAX).take(record.profile.shards()).filter(|other| *other != missing.position)
+        {
+            let (shard, deadline) = (ShardRef { chunk, position }, Instant::now() + HEADER_TIMEOUT);
+            gone += usize::from(match topology.location(chunk, record, position.into()) {
+                Some(target) => {
+                    self.chunks.health.readable(target)
+                        && matches!(
+                            self.chunks.shards.header(target, shard, deadline).await,
+                            Err(ShardFault::NotFound)
+                        )
+                }
+                None => true,
+            });
+        }
+        Ok(gone > record.profile.parity())
     }
 
     /// Rebuilds a shard on a drive of this node, unless the drive holds it already.
