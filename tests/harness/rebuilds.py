@@ -61,12 +61,16 @@ class FragileSite(Fleet):
         return Path(self.ctl().json("metadata", "backup", str(self.backups), *options)["file"])
 
     def verify(self, source):
-        return self.node.mucura("rebuild-metadata", "--verify", "--kept", self.kept, "--dir", self.root, "--copy", source)
+        return self.node.mucura(
+            "rebuild-metadata", "--verify", "--kept", self.kept, "--dir", self.root, "--copy", source
+        )
 
     def restore(self, source=None):
         """Returns what the command has printed. The node is not started."""
         self.node.lose_metadata()
-        return self.node.mucura("rebuild-metadata", "--kept", self.kept, "--copy", source or self.backups, *self.node.options())
+        return self.node.mucura(
+            "rebuild-metadata", "--kept", self.kept, "--copy", source or self.backups, *self.node.options()
+        )
 
     def rebuild_from(self, source=None):
         self.restore(source)

@@ -51,9 +51,16 @@ def test_a_chunk_is_read_and_repaired_if_each_block_has_a_good_copy(site):
     for shard, offset in zip(site.shards(), (100_000, 500_000), strict=True):
         flip_byte(shard, offset)
     site.run("scrub")
-    wait_for(lambda: [it["corrupt_shards"] for it in site.status()["drives"]] == [1, 1], 60, "both shards are counted")
+    wait_for(
+        lambda: [it["corrupt_shards"] for it in site.status()["drives"]] == [1, 1],
+        60,
+        "both shards are counted",
+    )
     assert site.shards() == [] and contents(site.s3, "data") == {"run": BODY}
-    assert site.s3.get_object(Bucket="data", Key="run", Range="bytes=99000-140000")["Body"].read() == BODY[99_000:140_001]
+    assert (
+        site.s3.get_object(Bucket="data", Key="run", Range="bytes=99000-140000")["Body"].read()
+        == BODY[99_000:140_001]
+    )
     site.run("jobs", "resume", "repair")
     await_repair(site)
     assert 'mucura_drive_corrupt_shards{drive="1"} 1' in site.node.metrics()
@@ -61,13 +68,21 @@ def test_a_chunk_is_read_and_repaired_if_each_block_has_a_good_copy(site):
 
 def test_a_failed_disk_is_listed_under_its_present_path_and_does_not_count_as_scrubbed(site):
     first, second = site.node.drives
-    wait_for(lambda: len(re.findall("\nmucura_drive_scrub_age", site.node.metrics())) == 2, 30, "both drives have an age")
+    wait_for(
+        lambda: len(re.findall("\nmucura_drive_scrub_age", site.node.metrics())) == 2,
+        30,
+        "both drives have an age",
+    )
     site.node.stop()
     spare = first.rename(site.root / "spare")
     second.rename(first)
     spare.rename(second)
     site.node.start()
-    wait_for(lambda: [it["path"] for it in site.status()["drives"]] == [str(second), str(first)], 30, "the paths are swapped")
+    wait_for(
+        lambda: [it["path"] for it in site.status()["drives"]] == [str(second), str(first)],
+        30,
+        "the paths are swapped",
+    )
     site.fail_drive(second)
     site.run("scrub")
     wait_for(lambda: "drive 1 was not verified" in str(site.works("scrub")), 30, "the pass has ended")
@@ -93,9 +108,16 @@ def test_a_disk_with_an_unreadable_directory_serves_its_other_shards(site):
     empty.rmdir()
     empty.touch()
     away.rename(first)
-    wait_for(lambda: f"shards/{empty.name}" in str(site.works("open-drives")), 60, "the directory is named", 0.5)
+    wait_for(
+        lambda: f"shards/{empty.name}" in str(site.works("open-drives")), 60, "the directory is named", 0.5
+    )
     site.fail_drive(second)
-    wait_for(lambda: site.run("jobs", "run", "open-drives") and site.drive(first)["read_only"], 60, "it is open", 0.5)
+    wait_for(
+        lambda: site.run("jobs", "run", "open-drives") and site.drive(first)["read_only"],
+        60,
+        "it is open",
+        0.5,
+    )
     assert contents(site.s3, "data") == {"run": BODY}
     assert "1 drive is read-only" in site.run("status")
 

@@ -145,7 +145,9 @@ def test_replaced_disks_and_reencoded_shards_are_adopted_without_a_second_copy(s
     moved = chunks()
 
     assert outcomes(site.rebuild_from()) == {"new": ("recovered", "current")}
-    assert {"what": "lost", "bucket": "data", "key": "deleted"} in site.ctl().json("metadata")["rebuilt"]["objects"]
+    assert {"what": "lost", "bucket": "data", "key": "deleted"} in site.ctl().json("metadata")["rebuilt"][
+        "objects"
+    ]
     assert [it["key"] for it in site.ctl().verdict("unreadable")["objects"]] == ["deleted"]
     site.assert_holds(files)
     assert chunks() == moved
@@ -154,7 +156,7 @@ def test_replaced_disks_and_reencoded_shards_are_adopted_without_a_second_copy(s
 def test_a_disk_whose_number_is_taken_is_adopted_by_drive_add(site):
     site.back_up()
     drive, new = site.node.drives[0], site.root / "new-disk"
-    site.run("drive", "replace", site.drive(drive)["id"], "--path", new)
+    site.run("drive", "replace", site.drive(drive)["id"], new)
     site.wait_until_healthy()
     bodies = site.fill(20)
     site.node.kill()
@@ -172,7 +174,9 @@ def test_a_disk_whose_number_is_taken_is_adopted_by_drive_add(site):
 def test_the_sync_endpoint_waits_for_the_search(site):
     keys, newer = site.researcher("ada"), os.urandom(30_000)
     s3 = boto3_client(site.site(), keys=keys)
-    laptop = Computer(site.root / "laptop", f"http://{site.console}", keys.access_key, keys.secret_key, Client.STABLE)
+    laptop = Computer(
+        site.root / "laptop", f"http://{site.console}", keys.access_key, keys.secret_key, Client.STABLE
+    )
     laptop.write("untouched", b"stays")
     wait_for(lambda: laptop.sync()[0] == 0, 60, "the laptop is connected")
     site.back_up()
@@ -196,7 +200,13 @@ def test_every_file_of_a_real_client_comes_back(site, client):
     keys = site.researcher("ada")
     files = {str(size): os.urandom(size) for size in (8193, 8 * MIB + 1, 23 * MIB, 211 * MIB)}
     is_sync = isinstance(client, Client)
-    laptop = Computer(site.root / "laptop", f"http://{site.console}", keys.access_key, keys.secret_key, client if is_sync else Client.STABLE)
+    laptop = Computer(
+        site.root / "laptop",
+        f"http://{site.console}",
+        keys.access_key,
+        keys.secret_key,
+        client if is_sync else Client.STABLE,
+    )
     for name, body in files.items():
         laptop.write(name, body)
     site.back_up()
@@ -206,15 +216,33 @@ def test_every_file_of_a_real_client_comes_back(site, client):
         url = site.site().endpoints[0]
         command = {
             "aws": ["--endpoint-url", url, "--region", "us-east-1", "s3", "sync", ".", "s3://user-ada"],
-            "rclone": ["--s3-endpoint", url, "--s3-env-auth", "--s3-provider", "Other", "copy", ".", ":s3:user-ada"],
+            "rclone": [
+                "--s3-endpoint",
+                url,
+                "--s3-env-auth",
+                "--s3-provider",
+                "Other",
+                "copy",
+                ".",
+                ":s3:user-ada",
+            ],
         }
         secrets = {"AWS_ACCESS_KEY_ID": keys.access_key, "AWS_SECRET_ACCESS_KEY": keys.secret_key}
-        environment = {"PATH": os.environ["PATH"], "HOME": str(site.root), "AWS_EC2_METADATA_DISABLED": "true"}
-        subprocess.run([client, *command[client]], cwd=laptop.folder, env=environment | secrets, check=True, timeout=120)
+        environment = {
+            "PATH": os.environ["PATH"],
+            "HOME": str(site.root),
+            "AWS_EC2_METADATA_DISABLED": "true",
+        }
+        subprocess.run(
+            [client, *command[client]], cwd=laptop.folder, env=environment | secrets, check=True, timeout=120
+        )
 
     s3, findings = boto3_client(site.site(), keys=keys), site.rebuild_from()
-    # The last part of aws-cli is too large to show that it is the last, and the stable client names a file only at its end.
+    # The last part of aws-cli is too large to show that it is the last.
+    # The stable client names a file only at its end.
     aside = {"aws": [23 * MIB], Client.STABLE: [23 * MIB, 211 * MIB]}.get(client, [])
     assert sorted(it["size"] for it in findings if it["outcome"] != "recovered") == aside
-    found = contents(s3, "user-ada") | {str(len(it)): it for it in (lost_and_found(s3).values() if aside else ())}
+    found = contents(s3, "user-ada") | {
+        str(len(it)): it for it in (lost_and_found(s3).values() if aside else ())
+    }
     assert [name for name in files if found.get(name) != files[name]] == []

@@ -121,7 +121,11 @@ def test_a_continuous_backup_changes_to_another_node(folder):
         with ctl.running("metadata", "backup", str(place), "--follow", log=folder / "follow.txt"):
             await_in_backup(place, "lyon")
             fleet.machines[0].stop()
-            wait_for(lambda: fleet.client().request("PUT", "/written-later").status == 200, 60, "the site has a leader")
+            wait_for(
+                lambda: fleet.client().request("PUT", "/written-later").status == 200,
+                60,
+                "the site has a leader",
+            )
             await_in_backup(place, "written-later")
 
 
@@ -137,7 +141,9 @@ def test_the_alert_names_the_node_whose_metadata_differs(folder):
 
         def differing():
             fleet.ctl().run("jobs", "run", "compare-metadata")
-            return [it.name for it in fleet.machines if "\nmucura_metadata_differs_state 0" not in it.metrics()]
+            return [
+                it.name for it in fleet.machines if "\nmucura_metadata_differs_state 0" not in it.metrics()
+            ]
 
         assert differing() == []
         fleet.log.announce(SHARDS_DAMAGED)

@@ -36,10 +36,10 @@ def test_a_rehearsal_tells_what_a_rebuild_would_lose(folder: Path) -> None:
         assert {(entry["fate"], entry["kind"]): entry["names"] or entry["count"] for entry in entries} == {
             ("same", "buckets"): 2,
             ("same", "objects"): 1502,
-            ("in_shards", "objects"): ["data/large/0"],
+            ("in_shards", "objects"): ["data/large/0", "new/large"],
             ("in_trash", "objects"): ["data/restored"],
             ("lost", "buckets"): ["new"],
-            ("lost", "objects"): ["data/small", "new/large"],
+            ("lost", "objects"): ["data/small"],
             ("revived", "objects"): ["data/run/0"],
         }
 

@@ -1,6 +1,6 @@
 """Follows a large site with the continuous backup, and restores it from that backup.
 
-Run it from `tests` with `python -m speed.backups`. MUCURA_BIN_DIR must name a build that includes `mucura-load`.
+Run it from `tests` with `python -m speed.backups`. MUCURA_BIN_DIR must name a build with `mucura-load`.
 """
 
 import argparse

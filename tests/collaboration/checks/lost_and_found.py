@@ -45,4 +45,6 @@ def _check_readers(world, site, finding, buckets):
         is_related = any(EVER.has_role(credential.user, it, READERS) for it in buckets)
         is_allowed = not credential.scope and (is_related or credential.user.name == finding["owner"])
         if not is_allowed and site.client.s3(credential.keys, "GET", path, FIRST_BYTES).status < 300:
-            world.report(Violation("exposed", (credential.user, size), f"{credential} reads {path} at {site}"))
+            world.report(
+                Violation("exposed", (credential.user, size), f"{credential} reads {path} at {site}")
+            )

@@ -8,8 +8,8 @@ from typing import NamedTuple
 from harness.rebuilds import flip_byte
 
 from ..centre import TIMEOUT_S, eventually
-from ..client import ensure, require
 from ..checks.lost_and_found import collect_lost_and_found
+from ..client import ensure, require
 from ..model import GROUP, INLINE_MAX
 from ..world import Violation
 from .registry import step

@@ -6,8 +6,7 @@ use mucura_metadata as metadata;
 use mucura_metadata::search::UploadEnd;
 use mucura_metadata::{
     AbortUpload, Attributes, Checksum, CompleteUpload, CompletedUpload, CreateUpload, ETag, Encryption,
-    Origin, PartPage, PartRecord, PutPart, UploadPage, UploadQuery, UploadRecord, View, WriteCondition,
-    Written,
+    Origin, PartPage, PartRecord, PutPart, UploadPage, UploadQuery, UploadRecord, WriteCondition, Written,
 };
 use mucura_types::{BucketId, ChecksumAlgorithm, ChecksumType, UserId, WriteId};
 use tokio::time::{Duration, Instant};

@@ -5,18 +5,17 @@ mod opening;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use futures_util::future::{BoxFuture, join_all};
+use futures_util::future::BoxFuture;
 use mucura_chunks::{
     AbandonedWrites, ChunkError, Drive, DriveIdentity, DriveOptions, DriveState, PACKING_FORMAT,
     SINGLE_SYNC_FORMAT,
 };
 use mucura_mesh::{CallError, Mesh};
 use mucura_metadata::{
-    AddDrive, AdoptDrive, DriveRecord, Rejection, ReplaceDrive, WeighDrive, format_version, rebuild,
-    unended_rebuild,
+    AddDrive, AdoptDrive, DriveRecord, Rejection, ReplaceDrive, WeighDrive, format_version, unended_rebuild,
 };
 use mucura_runtime::Runtime;
 use mucura_types::{DriveId, NodeId, SiteId};
@@ -29,7 +28,6 @@ use crate::shards::{
 };
 use crate::site::metadata::SiteMetadata;
 use crate::store::Store;
-use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
 pub(crate) use opening::ServeDrives;
 

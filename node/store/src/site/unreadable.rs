@@ -6,17 +6,16 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use mucura_metadata::placement::{BodyCopy, blob_damage, current_copy};
+use mucura_metadata::placement::{BodyCopy, blob_damage};
 use mucura_metadata::{
-    Body, BucketRecord, ChunkRecord, ExecuteError, ListedUpload, ListedVersion, VersionRecord, View,
-    parts_of_upload, unended_rebuild,
+    BucketRecord, ChunkRecord, ExecuteError, ListedUpload, ListedVersion, VersionRecord, View,
+    unended_rebuild,
 };
 use mucura_types::{BackendId, ChunkId, DriveId, Timestamp, WriteId};
 use tokio::time::{Instant, sleep};
 
 use crate::backends::breaker::BackendState;
 use crate::body::read::copies_read;
-use crate::body::remote::Location;
 use crate::error::StoreError;
 use crate::shards::{DriveServiceState, ShardRef};
 use crate::site::chunk_records::PAGE;

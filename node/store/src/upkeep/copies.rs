@@ -5,23 +5,19 @@ mod earlier;
 mod reading;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
-use futures_util::future::BoxFuture;
 use mucura_chunks::{Drive, DriveState};
 use mucura_consensus::{Consensus, CopyProgress, MetadataCopy};
 use mucura_metadata::rebuild;
-use mucura_runtime::{OpenMode, Runtime, read_exact_at};
+use mucura_runtime::Runtime;
 use mucura_types::{MIB, StoreId, Timestamp};
 use tokio::time::{Instant, timeout};
 
-use crate::error::StoreError;
 use crate::shards::Keeper;
 use crate::site::metadata::SiteMetadata;
-use crate::store::Store;
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 
 pub use reading::CopyPiece;

@@ -11,8 +11,7 @@ use mucura_metadata::search::{FORMAT_VERSION, has_obsolete_notes};
 use mucura_metadata::{
     ChunkRecord, Completion, ExecuteError, ForgetSearchNotes, FoundObject, FoundPlaces, FoundShards,
     FoundWhat, MOVED_CHUNKS_MAX, NewPlaces, PlaceShards, RebuildRecord, Record, SearchStage, ShardException,
-    Version, View, bucket, chunk, chunks_from, format_version, garbage_of_write, hold, recovery,
-    unended_rebuild,
+    Version, View, bucket, chunk, chunks_from, format_version, garbage_of_write, recovery, unended_rebuild,
 };
 use mucura_types::{BackendId, ChunkId, DriveId, SessionId, WriteId};
 use serde::{Deserialize, Serialize};

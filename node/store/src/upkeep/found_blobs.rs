@@ -7,14 +7,13 @@ use std::collections::BTreeMap;
 
 use mucura_metadata::placement::{current_copy, is_live};
 use mucura_metadata::search::{Fate, Finding};
-use mucura_metadata::{NewCopy, RebuildRecord, Rejection, SwapBody, garbage_of_write};
+use mucura_metadata::{RebuildRecord, Rejection, SwapBody, garbage_of_write};
 use mucura_types::{BackendId, BucketId, WriteId};
 use tokio::time::Instant;
 
 use crate::backends::blob_name::BlobName;
 use crate::backends::breaker::BackendState;
 use crate::backends::handle::BackendHandle;
-use crate::body::moving::BodyToMove;
 use crate::body::note::BodyNote;
 use crate::body::read::BlobPlace;
 use crate::chunk_io::write::Label;

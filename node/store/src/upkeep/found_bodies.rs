@@ -116,7 +116,7 @@ impl FoundBody {
 
 /// Sorts bodies so that the oldest of each key is last. The site's changes decide that, because the clocks of two
 /// gateways may differ by more than the time between two writes.
-pub(super) fn sort_for_recovery(bodies: &mut Vec<FoundBody>) {
+pub(super) fn sort_for_recovery(bodies: &mut [FoundBody]) {
     let key = |body: &FoundBody| (body.label.bucket, body.label.key.clone());
     // Of two copies of one body, the newer one comes first, and gets the body's record.
     bodies.sort_by_cached_key(|body| {

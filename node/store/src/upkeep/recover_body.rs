@@ -8,12 +8,10 @@ use std::sync::Arc;
 use futures_util::StreamExt as _;
 use mucura_metadata::imports::{self, ImportState};
 use mucura_metadata::placement::is_live;
-use mucura_metadata::rename::renamed_without_data;
-use mucura_metadata::search::{Doubt, Fate, Finding, date_above_recovered, versions_since};
+use mucura_metadata::search::{Doubt, Fate, Finding, versions_since};
 use mucura_metadata::{
-    Attributes, Body, ChunkRecord, ETag, EncryptionMethod, ExecuteError, FoundData, NewCopy, NoteFindings,
-    Origin, PartRecord, RecoverVersion, Rejection, Seal, VersionRecord, VersionSummary, View, Written,
-    bucket_name, is_incomplete, rebuild, recovery,
+    Attributes, Body, ETag, EncryptionMethod, ExecuteError, FoundData, NoteFindings, PartRecord, Rejection,
+    Seal, VersionRecord, View, is_incomplete, rebuild, recovery,
 };
 use mucura_s3_wire::checksum::{BodyHasher, BodyPlan};
 use mucura_types::{Order, SiteId};
@@ -22,13 +20,11 @@ use tokio::time::Instant;
 use crate::body::digest::Sums;
 use crate::body::note::{BodyNote, BodyOf};
 use crate::body::remote::Location;
-use crate::chunk_io::rebuild::ChunkPlace;
 use crate::chunk_io::write::Label;
-use crate::encryption::{BodyKey, BodySalt, KeyContext, SealedLayout, WrappedKey, open_sealed};
+use crate::encryption::{BodyKey, BodySalt, SealedLayout, open_sealed};
 use crate::error::StoreError;
 use crate::objects::object::ObjectStream;
-use crate::site::topology::Topology;
-use crate::upkeep::find_shards::{PROPOSE_TIMEOUT, ShardFinder, place};
+use crate::upkeep::find_shards::{PROPOSE_TIMEOUT, ShardFinder};
 use crate::upkeep::found_bodies::{FoundBody, FoundPlaces};
 use crate::upkeep::recover_file::FoundFile;
 
