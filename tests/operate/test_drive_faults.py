@@ -133,6 +133,6 @@ def test_the_last_copies_are_rescued_from_a_read_only_disk(folder):
         site.node.start()
         site.assert_holds(bodies)
         assert "read-only" in site.run("drive", "list")
-        site.run("config", "set", "storage.lost_after_s", 1)
+        site.run("config", "set", "storage.lost_after_s", 10)
         wait_for(lambda: len(layout.shards(emptied)) == len(bodies), 90, "the disk is drained", 0.5)
         site.wait_until_whole()

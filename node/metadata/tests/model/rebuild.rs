@@ -69,10 +69,11 @@ fn the_nodes_that_lost_their_metadata_are_out_and_their_drives_stay() {
     assert_eq!(drives(&rows).unwrap().len(), 3);
 
     assert_eq!(adopt(&mut rows, 2, 2, 12), Err(Rejection::NoSuchNode));
-    assert_eq!(adopt(&mut rows, 9, 2, 13), Err(Rejection::NoSuchDrive), "another directory");
+    assert_eq!(adopt(&mut rows.clone(), 9, 2, 22), Ok(Reply::Drive(DriveId(2))), "a replacement");
     for _ in 0..2 {
         assert_eq!(adopt(&mut rows, 9, 2, 12), Ok(Reply::Drive(DriveId(2))));
     }
+    assert_eq!(adopt(&mut rows, 9, 2, 13), Err(Rejection::NoSuchDrive), "another directory");
     // Drive 4 had joined after the copy was written, and new drives get other numbers.
     assert_eq!(adopt(&mut rows, 10, 4, 14), Ok(Reply::Drive(DriveId(4))));
     assert_eq!(add_drive(&mut rows, 9, 15), Ok(Reply::Drive(DriveId(104))));

@@ -250,7 +250,9 @@ impl Model {
             Command::Upload(UploadCommand::AbortUpload(AbortUpload { upload, .. })) => {
                 assert_eq!(*reply, Reply::Done);
                 self.uploads.remove(upload);
-                self.discard(GarbageClass::AtOnce, Garbage::Upload(*upload));
+                if self.format_version < 15 || self.parts_of(*upload).next().is_some() {
+                    self.discard(GarbageClass::AtOnce, Garbage::Upload(*upload));
+                }
                 true
             }
             Command::Maintenance(MaintenanceCommand::ShardHome(ShardHome { chunk, position, .. })) => {

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 use serde_json::{Value, json};
 
 use crate::harness::{OtherStore, Site, User, World, is_blob, noise, wait_for};
+use crate::renames::with_key;
 
 const EXPIRY: &str = "<LifecycleConfiguration><Rule><ID>all</ID><Status>Enabled</Status><Filter></Filter>\
                       <Expiration><Days>1</Days></Expiration></Rule></LifecycleConfiguration>";
@@ -35,8 +36,7 @@ async fn a_hold_keeps_trash_expired_versions_and_shards_until_it_ends() {
     let backup = site.back_up().await;
     site.undelete("runs").await;
     assert_eq!(root.keys("runs").await, ["expired", "restored"]);
-    root.create_bucket("newer").await;
-    root.put("/newer/unrecovered", body("unrecovered")).await;
+    with_key(7, root.s3("PUT", "/runs/unrecovered")).body(body("unrecovered")).await.expect(200);
     drop(root);
     site.rebuild(&backup).await;
     site.findings().await;

@@ -12,7 +12,7 @@ fn rename(client: &Client, from: &str, to: &str) -> Request {
 }
 
 /// Adds a customer's key that consists of this byte.
-fn with_key(byte: u8, request: Request) -> Request {
+pub(crate) fn with_key(byte: u8, request: Request) -> Request {
     let mut hasher = BodyHasher::new(BodyPlan::default());
     hasher.update(&[byte; 32]);
     let [key, md5] =
