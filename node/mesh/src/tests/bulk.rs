@@ -13,11 +13,12 @@ const OUTCOME: u16 = 305;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn bulk_bytes_arrive_whole_in_both_directions_at_once() {
+    // On a busy machine, this takes longer than an open stream may stall.
+    let body = pattern(24 << 20, 9);
     let site = Site::new(1);
     let (a, _b, _) = site.pair();
     let head = pattern(60_000, 3);
     let (mut send, mut recv) = a.open(TWO, ECHO, head.clone(), within(60_000)).await.unwrap();
-    let body = pattern(24 << 20, 9);
     let sent = body.clone();
     let sender = tokio::spawn(async move {
         for at in (0..sent.len()).step_by(3 << 20) {
