@@ -89,6 +89,22 @@ def test_uploads_are_assembled_and_only_complete_ones_get_their_names(site):
     assert "Uploads" not in s3.list_multipart_uploads(Bucket="data")
 
 
+def test_a_truncated_file_never_gets_its_name(site):
+    site.back_up()
+    body = os.urandom(70 * MIB)
+    site.put("run", body)
+    site.restore()
+    last_chunk = max((it.stem for it in site.shards()), key=lambda name: int(name.rpartition("-")[2], 16))
+    for shard in site.shards():
+        if shard.stem == last_chunk:
+            shard.unlink()
+    site.node.start()
+    assert outcomes(site.findings()) == {"run": ("lost-and-found", "incomplete")}
+    assert contents(site.s3, "data") == {}
+    beginning = lost_and_found(site.s3)["truncated/data/run"]
+    assert 0 < len(beginning) < len(body) and body.startswith(beginning)
+
+
 def test_a_found_file_displaces_only_what_it_had_overwritten_and_stays_private(site):
     ada, bo = (boto3_client(site.site(), keys=site.researcher(name)) for name in ("ada", "bo"))
     old, new, newest = (os.urandom(size) for size in (20_000, 30_000, 40_000))

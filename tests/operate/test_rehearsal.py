@@ -61,4 +61,4 @@ def test_a_rehearsal_tells_what_a_rebuild_would_lose(folder: Path) -> None:
         fleet.assert_holds(bodies)
         assert [fleet.client().get(*lost).status for lost in (("data", "small"), ("new", "large"))] == [404, 404]
         assert [version["key"] for version in ctl.json("bucket", "trash", "data")["versions"]] == ["restored"]
-        assert re.search(r"not-stored +bucket \w+ +large .* does not have its bucket", ctl.run("metadata", "report"))
+        assert re.search(r"lost-and-found +root +bucket \w+ +large .*lost-found-root-", ctl.run("metadata", "report"))

@@ -213,6 +213,7 @@ async fn the_fingerprint_changes_with_a_hold_and_a_rebuild_and_not_with_a_restar
     site.end_hold().await;
     assert_eq!(fingerprint(&site).await, second);
     site.rebuild(&backup).await;
+    site.findings().await;
     let third = fingerprint(&site).await;
 
     assert!(first != second && third != first && third != second);
