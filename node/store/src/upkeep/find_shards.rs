@@ -13,7 +13,7 @@ use mucura_metadata::{
     FoundWhat, MOVED_CHUNKS_MAX, NewPlaces, PlaceShards, RebuildRecord, Record, SearchStage, ShardException,
     Version, View, bucket, chunk, chunks_from, format_version, garbage_of_write, recovery, unended_rebuild,
 };
-use mucura_types::{BackendId, ChunkId, DriveId, SessionId, WriteId};
+use mucura_types::{BackendId, BucketId, ChunkId, DriveId, SessionId, WriteId};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
@@ -104,6 +104,11 @@ struct Search {
     /// The uploads that are to be assembled, the oldest last, and those that cannot be yet.
     uploads: Vec<PendingUpload>,
     later_uploads: Vec<PendingUpload>,
+    /// The keys of which parts were found. Their later objects wait for the assembly, because a version cannot always be
+    /// inserted between two recovered ones.
+    keys_with_parts: BTreeSet<(BucketId, String)>,
+    /// These objects, the oldest first.
+    after_uploads: Vec<FoundBody>,
     /// The last open upload that was examined.
     last_upload: Option<OpenUpload>,
 }
@@ -151,6 +156,8 @@ impl FindShards {
             next_folder: Some((BackendId(0), 0)),
             uploads: Vec::new(),
             later_uploads: Vec::new(),
+            keys_with_parts: BTreeSet::new(),
+            after_uploads: Vec::new(),
             last_upload: None,
         })
     }
@@ -345,7 +352,8 @@ impl ShardFinder {
 
     /// Brings the next object or the next parts back, or goes on to the next stage.
     async fn bring_next_back(&self, search: &mut Search) -> Result<(), StepFailed> {
-        if !search.bodies.is_empty() {
+        let name = |body: &FoundBody| (body.label.bucket, body.label.key.clone());
+        if let Some(next) = search.bodies.last() {
             // The order matters only among whole objects.
             let parts = search
                 .bodies
@@ -354,6 +362,14 @@ impl ShardFinder {
                 .take(PARTS_AT_ONCE)
                 .take_while(|body| body.part(self.part_bytes_max).is_some())
                 .count();
+            if parts == 0
+                && search.after_uploads.len() < BODIES_MAX
+                && search.keys_with_parts.contains(&name(next))
+            {
+                search.after_uploads.extend(search.bodies.pop());
+                return Ok(());
+            }
+            search.keys_with_parts.extend(search.bodies.iter().rev().take(parts).map(name));
             let (mut bodies, mut result) =
                 (search.bodies.split_off(search.bodies.len() - parts.max(1)), Ok(()));
             let attempts = join_all(Vec::from_iter(bodies.iter_mut().map(|body| self.recover(body)))).await;
@@ -380,18 +396,28 @@ impl ShardFinder {
             (search.stage, search.after, search.is_again) = (Stage::Compares, Some(from), true);
         } else {
             (search.uploads, search.stage) = (self.pending_uploads().await?, Stage::AssemblesUploads);
+            search.after_uploads.sort_by_key(|body| body.written);
+            search.bodies = search.after_uploads.drain(..).rev().collect();
         }
         Ok(())
     }
 
-    /// Makes a file of the next upload, or ends the search if there is none.
+    /// Makes a file of the oldest upload or waiting object, or ends the search if there is none.
     async fn assemble_next(&self, search: &mut Search, state: &RebuildRecord) -> Result<(), StepFailed> {
+        if let Some(body) = search.bodies.last_mut()
+            && search.uploads.last().is_none_or(|upload| body.written < upload.written)
+        {
+            let attempt = self.recover(body).await?;
+            search.later.extend(search.bodies.pop().filter(|_| attempt == Attempt::Later));
+            return Ok(());
+        }
         if let Some(upload) = search.uploads.last_mut() {
             let attempt = Box::pin(self.recover_upload(upload, state)).await?;
             search.later_uploads.extend(search.uploads.pop().filter(|_| attempt == Attempt::Later));
             return Ok(());
         }
-        if !search.later_uploads.is_empty() {
+        if !search.later_uploads.is_empty() || !search.later.is_empty() {
+            search.bodies = search.later.drain(..).rev().collect();
             search.uploads = search.later_uploads.drain(..).rev().collect();
             return Err(StepFailed::new(NOT_YET));
         }

@@ -26,7 +26,7 @@ const ABANDONED_AFTER_MS: u64 = 86_400_000;
 
 pub(super) struct PendingUpload {
     id: WriteId,
-    written: Timestamp,
+    pub(super) written: Timestamp,
     tries: u32,
 }
 
