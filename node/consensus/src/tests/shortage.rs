@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use mucura_runtime::{DirEntry, Disk, File, OpenMode, Runtime, Space};
 use mucura_types::NodeId;
 
-use super::cluster::{Cluster, Machine, until};
+use super::cluster::{Cluster, LONG, Machine, until};
 
 /// A real disk on which no file can be opened while `is_short`.
 pub(crate) struct ShortDisk {
@@ -71,20 +71,36 @@ impl Disk for ShortDisk {
     }
 }
 
+/// Ends the shortage even if the test fails. A log that waits for a file would keep the test from ending.
+struct Shortage<'a>(&'a ShortDisk);
+
+impl Drop for Shortage<'_> {
+    fn drop(&mut self) {
+        self.0.is_short.store(false, Ordering::Relaxed);
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_without_open_files_gives_up_the_lead() {
     let mut cluster = Cluster::short_of_files(3);
     cluster.begin().await;
     let (leader, other) = (cluster.leader().await, cluster.follower().await);
     let Machine::Short(_, disk) = &cluster.nodes[&leader].machine else { panic!("another machine") };
+    // The change of leader can make a node send a command again, which only a session recognises.
+    let session = cluster.open_session(other).await;
+    let put = async |number: u64| {
+        let command = cluster.create_bucket(session, number + 1, &format!("b{number}"));
+        cluster.node(other).propose(vec![command], LONG).await.unwrap().outcomes.remove(0).unwrap();
+    };
+    let shortage = Shortage(disk);
     disk.is_short.store(true, Ordering::Relaxed);
     // More than fits the file that the log has open.
     for number in 0..40 {
-        cluster.put(other, &format!("b{number}")).await.1.unwrap();
+        put(number).await;
     }
     let another = || cluster.node(other).leader().borrow().is_some_and(|now| now != NodeId(leader));
     until(|| another().then_some(())).await;
-    cluster.put(other, "b40").await.1.unwrap();
-    disk.is_short.store(false, Ordering::Relaxed);
+    put(40).await;
+    drop(shortage);
     cluster.agree().await;
 }
