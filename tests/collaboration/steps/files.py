@@ -202,6 +202,10 @@ def delete(world, site, user, bucket, path, route):
         change.removes(path)
         for target in keys if route in ("s3", "console") else [path]:
             actor.request("DELETE", bucket, target)
+        if route == "webdav" and is_folder(path):
+            # A recipient who deletes a folder above a share leaves the files that are not shared.
+            left = {it.key for it in bucket.look(site) if it.is_current}
+            keys = [it for it in keys if it not in left or must(site).writes(actor.credential, bucket, it)]
         actor.has_changed(bucket, *keys)
         if route == "console":
             _delete_markers_of_folders(actor, bucket, path)
