@@ -1,5 +1,6 @@
 """Metadata copies and backups are verified, a rebuild names its sources, and nodes compare their metadata."""
 
+import fcntl
 import os
 import re
 import shutil
@@ -113,20 +114,32 @@ def test_a_continuous_backup_survives_restarts_and_restores_small_files(site):
     assert "ada" in site.run("user", "list")
 
 
-def test_a_continuous_backup_changes_to_another_node(folder):
+def test_a_continuous_backup_stays_current_while_it_changes_to_another_node(folder):
     with Fleet(folder, 3, 2) as fleet:
         fleet.found(3)
         urls = ",".join(f"https://{it.addresses['admin']}" for it in fleet.machines)
         ctl, place = Ctl(binary("mucuractl"), urls, KEYS), folder / "backups"
-        with ctl.running("metadata", "backup", str(place), "--follow", log=folder / "follow.txt"):
-            await_in_backup(place, "lyon")
-            fleet.machines[0].stop()
-            wait_for(
-                lambda: fleet.client().request("PUT", "/written-later").status == 200,
-                60,
-                "the site has a leader",
-            )
-            await_in_backup(place, "written-later")
+        log = folder / "follow.txt"
+
+        def write(bucket):
+            wait_for(lambda: fleet.client().request("PUT", f"/{bucket}").status == 200, 60, "there is a leader")
+            return await_in_backup(place, bucket)
+
+        with ctl.running("metadata", "backup", str(place), "--follow", log=log):
+            wait_for(lambda: len(list(fleet.root.rglob("metadata/*.snap"))) >= 3, 60, "all nodes have a copy")
+            # Two updates, so that the follower has seen all those copies.
+            for name in ("first-bucket", "second-bucket"):
+                latest = write(name)
+            with (place / "latest.part").open("w") as download:
+                # No full download can finish while this is locked.
+                fcntl.flock(download, fcntl.LOCK_EX)
+                fleet.machines[0].stop()
+                assert write("written-later") == write("written-last") == latest
+                verify = ("rebuild-metadata", "--verify", "--kept", fleet.kept, "--dir", folder)
+                told = fleet.machines[1].mucura(*verify, "--copy", latest)
+                assert "Nothing would be lost" in told and "damaged" not in told
+            wait_for(lambda: log.read_text().count("latest.snap") == 2, 60, "the download has finished")
+            write("after-the-download")
 
 
 def test_the_alert_names_the_node_whose_metadata_differs(folder):

@@ -1,5 +1,6 @@
 //! `mucuractl metadata backup` and `backup-key`.
 
+mod bookmark;
 mod file;
 mod follow;
 mod names;

@@ -49,6 +49,11 @@ impl<'a> CopyDownload<'a> {
             .await
     }
 
+    /// Downloads from the named copy without waiting for the latest changes. Beyond its end, this gives only name and size.
+    pub async fn peek(client: &'a Client, name: Option<String>, offset: u64) -> Result<Self, DownloadError> {
+        Self::start(client, ReadMetadataCopy { copy: name, offset, current: None }).await
+    }
+
     async fn start(client: &'a Client, request: ReadMetadataCopy) -> Result<Self, DownloadError> {
         let first = client.call(&request).await?;
         // The name comes from the node: it must not lead out of the caller's directory.

@@ -17,6 +17,7 @@ mod pieces;
 mod reader;
 mod receiver;
 mod scan;
+mod splice;
 mod writer;
 
 #[cfg(test)]
@@ -30,4 +31,5 @@ pub use pieces::PieceHashes;
 pub use reader::{SnapshotItem, SnapshotItems, SnapshotReader};
 pub use receiver::SnapshotReceiver;
 pub use scan::{Checkpoint, Scan};
+pub use splice::splice;
 pub use writer::{Redo, SnapshotSummary, SnapshotWriter};

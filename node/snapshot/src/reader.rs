@@ -33,6 +33,8 @@ pub struct SnapshotReader {
     frames_at: u64,
     trailer: Trailer,
     trailer_at: u64,
+    /// The number of frames, with the trailer.
+    pub(crate) frames: u64,
     hash: Check,
     damage: Option<SnapshotError>,
 }
@@ -100,6 +102,7 @@ impl SnapshotReader {
             frames_at,
             trailer,
             trailer_at,
+            frames: frame.head.sequence.saturating_add(1),
             hash: frame.check,
             damage: None,
         })
@@ -211,13 +214,8 @@ impl SnapshotItems<'_> {
                 Ok(Some(SnapshotItem::Row { key, value }))
             }
             Kind::Redo => {
-                let redo = match self.payload.try_get_u8() {
-                    Ok(1) => take_pair(&mut self.payload).map(|(key, value)| Redo::Put { key, value }),
-                    Ok(2) => take_bytes(&mut self.payload).map(|key| Redo::Delete { key }),
-                    _ => None,
-                };
                 self.redo += 1;
-                Ok(Some(SnapshotItem::Redo(redo.ok_or(bad)?)))
+                Ok(Some(SnapshotItem::Redo(take_redo(&mut self.payload).ok_or(bad)?)))
             }
             Kind::Trailer => Ok(None),
         }
@@ -287,6 +285,14 @@ pub(crate) fn read_frame(path: &Path, file: &dyn File, at: u64, end: u64) -> Res
     read_exact_at(file, &mut payload, at + FRAME_HEAD as u64).map_err(SnapshotError::io("read", path))?;
     let check = decoded.verify(&head, &payload).ok_or_else(|| bad("a frame does not match its checksum"))?;
     Ok(Frame { head: decoded, check, payload: payload.into() })
+}
+
+pub(crate) fn take_redo(payload: &mut Bytes) -> Option<Redo> {
+    match payload.try_get_u8() {
+        Ok(1) => take_pair(payload).map(|(key, value)| Redo::Put { key, value }),
+        Ok(2) => take_bytes(payload).map(|key| Redo::Delete { key }),
+        _ => None,
+    }
 }
 
 fn take_pair(payload: &mut Bytes) -> Option<(Bytes, Bytes)> {

@@ -13,6 +13,7 @@ use crate::layout::{
     Check, FRAME_BYTES, Header, Kind, PIECE_BYTES_MAX, Trailer, footer, frame_head, put_bytes,
 };
 use crate::pieces::PieceHashes;
+use crate::reader::SnapshotReader;
 
 /// A write to a row that the dump had passed. It must be applied after that
 /// row.
@@ -99,6 +100,28 @@ impl SnapshotWriter {
             redo: 0,
             is_published: false,
             hashes,
+        })
+    }
+
+    /// Opens a complete file, to add writes to it.
+    pub(crate) fn reopen(disk: Arc<dyn Disk>, path: &Path) -> Result<Self, SnapshotError> {
+        let reader = SnapshotReader::open(&*disk, path)?;
+        let SnapshotSummary { rows, redo, bytes, hash } = reader.summary();
+        Ok(Self {
+            file: disk.open(path, OpenMode::ReadWrite).map_err(SnapshotError::io("open", path))?,
+            disk,
+            path: path.to_owned(),
+            part: path.to_owned(),
+            end: bytes,
+            sequence: reader.frames,
+            previous: hash,
+            kind: Kind::Redo,
+            payload: Vec::new(),
+            last_key: None,
+            rows,
+            redo,
+            is_published: true,
+            hashes: None,
         })
     }
 

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
 use mucura_admin_api::{Client, CopyDownload, DownloadError};
-use mucura_runtime::RealDisk;
-use mucura_snapshot::{Checkpoint, Scan, SnapshotError};
+use mucura_runtime::{Blocking, RealDisk};
+use mucura_snapshot::{Checkpoint, Scan, SnapshotError, splice};
 
 use super::names::{Listed, file_name};
 
@@ -127,6 +127,14 @@ impl Backup {
         Ok(())
     }
 
+    /// Appends the changes from a bookmark. A failure leaves the backup as it was.
+    pub(super) fn splice(&mut self, changes: &Path) -> anyhow::Result<()> {
+        let spliced = splice(Arc::new(RealDisk), &self.path, changes)
+            .and_then(|()| Scan::of(&RealDisk, &self.path, Some(self.end))?.whole());
+        self.end = spliced.inspect_err(|_| drop(self.file.set_len(self.end.bytes)))?;
+        Ok(())
+    }
+
     /// Copies the backup, which may grow meanwhile. A failure leaves no file.
     pub(super) fn duplicate(&self, path: PathBuf) -> anyhow::Result<Self> {
         let file = open_locked(&path)?;
@@ -161,8 +169,12 @@ async fn receive(
     while let Some((offset, piece)) = next_piece(copy, retries).await? {
         file.write_all_at(&piece, offset)?;
     }
-    file.sync_all()?;
-    Ok(Scan::of(&RealDisk, path, from)?.whole()?)
+    let (path, file) = (path.to_owned(), file.try_clone()?);
+    let verify = move || {
+        file.sync_all()?;
+        Ok(Scan::of(&RealDisk, &path, from)?.whole()?)
+    };
+    Blocking::threads(1).run(verify).await?
 }
 
 /// A large backup takes long enough to meet an election.

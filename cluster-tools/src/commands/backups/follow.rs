@@ -1,5 +1,6 @@
 //! `mucuractl metadata backup --follow`: keeps one backup up to date, and makes a dated duplicate of it each day.
 
+use std::convert::Infallible;
 use std::fs;
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -9,8 +10,9 @@ use mucura_admin_api::{Client, CopyDownload};
 use mucura_runtime::Blocking;
 use mucura_types::text::escape;
 use tokio::task::JoinHandle;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, sleep_until};
 
+use super::bookmark::Bookmark;
 use super::file::{Backup, is_bad_copy, open_locked, site_of};
 use super::names::{LATEST, Listed, date_label, dated, file_name, list};
 use super::{BackupArguments, Written};
@@ -26,6 +28,7 @@ const GENERATION_RETRY_DELAY: Duration = Duration::from_secs(600);
 const GENERATION_INTERVAL_MS: u64 = 86_400_000;
 const LOCK_FILE: &str = "follow.lock";
 const PARTIAL_DOWNLOAD: &str = "latest.part";
+const PARTIAL_CHANGES: &str = "changes.part";
 const PARTIAL_GENERATION: &str = "dated.part";
 
 struct Follower<'a> {
@@ -34,7 +37,12 @@ struct Follower<'a> {
     out: &'a Output,
     site: String,
     latest: Option<Backup>,
+    /// Whether `latest` has changes from a bookmark, so that the copy from which it was made cannot continue it.
+    is_detached: bool,
+    /// They were taken before the last update of `latest`.
+    bookmarks: Vec<Bookmark>,
     updated: Instant,
+    next_download: Instant,
     next_confirmation: Instant,
     generation: Option<JoinHandle<anyhow::Result<Backup>>>,
     next_generation: Instant,
@@ -52,7 +60,10 @@ pub(super) async fn follow(arguments: &BackupArguments, client: &Client, out: &O
         out,
         site,
         latest: None,
+        is_detached: false,
+        bookmarks: Vec::new(),
         updated: now,
+        next_download: now,
         next_confirmation: now,
         generation: None,
         next_generation: now,
@@ -60,7 +71,6 @@ pub(super) async fn follow(arguments: &BackupArguments, client: &Client, out: &O
     follower.resume().await?;
     let mut last_error = None;
     loop {
-        let begun = Instant::now();
         let error = follower.update().await.err().map(|error| format!("{error:#}"));
         match &error {
             _ if error == last_error => {}
@@ -72,8 +82,7 @@ pub(super) async fn follow(arguments: &BackupArguments, client: &Client, out: &O
         {
             eprintln!("Warning: the dated backup has failed; retrying: {}", escape(&format!("{error:#}")));
         }
-        // A large download that keeps failing must not occupy the network all the time.
-        sleep(if error.is_some() { POLL_INTERVAL.max(begun.elapsed() / 2) } else { POLL_INTERVAL }).await;
+        sleep(POLL_INTERVAL).await;
         last_error = error;
     }
 }
@@ -100,7 +109,8 @@ impl Follower<'_> {
     }
 
     async fn update(&mut self) -> anyhow::Result<()> {
-        let has_appended = match &mut self.latest {
+        let bookmarks = Bookmark::take_all(self.client, &self.bookmarks).await;
+        let has_appended = match self.latest.as_mut().filter(|_| !self.is_detached) {
             Some(latest) => match latest.append_from(self.client, &latest.url.clone()).await {
                 Err(error) if !is_bad_copy(&error) && self.updated.elapsed() < NODE_TIMEOUT => {
                     return Err(error);
@@ -110,8 +120,9 @@ impl Follower<'_> {
             None => false,
         };
         if !has_appended {
-            self.download().await?;
+            self.replace().await?;
         }
+        self.bookmarks = bookmarks;
         self.updated = Instant::now();
         if let Some(latest) = self.latest.as_ref().filter(|_| self.next_confirmation <= self.updated) {
             let confirmation = ConfirmBackup { appended: has_appended.then_some(true) };
@@ -121,9 +132,52 @@ impl Follower<'_> {
         Ok(())
     }
 
+    /// Continues the latest backup from the copy of another node, if one was already there at the last update.
+    async fn update_from_bookmark(&mut self) {
+        let Some(latest) = &mut self.latest else { return };
+        let bookmarks = Bookmark::take_all(self.client, &self.bookmarks).await;
+        let changes = self.arguments.dir.join(PARTIAL_CHANGES);
+        for bookmark in self.bookmarks.iter().filter(|it| it.is_continued_by(&bookmarks)) {
+            let Ok(has_changes) = bookmark.download_changes(self.client, &changes).await else { continue };
+            if !has_changes || latest.splice(&changes).is_ok() {
+                self.is_detached |= has_changes;
+                self.bookmarks = bookmarks;
+                return;
+            }
+        }
+    }
+
+    async fn follow_bookmarks(&mut self) -> Infallible {
+        loop {
+            sleep(POLL_INTERVAL).await;
+            self.update_from_bookmark().await;
+        }
+    }
+
+    /// Downloads a full copy. That takes minutes at a large site, so the latest backup is kept up to date meanwhile.
+    async fn download(&mut self) -> anyhow::Result<Backup> {
+        self.update_from_bookmark().await;
+        let (client, dir) = (self.client, &self.arguments.dir);
+        let begun = self.next_download.max(Instant::now());
+        let download = async {
+            sleep_until(begun).await;
+            Backup::download(client, dir.join(PARTIAL_DOWNLOAD)).await
+        };
+        let downloaded = tokio::select! {
+        result = download => result,
+        never = self.follow_bookmarks() => match never {},
+        };
+        drop(fs::remove_file(dir.join(PARTIAL_CHANGES)));
+        // A large download that keeps failing must not occupy the network all the time.
+        self.next_download = Instant::now() + begun.elapsed() / 2;
+        let mut new = downloaded?;
+        new.append_from(client, &new.url.clone()).await?;
+        Ok(new)
+    }
+
     /// Replaces the latest backup by a full copy.
-    async fn download(&mut self) -> anyhow::Result<()> {
-        let mut new = Backup::download(self.client, self.arguments.dir.join(PARTIAL_DOWNLOAD)).await?;
+    async fn replace(&mut self) -> anyhow::Result<()> {
+        let mut new = self.download().await?;
         // The site may have been rebuilt from an older source than this backup.
         for old in self.latest_files()?.into_iter().filter(|_| new.keeps_others) {
             let written_ms = old.path.metadata()?.modified()?.duration_since(UNIX_EPOCH)?.as_secs() * 1000;
@@ -134,7 +188,7 @@ impl Follower<'_> {
         }
         new.publish(LATEST)?;
         let written = Written { file: new.path.clone(), bytes: new.end.bytes, deleted: Vec::new() };
-        self.latest = Some(new);
+        (self.latest, self.is_detached) = (Some(new), false);
         for old in self.latest_files()?.into_iter().filter(|old| old.path != written.file) {
             fs::remove_file(old.path)?;
         }

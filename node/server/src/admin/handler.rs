@@ -149,9 +149,8 @@ async fn authorise_and_run(node: &Node, request: Request<Body>) -> Result<Respon
 /// A backup has thousands of pieces, which would push everything else out of the audit log.
 fn continues_backup(call: &str, body: &[u8]) -> bool {
     match call {
-        ReadMetadataCopy::NAME => {
-            parse::<ReadMetadataCopy>(body).is_ok_and(|piece| piece.copy.is_some() && piece.offset > 0)
-        }
+        ReadMetadataCopy::NAME => parse::<ReadMetadataCopy>(body)
+            .is_ok_and(|piece| (piece.copy.is_some() && piece.offset > 0) || piece.offset == u64::MAX),
         ConfirmBackup::NAME => parse::<ConfirmBackup>(body).is_ok_and(|backup| backup.appended == Some(true)),
         _ => false,
     }
