@@ -13,7 +13,7 @@ use mucura_metadata::{
     FoundWhat, MOVED_CHUNKS_MAX, NewPlaces, PlaceShards, RebuildRecord, Record, SearchStage, ShardException,
     Version, View, bucket, chunk, chunks_from, format_version, garbage_of_write, recovery, unended_rebuild,
 };
-use mucura_types::{BackendId, BucketId, ChunkId, DriveId, SessionId, WriteId};
+use mucura_types::{BackendId, ChunkId, DriveId, SessionId, WriteId};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
@@ -105,8 +105,8 @@ struct Search {
     uploads: Vec<PendingUpload>,
     later_uploads: Vec<PendingUpload>,
     /// The keys of which parts were found. Their later objects wait for the assembly, because a version cannot always be
-    /// inserted between two recovered ones.
-    keys_with_parts: BTreeSet<(BucketId, String)>,
+    /// inserted between two recovered ones. Short hashes bound the set, and a collision only makes an object wait.
+    keys_with_parts: BTreeSet<[u8; 3]>,
     /// These objects, the oldest first.
     after_uploads: Vec<FoundBody>,
     /// The last open upload that was examined.
@@ -352,7 +352,11 @@ impl ShardFinder {
 
     /// Brings the next object or the next parts back, or goes on to the next stage.
     async fn bring_next_back(&self, search: &mut Search) -> Result<(), StepFailed> {
-        let name = |body: &FoundBody| (body.label.bucket, body.label.key.clone());
+        let name = |body: &FoundBody| {
+            let [first, second, third, ..] =
+                *blake3::hash(&encode(&(body.label.bucket, &body.label.key))).as_bytes();
+            [first, second, third]
+        };
         if let Some(next) = search.bodies.last() {
             // The order matters only among whole objects.
             let parts = search
