@@ -137,7 +137,7 @@ async fn authorise_and_run(node: &Node, request: Request<Body>) -> Result<Respon
     };
     let error = result.as_ref().err().map(AdminError::refusal);
     // Calls that only read are made every few seconds by whatever watches the site.
-    let is_routine = only_reads || (error.is_none() && continues_backup(call, &body));
+    let is_routine = only_reads || continues_backup(call, &body, error.is_some());
     if !is_routine || error.is_some_and(|error| error.code == ErrorCode::AccessDenied) {
         let signed =
             caller.as_ref().map(|caller| Signed { user: &caller.name, role: caller.role, request: &body });
@@ -147,11 +147,18 @@ async fn authorise_and_run(node: &Node, request: Request<Body>) -> Result<Respon
 }
 
 /// A backup has thousands of pieces, which would push everything else out of the audit log.
-fn continues_backup(call: &str, body: &[u8]) -> bool {
-    match call {
-        ReadMetadataCopy::NAME => parse::<ReadMetadataCopy>(body)
-            .is_ok_and(|piece| (piece.copy.is_some() && piece.offset > 0) || piece.offset == u64::MAX),
-        ConfirmBackup::NAME => parse::<ConfirmBackup>(body).is_ok_and(|backup| backup.appended == Some(true)),
+fn continues_backup(call: &str, body: &[u8], has_failed: bool) -> bool {
+    match (call, has_failed) {
+        (ReadMetadataCopy::NAME, false) => {
+            parse::<ReadMetadataCopy>(body).is_ok_and(|piece| piece.copy.is_some() && piece.offset > 0)
+        }
+        // A continuous backup keeps asking each node for the size of its copy, also one that has none.
+        (ReadMetadataCopy::NAME, true) => {
+            parse::<ReadMetadataCopy>(body).is_ok_and(|piece| piece.offset == u64::MAX)
+        }
+        (ConfirmBackup::NAME, false) => {
+            parse::<ConfirmBackup>(body).is_ok_and(|backup| backup.appended == Some(true))
+        }
         _ => false,
     }
 }
