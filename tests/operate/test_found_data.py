@@ -142,6 +142,17 @@ def test_a_found_file_displaces_only_what_it_had_overwritten_and_stays_private(s
                 stranger.get_object(Bucket=bucket, Key=key)
 
 
+def test_a_file_that_was_renamed_during_an_upload_to_its_name_is_kept_and_reported(site):
+    site.put("run", b"the earlier run")
+    site.back_up()
+    upload = Upload(site.s3, "run").send(1, MIB)
+    site.s3.rename_object(Bucket="data", Key="archive", RenameSource="data/run")
+    upload.complete()
+    (finding,) = site.rebuild_from()
+    assert contents(site.s3, "data") == {"run": upload.body()} and "is in the trash" in finding["reason"]
+    assert "run" in site.run("bucket", "trash", "data")
+
+
 def test_replaced_disks_and_reencoded_shards_are_adopted_without_a_second_copy(site):
     def chunks():
         return {it.stem for it in site.shards()}

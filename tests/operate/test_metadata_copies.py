@@ -122,7 +122,9 @@ def test_a_continuous_backup_stays_current_while_it_changes_to_another_node(fold
         log = folder / "follow.txt"
 
         def write(bucket):
-            wait_for(lambda: fleet.client().request("PUT", f"/{bucket}").status == 200, 60, "there is a leader")
+            wait_for(
+                lambda: fleet.client().request("PUT", f"/{bucket}").status == 200, 60, "there is a leader"
+            )
             return await_in_backup(place, bucket)
 
         with ctl.running("metadata", "backup", str(place), "--follow", log=log):
