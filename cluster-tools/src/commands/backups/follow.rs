@@ -41,6 +41,8 @@ struct Follower<'a> {
     is_detached: bool,
     /// They were taken before the last update of `latest`.
     bookmarks: Vec<Bookmark>,
+    /// Whether a failed update from a bookmark was reported since the last full copy.
+    has_warned: bool,
     updated: Instant,
     next_download: Instant,
     next_confirmation: Instant,
@@ -62,6 +64,7 @@ pub(super) async fn follow(arguments: &BackupArguments, client: &Client, out: &O
         latest: None,
         is_detached: false,
         bookmarks: Vec::new(),
+        has_warned: false,
         updated: now,
         next_download: now,
         next_confirmation: now,
@@ -133,30 +136,51 @@ impl Follower<'_> {
     }
 
     /// Continues the latest backup from the copy of another node, if one was already there at the last update.
-    async fn update_from_bookmark(&mut self) {
-        let Some(latest) = &mut self.latest else { return };
+    async fn update_from_bookmark(&mut self) -> anyhow::Result<()> {
+        let Some(latest) = &mut self.latest else { return Ok(()) };
         let bookmarks = Bookmark::take_all(self.client, &self.bookmarks).await;
         let changes = self.arguments.dir.join(PARTIAL_CHANGES);
+        let mut last_error = anyhow::anyhow!("no node has kept its metadata copy");
         for bookmark in self.bookmarks.iter().filter(|it| it.is_continued_by(&bookmarks)) {
-            let Ok(has_changes) = bookmark.download_changes(self.client, &changes).await else { continue };
-            if !has_changes || latest.splice(&changes).is_ok() {
-                self.is_detached |= has_changes;
-                self.bookmarks = bookmarks;
-                return;
+            let update = async {
+                let has_changes = bookmark.download_changes(self.client, &changes).await?;
+                if has_changes {
+                    latest.splice(&changes)?;
+                }
+                anyhow::Ok(has_changes)
+            };
+            match update.await {
+                Ok(has_changes) => {
+                    self.is_detached |= has_changes;
+                    self.bookmarks = bookmarks;
+                    return Ok(());
+                }
+                Err(error) => last_error = error,
             }
+        }
+        Err(last_error)
+    }
+
+    async fn update_or_warn(&mut self) {
+        if let Err(error) = self.update_from_bookmark().await
+            && !self.has_warned
+        {
+            let cause = format!("{error:#}");
+            eprintln!("Warning: the backup may age until a full copy is downloaded: {}", escape(&cause));
+            self.has_warned = true;
         }
     }
 
     async fn follow_bookmarks(&mut self) -> Infallible {
         loop {
             sleep(POLL_INTERVAL).await;
-            self.update_from_bookmark().await;
+            self.update_or_warn().await;
         }
     }
 
     /// Downloads a full copy. That takes minutes at a large site, so the latest backup is kept up to date meanwhile.
     async fn download(&mut self) -> anyhow::Result<Backup> {
-        self.update_from_bookmark().await;
+        self.update_or_warn().await;
         let (client, dir) = (self.client, &self.arguments.dir);
         let begun = self.next_download.max(Instant::now());
         let download = async {
@@ -188,7 +212,7 @@ impl Follower<'_> {
         }
         new.publish(LATEST)?;
         let written = Written { file: new.path.clone(), bytes: new.end.bytes, deleted: Vec::new() };
-        (self.latest, self.is_detached) = (Some(new), false);
+        (self.latest, self.is_detached, self.has_warned) = (Some(new), false, false);
         for old in self.latest_files()?.into_iter().filter(|old| old.path != written.file) {
             fs::remove_file(old.path)?;
         }
