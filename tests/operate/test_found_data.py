@@ -128,9 +128,12 @@ def test_a_found_file_displaces_only_what_it_had_overwritten_and_stays_private(s
     away.rename(site.node.drives[0])
     aside = [it for it in site.findings() if it["outcome"] != "recovered"]
     assert contents(ada, "user-ada") == {"renamed": old, "overwritten": newest, "created": newest}
-    assert sorted(lost_and_found(ada).values(), key=len) == [new, newest]
+    assert sorted(lost_and_found(ada).values(), key=len) == [old, new, new, new, newest]
     assert sorted((it["key"], it["owner"], it["size"], it["code"]) for it in aside) == [
+        ("created", "ada", 30_000, "overwritten"),
         ("homeless", "ada", 40_000, "no-bucket"),
+        ("overwritten", "ada", 20_000, "overwritten"),
+        ("overwritten", "ada", 30_000, "overwritten"),
         ("renamed", "ada", 30_000, "name-taken"),
         ("thesis", "root", 20_000, "no-bucket"),
     ]
@@ -142,15 +145,49 @@ def test_a_found_file_displaces_only_what_it_had_overwritten_and_stays_private(s
                 stranger.get_object(Bucket=bucket, Key=key)
 
 
-def test_a_file_that_was_renamed_during_an_upload_to_its_name_is_kept_and_reported(site):
-    site.put("run", b"the earlier run")
+def test_a_file_that_was_renamed_during_an_upload_to_its_name_outlasts_the_trash(site):
+    s3 = site.s3
+    earlier = {"small": b"the earlier run", "encrypted": os.urandom(MIB)}
+    site.put("small", earlier["small"])
+    s3.put_object(Bucket="data", Key="encrypted", Body=earlier["encrypted"], ServerSideEncryption="AES256")
+    earlier["parts"] = Upload(s3, "parts").send(1, MIB).complete()
     site.back_up()
-    upload = Upload(site.s3, "run").send(1, MIB)
-    site.s3.rename_object(Bucket="data", Key="archive", RenameSource="data/run")
-    upload.complete()
-    (finding,) = site.rebuild_from()
-    assert contents(site.s3, "data") == {"run": upload.body()} and "is in the trash" in finding["reason"]
-    assert "run" in site.run("bucket", "trash", "data")
+    uploads = {key: Upload(s3, key).send(1, MIB) for key in earlier}
+    for key in earlier:
+        s3.rename_object(Bucket="data", Key=f"archive/{key}", RenameSource=f"data/{key}")
+    later = {key: upload.complete() for key, upload in uploads.items()}
+
+    findings = site.rebuild_from()
+    assert site.search_again() == findings
+    reported = {it["key"]: it["size"] for it in findings if it["code"] == "overwritten"}
+    assert reported == {key: len(body) for key, body in earlier.items()}
+    site.run("hold", "end", "--yes")
+    put_and_collect(site, "scratch", lambda: s3.delete_object(Bucket="data", Key="scratch"))
+    assert contents(s3, "data") == later
+    assert lost_and_found(s3) == {f"overwritten/data/{key}": body for key, body in earlier.items()}
+
+
+def put_and_collect(site, key, remove):
+    """Stores a file, lets `remove` put it into the trash, and waits until its shards are deleted."""
+    before = set(site.shards())
+    site.put(key, os.urandom(MIB))
+    shards = set(site.shards()) - before
+    site.run("config", "set", "storage.gc_grace_s", 0)
+    remove()
+    wait_for(
+        lambda: site.run("jobs", "run", "trash") and shards.isdisjoint(site.shards()),
+        90,
+        "the trash is emptied",
+        0.5,
+    )
+
+
+def test_an_overwritten_file_without_shards_is_not_put_aside(site):
+    body = os.urandom(MIB)
+    put_and_collect(site, "run", lambda: (site.back_up(), site.put("run", body)))
+    assert [it["outcome"] for it in site.rebuild_from()] == ["recovered"]
+    assert contents(site.s3, "data") == {"run": body}
+    assert [it["Name"] for it in site.s3.list_buckets()["Buckets"]] == ["data"]
 
 
 def test_replaced_disks_and_reencoded_shards_are_adopted_without_a_second_copy(site):

@@ -28,10 +28,12 @@ def collect_lost_and_found(world, site):
 def _check_reason(world, site, finding):
     size, code = finding["size"], finding["code"]
     others = [it for it in world.buckets if it.name == finding["bucket"]]
+    is_taken = any(it.key == finding["key"] for bucket in others for it in bucket.look(site))
     has_reason = {
         "no-bucket": finding["bucket"].startswith("bucket "),
         "unverified": world.contents[size] == "chunked",
-        "name-taken": any(it.key == finding["key"] for bucket in others for it in bucket.look(site)),
+        "name-taken": is_taken,
+        "overwritten": is_taken,
     }
     if not has_reason.get(code):
         text = f"{finding['key']} ({size} bytes) is put aside as {code} at {site}"

@@ -49,7 +49,6 @@ pub(crate) fn to_meet() -> Vec<String> {
         "AtOtherSite",
         "Superseded",
         "MaybeRemoved",
-        "Overwrote",
         "LostAndFound",
         "ObjectRemoved",
     ];

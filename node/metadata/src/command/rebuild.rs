@@ -173,6 +173,18 @@ pub enum KeyClaim {
     SameData,
     /// The key is a free one in a lost-and-found bucket. These fields say where the file was uploaded.
     LostAndFound { doubt: Doubt, bucket: BucketId, key: Bytes },
+    /// As `Uncontested`, but the file that it has overwritten must be `earlier`, and does not go to the trash.
+    KeepingEarlier { state: Option<KeyState>, earlier: Option<OverwrittenFile> },
+}
+
+/// A version that a found file replaces, with its new name in a lost-and-found bucket.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct OverwrittenFile {
+    pub order: Order,
+    pub bucket: BucketId,
+    pub key: Bytes,
+    /// Its data key, wrapped for the new name.
+    pub wrapped_key: Option<Bytes>,
 }
 
 /// Adds a found part to its upload or, without a part, notes an upload that the metadata copy has as open.

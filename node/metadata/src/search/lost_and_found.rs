@@ -4,11 +4,14 @@ use bytes::Bytes;
 use mucura_types::{BucketId, Ownership, UserId, WriteId};
 use serde::{Deserialize, Serialize};
 
-use crate::command::{NewBucket, OpenLostAndFound};
-use crate::decide::{Decided, bucket};
+use super::findings::{Fate, Finding};
+use crate::command::{NewBucket, OpenLostAndFound, OverwrittenFile, RecoverFile};
+use crate::decide::version::Slot;
+use crate::decide::{Decided, bucket, trash};
 use crate::overlay::Overlay;
 use crate::query::{self, Found};
-use crate::record::{BucketDocument, RebuildRecord};
+use crate::record::{BucketDocument, Lineage, Lock, ObjectAction, RebuildRecord, VersionRecord, Versioning};
+use crate::rename::rewrapped;
 use crate::reply::Rejection;
 use crate::site_clock::Stamps;
 use crate::usage::is_group;
@@ -31,6 +34,8 @@ pub enum Doubt {
     NoBucket,
     /// Its bucket is a detached copy, or lacks Object Lock.
     NotWritable,
+    /// A found file has its name. It may have been renamed during the upload of that file, which no shard shows.
+    Overwritten,
 }
 
 /// A free key in the lost-and-found bucket `target` for a file of this bucket and key.
@@ -43,6 +48,7 @@ pub fn lost_and_found_key(
     let folder = match doubt {
         Doubt::Unverified => "unverified",
         Doubt::Truncated => "truncated",
+        Doubt::Overwritten => "overwritten",
         Doubt::NameTaken | Doubt::NoBucket | Doubt::NotWritable => "complete",
     };
     let bucket = query::bucket_name(view, bucket)?.unwrap_or_else(|| format!("bucket-{bucket}"));
@@ -90,4 +96,49 @@ pub(crate) fn open_lost_and_found(
     let settings =
         NewBucket { acl: None, ownership: Some(Ownership::BucketOwnerEnforced), lock: false, tags: None };
     bucket::create(&name, owner, u32::MAX, &settings, stamps, rows)
+}
+
+/// Stores a version under a free key of a lost-and-found bucket, without its ACL, its lock and its history.
+pub(super) fn put_aside(
+    slot: &Slot<'_>,
+    mut version: VersionRecord,
+    stamps: &mut Stamps,
+    rows: &Overlay<'_>,
+) -> Decided {
+    if slot.newest_order().is_some() {
+        return Err(Rejection::PreconditionFailed.into());
+    }
+    let order = stamps.version_order(None);
+    version.summary.owner = slot.bucket().owner;
+    version.summary.null = slot.bucket().versioning != Versioning::Enabled;
+    (version.attributes.acl, version.attributes.lock) = (None, Lock::default());
+    (version.merge, version.lineage) = (None, Lineage::default());
+    version.seen = slot.seen(stamps, rows)?;
+    slot.put(order, &version, ObjectAction::Put, Vec::new(), rows);
+    Ok(())
+}
+
+/// Moves the version that `found` has just replaced out of the trash, where it would expire.
+pub(super) fn keep_overwritten(
+    found: &RecoverFile,
+    earlier: &OverwrittenFile,
+    stamps: &mut Stamps,
+    rows: &Overlay<'_>,
+) -> Decided<Finding> {
+    let trashed = query::trashed_at(rows, found.bucket, &found.key, earlier.order)?;
+    let (place, trashed) = trashed.ok_or(Rejection::PreconditionFailed)?;
+    let target = query::bucket_by_id(rows, earlier.bucket)?.ok_or(Rejection::PreconditionFailed)?;
+    let version = rewrapped(&trashed.version, &earlier.key, earlier.wrapped_key.as_ref(), stamps)?;
+    trash::take_out(found.bucket, &place, &trashed.version, rows)?;
+    // Sites know a version by the number of its change, so each needs its own.
+    stamps.end_change();
+    put_aside(&Slot::open(&target, &earlier.key, rows)?, version, stamps, rows)?;
+    Ok(Finding {
+        fate: Fate::LostAndFound { doubt: Doubt::Overwritten, bucket: target.id, key: earlier.key.clone() },
+        bucket: found.bucket,
+        key: found.key.clone(),
+        write: found.data.write(),
+        size: Some(trashed.version.summary.size),
+        written: Some(trashed.version.summary.modified),
+    })
 }

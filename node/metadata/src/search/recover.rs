@@ -4,6 +4,7 @@ use mucura_types::{Order, PlantedBug, RetentionMode, SiteId, is_planted};
 
 use super::findings::{self, Fate, Finding};
 use super::history::{Dates, Place, versions_since};
+use super::lost_and_found::{keep_overwritten, put_aside};
 use super::notes::{last_removal, reached_peer};
 use super::uploads;
 use crate::command::{FoundData, KeyClaim, RecoverFile, RecoverVersion};
@@ -50,7 +51,9 @@ pub(crate) fn recover_file(found: &RecoverFile, stamps: &mut Stamps, rows: &Over
     }
     let (fate, bucket, key) = match &found.claim {
         KeyClaim::LostAndFound { doubt, bucket: from, key: name } => {
-            put_aside(&bucket, found, stamps, rows)?;
+            let slot = Slot::open(&bucket, key, rows)?;
+            attach_data(found, rows)?;
+            put_aside(&slot, version_of(&slot, found, Lock::default(), rows), stamps, rows)?;
             (Fate::LostAndFound { doubt: *doubt, bucket: bucket.id, key: key.clone() }, *from, name.clone())
         }
         _ => (put_back(&bucket, found, &rebuild, stamps, rows)?, bucket.id, key.clone()),
@@ -58,20 +61,6 @@ pub(crate) fn recover_file(found: &RecoverFile, stamps: &mut Stamps, rows: &Over
     let finding =
         Finding { fate, bucket, key, write, size: Some(summary.size), written: Some(summary.modified) };
     Ok(findings::note(rebuild.begun, &finding, rows)?)
-}
-
-/// Stores the file in a lost-and-found bucket, without its ACL and its lock.
-fn put_aside(bucket: &BucketRecord, found: &RecoverFile, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
-    let slot = Slot::open(bucket, &found.key, rows)?;
-    if slot.newest_order().is_some() {
-        return Err(Rejection::PreconditionFailed.into());
-    }
-    attach_data(found, rows)?;
-    let (mut version, order) = (version_of(&slot, found, Lock::default(), rows), stamps.version_order(None));
-    (version.summary.owner, version.attributes.acl, version.seen) =
-        (bucket.owner, None, slot.seen(stamps, rows)?);
-    slot.put(order, &version, ObjectAction::Put, Vec::new(), rows);
-    Ok(())
 }
 
 fn put_back(
@@ -104,7 +93,17 @@ fn put_back(
             let next = versions[..place.later.len()].last();
             let fate = insert(bucket, found, place, stamps, rows)?;
             // A rejection undoes the insertion.
-            check_uncontested(found, fate, [versions.first(), next], (rebuild, stamps.site()), rows)
+            let fate =
+                check_uncontested(found, fate, [versions.first(), next], (rebuild, stamps.site()), rows)?;
+            let (Fate::Overwrote, KeyClaim::KeepingEarlier { earlier, .. }) = (&fate, &found.claim) else {
+                return Ok(fate);
+            };
+            let replaced = versions.first().map(|(order, _)| *order);
+            let earlier = earlier.as_ref().filter(|it| Some(it.order) == replaced);
+            let finding =
+                keep_overwritten(found, earlier.ok_or(Rejection::PreconditionFailed)?, stamps, rows)?;
+            findings::note(rebuild.begun, &finding, rows)?;
+            Ok(Fate::Current)
         }
     }
 }
@@ -118,7 +117,8 @@ fn check_uncontested(
     (rebuild, own): (&RebuildRecord, SiteId),
     rows: &Overlay<'_>,
 ) -> Decided<Fate> {
-    let (KeyClaim::Uncontested(state), RecoverFile { bucket, key, .. }) = (&found.claim, found) else {
+    let RecoverFile { bucket, key, claim, .. } = found;
+    let (KeyClaim::Uncontested(state) | KeyClaim::KeepingEarlier { state, .. }) = claim else {
         return Ok(fate);
     };
     match (&fate, newest.filter(|(_, version)| !version.summary.delete_marker), next) {

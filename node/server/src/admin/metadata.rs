@@ -118,6 +118,9 @@ fn reason(fate: &Fate) -> (&'static str, String) {
             Doubt::NameTaken => {
                 ("name-taken", "another file has its name; one of them may have been renamed")
             }
+            Doubt::Overwritten => {
+                ("overwritten", "a found file has overwritten it, unless it was renamed just before")
+            }
             Doubt::NoBucket => return reason(&Fate::NoBucket),
             Doubt::NotWritable => ("not-writable", "its bucket is detached, or lacks Object Lock"),
         },

@@ -4,14 +4,17 @@ use bytes::Bytes;
 use mucura_metadata::rename::renamed_without_data;
 use mucura_metadata::search::{Doubt, date_above_recovered, lost_and_found_key, versions_since};
 use mucura_metadata::{
-    Attributes, Checksum, ETag, Encryption, ExecuteError, FoundData, KeyClaim, OpenLostAndFound, RecoverFile,
-    Rejection, VersionRecord, VersionSummary, View, missing_bodies, version_at,
+    Attributes, Body, Checksum, ETag, Encryption, ExecuteError, FoundData, KeyClaim, OpenLostAndFound,
+    OverwrittenFile, RecoverFile, Rejection, VersionRecord, VersionSummary, View, chunks_of_write,
+    current_version, missing_bodies, version_at,
 };
 use mucura_types::{Adler32, BucketId, Order, SiteId, Timestamp};
 use tokio::time::Instant;
 
+use crate::body::read::copies_read;
 use crate::chunk_io::write::Label;
 use crate::error::StoreError;
+use crate::site::topology::Topology;
 use crate::upkeep::find_shards::{PROPOSE_TIMEOUT, ShardFinder};
 use crate::upkeep::recover_body::{lost_changes, versions_like};
 
@@ -36,6 +39,10 @@ pub(super) struct FoundFile {
 type Name = (BucketId, Bytes);
 
 impl FoundFile {
+    fn name(&self) -> Name {
+        (self.label.bucket, self.label.key.clone().into())
+    }
+
     /// The name under which a linked site has sent the file's version without its data, if that differs from the label.
     /// The file may have been renamed, or a sync client may have named it only after its last chunk.
     fn name_at_other_site(&self, view: &dyn View, own: SiteId) -> Result<Option<Name>, ExecuteError> {
@@ -60,36 +67,74 @@ impl FoundFile {
     }
 }
 
+/// The current version of a key, unless the search has found that its shards are gone.
+fn current_with_data(
+    view: &dyn View,
+    topology: &Topology,
+    (bucket, key): &Name,
+) -> Result<Option<(Order, VersionRecord)>, ExecuteError> {
+    let current = current_version(view, *bucket, key)?.filter(|(_, it)| it.body != Body::Elsewhere);
+    let Some((order, version)) = current else { return Ok(None) };
+    let Some(copies) = copies_read(view, topology, &version)? else { return Ok(None) };
+    for copy in copies {
+        for (_, chunk) in chunks_of_write(view, copy.write)? {
+            let missing = chunk.exceptions.iter().filter(|exception| exception.at.is_none()).count();
+            if missing > usize::from(chunk.profile.parity) {
+                return Ok(None);
+            }
+        }
+    }
+    Ok(Some((order, version)))
+}
+
 impl ShardFinder {
     pub(super) async fn store_file(&self, file: FoundFile) -> Result<(), StoreError> {
-        let (Label { bucket, key, owner, note, .. }, own, found) =
-            (file.label.clone(), self.metadata.site, file.clone());
-        let other_name = self.metadata.scan(move |view| found.name_at_other_site(view, own)).await?;
-        let claim = match file.doubt.is_some() || other_name.is_some() {
-            true => KeyClaim::SameData,
-            false => KeyClaim::Uncontested(note.key_state),
+        let (own, found) = (self.metadata.site, file.clone());
+        let result = match self.metadata.scan(move |view| found.name_at_other_site(view, own)).await? {
+            None if file.doubt.is_none() => self.claim_name(&file).await,
+            name => self.propose(&file, name.unwrap_or_else(|| file.name()), KeyClaim::SameData).await,
         };
-        let obstacle = match self
-            .propose(&file, other_name.unwrap_or((bucket, key.clone().into())), claim)
-            .await
-        {
-            Err(StoreError::Rejected(Rejection::PreconditionFailed)) => Doubt::NameTaken,
+        let obstacle = match result {
+            Err(StoreError::Rejected(Rejection::PreconditionFailed | Rejection::NotRenamable)) => {
+                Doubt::NameTaken
+            }
             Err(StoreError::Rejected(Rejection::NoSuchBucket)) => Doubt::NoBucket,
             Err(StoreError::Rejected(Rejection::NoObjectLock | Rejection::Detached)) => Doubt::NotWritable,
             result => return result,
         };
-        let (doubt, write) = (file.doubt.unwrap_or(obstacle), file.data.write());
-        let target = self
-            .metadata
-            .gateway
-            .repeatable(OpenLostAndFound { bucket, owner }, Instant::now() + PROPOSE_TIMEOUT)
-            .await?;
-        let claim = KeyClaim::LostAndFound { doubt, bucket, key: key.clone().into() };
-        let free = self
-            .metadata
-            .read(move |view| lost_and_found_key(view, target, (bucket, &key), (doubt, write)))
-            .await?;
-        self.propose(&file, (target, free), claim).await
+        let (doubt, (bucket, key)) = (file.doubt.unwrap_or(obstacle), file.name());
+        let name = self.lost_and_found_name(&file, doubt).await?;
+        self.propose(&file, name, KeyClaim::LostAndFound { doubt, bucket, key }).await
+    }
+
+    /// Stores a complete file under its name. The file that it has overwritten moves to a lost-and-found bucket.
+    async fn claim_name(&self, file: &FoundFile) -> Result<(), StoreError> {
+        let state = file.label.note.key_state;
+        // Most files replace nothing, and their owners need no lost-and-found bucket.
+        match self.propose(file, file.name(), KeyClaim::KeepingEarlier { state, earlier: None }).await {
+            Err(StoreError::Rejected(Rejection::PreconditionFailed)) => {}
+            result => return result,
+        }
+        let (name, topology) = (file.name(), self.metadata.topology().await?);
+        let read = move |view: &dyn View| current_with_data(view, &topology, &name);
+        let Some((order, version)) = self.metadata.scan(read).await? else {
+            return self.propose(file, file.name(), KeyClaim::Uncontested(state)).await;
+        };
+        let (bucket, key) = self.lost_and_found_name(file, Doubt::Overwritten).await?;
+        let names = [(file.label.bucket, file.label.key.as_bytes()), (bucket, &key)];
+        // Without its key, such as a customer's, the version cannot move and the claim is rejected.
+        let wrapped_key =
+            version.attributes.encryption.and_then(|it| self.objects.keys.wrap_between(&it, names).ok());
+        let earlier = Some(OverwrittenFile { order, bucket, key, wrapped_key });
+        self.propose(file, file.name(), KeyClaim::KeepingEarlier { state, earlier }).await
+    }
+
+    async fn lost_and_found_name(&self, file: &FoundFile, doubt: Doubt) -> Result<Name, StoreError> {
+        let (Label { bucket, key, owner, .. }, write) = (file.label.clone(), file.data.write());
+        let open = OpenLostAndFound { bucket, owner };
+        let target = self.metadata.gateway.repeatable(open, Instant::now() + PROPOSE_TIMEOUT).await?;
+        let read = move |view: &dyn View| lost_and_found_key(view, target, (bucket, &key), (doubt, write));
+        Ok((target, self.metadata.read(read).await?))
     }
 
     async fn propose(
