@@ -107,6 +107,7 @@ def test_a_continuous_backup_survives_restarts_and_restores_small_files(site):
         site.researcher("ada")
         site.s3.rename_object(Bucket="data", Key="third-file", RenameSource="data/first-file")
         await_in_backup(site.backups, "third-file")
+        assert "may age until a full copy is downloaded: no node has kept" in log.read_text()
         wait_for(lambda: len(list(site.backups.glob("*.snap"))) == 3, 60, "the replaced backup is deleted")
         assert site.rebuild_from() == []
         wait_for(lambda: len(list(site.backups.glob("*.snap"))) == 4, 60, "the source of the rebuild is kept")
