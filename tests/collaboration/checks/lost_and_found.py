@@ -17,6 +17,10 @@ def collect_lost_and_found(world, site):
         buckets = [it for it in world.buckets if size in it.holdings]
         if buckets and site.client.s3(KEYS, "GET", path).body == bytes_of(size):
             rescued.add(size)
+            for bucket in (it for it in buckets if it.name == finding["bucket"]):
+                if finding["code"] == "overwritten":
+                    # It is here instead of in the trash, even if the backup had it.
+                    bucket.holdings[size].stored_at.pop(site, None)
             _check_reason(world, site, finding)
             _check_readers(world, site, finding, buckets)
         checked(site.client.s3(KEYS, "DELETE", path))
@@ -33,7 +37,7 @@ def _check_reason(world, site, finding):
         "no-bucket": finding["bucket"].startswith("bucket "),
         "unverified": world.contents[size] == "chunked",
         "name-taken": is_taken,
-        "overwritten": is_taken,
+        "overwritten": any(it.holdings[size].is_removed for it in others if size in it.holdings),
     }
     if not has_reason.get(code):
         text = f"{finding['key']} ({size} bytes) is put aside as {code} at {site}"

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use mucura_metadata::placement::STANDARD_CLASS;
-use mucura_metadata::search::Fate;
+use mucura_metadata::search::{Doubt, Fate};
 use mucura_store::PlacementChange;
 use tokio::time::{Instant, sleep};
 
@@ -176,7 +176,7 @@ impl Operator {
                 let mut findings = own.findings.iter().filter(|finding| finding.key == *key);
                 let is_named = findings.any(|finding| match finding.fate {
                     Fate::MaybeRemoved => finding.size == Some(size as u64),
-                    Fate::LostAndFound { .. } => {
+                    Fate::LostAndFound { doubt, .. } if doubt != Doubt::Overwritten => {
                         storage == Storage::Parts && finding.size == Some(size as u64)
                     }
                     _ => false,
