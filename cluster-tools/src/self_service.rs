@@ -7,6 +7,7 @@ mod grid_config;
 mod login;
 mod login_file;
 mod proxy;
+mod resume;
 mod share;
 mod trash;
 

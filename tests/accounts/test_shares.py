@@ -6,11 +6,13 @@ import pytest
 from botocore.exceptions import ClientError
 
 from harness.errors import refused
+from harness.mail import MailServer
 from harness.people import may
 from harness.programs import rclone
 from harness.researcher import Researcher, client, unique
 from harness.site import Keys, Site
 from harness.stage import Stage
+from harness.suspension import suspended_share
 from harness.waiting import wait_for
 
 KEYS = ["private", "runs/2026/a", "runs/2026/deep/b", "runs/2026-secret/c", "runs/2027/d", "other/e"]
@@ -53,8 +55,8 @@ def test_a_recipient_finds_the_folder_with_rclone_and_sees_nothing_else(demo, ad
     assert ada.s3().get_object(Bucket=ada.bucket, Key="runs/2026/new")["Body"].read() == b"from bo"
     assert bo.json("account", "usage")["quotas"][0]["usage"]["total"]["objects"] == 0
 
-    assert ada.json("share", "list") == {"given": [share], "received": []}
-    assert bo.json("share", "list") == {"given": [], "received": [share]}
+    assert ada.json("share", "list") == {"given": [share], "received": [], "suspended": []}
+    assert bo.json("share", "list") == {"given": [], "received": [share], "suspended": []}
     ada.run("share", "revoke", share["id"])
     for node in range(3):
         s3 = client("s3", demo, key, node)
@@ -139,3 +141,26 @@ def test_two_sites_fill_a_quota_and_revoke_a_share_during_a_partition_and_conver
             writers[1].put_object(Bucket=ada.bucket, Key="more", Body=b"x")
         writers[1].delete_object(Bucket=ada.bucket, Key="0")
         writers[1].put_object(Bucket=ada.bucket, Key="more", Body=b"x")
+
+
+def test_the_owner_of_a_suspended_share_gets_a_mail_and_sees_its_files_before_she_resumes_it(
+    new_demo, folder
+):
+    with MailServer() as server:
+        demo = new_demo(nodes=1, environment=server.environment())
+        ada = Researcher.invited(demo, folder, "ada", "--email", "ada@example.org")
+        bo = Researcher.invited(demo, folder, "bo")
+        server.take("ada@example.org")
+        ada.s3().put_object(Bucket=ada.bucket, Key="plots/mass", Body=b"91")
+        share = suspended_share(ada, "plots/", bo)
+        wait_for(
+            lambda: demo.ctl().run("jobs", "run", "share-notices") and server.mails, 30, "a mail arrives", 0.5
+        )
+        assert "renamed/: its folder or file was renamed" in server.take("ada@example.org")
+
+        asked = ada.attempt("share", "resume", share, "--path", "plots")
+        assert asked.returncode != 0 and "plots/mass" in asked.stderr
+        assert "read (departed)" in ada.run("share", "list")
+        ada.run("share", "resume", share, "--path", "plots", "--yes")
+        assert bo.s3().get_object(Bucket=ada.bucket, Key="plots/mass")["Body"].read() == b"91"
+        assert "No share" in ada.run("share", "resume", "--all")

@@ -26,6 +26,7 @@ from harness.console import (
 )
 from harness.documents import PNG, pdf
 from harness.researcher import PASSWORD, client, unique, works
+from harness.suspension import suspended_share
 
 
 def test_a_colleague_works_in_a_shared_folder_until_it_is_revoked(ada, new_user, folder):
@@ -190,3 +191,19 @@ def test_a_visitor_sees_the_plot_the_pdf_and_their_sender_until_the_link_gets_a_
     assert ada.json("share", "list")["given"][0]["expires"] > before["expires"]
     visitor.reload()
     expect(visitor.get_by_label("Password")).to_be_visible()
+
+
+def test_an_owner_learns_why_a_share_is_suspended_and_resumes_it(ada, new_user):
+    page, bob = ada.page, new_user("bob")
+    store(ada, {"plots/mass.txt": b"91"})
+    suspended_share(ada, "plots/", bob)
+    open_folder(ada, "plots/")
+    page.get_by_role("status").filter(has_text="1 share is suspended").get_by_role("link").click()
+    expect(page.get_by_text("Its folder or file was renamed or deleted.")).to_be_visible()
+    assert accessibility_violations(page) == []
+    press(page, "Share again")
+    fill_dialog(page, {"Its present path": "plots"})
+    press(page, "Next")
+    expect(page.get_by_role("dialog").get_by_text("mass.txt")).to_be_visible()
+    submit(page)
+    assert bob.s3().get_object(Bucket=ada.bucket, Key="plots/mass.txt")["Body"].read() == b"91"

@@ -56,8 +56,20 @@ LEFT_TO_THE_SIMULATION = {
     "ClaimedBodyStaysInTrash": "the clients of drills rename nothing",
     "ReplicationSkipsFolders": "the buckets of drills have no folder records",
 }
-# The model in node/identity/tests catches these. The clients of drills use no tokens and revoke nothing.
-LEFT_TO_THE_MODEL = ["TokenWithoutScope", "PeerRevocationIgnored"]
+# The models in node/identity/tests catch these. The clients of drills use no tokens, and share and revoke nothing.
+LEFT_TO_THE_MODEL = [
+    "TokenWithoutScope",
+    "PeerRevocationIgnored",
+    "ShareDoesNotWait",
+    "ShareIgnoresDepartures",
+    "ShareIncludesForeignFiles",
+    "SharePathsNotSentAhead",
+    "ShareIgnoresRivals",
+    "ShareOpensAllHistory",
+    "ShareSkipsSourceCheck",
+    "ShareTakesRenameForUpload",
+    "ShareIgnoresBirth",
+]
 
 
 def test_no_bug_is_forgotten() -> None:

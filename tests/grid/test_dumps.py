@@ -11,7 +11,7 @@ def test_each_file_has_one_line_with_its_size_checksum_and_date(site, folder, pl
     for name, body in {
         "/a": b"first",
         "/b/": b"",
-        "/b/c\nd\te": b"",
+        "/b/c\nd\te\\n": b"",
         "/\u00e9 t": b"x",
         "-beside": b"",
     }.items():
@@ -22,7 +22,7 @@ def test_each_file_has_one_line_with_its_size_checksum_and_date(site, folder, pl
     )
 
     rows = [line.split("\t") for line in details.read_text().splitlines()]
-    expected = {"a": b"first", "b/c\\nd\\te": b"", "\u00e9 t": b"x"}
+    expected = {"a": b"first", "b/c\\nd\\te\\\\n": b"", "\u00e9 t": b"x"}
     assert [row[:3] for row in rows] == [
         [f"{place}/{name}", str(len(body)), f"{zlib.adler32(body):08x}"] for name, body in expected.items()
     ]

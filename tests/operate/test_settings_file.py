@@ -221,3 +221,15 @@ def test_the_trash_is_shortened_only_after_a_confirmation_and_shares_stay(site, 
     apply(site, folder, text.format(0, 0), "--prune", "--yes")
     wait_for(lambda: not ada.json("trash", "list", ada.bucket)["versions"], 60, "the trash is empty")
     assert bo.json("share", "list")["received"] == [share]
+
+
+def test_the_role_of_a_deleted_operator_goes_to_nobody_else(new_demo, folder):
+    ctl, file = new_demo(nodes=1).ctl(), folder / "site.toml"
+    file.write_text('[users.ada]\n[roles]\nada = "operator"\n')
+    ctl.run("apply", str(file), "--yes")
+    ctl.run("user", "delete", "ada")
+    assert "was deleted or renamed" in ctl.attempt("apply", str(file), "--yes").stderr
+    ctl.run("user", "create", "ada")
+    assert "was deleted or renamed" in ctl.attempt("apply", str(file), "--yes").stderr
+    ctl.run("role", "grant", "ada", "operator")
+    ctl.run("apply", str(file), "--yes")

@@ -53,7 +53,7 @@ impl DumpArguments {
             show_progress("");
             let page = page?;
             for DumpedFile { key, bytes, adler32, modified } in page.files {
-                let path = format!("/{bucket}/{}", escape(&key));
+                let path = format!("/{bucket}/{}", escape(&key.replace('\\', "\\\\")));
                 paths.iter_mut().try_for_each(|file| file.write_line(&path))?;
                 details.iter_mut().try_for_each(|file| {
                     file.write_line(&format!("{path}\t{bytes}\t{adler32}\t{modified}"))

@@ -29,7 +29,11 @@ pub(crate) fn table(shares: &[Share]) -> String {
         table.row([
             path,
             recipient(share),
-            share.access.to_string(),
+            match share.suspended {
+                Some(reason) => format!("{} ({reason})", share.access),
+                None if share.waiting => format!("{} (waiting)", share.access),
+                None => share.access.to_string(),
+            },
             ends,
             share.maker.clone(),
             share.id.clone(),
@@ -38,10 +42,16 @@ pub(crate) fn table(shares: &[Share]) -> String {
     table.to_string()
 }
 
-pub(crate) fn shares_text(Shares { given, received }: &Shares) -> String {
+pub(crate) fn shares_text(Shares { given, received, suspended }: &Shares) -> String {
     let part = |title: &str, shares: &[Share]| match shares {
         [] => format!("{title}: none\n"),
         _ => format!("{title}:\n{}", table(shares)),
     };
-    format!("{}\n{}", part("Shared with others", given), part("Shared by others", received))
+    let text = format!("{}\n{}", part("Shared with others", given), part("Shared by others", received));
+    match suspended[..] {
+        [] => text,
+        _ => {
+            format!("{text}\n{}", part("Suspended until the owner runs `mucuractl share resume`", suspended))
+        }
+    }
 }

@@ -49,11 +49,14 @@ pub(crate) struct RestoreArguments {
     /// offset such as +01:00.
     #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with = "within")]
     pub(crate) since: Option<u64>,
-    /// Also undo overwrites and deletions by version ID. Each key gets the version that it had at the start
+    /// Also undo overwrites, renames and deletions by version ID. Each key gets the version that it had at the start
     /// of the period, or else its first later version. The command shows how many objects would change, and
     /// asks first.
     #[arg(long)]
     pub(crate) replaced: bool,
+    /// Also restore files that a share, link or policy then opens to people who could not read them before.
+    #[arg(long)]
+    pub(crate) allow_new_readers: bool,
     /// Only count the objects.
     #[arg(long, conflicts_with = "yes")]
     dry_run: bool,
@@ -75,7 +78,13 @@ impl RestoreArguments {
             while done.place.is_some() {
                 let next = page(is_dry_run, done.place).await?;
                 let denied = done.denied.into_iter().chain(next.denied).reduce(u64::saturating_add);
-                done = Undeleted { restored: done.restored + next.restored, denied, place: next.place };
+                let withheld = done.withheld.into_iter().chain(next.withheld).reduce(u64::saturating_add);
+                done = Undeleted {
+                    restored: done.restored + next.restored,
+                    denied,
+                    withheld,
+                    place: next.place,
+                };
             }
             anyhow::Ok(done)
         };
@@ -95,7 +104,7 @@ impl RestoreArguments {
         }
         let done = all(false).await?;
         out.print(&done, |all| match all.restored {
-0 if all.denied.is_some() => "Restored 0 objects.\n".to_owned(),
+0 if all.denied.or(all.withheld).is_some() => "Restored 0 objects.\n".to_owned(),
             0 if self.replaced => "Restored 0 objects: no version was removed within that time.\n".to_owned(),
             0 => "Restored 0 objects: no deleted key was found. To undo overwrites, add --replaced and --within.\n"
                 .to_owned(),
@@ -106,6 +115,12 @@ impl RestoreArguments {
 }
 
 fn check_none_denied(done: &Undeleted) -> anyhow::Result<()> {
+    if let Some(count) = done.withheld {
+        anyhow::bail!(
+            "skipped {}, which a share, link or policy would open to new readers; to confirm that, add --allow-new-readers",
+            counted(count, "object")
+        );
+    }
     match done.denied {
         Some(count) => anyhow::bail!(
             "the policy of the bucket does not let you restore {}",
@@ -140,6 +155,7 @@ impl UndeleteCommand {
                 since_ms: self.restore.since,
                 replaced: self.restore.replaced.then_some(true),
                 dry_run: is_dry_run.then_some(true),
+                allow_new_readers: self.restore.allow_new_readers,
                 place,
             };
             Ok(client.call(&request).await?)
@@ -169,7 +185,11 @@ pub(crate) async fn list(
         for version in &trash.versions {
             let now = if version.replaced { "replaced" } else { "deleted" }.to_owned();
             let [removed, written] = [&version.removed, &version.modified].map(|time| to_the_second(time));
-            table.row([removed, written, bytes(version.size), version.id.clone(), now, version.key.clone()]);
+            let key = version
+                .restores_to
+                .as_ref()
+                .map_or_else(|| version.key.clone(), |to| format!("{} (returns as {to})", version.key));
+            table.row([removed, written, bytes(version.size), version.id.clone(), now, key]);
         }
         table.to_string()
     })

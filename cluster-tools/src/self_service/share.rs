@@ -10,6 +10,7 @@ use mucura_admin_api::self_service::storage::{
 use mucura_types::units::parse_size;
 
 use super::login_file::LoginArgument;
+use super::resume::ResumeArguments;
 use crate::commands::shares::{shares_text, table};
 use crate::commands::trash::Location;
 use crate::output::Output;
@@ -22,6 +23,8 @@ pub(super) const EXAMPLES: &str = "Examples:
   mucuractl share link user-alice/plots --password --count 3
   mucuractl share drop-box alice-inbox --bytes 10GB
   mucuractl share list
+  mucuractl share resume --all
+  mucuractl share resume 7be35a689f2c --path figures
   mucuractl share revoke 7be35a689f2c";
 
 #[derive(Debug, Args)]
@@ -67,7 +70,9 @@ enum ShareCommand {
         #[command(flatten)]
         options: LinkArguments,
     },
-    /// Ends a share or link, or declines one that somebody made for you.
+    /// Shows what suspended shares and links would open, and resumes them. Links keep their URLs.
+    Resume(ResumeArguments),
+    /// Ends a share or link, or declines one that somebody made for you or for a group that you manage.
     Revoke {
         /// The ID that `share list` shows, or the URL of a link.
         id: String,
@@ -122,6 +127,7 @@ impl ShareArguments {
                 &login.call(&CreateDropBox { bucket, bytes, options: options.read()? }).await?,
                 link_text,
             ),
+            ShareCommand::Resume(arguments) => arguments.run(&login, out).await,
             ShareCommand::Revoke { id } => out.print(&login.call(&RevokeOwnShare { id }).await?, |revoked| {
                 format!("{} is revoked.\n", revoked.deleted)
             }),

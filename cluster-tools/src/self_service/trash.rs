@@ -73,10 +73,18 @@ impl TrashArguments {
                 };
                 trash::list(location, out, fetch).await
             }
-            TrashCommand::Restore { location: Location { bucket, path }, id: Some(id), .. } => {
+            TrashCommand::Restore { location: Location { bucket, path }, id: Some(id), restore, .. } => {
                 let key = path.context("with --id, name the file as BUCKET/KEY")?;
                 out.print(
-                    &login.call(&RestoreOwnVersion { bucket, key, id, only_if_deleted: false }).await?,
+                    &login
+                        .call(&RestoreOwnVersion {
+                            bucket,
+                            key,
+                            id,
+                            only_if_deleted: false,
+                            allow_new_readers: restore.allow_new_readers,
+                        })
+                        .await?,
                     |_| "Restored 1 object.\n".to_owned(),
                 )
             }
@@ -95,6 +103,7 @@ impl TrashArguments {
                             prefix,
                             since_ms,
                             replaced: restore.replaced,
+                            allow_new_readers: restore.allow_new_readers,
                             dry_run,
                             place,
                         })

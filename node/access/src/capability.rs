@@ -39,6 +39,8 @@ pub enum Intent<'a> {
     MakeFolder,
     /// The request is a step of moving an object to the key `to`.
     Move { to: &'a str },
+    /// The caller has deleted a file or folder, and ends its shares.
+    Vacate,
 }
 
 /// A key with everything below it, and what may be done there. A path that ends with a slash is only a folder.

@@ -10,7 +10,7 @@ use crate::member::{plain_action, role_for};
 use crate::policy::{Action, Requester, Resource, Verdict};
 use crate::question::Question;
 use crate::rights::{AclOf, DecidingOwner, acl_right, deciding_owner};
-use crate::share::allowed_by_share;
+use crate::share::decide_by_shares;
 use crate::{link, self_service};
 
 /// Decides whether an action is allowed. A `Deny` statement that applies refuses it, whatever else allows it.
@@ -56,8 +56,10 @@ pub fn decide(question: &Question<'_>) -> Decision {
         Granted::No => {}
     }
     // Shares come last, because a listing that only they allow is incomplete.
-    allowed_by_share(question)
-        .map_or(Decision::refuse(refusal), |reason| unless_plain_action_is_denied(question, reason))
+    match decide_by_shares(question) {
+        Some(Decision { allowed: true, reason }) => unless_plain_action_is_denied(question, reason),
+        other => other.unwrap_or(Decision::refuse(refusal)),
+    }
 }
 
 /// Decides whether a requester may learn that an object, version or upload does not exist. A requester who
@@ -67,7 +69,7 @@ pub fn decide(question: &Question<'_>) -> Decision {
 /// whether it would have been allowed does not matter.
 pub fn decide_missing(question: &Question<'_>) -> Decision {
     let decision = decide(question);
-    if decision.reason.is_final() {
+    if decision.reason.is_final() || decision.reason == Reason::ShareWaits {
         return decision;
     }
     let Some(key) = question.resource.key else { return decision };

@@ -79,6 +79,10 @@ pub enum Reason {
     NeedsRole(GroupRole),
     /// Refused: the trash and sharing are closed to access keys and tokens.
     NeedsLogin,
+    /// Refused for now: a share or link covers it, but the site has yet to receive or check its files.
+    ShareWaits,
+    /// Refused: a recipient cannot move a shared folder or file itself, or end its shares.
+    SharedItself,
 }
 
 impl Reason {
@@ -131,6 +135,8 @@ impl fmt::Display for Reason {
                 f.write_str("the listing shows only the folders that are shared with the caller")
             }
             Self::ReadOnlyArea => f.write_str("only the writers of this area of the VO may change it"),
+            Self::ShareWaits => f.write_str("the share is waiting for changes from another site"),
+            Self::SharedItself => f.write_str("only its owner can move the shared folder or file itself"),
             Self::OutsideLink => f.write_str("the link does not cover it"),
             Self::Linked => f.write_str("the link covers it, and its maker may do it"),
             Self::NeedsRole(role) => {

@@ -30,6 +30,8 @@ pub struct LinkLimit {
     pub path: String,
     pub is_drop_box: bool,
     pub maker: LinkMaker,
+    /// As in [`crate::SharedFolder`].
+    pub is_waiting: bool,
 }
 
 impl LinkLimit {
@@ -59,6 +61,9 @@ pub(crate) fn decide_for_visitor(question: &Question<'_>) -> Decision {
     let Some(link) = &question.limits.link else { return Decision::refuse(Reason::OutsideLink) };
     if let Some(denial) = question.denial_as(&[question.action]) {
         return Decision::refuse(denial);
+    }
+    if link.is_waiting {
+        return Decision::refuse(Reason::ShareWaits);
     }
     let requester = link.maker.requester();
     let context = &question.context.sent_by(requester);

@@ -24,6 +24,7 @@ mod principal;
 mod public;
 mod reference;
 mod refusal;
+mod rename;
 mod requester;
 mod resource;
 mod statement;

@@ -73,7 +73,8 @@ proptest! {
         action in action(),
         path in "([ab]/){0,2}[ab]{0,2}",
     ) {
-        let shares = Vec::from_iter(shares.into_iter().map(|(prefix, may_write)| SharedFolder { prefix, may_write }));
+        let share = |(prefix, may_write)| SharedFolder { prefix, may_write, is_waiting: false };
+        let shares = Vec::from_iter(shares.into_iter().map(share));
         let around = || shares.iter().filter(|share| match share.prefix.ends_with(['a', 'b']) {
             true => path == share.prefix && action.level() == Level::Object,
             false => path.starts_with(&share.prefix),
@@ -108,7 +109,7 @@ proptest! {
         let is_inside = bucket == 1 && if is_folder { path.starts_with(&linked) } else { path == linked };
         let Requester::User { id, name, .. } = OWNER else { unreachable!() };
         let maker = LinkMaker { id, name: name.to_owned(), groups: Vec::new() };
-        let link = Some(LinkLimit { bucket: BucketId(bucket), path: linked, is_drop_box, maker });
+        let link = Some(LinkLimit { bucket: BucketId(bucket), path: linked, is_drop_box, maker, is_waiting: false });
         let limits = Limits { link, ..Limits::default() };
         let case = Case { requester: Requester::Visitor, shares: &[], limits: &limits, policy: None };
         let (reason, learns_of_absence) = case.ask(action, &path);
@@ -128,7 +129,7 @@ proptest! {
 fn a_deny_statement_overrides_a_share() {
     let text = r#"{"Statement":{"Effect":"Deny","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::runs/a/b*"}}"#;
     let policy = Policy::parse(text, "runs").unwrap();
-    let shares = [SharedFolder { prefix: "a/".to_owned(), may_write: false }];
+    let shares = [SharedFolder { prefix: "a/".to_owned(), may_write: false, is_waiting: false }];
     let case = Case { requester: RECIPIENT, shares: &shares, limits: Limits::NONE, policy: Some(&policy) };
     assert!(case.ask(Action::GetObject, "a/a").0.is_some());
     assert_eq!(case.ask(Action::GetObject, "a/b"), (None, false));

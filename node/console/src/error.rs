@@ -2,6 +2,7 @@
 
 use mucura_admin_api::{ErrorCode, Refusal};
 use mucura_identity::{AccountError, Denial};
+use mucura_metadata::Rejection;
 use mucura_people::ServiceError;
 use mucura_store::StoreError;
 
@@ -23,6 +24,7 @@ pub fn to_api_error(error: &ServiceError) -> Refusal {
         | ServiceError::Certificate(_)
         | ServiceError::WrongPassword
         | ServiceError::TooManyAttempts => ErrorCode::AccessDenied,
+        ServiceError::Store(StoreError::Rejected(Rejection::PathIsChanging)) => ErrorCode::ServiceUnavailable,
         ServiceError::Account(AccountError::Invalid(_)) => ErrorCode::InvalidRequest,
         ServiceError::Account(AccountError::NotFound(_) | AccountError::NoSuchUser(_)) => ErrorCode::NotFound,
         ServiceError::Account(AccountError::NameTaken(_)) => ErrorCode::UserExists,

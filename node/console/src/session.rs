@@ -3,7 +3,7 @@
 use axum::response::Response;
 use http::StatusCode;
 use mucura_admin_api::calls;
-use mucura_identity::{AccountError, mounts};
+use mucura_identity::{AccountError, personal};
 use mucura_people::ServiceError;
 use serde_json::{Value, json};
 
@@ -28,7 +28,9 @@ async fn describe(visit: &Visit) -> Result<Value, ServiceError> {
         (person, _) => person?,
     };
     let home = match user.clone() {
-        Some(user) => visit.service().read(move |accounts| mounts::personal_bucket(accounts, &user)).await?,
+        Some(user) => {
+            visit.service().read(move |accounts| personal::bucket_of(accounts, user.user, &user.name)).await?
+        }
         None => None,
     };
     let operator = operator.map(|operator| {

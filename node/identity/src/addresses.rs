@@ -32,7 +32,16 @@ fn entry_name(user: &Standing) -> String {
 }
 
 pub fn is_confirmed(accounts: &Accounts<'_>, user: &Standing) -> Result<bool, AccountError> {
-    Ok(accounts.value(user.id, Kind::Invitation, &entry_name(user))?.is_some())
+    Ok(confirmed_at(accounts, user)?.is_some())
+}
+
+pub(crate) fn confirmed_at(
+    accounts: &Accounts<'_>,
+    user: &Standing,
+) -> Result<Option<Timestamp>, AccountError> {
+    Ok(accounts
+        .entry(user.id, Kind::Invitation, &entry_name(user))?
+        .map(|entry| Timestamp(entry.record.version)))
 }
 
 /// The secret that is mailed to the address, and shown nowhere else.

@@ -25,6 +25,7 @@ pub struct RoleHolder {
 /// Gives a user a role and a new key for it. A key that the user had before stops working.
 pub fn grant(plan: &mut Plan<'_>, user: &Standing, role: AdminRole) -> Result<CreatedKey, AccountError> {
     revoke(plan, user.id)?;
+    note_holder(plan, user.id)?;
     let created = draw(plan, "MUA", user.id)?;
     let key = AdminKey { role, created: plan.now, generations: user.generations.clone() };
     plan.put_secret(user.id, &created.access_key, Value::AdminKey(key), created.secret_key.as_bytes(), None)?;
@@ -68,4 +69,23 @@ pub fn signer(accounts: &Accounts<'_>, access_key: &str) -> Result<(String, Prin
     let (kind, parent) = (CredentialKind::AdminKey(key.role), Parent::Key(access_key.to_owned()));
     let credential = credential(accounts, kind, parent, &key.generations);
     Ok((to_text(accounts.secret(&entry)?)?, principal(accounts, &standing, credential, Vec::new())?))
+}
+
+/// Records which account has a role under its present name.
+pub(crate) fn note_holder(plan: &mut Plan<'_>, user: UserId) -> Result<(), AccountError> {
+    if mucura_metadata::format_version(plan.view)? >= mucura_metadata::shares::FORMAT_VERSION
+        && let Some(name) = plan.name_of(user)?
+        && plan.value(plan.own_subject(), Kind::RoleHolder, &name)? != Some(Value::RoleHolder(user))
+    {
+        plan.put(plan.own_subject(), &name, Value::RoleHolder(user));
+    }
+    Ok(())
+}
+
+/// Whether the account that had a role under this name was deleted or renamed, so that the name means somebody else now.
+pub fn has_holder_left(accounts: &Accounts<'_>, name: &str) -> Result<bool, AccountError> {
+    let present = mucura_metadata::user_by_name(accounts.view, name)?.map(Value::RoleHolder);
+    Ok(accounts
+        .value(accounts.own_subject(), Kind::RoleHolder, name)?
+        .is_some_and(|holder| Some(holder) != present))
 }

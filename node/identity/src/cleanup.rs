@@ -47,6 +47,12 @@ pub fn page(
         let subject = entry.id.subject;
         let is_missing = subject != site_subject(subject.site()) && plan.name_of(subject)?.is_none();
         page.missing.extend(is_missing.then_some(subject));
+        if entry.id.kind == Kind::Account {
+            crate::personal::record(plan, subject)?;
+        }
+        if matches!(entry.value(), Some(Value::AdminKey(_))) {
+            crate::admin_keys::note_holder(plan, subject)?;
+        }
         let is_orphan = is_missing
             && missing_before.contains(&subject)
             && plan.now.0.saturating_sub(entry.record.version) > ORPHAN_MS;

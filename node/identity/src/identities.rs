@@ -175,6 +175,7 @@ pub fn invite(
     account: &NewAccount,
 ) -> Result<(Created, Invitation), AccountError> {
     let created = users::create(plan, (name, email), account, false)?;
+    users::check_address_is_free(plan, email, None)?;
     let invitation = invite_again(plan, created.id)?;
     Ok((created, invitation))
 }
@@ -210,7 +211,7 @@ pub fn invited(accounts: &Accounts<'_>, secret: &str) -> Result<Standing, Accoun
 /// Uses up an invitation, and stores the hash of the password.
 pub fn accept_invitation(plan: &mut Plan<'_>, secret: &str, hash: &str) -> Result<Link, AccountError> {
     let user = invited(plan, secret)?.id;
-    plan.delete_own(user, Kind::Invitation, &invitation_name(secret))?;
+
     set_password(plan, user, hash)
 }
 
@@ -227,6 +228,12 @@ pub fn change_password(plan: &mut Plan<'_>, caller: &Principal, hash: &str) -> R
 
 pub(crate) fn set_password(plan: &mut Plan<'_>, user: UserId, hash: &str) -> Result<Link, AccountError> {
     plan.check_home(user)?;
+    // Open invitations end. The confirmation of the address, which is stored as an expired one, stays.
+    for entry in entries_of(plan.view, user, Kind::Invitation)? {
+        if matches!(entry.value(), Some(Value::Invitation { expires }) if *expires > plan.now) {
+            plan.delete(entry.id);
+        }
+    }
     plan.put_secret(user, PASSWORD, Value::Identity { linked: plan.now }, hash.as_bytes(), None)?;
     Ok(Link { user, name: PASSWORD.to_owned(), linked: plan.now })
 }
@@ -242,12 +249,17 @@ pub(crate) fn with_password(accounts: &Accounts<'_>, text: &str) -> Result<Vec<L
         found.extend(password_identity(accounts, user)?);
     }
     if found.is_empty() && text.contains('@') {
-        let all = mucura_metadata::users(accounts.view)?;
-        for (user, _) in all.into_iter().filter(|(_, user)| user.email.to_lowercase() == text) {
-            found.extend(password_identity(accounts, user)?);
-        }
+        return with_password_at(accounts, text);
     }
     Ok(found)
+}
+
+/// The password identities of the users with this mail address.
+pub(crate) fn with_password_at(accounts: &Accounts<'_>, address: &str) -> Result<Vec<Link>, AccountError> {
+    users::with_address(accounts, address)?
+        .iter()
+        .filter_map(|user| password_identity(accounts, user.id).transpose())
+        .collect()
 }
 
 /// The password identity of the one user with this name or mail address, and the hash to verify.

@@ -208,7 +208,7 @@ pub fn with_url(accounts: &Accounts<'_>, url: &str) -> Result<Option<KnownShare>
         Ok(Parent::Link { name, .. }) => name,
         _ => name_of(secret),
     };
-    Ok(shares::in_force(accounts, indexed(accounts.view, Kind::Share, Some(&name))?)?.pop())
+    Ok(shares::unrevoked(accounts, indexed(accounts.view, Kind::Share, Some(&name))?)?.pop())
 }
 
 fn gone() -> AccountError {
@@ -257,6 +257,7 @@ pub(crate) fn principal(accounts: &Accounts<'_>, credential: Credential) -> Resu
         path: format!("{}{folder}", known.share.path),
         is_drop_box,
         maker,
+        is_waiting: known.is_waiting,
     });
     Ok(Principal {
         user: ANONYMOUS_USER,
@@ -265,6 +266,14 @@ pub(crate) fn principal(accounts: &Accounts<'_>, credential: Credential) -> Resu
         limits,
         credential,
     })
+}
+
+/// Whether the visitor's link still opens what it did when the request was authenticated.
+pub fn is_unchanged(accounts: &Accounts<'_>, visitor: &Principal) -> Result<bool, AccountError> {
+    match principal(accounts, visitor.credential.clone()) {
+        Err(AccountError::Denied(_)) => Ok(false),
+        now => Ok(now?.limits.link == visitor.limits.link),
+    }
 }
 
 /// An opened link, with credentials for S3.

@@ -9,15 +9,14 @@ use mucura_metadata::folders::{Folder, folder};
 use mucura_metadata::rename::intents;
 use mucura_metadata::sync::data_fingerprint;
 use mucura_metadata::{
-    BucketDocument, BucketRecord, Rejection, bucket, bucket_document, buckets_of, is_incomplete,
-    refusal_of_write, user,
+    BucketDocument, BucketRecord, Rejection, bucket_document, buckets_of, is_incomplete, refusal_of_write,
+    user,
 };
 use mucura_types::BucketId;
 
 use crate::DAY_MS;
 use crate::accounts::Accounts;
 use crate::error::AccountError;
-use crate::names::{Bearer, bucket_name};
 use crate::principal::Principal;
 use crate::shares::{self, KnownShare};
 
@@ -57,7 +56,7 @@ pub struct Tree {
 
 /// Reads the caller's tree. A request below the root of the personal bucket does not need the mounts of `Shared/`.
 pub fn tree(accounts: &Accounts<'_>, caller: &Principal, with_shared: bool) -> Result<Tree, AccountError> {
-    let personal = personal_bucket(accounts, caller)?;
+    let personal = crate::personal::bucket_of(accounts, caller.user, &caller.name)?;
     // Another bucket, or a key that sees less, must not make a client delete its files either.
     let scope: Vec<_> =
         caller.limits.scope.iter().map(|part| (part.bucket.map(|id| id.0), &part.prefix)).collect();
@@ -67,19 +66,6 @@ pub fn tree(accounts: &Accounts<'_>, caller: &Principal, with_shared: bool) -> R
     let personal = personal.map(|bucket| reader.mount(String::new(), "", bucket, "")).transpose()?;
     let shared = if with_shared { reader.shared(personal.as_ref())? } else { Vec::new() };
     Ok(Tree { fingerprint: reader.fingerprint, personal, shared })
-}
-
-/// A renamed user keeps the bucket that has the earlier name.
-pub fn personal_bucket(
-    accounts: &Accounts<'_>,
-    caller: &Principal,
-) -> Result<Option<(String, BucketRecord)>, AccountError> {
-    let name = bucket_name(&caller.name, Bearer::User);
-    if let Some(found) = bucket(accounts.view, &name)?.filter(|found| found.owner == caller.user) {
-        return Ok(Some((name, found)));
-    }
-    let own = buckets_of(accounts.view, caller.user, MOUNTS_MAX)?.into_iter();
-    Ok(own.filter(|(name, _)| name.starts_with("user-")).min_by_key(|(_, bucket)| bucket.created))
 }
 
 fn short_hash(text: &str) -> String {
@@ -145,7 +131,10 @@ impl Reader<'_> {
         let has_moved = matches!(known.entry.value(), Some(Value::Share(first)) if first.path != *path);
         let awaits_files = has_moved && mount.folder.is_none() && mount.bucket.replication.is_some();
         let renames = intents(view, Some(mount.bucket.id), usize::MAX)?;
-        if awaits_files || renames.iter().any(|it| path.as_bytes().starts_with(&it.rename.to)) {
+        if known.is_waiting
+            || awaits_files
+            || renames.iter().any(|it| path.as_bytes().starts_with(&it.rename.to))
+        {
             (mount.is_ready, mount.epoch) = (false, [0; 32]);
         }
         Ok(mount)

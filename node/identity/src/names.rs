@@ -1,7 +1,5 @@
 //! The rules for the names of users and groups, which every way of creating or renaming one applies.
 
-use std::collections::BTreeMap;
-
 use mucura_metadata::user_by_name;
 use mucura_s3_wire::request::check_bucket_name;
 use mucura_types::UserId;
@@ -86,10 +84,9 @@ pub fn bucket_name(name: &str, bearer: Bearer) -> String {
 pub fn resolve(accounts: &Accounts<'_>, text: &str) -> Result<Standing, AccountError> {
     let text = text.trim().to_lowercase();
     let (is_address, named) = (text.contains('@'), users::find(accounts, &text)?);
-    let mut all = if is_address { mucura_metadata::users(accounts.view)? } else { BTreeMap::new() };
-    all.retain(|_, user| user.email.to_lowercase() == text);
-    match (&Vec::from_iter(all.into_keys())[..], named) {
-        ([id], _) => users::user(accounts, *id),
+    let holders = if is_address { users::with_address(accounts, &text)? } else { Vec::new() };
+    match (&holders[..], named) {
+        ([holder], _) => Ok(holder.clone()),
         ([], Some(found)) if !is_address => Ok(found),
         ([], Some(_)) => Err(AccountError::NotFound(format!(
             "no user has the address {text}; for the user who has it as a name, give the user ID"

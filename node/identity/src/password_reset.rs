@@ -47,8 +47,10 @@ pub enum Way {
 /// The offers for the active accounts with this name or address, if they have a password and a confirmed address.
 pub fn offers(accounts: &Accounts<'_>, text: &str) -> Result<Vec<Offer>, AccountError> {
     let mut offers = Vec::new();
-    for Link { user, linked, .. } in identities::with_password(accounts, text)?.into_iter().take(ACCOUNTS_MAX)
-    {
+    // Whoever has an address comes before a user who is only named like it.
+    let is_address = text.contains('@') && !crate::users::with_address(accounts, text)?.is_empty();
+    let find = if is_address { identities::with_password_at } else { identities::with_password };
+    for Link { user, linked, .. } in find(accounts, text)?.into_iter().take(ACCOUNTS_MAX) {
         let is_reachable =
             |found: &Standing| found.denial(accounts.now).is_none() && !found.record.email.is_empty();
         let Some(found) = Standing::of(accounts, user)?.filter(is_reachable) else { continue };
@@ -79,6 +81,8 @@ pub fn holder(accounts: &Accounts<'_>, secret: &str) -> Result<Standing, Account
     let is_valid = accounts.now < ticket.expires
         && identities::password_identity(accounts, user.id)?.is_some_and(|link| link.linked == ticket.linked)
         && hash_of(&user) == ticket.address
+// A new address and root's reset both remove the confirmation. The clocks of two nodes may differ a little.
+&& addresses::confirmed_at(accounts, &user)?.is_some_and(|at| ticket.expires.since_ms(at) >= HOUR_MS - crate::MINUTE_MS)
         && !user.has_revoked(&ticket.generations);
     if !is_valid {
         return Err(invalid());

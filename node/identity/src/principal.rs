@@ -1,6 +1,7 @@
 //! The authenticated caller, whatever credential the request carried.
 
 use mucura_access::{Limits, Requester};
+use mucura_metadata::ClientId;
 use mucura_metadata::accounts::{AdminRole, Asserted, Generations};
 use mucura_types::{Membership, SiteId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
@@ -88,6 +89,14 @@ pub(crate) enum Parent {
 }
 
 impl Principal {
+    /// Identifies the key or the sign-in behind the request, also across its session tokens.
+    pub fn client_id(&self) -> ClientId {
+        let mut id = [0; 16];
+        let text = format!("{} {:?}", self.user, self.credential.parent);
+        blake3::Hasher::new().update(text.as_bytes()).finalize_xof().fill(&mut id);
+        ClientId(id)
+    }
+
     /// The caller as access decisions see it.
     pub fn requester(&self) -> Requester<'_> {
         match self.user {

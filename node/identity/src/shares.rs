@@ -6,9 +6,10 @@ use std::collections::BTreeMap;
 
 use mucura_access::{Action, SharedFolder};
 use mucura_metadata::accounts::{
-    Audience, Entry, EntryId, Kind, Share, Value, entries_named, entries_of, indexed_by_prefix, share_place,
+    Audience, Entry, EntryId, Kind, Share, Value, entries_named, entries_of, indexed_by_prefix,
 };
-use mucura_metadata::{AccountStep, BucketRecord, bucket_name, current_version, exchange, lost_sites, peers};
+use mucura_metadata::shares::{End, Opening, Suspension, is_waiting, place_of};
+use mucura_metadata::{BucketRecord, bucket_name, current_version, exchange, lost_sites, peers};
 use mucura_types::{BucketId, GroupRole, Timestamp, UserId};
 
 use crate::accounts::{Accounts, check_text};
@@ -16,6 +17,7 @@ use crate::error::AccountError;
 use crate::grant::{BucketGrant, Caller};
 use crate::plan::Plan;
 use crate::principal::Principal;
+use crate::standing::Standing;
 use crate::{DAY_MS, buckets, links, names, quotas, users};
 
 /// How many shares and links one user or group can have at a time.
@@ -26,7 +28,7 @@ pub const RECORDS_MAX: usize = 10_000;
 const REVOKED_MS: u64 = 180 * DAY_MS;
 /// For how long a share that has ended with its folder can be reinstated. It is revoked then.
 const ENDED_MS: u64 = 90 * DAY_MS;
-const PATH_BYTES_MAX: usize = 900;
+pub(crate) const PATH_BYTES_MAX: usize = 900;
 /// The name of an entry ends with the id that people see, which has this many characters.
 const ID_CHARS: usize = 12;
 /// Begins the name of the entry that shares a single file. Releases before 0.19.0 would take its key for a prefix, so
@@ -41,8 +43,11 @@ pub struct KnownShare {
     pub share: Share,
     pub bucket_name: String,
     pub bucket: BucketRecord,
-    /// When its folder or file was deleted. Only [`ended`] returns such shares, which allow nothing.
-    pub ended: Option<Timestamp>,
+    /// Set if its folder or file was deleted, or if it is suspended. It then allows nothing.
+    pub ended: Option<End>,
+    pub opening: Opening,
+    /// Whether this site has yet to receive or check its files.
+    pub is_waiting: bool,
 }
 
 impl KnownShare {
@@ -53,6 +58,15 @@ impl KnownShare {
     /// Whether it names a single file, and not a folder.
     pub fn is_file(&self) -> bool {
         !self.share.path.is_empty() && !self.share.path.ends_with('/')
+    }
+
+    pub fn suspension(&self) -> Option<Suspension> {
+        self.ended?.suspension
+    }
+
+    /// Whether it has ended with its folder or file.
+    pub fn was_deleted(&self) -> bool {
+        self.ended.is_some_and(|end| end.suspension.is_none())
     }
 
     pub fn has_password(&self) -> bool {
@@ -75,7 +89,10 @@ pub(crate) fn in_force(
 }
 
 /// As [`in_force`], including the shares that have ended with their folder or file.
-fn unrevoked(accounts: &Accounts<'_>, entries: Vec<Entry>) -> Result<Vec<KnownShare>, AccountError> {
+pub(crate) fn unrevoked(
+    accounts: &Accounts<'_>,
+    entries: Vec<Entry>,
+) -> Result<Vec<KnownShare>, AccountError> {
     let mut by_name = BTreeMap::new();
     for entry in entries {
         let name = (entry.id.subject, entry.id.name.clone());
@@ -87,15 +104,25 @@ fn unrevoked(accounts: &Accounts<'_>, entries: Vec<Entry>) -> Result<Vec<KnownSh
     let mut found = Vec::new();
     for entry in by_name.into_values().flatten() {
         let Some(Value::Share(share)) = entry.value().cloned() else { continue };
-        let (place, _) = share_place(accounts.view, entry.id.subject, &entry.id.name, &share)?;
-        let share = Share { path: place.path, expires: place.expires, ..share };
+        let place = place_of(accounts.view, &entry.id, &share)?;
+        let share = Share { path: place.path.clone(), expires: place.expires, ..share };
         if share.expires.is_none_or(|expires| accounts.now < expires)
             && let Some(bucket_name) = bucket_name(accounts.view, share.bucket)?
             && let Some(bucket) = mucura_metadata::bucket(accounts.view, &bucket_name)?
             && bucket.owner == entry.id.subject
             && !bucket.is_detached()
         {
-            found.push(KnownShare { entry, share, bucket_name, bucket, ended: place.ended });
+            let is_waiting =
+                place.end.is_none() && is_waiting(accounts.view, &bucket, &entry.id.name, &place)?;
+            found.push(KnownShare {
+                entry,
+                share,
+                bucket_name,
+                bucket,
+                ended: place.end,
+                opening: place.opening,
+                is_waiting,
+            });
         }
     }
     found.sort_by_key(|known| known.share.created);
@@ -105,6 +132,11 @@ fn unrevoked(accounts: &Accounts<'_>, entries: Vec<Entry>) -> Result<Vec<KnownSh
 /// The shares and links of the buckets of a user or group, the oldest first.
 pub fn of_owner(accounts: &Accounts<'_>, owner: UserId) -> Result<Vec<KnownShare>, AccountError> {
     in_force(accounts, entries_of(accounts.view, owner, Kind::Share)?)
+}
+
+/// As [`of_owner`], including those that have ended or are suspended.
+pub fn all_of_owner(accounts: &Accounts<'_>, owner: UserId) -> Result<Vec<KnownShare>, AccountError> {
+    unrevoked(accounts, entries_of(accounts.view, owner, Kind::Share)?)
 }
 
 /// What is shared with these users and groups, in one bucket or in all.
@@ -135,10 +167,10 @@ pub fn folders(
     accounts: &Accounts<'_>,
     recipients: &[UserId],
     bucket: BucketId,
-) -> Result<Vec<SharedFolder>, AccountError> {
-    let folder = |KnownShare { share, .. }| SharedFolder {
-        may_write: matches!(share.audience, Audience::Account { may_write: true, .. }),
-        prefix: share.path,
+) -> Result<Vec<(SharedFolder, Opening)>, AccountError> {
+    let folder = |KnownShare { share, opening, is_waiting, .. }| {
+        let may_write = matches!(share.audience, Audience::Account { may_write: true, .. });
+        (SharedFolder { prefix: share.path, may_write, is_waiting }, opening)
     };
     Ok(received(accounts, recipients, Some(bucket))?.into_iter().map(folder).collect())
 }
@@ -149,34 +181,25 @@ pub fn given(accounts: &Accounts<'_>, caller: &Principal) -> Result<Vec<KnownSha
     Ok(revocable(accounts, caller)?.into_iter().filter(|known| known.ended.is_none()).collect())
 }
 
-/// As [`given`], for the shares and links that have ended because their folder or file was deleted.
+/// As [`given`], for the shares and links that have ended with their folder or file, or are suspended.
 pub fn ended(accounts: &Accounts<'_>, caller: &Principal) -> Result<Vec<KnownShare>, AccountError> {
     Ok(revocable(accounts, caller)?.into_iter().filter(|known| known.ended.is_some()).collect())
 }
 
-/// Puts the share or link with this id back in force after its folder or file was restored. A link keeps its URL.
-pub fn reinstate(plan: &mut Plan<'_>, caller: &Caller, id: &str) -> Result<(), AccountError> {
-    let Some(known) = ended(plan, &caller.principal)?.into_iter().find(|known| known.id() == id.trim())
-    else {
-        return Err(AccountError::NotFound(
-            "no share or link with this ID has ended with a deletion".to_owned(),
-        ));
-    };
-    let is_link = matches!(known.share.audience, Audience::Link { .. });
-    let action = if is_link { Action::CreateLink } else { Action::CreateShare };
-    grant(plan, caller, action, (&known.bucket_name, &known.share.path))?;
-    check_count(plan, known.bucket.owner)?;
-    let EntryId { subject, name, .. } = known.entry.id;
-    plan.step(AccountStep::ReinstateShare { subject, name });
-    Ok(())
+/// All that the caller may revoke, or decline: what is shared with the caller, or with a group that the caller manages.
+pub fn removable(accounts: &Accounts<'_>, caller: &Principal) -> Result<Vec<KnownShare>, AccountError> {
+    let mut recipients = caller.ids();
+    recipients.retain(|id| buckets::acts_for(caller, *id, GroupRole::Manager));
+    Ok([revocable(accounts, caller)?, received(accounts, &recipients, None)?].concat())
 }
 
-fn revocable(accounts: &Accounts<'_>, caller: &Principal) -> Result<Vec<KnownShare>, AccountError> {
+/// As [`given`] and [`ended`] together.
+pub fn revocable(accounts: &Accounts<'_>, caller: &Principal) -> Result<Vec<KnownShare>, AccountError> {
     let mut found = Vec::new();
     for owner in caller.ids() {
         let is_manager = buckets::acts_for(caller, owner, GroupRole::Manager);
         found.extend(
-            unrevoked(accounts, entries_of(accounts.view, owner, Kind::Share)?)?
+            all_of_owner(accounts, owner)?
                 .into_iter()
                 .filter(|known| is_manager || known.share.maker == caller.user),
         );
@@ -207,6 +230,9 @@ pub fn create(plan: &mut Plan<'_>, caller: &Caller, new: &NewShare) -> Result<St
     let granted = |path: &str| grant(plan, caller, Action::CreateShare, (&new.bucket, path));
     let grant = granted(&folder).and_then(|grant| if is_file { granted(&new.folder) } else { Ok(grant) })?;
     let (bucket, recipient) = (grant.bucket(), names::resolve(plan, &new.recipient)?.id);
+    if Standing::of(plan, recipient)?.is_some_and(|it| it.is_closed()) {
+        return Err(AccountError::Conflict(format!("the account of {} is closed", new.recipient)));
+    }
     if recipient == bucket.owner {
         return Err(AccountError::Invalid(format!("{} owns the bucket {}", new.recipient, new.bucket)));
     }
@@ -309,7 +335,7 @@ pub fn revoke(plan: &mut Plan<'_>, candidates: Vec<KnownShare>, text: &str) -> R
 
 /// Revokes all shares and links of an owner, so that none comes back if a bucket is returned to that owner.
 pub(crate) fn revoke_all(plan: &mut Plan<'_>, owner: UserId) -> Result<(), AccountError> {
-    unrevoked(plan, entries_of(plan.view, owner, Kind::Share)?)?.iter().for_each(|known| end(plan, known));
+    all_of_owner(plan, owner)?.iter().for_each(|known| end(plan, known));
     Ok(())
 }
 
@@ -330,7 +356,9 @@ pub(crate) fn clean_up(plan: &mut Plan<'_>, entry: &Entry) -> Result<bool, Accou
     let revoked = of_all_sites.iter().filter(|entry| entry.value() == Some(&Value::ShareRevoked));
     let Some(last) = revoked.clone().map(|entry| Timestamp(entry.record.version)).max() else {
         let known = unrevoked(plan, vec![entry.clone()])?.pop();
-        if let Some(known) = known.filter(|it| it.ended.is_some_and(|at| plan.now.since_ms(at) > ENDED_MS)) {
+        if let Some(known) =
+            known.filter(|it| it.ended.is_some_and(|end| plan.now.since_ms(end.at) > ENDED_MS))
+        {
             end(plan, &known);
         }
         return Ok(false);
@@ -351,7 +379,7 @@ pub(crate) fn clean_up(plan: &mut Plan<'_>, entry: &Entry) -> Result<bool, Accou
 
 /// Whether this entry is the place of a share whose own entries are gone. It may also have arrived before them.
 pub(crate) fn is_unused_place(accounts: &Accounts<'_>, entry: &Entry) -> Result<bool, AccountError> {
-    Ok(entry.id.kind == Kind::SharePlace
+    Ok(matches!(entry.id.kind, Kind::SharePlace | Kind::ShareAnchor)
         && accounts.now.since_ms(Timestamp(entry.record.version)) > ENDED_MS
         && entries_named(accounts.view, entry.id.subject, Kind::Share, &entry.id.name)?.is_empty())
 }

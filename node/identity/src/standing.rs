@@ -18,6 +18,9 @@ const LAPSE_MS: u64 = 400 * DAY_MS;
 /// How long the groups that an issuer asserted at a sign-in count for the user's keys.
 const ASSERTED_MS: u64 = 30 * DAY_MS;
 
+/// Begins the reason for which a hand-over suspends the account.
+pub(crate) const HANDED_OVER: &str = "handed over to ";
+
 /// The state of an account, as far as this site knows it.
 #[derive(Clone, Debug)]
 pub struct Standing {
@@ -96,6 +99,11 @@ impl Standing {
     /// Whether all credentials were revoked, at any site, after one was issued that had `seen` these numbers.
     pub(crate) fn has_revoked(&self, seen: &Generations) -> bool {
         self.generations.iter().any(|(site, current)| seen.get(site).is_none_or(|seen| seen < current))
+    }
+
+    /// Whether the user has left, and the buckets were handed over.
+    pub(crate) fn is_closed(&self) -> bool {
+        self.account.suspended.as_ref().is_some_and(|reason| reason.starts_with(HANDED_OVER))
     }
 
     pub fn last_sign_in(&self) -> Option<Timestamp> {

@@ -2,27 +2,39 @@
 
 use bytes::Bytes;
 use mucura_access::Action;
+use mucura_metadata::accounts::Audience;
+use mucura_metadata::shares::{FolderMoves, covers, open_since};
 use mucura_metadata::{
-    EncryptionMethod, TrashPlace, TrashedVersion, VersionId, VersionRecord, Versioning, current_version,
-    hiding_markers, last_removed, list_trash, newest_version,
+    EncryptionMethod, ExecuteError, TrashPlace, TrashedVersion, VersionId, VersionRecord, Versioning, View,
+    current_version, hiding_markers, last_removed, list_trash, newest_version,
 };
-use mucura_types::{BucketId, Timestamp};
+use mucura_types::{BucketId, SiteId, Timestamp};
 
 use crate::accounts::Accounts;
+use crate::bucket_policy::BucketPolicy;
 use crate::error::AccountError;
 use crate::grant::{BucketGrant, Caller};
 use crate::plan::Plan;
 use crate::quotas::{self, Target};
+use crate::shares::{self, KnownShare};
 
 /// The proof that a caller may list the trash of a bucket under a prefix.
 #[derive(Clone, Debug)]
-pub struct TrashGrant(BucketGrant);
+pub struct TrashGrant {
+    grant: BucketGrant,
+    site: SiteId,
+    /// The paths of the bucket's shares and links, each with the time since which it is there.
+    shared: Vec<(String, Timestamp)>,
+    policy: Option<BucketPolicy>,
+}
 
 /// A version in the trash, and whether its key has a current version.
 pub struct ListedTrash {
     pub place: TrashPlace,
     pub trashed: TrashedVersion,
     pub is_replaced: bool,
+    /// The key that a restore gives it, which differs if its folder was renamed.
+    pub destination: Bytes,
 }
 
 /// A key without a current version, and what would bring it back.
@@ -33,6 +45,8 @@ pub struct Restorable {
     /// The delete markers that hide its last version, if that is not in the trash.
     pub markers: Vec<VersionId>,
     pub place: Option<TrashPlace>,
+    /// Whether people could read it after a restore who could not before its deletion.
+    pub needs_consent: bool,
 }
 
 /// Some restorable keys, and the key after which the listing goes on.
@@ -45,15 +59,65 @@ impl TrashGrant {
         bucket: &str,
         prefix: &str,
     ) -> Result<Self, AccountError> {
-        BucketGrant::new(accounts, caller, Action::ListTrash, (bucket, prefix)).map(Self)
+        let grant = BucketGrant::new(accounts, caller, Action::ListTrash, (bucket, prefix))?;
+        let (id, all) = (grant.bucket().id, shares::of_owner(accounts, grant.bucket().owner)?);
+        let reveals = |it: &KnownShare| {
+            it.bucket.id == id && !matches!(it.share.audience, Audience::Link { is_drop_box: true, .. })
+        };
+        let mut shared = Vec::new();
+        for known in all.into_iter().filter(reveals) {
+            let since = match known.is_waiting {
+                true => Timestamp(u64::MAX),
+                false => open_since(accounts.view, accounts.site, (id, &known.entry.id.name), known.opening)?,
+            };
+            shared.push((known.share.path, since));
+        }
+        Ok(Self { grant, site: accounts.site, shared, policy: BucketPolicy::of(accounts.view, id)? })
+    }
+
+    pub fn folder_moves<'a>(&self, view: &'a dyn View) -> Result<FolderMoves<'a>, ExecuteError> {
+        FolderMoves::new(view, self.site, self.bucket())
+    }
+
+    /// Whether a file that was at `from` until the time `left` would get new readers at `to`.
+    pub fn needs_consent(&self, [from, to]: [&[u8]; 2], left: Timestamp) -> bool {
+        let is_new = |(path, since): &(String, Timestamp)| {
+            covers(path.as_bytes(), to) && (*since >= left || !covers(path.as_bytes(), from))
+        };
+        self.shared.iter().any(is_new) || self.changes_policy([from, to])
+    }
+
+    /// The same for a version in the trash. It may have been hidden from recipients long before its removal.
+    pub fn trashed_needs_consent(
+        &self,
+        keys: [&[u8]; 2],
+        TrashedVersion { removed, version }: &TrashedVersion,
+    ) -> bool {
+        let was_current = self.grant.bucket().versioning == Versioning::Never && version.summary.null;
+        self.needs_consent(keys, if was_current { *removed } else { version.arrived() })
+    }
+
+    /// Whether the bucket's policy treats the two keys differently.
+    pub fn changes_policy(&self, [from, to]: [&[u8]; 2]) -> bool {
+        from != to && self.policy.as_ref().is_some_and(|policy| !policy.treats_alike([from, to]))
+    }
+
+    /// Fails unless the caller may take a version away from this key.
+    pub fn check_removal(&self, key: &[u8]) -> Result<(), AccountError> {
+        let (key, context) = (String::from_utf8_lossy(key), &self.grant.caller().context);
+        self.grant.require(Action::DeleteObject, &key, context.clone())?;
+        match self.grant.bucket().versioning {
+            Versioning::Never => Ok(()),
+            _ => self.grant.require(Action::DeleteObjectVersion, &key, context.clone()),
+        }
     }
 
     pub fn bucket(&self) -> BucketId {
-        self.0.bucket().id
+        self.grant.bucket().id
     }
 
     pub fn prefix(&self) -> &str {
-        self.0.path()
+        self.grant.path()
     }
 
     /// Up to `max` versions, by key and then the last removed first.
@@ -63,12 +127,13 @@ impl TrashGrant {
         after: Option<&TrashPlace>,
         max: usize,
     ) -> Result<Vec<ListedTrash>, AccountError> {
-        let mut listed = Vec::new();
+        let (mut listed, mut moves) = (Vec::new(), self.folder_moves(accounts.view)?);
         for (place, trashed) in
             list_trash(accounts.view, self.bucket(), self.prefix().as_bytes(), after, max)?
         {
-            let is_replaced = current_version(accounts.view, self.bucket(), &place.key)?.is_some();
-            listed.push(ListedTrash { place, trashed, is_replaced });
+            let destination = moves.destination(&place, &trashed)?;
+            let is_replaced = current_version(accounts.view, self.bucket(), &destination)?.is_some();
+            listed.push(ListedTrash { place, trashed, is_replaced, destination });
         }
         Ok(listed)
     }
@@ -81,7 +146,7 @@ impl TrashGrant {
         max: usize,
     ) -> Result<RestorablePage, AccountError> {
         let (view, bucket, mut found) = (accounts.view, self.bucket(), Vec::new());
-        if self.0.bucket().versioning == Versioning::Never {
+        if self.grant.bucket().versioning == Versioning::Never {
             return Ok((found, None));
         }
         let (hidden, last) =
@@ -90,7 +155,15 @@ impl TrashGrant {
             let marker = newest_version(view, bucket, &file.key)?;
             let removed = marker.map(|(_, marker)| marker.summary.modified).unwrap_or_default();
             let size = file.version.summary.size;
-            found.push(Restorable { key: file.key, size, removed, markers: file.markers, place: None });
+            let needs_consent = self.needs_consent([&file.key, &file.key], removed);
+            found.push(Restorable {
+                key: file.key,
+                needs_consent,
+                size,
+                removed,
+                markers: file.markers,
+                place: None,
+            });
         }
         Ok((found, last))
     }
@@ -105,10 +178,20 @@ impl TrashGrant {
         let (view, bucket, mut found) = (accounts.view, self.bucket(), Vec::new());
         let page = last_removed(view, bucket, self.prefix().as_bytes(), after, max)?;
         let last = page.last().filter(|_| page.len() == max).map(|(place, _)| place.key.clone());
-        for (place, TrashedVersion { removed, version }) in page {
-            if current_version(view, bucket, &place.key)?.is_none() {
+        let mut moves = self.folder_moves(view)?;
+        for (place, trashed) in page {
+            let (to, TrashedVersion { removed, version }) = (moves.destination(&place, &trashed)?, &trashed);
+            if current_version(view, bucket, &to)?.is_none() {
+                let needs_consent = self.trashed_needs_consent([&place.key, &to], &trashed);
                 let (key, size) = (place.key.clone(), version.summary.size);
-                found.push(Restorable { key, size, removed, markers: Vec::new(), place: Some(place) });
+                found.push(Restorable {
+                    key,
+                    size,
+                    removed: *removed,
+                    markers: Vec::new(),
+                    place: Some(place),
+                    needs_consent,
+                });
             }
         }
         Ok((found, last))
@@ -121,7 +204,7 @@ impl TrashGrant {
         version: &VersionRecord,
         is_replaced: bool,
     ) -> Result<(), AccountError> {
-        let (mut context, attributes) = (self.0.caller().context.clone(), &version.attributes);
+        let (mut context, attributes) = (self.grant.caller().context.clone(), &version.attributes);
         match attributes.encryption.as_ref().map(|encryption| &encryption.method) {
             None => {}
             Some(EncryptionMethod::SseS3) => context.set("s3:x-amz-server-side-encryption", "AES256"),
@@ -143,7 +226,7 @@ impl TrashGrant {
         if !is_replaced {
             context.set("s3:if-none-match", "*");
         }
-        self.0.require(Action::RestoreFromTrash, &String::from_utf8_lossy(key), context)
+        self.grant.require(Action::RestoreFromTrash, &String::from_utf8_lossy(key), context)
     }
 }
 

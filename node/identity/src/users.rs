@@ -19,7 +19,7 @@ use crate::keys;
 use crate::names::{self, Bearer};
 use crate::plan::Plan;
 
-use crate::standing::Standing;
+use crate::standing::{HANDED_OVER, Standing};
 
 /// How many buckets one user or group may have.
 pub const BUCKETS_MAX: u32 = 1000;
@@ -70,19 +70,41 @@ pub fn set_email(plan: &mut Plan<'_>, user: UserId, email: &str) -> Result<(), A
                 "{email:?} is not one mail address, such as alice@example.org"
             )));
         }
-        // Shares find their recipient by the address.
-        let (all, wanted) = (mucura_metadata::users(plan.view)?, email.to_lowercase());
-        if let Some((_, other)) =
-            all.iter().find(|(id, other)| **id != user && other.email.to_lowercase() == wanted)
-        {
-            return Err(AccountError::Conflict(format!(
-                "the user {} already has the address {email}",
-                other.name
-            )));
-        }
+        check_address_is_free(plan, email, Some(user))?;
+    }
+    // An open invitation may have gone to the old address, whose confirmation is such an entry too.
+    if !self::user(plan, user)?.record.email.eq_ignore_ascii_case(email) {
+        plan.depend_on(user, Kind::Invitation);
+        entries_of(plan.view, user, Kind::Invitation)?.into_iter().for_each(|entry| plan.delete(entry.id));
     }
     plan.step(AccountStep::SetEmail { user, email: email.to_owned() });
     Ok(())
+}
+
+/// The users who have this mail address. A closed account has given up its address.
+pub(crate) fn with_address(accounts: &Accounts<'_>, email: &str) -> Result<Vec<Standing>, AccountError> {
+    let (wanted, mut found) = (email.to_lowercase(), Vec::new());
+    for (id, record) in mucura_metadata::users(accounts.view)? {
+        if !wanted.is_empty() && record.email.to_lowercase() == wanted {
+            found.extend(Some(Standing::read(accounts, id, record)?).filter(|user| !user.is_closed()));
+        }
+    }
+    Ok(found)
+}
+
+/// Shares and sign-ins find a user by the address.
+pub(crate) fn check_address_is_free(
+    accounts: &Accounts<'_>,
+    email: &str,
+    user: Option<UserId>,
+) -> Result<(), AccountError> {
+    match with_address(accounts, email)?.into_iter().find(|other| Some(other.id) != user) {
+        Some(other) => Err(AccountError::Conflict(format!(
+            "the user {} already has the address {email}",
+            other.record.name
+        ))),
+        None => Ok(()),
+    }
 }
 
 pub(crate) fn expiry(accounts: &Accounts<'_>, lifetime_s: u64) -> Result<Timestamp, AccountError> {
@@ -223,6 +245,9 @@ pub fn hand_over(plan: &mut Plan<'_>, leaver: &Standing, heir: &Standing) -> Res
         plan.step(AccountStep::GiveBucket { bucket: bucket.id, owner: heir.id });
         departure.buckets.push(name);
     }
+    if !heir.is_group {
+        crate::personal::record(plan, heir.id)?;
+    }
     crate::shares::revoke_all(plan, leaver.id)?;
     for identity in entries_of(plan.view, leaver.id, Kind::Identity)? {
         plan.delete(identity.id);
@@ -234,7 +259,7 @@ pub fn hand_over(plan: &mut Plan<'_>, leaver: &Standing, heir: &Standing) -> Res
         }
     }
     let standing = raise_generation(plan, leaver.clone())?;
-    let suspended = Some(format!("handed over to {}", heir.record.name));
+    let suspended = Some(format!("{HANDED_OVER}{}", heir.record.name));
     set_account(plan, standing, Account { suspended, ..leaver.account.clone() })?;
     Ok(departure)
 }

@@ -16,13 +16,14 @@ mod places;
 mod query;
 mod value;
 
-pub(crate) use decide::{change, revoke_shares};
+pub(crate) use decide::{change, put_own, revoke_shares};
 pub(crate) use entry::StoredEntry;
 pub use entry::{Entry, EntryId, EntryRecord, Kind, site_subject};
-pub(crate) use exchange::{EntryCursor, forget_cursor, take};
+pub(crate) use exchange::{EntryCursor, forget_cursor, take, take_anchor};
 pub use exchange::{EntryPage, entries_after, followed_entries};
-pub(crate) use places::{FileEvent, end_empty_shares, move_shares, update_links};
+pub(crate) use places::{FileEvent, end_empty_shares, move_shares, store_place, update_links};
 pub use places::{is_shared_path, share_place};
+pub(crate) use query::entry_at;
 pub use query::{
     entries_from, entries_named, entries_of, entry, indexed, indexed_by_prefix, is_known_site,
     is_managed_here, is_reserved_key, standing_entries,

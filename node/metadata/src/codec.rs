@@ -7,6 +7,8 @@
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use crate::record::Lineage;
+
 /// The version byte of version 1. Lower bytes belong to formats that were never released.
 const FIRST_BYTE: u8 = 5;
 
@@ -63,6 +65,24 @@ impl<R> Version<R> {
             read: |bytes| {
                 let ((mut record, extension), rest) = take::<(R, R::Extension)>(bytes)?;
                 record.set_extension(extension);
+                Ok((record, rest))
+            },
+        }
+    }
+
+    /// As [`Version::extended`] for a record with a lineage, followed by the former keys of its object version.
+    pub(crate) const fn with_former_keys(since: u32) -> Self
+    where
+        R: Extended<Extension = Lineage>,
+    {
+        Self {
+            since,
+            write: |record, bytes| {
+                append(&(record, record.extension(), record.extension().former_keys()), bytes)
+            },
+            read: |bytes| {
+                let ((mut record, lineage, keys), rest) = take::<(R, Lineage, _)>(bytes)?;
+                record.set_extension(lineage.with_former_keys(keys));
                 Ok((record, rest))
             },
         }

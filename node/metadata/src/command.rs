@@ -18,6 +18,7 @@ mod rebuild;
 mod renames;
 mod replication;
 mod sessions;
+mod shares;
 mod site;
 mod sync;
 #[cfg(test)]
@@ -49,6 +50,7 @@ pub use rebuild::*;
 pub use renames::*;
 pub use replication::*;
 pub use sessions::*;
+pub use shares::*;
 pub use site::*;
 pub use sync::*;
 pub use topology::*;
@@ -82,6 +84,7 @@ domains! {
         Import(ImportCommand),
         Rename(RenameCommand),
         Sync(SyncCommand),
+        Share(ShareCommand),
     }
 }
 

@@ -17,6 +17,7 @@ pub(crate) mod object;
 pub(crate) mod peer;
 pub(crate) mod rebuild;
 pub(crate) mod recovery;
+mod replaced_files;
 pub(crate) mod session;
 pub(crate) mod shared_keys;
 pub(crate) mod topology;

@@ -11,13 +11,13 @@ use crate::command::{Command, RenameCommand, ReplicationCommand};
 use crate::decide::{Refused, decide};
 use crate::format_version::FIRST_LEVEL;
 use crate::overlay::Overlay;
-use crate::query;
 use crate::record::{ResultRecord, SiteRecord};
 use crate::reply::{Outcome, Rejection};
 use crate::site_clock::Stamps;
 use crate::usage;
 use crate::view::{View, ViewError};
 use crate::{folders, keys, placement};
+use crate::{query, shares};
 
 /// Physical writes by key; `None` deletes the row.
 pub type WriteSet = BTreeMap<Bytes, Option<Bytes>>;
@@ -109,6 +109,7 @@ fn carry_out(envelope: &Envelope, stamps: &mut Stamps, rows: &Overlay<'_>) -> Re
     }
     let (own, clock) = (rows.nested(), stamps.clock());
     let decided = decide(envelope, stamps, &own).and_then(|reply| {
+        shares::after_command(&envelope.command, clock.sequence, stamps, [rows, &own])?;
         usage::account_for(envelope, stamps.site(), rows, &own)?;
         update_folders(&envelope.command, stamps, rows, &own)?;
         placement::queue_changed_versions(stamps, rows, &own)?;

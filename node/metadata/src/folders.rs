@@ -8,6 +8,7 @@
 //!
 //! `docs/formats/renames.md` describes the records.
 
+mod ceiling;
 mod count;
 pub(crate) mod events;
 mod ids;
@@ -15,6 +16,8 @@ mod record;
 mod subfolders;
 mod update;
 
+pub use ceiling::surplus_folders;
+pub(crate) use ceiling::{EmptiedFolders, trim_empty};
 pub(crate) use count::count_next;
 pub use count::{has_folders, uncounted_buckets};
 pub use ids::{EMPTY_FOLDER_MS, expired_folders};

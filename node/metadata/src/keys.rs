@@ -125,11 +125,19 @@ pub(crate) const SYNCED_BUCKET: u8 = 0x8b;
 pub(crate) const LOSER: u8 = 0x8c;
 pub(crate) const KEPT_SOURCE: u8 = 0x8d;
 pub(crate) const LAST_RENAME: u8 = 0x8e;
+pub(crate) const EMPTIED_FOLDERS: u8 = 0x8f;
 pub(crate) const IMPORT_SOURCE: u8 = 0x90;
 pub(crate) const IMPORT_PROGRESS: u8 = 0x91;
 pub(crate) const IMPORT_PROBLEM: u8 = 0x92;
 pub(crate) const FORMER_VERSION: u8 = 0x93;
 pub(crate) const FORMER_USER: u8 = 0x94;
+
+pub(crate) const SHARE_CHECK: u8 = 0xa0;
+pub(crate) const SHARE_REVIEW: u8 = 0xa1;
+pub(crate) const DEPARTURE: u8 = 0xa2;
+pub(crate) const DEPARTURE_COUNT: u8 = 0xa3;
+pub(crate) const PATH_LOG: u8 = 0xa4;
+pub(crate) const PATH_CURSOR: u8 = 0xa5;
 
 /// Whether a row is about the site itself, its nodes or its drives. There are few of these, however many objects there are.
 pub fn is_about_site(row: &[u8]) -> bool {

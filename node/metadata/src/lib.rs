@@ -38,6 +38,7 @@ pub mod rename;
 mod reply;
 mod reply_type;
 pub mod search;
+pub mod shares;
 mod site_clock;
 pub mod sync;
 pub mod usage;
@@ -71,8 +72,8 @@ pub use query::{
     refusal_of_write, removed_nodes, replaced_versions, replication_document, return_reports, scope, session,
     sessions, settings, shared_keys, shared_with, shortened, site, site_clock, site_name, table, tables,
     target_users, trashed, trashed_at, unended_rebuild, upload, uploads_of_site, user, user_by_key,
-    user_by_name, users, version, version_at, version_modified, versions_from, visit_versions, was_set_back,
-    webhook, webhooks, whole_through,
+    user_by_name, users, version, version_at, version_modified, versions_from, visit_trash, visit_versions,
+    was_set_back, webhook, webhooks, whole_through,
 };
 pub use read_cache::ReadCache;
 pub use record::{
@@ -80,16 +81,16 @@ pub use record::{
     BucketRecord, Checksum, ChecksumAlgorithm, ChecksumKind, ChecksumType, ChunkRecord, ComparisonRecord,
     CompletedRecord, CopyNote, DefaultRetention, DirectoryItem, DriveRecord, ETag, Encryption,
     EncryptionMethod, Event, EventRecord, EventTarget, ExchangeRecord, Exchanged, FollowedDirectory,
-    FoundObject, FoundShards, FoundWhat, Garbage, GarbageClass, GarbageItem, Grant, Grantee, IncomingBucket,
-    Lineage, Lock, Loss, LossRecord, LostVersion, MTIME_METADATA, MergeState, MissingBody, MissingBytes,
-    NamedBucket, NewSiteKey, NodeLabel, NodeLabels, NodeRecord, NotAVersionId, NotificationRule,
-    ObjectAction, ObjectEvent, ObjectLock, Origin, OriginKind, OtherUsers, Ownership, PartRecord, PeerRecord,
-    Permission, PublicAccessBlock, QueueRecord, RebuildRecord, RecoveryRecord, Renamed, Replication,
-    ReplicationDocument, RequestIds, Retention, RetentionMode, RetentionPeriod, ReturnReport, RootKeyRecord,
-    Scope, ScopeRecord, Seal, Seen, SentItem, SentVersion, SessionRecord, ShardException, SharedKeysRecord,
-    SiteRecord, Software, TargetUsers, TrashPlace, TrashedVersion, UploadRecord, UserRecord, VersionId,
-    VersionPlace, VersionRecord, VersionSummary, Versioning, VotePreference, WebhookRecord, WritingSites,
-    parse_mtime,
+    FormerKey, FoundObject, FoundShards, FoundWhat, Garbage, GarbageClass, GarbageItem, Grant, Grantee,
+    IncomingBucket, Lineage, Lock, Loss, LossRecord, LostVersion, MTIME_METADATA, MergeState, MissingBody,
+    MissingBytes, NamedBucket, NewSiteKey, NodeLabel, NodeLabels, NodeRecord, NotAVersionId,
+    NotificationRule, ObjectAction, ObjectEvent, ObjectLock, Origin, OriginKind, OtherUsers, Ownership,
+    PartRecord, PeerRecord, Permission, PublicAccessBlock, QueueRecord, RebuildRecord, RecoveryRecord,
+    Renamed, Replication, ReplicationDocument, RequestIds, Retention, RetentionMode, RetentionPeriod,
+    ReturnReport, RootKeyRecord, Scope, ScopeRecord, Seal, Seen, SentItem, SentVersion, SessionRecord,
+    ShardException, SharedKeysRecord, SiteRecord, Software, TargetUsers, TrashPlace, TrashedVersion,
+    UploadRecord, UserRecord, VersionId, VersionPlace, VersionRecord, VersionSummary, Versioning,
+    VotePreference, WebhookRecord, WritingSites, parse_mtime,
 };
 pub use reply::{MalformedCommand, Outcome, Rejection, Reply};
 pub use reply_type::{

@@ -43,6 +43,11 @@ impl Context {
         dot.sequence <= self.last(dot.site)
     }
 
+    /// Whether this covers every change that `other` covers.
+    pub fn includes(&self, other: &Self) -> bool {
+        other.iter().all(|(site, last)| last <= self.last(site))
+    }
+
     /// Notes that all changes of a site up to this one were taken.
     pub fn raise(&mut self, site: SiteId, through: u64) {
         let last = self.0.entry(site).or_default();

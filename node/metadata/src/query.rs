@@ -73,7 +73,7 @@ pub use topology::{
 pub(crate) use topology::{last_table, mapped_drive};
 pub use trash::{
     HiddenVersion, ReplacedVersion, all_trash, hiding_markers, last_removed, list_trash, replaced_versions,
-    trashed, trashed_at,
+    trashed, trashed_at, visit_trash,
 };
 pub use uploads::{
     ListedPart, ListedUpload, PartPage, PartPlace, UploadPage, UploadQuery, completed_upload, list_parts,
@@ -127,6 +127,22 @@ pub(crate) fn records<K, R: Record>(
             Ok(if found.len() < max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
         })?;
     }
+    Ok(found)
+}
+
+/// The bucket whose id follows the table byte of a key.
+pub(crate) fn bucket_of_row(row: &[u8]) -> Found<BucketId> {
+    let id = row.get(1..).and_then(<[u8]>::first_chunk).ok_or(ExecuteError::Key { what: "bucket" })?;
+    Ok(BucketId(u64::from_be_bytes(*id)))
+}
+
+/// The buckets in a table that has at most one record for each.
+pub(crate) fn buckets_in(view: &dyn View, table: u8) -> Found<Vec<BucketId>> {
+    let mut found = Vec::new();
+    each(view, keys::all(&[table]), |row, _| {
+        found.push(bucket_of_row(row)?);
+        Ok(ControlFlow::Continue(()))
+    })?;
     Ok(found)
 }
 

@@ -31,7 +31,7 @@ pub use encryption::{Encryption, EncryptionMethod, Seal};
 pub use etag::ETag;
 pub use exchange::{Brake, ExchangeRecord, Exchanged, MissingBytes, RecoveryRecord, ReturnReport};
 pub use garbage::{Garbage, GarbageClass, GarbageItem};
-pub use lineage::{Lineage, MTIME_METADATA, Renamed, parse_mtime};
+pub use lineage::{FormerKey, Lineage, MTIME_METADATA, Renamed, parse_mtime};
 pub use lock::Lock;
 pub use losses::{Loss, LossRecord, LostVersion};
 pub use mucura_types::{

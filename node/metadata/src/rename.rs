@@ -11,6 +11,7 @@ mod file;
 mod folder;
 mod history;
 mod keys;
+mod undo;
 
 pub use bodies::renamed_without_data;
 pub(crate) use bodies::{
@@ -22,6 +23,7 @@ pub use folder::{FOLDER_PAGE, FolderRename, Intent, Position, intent, intents};
 pub(crate) use folder::{begin, continue_folder};
 pub use history::earlier_versions;
 pub(crate) use keys::prefixes_of;
+pub(crate) use undo::undo;
 
 /// The format version from which a site renames, and keeps the identity of files and records of folders.
 pub const FORMAT_VERSION: u32 = 11;

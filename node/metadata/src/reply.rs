@@ -295,8 +295,10 @@ pub enum Rejection {
     NotRenamable,
     #[error("another rename of this folder, or of one above or below it, is still running")]
     RenameInProgress,
-    #[error("the bucket or the user holds too many WebDAV locks")]
+    #[error("too many WebDAV locks: a path can have 16, a user 500 in one bucket, and a bucket 2000")]
     TooManyLocks,
+    #[error("this site has yet to apply changes that another site has made at this path; try again later")]
+    PathIsChanging,
 }
 
 /// How a command contradicts itself.

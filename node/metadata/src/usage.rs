@@ -21,7 +21,7 @@ mod record;
 mod trash_age;
 
 pub(crate) use check::is_at_object_limit;
-pub use check::{Excess, Measure, TRASH_FACTOR, check_early};
+pub use check::{Excess, Measure, TRASH_FACTOR, check_copies, check_early};
 pub(crate) use first_count::count_next;
 pub use history::{Consumer, Period, PeriodUsage, Traffic, day_of, first_day, periods, usage_in, usages_in};
 pub(crate) use history::{add_traffic, fold, record_stored};
@@ -43,7 +43,7 @@ use self::check::Writer;
 use crate::batch::Envelope;
 use crate::command::{
     AccountCommand, AccountStep, BucketCommand, Command, ObjectCommand, RenameCommand, SyncCommand,
-    UploadCommand,
+    UploadCommand, VersionSource,
 };
 use crate::decide::Decided;
 use crate::overlay::Overlay;
@@ -83,6 +83,12 @@ pub(crate) fn account_for(
         }
         Command::Object(ObjectCommand::RestoreVersion(restore)) => (restore.bucket, Writer::Restore),
         Command::Object(ObjectCommand::RestoreOver(restore)) => (restore.bucket, Writer::Restore),
+        Command::Rename(RenameCommand::RestoreTo(restore)) => (restore.bucket, Writer::Restore),
+        Command::Rename(RenameCommand::UndoRename(undo))
+            if matches!(undo.source, VersionSource::Trashed(_)) =>
+        {
+            (undo.bucket, Writer::Restore)
+        }
         Command::Upload(UploadCommand::CreateUpload(create)) => {
             (create.bucket, Writer::Client(Some(create.initiator)))
         }

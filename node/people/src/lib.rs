@@ -24,6 +24,7 @@ mod provider;
 mod quota_warnings;
 mod refreshes;
 mod service;
+mod share_notices;
 mod sign_in;
 
 pub use certificates::CERTIFICATE_PATH;

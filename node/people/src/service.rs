@@ -21,6 +21,7 @@ use crate::passwords::PasswordGuard;
 use crate::provider::Web;
 use crate::quota_warnings::WarnOwners;
 use crate::refreshes::Refreshes;
+use crate::share_notices::NotifyOwners;
 
 /// How long one read or one change of the metadata may take.
 const METADATA_TIMEOUT: Duration = Duration::from_secs(5);
@@ -71,12 +72,13 @@ impl AccountService {
             refreshes,
             outbox,
         }));
-        let [first, second, third, fourth, fifth] = [(); 5].map(|()| service.clone());
+        let [first, second, third, fourth, fifth, sixth] = [(); 6].map(|()| service.clone());
         store.run(move || KeepAccounts::new(first.clone()));
         store.run(move || RefreshIssuers(second.clone()));
         store.run(move || StoreKeyUses(third.clone()));
         store.run(move || WarnOwners(fourth.clone()));
         store.run(move || PublishQuotas(fifth.clone()));
+        store.run(move || NotifyOwners(sixth.clone()));
         service
     }
 

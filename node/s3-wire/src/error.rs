@@ -73,7 +73,12 @@ impl S3Error {
         let mut xml = XmlWriter::document();
         xml.open("Error");
         xml.text("Code", self.code.as_str());
-        xml.text("Message", &self.message);
+        // A message may quote a name with characters that XML forbids.
+        let is_forbidden = |letter| match letter {
+            '\t' | '\n' | '\r' => false,
+            _ => matches!(letter, ..' ' | '\u{fffe}' | '\u{ffff}'),
+        };
+        xml.text("Message", &self.message.replace(is_forbidden, "\u{fffd}"));
         for (name, value) in &self.fields {
             xml.text(name, value);
         }

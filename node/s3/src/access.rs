@@ -5,6 +5,7 @@ pub(crate) mod decisions;
 pub(crate) mod explain;
 pub(crate) mod grant;
 pub(crate) mod moves;
+mod old_versions;
 pub(crate) mod policy_facts;
 mod reads;
 pub(crate) mod rights;

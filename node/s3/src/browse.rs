@@ -8,7 +8,7 @@ mod search;
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use mucura_metadata::{ListQuery, ListedObject, VersionRecord};
+use mucura_metadata::{ListQuery, ListedObject, VersionPlace, VersionRecord};
 use mucura_s3_wire::{ErrorCode, Query, RequestHead, S3Error};
 use mucura_store::{Copies, StoreError};
 use serde::{Deserialize, Serialize};
@@ -130,7 +130,7 @@ impl Browse {
         };
         let [prefix, after, search] = ["prefix", "marker", "x-mucura-search"]
             .map(|name| query.get(name).unwrap_or_default().to_owned());
-        Ok(Some(Self { mode, prefix, after, search: Search::new(&search) }))
+        Ok(Some(Self { mode, prefix, after, search: Search::new(&search)? }))
     }
 
     pub(crate) async fn serve(self, call: &Call<'_>, bucket: &str) -> Result<Answer, Failure> {
@@ -248,20 +248,25 @@ async fn open_tree(call: &Call<'_>, bucket: &str, prefix: &str) -> Result<Option
 /// Leaves out the names whose versions the caller may not list.
 async fn history(call: &Call<'_>, bucket: &str, key: &str) -> Result<Vec<EarlierVersion>, Failure> {
     let grant = async |key: &str| {
-        let granted = Step::listing(call, bucket, key, true)?.of_versions().authorise().await.map(|it| it.2);
-        granted?.bucket()
+        let step = Step::listing(call, bucket, key, true)?.of_versions();
+        let (listing, _, subject) = step.authorise().await?;
+        let bucket = subject.bucket()?;
+        Ok::<_, Failure>((listing.lists_versions_by_share(&bucket)?, bucket))
     };
-    let (mut allowed, mut found) = (BTreeMap::new(), Vec::new());
-    for listed in grant(key).await?.history(&call.fresh, key).await? {
+    // For each name that the caller may list, whether only a share allows that.
+    let (mut by_share, mut found, bucket) = (BTreeMap::new(), Vec::new(), grant(key).await?.1);
+    let versions = bucket.history(&call.fresh, key).await?;
+    let places = versions.iter().map(|it| VersionPlace { key: it.key.clone(), order: it.order }).collect();
+    for (listed, is_shared) in versions.iter().zip(call.are_shared(&bucket, places).await?) {
         let (key, summary) = (text(&listed.key), &listed.version.summary);
-        if !allowed.contains_key(&key) && allowed.len() < NAMES_MAX {
-            let is_allowed = match grant(&key).await {
+        if !by_share.contains_key(&key) && by_share.len() < NAMES_MAX {
+            let granted = match grant(&key).await {
                 Err(failure) if !failure.is_denial() => return Err(failure),
-                granted => granted.is_ok(),
+                granted => granted.ok(),
             };
-            allowed.insert(key.clone(), is_allowed);
+            by_share.insert(key.clone(), granted.map(|(is_by_share, _)| is_by_share));
         }
-        if allowed.get(&key) == Some(&true) {
+        if by_share.get(&key).copied().flatten().is_some_and(|is_by_share| is_shared || !is_by_share) {
             let id = listed.version.id(listed.order).to_string();
             found.push(EarlierVersion { key, id, size: summary.size, modified_ms: summary.modified.0 });
         }

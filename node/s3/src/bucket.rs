@@ -23,6 +23,7 @@ use mucura_access::{
 };
 use mucura_identity::buckets::acts_for;
 use mucura_identity::{Principal, shares};
+use mucura_metadata::shares::Opening;
 use mucura_metadata::{BucketRecord, VersionId, Versioning};
 use mucura_s3_wire::acl::AclRequest;
 use mucura_s3_wire::{ErrorCode, S3Error};
@@ -35,6 +36,7 @@ use crate::errors::{Failure, no_object_lock};
 use crate::request::call::Call;
 use mucura_access::policy::for_bucket;
 
+#[derive(Clone)]
 pub(crate) struct Bucket {
     pub(crate) name: String,
     pub(crate) record: BucketRecord,
@@ -42,6 +44,10 @@ pub(crate) struct Bucket {
     pub(crate) policy: Option<Arc<Policy>>,
     /// The folders that are shared with the caller.
     pub(crate) shares: Vec<SharedFolder>,
+    /// For each of these shares, since when it has its path.
+    pub(crate) openings: Vec<Opening>,
+    /// The caller, if it has shares here or visits a link.
+    pub(crate) recipient: Option<Arc<Principal>>,
     /// Set if the caller may list only these folders, and those that lead to them.
     pub(crate) only_folders: Option<Vec<String>>,
 }
@@ -50,7 +56,10 @@ pub(crate) struct Bucket {
 const UNREADABLE_POLICY: &str = "This site cannot evaluate the policy of the bucket. Use its home site.";
 
 /// This costs a read, but not for those who have all that a share could give them.
-async fn shared_with_caller(call: &Call<'_>, bucket: &BucketRecord) -> Result<Vec<SharedFolder>, StoreError> {
+async fn shared_with_caller(
+    call: &Call<'_>,
+    bucket: &BucketRecord,
+) -> Result<Vec<(SharedFolder, Opening)>, StoreError> {
     let needs_share = |caller: &&Principal| {
         caller.user != ROOT_USER
             && caller.limits.link.is_none()
@@ -93,14 +102,40 @@ impl Bucket {
         };
         let acl = record.acl.clone().unwrap_or_else(|| Acl::private(record.owner));
         call.incoming.sender.uses(record.id, call.acts_for(record.owner));
-        let shares = shared_with_caller(call, &record).await?;
-        Ok(Self { name: name.to_owned(), record, acl, policy, shares, only_folders: None })
+        let (shares, openings): (Vec<_>, _) = shared_with_caller(call, &record).await?.into_iter().unzip();
+        let recipient = call
+            .principal()
+            .filter(|it| !shares.is_empty() || it.limits.link.is_some())
+            .cloned()
+            .map(Arc::new);
+        Ok(Self {
+            name: name.to_owned(),
+            record,
+            acl,
+            policy,
+            shares,
+            openings,
+            recipient,
+            only_folders: None,
+        })
     }
 
     /// Whether the key is the name of a shared folder, or of a folder above one.
     pub(crate) fn leads_to_share(&self, key: &str) -> bool {
         let folder = format!("{}/", key.strip_suffix('/').unwrap_or(key));
         self.shares.iter().any(|share| share.prefix.starts_with(&folder))
+    }
+
+    /// Fails if the rename of a folder or shared file would take keys out of a `Deny`.
+    pub(crate) fn check_keeps_denials(&self, [from, to]: [&str; 2]) -> Result<(), S3Error> {
+        let lifted =
+            self.policy.as_ref().and_then(|policy| policy.deny_lifted_by_rename(&self.name, [from, to]));
+        let Some(number) = lifted else { return Ok(()) };
+        let message = format!(
+            "Statement {number} of the bucket policy denies access under {from}, but not under {to}. \
+             Add the new name to that statement first."
+        );
+        Err(S3Error::with_message(ErrorCode::InvalidBucketState, message))
     }
 
     /// What the decision about access looks at.

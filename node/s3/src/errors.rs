@@ -262,6 +262,7 @@ fn rejected(rejection: &Rejection) -> S3Error {
         Rejection::NotRenamable | Rejection::RenameInProgress => {
             S3Error::with_message(ErrorCode::OperationAborted, format!("The rename failed: {rejection}."))
         }
+        Rejection::PathIsChanging => ErrorCode::ServiceUnavailable.into(),
         Rejection::TooManyLocks => {
             S3Error::with_message(ErrorCode::InvalidRequest, format!("The lock was refused: {rejection}."))
         }

@@ -281,7 +281,7 @@ async fn answer(
         return Box::pin(browse.serve(&call, &target.bucket)).await;
     }
     if !is_direct && request.name == OperationName::DeleteObject && asks_to_vacate(&head)? {
-        return Box::pin(dav::vacate(&call, &target.bucket, &target.key))
+        return Box::pin(dav::vacate(&call, &target.bucket, &target.key, None))
             .await
             .map(|()| Answer::no_content());
     }

@@ -223,7 +223,7 @@ impl Follower {
         let is_new = !changes.items.is_empty() || changes.range.is_some();
         let watch = self.sites.watch_copies(&changes).await?;
         let take = TakeDirectory { from: site, changes, acknowledged };
-        self.take(Command::from(take)).await?;
+        self.sites.take(Command::from(take)).await?;
         if is_new {
             self.run.count("take_directory");
         }
@@ -335,7 +335,7 @@ impl Follower {
         request: AskBuckets,
     ) -> impl Future<Output = Result<Vec<(BucketId, BucketNews)>, SitesError>> + use<> {
         let (sites, site, turn) = (self.sites.clone(), self.site, self.turn);
-        async move { sites.ask_for_versions(site, turn, encode(&request)).await }
+        async move { sites.ask_for_versions(site, turn, request).await }
     }
 
     /// Gives whether all was taken over. If not, what comes after it in the same bucket cannot be either.
@@ -383,7 +383,9 @@ impl Follower {
         };
         let mut is_all = true;
         for commands in self.sites.scan(read).await?.chunks(IDLE_AT_ONCE) {
-            for is_taken in try_join_all(commands.iter().map(|command| self.take(command.clone()))).await? {
+            for is_taken in
+                try_join_all(commands.iter().map(|command| self.sites.take(command.clone()))).await?
+            {
                 is_all &= is_taken;
                 is_taken.then(|| self.run.count("take_versions"));
             }
@@ -400,7 +402,7 @@ impl Follower {
         let counted = self.allowed.get(&bucket).filter(|(_, at)| at.elapsed() < COUNT_HOLDS);
         let deletions_max = usual.max(counted.map_or(0, |(allowed, _)| *allowed));
         let command = self.sites.command_for(self.site, bucket, news, deletions_max).await?;
-        let emptied = match self.take(command.clone()).await {
+        let emptied = match self.sites.take(command.clone()).await {
             Err(SitesError::Store(StoreError::Rejected(Rejection::TooManyDeletions { emptied }))) => emptied,
             done => return done,
         };
@@ -409,7 +411,7 @@ impl Follower {
             let many = allowed.saturating_mul(HELD_SHARE);
             if self.sites.scan(move |view| has_objects(view, bucket, many)).await? {
                 self.allowed.insert(bucket, (allowed, Instant::now()));
-                return self.take(with_deletions(command, allowed)).await;
+                return self.sites.take(with_deletions(command, allowed)).await;
             }
         }
         self.allowed.remove(&bucket);
@@ -418,32 +420,6 @@ impl Follower {
         tracing::warn!(site = %from, %bucket, name, emptied, "replication is paused after a mass deletion at another site; see `mucuractl bucket release`");
         self.sites.propose(HoldChanges { bucket, from }).await?;
         Ok(false)
-    }
-
-    /// Has the metadata take over what came, and gives whether it did. What does not fit is asked for again.
-    async fn take(&self, command: Command) -> Result<bool, SitesError> {
-        if encode(&command).len() + ENVELOPE_BYTES > PROPOSAL_BYTES_MAX {
-            return Err(SitesError::TooLong);
-        }
-        match self.sites.inner().store.about_sites(command, Instant::now() + PROPOSE).await {
-            Ok(_) => Ok(true),
-            Err(StoreError::Rejected(
-                Rejection::OutOfTurn
-                | Rejection::NoSuchPeer
-                | Rejection::DirectoryMissing
-                | Rejection::BucketLeaves
-                | Rejection::NoSuchBucket
-                | Rejection::NotShared,
-            )) => {
-                sleep(REST / 10).await;
-                Ok(false)
-            }
-            Err(StoreError::Rejected(Rejection::SetBack { seen })) => {
-                self.sites.check_whole(vec![seen]).await.or_else(only_failures)?;
-                Ok(false)
-            }
-            Err(error) => Err(error.into()),
-        }
     }
 
     /// Notes new addresses and authorities of the other site.
@@ -476,6 +452,32 @@ fn move_on(positions: &mut [(BucketId, Position)], news: &[(BucketId, BucketNews
 }
 
 impl Sites {
+    /// Has the metadata take over what came, and gives whether it did. What does not fit is asked for again.
+    pub(crate) async fn take(&self, command: Command) -> Result<bool, SitesError> {
+        if encode(&command).len() + ENVELOPE_BYTES > PROPOSAL_BYTES_MAX {
+            return Err(SitesError::TooLong);
+        }
+        match self.inner().store.about_sites(command, Instant::now() + PROPOSE).await {
+            Ok(_) => Ok(true),
+            Err(StoreError::Rejected(
+                Rejection::OutOfTurn
+                | Rejection::NoSuchPeer
+                | Rejection::DirectoryMissing
+                | Rejection::BucketLeaves
+                | Rejection::NoSuchBucket
+                | Rejection::NotShared,
+            )) => {
+                sleep(REST / 10).await;
+                Ok(false)
+            }
+            Err(StoreError::Rejected(Rejection::SetBack { seen })) => {
+                self.check_whole(vec![seen]).await.or_else(only_failures)?;
+                Ok(false)
+            }
+            Err(error) => Err(error.into()),
+        }
+    }
+
     /// The node of another site whose turn it is.
     async fn node_in_turn(&self, site: SiteId, turn: usize) -> Result<NodeId, SitesError> {
         let known = self.read(peers).await?;
@@ -503,6 +505,9 @@ impl Sites {
 /// changes.
 fn is_worth_a_command(view: &dyn View, own: SiteId, take: &TakeChanges) -> Result<bool, ExecuteError> {
     if take.changes.through.saturating_sub(take.changes.after) > MOVED_MAX {
+        return Ok(true);
+    }
+    if take.changes.through > take.changes.after && metadata::shares::has_waiting_shares(view, take.bucket)? {
         return Ok(true);
     }
     let Some(new) = &take.acknowledged else { return Ok(false) };

@@ -30,6 +30,7 @@ mod losses;
 mod lost_bodies;
 mod news;
 mod pace;
+mod paths;
 mod problems;
 mod protocol;
 mod read_through;

@@ -1,6 +1,5 @@
 //! Asks another site for the versions that have changed, and turns them into commands.
 
-use bytes::Bytes;
 use mucura_mesh::{CallError, Refused};
 use mucura_metadata::{
     Command, HoldsVersions as _, ReplicationCommand, TakeChanges, TakeChangesV2, TakePage, TakePageV2,
@@ -9,7 +8,7 @@ use mucura_metadata::{
 use mucura_types::{BucketId, SiteId};
 
 use crate::error::SitesError;
-use crate::protocol::{BUCKETS, BUCKETS_2, BucketNews, decode};
+use crate::protocol::{AskBuckets, BUCKETS, BUCKETS_2, BucketNews, decode, encode};
 use crate::sites::Sites;
 
 impl Sites {
@@ -22,8 +21,12 @@ impl Sites {
         &self,
         site: SiteId,
         turn: usize,
-        request: Bytes,
+        request: AskBuckets,
     ) -> Result<Vec<(BucketId, BucketNews)>, SitesError> {
+        if let Some(news) = Box::pin(self.ask_with_paths(site, turn, &request)).await? {
+            return Ok(news);
+        }
+        let request = encode(&request);
         if self.keeps_lineages().await? {
             match self.ask(site, turn, BUCKETS_2, request.clone()).await {
                 Err(SitesError::Unreachable(CallError::Refused(Refused::UnknownMethod))) => {}

@@ -35,6 +35,7 @@ enum Issue {
     WaitingHere(String),
     MissingWebhook(String),
     Interrupted,
+    WithoutAnchors(String),
 }
 
 impl Sites {
@@ -109,6 +110,7 @@ fn issues_of(
     let held = scope(view, Scope::Bucket(bucket.id))?.brake.held;
     let mut found: Vec<Issue> = held.into_keys().map(|site| Issue::Held(name_of(site))).collect();
     for &site in &replication.sites {
+        found.extend(crate::paths::lacks_anchors(view, site)?.then(|| Issue::WithoutAnchors(name_of(site))));
         match copy_note(view, site, bucket.id)? {
             Some(CopyNote::Waiting) => found.push(Issue::WaitingAt(name_of(site))),
             Some(CopyNote::Refused) => found.push(Issue::RefusedBy(name_of(site))),
@@ -158,6 +160,10 @@ impl Issue {
             }
             Self::MissingWebhook(name) => format!(
                 "Writes to {named} at this site send no events to the webhook {name}: add it with `mucuractl webhook add`."
+            ),
+            Self::WithoutAnchors(site) => format!(
+                "Site {site} is below format version 15. Until it is upgraded, a share in {named} can open other \
+                 files after a rename or a deletion."
             ),
             Self::Interrupted => format!(
                 "A change to the replication of {named} is not finished, so some sites reject writes. If this lasts, \

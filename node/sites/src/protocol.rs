@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use mucura_metadata::shares::{PathCursor, PathPage};
 use mucura_metadata::{
     Acknowledged, CopyNote, DirectoryChanges, DirectoryItem, Exchanged, FollowedDirectory, HoldsVersions,
     PeerRecord, SentItem, SentPage, SentVersion, SiteChanges, VersionPlace,
@@ -43,6 +44,14 @@ pub(crate) const DIGEST: u16 = 259;
 
 /// As [`BUCKETS`], from a site at format version 11. Each item of the response has the lineages of its versions.
 pub(crate) const BUCKETS_2: u16 = 260;
+/// As [`BUCKETS_2`], with the anchors and departures that go ahead. Both sites must be at format version 15.
+pub(crate) const BUCKETS_3: u16 = 261;
+
+/// Follows the [`AskBuckets`] of such a call. A bucket that is missing is at the beginning.
+pub(crate) type PathCursors = BTreeMap<BucketId, PathCursor>;
+
+/// Follows the news in the response, and must be applied before them.
+pub(crate) type PathPages = Vec<(BucketId, PathPage)>;
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct AskOwnDirectory {
@@ -254,7 +263,7 @@ mod tests {
         mucura_recorded::replay!("sites", Postcard:
             AskOwnDirectory, OwnDirectory, AskVersion, AskRead, AskBody, AskHandedOver, AskDirectory, DirectoryNews,
             AskBuckets, BucketNews, Linked, AskLink, AskDigest, RangeDigest, mucura_store::SentBody, DirectoryNews2,
-            AskAccounts, mucura_metadata::accounts::EntryPage, mucura_metadata::Lineage,
+            PathPage, AskAccounts, mucura_metadata::accounts::EntryPage, mucura_metadata::Lineage,
         );
     }
 }

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use futures_util::StreamExt as _;
 use mucura_consensus::LogIndex;
 use mucura_mesh::{BoxFuture, BulkRecv, BulkSend, Refusal, Service};
+use mucura_metadata::shares::paths_after;
 use mucura_metadata::{
     Acknowledged, DirectoryChanges, ExecuteError, HoldsVersions, Recipient, Scope, ScopeRecord, View,
     WithLineages, changes_after, copy_notes_for, directory_after, directory_page, exchange,
@@ -22,8 +23,9 @@ use crate::audit::AskDigest;
 use crate::error::SitesError;
 use crate::protocol::{
     ACCOUNTS, AskBody, AskBuckets, AskDirectory, AskHandedOver, AskRead, AskVersion, BODY, BUCKETS,
-    BUCKETS_2, BucketNews, DIGEST, DIRECTORY, DIRECTORY_2, DirectoryNews, DirectoryNews2, HANDED_OVER,
-    LACKS_BODY, NODES, OWN_DIRECTORY, Position, READ, ROOM_MAX, TELL_AGAIN, decode, encode,
+    BUCKETS_2, BUCKETS_3, BucketNews, DIGEST, DIRECTORY, DIRECTORY_2, DirectoryNews, DirectoryNews2,
+    HANDED_OVER, LACKS_BODY, NODES, OWN_DIRECTORY, PathCursors, PathPages, Position, READ, ROOM_MAX,
+    TELL_AGAIN, decode, encode,
 };
 use crate::share::ANSWER;
 use crate::sites::Sites;
@@ -93,8 +95,14 @@ impl ServeSites {
         Ok(DirectoryNews { changes, acknowledged, about, behind_ms, taken })
     }
 
-    async fn buckets(&self, peer: SiteId, request: &[u8], has_lineages: bool) -> Result<Bytes, SitesError> {
-        let AskBuckets { positions, all, wait_ms, room } = decode(request)?;
+    async fn buckets(&self, peer: SiteId, request: &[u8], method: u16) -> Result<Bytes, SitesError> {
+        let (AskBuckets { positions, all, wait_ms, room }, cursors) = match method {
+            BUCKETS_3 => {
+                decode::<(AskBuckets, PathCursors)>(request).map(|(ask, cursors)| (ask, Some(cursors)))?
+            }
+            _ => (decode(request)?, None),
+        };
+        let has_lineages = method != BUCKETS;
         let seen = positions.iter().map(|(_, position)| match position {
             Position::Changes { after } | Position::Comparison { since: after, .. } => *after,
             Position::Beginning => 0,
@@ -102,9 +110,9 @@ impl ServeSites {
         self.0.check_whole(seen.collect()).await?;
         let of_command = command_bytes(room);
         let read = move |view: &dyn View| {
-            let (mut news, mut room) = (Vec::new(), ANSWER_BYTES);
+            let (mut news, mut paths, mut room) = (Vec::new(), PathPages::new(), ANSWER_BYTES);
             for (bucket, position) in &positions {
-                let mut position = Some(position.clone());
+                let (mut position, first) = (Some(position.clone()), news.len());
                 while let Some(from) = position.take().filter(|_| room > 0) {
                     let Some(of_bucket) = news_of(view, peer, *bucket, &from, room.min(of_command))? else {
                         break;
@@ -116,10 +124,25 @@ impl ServeSites {
                         news.push((*bucket, of_bucket));
                     }
                 }
+                if let Some(cursors) = cursors.as_ref().filter(|_| news.len() > first)
+                    && let Some(page) = paths_after(
+                        view,
+                        *bucket,
+                        cursors.get(bucket).copied().unwrap_or_default(),
+                        of_command,
+                    )?
+                {
+                    if page.has_more {
+                        news.truncate(first);
+                    }
+                    room = room.saturating_sub(encode(&page).len());
+                    paths.push((*bucket, page));
+                }
             }
-            Ok(news)
+            Ok((news, paths))
         };
-        let mut news = self.wait_for(read, |news| !news.is_empty(), wait_ms).await?;
+        let (mut news, paths) =
+            self.wait_for(read, |(news, paths)| !news.is_empty() || !paths.is_empty(), wait_ms).await?;
         let (store, own) = (self.0.inner().store.clone(), self.0.inner().site);
         let opened = self.0.inner().runtime.blocking.run(move || {
             for (bucket, news) in &mut news {
@@ -134,7 +157,7 @@ impl ServeSites {
                 return Ok(encode(&news));
             }
             let news: Vec<_> = news.into_iter().map(|(bucket, news)| (bucket, WithLineages(news))).collect();
-            Ok::<_, SitesError>(encode(&news))
+            Ok::<_, SitesError>(if method == BUCKETS_3 { encode(&(news, paths)) } else { encode(&news) })
         });
         opened.await.map_err(|_| SitesError::Malformed)?
     }
@@ -299,7 +322,14 @@ impl Service for ServeSites {
                 ACCOUNTS if self.0.has_accounts().await.unwrap_or(false) => {
                     self.accounts(peer, &payload).await
                 }
-                BUCKETS | BUCKETS_2 => self.buckets(peer, &payload, method == BUCKETS_2).await,
+                BUCKETS | BUCKETS_2 => self.buckets(peer, &payload, method).await,
+                // After `UnknownMethod` the caller would take versions without their departures,
+                // so a failed read must not give that.
+                BUCKETS_3 => match self.0.has_anchors().await {
+                    Ok(true) => self.buckets(peer, &payload, method).await,
+                    Ok(false) => return Err(Refusal::UnknownMethod),
+                    Err(error) => Err(error),
+                },
                 HANDED_OVER => self.handed_over(&payload).await,
                 OWN_DIRECTORY => self.own_directory(peer, &payload).await,
                 TELL_AGAIN => self.tell_again(peer, &payload).await,

@@ -14,6 +14,7 @@ pub(crate) mod object;
 mod quota;
 pub(crate) mod renames;
 pub(crate) mod replicas;
+mod restore_plan;
 pub(crate) mod sync;
 pub(crate) mod undelete;
 pub(crate) mod uploads;

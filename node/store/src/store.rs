@@ -61,6 +61,7 @@ use crate::upkeep::repair::{RepairDrives, Repairer};
 use crate::upkeep::rewrap::RewrapKeys;
 use crate::upkeep::scrub::Scrub;
 use crate::upkeep::session::KeepSession;
+use crate::upkeep::shares::CheckShares;
 use crate::upkeep::slow_drives::EmptySlowDrives;
 use crate::upkeep::trash::EmptyTrash;
 use crate::upkeep::usage::{CountBuckets, KeepHistory, SaveTraffic};
@@ -409,6 +410,7 @@ impl Parts {
         self.start((metadata(), garbage()), |(metadata, garbage)| EmptyTrash::new(metadata, garbage));
         self.start(metadata(), CountBuckets::new);
         self.start(metadata(), KeepFolders::new);
+        self.start(metadata(), CheckShares::new);
         self.start(metadata(), ExpireChunkedUploads::new);
         self.start(self.objects.clone(), RenameLosers::new);
         self.start(KeepHistory { metadata: metadata(), last: String::new() }, identity);

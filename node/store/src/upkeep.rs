@@ -36,6 +36,7 @@ pub(crate) mod repair;
 pub(crate) mod rewrap;
 pub(crate) mod scrub;
 pub(crate) mod session;
+pub(crate) mod shares;
 pub(crate) mod slow_drives;
 pub(crate) mod trash;
 pub(crate) mod usage;

@@ -97,10 +97,28 @@ pub enum PlantedBug {
     ClaimedBodyStaysInTrash,
     /// The changes of another site do not update the folder records.
     ReplicationSkipsFolders,
+    /// A received share is in force before the site has the changes on which it rests.
+    ShareDoesNotWait,
+    /// A share stays at a path that another site has renamed or deleted.
+    ShareIgnoresDepartures,
+    /// A share opens whatever arrives under its path.
+    ShareIncludesForeignFiles,
+    /// Versions reach a site before the anchors and departures that came first.
+    SharePathsNotSentAhead,
+    /// Of two concurrent places of a share, one wins.
+    ShareIgnoresRivals,
+    /// A share opens all old versions under its path.
+    ShareOpensAllHistory,
+    /// A foreign file becomes part of a waiting share when it is renamed or touched.
+    ShareSkipsSourceCheck,
+    /// A file that was concurrently renamed into a shared folder counts as uploaded there.
+    ShareTakesRenameForUpload,
+    /// A concurrent upload counts as shared although its writer did not know the folder.
+    ShareIgnoresBirth,
 }
 
 impl PlantedBug {
-    pub const ALL: [Self; 45] = [
+    pub const ALL: [Self; 54] = [
         Self::LogAckBeforeSync,
         Self::ShardAckBeforeSync,
         Self::VoteNotSynced,
@@ -146,6 +164,28 @@ impl PlantedBug {
         Self::RenamedSourceTrashed,
         Self::ClaimedBodyStaysInTrash,
         Self::ReplicationSkipsFolders,
+        Self::ShareDoesNotWait,
+        Self::ShareIgnoresDepartures,
+        Self::ShareIncludesForeignFiles,
+        Self::SharePathsNotSentAhead,
+        Self::ShareIgnoresRivals,
+        Self::ShareOpensAllHistory,
+        Self::ShareSkipsSourceCheck,
+        Self::ShareTakesRenameForUpload,
+        Self::ShareIgnoresBirth,
+    ];
+
+    /// The weaker rules for shares, which the model of three sites in `mucura-identity` catches.
+    pub const FOR_SHARES: [Self; 9] = [
+        Self::ShareDoesNotWait,
+        Self::ShareIgnoresDepartures,
+        Self::ShareIncludesForeignFiles,
+        Self::SharePathsNotSentAhead,
+        Self::ShareIgnoresRivals,
+        Self::ShareOpensAllHistory,
+        Self::ShareSkipsSourceCheck,
+        Self::ShareTakesRenameForUpload,
+        Self::ShareIgnoresBirth,
     ];
 
     /// Those that need a rebuild, a stale copy of a site, or renames between sites.

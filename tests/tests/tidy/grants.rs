@@ -9,7 +9,7 @@ const FRONT_ENDS: [&str; 3] = ["node/s3/src", "node/console/src", "node/people/s
 const GRANTS: &str = "node/s3/src/access/";
 
 /// The functions of `mucura-metadata` and `Fresh` that list or look up objects without a decision.
-const QUERIES: [&str; 22] = [
+const QUERIES: [&str; 23] = [
     "all_trash",
     "current_version",
     "earlier_versions",
@@ -31,6 +31,7 @@ const QUERIES: [&str; 22] = [
     "version_at",
     "versions_from",
     "visible_folder",
+    "visit_trash",
     "visit_versions",
 ];
 /// Queries whose names are also ordinary words, as they are called.

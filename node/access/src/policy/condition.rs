@@ -2,6 +2,8 @@
 
 use mucura_s3_wire::S3Error;
 
+use super::pattern::Pattern;
+use super::statement::Listed;
 use crate::policy::context::{ANONYMOUS_ID, Context};
 use crate::policy::json::Json;
 use crate::policy::key::ConditionKey;
@@ -52,6 +54,25 @@ impl Condition {
             operands.push(Operand::parse(operator.test, text, variables).ok_or_else(invalid)?);
         }
         if operands.is_empty() { Err(invalid()) } else { Ok(Self { operator, key: known, operands }) }
+    }
+
+    /// The prefixes of listings for which the condition holds; `None` if it is about something else.
+    pub(super) fn listed_prefixes(&self) -> Option<Listed<Pattern>> {
+        let pattern = |operand: &Operand| match operand {
+            Operand::Text(pattern) | Operand::TextIgnoringCase(pattern) => Some(pattern.for_any_request()),
+            _ => None,
+        };
+        let patterns = self
+            .operands
+            .iter()
+            .map(pattern)
+            .collect::<Option<_>>()
+            .filter(|_| self.key.as_str() == "s3:prefix")?;
+        Some(if self.operator.polarity == Polarity::Among {
+            Listed::These(patterns)
+        } else {
+            Listed::AllBut(patterns)
+        })
     }
 
     /// Whether the condition holds for the request, in a statement of this effect.

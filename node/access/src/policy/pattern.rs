@@ -3,7 +3,7 @@
 //! A pattern is split at each `*` into runs. The first run must start the value and the last one end it; the
 //! others are searched for in between.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::policy::context::Context;
 use crate::policy::key::ConditionKey;
@@ -138,6 +138,42 @@ impl Pattern {
             Some(runs) => runs_match(runs, value),
             None => self.resolve(context).is_some_and(|runs| runs_match(&runs, value)),
         }
+    }
+
+    /// The pattern with a `*` for each variable, which matches whatever it matches for any request.
+    pub(super) fn for_any_request(&self) -> Self {
+        let widen =
+            |piece: &Piece| if let Piece::Variable { .. } = piece { Piece::AnyText } else { piece.clone() };
+        let pattern = Self { pieces: self.pieces.iter().map(widen).collect(), runs: None };
+        Self { runs: pattern.resolve(&Context::default()), ..pattern }
+    }
+
+    /// For each way in which a match can begin with `start`, a text that completes it. Wildcards become `filler`.
+    pub(super) fn completions(&self, start: &str, filler: char) -> Vec<String> {
+        // `None` stands for any text, and `filler` for any character.
+        let symbols: Vec<Option<char>> = self
+            .pieces
+            .iter()
+            .flat_map(|piece| match piece {
+                Piece::Text(text) => text.chars().map(Some).collect(),
+                Piece::AnyChar => vec![Some(filler)],
+                Piece::AnyText | Piece::Variable { .. } => vec![None],
+            })
+            .collect();
+        let reached =
+            |at: usize| at..=at + symbols[at..].iter().take_while(|symbol| symbol.is_none()).count();
+        let mut positions = BTreeSet::from_iter(reached(0));
+        for letter in start.chars() {
+            let next = |at: usize| match symbols.get(at)? {
+                None => Some(at),
+                Some(symbol) => [letter, filler].contains(symbol).then_some(at + 1),
+            };
+            positions = positions.into_iter().filter_map(next).flat_map(reached).collect();
+        }
+        positions
+            .into_iter()
+            .map(|at| symbols[at..].iter().map(|symbol| symbol.unwrap_or(filler)).collect())
+            .collect()
     }
 
     /// Whether the value is this text, ignoring the case of letters. Wildcards are not supported.

@@ -31,7 +31,7 @@ impl fmt::Display for Resource<'_> {
 /// An ARN in a statement, with wildcards and policy variables.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct ResourcePattern {
-    pattern: Pattern,
+    pub(super) pattern: Pattern,
     /// Whether the ARN can match an object.
     names_objects: bool,
     /// Whether the ARN can match the bucket itself.

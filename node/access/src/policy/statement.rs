@@ -30,7 +30,7 @@ pub(super) enum Listed<T> {
 }
 
 impl<T> Listed<T> {
-    fn covers(&self, hit: impl Fn(&T) -> bool) -> bool {
+    pub(super) fn covers(&self, hit: impl Fn(&T) -> bool) -> bool {
         match self {
             Self::These(list) => list.iter().any(hit),
             Self::AllBut(list) => !list.iter().any(hit),
@@ -40,16 +40,16 @@ impl<T> Listed<T> {
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Statement {
-    number: usize,
+    pub(super) number: usize,
     pub(super) sid: Option<String>,
     pub(super) effect: Effect,
     pub(super) principals: Listed<Principal>,
-    actions: BTreeSet<Action>,
+    pub(super) actions: BTreeSet<Action>,
     /// An entry of `Action` whose actions are on none of the resources.
     idle_action: Option<String>,
     /// Whether an entry of `Action` or `NotAction` stands only for actions of the self-service API.
     pub(super) names_self_service: bool,
-    resources: Listed<ResourcePattern>,
+    pub(super) resources: Listed<ResourcePattern>,
     pub(super) conditions: Vec<Condition>,
 }
 

@@ -135,6 +135,9 @@ object! {
         /// Whether the objects are only counted.
         #[serde(skip_serializing_if = "Option::is_none")]
         pub dry_run: Option<bool>,
+        /// Whether to restore also where a share, link or policy opens the file to people who could not read it before.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub allow_new_readers: bool,
         /// The continuation token from the previous response; omit it in the first call.
         pub place: Option<String>,
     }
@@ -147,6 +150,8 @@ object! {
         pub restored: u64,
         /// The number of objects that the bucket's policy does not let the caller restore; `null` if there are none.
         pub denied: Option<u64>,
+        /// The number of objects that were skipped for lack of `allow_new_readers`; `null` if there are none.
+        pub withheld: Option<u64>,
         /// The continuation token for the next call; `null` if there is nothing more.
         pub place: Option<String>,
     }
@@ -165,11 +170,17 @@ impl Call for Undelete {
             since_ms: None,
             replaced: None,
             dry_run: None,
+            allow_new_readers: true,
             place: None,
         };
         (
             request,
-            Undeleted { restored: 212, denied: None, place: Some("removed:2026/run-0911.h5".to_owned()) },
+            Undeleted {
+                restored: 212,
+                denied: None,
+                withheld: None,
+                place: Some("removed:2026/run-0911.h5".to_owned()),
+            },
         )
     }
 }

@@ -18,6 +18,24 @@ choice! {
     }
 }
 
+choice! {
+    /// Why a share or link is suspended.
+    pub enum SuspensionReason {
+        /// Its folder or file was renamed or deleted, and it could not follow.
+        Departed = "departed",
+        /// A file has appeared there that may not be meant for its recipients.
+        ForeignFile = "foreign-file",
+        /// Two sites have moved or ended it at the same time.
+        Conflict = "conflict",
+        /// A failure has undone changes, so deleted files may be back.
+        LostChanges = "lost-changes",
+        /// A rebuild has recovered files there, which may belong to another folder.
+        Recovered = "recovered",
+        /// A rename at another site has taken files out of a `Deny` statement.
+        DenyLifted = "deny-lifted",
+    }
+}
+
 object! {
     /// A share with a user or group, or a link.
     pub struct Share {
@@ -45,16 +63,30 @@ object! {
         pub openings_max: Option<u64>,
         /// Whether its maker's account or the bucket's public access block stops the link.
         pub stopped: bool,
+        /// Whether this site has yet to receive or check its files. Its recipients get 503 until then.
+        #[serde(default)]
+        pub waiting: bool,
+        /// Why it is suspended; otherwise `null`.
+        pub suspended: Option<SuspensionReason>,
     }
 }
 
 object! {
-    /// The shares and links that are in force.
+    /// The shares and links that are in force, and those that are suspended.
     pub struct Shares {
         /// What the user or group has shared, the oldest first.
         pub given: Vec<Share>,
         /// What others have shared with the user or group.
         pub received: Vec<Share>,
+        /// The shares and links of the user or group that allow nothing until they are resumed.
+        #[serde(default)]
+        pub suspended: Vec<Share>,
+    }
+}
+
+impl Shares {
+    pub(crate) fn example() -> Self {
+        Self { given: vec![Share::example()], received: Vec::new(), suspended: Vec::new() }
     }
 }
 
@@ -73,6 +105,8 @@ impl Share {
             openings: None,
             openings_max: None,
             stopped: false,
+            waiting: false,
+            suspended: None,
         }
     }
 }
@@ -87,7 +121,7 @@ object! {
 }
 
 call!(ListShares => Shares, POST, Operator, {
-    (Self { owner: "alice".to_owned() }, Shares { given: vec![Share::example()], received: Vec::new() })
+    (Self { owner: "alice".to_owned() }, Shares::example())
 });
 
 object! {

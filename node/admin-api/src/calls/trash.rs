@@ -43,6 +43,11 @@ object! {
         pub removed: String,
         /// Whether the key has a current version now.
         pub replaced: bool,
+        /// The key that a restore gives it, if its folder was renamed; otherwise `null`.
+        pub restores_to: Option<String>,
+        /// Whether a restore would open it to people who could not read it before.
+        #[serde(default)]
+        pub new_readers: bool,
     }
 }
 
@@ -55,6 +60,8 @@ impl TrashedVersion {
             modified: "2027-03-01T09:00:00.000Z".to_owned(),
             removed: "2027-03-01T12:00:00.000Z".to_owned(),
             replaced: false,
+            restores_to: None,
+            new_readers: false,
         }
     }
 }

@@ -28,6 +28,7 @@ pub(super) const SHARING: &[Declaration] = &[
     Declaration::of::<RevokeOwnShare>(),
     Declaration::of::<ListOwnEndedShares>(),
     Declaration::of::<ReinstateOwnShare>(),
+    Declaration::of::<PreviewOwnShare>(),
     Declaration::of::<ChangeOwnLink>(),
     Declaration::of::<FindColleagues>(),
     Declaration::of::<ListGroupShares>(),
@@ -90,13 +91,16 @@ object! {
         pub prefix: Option<String>,
         /// Restore only what was removed at or after this time, in milliseconds since 1970.
         pub since_ms: Option<u64>,
-        /// Whether overwrites are also undone. Each key then gets the version that it had at `since_ms`, or else its
+        /// Whether overwrites and renames are also undone. Each key then gets the version that it had at `since_ms`, or else its
         /// first later version. Without versioning, the current version goes to the trash.
         #[serde(default)]
         pub replaced: bool,
         /// Whether the objects are only counted.
         #[serde(default)]
         pub dry_run: bool,
+        /// Whether to restore also where a share, link or policy opens the file to people who could not read it before.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub allow_new_readers: bool,
         /// The continuation token from the previous response; omit it in the first call.
         pub place: Option<String>,
     }
@@ -104,8 +108,9 @@ object! {
 
 call!(RestoreOwnObjects => Undeleted, POST, User, {
     let (bucket, prefix) = ("user-alice".to_owned(), Some("thesis/".to_owned()));
-    let request = Self { bucket, prefix, since_ms: Some(1_803_902_400_000), replaced: true, dry_run: false, place: None };
-    (request, Undeleted { restored: 12, denied: Some(1), place: None })
+    let (since_ms, allow_new_readers) = (Some(1_803_902_400_000), true);
+    let request = Self { bucket, prefix, since_ms, replaced: true, dry_run: false, allow_new_readers, place: None };
+    (request, Undeleted { restored: 12, denied: Some(1), withheld: None, place: None })
 });
 
 object! {
@@ -122,12 +127,17 @@ object! {
         /// Whether the call fails if the key has a current version; `false` by default.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         pub only_if_deleted: bool,
+        /// Whether to restore also where a share, link or policy opens the file to people who could not read it before.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub allow_new_readers: bool,
     }
 }
 
 call!(RestoreOwnVersion => Undeleted, POST, User, {
     let TrashedVersion { key, id, .. } = TrashedVersion::example();
-    (Self { bucket: "user-alice".to_owned(), key, id, only_if_deleted: true }, Undeleted { restored: 1, denied: None, place: None })
+    let bucket = "user-alice".to_owned();
+    let request = Self { bucket, key, id, only_if_deleted: true, allow_new_readers: true };
+    (request, Undeleted { restored: 1, denied: None, withheld: None, place: None })
 });
 
 object! {
@@ -151,7 +161,7 @@ object! {
     pub struct ListOwnShares {}
 }
 
-call!(ListOwnShares => Shares, GET, User, (Self {}, Shares { given: vec![Share::example()], received: Vec::new() }));
+call!(ListOwnShares => Shares, GET, User, (Self {}, Shares::example()));
 
 object! {
     /// Shares a file, a folder or a whole bucket with a user or group, in place of an earlier share of it with that recipient.
@@ -248,7 +258,8 @@ call!(CreateDropBox => LinkCreated, POST, User, {
 });
 
 object! {
-    /// Revokes a share or link at all sites. A user can also decline what was shared with them personally.
+    /// Revokes a share or link at all sites. A user can also decline what was shared with them, or with a group that
+    /// they manage.
     #[serde(deny_unknown_fields)]
     pub struct RevokeOwnShare {
         /// The ID of the share or link, or the URL of a link.
@@ -264,18 +275,59 @@ object! {
     pub struct ListOwnEndedShares {}
 }
 
-call!(ListOwnEndedShares => Shares, GET, User, (Self {}, Shares { given: vec![Share::example()], received: Vec::new() }));
+call!(ListOwnEndedShares => Shares, GET, User, (Self {}, Shares::example()));
 
 object! {
-    /// Puts a share or link back in force that has ended with its folder or file. A link keeps its URL.
+    /// Puts a share or link back in force that is suspended, or has ended with its folder or file. A link keeps its URL.
     #[serde(deny_unknown_fields)]
     pub struct ReinstateOwnShare {
         /// The ID of the share or link.
         pub id: String,
+        /// Another folder or file in the same bucket; by default its own.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub path: Option<String>,
     }
 }
 
-call!(ReinstateOwnShare => Share, POST, User, (Self { id: Share::example().id }, Share::example()));
+call!(ReinstateOwnShare => Share, POST, User, {
+    (Self { id: Share::example().id, path: Some("plots/".to_owned()) }, Share::example())
+});
+
+object! {
+    /// Shows what a share or link would open after `ReinstateOwnShare`.
+    #[serde(deny_unknown_fields)]
+    pub struct PreviewOwnShare {
+        /// The ID of the share or link.
+        pub id: String,
+        /// Another folder or file in the same bucket; by default its own.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub path: Option<String>,
+    }
+}
+
+object! {
+    /// The files that a share or link would open.
+    pub struct SharePreview {
+        /// The share or link, with the path that it would have.
+        pub share: Share,
+        /// Why it is suspended, in English; `null` if it has ended with its folder or file.
+        pub explanation: Option<String>,
+        /// The number of files among the first 10,000 keys.
+        pub files: u64,
+        /// The size of these files in bytes.
+        pub bytes: u64,
+        /// Whether there are more keys than that.
+        pub truncated: bool,
+        /// The keys of the 100 files among them that have arrived last, the newest first.
+        pub keys: Vec<String>,
+    }
+}
+
+call!(PreviewOwnShare => SharePreview, POST, User, {
+    let (share, keys) = (Share::example(), vec!["plots/mass.pdf".to_owned()]);
+    let request = Self { id: share.id.clone(), path: Some(share.path.clone()) };
+    (request, SharePreview { share, explanation: None, files: 1, bytes: 48_211, truncated: false, keys })
+});
 
 object! {
     /// Changes the end or the password of a link, at the site that made it. The URL stays the same, and visits that have
@@ -367,12 +419,15 @@ object! {
         pub id: Option<String>,
         /// The version IDs of the delete markers. Deleting them restores the file.
         pub markers: Vec<String>,
+        /// Whether a restore would open it to people who could not read it before.
+        #[serde(default)]
+        pub new_readers: bool,
     }
 }
 
 call!(ListOwnDeletedFiles => DeletedFiles, POST, User, {
     let TrashedVersion { key, id, size, removed, .. } = TrashedVersion::example();
-    let files = vec![DeletedFile { key, size, removed, id: Some(id), markers: Vec::new() }];
+    let files = vec![DeletedFile { key, size, removed, id: Some(id), markers: Vec::new(), new_readers: false }];
     (Self { bucket: "user-alice".to_owned(), prefix: None, place: None }, DeletedFiles { files, place: None })
 });
 
@@ -383,4 +438,4 @@ object! {
     pub struct ListGroupShares {}
 }
 
-call!(ListGroupShares => Shares, GET, User, (Self {}, Shares { given: vec![Share::example()], received: Vec::new() }));
+call!(ListGroupShares => Shares, GET, User, (Self {}, Shares::example()));

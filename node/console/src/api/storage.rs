@@ -11,17 +11,17 @@ use mucura_admin_api::calls::trash::Trash;
 use mucura_admin_api::self_service::storage::{
     ChangeOwnLink, Colleague, Colleagues, CreateDropBox, CreateLink, CreateShare, DeletedFiles,
     FindColleagues, GetOwnUsage, GetOwnUsageReport, LinkCreated, LinkOptions, ListGroupShares,
-    ListOwnDeletedFiles, ListOwnEndedShares, ListOwnShares, ListOwnTrash, ReinstateOwnShare,
-    RestoreOwnObjects, RestoreOwnVersion, RevokeOwnShare, SetOwnTrashPeriod,
+    ListOwnDeletedFiles, ListOwnEndedShares, ListOwnShares, ListOwnTrash, PreviewOwnShare, ReinstateOwnShare,
+    RestoreOwnObjects, RestoreOwnVersion, RevokeOwnShare, SetOwnTrashPeriod, SharePreview,
 };
 use mucura_identity::links::NewLink;
 use mucura_identity::shares::{self, NewShare};
 use mucura_identity::trash::{self, TrashGrant};
-use mucura_identity::{AccountError, Accounts, Caller, Principal, Standing, colleagues};
+use mucura_identity::{AccountError, Accounts, Caller, Principal, Standing, colleagues, suspensions};
 use mucura_metadata::buckets_of;
 use mucura_metadata::usage::Consumer;
 use mucura_people::ServiceError;
-use mucura_store::Undelete;
+use mucura_store::{RestoreOptions, Undelete};
 use mucura_types::{GroupRole, Timestamp};
 use tokio::time::Instant;
 
@@ -48,6 +48,7 @@ pub(super) const ROUTES: &[Route] = &[
     Route::to::<RevokeOwnShare>(),
     Route::to::<ListOwnEndedShares>(),
     Route::to::<ReinstateOwnShare>(),
+    Route::to::<PreviewOwnShare>(),
     Route::to::<ChangeOwnLink>(),
     Route::to::<FindColleagues>(),
     Route::to::<ListGroupShares>(),
@@ -124,6 +125,7 @@ impl Handler for RestoreOwnObjects {
             since: Timestamp(self.since_ms.unwrap_or(0)),
             replaced: self.replaced,
             is_dry_run: self.dry_run,
+            has_consent: self.allow_new_readers,
             place: describe::trash::restore_place(self.place.as_deref())?,
         };
         describe::trash::restore(console.service.store(), &wanted, Instant::now() + RESTORE_TIMEOUT).await
@@ -137,12 +139,14 @@ impl Handler for RestoreOwnVersion {
             Ok((describe::trash::find(accounts, &grant, &self.id)?, grant))
         });
         let (place, grant) = read.await?;
+        let options =
+            RestoreOptions { only_if_deleted: self.only_if_deleted, has_consent: self.allow_new_readers };
         console
             .service
             .store()
-            .restore_version(grant, place, self.only_if_deleted, Instant::now() + RESTORE_TIMEOUT)
+            .restore_version(grant, place, options, Instant::now() + RESTORE_TIMEOUT)
             .await??;
-        Ok(Undeleted { restored: 1, denied: None, place: None })
+        Ok(Undeleted { restored: 1, denied: None, withheld: None, place: None })
     }
 }
 
@@ -158,7 +162,9 @@ impl Handler for ListOwnShares {
     async fn handle(self, console: &Console, caller: Caller) -> Result<Shares, ServiceError> {
         let read = console.service.read(move |accounts| {
             let received = shares::received(accounts, &caller.principal.ids(), None)?;
-            describe::shares::shares(accounts, &shares::given(accounts, &caller.principal)?, &received)
+            let mut given = shares::revocable(accounts, &caller.principal)?;
+            given.retain(|known| !known.was_deleted());
+            describe::shares::shares(accounts, &given, &received)
         });
         read.await
     }
@@ -231,8 +237,7 @@ impl Handler for RevokeOwnShare {
     async fn handle(self, console: &Console, caller: Caller) -> Result<Deleted, ServiceError> {
         let caller = caller.principal;
         let change = console.service.change(move |plan| {
-            let candidates =
-                [shares::given(plan, &caller)?, shares::received(plan, &[caller.user], None)?].concat();
+            let candidates = shares::removable(plan, &caller)?;
             shares::revoke(plan, candidates, &self.id)
         });
         change.await.map(|deleted| Deleted { deleted })
@@ -251,8 +256,21 @@ impl Handler for ListOwnEndedShares {
 impl Handler for ReinstateOwnShare {
     async fn handle(self, console: &Console, caller: Caller) -> Result<Share, ServiceError> {
         let (id, owner) = (self.id.trim().to_owned(), caller.clone());
-        console.service.change(move |plan| shares::reinstate(plan, &owner, &self.id)).await?;
+        console
+            .service
+            .change(move |plan| suspensions::resume(plan, &owner, &self.id, self.path.as_deref()))
+            .await?;
         made(console, caller, id).await
+    }
+}
+
+impl Handler for PreviewOwnShare {
+    async fn handle(self, console: &Console, caller: Caller) -> Result<SharePreview, ServiceError> {
+        let read = console.service.read(move |accounts| {
+            let (known, files) = suspensions::preview(accounts, &caller, &self.id, self.path.as_deref())?;
+            describe::shares::preview(accounts, &known, files)
+        });
+        read.await
     }
 }
 

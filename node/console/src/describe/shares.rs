@@ -1,10 +1,14 @@
 //! Describes shares and links.
 
-use mucura_admin_api::calls::shares::{Share, ShareAccess, Shares};
+use mucura_admin_api::calls::shares::{Share, ShareAccess, Shares, SuspensionReason};
+use mucura_admin_api::self_service::storage::SharePreview;
 use mucura_identity::links::{self, Link};
 use mucura_identity::shares::KnownShare;
+use mucura_identity::suspensions::explanation;
 use mucura_identity::{AccountError, Accounts};
+use mucura_metadata::ListPage;
 use mucura_metadata::accounts::Audience;
+use mucura_metadata::shares::Suspension;
 
 use super::{owner_name, time};
 
@@ -24,6 +28,8 @@ pub fn share(accounts: &Accounts<'_>, known: &KnownShare) -> Result<Share, Accou
         bucket: known.bucket_name.clone(),
         path: known.share.path.clone(),
         stopped: recipient.is_none() && Link::of(accounts, known.clone())?.is_none(),
+        waiting: known.is_waiting,
+        suspended: known.suspension().map(reason),
         recipient,
         access,
         maker: owner_name(accounts, known.share.maker)?,
@@ -40,6 +46,41 @@ pub fn shares(
     given: &[KnownShare],
     received: &[KnownShare],
 ) -> Result<Shares, AccountError> {
-    let all = |list: &[KnownShare]| list.iter().map(|known| share(accounts, known)).collect::<Result<_, _>>();
-    Ok(Shares { given: all(given)?, received: all(received)? })
+    let all =
+        |list: &[KnownShare]| list.iter().map(|known| share(accounts, known)).collect::<Result<Vec<_>, _>>();
+    let (suspended, given) = all(given)?.into_iter().partition(|share| share.suspended.is_some());
+    Ok(Shares { given, received: all(received)?, suspended })
+}
+
+fn reason(suspension: Suspension) -> SuspensionReason {
+    match suspension {
+        Suspension::Departed => SuspensionReason::Departed,
+        Suspension::ForeignFile => SuspensionReason::ForeignFile,
+        Suspension::Conflict => SuspensionReason::Conflict,
+        Suspension::LostChanges => SuspensionReason::LostChanges,
+        Suspension::Recovered => SuspensionReason::Recovered,
+        Suspension::DenyLifted => SuspensionReason::DenyLifted,
+    }
+}
+
+pub(crate) fn preview(
+    accounts: &Accounts<'_>,
+    known: &KnownShare,
+    mut page: ListPage,
+) -> Result<SharePreview, AccountError> {
+    const LISTED_MAX: usize = 100;
+    page.objects.sort_by_key(|file| std::cmp::Reverse(file.order));
+    Ok(SharePreview {
+        share: share(accounts, known)?,
+        explanation: known.suspension().map(|reason| explanation(reason).to_owned()),
+        files: page.objects.len() as u64,
+        bytes: page.objects.iter().map(|file| file.summary.size).sum(),
+        truncated: page.truncated,
+        keys: page
+            .objects
+            .iter()
+            .take(LISTED_MAX)
+            .map(|file| String::from_utf8_lossy(&file.key).into_owned())
+            .collect(),
+    })
 }

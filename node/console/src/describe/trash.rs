@@ -40,7 +40,7 @@ pub fn list(accounts: &Accounts<'_>, grant: &TrashGrant, place: Option<&str>) ->
     let after = place.map(|text| parse_place(text).ok_or_else(bad_place)).transpose()?;
     let found = grant.list(accounts, after.as_ref(), PAGE)?;
     let mut trash = Trash { versions: Vec::new(), place: None };
-    for ListedTrash { place, trashed, is_replaced } in &found {
+    for ListedTrash { place, trashed, is_replaced, destination } in &found {
         let key = String::from_utf8_lossy(&place.key).into_owned();
         trash.place = (found.len() == PAGE).then(|| format!("{}:{}:{key}", place.change, place.order));
         trash.versions.push(TrashedVersion {
@@ -49,6 +49,9 @@ pub fn list(accounts: &Accounts<'_>, grant: &TrashGrant, place: Option<&str>) ->
             modified: time(trashed.version.summary.modified),
             removed: time(trashed.removed),
             replaced: *is_replaced,
+            restores_to: (*destination != place.key)
+                .then(|| String::from_utf8_lossy(destination).into_owned()),
+            new_readers: grant.trashed_needs_consent([&place.key, destination], trashed),
             key,
         });
     }
@@ -66,7 +69,9 @@ pub(crate) fn deleted(
         after => Ok(after),
     };
     let (found, next) = match restore_place(place)? {
-        UndeletePlace::Markers { after } => {
+        UndeletePlace::Renamed { after }
+        | UndeletePlace::RenamedInTrash { after }
+        | UndeletePlace::Markers { after } => {
             match grant.hidden(accounts, within(after)?.as_deref(), VERSIONS_EXAMINED)? {
                 (found, None) => (found, Some(UndeletePlace::Removed { after: None })),
                 (found, after) => (found, Some(UndeletePlace::Markers { after })),
@@ -77,7 +82,8 @@ pub(crate) fn deleted(
             (found, last.map(|key| UndeletePlace::Removed { after: Some(key) }))
         }
     };
-    let describe = |Restorable { key, size, removed, markers, place }| DeletedFile {
+    let describe = |Restorable { key, size, removed, markers, place, needs_consent }| DeletedFile {
+        new_readers: needs_consent,
         key: String::from_utf8_lossy(&key).into_owned(),
         size,
         removed: time(removed),
@@ -115,10 +121,11 @@ pub fn restore_place(token: Option<&str>) -> Result<UndeletePlace, AccountError>
 }
 
 pub async fn restore(store: &Store, wanted: &Undelete, deadline: Instant) -> Result<Undeleted, ServiceError> {
-    let UndeletedPage { restored, denied, next } = store.undelete(wanted, deadline).await?;
+    let UndeletedPage { restored, denied, withheld, next } = store.undelete(wanted, deadline).await?;
     Ok(Undeleted {
         restored,
         denied: (denied > 0).then_some(denied),
+        withheld: (withheld > 0).then_some(withheld),
         place: next.as_ref().map(UndeletePlace::to_token),
     })
 }

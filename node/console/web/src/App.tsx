@@ -16,6 +16,7 @@ import { languageChanges } from "./preferences";
 import { isRoot, session, signIn } from "./session";
 import { NewShares } from "./sharing/NewShares";
 import { GivenShares, ReceivedShares } from "./sharing/Shares";
+import { SuspensionNotice } from "./sharing/Suspended";
 import { useStore } from "./store";
 import { t } from "./text/language";
 import { ActionDialog } from "./ui/ActionDialog";
@@ -53,6 +54,7 @@ export function App(): ReactNode {
       <Navigation path={path} />
       <main id="view" tabIndex={-1}>
         {!path.startsWith("/operate") && <NewShares />}
+        {!path.startsWith("/operate") && path !== "/sharing/given" && <SuspensionNotice />}
         <Boundary key={path}>
           <Suspense fallback={<Loading />}>
             <View path={path} />

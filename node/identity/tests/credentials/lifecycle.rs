@@ -281,7 +281,10 @@ fn expired_entries_and_those_of_deleted_users_are_dropped() {
     let missing = clean(&mut site, &BTreeSet::new()).missing;
     assert!(!kinds(&site, &ada).is_empty(), "a user must be missing in two passes");
     clean(&mut site, &missing);
-    assert_eq!((kinds(&site, &ada), kinds(&site, &bob)), (Vec::new(), vec![Kind::Account, Kind::Identity]));
+    assert_eq!(
+        (kinds(&site, &ada), kinds(&site, &bob)),
+        (Vec::new(), vec![Kind::Account, Kind::Identity, Kind::PersonalBucket])
+    );
 }
 
 #[test]

@@ -6,13 +6,16 @@ use mucura_identity::link_changes::{self, PasswordChange};
 use mucura_identity::links::{self, NewLink};
 use mucura_identity::shares::{self, NewShare};
 use mucura_identity::{Plan, cleanup, users};
-use mucura_metadata::accounts::{EntryId, Kind, SharePlace, Value, entries_after, entries_of};
+use mucura_metadata::accounts::{EntryId, Kind, Value, entries_after, entries_of};
 use mucura_metadata::{
-    AccountStep, ChangeAccounts, CreateBucket, DeleteBucket, NoteInStep, PutEntry, Reply, bucket,
+    AccountStep, ChangeAccounts, CreateBucket, DeleteBucket, NoteInStep, PutEntry, Reply, TakePage,
+    VacatePath, bucket, page,
 };
+use mucura_types::BucketId;
 use proptest::prelude::*;
 use proptest::sample::Index;
 
+use crate::share_sites::upload;
 use crate::site::{Site, exchange, linked_sites};
 
 fn whole_bucket(openings_max: Option<u64>) -> NewLink {
@@ -22,6 +25,14 @@ fn whole_bucket(openings_max: Option<u64>) -> NewLink {
 fn share_with_bo(folder: &str) -> NewShare {
     let (bucket, recipient) = ("user-ada".to_owned(), "bo".to_owned());
     NewShare { bucket, folder: folder.to_owned(), recipient, may_write: false, lifetime_s: None }
+}
+
+/// A site shares and deletes no folder before it has copied the bucket.
+fn copy_bucket(from: &Site, to: &mut Site) -> BucketId {
+    let bucket = bucket(&from.rows, "user-ada").unwrap().unwrap().id;
+    let page = page(&from.rows, to.id, bucket, None, None, usize::MAX).unwrap().unwrap();
+    to.run(TakePage { bucket, from: from.id, page, deletions_max: 0 }).unwrap();
+    bucket
 }
 
 #[derive(Clone, Debug)]
@@ -56,6 +67,7 @@ proptest! {
         let (_, secret) = lyon.change(|plan| links::create(plan, &person.clone().into(), &link, None)).unwrap();
         exchange(&mut lyon, &mut beijing);
 
+        copy_bucket(&lyon, &mut beijing);
         let (mut sites, mut begun, mut opened) = ([lyon, beijing], Vec::new(), 0);
         // The shares that each site has heard of, and those of which it has heard that they are revoked.
         let (mut made, mut revoked): ([BTreeSet<String>; 2], [BTreeSet<String>; 2]) = <_>::default();
@@ -136,7 +148,7 @@ fn only_the_owner_shares_and_a_share_ends_at_its_time() {
     );
 
     let id = bucket(&lyon.rows, "user-ada").unwrap().unwrap().id;
-    assert_eq!(shares::folders(&lyon.accounts(), &[bo.user], id).unwrap()[0].prefix, "runs/");
+    assert_eq!(shares::folders(&lyon.accounts(), &[bo.user], id).unwrap()[0].0.prefix, "runs/");
     lyon.now_ms += 60_000;
     assert_eq!(shares::folders(&lyon.accounts(), &[bo.user], id).unwrap(), []);
 }
@@ -277,19 +289,15 @@ fn an_extended_link_keeps_its_count_and_does_not_outlast_a_revocation_by_another
 fn a_link_whose_folder_was_deleted_elsewhere_does_not_return_through_an_extension() {
     let ([mut lyon, mut beijing], ada) = linked_sites();
     let person = lyon.person(&ada).into();
-    let (id, secret) = lyon.change(|plan| links::create(plan, &person, &whole_bucket(None), None)).unwrap();
+    let bucket = copy_bucket(&lyon, &mut beijing);
+    lyon.run(upload(bucket, ada.user, "runs/1")).unwrap();
+    let link = NewLink { path: "runs/".to_owned(), ..whole_bucket(None) };
+    let (id, secret) = lyon.change(|plan| links::create(plan, &person, &link, None)).unwrap();
     exchange(&mut lyon, &mut beijing);
-    let link = entries_of(&beijing.rows, ada.user, Kind::Share).unwrap().remove(0);
-    let (expires, ended) = (link.record.keep_until, Some(beijing.accounts().now));
-    let deletion = AccountStep::Put(PutEntry {
-        id: EntryId::new(beijing.id, ada.user, Kind::SharePlace, link.id.name),
-        value: Some(Value::SharePlace(SharePlace { path: String::new(), expires, ended, former: None })),
-        sealed_secret: Default::default(),
-        keep_until: expires,
-    });
-    beijing.run(ChangeAccounts { read_at: u64::MAX, unchanged: Vec::new(), steps: vec![deletion] }).unwrap();
+    beijing.run(VacatePath { bucket, path: "runs/".into(), moved_to: None }).unwrap();
     lyon.change(|plan| link_changes::change(plan, &person, &id, Some(86_400), &PasswordChange::Keep))
         .unwrap();
+    lyon.change(|plan| links::open(plan, &secret)).unwrap();
     exchange(&mut lyon, &mut beijing);
 
     lyon.now_ms += 7_200_000;

@@ -7,7 +7,7 @@ use mucura_types::{SiteId, UserId};
 
 use super::entry::{EntryId, EntryRecord, Kind, StoredEntry, Writer, site_subject};
 use super::keys;
-use super::query::{entries_of, indexed, is_managed_here, stored};
+use super::query::{entries_named, entries_of, indexed, is_managed_here, stored};
 use super::value::Value;
 use crate::codec::{decode, encoded_len};
 use crate::command::{AccountStep, BucketChange, ChangeAccounts, Execution, PutEntry};
@@ -18,6 +18,7 @@ use crate::overlay::Overlay;
 use crate::query::{self, each};
 use crate::record::{BucketDocument, BucketRecord};
 use crate::reply::{MalformedCommand, Rejection};
+use crate::shares;
 use crate::site_clock::Stamps;
 
 const NAME_BYTES_MAX: usize = 1024;
@@ -30,12 +31,22 @@ pub(crate) fn change(command: &ChangeAccounts, cx: &mut Execution<'_>) -> Decide
         check_unchanged(*subject, *kind, command.read_at, rows)?;
     }
     let position = cx.stamps.end_change();
+    let has_anchors = rows.format_version() >= shares::FORMAT_VERSION;
     for step in &command.steps {
         match step {
+            AccountStep::Put(PutEntry { id, value: Some(Value::SharePlace(_)), .. }) if has_anchors => {
+                shares::restate_anchor((id.subject, &id.name), cx.stamps, rows)?;
+            }
+            AccountStep::Put(put @ PutEntry { id, value: Some(Value::Share(_)), .. })
+                if has_anchors && stored(rows, id)?.is_none() =>
+            {
+                self::put(put, command.read_at, position, cx.stamps, rows)?;
+                shares::anchor_share((id.subject, &id.name), None, cx.stamps, rows)?;
+            }
             AccountStep::Put(put) => self::put(put, command.read_at, position, cx.stamps, rows)?,
             AccountStep::Drop(id) => {
                 if let Some(old) = stored(rows, id)?.filter(|old| old.position <= command.read_at) {
-                    remove(id, &old, rows);
+                    drop_entry(id, &old, rows)?;
                 }
             }
             AccountStep::CreateUser { id, name, email } => {
@@ -49,12 +60,28 @@ pub(crate) fn change(command: &ChangeAccounts, cx: &mut Execution<'_>) -> Decide
             }
             AccountStep::CreateBucket { bucket: new, replication } => {
                 let id = bucket::create(&new.name, new.owner, new.limit, &new.settings, cx.stamps, rows)?;
+                if has_anchors && writes_account(command, new.owner) {
+                    let value = (Value::PersonalBucket(Some(id)), cx.stamps.timestamp().0);
+                    put_own(new.owner, "", value, cx.stamps, rows)?;
+                }
                 if let Some(replication) = replication {
                     let change = BucketChange::Replication(replication.clone());
                     bucket::change(id, &change, cx.origin, cx.stamps, rows)?;
                 }
             }
-            AccountStep::GiveBucket { bucket, owner } => bucket::give(*bucket, *owner, cx.stamps, rows)?,
+            AccountStep::GiveBucket { bucket, owner } => {
+                bucket::give(*bucket, *owner, cx.stamps, rows)?;
+                // An earlier owner may have shares that another site made during the first hand-over.
+                if has_anchors && let Some(bucket) = query::bucket_by_id(rows, *bucket)? {
+                    revoke_shares(&bucket, cx.stamps, rows)?;
+                }
+            }
+            AccountStep::ResumeShare { subject, name, path } => {
+                shares::anchor_share((*subject, name), Some(path), cx.stamps, rows)?;
+            }
+            AccountStep::ReinstateShare { subject, name } if has_anchors => {
+                shares::anchor_share((*subject, name), None, cx.stamps, rows)?;
+            }
             AccountStep::ReinstateShare { subject, name } => {
                 super::places::reinstate(*subject, name, cx.stamps, rows)?;
             }
@@ -179,6 +206,7 @@ pub(super) fn write(id: &EntryId, old: Option<&StoredEntry>, new: &StoredEntry, 
         remove(id, old, rows);
     }
     rows.put(keys::entry(id), new);
+    shares::index_anchor(keys::entry(id), new, rows);
     if id.kind.is_indexed() && new.record.value.is_some() {
         rows.put_empty(keys::index(id));
     }
@@ -190,5 +218,44 @@ pub(super) fn write(id: &EntryId, old: Option<&StoredEntry>, new: &StoredEntry, 
 fn remove(id: &EntryId, old: &StoredEntry, rows: &Overlay<'_>) {
     rows.delete(keys::entry(id));
     rows.delete(keys::index(id));
+    shares::unindex_anchor(old, None, rows);
     rows.delete(keys::position(old.position, id));
+}
+
+/// A bucket that is created together with its owner's account is the personal one.
+fn writes_account(command: &ChangeAccounts, user: UserId) -> bool {
+    let is_account = |id: &EntryId| (id.subject, id.kind) == (user, Kind::Account);
+    command.steps.iter().any(|step| matches!(step, AccountStep::Put(put) if is_account(&put.id)))
+}
+
+/// Removes an entry for good. The anchors of a share go with its last entry.
+fn drop_entry(id: &EntryId, old: &StoredEntry, rows: &Overlay<'_>) -> Result<(), ExecuteError> {
+    remove(id, old, rows);
+    shares::unindex_anchor(old, Some(id), rows);
+    if id.kind == Kind::Share && entries_named(rows, id.subject, Kind::Share, &id.name)?.is_empty() {
+        for anchor in entries_named(rows, id.subject, Kind::ShareAnchor, &id.name)? {
+            stored(rows, &anchor.id)?.map_or(Ok(()), |old| drop_entry(&anchor.id, &old, rows))?;
+        }
+    }
+    Ok(())
+}
+
+/// Writes an entry of this site with this value and version, as a change of its own.
+pub(crate) fn put_own(
+    subject: UserId,
+    name: &str,
+    (value, version): (Value, u64),
+    stamps: &mut Stamps,
+    rows: &Overlay<'_>,
+) -> Result<(), ExecuteError> {
+    let (id, position) = (EntryId::new(stamps.site(), subject, value.kind(), name), stamps.end_change());
+    let record = EntryRecord {
+        version,
+        change: position,
+        value: Some(value),
+        sealed_secret: Bytes::new(),
+        keep_until: None,
+    };
+    write(&id, stored(rows, &id)?.as_ref(), &StoredEntry { record, position }, rows);
+    Ok(())
 }

@@ -110,12 +110,20 @@ kinds! {
     /// From format version 14, like all kinds below. Root chooses the name.
     BackupKey = 34, Local, false;
     LastBackup = 35, Local, false;
+    /// From format version 15, like all kinds below. Named like its share or link.
+    ShareAnchor = 36, AnySite, false;
+    /// Named like the suspended share or link whose owner has not been mailed yet.
+    ShareNotice = 37, Local, true;
+    PersonalBucket = 38, Home, false;
+    /// Named like the user who was last given an admin role under this name.
+    RoleHolder = 39, Local, false;
 }
 
 impl Kind {
     /// The lowest format version of a site that can read entries of this kind.
     pub(crate) fn since(self) -> u32 {
         match self {
+            _ if self >= Self::ShareAnchor => crate::shares::FORMAT_VERSION,
             _ if self >= Self::BackupKey => super::BACKUP_FORMAT_VERSION,
             _ if self >= Self::Area => super::AREA_FORMAT_VERSION,
             Self::SharePlace => crate::rename::FORMAT_VERSION,

@@ -3,15 +3,16 @@
 //! An entry travels between the home site of its subject and the peers of that site, in both directions. So
 //! a site that was rolled back gets its own entries again. Revocations also go straight to all peers.
 
+use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
-use mucura_types::SiteId;
+use mucura_types::{BucketId, SiteId};
 use serde::{Deserialize, Serialize};
 
 use super::decide::{is_well_formed, write};
-use super::entry::{Entry, Kind, StoredEntry, Writer};
+use super::entry::{Entry, EntryRecord, Kind, StoredEntry, Writer};
 use super::keys;
-use super::query::{BAD_KEY, stored};
+use super::query::{BAD_KEY, entries_named, stored};
 use super::value::Value;
 use crate::codec::encoded_len;
 use crate::command::TakeEntries;
@@ -29,8 +30,12 @@ use crate::view::View;
 /// The most entries that are read for one page, unless a single command wrote more.
 const PAGE_ENTRIES_MAX: usize = 1000;
 /// The format versions whose cursors a site may still have after an upgrade.
-const EARLIER_CURSORS: [u32; 3] =
-    [super::FORMAT_VERSION, crate::usage::FORMAT_VERSION, crate::usage::CEILINGS_FORMAT_VERSION];
+const EARLIER_CURSORS: [u32; 4] = [
+    super::FORMAT_VERSION,
+    crate::usage::FORMAT_VERSION,
+    crate::usage::CEILINGS_FORMAT_VERSION,
+    crate::rename::FORMAT_VERSION,
+];
 
 /// The entries that a site has stored in a range of its changes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -64,9 +69,9 @@ pub fn followed_entries(view: &dyn View, peer: SiteId) -> Found<Option<u64>> {
     match get::<EntryCursor>(view, &keys::cursor(peer, query::format_version(view)?))? {
         Some(cursor) => Ok(Some(if cursor.recovery == recovery { cursor.through } else { 0 })),
         None => {
-            let [first, second, third] =
+            let [first, second, third, fourth] =
                 EARLIER_CURSORS.map(|version| view.get(&keys::cursor(peer, version)));
-            Ok(first?.or(second?).or(third?).map(|_| 0))
+            Ok(first?.or(second?).or(third?).or(fourth?).map(|_| 0))
         }
     }
 }
@@ -97,12 +102,45 @@ pub fn entries_after(view: &dyn View, peer: SiteId, cursor: u64, max_bytes: usiz
         let entry = Entry { record: stored(view, &id)?.ok_or(BAD_KEY)?.record, id };
         let home = entry.id.subject.site();
         if home == own || home == peer || (entry.id.author == own && is_revocation(&entry)) {
-            bytes += encoded_len(&entry);
-            page.entries.push(entry);
+            for entry in anchors_of(view, &entry)?.into_iter().chain([entry]) {
+                bytes += encoded_len(&entry);
+                page.entries.push(entry);
+            }
         }
         Ok(ControlFlow::Continue(()))
     })?;
     Ok(page)
+}
+
+/// The anchors that go into the same page as this entry. Without them, its share would be in force unchecked.
+fn anchors_of(view: &dyn View, entry: &Entry) -> Found<Vec<Entry>> {
+    match entry.value() {
+        Some(Value::Share(_) | Value::SharePlace(_)) => {
+            entries_named(view, entry.id.subject, Kind::ShareAnchor, &entry.id.name)
+        }
+        _ => Ok(Vec::new()),
+    }
+}
+
+fn anchored_bucket(record: &EntryRecord) -> Option<BucketId> {
+    if let Some(Value::ShareAnchor(anchor)) = &record.value { Some(anchor.bucket) } else { None }
+}
+
+/// Stores an anchor of any author, which a site that has the bucket has sent.
+pub(crate) fn take_anchor(
+    bucket: BucketId,
+    entry: &Entry,
+    stamps: &mut Stamps,
+    rows: &Overlay<'_>,
+) -> Found<()> {
+    let (Entry { id, record }, old) = (entry, stored(rows, &entry.id)?);
+    let is_of_bucket = |record| anchored_bucket(record) == Some(bucket);
+    let is_newer =
+        old.as_ref().is_none_or(|old| is_of_bucket(&old.record) && record.version > old.record.version);
+    if is_newer && is_of_bucket(record) && is_well_formed(id, record) && record.sealed_secret.is_empty() {
+        write(id, old.as_ref(), &StoredEntry { record: record.clone(), position: stamps.end_change() }, rows);
+    }
+    Ok(())
 }
 
 /// Whether the entry can only take access away, or give back what its own author took away.
@@ -129,6 +167,7 @@ pub(crate) fn take(take: &TakeEntries, stamps: &mut Stamps, rows: &Overlay<'_>) 
     let mut lost = query::number_gaps(rows)?;
     lost.retain(|(last, _)| *last < recovery.through);
     lost.push((recovery.last, recovery.through.saturating_add(1)));
+    let mut anchored = BTreeSet::new();
     for entry in page.entries.iter().filter(|entry| is_believed(entry, *from, own, &recovery, &lost)) {
         let old = stored(rows, &entry.id)?;
         let is_new = match &old {
@@ -142,8 +181,10 @@ pub(crate) fn take(take: &TakeEntries, stamps: &mut Stamps, rows: &Overlay<'_>) 
             // Each entry gets a position of its own, so that a page can end after any of them.
             let new = StoredEntry { record: entry.record.clone(), position: stamps.end_change() };
             write(&entry.id, old.as_ref(), &new, rows);
+            anchored.extend(anchored_bucket(&new.record));
         }
     }
+    anchored.into_iter().try_for_each(|bucket| crate::shares::review(bucket, stamps, rows))?;
     let cursor = EntryCursor { through: page.through, recovery: recovery.through };
     rows.put(keys::cursor(*from, rows.format_version()), &cursor);
     Ok(())

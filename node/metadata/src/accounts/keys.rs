@@ -75,6 +75,7 @@ pub(super) fn parse_position(row: &[u8]) -> Option<(u64, EntryId)> {
 /// begins anew when it can read more.
 pub(super) fn cursor(peer: SiteId, format_version: u32) -> Vec<u8> {
     let suffix: &[u8] = match format_version {
+        crate::shares::FORMAT_VERSION.. => &[15],
         crate::rename::FORMAT_VERSION.. => &[11],
         crate::usage::CEILINGS_FORMAT_VERSION.. => &[9],
         crate::usage::FORMAT_VERSION.. => &[5],

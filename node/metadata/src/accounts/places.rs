@@ -1,4 +1,5 @@
-//! Keeps shares and links with the folder or file that they belong to.
+//! Keeps shares and links with the folder or file that they belong to, below format version 15. From then on
+//! [`crate::shares`] does that, and writes these places only for older sites.
 //!
 //! A site writes only its own entries, so it records the new place of a share in an entry of the same name beside it.
 //! The newest of these counts. It also rewrites a share of its own, for linked sites that cannot read places yet.
@@ -60,6 +61,9 @@ fn shares_of(view: &dyn View, bucket: &BucketRecord, now: Timestamp) -> Found<Ve
 
 /// Whether a share or link that is in force has this path, or lies below it if it is a folder.
 pub fn is_shared_path(view: &dyn View, bucket: &BucketRecord, path: &str, now: Timestamp) -> Found<bool> {
+    if query::format_version(view)? >= crate::shares::FORMAT_VERSION {
+        return crate::shares::ShareSet::has_share_within(view, bucket, path);
+    }
     let is_at =
         |place: &SharePlace| place.path == path || (path.ends_with('/') && place.path.starts_with(path));
     Ok(shares_of(view, bucket, now)?.iter().any(|it| it.place.ended.is_none() && is_at(&it.place)))
@@ -90,29 +94,8 @@ impl Placed {
     }
 
     fn store(self, place: SharePlace, stamps: &mut Stamps, rows: &Overlay<'_>) -> Found<()> {
-        let (position, now) = (stamps.end_change(), stamps.timestamp());
-        if self.id.author == stamps.site()
-            && let Some(old) = stored(rows, &self.id)?
-            && let Some(Value::Share(share)) = &old.record.value
-        {
-            let record = EntryRecord {
-                version: old.record.version.saturating_add(1).max(now.0),
-                change: position,
-                value: Some(Value::Share(place.for_older_sites(share))),
-                ..old.record.clone()
-            };
-            write(&self.id, Some(&old), &StoredEntry { record, position }, rows);
-        }
-        let id = EntryId::new(stamps.site(), self.id.subject, Kind::SharePlace, self.id.name);
-        let record = EntryRecord {
-            version: self.version.saturating_add(1).max(now.0),
-            change: position,
-            keep_until: place.expires,
-            value: Some(Value::SharePlace(place)),
-            sealed_secret: Bytes::new(),
-        };
-        write(&id, stored(rows, &id)?.as_ref(), &StoredEntry { record, position }, rows);
-        Ok(())
+        let version = self.version.saturating_add(1).max(stamps.timestamp().0);
+        store_place(&self.id, place, version, stamps, rows)
     }
 
     /// The path from which the link was moved or at which it ended, if that was only a moment ago.
@@ -121,6 +104,39 @@ impl Placed {
         let (path, at) = ended.map(|at| (path, at)).or(former.as_ref().map(|(path, at)| (path, *at)))?;
         (now.since_ms(at) <= SAVE_MS).then_some(path.as_bytes())
     }
+}
+
+/// Writes the place of a share, and rewrites the share if it is this site's own.
+pub(crate) fn store_place(
+    of_share: &EntryId,
+    place: SharePlace,
+    version: u64,
+    stamps: &mut Stamps,
+    rows: &Overlay<'_>,
+) -> Found<()> {
+    let (position, now) = (stamps.end_change(), stamps.timestamp());
+    if of_share.author == stamps.site()
+        && let Some(old) = stored(rows, of_share)?
+        && let Some(Value::Share(share)) = &old.record.value
+    {
+        let record = EntryRecord {
+            version: old.record.version.saturating_add(1).max(now.0),
+            change: position,
+            value: Some(Value::Share(place.for_older_sites(share))),
+            ..old.record.clone()
+        };
+        write(of_share, Some(&old), &StoredEntry { record, position }, rows);
+    }
+    let id = EntryId::new(stamps.site(), of_share.subject, Kind::SharePlace, &of_share.name);
+    let record = EntryRecord {
+        version,
+        change: position,
+        keep_until: place.expires,
+        value: Some(Value::SharePlace(place)),
+        sealed_secret: Bytes::new(),
+    };
+    write(&id, stored(rows, &id)?.as_ref(), &StoredEntry { record, position }, rows);
+    Ok(())
 }
 
 /// Moves the shares and links in a folder to its new name, or ends them. Returns whether there were any.
@@ -186,7 +202,9 @@ pub(crate) fn update_links(
         match event {
             FileEvent::Renamed { to, links, .. } if is_of_file => match links {
                 Links::FollowUnlessSaved if to.strip_suffix(b"~") == Some(key) => {}
-                Links::Follow | Links::FollowUnlessSaved => link.move_to(Some(to), stamps, rows)?,
+                Links::Follow | Links::FollowUnlessSaved | Links::ByClient(_) => {
+                    link.move_to(Some(to), stamps, rows)?
+                }
                 Links::End => link.move_to(None, stamps, rows)?,
             },
             FileEvent::Renamed { to, written, links: Links::FollowUnlessSaved }

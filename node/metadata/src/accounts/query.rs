@@ -25,6 +25,11 @@ pub fn entry(view: &dyn View, id: EntryId) -> Found<Option<Entry>> {
     Ok(found.map(|stored| Entry { id, record: stored.record }))
 }
 
+/// Finds an entry by the key of its record.
+pub(crate) fn entry_at(view: &dyn View, key: &[u8]) -> Found<Option<Entry>> {
+    entry(view, keys::parse_entry(key).ok_or(BAD_KEY)?)
+}
+
 /// The entries that all sites have written under one name.
 pub fn entries_named(view: &dyn View, subject: UserId, kind: Kind, name: &str) -> Found<Vec<Entry>> {
     live(view, all(&keys::named(subject, kind, name)))

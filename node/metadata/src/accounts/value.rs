@@ -6,6 +6,7 @@ use mucura_types::{BucketId, GroupRole, ScopePart, SiteId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
 use super::entry::Kind;
+use crate::shares::Anchor;
 use crate::usage::{HomeQuota, Quota, Rate};
 
 /// For each site, how often it has revoked all credentials of a user. A credential stores the numbers that
@@ -73,6 +74,11 @@ pub enum Value {
         access_key: String,
     },
     LastBackup(Timestamp),
+    ShareAnchor(Box<Anchor>),
+    ShareNotice,
+    /// `None` if the user had no personal bucket before inheriting others.
+    PersonalBucket(Option<BucketId>),
+    RoleHolder(UserId),
 }
 
 impl Value {
@@ -113,6 +119,10 @@ impl Value {
             Self::StatedPerson(_) => Kind::StatedPerson,
             Self::BackupKey { .. } => Kind::BackupKey,
             Self::LastBackup(_) => Kind::LastBackup,
+            Self::ShareAnchor(_) => Kind::ShareAnchor,
+            Self::ShareNotice => Kind::ShareNotice,
+            Self::PersonalBucket(_) => Kind::PersonalBucket,
+            Self::RoleHolder(_) => Kind::RoleHolder,
         }
     }
 }

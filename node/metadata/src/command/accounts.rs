@@ -74,6 +74,12 @@ pub enum AccountStep {
         user: UserId,
         email: String,
     },
+    /// Lets an ended or suspended share open what is now at this path.
+    ResumeShare {
+        subject: UserId,
+        name: String,
+        path: String,
+    },
 }
 
 impl AccountStep {
@@ -82,6 +88,7 @@ impl AccountStep {
             Self::Put(PutEntry { id, .. }) | Self::Drop(id) => id.kind.since(),
             Self::SetEmail { .. } => accounts::AREA_FORMAT_VERSION,
             Self::SetUpBucket { .. } => Kind::BucketSettings.since(),
+            Self::ResumeShare { .. } => Kind::ShareAnchor.since(),
             Self::ReinstateShare { .. } => Kind::SharePlace.since(),
             _ => accounts::FORMAT_VERSION,
         }

@@ -32,7 +32,9 @@ commands! {
         }
         RestoreOver {
             number: 79, since: 2, reply: StoredVersion,
-            decide: |c, cx| trash::restore_over(c.bucket, &c.place, c.current, cx.stamps, cx.rows),
+            decide: |c, cx| {
+                trash::restore_over(c.bucket, &c.place, (&c.place.key, None), c.current, cx.stamps, cx.rows)
+            },
         }
         RewrapTrashed {
             number: 86, since: 5, reply: (),

@@ -1,13 +1,14 @@
 //! Commands that rename files and folders, and that keep the records of folders.
 
 use bytes::Bytes;
-use mucura_types::{BucketId, Order, UserId};
+use mucura_types::{BucketId, Order, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
 use super::PutObject;
 use super::declaration::commands;
-use crate::decide::object;
+use crate::decide::{object, trash};
 use crate::merge::Dot;
+use crate::record::{TrashPlace, VersionPlace};
 use crate::rename::{FolderRename, Position};
 use crate::reply_type::{Completion, RenamedPage, StoredVersion};
 use crate::{folders, rename};
@@ -16,6 +17,7 @@ commands! {
     pub enum RenameCommand {
         RenameVersion {
             number: 114, since: 11, reply: StoredVersion,
+            content_since: |c| c.links.since(),
             decide: |c, cx| rename::rename_file(c, cx),
         }
         BeginFolderRename {
@@ -28,7 +30,8 @@ commands! {
         }
         VacatePath {
             number: 117, since: 11, reply: Completion,
-            decide: |c, cx| rename::vacate(c, cx.stamps, cx.rows),
+            content_since: |c| c.moved_to.as_ref().map_or(0, |(_, links)| links.since()),
+            decide: |c, cx| rename::vacate(c, Links::End, cx.stamps, cx.rows),
         }
         PutMovedObject {
             number: 118, since: 11, reply: StoredVersion,
@@ -43,6 +46,25 @@ commands! {
         ForgetFolders {
             number: 120, since: 11, reply: (),
             decide: |c, cx| Ok(folders::forget_expired(&c.folders, cx.stamps, cx.rows)?),
+        }
+        VacateByClient {
+            number: 138, since: 15, reply: Completion,
+            decide: |c, cx| rename::vacate(&c.vacate, Links::ByClient(c.client), cx.stamps, cx.rows),
+        }
+        RestoreTo {
+            number: 139, since: 15, reply: StoredVersion,
+            decide: |c, cx| {
+                let to = (&c.to, c.wrapped_key.as_ref());
+                trash::restore_over(c.bucket, &c.place, to, c.current, cx.stamps, cx.rows)
+            },
+        }
+        UndoRename {
+            number: 140, since: 15, reply: (),
+            decide: |c, cx| rename::undo(c, cx),
+        }
+        TrimEmptyFolders {
+            number: 141, since: 15, reply: (),
+            decide: |c, cx| Ok(folders::trim_empty(c, cx.stamps, cx.rows)?),
         }
     }
 }
@@ -83,7 +105,19 @@ pub enum Links {
     FollowUnlessSaved,
     /// The caller may not read the destination, and must not gain access to it through a link.
     End,
+    /// Replaces `FollowUnlessSaved` from format version 15. Only the client that began a save can complete it.
+    ByClient(ClientId),
 }
+
+impl Links {
+    fn since(self) -> u32 {
+        if matches!(self, Self::ByClient(_)) { crate::shares::FORMAT_VERSION } else { 0 }
+    }
+}
+
+/// A hash of the credential with which a client has sent a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ClientId(pub [u8; 16]);
 
 /// Begins to rename a folder, and moves its shares and links. The destination must not exist.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -153,4 +187,49 @@ pub struct CountFolders {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ForgetFolders {
     pub folders: Vec<(BucketId, Bytes)>,
+}
+
+/// As [`VacatePath`], for the deletion of a file, with which an editor may begin or complete a save.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct VacateByClient {
+    pub vacate: VacatePath,
+    pub client: ClientId,
+}
+
+/// As [`super::RestoreOver`], under another key.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct RestoreTo {
+    pub bucket: BucketId,
+    pub place: TrashPlace,
+    pub to: Bytes,
+    /// The version that must be current at `to`.
+    pub current: Option<Order>,
+    /// As in [`RenameVersion`].
+    pub wrapped_key: Option<Bytes>,
+}
+
+/// Returns a version to the key that it had at `since`. It replaces what has come to that key since then.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct UndoRename {
+    pub bucket: BucketId,
+    pub source: VersionSource,
+    pub to: Bytes,
+    pub since: Timestamp,
+    /// As in [`RenameVersion`].
+    pub wrapped_key: Option<Bytes>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum VersionSource {
+    Stored(VersionPlace),
+    Trashed(TrashPlace),
+}
+
+/// Removes the records of folders that are still empty, in a bucket that has too many of them.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct TrimEmptyFolders {
+    pub bucket: BucketId,
+    pub paths: Vec<Bytes>,
+    /// By how much the bucket's estimate of its empty folders is too high.
+    pub overcount: u64,
 }

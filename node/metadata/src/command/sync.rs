@@ -40,7 +40,7 @@ commands! {
         }
         PutDavLock {
             number: 128, since: 12, reply: (),
-            decide: |c, cx| locks::put(c, cx.stamps, cx.rows),
+            decide: |c, cx| locks::put(c, (&Bytes::new(), &[]), cx.stamps, cx.rows),
         }
         RemoveDavLocks {
             number: 129, since: 12, reply: (),
@@ -49,6 +49,10 @@ commands! {
         SettleConflict {
             number: 130, since: 12, reply: (),
             decide: |c, cx| conflicts::settle(c, cx),
+        }
+        PutDavLockV2 {
+            number: 142, since: 15, reply: (),
+            decide: |c, cx| locks::put(&c.put, (&c.requester, &c.ignored), cx.stamps, cx.rows),
         }
     }
 }
@@ -97,6 +101,15 @@ pub struct PutDavLock {
     pub lock: DavLock,
     /// Whether the lock must be held already, and only gets a new expiry time.
     pub is_refresh: bool,
+}
+
+/// As [`PutDavLock`], with the requester of the lock.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct PutDavLockV2 {
+    pub put: PutDavLock,
+    pub requester: Bytes,
+    /// The tokens of the locks whose holders may not write at this path.
+    pub ignored: Vec<[u8; 16]>,
 }
 
 /// Releases WebDAV locks.

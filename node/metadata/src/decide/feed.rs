@@ -4,12 +4,12 @@ use mucura_types::{BucketId, SiteId};
 
 use crate::decide::Decided;
 use crate::execute::ExecuteError;
-use crate::keys;
 use crate::overlay::Overlay;
 use crate::query;
 use crate::record::{Replication, Scope, ScopeRecord};
 use crate::reply_type::Completion;
 use crate::site_clock::Stamps;
+use crate::{keys, shares};
 
 /// The most rows of the feed that one command removes.
 const TRIMMED_MAX: usize = 4000;
@@ -37,6 +37,7 @@ pub(super) fn change_sites(
     record.to_compare.retain(|site| after.sites.contains(site));
     if !after.has_peers() || (waited && record.to_compare.is_empty()) {
         // What is here by now is all that there is.
+        shares::suspend_after_rollback((bucket, &record), 0, stamps, rows)?;
         record.found_all(stamps);
     }
     rows.put(keys::scope(scope), &record);

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use mucura_types::{BucketId, Order, PlantedBug, SiteId, is_planted};
 
-use crate::changes;
+use super::replaced_files::ReplacedFiles;
 use crate::command::{SentPage, SiteChanges, TakeChanges, TakePage};
 use crate::decide::object::check_attributes;
 use crate::decide::version::Slot;
@@ -26,6 +26,7 @@ use crate::search::{self, Fate};
 use crate::site_clock::Stamps;
 use crate::sync::conflicts::queue_losers;
 use crate::view::View;
+use crate::{changes, shares};
 use crate::{query, rename};
 
 /// The most versions of this site that one page of a comparison may cover, so that a command stays short.
@@ -121,6 +122,12 @@ pub(crate) fn take_page(
             context.raise(*from, page.changes.through);
             merger.record.to_compare.remove(from);
             if merger.record.lost_through > 0 && merger.record.to_compare.is_empty() {
+                shares::suspend_after_rollback(
+                    (bucket.id, &merger.record),
+                    context.last(stamps.site()),
+                    stamps,
+                    rows,
+                )?;
                 merger.record.found_all(stamps);
                 context.raise(stamps.site(), stamps.clock().sequence);
             }
@@ -147,7 +154,7 @@ fn check_known(
     }
 }
 
-fn shared_bucket(
+pub(crate) fn shared_bucket(
     id: BucketId,
     with: SiteId,
     stamps: &Stamps,
@@ -177,6 +184,7 @@ struct Merger<'a> {
     overwritten: BTreeSet<Bytes>,
     /// The keys that had a version, and get another.
     contested: BTreeSet<Bytes>,
+    replaced: ReplacedFiles,
     /// Whether the log holds the lineages of the sent versions. Otherwise every node must ignore them.
     has_lineages: bool,
 }
@@ -211,6 +219,7 @@ impl<'a> Merger<'a> {
             emptied,
             overwritten,
             contested,
+            replaced: ReplacedFiles::default(),
             has_lineages: false,
         })
     }
@@ -268,7 +277,11 @@ impl<'a> Merger<'a> {
                 check_sent(key, theirs)?;
                 let mut state = theirs.merge_state(*order);
                 state.dots.forget_known(&self.taken);
-                let lineage = if self.has_lineages { theirs.lineage.clone() } else { Lineage::default() };
+                let lineage = if self.has_lineages {
+                    theirs.lineage.clone().with_former_keys(Vec::new())
+                } else {
+                    Lineage::default()
+                };
                 (VersionRecord { lineage, ..theirs.clone() }, state)
             }
             (None, None) => {
@@ -340,6 +353,11 @@ impl<'a> Merger<'a> {
             }
             (None, Some(mut after)) => {
                 self.sum.versions += 1;
+                if let Some((other, current)) = slot.newest()
+                    && rows.format_version() >= shares::FORMAT_VERSION
+                {
+                    self.replaced.note(key, [(order, &after), (*other, current)], stamps.timestamp());
+                }
                 self.contested.extend(slot.newest().map(|_| key.clone()));
                 let renamed = after.lineage.renamed.as_ref().map(|renamed| renamed.body_of);
                 self.sum.bytes += if renamed.is_some() { 0 } else { after.summary.size };
@@ -445,7 +463,8 @@ impl<'a> Merger<'a> {
         rows: &Overlay<'_>,
     ) -> Result<(), Refused> {
         let scope = Scope::Bucket(self.bucket.id);
-        let mut emptied = self.overwritten.len() as u64;
+        let mut emptied =
+            self.overwritten.len() as u64 + self.replaced.count(self.bucket.id, &self.overwritten, rows)?;
         for key in self.emptied.difference(&self.overwritten) {
             emptied += u64::from(query::current_version(rows, self.bucket.id, key)?.is_none());
         }

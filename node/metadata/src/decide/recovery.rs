@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 
 use mucura_types::{BucketId, SiteId, UserId};
 
-use crate::changes;
 use crate::command::{DirectoryRange, TakeBack};
 use crate::decide::{Decided, Refused, bucket, feed, next_number, users};
 use crate::execute::ExecuteError;
@@ -22,6 +21,7 @@ use crate::record::{
 use crate::reply::Rejection;
 use crate::search::{Fate, note_removed_again};
 use crate::site_clock::Stamps;
+use crate::{changes, shares};
 
 /// How many changes a site may make in a millisecond, on the average, so that its numbers do not overtake the clock.
 pub(crate) const NUMBERS_PER_MS: u64 = 16;
@@ -367,13 +367,14 @@ fn free_name(
 }
 
 /// Goes on with what this site has, though it could not get back all that it has lost.
-pub(crate) fn end(stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn end(stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
     let mut record = query::recovery(rows)?;
     record.pending.clear();
     rows.put(keys::RECOVERY, &record);
     for (bucket, mut scope) in query::bucket_scopes(rows)? {
         // A first copy goes on.
         if !scope.to_compare.is_empty() {
+            shares::suspend_after_rollback((bucket, &scope), 0, stamps, rows)?;
             scope.found_all(stamps);
             rows.put(keys::scope(Scope::Bucket(bucket)), &scope);
         }

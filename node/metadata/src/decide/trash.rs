@@ -18,6 +18,7 @@ use crate::record::{
 };
 use crate::reply::Rejection;
 use crate::reply_type::StoredVersion;
+use crate::shares::{self, ShareSet};
 use crate::site_clock::Stamps;
 use crate::usage::CEILINGS_FORMAT_VERSION;
 use crate::{query, rename};
@@ -125,17 +126,22 @@ pub(crate) fn restore(
     Ok(StoredVersion { order, modified: stamps.timestamp(), null })
 }
 
-/// Brings a removed version back as a new one, if `current` is still the current version of its key.
+/// Brings a removed version back as a new one, at the key `to`, if `current` is still the current version there.
 pub(crate) fn restore_over(
     bucket: BucketId,
     place: &TrashPlace,
+    (to, wrapped_key): (&Bytes, Option<&Bytes>),
     current: Option<Order>,
     stamps: &mut Stamps,
     rows: &Overlay<'_>,
 ) -> Decided<StoredVersion> {
     let bucket = writable_bucket(bucket, false, rows)?;
-    let trashed = query::trashed(rows, bucket.id, place)?.ok_or(Rejection::NoSuchVersion)?;
-    let slot = Slot::open(&bucket, &place.key, rows)?;
+    let mut trashed = query::trashed(rows, bucket.id, place)?.ok_or(Rejection::NoSuchVersion)?;
+    if *to != place.key {
+        trashed.version = rename::rewrapped(&trashed.version, to, wrapped_key, stamps)?;
+        crate::search::note_rename(bucket.id, stamps.timestamp(), rows);
+    }
+    let slot = Slot::open(&bucket, to, rows)?;
     if slot.newest_order().filter(|_| slot.current().is_some()) != current {
         return Err(Rejection::PreconditionFailed.into());
     }
@@ -143,7 +149,7 @@ pub(crate) fn restore_over(
         for (order, mut version) in slot.replaceable(rows)? {
             // Before format version 5 not every bucket keeps what is removed, so the data goes to the trash here.
             if version.body != Body::Elsewhere && !version.summary.delete_marker {
-                keep(bucket.id, &place.key, (order, &version), stamps, rows)?;
+                keep(bucket.id, to, (order, &version), stamps, rows)?;
                 version.body = Body::Elsewhere;
             }
             let slot = slot.reopened(rows)?;
@@ -207,6 +213,7 @@ pub(super) fn fall_back(
         take_out(bucket.id, &place, &trashed.version, rows)?;
         return slot.add(place.order, trashed.version, rows);
     }
+    ShareSet::load(bucket, rows)?.check_fallback(key, (place.order, &trashed.version), stamps, rows)?;
     add_again(&slot, &place, trashed, stamps, rows).map(drop)
 }
 
@@ -231,7 +238,11 @@ fn add_again(
     }
     let null = slot.bucket().versioning != Versioning::Enabled;
     let summary = VersionSummary { null, ..version.summary };
-    let seen = slot.seen(stamps, rows)?;
+    let mut seen = slot.seen(stamps, rows)?;
+    // It overwrites nothing. By this, the shares of other sites tell a restore from an upload.
+    if let Some(seen) = seen.as_mut().filter(|_| rows.format_version() >= shares::FORMAT_VERSION) {
+        seen.has_others = false;
+    }
     slot.add(order, VersionRecord { summary, merge: None, seen, ..version }, rows)?;
     Ok((order, null))
 }
@@ -255,7 +266,15 @@ pub(super) fn bring_back_replaced(
     let slot = Slot::open(bucket, key, rows)?;
     let removed = query::last_removed(rows, bucket.id, key, None, 1)?.pop();
     match removed.filter(|(place, _)| place.key == *key) {
-        Some((place, trashed)) => add_again(&slot, &place, trashed, stamps, rows).map(drop),
+        Some((place, trashed)) => {
+            ShareSet::load(bucket, rows)?.check_fallback(
+                key,
+                (place.order, &trashed.version),
+                stamps,
+                rows,
+            )?;
+            add_again(&slot, &place, trashed, stamps, rows).map(drop)
+        }
         None => Ok(()),
     }
 }

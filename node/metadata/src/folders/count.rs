@@ -51,7 +51,7 @@ pub(crate) fn count_next(bucket: BucketId, stamps: &mut Stamps, rows: &Overlay<'
             file.summary.arrived(),
         )?;
     }
-    update.store();
+    update.store()?;
     if page.truncated {
         rows.put(count_key(bucket), &FolderCount(page.last));
         return Ok(Completion::More);

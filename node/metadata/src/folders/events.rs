@@ -11,6 +11,7 @@ use super::subfolders::visible_folder;
 use crate::accounts::is_shared_path;
 use crate::command::TakeChanges;
 use crate::keys;
+use crate::merge::Dot;
 use crate::overlay::Overlay;
 use crate::query::{self, Found};
 use crate::record::{BucketRecord, ChangeRecord, Replication, Scope, TouchedKey};
@@ -32,6 +33,14 @@ pub(crate) fn publish(bucket: &BucketRecord, paths: &[&[u8]], stamps: &mut Stamp
     let keys = vec![TouchedKey { key, versions: vec![(order, Vec::new())] }];
     let change = ChangeRecord { at: stamps.timestamp(), bytes: 0, by_rule: false, keys, renamed: None };
     rows.put(keys::change(Scope::Bucket(bucket.id), order.sequence), &change);
+}
+
+/// Makes a change without any effect, which other sites reach through the feed.
+pub(crate) fn publish_empty(bucket: &BucketRecord, stamps: &mut Stamps, rows: &Overlay<'_>) -> Dot {
+    let dot = stamps.dot();
+    publish(bucket, &[&[]], stamps, rows);
+    stamps.go_on_after(dot.sequence);
+    dot
 }
 
 /// Applies the new events among another site's changes, whose versions the folder records in `after` already count.

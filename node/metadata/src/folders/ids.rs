@@ -55,7 +55,7 @@ pub(crate) fn move_ids(
             update.remove(path)?;
         }
     }
-    update.store();
+    update.store()?;
     Ok(page.into_iter().nth(STEP - 1).map(|(path, _)| path))
 }
 
@@ -70,7 +70,7 @@ pub(crate) fn remove_empty(
     if !page.is_empty() {
         let mut update = Update::new(bucket, stamps, rows);
         page.iter().try_for_each(|(path, _)| update.remove(path))?;
-        update.store();
+        update.store()?;
     }
     Ok(if page.len() == STEP { Completion::More } else { Completion::Done })
 }
@@ -110,7 +110,7 @@ pub(crate) fn forget_expired(folders: &[Place], stamps: &mut Stamps, rows: &Over
         if get(rows, &key_of(*bucket, path))?.is_some_and(|it| is_expired(path, &it, stamps.settled())) {
             let mut update = Update::new(*bucket, stamps, rows);
             update.remove(path)?;
-            update.store();
+            update.store()?;
         }
     }
     Ok(())

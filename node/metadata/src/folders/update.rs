@@ -106,13 +106,15 @@ impl<'a> Update<'a> {
         Ok(())
     }
 
-    pub(super) fn store(self) {
+    pub(super) fn store(self) -> Found<()> {
+        let emptied = self.records.values().flatten().filter(|record| record.keys == 0).count();
         for (key, record) in self.records {
             match record {
                 Some(record) => self.rows.put(key, &record),
                 None => self.rows.delete(key),
             }
         }
+        super::ceiling::note_emptied(self.bucket, emptied as u64, self.rows)
     }
 }
 
@@ -137,7 +139,7 @@ pub(crate) fn account_for(stamps: &mut Stamps, before: &Overlay<'_>, after: &Ove
             for (key, files) in changed {
                 update.replace(&key, files, stamps.timestamp())?;
             }
-            update.store();
+            update.store()?;
         }
     }
     Ok(())

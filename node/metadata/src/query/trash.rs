@@ -101,7 +101,7 @@ pub fn replaced_versions(
         let TrashedVersion { removed, version } = decode(value)?;
         let modified = version.arrived();
         match chosen.last_mut().filter(|(best, _)| best.key == place.key) {
-            _ if removed < since => {}
+            _ if removed < since || version.former_key_at(since).is_some_and(|it| it.key != place.key) => {}
             None => chosen.push((place, modified)),
             Some(best) => {
                 let is_better =
@@ -117,7 +117,9 @@ pub fn replaced_versions(
     for (place, modified) in chosen {
         let current = super::current_version(view, bucket, &place.key)?;
         let written = current.as_ref().map(|(_, version)| version.arrived());
-        if written.is_none_or(|written| written >= since && written > modified) {
+        let is_back =
+            current.as_ref().is_some_and(|(_, it)| it.key_at(&place.key, since) == Some(&place.key));
+        if !is_back && written.is_none_or(|written| written >= since && written > modified) {
             found.push(ReplacedVersion { place, current: current.map(|(order, _)| order) });
         }
     }
@@ -181,6 +183,20 @@ pub fn hiding_markers(
         Ok(ControlFlow::Continue(()))
     })?;
     Ok((found, next))
+}
+
+/// Visits the trash of a bucket after the key `after`, until `visit` breaks.
+pub fn visit_trash(
+    view: &dyn View,
+    bucket: BucketId,
+    after: Option<&[u8]>,
+    mut visit: impl FnMut(TrashPlace, TrashedVersion) -> ControlFlow<()>,
+) -> Found<()> {
+    let (first, end) = keys::all(&keys::trash_of(bucket, &[]));
+    each(view, (after.map_or(first, |key| keys::trash_behind(bucket, key)), end), |row, value| {
+        let (_, place) = keys::parse_trash(row).ok_or(ExecuteError::Key { what: "removed version" })?;
+        Ok(visit(place, decode(value)?))
+    })
 }
 
 /// The removed version at this place.

@@ -1,9 +1,10 @@
 //! The identity of a file, and what a version records about its last rename.
 
+use bytes::Bytes;
 use mucura_types::{Order, Timestamp};
 use serde::{Deserialize, Serialize};
 
-use crate::codec::Extended;
+use crate::codec::{Extended, encoded_len};
 use crate::merge::Dot;
 use crate::record::{LostVersion, TrashedVersion, VersionPlace, VersionRecord};
 
@@ -30,6 +31,34 @@ pub struct Renamed {
     pub history: Option<VersionPlace>,
     /// Identifies the request, so that a client can repeat it.
     pub token: Option<[u8; 16]>,
+    /// The keys that the version has had at this site, the oldest first. Stored records append them from format version 15.
+    #[serde(skip)]
+    pub former_keys: Vec<FormerKey>,
+}
+
+/// A key from which a version was renamed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FormerKey {
+    pub key: Bytes,
+    pub left: Timestamp,
+}
+
+/// A version remembers its last keys, as far as its record stays under 32 KiB.
+const FORMER_KEYS_MAX: usize = 8;
+const RECORD_BYTES_MAX: usize = 32_000;
+
+impl Lineage {
+    pub(crate) fn former_keys(&self) -> &[FormerKey] {
+        self.renamed.as_ref().map_or(&[], |renamed| &renamed.former_keys)
+    }
+
+    #[must_use]
+    pub fn with_former_keys(mut self, keys: Vec<FormerKey>) -> Self {
+        if let Some(renamed) = &mut self.renamed {
+            renamed.former_keys = keys;
+        }
+        self
+    }
 }
 
 impl VersionRecord {
@@ -47,6 +76,31 @@ impl VersionRecord {
     pub fn arrived(&self) -> Timestamp {
         let renamed = self.lineage.renamed.as_ref().map(|renamed| renamed.at);
         self.summary.modified.max(renamed.unwrap_or_default())
+    }
+
+    /// The key that the version had at a time, if it is at `key` now; `None` if it was written later.
+    pub fn key_at<'a>(&'a self, key: &'a Bytes, time: Timestamp) -> Option<&'a Bytes> {
+        let former = self.former_key_at(time).map(|former| &former.key);
+        former.or((self.arrived() < time).then_some(key))
+    }
+
+    /// The key that the version had at a time, if it has been renamed since.
+    pub fn former_key_at(&self, time: Timestamp) -> Option<&FormerKey> {
+        let existed = self.summary.modified < time && !self.summary.delete_marker;
+        self.lineage.former_keys().iter().find(|former| existed && former.left >= time)
+    }
+
+    /// Gives a renamed version the former keys of its source, and the key `from` that the source has left.
+    pub(crate) fn inherit_keys(&mut self, source: &Self, from: Option<&Bytes>) {
+        let mut keys = source.lineage.former_keys().to_vec();
+        keys.extend(from.map(|key| FormerKey { key: key.clone(), left: self.arrived() }));
+        while !keys.is_empty()
+            && (keys.len() > FORMER_KEYS_MAX
+                || encoded_len(&(&*self, &self.lineage, &keys)) > RECORD_BYTES_MAX)
+        {
+            keys.remove(0);
+        }
+        self.lineage = std::mem::take(&mut self.lineage).with_former_keys(keys);
     }
 
     /// Whether this delete marker only hides the older versions of a file that was renamed.

@@ -5,7 +5,7 @@ use mucura_types::PlacementTable;
 use super::*;
 use crate::accounts::{EntryCursor, StoredEntry};
 use crate::codec::{Record, Version};
-use crate::folders::{FolderCount, FolderRecord};
+use crate::folders::{EmptiedFolders, FolderCount, FolderRecord};
 use crate::hold::{Hold, NewTrash};
 use crate::imports::{FormerUser, FormerVersion, ImportProblem, ImportProgress, ImportSource};
 use crate::placement::{
@@ -14,6 +14,7 @@ use crate::placement::{
 };
 use crate::rename::{BodyOwner, Intent};
 use crate::search::{Finding, FindingCounts, FoundUpload, LastRemoval, LastRename, ReachedPeer};
+use crate::shares::{Check, DepartureCount, PathCursor, StoredDeparture};
 use crate::site_clock::SiteClock;
 use crate::sync::StateLost;
 use crate::sync::chunked::ChunkedUpload;
@@ -56,7 +57,12 @@ records! {
     CompletedRecord, "completed upload": [Version::current(1)];
     CopyNote, "copy note": [Version::current(1)];
     CounterRecord, "counters": [Version::current(1)];
-    DavLock, "WebDAV lock": [Version::current(1)];
+    DavLock, "WebDAV lock": [Version::current(1), Version::extended(15)];
+    StoredDeparture, "departure": [Version::current(1)];
+    DepartureCount, "departure count": [Version::current(1)];
+    EmptiedFolders, "empty folders": [Version::current(1)];
+    PathCursor, "path cursor": [Version::current(1)];
+    Check, "share check": [Version::current(1)];
     DirectoryChange, "directory change": [Version::current(1)];
     DriveRecord, "drive": [Version::current(1)];
     Event, "event": [Version::current(1)];
@@ -121,13 +127,13 @@ records! {
     StateLost, "state lost": [Version::current(1)];
     TargetUsers, "target users": [Version::current(1)];
     TrashAge, "trash age": [Version::current(1)];
-    TrashedVersion, "trashed version": [Version::current(1), Version::extended(11)];
+    TrashedVersion, "trashed version": [Version::current(1), Version::extended(11), Version::with_former_keys(15)];
     UploadRecord, "upload": [Version::current(1)];
     UploadUsage, "upload usage": [Version::current(1)];
     Usage, "owner usage": [Version::current(1)];
     UserOfName, "user name": [Version::current(1)];
     UserRecord, "user": [Version::current(1)];
-    VersionRecord, "object version": [Version::current(1), Version::extended(11)];
+    VersionRecord, "object version": [Version::current(1), Version::extended(11), Version::with_former_keys(15)];
     WaitingEvents, "waiting events": [Version::current(1)];
     WebhookRecord, "webhook": [Version::current(1)];
 }

@@ -164,6 +164,7 @@ pub(crate) fn claim_body(
     }
     missing::forget(bucket.id, to.order, stamps, rows)?;
     version.body = source.body.clone();
+    version.inherit_keys(&source, Some(&from.key).filter(|key| **key != to.key));
     Slot::open(bucket, &to.key, rows)?.restate((to.order, &version), rows);
     if is_planted(PlantedBug::ClaimedBodyStaysInTrash) {
         return Ok(());

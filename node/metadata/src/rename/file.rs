@@ -6,10 +6,11 @@ use mucura_types::{Order, PlantedBug, Timestamp, UserId, is_planted};
 use crate::accounts::{self, FileEvent};
 use crate::changes;
 use crate::codec::encoded_len;
-use crate::command::{Execution, RenameVersion, Replaces, VacatePath};
+use crate::command::{Execution, Links, RenameVersion, Replaces, VacatePath};
 use crate::decide::Decided;
 use crate::decide::object::{add_marker, check_attributes, writable_bucket};
 use crate::decide::version::Slot;
+use crate::merge::Dot;
 use crate::overlay::Overlay;
 use crate::record::{
     Body, BucketRecord, EncryptionMethod, Lineage, ObjectAction, Renamed, VersionPlace, VersionRecord,
@@ -17,6 +18,7 @@ use crate::record::{
 };
 use crate::reply::Rejection;
 use crate::reply_type::{Completion, StoredVersion};
+use crate::shares::{self, FileDeparture, ShareSet};
 use crate::site_clock::Stamps;
 use crate::sync::conflicts;
 use crate::{folders, query, search};
@@ -69,6 +71,14 @@ pub(crate) fn rename_file(rename: &RenameVersion, cx: &mut Execution<'_>) -> Dec
         token: rename.token,
     };
     let stored = step.apply(cx)?;
+    if rows.format_version() >= shares::FORMAT_VERSION {
+        let mut shares = ShareSet::load(&bucket, rows)?;
+        shares.check_source([from, to], (rename.source, version), cx.stamps, rows)?;
+        let file =
+            FileDeparture { from, to: Some(to), links: rename.links, change: Some(Dot::of(stored.order)) };
+        shares.note_file(&file, cx.stamps, rows)?;
+        return Ok(stored);
+    }
     let event = FileEvent::Renamed { to, written: version.summary.modified, links: rename.links };
     accounts::update_links(&bucket, from, event, cx.stamps, rows)?;
     Ok(stored)
@@ -107,8 +117,10 @@ impl FileRename<'_> {
 
         let earlier = old.lineage.renamed.as_ref().and_then(|renamed| renamed.history.clone());
         let history = marker.or(earlier).filter(|place| encoded_len(&(&new, place)) <= RECORD_BYTES_MAX);
-        let renamed = Renamed { body_of, at: stamps.timestamp(), history, token: self.token };
+        let renamed =
+            Renamed { body_of, at: stamps.timestamp(), history, token: self.token, former_keys: Vec::new() };
         new.lineage = Lineage { file, renamed: Some(Box::new(renamed)) };
+        new.inherit_keys(old, Some(self.source.key()));
         new.summary.null = self.destination.make_room(stamps, rows)?;
         let order = stamps.version_order(self.destination.newest_order());
         (new.merge, new.seen) = (None, self.destination.seen(stamps, rows)?);
@@ -175,15 +187,33 @@ pub(crate) fn rewrapped(
 }
 
 /// Ends or moves the shares, links and folder records of a path that a person has deleted, or moved by copying.
-pub(crate) fn vacate(vacate: &VacatePath, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided<Completion> {
+/// `of_deleted` tells who has deleted a file.
+pub(crate) fn vacate(
+    vacate: &VacatePath,
+    of_deleted: Links,
+    stamps: &mut Stamps,
+    rows: &Overlay<'_>,
+) -> Decided<Completion> {
     let VacatePath { bucket, path, moved_to } = vacate;
     let bucket = query::bucket_by_id(rows, *bucket)?.ok_or(Rejection::NoSuchBucket)?;
+    let has_anchors = rows.format_version() >= shares::FORMAT_VERSION;
     if path.ends_with(b"/") {
-        accounts::end_empty_shares(&bucket, path, stamps, rows)?;
+        match has_anchors {
+            true => ShareSet::load(&bucket, rows)?.note_folder_deletion(path, stamps, rows)?,
+            false => accounts::end_empty_shares(&bucket, path, stamps, rows)?,
+        }
         folders::events::publish(&bucket, &[path], stamps, rows);
         return Ok(folders::remove_empty(bucket.id, path, stamps, rows)?);
     }
-    if query::current_version(rows, bucket.id, path)?.is_none() {
+    let is_vacant = query::current_version(rows, bucket.id, path)?.is_none();
+    if is_vacant && has_anchors && !path.is_empty() {
+        let (to, links) = moved_to.as_ref().map_or((None, of_deleted), |(to, links)| (Some(&to[..]), *links));
+        ShareSet::load(&bucket, rows)?.note_file(
+            &FileDeparture { from: path, to, links, change: None },
+            stamps,
+            rows,
+        )?;
+    } else if is_vacant && !has_anchors {
         let event = match moved_to {
             Some((to, links)) => FileEvent::Renamed { to, written: Timestamp::default(), links: *links },
             None => FileEvent::Deleted,

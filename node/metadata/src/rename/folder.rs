@@ -20,6 +20,7 @@ use crate::query::{self, Found, ListQuery, each, get};
 use crate::record::{Attributes, BucketRecord};
 use crate::reply::{MalformedCommand, Rejection};
 use crate::reply_type::RenamedPage;
+use crate::shares::{self, ShareSet};
 use crate::view::View;
 use crate::{accounts, folders, sync};
 
@@ -121,7 +122,10 @@ pub(crate) fn begin(begin: &BeginFolderRename, cx: &mut Execution<'_>) -> Decide
         return Err(Rejection::PreconditionFailed.into());
     }
     let has_keys = query::has_keys(rows, bucket.id, &rename.from)?;
-    let has_shares = accounts::move_shares(&bucket, rename, begin.shares_follow, cx.stamps, rows)?;
+    let has_shares = match rows.format_version() >= shares::FORMAT_VERSION {
+        true => ShareSet::load(&bucket, rows)?.follow_folder(rename, begin.shares_follow, cx.stamps, rows)?,
+        false => accounts::move_shares(&bucket, rename, begin.shares_follow, cx.stamps, rows)?,
+    };
     let is_listed = |path: &[u8]| {
         Found::Ok(
             rows.format_version() >= sync::FORMAT_VERSION
@@ -136,17 +140,26 @@ pub(crate) fn begin(begin: &BeginFolderRename, cx: &mut Execution<'_>) -> Decide
         rows.put_empty(keys::kept_source(bucket.id, &rename.from));
     }
     let intent = Intent { rename: rename.clone(), position: Position::Files(Bytes::new()), left: 0 };
-    match &begin.page {
-        Some(page) => advance(&bucket, intent, page, cx),
-        None => Ok(store(&intent, rows)),
-    }
+    let renamed = match &begin.page {
+        Some(page) => advance(&bucket, intent, page, cx)?,
+        None => store(&intent, rows),
+    };
+    ShareSet::load(&bucket, rows)?.note_folder_rename(rename, cx.stamps, rows)?;
+    Ok(renamed)
 }
 
 pub(crate) fn continue_folder(next: &ContinueFolderRename, cx: &mut Execution<'_>) -> Decided<RenamedPage> {
     let found = intent(cx.rows, next.bucket, &next.from)?;
     let intent = found.filter(|intent| intent.position == next.position).ok_or(Rejection::OutOfTurn)?;
     match renamable_bucket(next.bucket, false, cx.rows) {
-        Ok(bucket) => advance(&bucket, intent, &next.page, cx),
+        Ok(bucket) => {
+            let renamed = advance(&bucket, intent.clone(), &next.page, cx)?;
+            // The rest of the folder may have been shared while the rename was running.
+            if renamed.is_complete {
+                ShareSet::load(&bucket, cx.rows)?.note_folder_rename(&intent.rename, cx.stamps, cx.rows)?;
+            }
+            Ok(renamed)
+        }
         // The bucket will not take this site's writes again, so the remaining keys stay.
         Err(Refused::Rejection(
             Rejection::NoSuchBucket | Rejection::WrittenElsewhere { .. } | Rejection::Detached,
@@ -226,6 +239,7 @@ fn rename_files(
     let actions: BTreeMap<Order, &FileAction> = page.files.iter().map(|(order, it)| (*order, it)).collect();
     let query = ListQuery { prefix: rename.from.clone(), after, max: FOLDER_PAGE, ..ListQuery::default() };
     let listed = query::list_objects(cx.rows, bucket.id, &query)?;
+    let mut unchecked = Some(ShareSet::load(bucket, cx.rows)?).filter(ShareSet::has_unchecked);
     let is_in_page = |key: &Bytes| page.through.as_ref().is_none_or(|through| key <= through);
     for object in listed.objects.iter().take_while(|object| is_in_page(&object.key)) {
         let wrapped_key = match actions.get(&object.order) {
@@ -240,6 +254,9 @@ fn rename_files(
         let source = Slot::open(bucket, &object.key, cx.rows)?;
         let destination = Slot::open(bucket, &new_key, cx.rows)?;
         let (order, by) = (object.order, rename.by);
+        if let (Some(shares), Some(version)) = (&mut unchecked, source.current()) {
+            shares.check_source([&object.key, &new_key], (order, version), cx.stamps, cx.rows)?;
+        }
         let file =
             FileRename { source: &source, order, destination: &destination, by, wrapped_key, token: None };
         match destination.current().is_none().then(|| file.apply(cx)) {

@@ -2,7 +2,7 @@
 
 use mucura_types::BucketId;
 
-use crate::keys::{BODY_OWNER, FOLDER, FOLDER_COUNT, KEPT_SOURCE, RENAME_INTENT, key};
+use crate::keys::{BODY_OWNER, EMPTIED_FOLDERS, FOLDER, FOLDER_COUNT, KEPT_SOURCE, RENAME_INTENT, key};
 use crate::merge::Dot;
 
 /// An empty `from` gives the prefix of all intents of the bucket.
@@ -23,8 +23,9 @@ fn bytes_of(dot: Dot) -> Vec<u8> {
 }
 
 /// The prefixes of all records of a bucket about renames and folders.
-pub(crate) fn prefixes_of(bucket: BucketId) -> [Vec<u8>; 4] {
-    [RENAME_INTENT, BODY_OWNER, FOLDER_COUNT, FOLDER].map(|table| key(table, &[&bucket.0.to_be_bytes()]))
+pub(crate) fn prefixes_of(bucket: BucketId) -> [Vec<u8>; 5] {
+    [RENAME_INTENT, EMPTIED_FOLDERS, BODY_OWNER, FOLDER_COUNT, FOLDER]
+        .map(|table| key(table, &[&bucket.0.to_be_bytes()]))
 }
 
 /// Marks a running rename whose folder records stay under the old name.

@@ -19,6 +19,7 @@ use crate::record::{
     TrashedVersion, VersionRecord, VersionSummary, Versioning,
 };
 use crate::reply::Rejection;
+use crate::shares::ShareSet;
 use crate::site_clock::Stamps;
 use crate::{keys, placement};
 
@@ -58,6 +59,11 @@ pub(crate) fn recover_file(found: &RecoverFile, stamps: &mut Stamps, rows: &Over
         }
         _ => (put_back(&bucket, found, &rebuild, stamps, rows)?, bucket.id, key.clone()),
     };
+    if !matches!(fate, Fate::AtOtherSite | Fate::Completed | Fate::LostAndFound { .. })
+        && let Some(bucket) = query::bucket_by_id(rows, bucket)?
+    {
+        ShareSet::load(&bucket, rows)?.note_recovered(&key, stamps, rows)?;
+    }
     let finding =
         Finding { fate, bucket, key, write, size: Some(summary.size), written: Some(summary.modified) };
     Ok(findings::note(rebuild.begun, &finding, rows)?)

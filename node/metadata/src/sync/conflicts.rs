@@ -24,6 +24,7 @@ use crate::query::{self, Found, each};
 use crate::record::{BucketRecord, Lineage, ObjectAction, Renamed, VersionRecord};
 use crate::rename::{renamable_bucket, rewrapped};
 use crate::reply::Rejection;
+use crate::shares::ShareSet;
 use crate::site_clock::Stamps;
 use crate::view::View;
 
@@ -121,9 +122,11 @@ pub(crate) fn settle(settle: &SettleConflict, cx: &mut Execution<'_>) -> Decided
         return Err(Rejection::PreconditionFailed.into());
     }
     let (mut new, body_of) = (rewrapped(&old, to, settle.wrapped_key.as_ref(), stamps)?, old.body_of(*order));
+    ShareSet::load(&bucket, rows)?.check_source([key, to], (*order, &old), stamps, rows)?;
     source.detach((*order, &old), stamps, rows)?;
     source.reopened(rows)?.settle_null(rows)?;
-    let renamed = Renamed { body_of, at: stamps.timestamp(), history: None, token: None };
+    let renamed =
+        Renamed { body_of, at: stamps.timestamp(), history: None, token: None, former_keys: Vec::new() };
     new.lineage = Lineage { file: None, renamed: Some(Box::new(renamed)) };
     new.summary.null = destination.make_room(stamps, rows)?;
     (new.merge, new.seen) = (None, destination.seen(stamps, rows)?);

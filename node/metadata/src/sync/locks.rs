@@ -2,10 +2,11 @@
 
 use std::ops::ControlFlow;
 
+use bytes::Bytes;
 use mucura_types::{BucketId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
-use crate::codec::decode;
+use crate::codec::{Extended, decode};
 use crate::command::{PutDavLock, RemoveDavLocks};
 use crate::decide::Decided;
 use crate::keys::{DAV_LOCK, all, key};
@@ -18,6 +19,9 @@ use crate::view::View;
 pub const LOCKS_PER_BUCKET_MAX: usize = 2000;
 /// The most locks that one user holds in one bucket.
 pub const LOCKS_PER_USER_MAX: usize = 500;
+/// The most shared locks that cover one path. A listing repeats them for each entry.
+pub const LOCKS_PER_PATH_MAX: usize = 16;
+const REQUESTER_BYTES_MAX: usize = 8192;
 const TEXT_BYTES_MAX: usize = 4096;
 /// Ends a path in the key of a record. No UTF-8 text has this byte.
 const PATH_END: &[u8] = &[0xff];
@@ -34,6 +38,21 @@ pub struct DavLock {
     /// Whether the lock also covers everything below the path.
     pub is_deep: bool,
     pub expires: Timestamp,
+    /// What the front end needs to decide whether the holder may still write. It is empty before format version 15.
+    #[serde(skip)]
+    pub requester: Bytes,
+}
+
+impl Extended for DavLock {
+    type Extension = Bytes;
+
+    fn extension(&self) -> &Bytes {
+        &self.requester
+    }
+
+    fn set_extension(&mut self, requester: Bytes) {
+        self.requester = requester;
+    }
 }
 
 /// Whether a path is this folder or lies below it. Neither ends with a slash.
@@ -47,7 +66,7 @@ impl DavLock {
         self.path == path || (self.is_deep && is_within(path, &self.path))
     }
 
-    fn excludes(&self, other: &Self) -> bool {
+    pub fn excludes(&self, other: &Self) -> bool {
         (self.is_exclusive || other.is_exclusive) && (self.covers(&other.path) || other.covers(&self.path))
     }
 
@@ -93,20 +112,32 @@ fn without_expired(bucket: BucketId, stamps: &Stamps, rows: &Overlay<'_>) -> Fou
     Ok(active)
 }
 
-pub(crate) fn put(put: &PutDavLock, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn put(
+    put: &PutDavLock,
+    (requester, ignored): (&Bytes, &[[u8; 16]]),
+    stamps: &Stamps,
+    rows: &Overlay<'_>,
+) -> Decided {
     let PutDavLock { bucket, lock, is_refresh } = put;
-    if lock.path.len() + lock.owner.len() > TEXT_BYTES_MAX {
+    if lock.path.len() + lock.owner.len() > TEXT_BYTES_MAX || requester.len() > REQUESTER_BYTES_MAX {
         return Err(Rejection::Malformed(MalformedCommand::TextLength).into());
     }
     query::bucket_by_id(rows, *bucket)?.ok_or(Rejection::NoSuchBucket)?;
     let active = without_expired(*bucket, stamps, rows)?;
+    let lock = &DavLock { requester: requester.clone(), ..lock.clone() };
+    let mut binding = active.iter().filter(|held| !ignored.contains(&held.token));
+    let is_path_full = rows.format_version() >= crate::shares::FORMAT_VERSION
+        && binding.clone().filter(|held| held.covers(&lock.path)).count() >= LOCKS_PER_PATH_MAX;
     if *is_refresh {
-        if !active.iter().any(|held| DavLock { expires: lock.expires, ..held.clone() } == *lock) {
+        if !active.iter().any(|held| {
+            DavLock { expires: lock.expires, requester: requester.clone(), ..held.clone() } == *lock
+        }) {
             return Err(Rejection::PreconditionFailed.into());
         }
-    } else if active.iter().any(|held| held.excludes(lock)) {
+    } else if binding.any(|held| held.excludes(lock)) {
         return Err(Rejection::Locked.into());
-    } else if active.len() >= LOCKS_PER_BUCKET_MAX
+    } else if is_path_full
+        || active.len() >= LOCKS_PER_BUCKET_MAX
         || active.iter().filter(|held| held.user == lock.user).count() >= LOCKS_PER_USER_MAX
     {
         return Err(Rejection::TooManyLocks.into());

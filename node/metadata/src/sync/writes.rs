@@ -14,6 +14,7 @@ use crate::record::{BucketRecord, Lineage, MTIME_METADATA, ObjectAction, Renamed
 use crate::rename::{Obstacle, renamable_bucket};
 use crate::reply::Rejection;
 use crate::reply_type::StoredVersion;
+use crate::shares::ShareSet;
 
 /// Checks a condition against what this site has. Another site may accept the same, so from now on the losers of
 /// conflicts in the bucket become files.
@@ -57,8 +58,10 @@ pub(crate) fn set_mtime(set: &SetMtime, cx: &mut Execution<'_>) -> Decided {
 
     let body_of = old.body_of(set.version);
     let history = old.lineage.renamed.as_ref().and_then(|renamed| renamed.history.clone());
-    let renamed = Renamed { body_of, at: stamps.timestamp(), history, token: None };
+    let renamed = Renamed { body_of, at: stamps.timestamp(), history, token: None, former_keys: Vec::new() };
     new.lineage = Lineage { file: Some(old.file(set.version)), renamed: Some(Box::new(renamed)) };
+    new.inherit_keys(old, None);
+    ShareSet::load(&bucket, rows)?.check_source([&set.key, &set.key], (set.version, old), stamps, rows)?;
     (new.merge, new.seen) = (None, slot.seen(stamps, rows)?);
     slot.detach((set.version, old), stamps, rows)?;
     slot.put(stamps.version_order(Some(set.version)), &new, ObjectAction::Put, Vec::new(), rows);

@@ -220,6 +220,20 @@ pub fn check_early(
     excess([view, view], own, (bucket, record.owner), Writer::Client(None), change)
 }
 
+/// The limit that a bucket would pass with these additional copies.
+pub fn check_copies(
+    view: &dyn View,
+    own: SiteId,
+    bucket: &BucketRecord,
+    copies: Amount,
+) -> Found<Option<Excess>> {
+    let change = |total: Amount| Amount {
+        bytes: total.bytes.saturating_add(copies.bytes),
+        objects: total.objects.saturating_add(copies.objects),
+    };
+    excess([view, view], own, (bucket.id, bucket.owner), Writer::Client(None), change)
+}
+
 fn replaced_bytes(view: &dyn View, bucket: &BucketRecord, key: &[u8]) -> Found<u64> {
     if bucket.versioning == Versioning::Enabled {
         return Ok(0);

@@ -168,6 +168,7 @@ pub fn sync(log: &mut Log) {
     log.run(CompleteChunks { upload: completed, complete, owner: ada(), attributes: Attributes::default() });
     log.run(AbortChunks(aborted));
     let lock = DavLock {
+        requester: bytes::Bytes::new(),
         path: "notes/".into(),
         token: [3; 16],
         user: ada(),

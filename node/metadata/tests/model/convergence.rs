@@ -126,6 +126,10 @@ fn play(mut world: World, steps: &[Step]) {
     let comparable = |site: &Site| {
         let mut versions = without_late_tags(site.versions(world.bucket));
         versions.iter_mut().filter(|_| has_older).for_each(|(.., it)| it.lineage = Lineage::default());
+        // Each site records the keys that a version has had there.
+        for (.., version) in &mut versions {
+            version.lineage = version.lineage.clone().with_former_keys(Vec::new());
+        }
         versions
     };
     let first = comparable(&world.sites[0]);

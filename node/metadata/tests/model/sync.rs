@@ -24,8 +24,16 @@ fn a_user_holds_a_bounded_number_of_locks_and_expired_ones_do_not_count() {
     let (mut rows, bucket) = upgraded();
     let lock = |path: String, expires| {
         let (owner, expires) = (String::new(), Timestamp(expires));
-        let lock =
-            DavLock { path, token: [0; 16], user: OWNER, owner, is_exclusive: true, is_deep: true, expires };
+        let lock = DavLock {
+            path,
+            token: [0; 16],
+            user: OWNER,
+            owner,
+            is_exclusive: true,
+            is_deep: true,
+            expires,
+            requester: bytes::Bytes::new(),
+        };
         PutDavLock { bucket, lock, is_refresh: false }
     };
     for number in 0..LOCKS_PER_USER_MAX {

@@ -17,6 +17,7 @@ use mucura_types::{Acl, Grant, UserId};
 use crate::access::grant::Object;
 use crate::bucket::Bucket;
 use crate::bucket::acl;
+use crate::errors::Failure;
 use crate::request::call::Call;
 
 /// Owner and access control list of an object.
@@ -189,6 +190,14 @@ impl Call<'_> {
         let access = object.map(ObjectAccess::of);
         decide(&Question { intent, ..self.question(bucket, action, Some(key), access.as_ref(), context) })
             .allowed
+    }
+
+    /// Fails if the folder is one of the caller's shares or contains one, and nothing else lets the caller move it.
+    pub(crate) fn refuse_moving_share(&self, bucket: &Bucket, folder: &str) -> Result<(), Failure> {
+        let context = self.context_of(bucket, None, None)?;
+        let question = self.question(bucket, Action::DeleteObject, Some(folder), None, &context);
+        let decision = decide(&Question { intent: Intent::Vacate, limits: Limits::NONE, ..question });
+        if decision.reason == Reason::SharedItself { super::grant::require(decision) } else { Ok(()) }
     }
 
     fn question<'q>(

@@ -172,8 +172,18 @@ impl Call<'_> {
     ) -> Result<Granted<Object>, Failure> {
         let action = actions.for_version(version);
         let found = self.fresh.object(bucket.record.id, &key, version).await?;
+        bucket.confirm_shares(&self.fresh, key.as_bytes()).await?;
+        let bucket = &match &found {
+            Some(info) if version.is_some() && !bucket.shares.is_empty() => {
+                Arc::new(Box::pin(self.with_shares_of(bucket, &key, &[info.order])).await?)
+            }
+            _ => bucket.clone(),
+        };
         // Clients ask whether a folder is a file before they list it. On the way to a share the response is always no.
-        let require = |decision: Decision| match !decision.allowed && bucket.leads_to_share(&key) {
+        let require = |decision: Decision| match !decision.allowed
+            && decision.reason != Reason::ShareWaits
+            && bucket.leads_to_share(&key)
+        {
             true => Err(no_such_object(key.clone(), version, None)),
             false => require(decision),
         };
@@ -202,6 +212,17 @@ impl Call<'_> {
                 }
             }
         }
+    }
+
+    /// A share allows the deletion of a version only if it opens that one, and the one that becomes current.
+    pub(crate) async fn require_shared_version(
+        &self,
+        Key { bucket, name, .. }: &Key,
+        id: VersionId,
+    ) -> Result<(), Failure> {
+        let orders = self.fresh.affected_by_deletion(bucket.record.id, name, id).await?;
+        let bucket = self.with_shares_of(bucket, name, &orders).await?;
+        require(self.decide_on_key(&bucket, Action::DeleteObjectVersion, name, Some(id), None)?)
     }
 
     /// Asks for a right to a key besides the one of the operation.
@@ -323,12 +344,23 @@ fn wrong_subject() -> Failure {
     ErrorCode::InternalError.into()
 }
 
-fn require(decision: Decision) -> Result<(), Failure> {
+pub(super) fn require(decision: Decision) -> Result<(), Failure> {
     if decision.allowed {
         return Ok(());
     }
     tracing::debug!(reason = %decision.reason, "deny");
-    Err(ErrorCode::AccessDenied.into())
+    Err(match decision.reason {
+        Reason::ShareWaits => S3Error::with_message(
+            ErrorCode::ServiceUnavailable,
+            "The share is waiting for changes from another site. Try again later.",
+        )
+        .into(),
+        Reason::SharedItself => {
+            S3Error::with_message(ErrorCode::AccessDenied, format!("Access Denied: {}.", decision.reason))
+                .into()
+        }
+        _ => ErrorCode::AccessDenied.into(),
+    })
 }
 
 /// The error for an object that does not exist, or whose place a delete marker

@@ -4,10 +4,11 @@
 //! queries within this folder.
 
 use bytes::Bytes;
+use mucura_identity::{links, shares};
 use mucura_metadata::folders::Folder;
 use mucura_metadata::{
-    ListPage, ListQuery, ListedVersion, UploadPage, UploadQuery, UploadRecord, VersionId, VersionPage,
-    VersionQuery, VersionRecord,
+    ListPage, ListQuery, ListedVersion, Rejection, UploadPage, UploadQuery, UploadRecord, VersionId,
+    VersionPage, VersionQuery, VersionRecord,
 };
 use mucura_store::{Fresh, ObjectInfo, StoreError, Subfolders};
 use mucura_types::WriteId;
@@ -16,14 +17,37 @@ use crate::access::grant::{Granted, Key};
 use crate::bucket::Bucket;
 use crate::folders::FolderFacts;
 
+impl Bucket {
+    /// Fails if one of the caller's shares at, above or below `name` has changed since the bucket was looked up. Shares
+    /// and objects are read separately, so what was read in between may belong to another folder of the same name.
+    pub(super) async fn confirm_shares(&self, fresh: &Fresh, name: &[u8]) -> Result<(), StoreError> {
+        let Some(recipient) = self.recipient.clone() else { return Ok(()) };
+        let mut used = Vec::from_iter(self.shares.iter().cloned().zip(self.openings.iter().copied()));
+        used.retain(|(share, _)| {
+            name.starts_with(share.prefix.as_bytes()) || share.prefix.as_bytes().starts_with(name)
+        });
+        let id = self.record.id;
+        let are_unchanged = Box::pin(fresh.read_accounts(move |accounts| {
+            if recipient.limits.link.is_some() {
+                return links::is_unchanged(accounts, &recipient);
+            }
+            let now = shares::folders(accounts, &recipient.ids(), id)?;
+            Ok(used.iter().all(|share| now.contains(share)))
+        }));
+        if are_unchanged.await? { Ok(()) } else { Err(Rejection::PathIsChanging.into()) }
+    }
+}
+
 impl Granted<Bucket> {
     /// Lists a page of the objects that the caller may see.
     pub(crate) async fn list(&self, fresh: &Fresh, query: ListQuery) -> Result<ListPage, StoreError> {
         fresh.check_is_recovered(&self.record).await?;
-        match &self.only_folders {
+        let prefix = query.prefix.clone();
+        let page = match &self.only_folders {
             Some(folders) => fresh.list_folders(self.record.id, folders.clone(), query).await,
             None => fresh.list_objects(self.record.id, query).await,
-        }
+        }?;
+        self.confirm_shares(fresh, &prefix).await.map(|()| page)
     }
 
     /// As [`Self::list`], with the whole record of each object.
@@ -33,7 +57,9 @@ impl Granted<Bucket> {
         query: ListQuery,
     ) -> Result<ListPage<VersionRecord>, StoreError> {
         fresh.check_is_recovered(&self.record).await?;
-        fresh.list_files(self.record.id, self.only_folders.clone(), query).await
+        let prefix = query.prefix.clone();
+        let page = fresh.list_files(self.record.id, self.only_folders.clone(), query).await?;
+        self.confirm_shares(fresh, &prefix).await.map(|()| page)
     }
 
     /// The records of these folders, as far as the bucket has them. The grant must cover their whole trees.
@@ -62,7 +88,8 @@ impl Granted<Bucket> {
         path: &str,
         max: usize,
     ) -> Result<Subfolders, StoreError> {
-        fresh.list_subfolders(self.record.id, path, max).await
+        let found = fresh.list_subfolders(self.record.id, path, max).await?;
+        self.confirm_shares(fresh, path.as_bytes()).await.map(|()| found)
     }
 
     /// The versions under the earlier names of the file at a key. Each name needs a grant of its own before it is shown.
@@ -80,7 +107,9 @@ impl Granted<Bucket> {
         query: VersionQuery,
     ) -> Result<VersionPage, StoreError> {
         fresh.check_is_recovered(&self.record).await?;
-        fresh.list_versions(self.record.id, query).await
+        let prefix = query.prefix.clone();
+        let page = fresh.list_versions(self.record.id, query).await?;
+        self.confirm_shares(fresh, &prefix).await.map(|()| page)
     }
 
     pub(crate) async fn uploads(&self, fresh: &Fresh, query: UploadQuery) -> Result<UploadPage, StoreError> {

@@ -129,6 +129,9 @@ impl Payload {
         bytes_max: usize,
         limit: Duration,
     ) -> Result<Option<BytesMut>, PayloadFault> {
+        if self.body.size_hint().lower() > bytes_max as u64 {
+            return Ok(None);
+        }
         let read = async {
             let mut body = BytesMut::new();
             while let Some(piece) = self.next(limit).await? {
@@ -196,6 +199,12 @@ mod tests {
             sleep(Duration::from_secs(100)).await;
         }
         Ok(payload.received())
+    }
+
+    #[tokio::test]
+    async fn a_declared_length_above_the_limit_is_refused_before_any_read() {
+        let mut payload = Payload::new(Body::from(vec![0; 11]), &HeaderMap::new());
+        assert_eq!((payload.read_small(10, DRAIN_TIMEOUT).await, payload.received()), (Ok(None), 0));
     }
 
     #[tokio::test(start_paused = true)]

@@ -1,13 +1,23 @@
 //! Matches names as people type them: without regard to case, accents or Unicode normalisation, and with `*`.
 
 use icu_normalizer::DecomposingNormalizerBorrowed;
+use mucura_s3_wire::{ErrorCode, S3Error};
+
+/// Each word is compared with each name.
+const WORDS_MAX: usize = 32;
 
 /// The words of a search, all of which must match.
 pub(super) struct Search(Vec<String>);
 
 impl Search {
-    pub(super) fn new(text: &str) -> Self {
-        Self(fold(text).split_whitespace().map(str::to_owned).collect())
+    pub(super) fn new(text: &str) -> Result<Self, S3Error> {
+        let text = fold(text);
+        let words = Vec::from_iter(text.split_whitespace().map(str::to_owned));
+        if words.len() > WORDS_MAX || text.matches('*').count() > WORDS_MAX {
+            let message = format!("A search can have at most {WORDS_MAX} words and {WORDS_MAX} asterisks.");
+            return Err(S3Error::with_message(ErrorCode::InvalidArgument, message));
+        }
+        Ok(Self(words))
     }
 
     /// A plain word may be anywhere in the path. A pattern must match the whole name, or the whole path if it has a slash.
@@ -74,7 +84,7 @@ mod tests {
             ("ab*ba", "aba", false),
             ("fit mass", "fit.py", false),
         ] {
-            assert_eq!(Search::new(text).matches(path.as_bytes()), is_found, "{text} in {path}");
+            assert_eq!(Search::new(text).unwrap().matches(path.as_bytes()), is_found, "{text} in {path}");
         }
     }
 }

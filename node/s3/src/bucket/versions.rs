@@ -27,7 +27,10 @@ pub(crate) async fn list(
         after_id: parse_version(request.version_id_marker.as_deref())?,
         max: usize::try_from(request.max_keys).unwrap_or(usize::MAX),
     };
-    let mut found = bucket.versions(&call.fresh, query).await?;
+    let mut found = match call.lists_versions_by_share(&bucket)? {
+        true => shared_versions(call, &bucket, query, call.deadline()).await?,
+        false => bucket.versions(&call.fresh, query).await?,
+    };
     // The console must not offer a renamed file among the deleted ones.
     if call.incoming.browser.is_some() {
         let markers = found.versions.iter().filter(|listed| listed.version.delete_marker);
@@ -53,6 +56,37 @@ pub(crate) async fn list(
             .map(|(key, order)| (text(&key), order.map(|order| VersionId::At(order).to_string()))),
     };
     Ok(Answer::xml(page.to_xml()))
+}
+
+/// How many versions are read at once to see whether a folder has a shared one.
+const VERSIONS_PROBED: usize = 16;
+
+/// Skips the folders and the pages without any shared version. The continuation marker of such a page would reveal a name.
+async fn shared_versions(
+    call: &Call<'_>,
+    bucket: &Granted<Bucket>,
+    mut query: VersionQuery,
+    deadline: tokio::time::Instant,
+) -> Result<metadata::VersionPage, Failure> {
+    loop {
+        let mut page = bucket.versions(&call.fresh, query.clone()).await?;
+        for prefix in std::mem::take(&mut page.common_prefixes) {
+            let within =
+                VersionQuery { prefix: prefix.clone(), max: VERSIONS_PROBED, ..VersionQuery::default() };
+            if !Box::pin(shared_versions(call, bucket, within, deadline)).await?.versions.is_empty() {
+                page.common_prefixes.push(prefix);
+            }
+        }
+        call.keep_shared(bucket, &mut page).await?;
+        let is_empty = page.versions.is_empty() && page.common_prefixes.is_empty() && query.max > 0;
+        match page.next.clone().filter(|_| is_empty) {
+            None => return Ok(page),
+            Some(_) if tokio::time::Instant::now() >= deadline => {
+                return Err(mucura_store::StoreError::TimedOut.into());
+            }
+            Some((key, order)) => (query.after, query.after_id) = (key, order.map(VersionId::At)),
+        }
+    }
 }
 
 fn to_wire(listed: &metadata::ListedVersion, owner: Owner) -> ListedVersion {

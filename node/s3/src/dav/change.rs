@@ -4,7 +4,7 @@ use bytes::Bytes;
 use futures_util::future::join_all;
 use http::header;
 use mucura_access::Intent;
-use mucura_metadata::{ListQuery, ListedObject};
+use mucura_metadata::{ClientId, ListQuery, ListedObject};
 use mucura_s3_wire::request::OperationName;
 use mucura_s3_wire::{ErrorCode, S3Error};
 
@@ -156,7 +156,7 @@ pub(super) async fn delete_tree(call: &Call<'_>, path: &Path) -> Result<(), Fail
             next = page.truncated.then_some(page.last);
         }
     }
-    vacate(call, &path.bucket, &prefix).await
+    vacate(call, &path.bucket, &prefix, None).await
 }
 
 fn too_many_objects(max: usize) -> Failure {
@@ -164,14 +164,19 @@ fn too_many_objects(max: usize) -> Failure {
 }
 
 /// Ends the shares and links of a file or folder that the caller has deleted or moved to another bucket. It does nothing
-/// for a caller who may delete only parts of the folder.
-pub(crate) async fn vacate(call: &Call<'_>, bucket: &str, path: &str) -> Result<(), Failure> {
-    let step = Step::new(call, OperationName::DeleteObject, bucket, path);
+/// for a caller who may delete only parts of the folder, and for its recipient.
+pub(crate) async fn vacate(
+    call: &Call<'_>,
+    bucket: &str,
+    path: &str,
+    editor: Option<ClientId>,
+) -> Result<(), Failure> {
+    let step = Step::new(call, OperationName::DeleteObject, bucket, path).intending(Intent::Vacate);
     let key = match step.authorise().await {
         Err(failure) if failure.is_denial() => return Ok(()),
         granted => granted?.2.key()?,
     };
-    Ok(call.store().vacate(&key.bucket.record, path, None, call.deadline()).await?)
+    Ok(call.store().vacate(&key.bucket.record, path, None, editor, call.deadline()).await?)
 }
 
 /// Waits until the node may begin another request that works on a whole folder.

@@ -4,6 +4,7 @@
 
 use mucura_access::Intent;
 use mucura_metadata::ListedObject;
+use mucura_metadata::usage::Amount;
 use mucura_s3_wire::dav::{StatedChecksums, may_overwrite};
 use mucura_s3_wire::request::{Address, OBJECT_PART_LEN_MAX, OperationName, check_key};
 use mucura_s3_wire::{ErrorCode, S3Error};
@@ -89,6 +90,9 @@ async fn copy_objects(
             (Vec::new(), Some(tree_permit(call).await?))
         }
         Resource::Folder(_) => {
+            if is_move {
+                call.refuse_moving_share(&Bucket::find(call, &from.bucket, None).await?, &from.prefix())?;
+            }
             let (objects, turn) = tree(call, from, intent(is_move, &to.key)).await?;
             (items(call, from, to, &objects, is_move).await?, Some(turn))
         }
@@ -125,11 +129,19 @@ async fn copy_objects(
         if folder.is_some() { to.prefix() } else { to.key.clone() },
     );
     check_destination(call.name_clash(&bucket, &name).await?)?;
+    if is_move && folder.is_some() {
+        if from.bucket == to.bucket {
+            bucket.check_keeps_denials([&from.prefix(), &name])?;
+        }
+        let copies = Amount { bytes: items.iter().map(Item::size).sum(), objects: items.len() as u64 };
+        call.fresh.check_copies(&bucket.record, copies).await?;
+    }
     // A folder replaces nothing, also where the caller cannot see what is there.
     perform_all(&copy(may_overwrite && (folder.is_none() || destination != Destination::Unknown))).await?;
     perform_all(&deletions).await?;
     if is_move {
-        vacate(call, &from.bucket, &if folder.is_some() { from.prefix() } else { from.key.clone() }).await?;
+        vacate(call, &from.bucket, &if folder.is_some() { from.prefix() } else { from.key.clone() }, None)
+            .await?;
         Box::pin(keep_parent(call, from)).await;
     }
     Ok(if destination == Destination::File { Answer::no_content() } else { Answer::created() })

@@ -1,9 +1,10 @@
 //! The methods LOCK and UNLOCK, and the check that keeps other WebDAV clients from changing what is locked.
 
+use bytes::Bytes;
 use http::{HeaderName, StatusCode};
 use mucura_identity::buckets::acts_for;
-use mucura_metadata::sync::locks::{DavLock, is_within};
-use mucura_metadata::{PutDavLock, Rejection, RemoveDavLocks};
+use mucura_metadata::sync::locks::{DavLock, LOCKS_PER_PATH_MAX, is_within};
+use mucura_metadata::{PutDavLock, PutDavLockV2, Rejection, RemoveDavLocks};
 use mucura_s3_wire::dav::{
     ActiveLock, DavConditions, LockRequest, is_office, lock_response, lock_seconds, lock_token_text,
     parse_lock_token,
@@ -21,6 +22,7 @@ use crate::answer::Answer;
 use crate::body::payload::Payload;
 use crate::bucket::Bucket;
 use crate::errors::Failure;
+use crate::rename::requester::{StoredRequester, may_write};
 use crate::request::call::Call;
 use crate::request::step::Step;
 
@@ -49,6 +51,7 @@ impl Locks {
         self.locks
             .iter()
             .filter(|lock| lock.covers(name))
+            .take(LOCKS_PER_PATH_MAX)
             .map(|lock| describe(lock, name, href, self.now))
             .collect()
     }
@@ -100,7 +103,8 @@ pub(super) async fn check(call: &Call<'_>, path: &Path, change: Change) -> Resul
         let affected = if lock.covers(name) { name } else { &lock.path };
         !lock.is_exclusive && held.iter().any(|own| own.covers(affected))
     };
-    if others.into_iter().all(is_shared) {
+    let others: Vec<&DavLock> = others.into_iter().filter(|lock| !is_shared(lock)).collect();
+    if others.is_empty() || Box::pin(void_locks(call, path, &others, 1)).await?.len() == others.len() {
         return Ok(());
     }
     // Only those who could make the change learn of the lock.
@@ -108,6 +112,31 @@ pub(super) async fn check(call: &Call<'_>, path: &Path, change: Change) -> Resul
         if change == Change::Remove { OperationName::DeleteObject } else { OperationName::PutObject };
     Step::new(call, operation, &path.bucket, &path.key).authorise().await?;
     Err(ErrorCode::Locked.into())
+}
+
+/// The tokens of those locks whose holders may not write at the path now. The search ends at the `enough`th that counts.
+async fn void_locks(
+    call: &Call<'_>,
+    path: &Path,
+    locks: &[&DavLock],
+    enough: usize,
+) -> Result<Vec<[u8; 16]>, Failure> {
+    let bucket = call.fresh.bucket(&path.bucket).await?.ok_or(ErrorCode::NoSuchBucket)?.id;
+    let mut void = Vec::new();
+    for (checked, lock) in locks.iter().enumerate() {
+        if checked - void.len() == enough {
+            break;
+        }
+        let keys = match is_within(&lock.path, path.name()) {
+            // A lock does not say whether its path is that of a file or a folder.
+            true => vec![lock.path.clone(), format!("{}/", lock.path)],
+            false => vec![path.key.clone()],
+        };
+        if !lock.requester.is_empty() && !may_write(call.shared, &lock.requester, bucket, &keys).await? {
+            void.push(lock.token);
+        }
+    }
+    Ok(void)
 }
 
 /// Ends the locks of what was deleted or moved away.
@@ -153,11 +182,13 @@ pub(super) async fn lock(
         path.check_new(call, &key).await?;
         check(call, path, Change::Write).await?;
     }
-    match call
-        .store()
-        .put_dav_lock(PutDavLock { bucket, lock: lock.clone(), is_refresh }, call.deadline())
-        .await
-    {
+    let held = Locks::around(call, path).await?.locks;
+    let rivals =
+        Vec::from_iter(held.iter().filter(|it| !is_refresh && (it.excludes(&lock) || it.covers(&lock.path))));
+    let ignored = Box::pin(void_locks(call, path, &rivals, LOCKS_PER_PATH_MAX)).await?;
+    let (put, requester) =
+        (PutDavLock { bucket, lock: lock.clone(), is_refresh }, StoredRequester::of(call).encode());
+    match call.store().put_dav_lock(PutDavLockV2 { put, requester, ignored }, call.deadline()).await {
         Err(StoreError::Rejected(Rejection::Locked)) => return Err(ErrorCode::Locked.into()),
         result => result?,
     }
@@ -191,6 +222,7 @@ fn new_lock(
         is_exclusive,
         is_deep,
         expires,
+        requester: Bytes::new(),
     })
 }
 

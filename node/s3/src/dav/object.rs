@@ -167,7 +167,7 @@ async fn delete(call: &Call<'_>, path: &Path, request: Request, target: Target) 
         Deletion::Done => Answer::no_content(),
         Deletion::OfFile { is_visible } => {
             let deleted = delete_file(call, path, request, target, is_visible).await?;
-            vacate(call, &path.bucket, &path.key).await?;
+            vacate(call, &path.bucket, &path.key, call.editor()).await?;
             deleted
         }
     };

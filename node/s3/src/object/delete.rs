@@ -135,6 +135,9 @@ async fn checked_delete(
         call.require_on_key(key, Action::BypassGovernanceRetention)?;
     }
     let bucket = &key.bucket;
+    if let Some(id) = key.version.filter(|_| !bucket.shares.is_empty()) {
+        Box::pin(call.require_shared_version(key, id)).await?;
+    }
     if let Some(VersionId::At(order)) = key.version {
         // Else a version that is on its way from another site would seem to be deleted, and stay.
         call.fresh.check_has_come(&bucket.record, Some(order)).await?;

@@ -87,6 +87,10 @@ impl Item {
         }
     }
 
+    pub(crate) fn size(&self) -> u64 {
+        self.summary.size
+    }
+
     /// Unlike a plain CopyObject, this keeps the storage class and the encryption, and a move keeps the file's identity.
     /// A customer's key in the request encrypts the copy, and decrypts a source that needs one.
     pub(crate) fn copy<'a>(&'a self, call: &'a Call<'a>, [from, to]: [&str; 2], is_move: bool) -> Step<'a> {

@@ -72,13 +72,25 @@ impl FileMove<'_> {
         let links = match call.may_for_move(bucket, Action::GetObject, self.to, self.to)? {
             false => Links::End,
             true if call.incoming.browser.is_some() => Links::Follow,
+            true if call.fresh.knows_clients().await? => call.editor().map_or(Links::Follow, Links::ByClient),
             true => Links::FollowUnlessSaved,
         };
+        if let Err(error) = bucket.check_keeps_denials([self.from, self.to])
+            && call.fresh.is_shared_file(&bucket.record, self.from).await?
+        {
+            return Err(error.into());
+        }
         let is_replaced = granted.replaced.is_some();
         if granted.must_copy || !call.fresh.can_rename().await? {
             self.copy_and_delete(call, &granted, replaces).await?;
             call.store()
-                .vacate(&bucket.record, self.from, Some((self.to.to_owned().into(), links)), call.deadline())
+                .vacate(
+                    &bucket.record,
+                    self.from,
+                    Some((self.to.to_owned().into(), links)),
+                    None,
+                    call.deadline(),
+                )
                 .await?;
             return Ok(Some(is_replaced));
         }

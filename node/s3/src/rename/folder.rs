@@ -4,10 +4,11 @@ use bytes::Bytes;
 use mucura_access::Intent;
 use mucura_access::policy::Action;
 use mucura_metadata::rename::{FOLDER_PAGE, FolderRename};
+use mucura_metadata::usage::Amount;
 use mucura_metadata::{BeginFolderRename, ListQuery, Rejection};
 use mucura_s3_wire::request::{OBJECT_PART_LEN_MAX, check_new_key};
 use mucura_s3_wire::{ErrorCode, S3Error};
-use mucura_store::{FolderFile, NameClash, StoreError, Verdict};
+use mucura_store::{COPIES_AT_ONCE, FolderFile, NameClash, StoreError, Verdict};
 
 use super::copying::refuse_customer_key;
 use super::requester::{Authority, PlainHead, StoredRequester};
@@ -39,6 +40,19 @@ struct Survey {
     keys: u64,
     copies: usize,
     copied_bytes: u64,
+    largest_copy: u64,
+}
+
+impl Survey {
+    /// The most that the copies add to the usage of the bucket.
+    fn growth(&self, bucket: &Bucket) -> Amount {
+        if bucket.keeps_versions() {
+            // Each source stays, below a delete marker.
+            return Amount { bytes: self.copied_bytes, objects: 2 * self.copies as u64 };
+        }
+        let objects = self.copies.min(COPIES_AT_ONCE) as u64;
+        Amount { bytes: self.copied_bytes.min(self.largest_copy.saturating_mul(objects)), objects }
+    }
 }
 
 fn denied(message: &'static str) -> Failure {
@@ -99,10 +113,10 @@ impl FolderMove<'_> {
         let bucket = self.grant_listing(call).await?;
         call.fresh.check_write(&bucket.record, self.is_conditional).await?;
         let may = |action, key| call.may_for_move(&bucket, action, key, self.to);
+        call.refuse_moving_share(&bucket, self.from)?;
+        let survey = self.survey(call, &bucket).await?;
         // A shared folder exists even without keys.
-        if self.survey(call, &bucket).await?.keys == 0
-            && !(may(Action::DeleteObject, self.from)? && may(Action::PutObject, self.to)?)
-        {
+        if survey.keys == 0 && !(may(Action::DeleteObject, self.from)? && may(Action::PutObject, self.to)?) {
             return Err(ErrorCode::AccessDenied.into());
         }
         if self.from.starts_with(self.to) {
@@ -113,6 +127,10 @@ impl FolderMove<'_> {
                 return Err(destination_exists());
             }
             clash => check_destination(clash)?,
+        }
+        bucket.check_keeps_denials([self.from, self.to])?;
+        if survey.copies > 0 {
+            call.fresh.check_copies(&bucket.record, survey.growth(&bucket)).await?;
         }
         let rename = FolderRename {
             bucket: bucket.record.id,
@@ -170,6 +188,7 @@ impl FolderMove<'_> {
         }
         refuse_customer_key(key, record)?;
         survey.copies += 1;
+        survey.largest_copy = survey.largest_copy.max(record.summary.size);
         survey.copied_bytes = survey.copied_bytes.saturating_add(record.summary.size);
         if survey.copies > TREE_OBJECTS_MAX || survey.copied_bytes > OBJECT_PART_LEN_MAX {
             return Err(invalid(format!(

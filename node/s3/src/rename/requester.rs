@@ -8,6 +8,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use http::{HeaderMap, Method, Uri, header};
+use mucura_access::Action;
 use mucura_identity::deferred::DeferredCredential;
 use mucura_metadata::rename::FolderRename;
 use mucura_metadata::{Origin, Record, Version, decode, encode_single_version};
@@ -15,6 +16,7 @@ use mucura_s3_wire::RequestHead;
 use mucura_s3_wire::auth::SignatureForm;
 use mucura_s3_wire::request::check_new_key;
 use mucura_store::{FolderFile, RenameAuthority, StoreError, Verdict};
+use mucura_types::BucketId;
 use serde::{Deserialize, Serialize};
 
 use super::copying::Item;
@@ -62,7 +64,7 @@ fn client_headers(head: &RequestHead<'_>) -> [Option<String>; 2] {
 
 /// All that decisions about access know of a request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct StoredRequester {
+pub(crate) struct StoredRequester {
     /// `None` for an anonymous caller.
     credential: Option<DeferredCredential>,
     /// The version of the request's signature, if it had one.
@@ -80,7 +82,7 @@ impl Record for StoredRequester {
 }
 
 impl StoredRequester {
-    pub(super) fn of(call: &Call<'_>) -> Self {
+    pub(crate) fn of(call: &Call<'_>) -> Self {
         let (incoming, [user_agent, referer]) = (&call.incoming, client_headers(&call.facts.head));
         Self {
             credential: call.principal().map(DeferredCredential::of),
@@ -93,7 +95,7 @@ impl StoredRequester {
         }
     }
 
-    pub(super) fn encode(&self) -> Bytes {
+    pub(crate) fn encode(&self) -> Bytes {
         encode_single_version(self).into()
     }
 }
@@ -106,9 +108,9 @@ struct Resumed {
 }
 
 impl Resumed {
-    fn of(rename: &FolderRename) -> Result<Self, StoreError> {
+    fn of(requester: &[u8]) -> Result<Self, StoreError> {
         let requester: StoredRequester =
-            decode(&rename.requester).map_err(|error| StoreError::Internal { detail: error.to_string() })?;
+            decode(requester).map_err(|error| StoreError::Internal { detail: error.to_string() })?;
         let head = PlainHead::new(requester.user_agent.as_deref(), requester.referer.as_deref());
         Ok(Self { requester, head, sender: Sender::default() })
     }
@@ -117,12 +119,12 @@ impl Resumed {
     async fn call<'a>(
         &'a self,
         shared: &'a Shared,
-        rename: &FolderRename,
+        id: BucketId,
     ) -> Result<Option<(Call<'a>, Bucket)>, Failure> {
         let (requester, head) = (&self.requester, self.head.borrow());
         let incoming = Incoming::new(shared, &requester.request_id, head, None, &self.sender);
         let incoming = Incoming { source_ip: requester.source_ip, secure: requester.is_secure, ..incoming };
-        let (fresh, credential, id) = (incoming.fresh().await?, requester.credential.clone(), rename.bucket);
+        let (fresh, credential) = (incoming.fresh().await?, requester.credential.clone());
         let found = fresh.read_accounts(move |accounts| {
             let principal = credential.map(|credential| credential.principal(accounts)).transpose()?;
             Ok((principal, mucura_metadata::bucket_name(accounts.view, id)?))
@@ -138,6 +140,23 @@ impl Resumed {
         let bucket = Bucket::find(&call, &name, None).await?;
         Ok(Some((call, bucket)))
     }
+}
+
+/// Whether a stored requester may now write one of these keys.
+pub(crate) async fn may_write(
+    shared: &Shared,
+    requester: &[u8],
+    bucket: BucketId,
+    keys: &[String],
+) -> Result<bool, Failure> {
+    let resumed = Resumed::of(requester)?;
+    let Some((call, bucket)) = resumed.call(shared, bucket).await? else { return Ok(false) };
+    for key in keys {
+        if call.decide_on_key(&bucket, Action::PutObject, key, None, None)?.allowed {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// The front end as the store's authority for renames.
@@ -190,8 +209,8 @@ async fn judge(
     rename: &FolderRename,
     files: &[FolderFile],
 ) -> Result<Option<(Vec<Verdict>, Origin)>, Failure> {
-    let resumed = Resumed::of(rename)?;
-    let Some((call, bucket)) = resumed.call(shared, rename).await? else { return Ok(None) };
+    let resumed = Resumed::of(&rename.requester)?;
+    let Some((call, bucket)) = resumed.call(shared, rename.bucket).await? else { return Ok(None) };
     let mut verdicts = Vec::with_capacity(files.len());
     for FolderFile { key, info } in files {
         let new_key = text(&rename.new_key(key.as_bytes()));
@@ -204,8 +223,8 @@ async fn judge(
 }
 
 async fn copy(shared: &Shared, rename: &FolderRename, file: &FolderFile) -> Result<(), Failure> {
-    let resumed = Resumed::of(rename)?;
-    let Some((call, bucket)) = resumed.call(shared, rename).await? else { return Ok(()) };
+    let resumed = Resumed::of(&rename.requester)?;
+    let Some((call, bucket)) = resumed.call(shared, rename.bucket).await? else { return Ok(()) };
     let new_key = text(&rename.new_key(file.key.as_bytes()));
     let item = Item::new(file.key.clone(), new_key.clone(), &file.info);
     match call.destination_of_move(&bucket, &new_key).await? {

@@ -4,6 +4,7 @@ use http::Method;
 use mucura_access::{Intent, RequestFacts};
 use mucura_identity::Principal;
 use mucura_identity::buckets::acts_for;
+use mucura_metadata::ClientId;
 use mucura_metadata::merge::Dot;
 use mucura_s3_wire::auth::Verified;
 use mucura_s3_wire::request::{FILE_LEN_MAX, OBJECT_PART_LEN_MAX, Request, RequestBody, Route};
@@ -93,6 +94,11 @@ impl<'a> Call<'a> {
     /// The authenticated caller; `None` for an anonymous request.
     pub(crate) fn principal(&self) -> Option<&Principal> {
         self.signer.as_ref().map(|signer| &*signer.principal)
+    }
+
+    /// Identifies a client that may be an editor, which the console never is.
+    pub(crate) fn editor(&self) -> Option<ClientId> {
+        self.principal().filter(|_| self.incoming.browser.is_none()).map(Principal::client_id)
     }
 
     pub(crate) fn is_link_visitor(&self) -> bool {

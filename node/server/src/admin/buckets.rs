@@ -100,6 +100,7 @@ impl Handler for Undelete {
             since: Timestamp(self.since_ms.unwrap_or(within)),
             replaced: self.replaced.unwrap_or(false),
             is_dry_run: self.dry_run.unwrap_or(false),
+            has_consent: self.allow_new_readers,
             place,
         };
         trash::restore(&node.store, &wanted, deadline).await.map_err(|error| match error {

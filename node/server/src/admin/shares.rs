@@ -23,7 +23,9 @@ impl Handler for ListShares {
             let id = owner(accounts, &self.owner)?;
             describe::shares::shares(
                 accounts,
-                &shares::of_owner(accounts, id)?,
+                &Vec::from_iter(
+                    shares::all_of_owner(accounts, id)?.into_iter().filter(|it| !it.was_deleted()),
+                ),
                 &shares::received(accounts, &[id], None)?,
             )
         });
@@ -35,7 +37,7 @@ impl Handler for RevokeShare {
     async fn handle(self, node: &Node, _deadline: Instant) -> Result<Deleted, AdminError> {
         let change = node.accounts.change(move |plan| {
             let candidates = match &self.owner {
-                Some(name) => shares::of_owner(plan, owner(plan, name)?)?,
+                Some(name) => shares::all_of_owner(plan, owner(plan, name)?)?,
                 None => Vec::from_iter(links::with_url(plan, &self.id)?),
             };
             shares::revoke(plan, candidates, &self.id)

@@ -5,6 +5,7 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
 
+mod account_changes;
 mod backend_faults;
 mod backends;
 mod colleagues;
@@ -23,9 +24,12 @@ mod rebuild;
 mod renamed_shares;
 mod renames;
 mod renames_with_features;
+mod request_limits;
+mod restored_names;
 mod routes;
 mod s3;
 mod self_service;
+mod share_bounds;
 mod status;
 mod sync_login;
 mod sync_sites;

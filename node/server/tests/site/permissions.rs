@@ -29,9 +29,9 @@ async fn a_policy_denies_each_action_on_the_trash_and_on_sharing_but_grants_none
     let cases = [
         ("s3:ListTrash", "", "ListOwnTrash", json!({})),
         ("s3:PutTrashPeriod", "", "SetOwnTrashPeriod", json!({ "days": 9 })),
+        ("s3:RestoreFromTrash", "/a/gone", "RestoreOwnVersion", json!({ "key": "a/gone", "id": id })),
         ("s3:CreateShare", "/a/", "CreateShare", json!({ "folder": "a", "recipient": "bob" })),
         ("s3:CreateLink", "/a/", "CreateLink", json!({ "path": "a" })),
-        ("s3:RestoreFromTrash", "/a/gone", "RestoreOwnVersion", json!({ "key": "a/gone", "id": id })),
     ];
     let allow = json!({ "Effect": "Allow", "Principal": { "AWS": "arn:aws:iam:::user/bob" }, "Action": "s3:*", "Resource": ["arn:aws:s3:::user-alice", "arn:aws:s3:::user-alice/*"] });
 

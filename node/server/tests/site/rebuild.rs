@@ -48,6 +48,29 @@ async fn close_gate(site: &Site) -> OtherStore {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_recovered_file_suspends_only_the_links_over_it() {
+    let mut site = Site::start().await;
+    let alice = User::invite(&site, "alice").await;
+    for folder in ["plots", "paper"] {
+        alice.client.put(&format!("/user-alice/{folder}/old"), "public").await;
+    }
+    let (plots, paper) = (alice.link("user-alice", "plots/").await, alice.link("user-alice", "paper/").await);
+    let backup = site.back_up().await;
+    alice.client.move_to("/user-alice/plots/", "/user-alice/figures/").await.expect(201);
+    alice.client.put("/user-alice/plots/private", body("private")).await;
+    drop(alice);
+    site.rebuild(&backup).await;
+    site.findings().await;
+    assert!(has(&site.root(), "/user-alice/plots/private", "private").await);
+    site.follow("GET", &(plots + "private")).await.expect(404);
+    site.follow("GET", &(paper + "old")).await.expect(200);
+    assert_eq!(
+        site.admin("ListShares", json!({ "owner": "alice" })).await["suspended"][0]["suspended"],
+        "recovered"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_rebuild_reverts_nothing_that_a_linked_site_knows() {
     let mut lyon = Site::start().await;
     let beijing = Site::start_in(&lyon.world, "beijing", 1, |_| {}).await;
@@ -206,7 +229,9 @@ async fn uploads_that_began_before_the_backup_are_recovered_in_their_order() {
     drop(root);
     site.rebuild(&backup).await;
 
-    assert_eq!(site.findings().await, ["key: recovered current"; 4]);
+    let mut findings = site.findings().await;
+    assert_eq!(findings.pop().unwrap(), "key: lost-and-found overwritten");
+    assert_eq!(findings, ["key: recovered current"; 4]);
     let (root, names) = (site.root(), ["second", "first"]);
     assert!(has(&root, "/plain/key", "second").await);
     assert_eq!(history(&root, "versioned", "key", &names).await, names);

@@ -24,7 +24,7 @@ const OVERLAP_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// After this many attempts at one page, files that clients keep changing stay where they are.
 const STRICT_ATTEMPTS: u32 = 5;
 /// How many files are copied between two steps.
-const COPIES_AT_ONCE: usize = 8;
+pub const COPIES_AT_ONCE: usize = 8;
 
 /// The current version of a key in the folder.
 #[derive(Clone, Debug)]

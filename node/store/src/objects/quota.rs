@@ -1,7 +1,7 @@
 //! Rejects large writes over a quota before their bodies are read, and reads what a bucket's users may know of usage.
 
 use mucura_metadata::imports::is_importing;
-use mucura_metadata::usage::{Allowance, check_early};
+use mucura_metadata::usage::{Allowance, Amount, check_copies, check_early};
 use mucura_metadata::{BucketRecord, Rejection, View, part};
 use mucura_types::{BucketId, UserId, WriteId};
 
@@ -46,6 +46,13 @@ impl Fresh {
     pub async fn space_of_bucket(&self, bucket: &BucketRecord) -> Result<(u64, Option<u64>), StoreError> {
         let (site, id, owner) = (self.store.config().site, bucket.id, bucket.owner);
         self.read(move |view| Allowance::space(view, site, id, owner)).await
+    }
+
+    /// Fails if these copies would exceed a quota.
+    pub async fn check_copies(&self, bucket: &BucketRecord, copies: Amount) -> Result<(), StoreError> {
+        let (site, bucket) = (self.site(), bucket.clone());
+        let excess = self.read(move |view| check_copies(view, site, &bucket, copies)).await?;
+        excess.map_or(Ok(()), |excess| Err(Rejection::QuotaExceeded(Box::new(excess)).into()))
     }
 
     /// Like [`Fresh::space_of_bucket`], for all buckets of a user or group.

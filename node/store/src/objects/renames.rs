@@ -3,12 +3,15 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
+use mucura_identity::BucketPolicy;
 use mucura_metadata::folders::{self, Folder, has_folders};
+use mucura_metadata::merge::Dot;
 use mucura_metadata::rename::{FORMAT_VERSION, earlier_versions};
+use mucura_metadata::shares::{self, Departure, DepartureKind, FolderMoves, Opening};
 use mucura_metadata::{
-    BucketRecord, Completion, CountFolders, Encryption, Links, ListPage, ListQuery, ListedVersion, Origin,
-    RenameVersion, StoredVersion, VacatePath, VersionPlace, VersionRecord, View, accounts, current_version,
-    format_version, has_keys, list_files, list_files_within, version_at,
+    BucketRecord, ClientId, Completion, CountFolders, Encryption, Links, ListPage, ListQuery, ListedVersion,
+    Origin, RenameVersion, StoredVersion, VacateByClient, VacatePath, VersionId, VersionPlace, VersionRecord,
+    View, accounts, current_version, format_version, has_keys, list_files, list_files_within, version_at,
 };
 use mucura_types::{BucketId, Order, SiteId, Timestamp};
 use tokio::time::Instant;
@@ -71,26 +74,59 @@ impl Store {
     }
 
     /// Ends the shares, links and folder records of a path that a person has deleted. If a file was moved by copying,
-    /// `moved_to` takes its links along. This sends no command if there is nothing to change.
+    /// `moved_to` takes its links along. `client` has deleted a file, perhaps to save it.
+    /// This sends no command if there is nothing to change.
     pub async fn vacate(
         &self,
         bucket: &BucketRecord,
         path: &str,
         moved_to: Option<(Bytes, Links)>,
+        client: Option<ClientId>,
         deadline: Instant,
     ) -> Result<(), StoreError> {
         let (metadata, record, name) = (self.metadata(), bucket.clone(), path.to_owned());
         let now = Timestamp(metadata.clock.now_ms());
+        let has_departures = metadata.look_up(format_version).await? >= shares::FORMAT_VERSION;
         let is_needed = move |view: &dyn View| {
+            if has_departures && (name.ends_with('/') || record.replication.is_some()) {
+                return Ok(true);
+            }
             Ok(format_version(view)? >= FORMAT_VERSION
                 && ((name.ends_with('/') && (record.replication.is_some() || has_folders(view, record.id)?))
                     || accounts::is_shared_path(view, &record, &name, now)?))
         };
         if metadata.read(is_needed).await? {
             let vacate = VacatePath { bucket: bucket.id, path: path.to_owned().into(), moved_to };
+            if let Some(client) = client.filter(|_| has_departures) {
+                return metadata.gateway.once(VacateByClient { vacate, client }, deadline).await.map(drop);
+            }
             while metadata.gateway.once(vacate.clone(), deadline).await? == Completion::More {}
         }
         Ok(())
+    }
+
+    /// Those of another site's renames that take keys out of a `Deny`, which that site may not have known.
+    pub async fn renames_lifting_deny(
+        &self,
+        bucket: BucketId,
+        departures: Vec<Departure>,
+    ) -> Result<Vec<Dot>, StoreError> {
+        let find = move |view: &dyn View| {
+            // Only the home site changes the policy. The first copy of a bucket brings renames that are older than it.
+            let home =
+                mucura_metadata::bucket_by_id(view, bucket)?.and_then(|it| it.replication).map(|it| it.home);
+            let is_checked_here = home == mucura_metadata::site(view)?.map(|it| it.site)
+                || !mucura_metadata::is_incomplete(view, bucket)?;
+            let Some(policy) = BucketPolicy::of(view, bucket)?.filter(|_| is_checked_here) else {
+                return Ok(Vec::new());
+            };
+            let lifts_deny = |it: &&Departure| {
+                Some(it.dot.site) != home
+                    && matches!(&it.kind, DepartureKind::Renamed(to) if policy.is_lifted_by_rename([&it.path, to]))
+            };
+            Ok(departures.iter().filter(lifts_deny).map(|it| it.dot).collect())
+        };
+        self.metadata().scan(find).await
     }
 
     /// Gives a bucket folder records, unless it has them. Those of a small bucket are complete when this returns.
@@ -112,6 +148,81 @@ impl Fresh {
     /// Whether all nodes can rename. Until then, a rename is a copy and a deletion.
     pub async fn can_rename(&self) -> Result<bool, StoreError> {
         Ok(self.store.metadata().look_up(format_version).await? >= FORMAT_VERSION)
+    }
+
+    /// Whether all nodes know the commands that name the credential behind a save or a lock.
+    pub async fn knows_clients(&self) -> Result<bool, StoreError> {
+        Ok(self.store.metadata().look_up(format_version).await? >= shares::FORMAT_VERSION)
+    }
+
+    /// Whether the file at this key has a share or link of its own.
+    pub async fn is_shared_file(&self, bucket: &BucketRecord, key: &str) -> Result<bool, StoreError> {
+        let (bucket, key, now) =
+            (bucket.clone(), key.to_owned(), Timestamp(self.store.metadata().clock.now_ms()));
+        self.read(move |view| accounts::is_shared_path(view, &bucket, &key, now)).await
+    }
+
+    /// The present name of a key whose folder may have been renamed since a time.
+    pub async fn name_since(
+        &self,
+        bucket: BucketId,
+        key: &str,
+        since: Timestamp,
+    ) -> Result<Bytes, StoreError> {
+        let (key, site) = (key.to_owned(), self.site());
+        self.read(move |view| FolderMoves::new(view, site, bucket)?.name_since(key.as_bytes(), since)).await
+    }
+
+    /// For each of these versions, which of the shares with these openings would open it if it lay under their paths.
+    pub async fn opened_versions(
+        &self,
+        bucket: BucketId,
+        versions: Vec<VersionPlace>,
+        openings: Vec<Opening>,
+    ) -> Result<Vec<Vec<bool>>, StoreError> {
+        let judge = move |view: &dyn View| {
+            let mut verdicts = Vec::new();
+            for VersionPlace { key, order } in versions {
+                let (current, version) =
+                    (current_version(view, bucket, &key)?, version_at(view, bucket, &key, order)?);
+                let (is_current, file) = (
+                    current.as_ref().is_some_and(|it| it.0 == order),
+                    current.map(|(order, it)| it.file(order)),
+                );
+                let opens = |opening: &Opening| {
+                    is_current || version.as_ref().is_some_and(|it| opening.opens((order, it), file))
+                };
+                verdicts.push(openings.iter().map(opens).collect());
+            }
+            Ok(verdicts)
+        };
+        self.store.metadata().scan(judge).await
+    }
+
+    /// The version with this id, and the one that its deletion would make the newest of its key.
+    pub async fn affected_by_deletion(
+        &self,
+        bucket: BucketId,
+        key: &str,
+        id: VersionId,
+    ) -> Result<Vec<Order>, StoreError> {
+        let key = key.to_owned();
+        let find = move |view: &dyn View| {
+            let Some((order, _)) = mucura_metadata::version(view, bucket, key.as_bytes(), id)? else {
+                return Ok(Vec::new());
+            };
+            Ok(match mucura_metadata::places(view, bucket, key.as_bytes(), None, 2)?[..] {
+                [newest, next]
+                    if newest == order
+                        && version_at(view, bucket, key.as_bytes(), next)?
+                            .is_some_and(|it| !it.summary.delete_marker) =>
+                {
+                    vec![order, next]
+                }
+                _ => vec![order],
+            })
+        };
+        self.read(find).await
     }
 
     /// Lists a page of objects with their whole records. With `folders`, the bucket seems to hold only those.

@@ -7,8 +7,8 @@ use mucura_metadata::sync::FORMAT_VERSION;
 use mucura_metadata::sync::chunked::{ChunkedUpload, chunked_upload};
 use mucura_metadata::sync::locks::{DavLock, locks_around};
 use mucura_metadata::{
-    AbortChunks, Attributes, CompleteChunks, Encryption, ExecuteError, NameChunks, Origin, PutDavLock,
-    RemoveDavLocks, SetMtime, UploadRecord, View, format_version, is_searching,
+    AbortChunks, Attributes, CompleteChunks, Encryption, ExecuteError, NameChunks, Origin, PutDavLockV2,
+    RemoveDavLocks, Returning, SetMtime, UploadRecord, View, format_version, is_searching, shares,
 };
 use mucura_types::{BucketId, Timestamp, UserId, WriteId};
 use tokio::time::Instant;
@@ -28,8 +28,10 @@ pub(crate) fn take_total_length(attributes: &mut Attributes) -> Option<u64> {
 }
 
 impl Store {
-    pub async fn put_dav_lock(&self, put: PutDavLock, deadline: Instant) -> Result<(), StoreError> {
-        self.metadata().gateway.once(put, deadline).await
+    pub async fn put_dav_lock(&self, put: PutDavLockV2, deadline: Instant) -> Result<(), StoreError> {
+        let has_requesters = self.metadata().look_up(format_version).await? >= shares::FORMAT_VERSION;
+        let command = if has_requesters { Returning::new(put) } else { Returning::new(put.put) };
+        self.metadata().gateway.once(command, deadline).await
     }
 
     pub async fn remove_dav_locks(

@@ -3,22 +3,16 @@
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, StreamExt as _};
+use mucura_identity::AccountError;
 use mucura_identity::trash::TrashGrant;
-use mucura_identity::{AccountError, ROOT_USER};
-use mucura_metadata as metadata;
-use mucura_metadata::{
-    Command, DeleteCondition, DeleteObject, HiddenVersion, Rejection, ReplacedVersion, RestoreOver,
-    RestoreVersion, TrashPlace, VersionId, Versioning, View, current_version, hiding_markers, last_removed,
-    replaced_versions, trashed,
-};
-use mucura_types::{BucketId, Timestamp};
+use mucura_metadata::{self as metadata, Rejection, TrashPlace, Versioning};
+use mucura_types::Timestamp;
 use tokio::time::Instant;
 
+use super::restore_plan::{RestorePlan, Step};
 use crate::error::StoreError;
 use crate::store::Store;
 
-/// Versions that one page looks at.
-const PAGE: usize = 1000;
 /// Objects that come back side by side.
 const AT_ONCE: usize = 32;
 
@@ -33,8 +27,19 @@ pub struct Undelete {
     pub replaced: bool,
     /// Whether the objects are only counted.
     pub is_dry_run: bool,
+    /// Whether objects also come back where they get new readers.
+    pub has_consent: bool,
     /// Where to go on, as the page before said.
     pub place: UndeletePlace,
+}
+
+/// How one version is restored.
+#[derive(Clone, Copy, Debug)]
+pub struct RestoreOptions {
+    /// Whether the restore fails if another file has the name.
+    pub only_if_deleted: bool,
+    /// As in [`Undelete`].
+    pub has_consent: bool,
 }
 
 /// The result of one page of a restore.
@@ -43,6 +48,8 @@ pub struct UndeletedPage {
     pub restored: u64,
     /// The objects that the bucket's policy does not let the caller restore.
     pub denied: u64,
+    /// The objects that were skipped because they would get new readers.
+    pub withheld: u64,
     /// Where to go on; `None` at the end.
     pub next: Option<UndeletePlace>,
 }
@@ -50,6 +57,10 @@ pub struct UndeletedPage {
 /// How far the objects of a bucket have come back.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum UndeletePlace {
+    /// Going back in time first returns the renamed versions after this key to their earlier keys.
+    Renamed { after: Option<Bytes> },
+    /// Then it does the same for those in the trash.
+    RenamedInTrash { after: Option<Bytes> },
     /// Delete markers behind this key go first: what they hide is still there.
     Markers { after: Option<Bytes> },
     /// Then removed objects behind this key come back, if nothing stands at their keys.
@@ -59,9 +70,11 @@ pub enum UndeletePlace {
 impl UndeletePlace {
     /// Reads the text of [`UndeletePlace::to_token`]; without one, this is the beginning.
     pub fn parse(token: Option<&str>) -> Option<Self> {
-        let (phase, key) = token.unwrap_or("hidden:").split_once(':')?;
+        let (phase, key) = token.unwrap_or("renamed:").split_once(':')?;
         let after = (!key.is_empty()).then(|| Bytes::copy_from_slice(key.as_bytes()));
         match phase {
+            "renamed" => Some(Self::Renamed { after }),
+            "renamed-trash" => Some(Self::RenamedInTrash { after }),
             "hidden" => Some(Self::Markers { after }),
             "removed" => Some(Self::Removed { after }),
             _ => None,
@@ -70,6 +83,8 @@ impl UndeletePlace {
 
     pub fn to_token(&self) -> String {
         let (phase, after) = match self {
+            Self::Renamed { after } => ("renamed", after),
+            Self::RenamedInTrash { after } => ("renamed-trash", after),
             Self::Markers { after } => ("hidden", after),
             Self::Removed { after } => ("removed", after),
         };
@@ -84,20 +99,28 @@ impl Store {
         &self,
         grant: TrashGrant,
         place: TrashPlace,
-        only_if_deleted: bool,
+        options: RestoreOptions,
         deadline: Instant,
     ) -> Result<Result<(), AccountError>, StoreError> {
-        let prepare = move |view: &dyn View| {
-            let current = current_version(view, grant.bucket(), &place.key)?.map(|(order, _)| order);
-            let allowed = check(view, &grant, &place, current.is_some())?;
-            if allowed.is_ok() && only_if_deleted && current.is_some() {
-                return Ok(Err(AccountError::Conflict("another file has this name now".to_owned())));
-            }
-            Ok(allowed.map(|()| RestoreOver { bucket: grant.bucket(), place, current }))
+        let plan = RestorePlan {
+            keys: self.node_keys().clone(),
+            now: Timestamp(self.metadata().clock.now_ms()),
+            grant,
+            since: Timestamp(0),
+            has_consent: options.has_consent,
         };
-        match self.metadata().scan(prepare).await? {
-            Ok(restore) => self.metadata().gateway.once(restore, deadline).await.map(|_| Ok(())),
-            Err(denial) => Ok(Err(denial)),
+        let conflict = |text: String| Ok(Err(AccountError::Conflict(text)));
+        match self.metadata().scan(move |view| plan.one_version(view, place, options.only_if_deleted)).await?
+        {
+            Step::Send(command) => self.metadata().gateway.once(*command, deadline).await.map(|_| Ok(())),
+            Step::Denied(denial) => Ok(Err(denial)),
+            Step::Failed(error) => Err(error),
+            Step::Occupied => conflict("another file has this name now".to_owned()),
+            Step::Withheld(key) => conflict(format!(
+                "restoring {} would open it to people who could not read it before; \
+                 to confirm that, use --allow-new-readers",
+                String::from_utf8_lossy(&key)
+            )),
         }
     }
 
@@ -120,28 +143,27 @@ impl Store {
             if !has_trash && (wanted.replaced || record.versioning == Versioning::Never) {
                 return Err(Rejection::NotShared.into());
             }
-            let (grant, since) = (wanted.grant.clone(), wanted.since);
-            let (found, next) = match wanted.place.clone() {
-                UndeletePlace::Markers { after } => {
-                    let read = move |view: &dyn View| remove_markers(view, &grant, after.as_deref(), since);
-                    let (found, last) = self.metadata().scan(read).await?;
-                    let next = match last {
-                        Some(key) => UndeletePlace::Markers { after: Some(key) },
-                        None => UndeletePlace::Removed { after: None },
-                    };
-                    (found, Some(next))
-                }
-                UndeletePlace::Removed { after } => {
-                    let find = if wanted.replaced { restore_replaced } else { restore_deleted };
-                    let read = move |view: &dyn View| find(view, &grant, after.as_deref(), since);
-                    let (found, last) = self.metadata().scan(read).await?;
-                    (found, last.map(|key| UndeletePlace::Removed { after: Some(key) }))
-                }
+            let (grant, place, replaced) = (wanted.grant.clone(), wanted.place.clone(), wanted.replaced);
+            let plan = RestorePlan {
+                keys: self.node_keys().clone(),
+                now: Timestamp(self.metadata().clock.now_ms()),
+                grant,
+                since: wanted.since,
+                has_consent: wanted.has_consent,
             };
-            let denied = found.iter().filter(|command| command.is_none()).count() as u64;
-            let commands: Vec<Command> = found.into_iter().flatten().collect();
+            let (steps, next) = self.metadata().scan(move |view| plan.page(view, place, replaced)).await?;
+            let (mut commands, mut denied, mut withheld) = (Vec::new(), 0, 0);
+            for step in steps {
+                match step {
+                    Step::Send(command) => commands.push(*command),
+                    Step::Denied(_) => denied += 1,
+                    Step::Withheld(_) => withheld += 1,
+                    Step::Occupied => {}
+                    Step::Failed(error) => return Err(error),
+                }
+            }
             if wanted.is_dry_run {
-                return Ok(UndeletedPage { restored: commands.len() as u64, denied, next });
+                return Ok(UndeletedPage { restored: commands.len() as u64, denied, withheld, next });
             }
             let mut done = stream::iter(commands)
                 .map(|command| self.metadata().gateway.repeatable(command, deadline))
@@ -155,70 +177,7 @@ impl Store {
                     Err(error) => return Err(error),
                 }
             }
-            Ok(UndeletedPage { restored: count, denied, next })
+            Ok(UndeletedPage { restored: count, denied, withheld, next })
         })
     }
-}
-
-/// The commands for one page of keys, with `None` for each that the caller may not restore, and the last key of the page
-/// unless it is the last page.
-type Page = Result<(Vec<Option<Command>>, Option<Bytes>), metadata::ExecuteError>;
-
-/// Whether the caller may restore the version at this place. If it is gone, the command will be rejected.
-fn check(
-    view: &dyn View,
-    grant: &TrashGrant,
-    place: &TrashPlace,
-    is_replaced: bool,
-) -> Result<Result<(), AccountError>, metadata::ExecuteError> {
-    let found = trashed(view, grant.bucket(), place)?;
-    Ok(found.map_or(Ok(()), |found| grant.check_restore(&place.key, &found.version, is_replaced)))
-}
-
-fn restore_deleted(view: &dyn View, grant: &TrashGrant, after: Option<&[u8]>, since: Timestamp) -> Page {
-    let bucket = grant.bucket();
-    let removed = last_removed(view, bucket, grant.prefix().as_bytes(), after, PAGE)?;
-    let last = removed.last().filter(|_| removed.len() == PAGE).map(|(place, _)| place.key.clone());
-    let mut commands = Vec::new();
-    for (place, trashed) in removed {
-        if trashed.removed >= since && current_version(view, bucket, &place.key)?.is_none() {
-            let allowed = grant.check_restore(&place.key, &trashed.version, false);
-            commands.push(allowed.ok().map(|()| RestoreVersion { bucket, place }.into()));
-        }
-    }
-    Ok((commands, last))
-}
-
-fn restore_replaced(view: &dyn View, grant: &TrashGrant, after: Option<&[u8]>, since: Timestamp) -> Page {
-    let (bucket, mut commands) = (grant.bucket(), Vec::new());
-    let (found, last) = replaced_versions(view, bucket, grant.prefix().as_bytes(), after, since, PAGE)?;
-    for ReplacedVersion { place, current } in found {
-        let allowed = check(view, grant, &place, current.is_some())?;
-        commands.push(allowed.ok().map(|()| RestoreOver { bucket, place, current }.into()));
-    }
-    Ok((commands, last))
-}
-
-fn remove_markers(view: &dyn View, grant: &TrashGrant, after: Option<&[u8]>, since: Timestamp) -> Page {
-    let (bucket, mut commands) = (grant.bucket(), Vec::new());
-    let (hidden, last) = hiding_markers(view, bucket, grant.prefix().as_bytes(), after, since, PAGE)?;
-    for HiddenVersion { key, markers, version } in hidden {
-        match grant.check_restore(&key, &version, false) {
-            Ok(()) => commands
-                .extend(markers.into_iter().map(|marker| Some(remove_marker(bucket, key.clone(), marker)))),
-            Err(_) => commands.push(None),
-        }
-    }
-    Ok((commands, last))
-}
-
-fn remove_marker(bucket: BucketId, key: Bytes, version: VersionId) -> Command {
-    Command::from(DeleteObject {
-        bucket,
-        key,
-        version: Some(version),
-        by: ROOT_USER,
-        bypass: false,
-        condition: DeleteCondition::default(),
-    })
 }

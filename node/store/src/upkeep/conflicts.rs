@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use mucura_access::policy::{Policy, for_bucket};
+use mucura_identity::BucketPolicy;
 use mucura_metadata::rename::Obstacle;
 use mucura_metadata::sync::conflicts::{Loser, losers};
 use mucura_metadata::{
-    BucketDocument, Encryption, ExecuteError, SettleConflict, View, bucket_by_id, bucket_document,
-    bucket_name, is_incomplete, newest_version, refusal_of_write, site, site_name, version_at,
+    Encryption, ExecuteError, SettleConflict, View, bucket_by_id, is_incomplete, newest_version,
+    refusal_of_write, site, site_name, version_at,
 };
 use mucura_s3_wire::time::iso8601_seconds;
 use mucura_types::Timestamp;
@@ -119,10 +119,8 @@ fn plan(view: &dyn View, loser: &Loser, now: Timestamp) -> Result<Plan, ExecuteE
 
 /// Nobody has asked for this rename, so it must not take the file out of a statement of the bucket's policy.
 fn has_same_access(view: &dyn View, loser: &Loser, keys: [&str; 2]) -> Result<bool, ExecuteError> {
-    let Some(text) = bucket_document(view, loser.bucket, BucketDocument::Policy)? else { return Ok(true) };
-    let name = bucket_name(view, loser.bucket)?.unwrap_or_default();
-    let text = for_bucket(&String::from_utf8_lossy(&text), &name).map(|text| text.to_string());
-    Ok(text.and_then(|text| Policy::parse(&text, &name)).is_ok_and(|policy| policy.treats_alike(&name, keys)))
+    Ok(BucketPolicy::of(view, loser.bucket)?
+        .is_none_or(|policy| policy.treats_alike(keys.map(str::as_bytes))))
 }
 
 /// `NAME (from SITE DATE).EXT`, with the name shortened if necessary. Sync clients would ignore a name with the words

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use mucura_metadata::folders::{expired_folders, uncounted_buckets};
+use mucura_metadata::folders::{expired_folders, surplus_folders, uncounted_buckets};
 use mucura_metadata::{CountFolders, ForgetFolders, Rejection};
 use mucura_types::BucketId;
 use tokio::time::Instant;
@@ -69,6 +69,12 @@ impl Work for KeepFolders {
                 Err(error) => return Err(error.into()),
             }
             run.count("count_folders");
+        }
+        let site = self.metadata.site;
+        for trim in self.metadata.scan(move |view| surplus_folders(view, site)).await? {
+            self.metadata.gateway.once(trim, Instant::now() + TIMEOUT).await?;
+            run.count("forget_folders");
+            has_work = true;
         }
         // Clients keep at least half of the log's time.
         Ok(if has_work { Next::More(Instant::now() + begun.elapsed()) } else { Next::after(POLL_INTERVAL) })

@@ -12,8 +12,9 @@ import { t } from "../text/language";
 import { type Action, ActionButton } from "../ui/actions";
 import { Icon } from "../ui/Icon";
 import { Loaded } from "../ui/States";
+import { newReaders } from "./restore";
 
-type Content = Version & { isInTrash?: boolean };
+type Content = Version & { isInTrash?: boolean; new_readers?: boolean };
 
 interface Props {
   place: Place;
@@ -33,8 +34,9 @@ async function readHistory(place: Place): Promise<{ contents: Content[]; isParti
     own("ListOwnTrash", { bucket: place.bucket, prefix: place.key }).catch(unlessDenied),
   ]);
   const isOfFile = (version?: { key: string }): boolean => version?.key === place.key;
+  // A version whose folder was renamed belongs to another file.
   const trashed = (trash?.versions ?? [])
-    .filter(isOfFile)
+    .filter((version) => isOfFile(version) && !version.restores_to)
     .map((version) => ({ ...version, isInTrash: true, isLatest: false, isDeleteMarker: false }));
   const contents = [...(listed?.versions ?? []).filter(isOfFile), ...earlier, ...trashed];
   return {
@@ -46,14 +48,21 @@ async function readHistory(place: Place): Promise<{ contents: Content[]; isParti
   };
 }
 
-function restoring(place: Place, { key, id, modified, isInTrash }: Content, label: string): Action {
+function restoring(
+  place: Place,
+  { key, id, modified, isInTrash, new_readers = false }: Content,
+  label: string,
+): Action {
   return {
     label,
     description: t("The version of {time} becomes the current file. The present one stays in this list.", {
       time: fullTime(modified),
     }),
+    question: async () => new_readers && newReaders(1),
     run: () =>
-      isInTrash ? own("RestoreOwnVersion", { ...place, id }) : copy({ ...place, key }, place, { versionId: id }),
+      isInTrash
+        ? own("RestoreOwnVersion", { ...place, id, allow_new_readers: new_readers })
+        : copy({ ...place, key }, place, { versionId: id }),
   };
 }
 

@@ -34,19 +34,28 @@ export async function listDeleted(
   return { files: [...byKey.values()], isComplete };
 }
 
+export function newReaders(count: number): string {
+  return t(
+    "Other people would get access to {count, plural, one {# restored file} other {# restored files}}, through a share, a link or an access rule.",
+    { count },
+  );
+}
+
 /** Restores the wanted files among those that begin with a prefix and are still deleted. */
 export async function restoreFiles(
   within: Place,
   isWanted: (key: string) => boolean,
   progress: Progress,
+  hasConsent = false,
 ): Promise<ReactNode> {
   const [{ bucket }, { files, isComplete }] = [within, await listDeleted(within, progress.signal)];
   if (!isComplete) throw new Error(t("These are too many files. Use “Restore many files” under “Deleted files”."));
   const wanted = files.filter(({ key }) => isWanted(key));
   if (wanted.length === 0)
     throw new Error(t("There is nothing to restore. If a new file has the same name, look under its “Versions”."));
-  const failures = await forEachFile(wanted, progress, async ({ key, id, markers }) => {
-    if (id) await own("RestoreOwnVersion", { bucket, key, id, only_if_deleted: true });
+  const failures = await forEachFile(wanted, progress, async ({ key, id, markers, new_readers }) => {
+    if (new_readers && !hasConsent) throw new Error(newReaders(1));
+    if (id) await own("RestoreOwnVersion", { bucket, key, id, only_if_deleted: true, allow_new_readers: hasConsent });
     for (const versionId of markers) await s3("DELETE", { bucket, key }, { query: { versionId } });
   });
   if (failures) return failures;
@@ -59,17 +68,24 @@ export async function restoreFiles(
 
 /** Restores one file, or a folder with all that was deleted in it. */
 export function restoration(place: Place): Action {
+  const isWanted = (key: string): boolean => isFolder(place.key) || key === place.key;
+  let opened = 0;
   return {
     label: t("Restore"),
     title: t("Restore {name}", { name: placeName(place) }),
     isImmediate: true,
-    run: (_, progress) => restoreFiles(place, (key) => isFolder(place.key) || key === place.key, progress),
+    question: async (_, signal) => {
+      opened = (await listDeleted(place, signal)).files.filter((file) => file.new_readers && isWanted(file.key)).length;
+      return opened > 0 && newReaders(opened);
+    },
+    run: (_, progress) => restoreFiles(place, isWanted, progress, opened > 0),
   };
 }
 
 export function restoreMany({ bucket, key: prefix }: Place): Action {
   let sinceMs = 0;
   let denied = 0;
+  let withheld = 0;
   const restore = async (
     values: Values,
     isDryRun: boolean,
@@ -82,13 +98,17 @@ export function restoreMany({ bucket, key: prefix }: Place): Action {
       since_ms: sinceMs,
       replaced: values("replaced") !== "",
       dry_run: isDryRun,
+      // The plan has asked about these.
+      allow_new_readers: !isDryRun && withheld > 0,
     };
     let total = 0;
+    withheld = 0;
     denied = 0;
     await allPages(async (place) => {
       signal.throwIfAborted();
       const page = await own("RestoreOwnObjects", { ...wanted, place });
-      total += page.restored;
+      total += page.restored + (page.withheld ?? 0);
+      withheld += page.withheld ?? 0;
       denied += page.denied ?? 0;
       report?.(total);
       return page;
@@ -110,12 +130,13 @@ export function restoreMany({ bucket, key: prefix }: Place): Action {
         ],
         initial: String(3600),
       },
-      { name: "replaced", label: t("Also undo overwrites"), type: "checkbox" },
+      { name: "replaced", label: t("Also undo overwrites and renames"), type: "checkbox" },
     ],
     plan: async (values, signal) => {
       sinceMs = Date.now() - Number(values("within")) * 1000;
       planned = await restore(values, true, signal);
-      const restores = t("This restores {count, plural, one {# file} other {# files}}.", { count: planned });
+      const total = t("This restores {count, plural, one {# file} other {# files}}.", { count: planned });
+      const restores = withheld > 0 ? `${total} ${newReaders(withheld)}` : total;
       if (denied === 0) return restores;
       const skips = t(
         "The access rules do not let you restore {count, plural, one {# other file} other {# other files}}.",

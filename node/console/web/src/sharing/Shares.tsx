@@ -18,6 +18,7 @@ import { Loaded, Notice } from "../ui/States";
 import { type Column, Table } from "../ui/Table";
 import { accessOf, audienceOf, linkChange, newDropBox, placeOf, revocation } from "./actions";
 import { markAsSeen } from "./NewShares";
+import { SuspendedShares } from "./Suspended";
 
 function columns(
   name: (place: Place) => string,
@@ -33,20 +34,32 @@ function columns(
   return [
     [t("Name"), target, "wide"],
     other,
-    [t("Access"), (share) => (share.stopped ? <Status tone="warn">{t("Stopped")}</Status> : accessOf(share))],
+    [t("Access"), access],
     [t("Ends"), ({ expires }) => (expires ? shortTime(expires) : t("Never"))],
     [t("Actions"), actions, "actions"],
   ];
 }
 
-function declining(share: Share): Action | false {
-  const description = t("You lose your access. The files stay with their owner.");
-  return share.recipient === session.user && { ...revocation(share), label: t("Decline"), description };
+function access(share: Share): ReactNode {
+  const warning = share.stopped ? t("Stopped") : share.waiting && t("Waiting for another site");
+  return warning ? <Status tone="warn">{warning}</Status> : accessOf(share);
+}
+
+function declining(share: Share, managed: string[]): Action | false {
+  const isOwn = share.recipient === session.user;
+  const description = isOwn
+    ? t("You lose your access. The files stay with their owner.")
+    : t("All members of the group lose their access. The files stay with their owner.");
+  return (
+    (isOwn || managed.includes(share.recipient ?? "")) && { ...revocation(share), label: t("Decline"), description }
+  );
 }
 
 export function ReceivedShares(): ReactNode {
   // The mail about a share names it in this parameter, so its link survives a rename.
   const [query, wanted] = [useOwn("ListOwnShares"), useParameter("open")];
+  const groups = useOwn("GetAccount").data?.user.groups ?? [];
+  const managed = groups.filter(({ role }) => role === "manager").map(({ group }) => group);
   const all = query.data?.received;
   const opened = all?.find(({ id }) => id === wanted);
   useEffect(() => markAsSeen(opened ? [opened] : (all ?? [])), [all, opened]);
@@ -67,7 +80,7 @@ export function ReceivedShares(): ReactNode {
               id={({ id }) => id}
               empty={t("Nobody has shared anything with you yet.")}
               columns={columns(placeName, [t("Shared by"), ({ maker }) => maker], (share) => (
-                <ActionButton action={declining(share)} />
+                <ActionButton action={declining(share, managed)} />
               ))}
             />
           )}
@@ -89,6 +102,7 @@ export function GivenShares(): ReactNode {
   );
   return (
     <Page title={t("Shared by me")}>
+      <SuspendedShares />
       <Card
         title={t("Shares and links")}
         tools={<ActionButton action={newDropBox(withQuota.map(({ name }) => name))} />}

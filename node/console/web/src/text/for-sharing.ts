@@ -59,4 +59,55 @@ export const forSharing = {
     "{person} trouve désormais « {name} » parmi ses fichiers.",
     "{person} 现在可以在自己的文件中找到“{name}”。",
   ],
+  "A file has appeared there that may be private.": [
+    "Un fichier peut-être privé y est apparu.",
+    "其中出现了可能属于私人的文件。",
+  ],
+  "After a rename, an access rule no longer protects its files.": [
+    "Après un renommage, une règle d’accès ne protège plus ses fichiers.",
+    "重命名后，某条访问规则不再保护其中的文件。",
+  ],
+  "All members of the group lose their access. The files stay with their owner.": [
+    "Tous les membres du groupe perdent leur accès. Les fichiers restent chez leur propriétaire.",
+    "群组的所有成员将失去访问权限，文件仍归所有者保留。",
+  ],
+  "Check that these files are meant to be shared. Links keep their addresses.": [
+    "Vérifiez que ces fichiers doivent être partagés. Les liens gardent leur adresse.",
+    "请确认这些文件可以共享。链接地址保持不变。",
+  ],
+  "Deleted files may be back after a failure.": [
+    "Des fichiers supprimés ont pu réapparaître après une panne.",
+    "故障后，已删除的文件可能重新出现。",
+  ],
+  "Files were recovered there after a failure.": [
+    "Des fichiers y ont été récupérés après une panne.",
+    "故障后有文件被恢复到此处。",
+  ],
+  "It has more files than were counted.": ["Tous ses fichiers n’ont pas été comptés.", "还有更多文件未被统计。"],
+  "Its folder or file was renamed or deleted.": [
+    "Son dossier ou son fichier a été renommé ou supprimé.",
+    "其文件夹或文件已被重命名或删除。",
+  ],
+  "Its present path": ["Son chemin actuel", "当前路径"],
+  "Other people would get access to {count, plural, one {# restored file} other {# restored files}}, through a share, a link or an access rule.":
+    [
+      "D’autres personnes auraient accès à {count, plural, one {# fichier restauré} other {# fichiers restaurés}}, par un partage, un lien ou une règle d’accès.",
+      "其他人将可通过共享、链接或访问规则访问 {count, number} 个恢复的文件。",
+    ],
+  "Share all again": ["Tout partager à nouveau", "全部重新共享"],
+  "Suspended shares": ["Partages suspendus", "已暂停的共享"],
+  "Two sites have changed it at the same time.": [
+    "Deux sites l’ont modifié en même temps.",
+    "两个站点同时修改了此共享。",
+  ],
+  "Waiting for another site": ["En attente d’un autre site", "正在等待其他站点"],
+  "What happened": ["Ce qui s’est passé", "原因"],
+  "{count, plural, one {# share is} other {# shares are}} suspended until you confirm.": [
+    "{count, plural, one {# partage est suspendu} other {# partages sont suspendus}} jusqu’à votre confirmation.",
+    "{count, number} 个共享已暂停，等待您确认。",
+  ],
+  "{person} gets access to {name}: {count, plural, one {# file} other {# files}}, {size}.": [
+    "{person} aura accès à {name} : {count, plural, one {# fichier} other {# fichiers}}, {size}.",
+    "{person} 将可访问 {name}：{count, number} 个文件，{size}。",
+  ],
 } satisfies Record<string, [french: string, chinese: string]>;

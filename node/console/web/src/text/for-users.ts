@@ -48,7 +48,7 @@ export const forUsers = {
     "Toutes vos clés, vos liens et vos sessions, y compris celle-ci, prennent fin sur tous les sites. Vos fichiers sont conservés.",
     "您在所有站点的密钥、链接和会话（包括当前会话）都将失效。文件会保留。",
   ],
-  "Also undo overwrites": ["Annuler aussi les remplacements", "同时撤销覆盖"],
+  "Also undo overwrites and renames": ["Annuler aussi les remplacements et les renommages", "同时撤销覆盖和重命名"],
   "Anyone with the link": ["Toute personne ayant le lien", "持有链接的任何人"],
   "Anyone with the link and its password": [
     "Toute personne ayant le lien et son mot de passe",

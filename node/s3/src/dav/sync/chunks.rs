@@ -1,6 +1,7 @@
 //! Chunked uploads: MKCOL begins one, PUT adds a chunk, and MOVE of `.file` makes the file.
 
 use http::header;
+use mucura_access::Action;
 use mucura_metadata::sync::chunked::ChunkedUpload;
 use mucura_metadata::{
     BucketDocument, CompleteChunks, CompleteUpload, PartRecord, UploadRecord, bucket_name,
@@ -19,6 +20,8 @@ use crate::access::grant::{Granted, Key};
 use crate::answer::{Answer, quoted};
 use crate::body::payload::Payload;
 use crate::body::upload_body;
+use crate::bucket::Bucket;
+use crate::bucket::listing::text;
 use crate::dav::conditions::{Checked, Tested};
 use crate::dav::locks::{self, Change};
 use crate::dav::object::{accepting_mtime, set_mtime, unchanged};
@@ -64,7 +67,7 @@ impl ChunkRequest {
         let bucket = call.fresh.read_accounts(move |accounts| Ok(bucket_name(accounts.view, id)?)).await?;
         let bucket = bucket.ok_or(ErrorCode::NoSuchUpload)?;
         admit(&mut call, self.verb, Some((&bucket, &upload.key)), payload, account).await?;
-        Step::new(&call, OperationName::PutObject, &bucket, &upload.key).authorise().await?;
+        let key = Box::pin(authorise(&call, &bucket, &upload, &record)).await?;
         match request {
             (Verb::Object(OperationName::PutObject), Some(chunk)) => {
                 let number = part_number(&call, &upload, chunk).await?;
@@ -73,6 +76,10 @@ impl ChunkRequest {
             (Verb::Dav(DavMethod::Move), Some(".file")) => {
                 let destination = Location::of_destination(&call).await?;
                 let (mount, path) = destination.creatable(&call).await?;
+                // Another key of the same user may have sent the chunks, to a folder that this one cannot read.
+                if !may_read(&call, &bucket, &key).await? && may_read(&call, &path.bucket, &path.key).await? {
+                    return Err(denied("the upload was begun in a folder that you may not read"));
+                }
                 account.note_target(self.verb.name(), &Some(path.bucket.clone()), &Some(path.key.clone()));
                 Ok(with_id(&call, mount, path, Box::pin(complete(&call, (upload, record), path)).await?)
                     .await)
@@ -105,6 +112,30 @@ impl ChunkRequest {
         }));
         Ok(whole(&entries, &request))
     }
+}
+
+/// Checks that the caller may write where the upload was begun, or where that folder is now. Returns that key.
+async fn authorise(
+    call: &Call<'_>,
+    bucket: &str,
+    upload: &ChunkedUpload,
+    record: &UploadRecord,
+) -> Result<String, Failure> {
+    let may_write = async |key: &str| {
+        Step::new(call, OperationName::PutObject, bucket, key).authorise().await.map(|_| key.to_owned())
+    };
+    match may_write(&upload.key).await {
+        Err(failure) if failure.is_denial() => {
+            may_write(&text(&call.fresh.name_since(upload.bucket, &upload.key, record.created).await?)).await
+        }
+        result => result,
+    }
+}
+
+async fn may_read(call: &Call<'_>, bucket: &str, key: &str) -> Result<bool, Failure> {
+    Ok(call
+        .decide_on_key(&Bucket::find(call, bucket, None).await?, Action::GetObject, key, None, None)?
+        .allowed)
 }
 
 async fn parts(call: &Call<'_>, upload: &ChunkedUpload) -> Result<Vec<(u16, PartRecord)>, Failure> {

@@ -1,6 +1,7 @@
 //! Describes the files and folders of the tree: their ids, ETags and permissions.
 
 use md5::{Digest as _, Md5};
+use mucura_access::Reason;
 use mucura_access::policy::Action;
 use mucura_identity::mounts::{Mount, Tree};
 use mucura_metadata::folders::Folder;
@@ -93,7 +94,8 @@ impl Describer {
                 true => propfind::space(call, &path.bucket).await?,
                 false => None,
             },
-            shows_sums: asks_for(["size", "file-count"])
+            shows_sums: mount.is_ready
+                && asks_for(["size", "file-count"])
                 && grant_tree(call, &path.bucket, &path.key).await?.is_some(),
         })
     }
@@ -142,8 +144,10 @@ impl Describer {
         file: Option<&ObjectInfo>,
     ) -> Result<Entry, S3Error> {
         let (is_mounted, is_top) = (!self.mount.name.is_empty(), key == self.mount.prefix);
-        let may =
-            |action, file| call.decide_on_key(&self.bucket, action, key, None, file).map(|it| it.allowed);
+        let may = |action, file| {
+            call.decide_on_key(&self.bucket, action, key, None, file)
+                .map(|it| it.allowed || it.reason == Reason::ShareWaits)
+        };
         let may_read = file.is_none() || may(Action::GetObject, file)?;
         let may_write = self.mount.is_writable && may(Action::PutObject, None)?;
         let may_delete = self.mount.is_writable && !is_top && may(Action::DeleteObject, None)?;

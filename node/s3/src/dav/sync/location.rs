@@ -139,7 +139,7 @@ pub(super) async fn path_in(call: &Call<'_>, mount: &Mount, key: &str) -> Result
     let prefix = path.prefix();
     let folder = match path.stat_folder(call).await {
         Ok(bucket) => bucket.folder(&call.fresh, &prefix).await?,
-        Err(failure) if failure.is_denial() => None,
+        Err(failure) if failure.is_denial() || !mount.is_ready => None,
         Err(failure) => return Err(failure),
     };
     Ok(match folder {

@@ -12,7 +12,7 @@ use mucura_admin_api::calls::vos::{RemoveArea, RemoveVo, SetArea, SetVo, Vo};
 use mucura_admin_api::settings_file::{GroupSection, IssuerSection, MappingSection, RuleSection, VoSection};
 use mucura_grid::normalise_fqan;
 use mucura_identity::names::{self, Bearer};
-use mucura_identity::{areas, groups, issuers, users, vos};
+use mucura_identity::{admin_keys, areas, groups, issuers, users, vos};
 use mucura_types::units::parse_duration;
 
 use super::export;
@@ -232,6 +232,12 @@ impl Planner<'_> {
         }
         for (user, role) in &self.file.roles {
             self.enter(&["roles", user]);
+            if admin_keys::has_holder_left(&self.accounts, user)? {
+                return Err(AdminError::invalid(format!(
+                    "the account {user} that had this role was deleted or renamed; remove it from the file, or give \
+                     the role to its successor with `mucuractl role grant`"
+                )));
+            }
             self.check_user(user)?;
             if groups::named(&self.accounts, user).is_ok() {
                 return Err(AdminError::invalid("a group cannot have a role"));

@@ -10,6 +10,7 @@ use axum::body::Body;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
+use futures_util::FutureExt as _;
 use futures_util::stream::{self, StreamExt as _};
 use http::{HeaderMap, HeaderName, Method, Uri, header};
 use http_body_util::BodyExt as _;
@@ -98,6 +99,11 @@ impl Request {
     }
 
     async fn send(self) -> Response {
+        self.head().await.await
+    }
+
+    /// Returns when the response has begun, with a future that reads its body.
+    pub(crate) async fn head(self) -> impl Future<Output = Response> + use<> {
         let Self { mut router, method, url, mut headers, mut body, signer, pause } = self;
         if !headers.contains_key(header::TRANSFER_ENCODING) {
             headers.entry(header::CONTENT_LENGTH).or_insert(body.len().into());
@@ -125,13 +131,12 @@ impl Request {
         let (head, body) = router.call(request).await.unwrap().into_parts();
         // A node sends more only when the earlier pieces of a download have been dropped.
         let copy = |frame: Frame<Bytes>| frame.map_data(|piece| Bytes::copy_from_slice(&piece));
-        let collected = body.map_frame(copy).collect().await;
-        Response {
+        body.map_frame(copy).collect().map(move |collected| Response {
             request: format!("{method} {url}"),
             status: head.status.as_u16(),
             headers: head.headers,
             body: collected.map(|body| body.to_bytes()).map_err(|error| error.to_string()),
-        }
+        })
     }
 }
 

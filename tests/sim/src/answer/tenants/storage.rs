@@ -100,7 +100,16 @@ impl Handler {
         let (Some(found), grant) = self.store.read_accounts(find).await?? else {
             return Ok("the trash has no such version");
         };
-        match self.store.restore_version(grant, found.place, false, self.deadline).await {
+        match self
+            .store
+            .restore_version(
+                grant,
+                found.place,
+                mucura_store::RestoreOptions { only_if_deleted: false, has_consent: true },
+                self.deadline,
+            )
+            .await
+        {
             Err(StoreError::Rejected(Rejection::QuotaExceeded(excess)))
                 if excess.measure == Measure::Trash =>
             {

@@ -95,12 +95,16 @@ impl Site {
         wait_for("the search has ended again", async || searched().await > before).await;
     }
 
-    pub(crate) async fn undelete(&self, bucket: &str) {
+    /// Returns the number of files that were skipped because they would get new readers.
+    pub(crate) async fn undelete(&self, bucket: &str) -> u64 {
+        let mut withheld = 0;
         let mut request = json!({ "bucket": bucket, "minutes": 60 });
         loop {
-            request["place"] = self.admin("Undelete", request.clone()).await["place"].clone();
+            let page = self.admin("Undelete", request.clone()).await;
+            withheld += page["withheld"].as_u64().unwrap_or(0);
+            request["place"] = page["place"].clone();
             if request["place"].is_null() {
-                return;
+                return withheld;
             }
         }
     }

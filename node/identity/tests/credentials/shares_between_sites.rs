@@ -1,0 +1,192 @@
+//! A share opens only what was shared, whatever the sites do concurrently, and ordinary use does not suspend it.
+
+use std::cell::Cell;
+use std::ops::ControlFlow;
+
+use bytes::Bytes;
+use mucura_identity::suspensions;
+use mucura_metadata::merge::Context;
+use mucura_metadata::shares::Suspension;
+use mucura_metadata::{
+    Acknowledged, Batch, ClockReading, Envelope, NoteSetBack, SiteChanges, TakeChanges, TrimDepartures,
+    Versioning, View, ViewError, execute,
+};
+use mucura_types::Timestamp;
+use proptest::prelude::*;
+
+use crate::share_model::{HARD_HISTORIES, World, play};
+
+const SHARED: &str = "0 put a/x; 0 share a/; settle";
+const NETWORK: &str = "[012] (accounts|path|change|change|feed|feed) [012]";
+const KEEPING: &str =
+    "(put [abc]/[xy]|put [ab]/[xy]|touch [ab]/[xy]|empty [ab]/|rename [abc]/ [abc]/|rename [ab]/ [ab]/)";
+
+/// Steps that match one of these regular expressions.
+fn steps(patterns: &[&str]) -> impl Strategy<Value = String> + use<> {
+    let step = prop::string::string_regex(&patterns.join("|")).unwrap();
+    prop::collection::vec(step, 1..40).prop_map(|steps| steps.join("; "))
+}
+
+fn versioning() -> impl Strategy<Value = Versioning> {
+    prop_oneof![Just(Versioning::Never), Just(Versioning::Enabled)]
+}
+
+fn any_history() -> impl Strategy<Value = String> {
+    let (work, sharing) =
+        (format!("[012] {KEEPING}"), "[012] (share [ab]/|share [ab]/|share [ab]/|delete [ab]/|trim)");
+    (prop_oneof!["", SHARED], steps(&[&work, &work, sharing, NETWORK, NETWORK]))
+        .prop_map(|(start, rest)| format!("{start}; {rest}"))
+}
+
+fn ordinary_history() -> impl Strategy<Value = String> {
+    let after = |start: String, work: &str| {
+        steps(&[work, NETWORK]).prop_map(move |rest| format!("{start}; {rest}")).boxed()
+    };
+    let job = "(put a/[xy]|empty a/|touch a/x)";
+    prop_oneof![
+        after("0 put a/x; 0 share a/".into(), &format!("0 {KEEPING}")),
+        after(SHARED.into(), &format!("[012] {KEEPING}; settle")),
+        after(SHARED.into(), &format!("[012] {job}|[012] trim")),
+        after("0 put a/x; settle; 1 put a/y; 0 share a/".into(), &format!("0 {job}|[12] put a/[xy]")),
+        after(format!("{SHARED}; 1 put a/y; 0 rename a/ b/"), &format!("[12] {job}")),
+        after(SHARED.into(), "[012] (put [bc]/x|delete [bc]/|rename [bc]/ [bc]/)"),
+    ]
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn no_merge_exposes_a_file_or_revives_a_share(versioning in versioning(), history in any_history()) {
+        prop_assert_eq!(play(versioning, &history).err(), None);
+    }
+
+    #[test]
+    fn ordinary_use_suspends_nothing(versioning in versioning(), history in ordinary_history()) {
+        prop_assert_eq!(play(versioning, &history).map(|world| world.was_suspended), Ok(false));
+    }
+}
+
+#[test]
+fn the_histories_that_break_weaker_rules_expose_nothing() {
+    for history in HARD_HISTORIES {
+        assert_eq!(play(Versioning::Enabled, history).err(), None, "{history}");
+    }
+}
+
+#[test]
+fn only_the_home_site_queues_a_notice_and_only_once() {
+    let mut world = play(Versioning::Never, HARD_HISTORIES[1]).unwrap();
+    let notices =
+        |world: &World, site: usize| suspensions::notices(&world.sites.all[site].accounts()).unwrap();
+    assert_eq!([0, 1, 2].map(|site| notices(&world, site).len()), [1, 0, 0]);
+    let notice = notices(&world, 0).remove(0);
+    assert_eq!(notice.shares[0].suspension(), Some(Suspension::Departed));
+    let noted = world.sites.all[0].change(|plan| {
+        suspensions::note_sent(plan, &notice);
+        Ok(())
+    });
+    noted.unwrap();
+    world.play("1 put b/y; settle").unwrap();
+    assert!(notices(&world, 0).is_empty());
+}
+
+#[test]
+fn a_large_folder_waits_until_its_last_page_is_checked() {
+    for has_foreign_file in [false, true] {
+        let mut sites = World::new(Versioning::Never).sites;
+        for (site, number) in (0..2500).map(|number| (0, number)).chain(has_foreign_file.then_some((1, 9999)))
+        {
+            sites.run(site, sites.upload(&format!("a/{number:04}"))).unwrap();
+        }
+        sites.resume(0, "a/").unwrap();
+        sites.take_feed(1, 2, usize::MAX);
+        sites.take_feed(1, 0, usize::MAX);
+        assert!(sites.share(1).is_waiting);
+        assert_eq!(sites.review(1), 2);
+        let share = sites.share(1);
+        assert_eq!(
+            (share.is_waiting, share.suspension()),
+            (false, has_foreign_file.then_some(Suspension::ForeignFile))
+        );
+    }
+}
+
+#[test]
+fn a_share_is_suspended_if_a_rollback_loses_the_deletion_before_it() {
+    for (delivery, expected) in [("accounts", Some(Suspension::LostChanges)), ("feed", None)] {
+        let mut world = play(Versioning::Never, "0 put a/x; 0 put a/y").unwrap();
+        let backup = world.sites.all[0].rows.clone();
+        world.play(&format!("0 empty a/y; 0 share a/; 1 {delivery} 0")).unwrap();
+        let seen = world.sites.last_change(0).sequence;
+        world.sites.all[0].rows = backup;
+        world.sites.run(0, NoteSetBack { seen }).unwrap();
+        world.play("settle").unwrap();
+        assert_eq!([0, 1, 2].map(|site| world.sites.share(site).suspension()), [expected; 3]);
+    }
+}
+
+#[test]
+fn a_departure_that_was_dropped_early_still_suspends_a_share_that_was_not_compared_with_it() {
+    let mut world = play(Versioning::Never, "0 put a/x").unwrap();
+    world.play("1 share a/").unwrap();
+    // The number of departures, as if the bucket had reached its limit of 100,000.
+    let count = [&[0xa3][..], &world.sites.bucket.0.to_be_bytes()].concat();
+    world.sites.all[0].rows.insert(count.into(), Bytes::from_static(&[5, 0xa0, 0x8d, 0x06]));
+    world.play("0 rename a/ b/; 0 delete c/; 0 delete c/; 0 put a/y; 1 feed 0; settle").unwrap();
+    assert!(!world.sites.all[1].rows.keys().any(|key| key[0] == 0xa2 && key[9..].starts_with(b"a/")));
+    assert_eq!(world.sites.share(1).suspension(), Some(Suspension::Departed));
+}
+
+#[test]
+fn a_departure_expires_only_after_all_peers_have_acknowledged_it() {
+    let mut sites = World::new(Versioning::Never).sites;
+    let bucket = sites.bucket;
+    sites.all[0].now_ms += 8 * 86_400_000;
+    for (peer, is_kept) in [(1, true), (2, false)] {
+        let mut context = Context::default();
+        context.raise(sites.all[0].id, sites.last_change(0).sequence);
+        let acknowledged = Some(Acknowledged { context, ..Acknowledged::default() });
+        let (from, changes) =
+            (sites.all[peer].id, SiteChanges { after: 0, through: 0, versions: Vec::new(), directory: 0 });
+        sites.run(0, TakeChanges { bucket, from, changes, acknowledged, deletions_max: 0 }).unwrap();
+        sites.run(0, TrimDepartures { bucket }).unwrap();
+        assert_eq!(sites.all[0].rows.keys().any(|key| matches!(key[0], 0xa2 | 0xa3)), is_kept);
+    }
+}
+
+/// Counts the reads of records about shares and departures.
+struct Watched<'a>(&'a dyn View, Cell<usize>);
+
+impl View for Watched<'_> {
+    fn get(&self, key: &[u8]) -> Result<Option<Bytes>, ViewError> {
+        self.1.update(|count| count + usize::from(is_about_shares(key)));
+        self.0.get(key)
+    }
+
+    fn scan(
+        &self,
+        from: &[u8],
+        to: &[u8],
+        visit: &mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>,
+    ) -> Result<(), ViewError> {
+        self.1.update(|count| count + usize::from(is_about_shares(from)));
+        self.0.scan(from, to, visit)
+    }
+}
+
+/// The tables and the kinds of account entries are those of `docs/formats/shares.md`.
+fn is_about_shares(key: &[u8]) -> bool {
+    matches!((key[0], key.get(9)), (0x8f | 0xa0.., _) | (0x24, Some(26 | 30 | 36)))
+}
+
+#[test]
+fn an_upload_into_a_shared_folder_touches_no_record_about_shares() {
+    let sites = play(Versioning::Never, SHARED).unwrap().sites;
+    let (view, clock) =
+        (Watched(&sites.all[0].rows, Cell::new(0)), ClockReading::agreed(Timestamp(sites.all[0].now_ms)));
+    let commands = Vec::from(["a/x", "a/y"].map(|key| Envelope::repeatable(sites.upload(key))));
+    let done = execute(&Batch { clock, commands }, &view).unwrap();
+    assert!(done.replies.iter().all(Result::is_ok) && !done.writes.keys().any(|key| is_about_shares(key)));
+    assert_eq!(view.1.get(), 0);
+}

@@ -1,0 +1,36 @@
+//! Keeps each share and link with the folder or file that was shared, at one site and between sites.
+//!
+//! Invariants:
+//! - A site receives a peer's anchors and departures before any version that the peer had after them.
+//! - A received anchor opens nothing until the site has applied its basis and checked the versions under its path.
+//! - The command that makes a foreign version current under a share also suspends that share.
+//! - A plain upload reads and writes none of these records.
+//!
+//! `docs/formats/shares.md` describes the records and the rules.
+
+mod anchor;
+mod departures;
+mod exchange;
+mod keys;
+mod moves;
+mod place;
+mod review;
+mod set;
+mod trash;
+
+pub use anchor::{Anchor, End, Opening, Suspension};
+pub use departures::{Departure, DepartureKind, buckets_with_expired_departures};
+pub(crate) use departures::{DepartureCount, StoredDeparture, trim};
+pub use exchange::{PathCursor, PathPage, path_cursor, paths_after};
+pub(crate) use exchange::{index_anchor, take, unindex_anchor};
+pub(crate) use keys::prefixes_of;
+pub(crate) use moves::FileDeparture;
+pub(crate) use place::Check;
+pub use place::{Place, covers, is_waiting, open_since, place_of};
+pub(crate) use review::{after_command, review, suspend_after_rollback};
+pub use review::{buckets_to_review, has_waiting_shares};
+pub(crate) use set::{ShareSet, anchor_share, restate_anchor};
+pub use trash::FolderMoves;
+
+/// The format version from which shares have anchors, and renamed versions know their former keys.
+pub const FORMAT_VERSION: u32 = 15;

@@ -1,0 +1,262 @@
+//! Works out the commands of a restore: where each version goes, and whether the caller may put it there.
+
+use std::ops::ControlFlow;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use mucura_identity::trash::TrashGrant;
+use mucura_identity::{AccountError, ROOT_USER};
+use mucura_metadata::rename::Obstacle;
+use mucura_metadata::{
+    Command, DeleteCondition, DeleteObject, ExecuteError, HiddenVersion, Rejection, ReplacedVersion,
+    RestoreOver, RestoreTo, RestoreVersion, TrashPlace, TrashedVersion, UndoRename, VersionId, VersionPlace,
+    VersionRecord, VersionSource, View, current_version, format_version, hiding_markers, last_removed,
+    replaced_versions, shares, trashed, visit_trash, visit_versions,
+};
+use mucura_types::{BucketId, HybridTime, Order, SiteId, Timestamp};
+
+use super::undelete::UndeletePlace;
+use crate::encryption::node_keys::NodeKeys;
+use crate::error::StoreError;
+
+/// How many versions one page looks at.
+const PAGE: usize = 1000;
+/// The same in the search for renamed versions, which are few and can be anywhere in the bucket.
+const SEARCHED_PAGE: usize = 10_000;
+
+/// What a restore does about one version.
+pub(super) enum Step {
+    Send(Box<Command>),
+    Denied(AccountError),
+    /// It would get new readers at this key.
+    Withheld(Bytes),
+    Occupied,
+    Failed(StoreError),
+}
+
+impl Step {
+    fn send(command: impl Into<Command>) -> Self {
+        Self::Send(Box::new(command.into()))
+    }
+}
+
+/// The steps for one page of keys, and its last key unless it is the last page.
+type Page = Result<(Vec<Step>, Option<Bytes>), ExecuteError>;
+
+pub(super) struct RestorePlan {
+    pub(super) keys: Arc<NodeKeys>,
+    pub(super) now: Timestamp,
+    pub(super) grant: TrashGrant,
+    pub(super) since: Timestamp,
+    pub(super) has_consent: bool,
+}
+
+impl RestorePlan {
+    pub(super) fn one_version(
+        &self,
+        view: &dyn View,
+        place: TrashPlace,
+        only_if_deleted: bool,
+    ) -> Result<Step, ExecuteError> {
+        let Some(found) = trashed(view, self.grant.bucket(), &place)? else {
+            return Ok(Step::Failed(Rejection::NoSuchVersion.into()));
+        };
+        let to = self.grant.folder_moves(view)?.destination(&place, &found)?;
+        let current = current_version(view, self.grant.bucket(), &to)?.map(|(order, _)| order);
+        Ok(match self.restore((place, &found), to, current) {
+            Step::Send(_) | Step::Withheld(_) if only_if_deleted && current.is_some() => Step::Occupied,
+            step => step,
+        })
+    }
+
+    /// The steps of one page, and where the restore goes on.
+    pub(super) fn page(
+        &self,
+        view: &dyn View,
+        place: UndeletePlace,
+        goes_back: bool,
+    ) -> Result<(Vec<Step>, Option<UndeletePlace>), ExecuteError> {
+        use UndeletePlace::{Markers, Removed, Renamed, RenamedInTrash};
+        let undoes_renames = goes_back && format_version(view)? >= shares::FORMAT_VERSION;
+        let (steps, last) = match &place {
+            Renamed { .. } | RenamedInTrash { .. } if !undoes_renames => {
+                return self.page(view, Markers { after: None }, goes_back);
+            }
+            Renamed { after } => self.renamed(view, after.as_deref(), false)?,
+            RenamedInTrash { after } => self.renamed(view, after.as_deref(), true)?,
+            Markers { after } => self.hidden(view, after.as_deref())?,
+            Removed { after } if goes_back => self.replaced(view, after.as_deref())?,
+            Removed { after } => self.deleted(view, after.as_deref())?,
+        };
+        let next = match (place, last) {
+            (Renamed { .. }, after @ Some(_)) => Some(Renamed { after }),
+            (Renamed { .. }, after) | (RenamedInTrash { .. }, after @ Some(_)) => {
+                Some(RenamedInTrash { after })
+            }
+            (RenamedInTrash { .. }, after) | (Markers { .. }, after @ Some(_)) => Some(Markers { after }),
+            (Markers { .. }, after) | (Removed { .. }, after @ Some(_)) => Some(Removed { after }),
+            (Removed { .. }, None) => None,
+        };
+        Ok((steps, next))
+    }
+
+    /// Why a version may not go from the first key to the second, if it may not.
+    fn objection(
+        &self,
+        keys: [&Bytes; 2],
+        version: &VersionRecord,
+        is_replaced: bool,
+        needs_consent: bool,
+    ) -> Option<Step> {
+        let allowed = keys.iter().try_for_each(|key| self.grant.check_restore(key, version, is_replaced));
+        let withheld = (needs_consent && !self.has_consent).then(|| Step::Withheld(keys[1].clone()));
+        allowed.err().map(Step::Denied).or(withheld)
+    }
+
+    fn wrap(&self, version: &VersionRecord, keys: [&[u8]; 2]) -> Result<Option<Bytes>, StoreError> {
+        let wrap = |encryption| self.keys.wrap_for(encryption, self.grant.bucket(), keys);
+        version.attributes.encryption.as_ref().map(wrap).transpose()
+    }
+
+    fn restore(
+        &self,
+        (place, found): (TrashPlace, &TrashedVersion),
+        to: Bytes,
+        current: Option<Order>,
+    ) -> Step {
+        let (bucket, needs_consent) =
+            (self.grant.bucket(), self.grant.trashed_needs_consent([&place.key, &to], found));
+        match self.objection([&place.key, &to], &found.version, current.is_some(), needs_consent) {
+            Some(objection) => objection,
+            None if to != place.key => match self.wrap(&found.version, [&place.key, &to]) {
+                Ok(wrapped_key) => Step::send(RestoreTo { bucket, place, to, current, wrapped_key }),
+                Err(error) => Step::Failed(error),
+            },
+            None if current.is_none() => Step::send(RestoreVersion { bucket, place }),
+            None => Step::send(RestoreOver { bucket, place, current }),
+        }
+    }
+
+    fn deleted(&self, view: &dyn View, after: Option<&[u8]>) -> Page {
+        let (bucket, mut moves, mut steps) =
+            (self.grant.bucket(), self.grant.folder_moves(view)?, Vec::new());
+        let removed = last_removed(view, bucket, self.grant.prefix().as_bytes(), after, PAGE)?;
+        let last = removed.get(PAGE - 1).map(|(place, _)| place.key.clone());
+        for (place, found) in removed.into_iter().filter(|(_, found)| found.removed >= self.since) {
+            let to = moves.destination(&place, &found)?;
+            if current_version(view, bucket, &to)?.is_none() {
+                steps.push(self.restore((place, &found), to, None));
+            }
+        }
+        Ok((steps, last))
+    }
+
+    /// These versions keep their keys, because the renames of their folders have been undone too.
+    fn replaced(&self, view: &dyn View, after: Option<&[u8]>) -> Page {
+        let (bucket, mut steps) = (self.grant.bucket(), Vec::new());
+        let (versions, last) =
+            replaced_versions(view, bucket, self.grant.prefix().as_bytes(), after, self.since, PAGE)?;
+        for ReplacedVersion { place, current } in versions {
+            let to = place.key.clone();
+            steps.extend(
+                trashed(view, bucket, &place)?.map(|found| self.restore((place, &found), to, current)),
+            );
+        }
+        Ok((steps, last))
+    }
+
+    fn hidden(&self, view: &dyn View, after: Option<&[u8]>) -> Page {
+        let (bucket, mut steps) = (self.grant.bucket(), Vec::new());
+        let (hidden, last) =
+            hiding_markers(view, bucket, self.grant.prefix().as_bytes(), after, self.since, PAGE)?;
+        for HiddenVersion { key, markers, version } in hidden {
+            let first = markers
+                .last()
+                .map(|id| mucura_metadata::version(view, bucket, &key, *id))
+                .transpose()?
+                .flatten();
+            let removed = first.map(|(_, marker)| marker.summary.modified).unwrap_or_default();
+            match self.objection([&key; 2], &version, false, self.grant.needs_consent([&key, &key], removed))
+            {
+                Some(objection) => steps.push(objection),
+                None => steps
+                    .extend(markers.into_iter().map(|id| Step::send(remove_marker(bucket, key.clone(), id)))),
+            }
+        }
+        Ok((steps, last))
+    }
+
+    fn renamed(&self, view: &dyn View, after: Option<&[u8]>, is_trash: bool) -> Page {
+        let (mut found, mut count, mut last, mut next) = (Vec::new(), 0, Bytes::new(), None);
+        let mut visit = |key: Bytes, source: VersionSource, version: VersionRecord| {
+            if (count >= SEARCHED_PAGE || found.len() >= PAGE) && key != last {
+                next = Some(last.clone());
+                return ControlFlow::Break(());
+            }
+            (count, last) = (count + 1, key.clone());
+            let is_wanted =
+                |former: &Bytes| *former != key && former.starts_with(self.grant.prefix().as_bytes());
+            if version.former_key_at(self.since).is_some_and(|former| is_wanted(&former.key)) {
+                found.push((key, source, version));
+            }
+            ControlFlow::Continue(())
+        };
+        if is_trash {
+            visit_trash(view, self.grant.bucket(), after, |place, it| {
+                visit(place.key.clone(), VersionSource::Trashed(place), it.version)
+            })?;
+        } else {
+            let oldest = Order { time: HybridTime(0), site: SiteId(0), sequence: 0 };
+            visit_versions(view, self.grant.bucket(), after.map(|key| (key, oldest)), |it| {
+                visit(
+                    it.key.clone(),
+                    VersionSource::Stored(VersionPlace { key: it.key, order: it.order }),
+                    it.version,
+                )
+            })?;
+        }
+        let steps =
+            found.into_iter().map(|(key, source, version)| self.undo_rename(view, &key, source, &version));
+        Ok((steps.collect::<Result<_, _>>()?, next))
+    }
+
+    fn undo_rename(
+        &self,
+        view: &dyn View,
+        from: &Bytes,
+        source: VersionSource,
+        version: &VersionRecord,
+    ) -> Result<Step, ExecuteError> {
+        let (Self { grant, since, .. }, bucket) = (self, self.grant.bucket());
+        let Some(former) = version.former_key_at(*since) else { return Ok(Step::Occupied) };
+        let (to, current) = (&former.key, current_version(view, bucket, &former.key)?);
+        if current.as_ref().is_some_and(|(_, it)| it.key_at(to, *since) == Some(to)) {
+            return Ok(Step::Occupied);
+        }
+        if Obstacle::of(version, self.now).is_some() {
+            return Ok(Step::Denied(AccountError::Conflict("the version cannot be renamed".to_owned())));
+        }
+        if let (VersionSource::Stored(_), Err(denial)) = (&source, grant.check_removal(from)) {
+            return Ok(Step::Denied(denial));
+        }
+        let needs_consent = grant.needs_consent([to, to], former.left) || grant.changes_policy([from, to]);
+        let objection = self.objection([from, to], version, current.is_some(), needs_consent);
+        Ok(objection.unwrap_or_else(|| match self.wrap(version, [from, to]) {
+            Ok(wrapped_key) => {
+                Step::send(UndoRename { bucket, source, to: to.clone(), since: *since, wrapped_key })
+            }
+            Err(error) => Step::Failed(error),
+        }))
+    }
+}
+
+fn remove_marker(bucket: BucketId, key: Bytes, version: VersionId) -> Command {
+    Command::from(DeleteObject {
+        bucket,
+        key,
+        version: Some(version),
+        by: ROOT_USER,
+        bypass: false,
+        condition: DeleteCondition::default(),
+    })
+}
