@@ -6,7 +6,7 @@ from posixpath import dirname
 
 from .centre import eventually
 from .client import Refused, Unavailable
-from .model import Holding, covers, is_folder
+from .model import DOUBTFUL, Holding, covers, is_folder
 from .permissions import may
 
 
@@ -16,9 +16,11 @@ class FileChange:
     def __init__(self, world, site, bucket):
         self.world, self.site, self.bucket = world, site, bucket
         self.versions, self.files = bucket.look(site), bucket.files(site)
-        self.is_restore = self.is_from_desktop = False
+        self.may_add_readers, self.is_from_desktop = True, False
         self._doomed, self._moved_grants = [], []
         self._began_at = time.time()
+        if not world.is_calm:
+            bucket.facts.add(DOUBTFUL)
 
     def removes(self, *paths):
         self._doomed += [it for it in self.versions if any(covers(path, it.key) for path in paths)]
@@ -41,12 +43,6 @@ class FileChange:
             self._withhold_denied(grant, paths)
             grant.path.set(event, *map(departure.follow, paths), *(paths if may_be_a_save else ()))
             grant.facts.add("share moved" if new else "share ended")
-            if not self.world.is_connected:
-                grant.facts.add("departure while sites were apart")
-            if not self.world.is_connected and grant.is_active.at(self.site) != {True}:
-                grant.facts.add("departure met a new share")
-            if len(bucket.sites) > 2 and self.site not in self.world.homes_of_owner(bucket):
-                grant.facts.add("departure away from the owner's site")
             if not self.world.is_connected or bucket.deny.at(self.site) != {None}:
                 grant.is_active.allow(False)
         if new:
@@ -74,17 +70,9 @@ class FileChange:
                 grant.withheld.update((user, size) for user in denied)
 
     def _note_left_behind(self, departure):
-        bucket = self.bucket
-        versions = [(it.key, it.size) for it in self.versions]
-        tables = [(bucket.file_now, versions)]
-        if is_folder(departure.old):
-            trash = [
-                (it["key"], it["size"]) for it in eventually(lambda: [self.site.client.trash(bucket.name)])[0]
-            ]
-            tables.append((bucket.folder_now, versions + trash))
-        for table, entries in tables:
-            for key, size in entries:
-                table[key, size] = departure.follow(table.get((key, size), key))
+        names = self.bucket.file_now
+        for key, size in ((it.key, it.size) for it in self.versions):
+            names[key, size] = departure.follow(names.get((key, size), key))
 
     def record(self, is_certain):
         site, bucket = self.site, self.bucket
@@ -113,11 +101,7 @@ class FileChange:
             bucket.desktop_keys.add(key)
             holding.facts.add("from a desktop")
         bucket.file_now.pop((key, size), None)
-        meant_key = bucket.folder_now.pop((key, size), key)
-        if self.is_restore and meant_key != key:
-            holding.facts.add("restored after its folder was renamed")
-            key = meant_key
-        for grant in bucket.grants:
+        for grant in bucket.grants if self.may_add_readers else ():
             if any(covers(path, key) for path in grant.path.at(self.site)):
                 grant.given.add(size)
                 if grant not in self._moved_grants:
@@ -138,12 +122,12 @@ def changing_files(world, site, bucket, route=None):
     change.record(is_certain=True)
 
 
-def listed_shares(site, bucket):
+def listed_shares(site, bucket, kind="given"):
     """The shares and links of a bucket by ID, as the site tells its owner."""
     found = {}
     for owner in bucket.owner.at(site):
         try:
-            listed = site.client.admin("ListShares", owner=str(owner))["given"]
+            listed = site.client.admin("ListShares", owner=str(owner))[kind]
         except Refused:
             continue
         found |= {it["id"]: it for it in listed if it["bucket"] == bucket.name}

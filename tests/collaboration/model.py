@@ -23,6 +23,8 @@ SIZES = {
     "two-parts": PART_BYTES + 1000,
 }
 CONTENTS_MAX = 1000
+# The fact about a bucket that allows the suspension of its shares.
+DOUBTFUL = "changed during a fault, rebuilt or taken back in time"
 FIRST_BYTES = {"Range": "bytes=0-23"}
 
 
@@ -97,9 +99,8 @@ class Bucket:
         self.seen = {}
         # Pairs of an event and its departure.
         self.departures = []
-        # For the key and size of an old or trashed version: the key that its file has now, and the key
-        # that it would have in its renamed folder.
-        self.file_now, self.folder_now = {}, {}
+        # For the key and size of an old version: the key that its file has now.
+        self.file_now = {}
         # The keys that anybody has written, and those that a sync client or a network drive has.
         self.used_keys, self.desktop_keys = set(), set()
         # The sites that have paused its replication after a mass deletion.

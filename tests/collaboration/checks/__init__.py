@@ -11,7 +11,12 @@ GRACE_S = 12
 
 def check(world, buckets, is_thorough):
     """Checks some buckets after a step. A thorough check also reads all data, and tries every route."""
-    checks = [data.check_kept, *[data.check_readable] * is_thorough, access.check_reads]
+    checks = [
+        data.check_kept,
+        *[data.check_readable] * is_thorough,
+        access.check_suspensions,
+        access.check_reads,
+    ]
     if is_thorough:
         world.probed.clear()
         checks += [verdicts.check_completed, access.check_other_routes]

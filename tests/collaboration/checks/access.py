@@ -6,7 +6,7 @@ from urllib.parse import quote
 
 from ..changes import listed_shares
 from ..client import Refused, describe
-from ..model import FIRST_BYTES, covers, is_folder, size_in
+from ..model import DOUBTFUL, FIRST_BYTES, covers, is_folder, size_in
 from ..permissions import EVER, READERS, may, must
 from ..world import Violation
 from .data import sample
@@ -26,6 +26,17 @@ def check_keys(world, site):
             yield Violation("refused", subject, f"{credential} gets {describe(response)} at {site}", facts)
         else:
             world.probed.add(probe)
+
+
+def check_suspensions(world, site, bucket):
+    """Ordinary use suspends no share. After a fault, a suspended one counts as ended."""
+    suspended = listed_shares(site, bucket, "suspended") if bucket.grants else {}
+    for grant in (it for it in bucket.grants if it.id in suspended and None not in it.path.at(site)):
+        if DOUBTFUL in bucket.facts:
+            grant.path.allow(None)
+        else:
+            text = f"{grant.name} is suspended at {site} without a fault: {suspended[grant.id]['suspended']}"
+            yield Violation("refused", grant, text, site.facts | bucket.facts | grant.facts)
 
 
 def check_reads(world, site, bucket):

@@ -13,7 +13,7 @@ from ..checks import GRACE_S, confirm
 from ..checks.access import judge_read
 from ..client import Refused, ensure, parse_xml, require
 from ..draw import FOLDERS, NAMES, TOP_FOLDERS
-from ..model import PART_BYTES, Departure, bytes_of, covers, is_folder
+from ..model import DOUBTFUL, PART_BYTES, Departure, bytes_of, covers, is_folder
 from ..permissions import WRITERS, may, must
 from ..world import Violation
 from .registry import step
@@ -182,12 +182,13 @@ def _depart(actor, change, departure):
         # A recipient has deleted the files of a share, and has no say about the folder above it.
         change.asks_where_shares_are()
         return
-    is_shared_folder = grants and all(it.path.at(site) == {path} for it in grants)
-    if is_shared_folder and not may(site).has_role(actor.user, bucket, WRITERS):
+    if grants and not may(site).has_role(actor.user, bucket, WRITERS):
         listed = listed_shares(site, bucket)
-        if any(listed.get(it.id, {}).get("path") == path for it in grants):
+        paths = {listed[it.id]["path"] for it in grants if it.id in listed}
+        is_inside = any(covers(it, path) for it in paths - {path})
+        if path in paths and not is_inside:
             return
-        if is_folder(path):
+        if is_folder(path) and not is_inside:
             actor.report(
                 "unauthorised", bucket, path, f"takes the shared folder {bucket}/{path} away from its shares"
             )
@@ -241,9 +242,16 @@ def restore_version(world, site, user, bucket, path):
 
 def restore(actor, bucket, version):
     with changing_files(actor.world, actor.site, bucket) as change:
-        change.is_restore = True
-        change.removes(version["key"])
-        result = actor.call("RestoreOwnVersion", bucket=bucket.name, key=version["key"], id=version["id"])
+        change.may_add_readers = False
+        change.removes(version["restores_to"] or version["key"])
+        fields = {"bucket": bucket.name, "key": version["key"], "id": version["id"]}
+        try:
+            result = actor.call("RestoreOwnVersion", **fields)
+        except Refused as refusal:
+            if "--allow-new-readers" not in str(refusal):
+                raise
+            change.may_add_readers = True
+            result = actor.call("RestoreOwnVersion", **fields, allow_new_readers=True)
         ensure(result["restored"], "nothing was restored")
     actor.has_managed(bucket, WRITERS, "restores a version")
     if version["size"] not in bucket.files(actor.site).values():
@@ -256,14 +264,38 @@ def restore(actor, bucket, version):
 def restore_folder(world, site, user, bucket, folder):
     actor = Actor(world, site, user)
     with changing_files(world, site, bucket) as change:
-        change.is_restore = True
-        restored, place = 0, None
-        while True:
-            page = actor.call("RestoreOwnObjects", bucket=bucket.name, prefix=folder, place=place)
-            restored += page["restored"]
-            if not (place := page["place"]):
-                break
-        ensure(restored, "nothing was restored")
+        change.may_add_readers = False
+        _restore_all(actor, bucket, prefix=folder)
+    actor.has_managed(bucket, WRITERS, "restores files")
+
+
+def _restore_all(actor, bucket, **fields):
+    restored, place = 0, None
+    while True:
+        page = actor.call("RestoreOwnObjects", bucket=bucket.name, place=place, **fields)
+        restored += page["restored"]
+        if not (place := page["place"]):
+            break
+    ensure(restored, "nothing was restored")
+
+
+@step(2, user="manager", route=("webdav", "console"))
+def rename_and_go_back(world, site, user, bucket, path, to, route):
+    """Renames by mistake, and goes back to the moment before."""
+    actor, since_ms = Actor(world, site, user), int(time.time() * 1000) + 1
+    eventually(lambda: time.time() * 1000 > since_ms)
+    bucket.look(site)
+    files, names = bucket.files(site), dict(bucket.file_now)
+    rename(world, site, user, bucket, path, to, route)
+    bucket.facts.add(DOUBTFUL)
+    with changing_files(world, site, bucket) as change:
+        change.removes_old_versions(to)
+        _restore_all(actor, bucket, prefix=path, since_ms=since_ms, replaced=True, allow_new_readers=True)
+        change.asks_where_shares_are()
+    returned = {key for key, _ in files.items() & bucket.files(site).items()}
+    for key, size in bucket.file_now:
+        if (name := names.get((key, size), key)) in returned:
+            bucket.file_now[key, size] = name
     actor.has_managed(bucket, WRITERS, "restores files")
 
 

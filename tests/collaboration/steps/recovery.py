@@ -10,7 +10,7 @@ from harness.rebuilds import flip_byte
 from ..centre import TIMEOUT_S, eventually
 from ..checks.lost_and_found import collect_lost_and_found
 from ..client import ensure, require
-from ..model import GROUP, INLINE_MAX
+from ..model import DOUBTFUL, GROUP, INLINE_MAX
 from ..world import Violation
 from .registry import step
 
@@ -125,10 +125,7 @@ def _forget_since(world, site, backup, rescued):
         for holding in bucket.holdings.values():
             if holding.size in rescued and holding.stored_at.get(site, 0) > backup.step:
                 del holding.stored_at[site]
-        for event, departure in bucket.departures:
-            for grant in bucket.grants if event.step > backup.step else ():
-                if any(departure.follow(it) != it for it in grant.path.at(None)):
-                    grant.facts.add("departure since the backup")
+        bucket.facts.add(DOUBTFUL)
         if bucket.name not in existing and bucket.sites == [site]:
             world.buckets.remove(bucket)
             for holding in (it for it in bucket.holdings.values() if it.stored_at):

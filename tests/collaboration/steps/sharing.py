@@ -13,7 +13,7 @@ from ..changes import listed_shares
 from ..client import Unavailable, checked, require
 from ..draw import folders_of
 from ..knowledge import Setting
-from ..model import GROUP, Credential, Grant, covers, is_folder
+from ..model import DOUBTFUL, GROUP, Credential, Grant, covers
 from ..permissions import MANAGERS
 from .registry import find, step
 
@@ -54,13 +54,12 @@ def link(world, site, user, bucket, path, name):
 @contextmanager
 def _granting(actor, bucket, grant, path):
     world, site = actor.world, actor.site
-    if not is_folder(path):
-        grant.facts.add("share of a file")
+    if not world.is_calm:
+        bucket.facts.add(DOUBTFUL)
     for event, departure in bucket.departures:
         paths = grant.path.at(next(iter(event.senders), None))
         if event.known_at and site not in event.known_at and any(covers(departure.old, it) for it in paths):
             grant.path.set(event, *map(departure.follow, paths))
-            grant.facts.add("departure met a new share")
     _give_contents(site, bucket, grant, grant.path.at(None))
     try:
         with world.changing(grant.is_active, True, site, bucket):
@@ -101,6 +100,14 @@ def revoke(world, site, user, bucket, name):
     grant.facts.add("share revoked")
 
 
+@step(1, user="anybody", name=_grant)
+def decline(world, site, user, bucket, name):
+    grant = find(bucket.grants, name)
+    is_manager = grant.recipient == GROUP and "manager" in user.role.at(site)
+    require(grant.recipient is user or is_manager, "it is for somebody else")
+    revoke(world, site, user, bucket, name)
+
+
 @step(1, user="manager", name=_grant)
 def expire_link(world, site, user, bucket, name):
     """Shortens a link to one second, which then passes."""
@@ -114,10 +121,18 @@ def expire_link(world, site, user, bucket, name):
 
 @step(2, user="manager", name=lambda draw: _grant(draw, has_ended=True))
 def reinstate(world, site, user, bucket, name):
-    """Takes back a share that has ended with its file or folder."""
+    """Takes back a share that is suspended, or has ended with its file or folder."""
+    resume_at(world, site, user, bucket, name, None)
+
+
+@step(2, user="manager", name=lambda draw: _grant(draw, has_ended=True))
+def resume_at(world, site, user, bucket, name, path):
     actor, grant = Actor(world, site, user), find(bucket.grants, name)
+    if not world.is_calm:
+        bucket.facts.add(DOUBTFUL)
     try:
-        actor.call("ReinstateOwnShare", id=grant.id)
+        actor.call("PreviewOwnShare", id=grant.id, path=path)
+        actor.call("ReinstateOwnShare", id=grant.id, path=path)
     finally:
         if listed := listed_shares(site, bucket).get(grant.id):
             grant.path.allow(listed["path"])
