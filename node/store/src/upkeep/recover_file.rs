@@ -4,7 +4,7 @@ use bytes::Bytes;
 use mucura_metadata::rename::renamed_without_data;
 use mucura_metadata::search::{Doubt, date_above_recovered, lost_and_found_key, versions_since};
 use mucura_metadata::{
-    Attributes, Body, Checksum, ETag, Encryption, ExecuteError, FoundData, KeyClaim, OpenLostAndFound,
+    Attributes, Checksum, ETag, Encryption, ExecuteError, FoundData, KeyClaim, OpenLostAndFound,
     OverwrittenFile, RecoverFile, Rejection, VersionRecord, VersionSummary, View, chunks_of_write,
     current_version, missing_bodies, version_at,
 };
@@ -12,6 +12,7 @@ use mucura_types::{Adler32, BucketId, Order, SiteId, Timestamp};
 use tokio::time::Instant;
 
 use crate::body::read::copies_read;
+use crate::body::remote::Location;
 use crate::chunk_io::write::Label;
 use crate::error::StoreError;
 use crate::site::topology::Topology;
@@ -73,7 +74,7 @@ fn current_with_data(
     topology: &Topology,
     (bucket, key): &Name,
 ) -> Result<Option<(Order, VersionRecord)>, ExecuteError> {
-    let current = current_version(view, *bucket, key)?.filter(|(_, it)| it.body != Body::Elsewhere);
+    let current = current_version(view, *bucket, key)?.filter(|(_, it)| Location::of(&it.body).is_held());
     let Some((order, version)) = current else { return Ok(None) };
     let Some(copies) = copies_read(view, topology, &version)? else { return Ok(None) };
     for copy in copies {
