@@ -8,8 +8,8 @@ use mucura_identity::suspensions;
 use mucura_metadata::merge::Context;
 use mucura_metadata::shares::Suspension;
 use mucura_metadata::{
-    Acknowledged, Batch, ClockReading, Envelope, NoteSetBack, SiteChanges, TakeChanges, TrimDepartures,
-    Versioning, View, ViewError, execute,
+    Acknowledged, Batch, ClockReading, ClosePeer, Envelope, LinkEnd, NoteSetBack, SiteChanges, TakeChanges,
+    TakeOver, TrimDepartures, Versioning, View, ViewError, execute,
 };
 use mucura_types::Timestamp;
 use proptest::prelude::*;
@@ -123,6 +123,23 @@ fn a_share_is_suspended_if_a_rollback_loses_the_deletion_before_it() {
         world.sites.run(0, NoteSetBack { seen }).unwrap();
         world.play("settle").unwrap();
         assert_eq!([0, 1, 2].map(|site| world.sites.share(site).suspension()), [expected; 3]);
+    }
+}
+
+#[test]
+fn a_share_is_suspended_if_the_deletion_before_it_is_lost_with_its_site() {
+    for (delivery, expected) in [("accounts", Some(Suspension::LostChanges)), ("feed", None)] {
+        let mut world = play(Versioning::Never, "0 put a/x; 0 put a/y").unwrap();
+        world.play(&format!("0 empty a/y; 0 share a/; 1 {delivery} 0")).unwrap();
+        let mut sites = world.sites;
+        let site = sites.all[0].id;
+        // There are two personal buckets.
+        for _ in 0..2 {
+            sites.run(1, TakeOver { site }).unwrap();
+        }
+        sites.run(1, ClosePeer { site, end: LinkEnd::Lost }).unwrap();
+        sites.review(1);
+        assert_eq!((sites.share(1).is_waiting, sites.share(1).suspension()), (false, expected));
     }
 }
 
