@@ -11,6 +11,7 @@
 mod anchor;
 mod departures;
 mod exchange;
+mod history;
 mod keys;
 mod moves;
 mod place;
@@ -23,6 +24,7 @@ pub use departures::{Departure, DepartureKind, buckets_with_expired_departures};
 pub(crate) use departures::{DepartureCount, StoredDeparture, trim};
 pub use exchange::{PathCursor, PathPage, path_cursor, paths_after};
 pub(crate) use exchange::{index_anchor, take, unindex_anchor};
+pub use history::CurrentFile;
 pub(crate) use keys::prefixes_of;
 pub(crate) use moves::FileDeparture;
 pub(crate) use place::Check;

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mucura_identity::shares::KnownShare;
 use mucura_metadata::merge::Dot;
+use mucura_metadata::shares::CurrentFile;
 use mucura_metadata::{Scope, SetMtime, TrimFeed, Versioning};
 use mucura_types::Order;
 
@@ -23,12 +24,22 @@ struct Intention {
     files: BTreeSet<Dot>,
 }
 
-/// A folder has a path at the sites that have applied `given` and none of `taken`.
+/// A folder has a path at the sites that have applied one of `given` and none of `taken`.
 struct Name {
     path: String,
     folders: Folders,
-    given: Dot,
+    given: Vec<Dot>,
     taken: Vec<Dot>,
+}
+
+impl Name {
+    fn is_known(&self, sites: &Sites, site: usize) -> bool {
+        self.given.iter().any(|change| sites.has_applied(site, *change))
+    }
+
+    fn holds(&self, sites: &Sites, site: usize) -> bool {
+        self.is_known(sites, site) && !self.taken.iter().any(|change| sites.has_applied(site, *change))
+    }
 }
 
 pub struct World {
@@ -128,7 +139,7 @@ impl World {
         let folders = self.folders_or_new(site, path);
         self.sites.run(site, self.sites.upload(key)).unwrap();
         self.versions.insert(self.sites.files(site, key)[0].order, (self.serial, folders.clone()));
-        self.names.push(Name { path: path.to_owned(), folders, given, taken: Vec::new() });
+        self.names.push(Name { path: path.to_owned(), folders, given: vec![given], taken: Vec::new() });
     }
 
     fn share(&mut self, site: usize, path: &str) {
@@ -139,6 +150,10 @@ impl World {
         let contents =
             |versions: &[Version]| BTreeSet::from_iter(versions.iter().map(|it| self.versions[&it.order].0));
         let current = self.sites.files(site, path);
+        // The loser of a conflict is in the folder too, and becomes a conflict copy there.
+        let mut losers = self.sites.versions(site, path);
+        losers.retain(|it| it.version.merge.as_ref().is_some_and(|state| state.is_conflict));
+        let current = [current, losers].concat();
         let applied =
             self.versions.iter().filter(|(order, _)| self.sites.has_applied(site, Dot::of(**order)));
         let outside = &BTreeSet::from_iter(applied.map(|(_, (content, _))| *content)) - &contents(&current);
@@ -147,10 +162,18 @@ impl World {
             self.sites.share(site).opening.change,
             Intention { folders: folders.clone(), outside, files },
         );
-        // Sharing a folder that exists does not keep its name against a concurrent rename.
-        if folders.contains(&self.serial) {
-            self.names.push(Name { path: path.to_owned(), folders, given, taken: Vec::new() });
+        // The share tells other sites the folder's name, but does not keep that against a concurrent rename.
+        let mut unnamed = folders;
+        for name in self.names.iter_mut().filter(|it| it.path == path && it.holds(&self.sites, site)) {
+            name.given.push(given);
+            unnamed = &unnamed - &name.folders;
         }
+        self.names.push(Name {
+            path: path.to_owned(),
+            folders: unnamed,
+            given: vec![given],
+            taken: Vec::new(),
+        });
         self.has_ended = false;
     }
 
@@ -175,7 +198,7 @@ impl World {
         }
         self.intentions.entry(self.sites.share(site).opening.change).or_insert(intention);
         self.take_name(site, from, self.sites.last_change(site));
-        self.names.push(Name { path: to.to_owned(), folders, given, taken: Vec::new() });
+        self.names.push(Name { path: to.to_owned(), folders, given: vec![given], taken: Vec::new() });
     }
 
     fn next_change(&self, site: usize) -> Dot {
@@ -184,21 +207,15 @@ impl World {
     }
 
     fn take_name(&mut self, site: usize, path: &str, change: Dot) {
-        let known = self
-            .names
-            .iter_mut()
-            .filter(|name| name.path == path && self.sites.has_applied(site, name.given));
+        let known =
+            self.names.iter_mut().filter(|name| name.path == path && name.is_known(&self.sites, site));
         known.for_each(|name| name.taken.push(change));
     }
 
     /// Folders that two sites have made under one name are the same from then on.
     fn folders_or_new(&mut self, site: usize, path: &str) -> Folders {
         self.serial += 1;
-        let is_applied = |change: &Dot| self.sites.has_applied(site, *change);
-        let names = self
-            .names
-            .iter()
-            .filter(|it| it.path == path && is_applied(&it.given) && !it.taken.iter().any(is_applied));
+        let names = self.names.iter().filter(|it| it.path == path && it.holds(&self.sites, site));
         let of_files = self.sites.files(site, path).into_iter().flat_map(|it| &self.versions[&it.order].1);
         let folders: Folders = names.flat_map(|name| &name.folders).chain(of_files).copied().collect();
         if folders.is_empty() { [self.serial].into() } else { folders }
@@ -214,18 +231,15 @@ impl World {
         if known.ended.is_some() || known.is_waiting {
             return Ok(());
         }
-        let (intention, files) =
-            (&self.intentions[&known.opening.change], self.sites.files(site, &known.share.path));
+        let intention = &self.intentions[&known.opening.change];
         for Version { key, order, version, .. } in self.sites.versions(site, &known.share.path) {
-            let current = files.iter().find(|it| it.key == key);
-            let (is_current, file) =
-                (current.is_some_and(|it| it.order == order), current.map(|it| it.version.file(it.order)));
+            let file = CurrentFile::read(&self.sites.all[site].rows, self.sites.bucket, &key).unwrap();
             let (content, folders) = &self.versions[&order];
             let was_put_there =
                 !folders.is_disjoint(&intention.folders) && !intention.outside.contains(content);
             let is_meant = was_put_there || intention.files.contains(&version.file(order));
-            if !is_meant && (is_current || known.opening.opens((order, &version), file)) {
-                return Err(format!("exposed: {key:?} at site {site}, current: {is_current}"));
+            if !is_meant && known.opening.opens((order, &version), file) {
+                return Err(format!("exposed: {key:?} at site {site}, version {order}"));
             }
         }
         Ok(())

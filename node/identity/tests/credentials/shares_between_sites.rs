@@ -75,6 +75,12 @@ fn the_histories_that_break_weaker_rules_expose_nothing() {
 }
 
 #[test]
+fn a_concurrent_upload_does_not_open_the_history_of_a_deleted_file() {
+    let history = format!("{SHARED}; 0 delete a/; 1 put a/y; 0 feed 1; 1 put a/x; 0 share a/");
+    assert_eq!(play(Versioning::Enabled, &history).err(), None);
+}
+
+#[test]
 fn only_the_home_site_queues_a_notice_and_only_once() {
     let mut world = play(Versioning::Never, HARD_HISTORIES[1]).unwrap();
     let notices =

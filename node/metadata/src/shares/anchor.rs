@@ -70,14 +70,6 @@ impl Opening {
     pub(super) fn precedes(&self, version: (Order, &VersionRecord)) -> bool {
         self.change.map_or_else(|| version.1.arrived() > self.at, |change| has_seen(version, change))
     }
-
-    /// Whether the share opens a version under its path. `current_file` identifies the file that the key has now.
-    pub fn opens(&self, version: (Order, &VersionRecord), current_file: Option<Dot>) -> bool {
-        if is_planted(PlantedBug::ShareOpensAllHistory) {
-            return true;
-        }
-        self.precedes(version) || (!self.has_moved && current_file == Some(version.1.file(version.0)))
-    }
 }
 
 impl Anchor {

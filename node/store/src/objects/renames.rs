@@ -7,7 +7,7 @@ use mucura_identity::BucketPolicy;
 use mucura_metadata::folders::{self, Folder, has_folders};
 use mucura_metadata::merge::Dot;
 use mucura_metadata::rename::{FORMAT_VERSION, earlier_versions};
-use mucura_metadata::shares::{self, Departure, DepartureKind, FolderMoves, Opening};
+use mucura_metadata::shares::{self, CurrentFile, Departure, DepartureKind, FolderMoves, Opening};
 use mucura_metadata::{
     BucketRecord, ClientId, Completion, CountFolders, Encryption, Links, ListPage, ListQuery, ListedVersion,
     Origin, RenameVersion, StoredVersion, VacateByClient, VacatePath, VersionId, VersionPlace, VersionRecord,
@@ -182,17 +182,15 @@ impl Fresh {
     ) -> Result<Vec<Vec<bool>>, StoreError> {
         let judge = move |view: &dyn View| {
             let mut verdicts = Vec::new();
-            for VersionPlace { key, order } in versions {
-                let (current, version) =
-                    (current_version(view, bucket, &key)?, version_at(view, bucket, &key, order)?);
-                let (is_current, file) = (
-                    current.as_ref().is_some_and(|it| it.0 == order),
-                    current.map(|(order, it)| it.file(order)),
-                );
-                let opens = |opening: &Opening| {
-                    is_current || version.as_ref().is_some_and(|it| opening.opens((order, it), file))
-                };
-                verdicts.push(openings.iter().map(opens).collect());
+            for of_key in versions.chunk_by(|one, other| one.key == other.key) {
+                let current = CurrentFile::read(view, bucket, &of_key[0].key)?;
+                for VersionPlace { key, order } in of_key {
+                    let version = version_at(view, bucket, key, *order)?;
+                    let opens = |opening: &Opening| {
+                        version.as_ref().is_some_and(|it| opening.opens((*order, it), current))
+                    };
+                    verdicts.push(openings.iter().map(opens).collect());
+                }
             }
             Ok(verdicts)
         };
