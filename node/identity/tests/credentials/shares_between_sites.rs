@@ -13,6 +13,7 @@ use mucura_metadata::{
 };
 use mucura_types::Timestamp;
 use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
 
 use crate::share_model::{HARD_HISTORIES, World, play};
 
@@ -53,8 +54,17 @@ fn ordinary_history() -> impl Strategy<Value = String> {
     ]
 }
 
+/// The histories are the same in each run, unless `PROPTEST_RNG_SEED` or `PROPTEST_CASES` asks for others.
+fn config() -> ProptestConfig {
+    let mut config = ProptestConfig { failure_persistence: None, ..ProptestConfig::default() };
+    if matches!(config.rng_seed, RngSeed::Random) {
+        config.rng_seed = RngSeed::Fixed(1);
+    }
+    config
+}
+
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(config())]
 
     #[test]
     fn no_merge_exposes_a_file_or_revives_a_share(versioning in versioning(), history in any_history()) {
@@ -75,9 +85,16 @@ fn the_histories_that_break_weaker_rules_expose_nothing() {
 }
 
 #[test]
-fn a_concurrent_upload_does_not_open_the_history_of_a_deleted_file() {
-    let history = format!("{SHARED}; 0 delete a/; 1 put a/y; 0 feed 1; 1 put a/x; 0 share a/");
-    assert_eq!(play(Versioning::Enabled, &history).err(), None);
+fn a_concurrent_upload_opens_no_history_that_was_deleted_or_unknown() {
+    for history in [
+        "0 put a/x; settle; 0 delete a/; 1 put a/y; 0 feed 1; 1 put a/x; 0 share a/",
+        "2 put a/x; 1 put a/x; 1 feed 2; 1 put a/x; 2 share a/",
+        "0 put b/x; 1 put b/y; 0 feed 1; 2 feed 0; 1 touch b/y; 0 put b/y; 2 share b/",
+    ] {
+        for versioning in [Versioning::Never, Versioning::Enabled] {
+            assert_eq!(play(versioning, history).err(), None, "{history}");
+        }
+    }
 }
 
 #[test]

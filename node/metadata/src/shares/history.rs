@@ -5,7 +5,6 @@ use std::ops::ControlFlow;
 use mucura_types::{BucketId, Order, PlantedBug, is_planted};
 
 use super::anchor::Opening;
-use crate::merge::Dot;
 use crate::query::{Found, current_version, visit_versions};
 use crate::record::VersionRecord;
 use crate::view::View;
@@ -16,9 +15,9 @@ const HISTORY_MAX: usize = 1000;
 /// The file that a key has now.
 #[derive(Clone, Copy, Debug)]
 pub struct CurrentFile {
-    identity: Dot,
     newest: Order,
-    /// Its history ends at a delete marker, because a concurrent upload can continue a file that its owner has removed.
+    /// Its history ends at a delete marker or at another file, because a concurrent upload can continue a file that
+    /// its owner has removed or replaced.
     oldest: Order,
 }
 
@@ -27,13 +26,14 @@ impl CurrentFile {
         let Some((newest, version)) = current_version(view, bucket, key)? else { return Ok(None) };
         let (mut oldest, mut count) = (newest, 0);
         visit_versions(view, bucket, Some((key, newest)), |older| {
-            if older.key != key || older.version.summary.delete_marker || count == HISTORY_MAX {
+            let is_same_file = older.key == key && older.version.file(older.order) == version.file(newest);
+            if !is_same_file || older.version.summary.delete_marker || count == HISTORY_MAX {
                 return ControlFlow::Break(());
             }
             (oldest, count) = (older.order, count + 1);
             ControlFlow::Continue(())
         })?;
-        Ok(Some(Self { identity: version.file(newest), newest, oldest }))
+        Ok(Some(Self { newest, oldest }))
     }
 }
 
@@ -43,7 +43,9 @@ impl Opening {
         if is_planted(PlantedBug::ShareOpensAllHistory) {
             return true;
         }
-        let is_history = |file: CurrentFile| order >= file.oldest && version.file(order) == file.identity;
+        // The share's maker may never have seen the earlier versions of other sites.
+        let was_known = self.change.is_none_or(|change| change.site == order.site);
+        let is_history = |file: CurrentFile| was_known && order >= file.oldest;
         self.precedes((order, version))
             || current.is_some_and(|file| order == file.newest || (!self.has_moved && is_history(file)))
     }
