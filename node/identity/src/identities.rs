@@ -211,7 +211,6 @@ pub fn invited(accounts: &Accounts<'_>, secret: &str) -> Result<Standing, Accoun
 /// Uses up an invitation, and stores the hash of the password.
 pub fn accept_invitation(plan: &mut Plan<'_>, secret: &str, hash: &str) -> Result<Link, AccountError> {
     let user = invited(plan, secret)?.id;
-
     set_password(plan, user, hash)
 }
 

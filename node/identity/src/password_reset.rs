@@ -81,8 +81,9 @@ pub fn holder(accounts: &Accounts<'_>, secret: &str) -> Result<Standing, Account
     let is_valid = accounts.now < ticket.expires
         && identities::password_identity(accounts, user.id)?.is_some_and(|link| link.linked == ticket.linked)
         && hash_of(&user) == ticket.address
-// A new address and root's reset both remove the confirmation. The clocks of two nodes may differ a little.
-&& addresses::confirmed_at(accounts, &user)?.is_some_and(|at| ticket.expires.since_ms(at) >= HOUR_MS - crate::MINUTE_MS)
+        // A new address and root's reset both remove the confirmation. The clocks of two nodes may differ a little.
+        && addresses::confirmed_at(accounts, &user)?
+            .is_some_and(|at| ticket.expires.since_ms(at) >= HOUR_MS - crate::MINUTE_MS)
         && !user.has_revoked(&ticket.generations);
     if !is_valid {
         return Err(invalid());
