@@ -59,7 +59,7 @@ pub mod vos;
 pub mod wlcg;
 
 pub use accounts::{Accounts, Vault};
-pub use bucket_policy::BucketPolicy;
+pub use bucket_policy::{BucketPolicy, renames_lifting_deny};
 pub use error::{AccountError, Denial};
 pub use grant::Caller;
 pub use plan::Plan;

@@ -3,12 +3,12 @@
 use bytes::Bytes;
 use mucura_access::Action;
 use mucura_metadata::accounts::Audience;
-use mucura_metadata::shares::{FolderMoves, covers, open_since};
+use mucura_metadata::shares::{FolderMoves, Removal, ShareReach};
 use mucura_metadata::{
-    EncryptionMethod, ExecuteError, TrashPlace, TrashedVersion, VersionId, VersionRecord, Versioning, View,
-    current_version, hiding_markers, last_removed, list_trash, newest_version,
+    EncryptionMethod, ExecuteError, HiddenVersion, TrashPlace, TrashedVersion, VersionId, VersionRecord,
+    Versioning, View, current_version, hiding_markers, last_removed, list_trash, newest_version,
 };
-use mucura_types::{BucketId, SiteId, Timestamp};
+use mucura_types::{BucketId, Order, SiteId, Timestamp};
 
 use crate::accounts::Accounts;
 use crate::bucket_policy::BucketPolicy;
@@ -23,8 +23,8 @@ use crate::shares::{self, KnownShare};
 pub struct TrashGrant {
     grant: BucketGrant,
     site: SiteId,
-    /// The paths of the bucket's shares and links, each with the time since which it is there.
-    shared: Vec<(String, Timestamp)>,
+    /// The bucket's shares and links.
+    shared: Vec<ShareReach>,
     policy: Option<BucketPolicy>,
 }
 
@@ -66,11 +66,12 @@ impl TrashGrant {
         };
         let mut shared = Vec::new();
         for known in all.into_iter().filter(reveals) {
-            let since = match known.is_waiting {
-                true => Timestamp(u64::MAX),
-                false => open_since(accounts.view, accounts.site, (id, &known.entry.id.name), known.opening)?,
-            };
-            shared.push((known.share.path, since));
+            shared.push(ShareReach::of(
+                accounts.view,
+                accounts.site,
+                &known.bucket,
+                (&known.entry.id, &known.share),
+            )?);
         }
         Ok(Self { grant, site: accounts.site, shared, policy: BucketPolicy::of(accounts.view, id)? })
     }
@@ -79,26 +80,41 @@ impl TrashGrant {
         FolderMoves::new(view, self.site, self.bucket())
     }
 
-    /// Whether a file that was at `from` until the time `left` would get new readers at `to`.
-    pub fn needs_consent(&self, [from, to]: [&[u8]; 2], left: Timestamp) -> bool {
-        let is_new = |(path, since): &(String, Timestamp)| {
-            covers(path.as_bytes(), to) && (*since >= left || !covers(path.as_bytes(), from))
-        };
-        self.shared.iter().any(is_new) || self.changes_policy([from, to])
-    }
-
-    /// The same for a version in the trash. It may have been hidden from recipients long before its removal.
-    pub fn trashed_needs_consent(
+    /// Whether a version that was at `from` would get new readers as the current one at `to`.
+    pub fn needs_consent(
         &self,
         keys: [&[u8]; 2],
-        TrashedVersion { removed, version }: &TrashedVersion,
+        version: (Order, &VersionRecord),
+        removal: Removal,
+    ) -> bool {
+        self.shared.iter().any(|share| share.would_reveal(keys, version, removal))
+            || self.changes_policy(keys)
+    }
+
+    /// With versioning, a version may have been closed to recipients long before it reached the trash.
+    pub fn trashed_needs_consent(
+        &self,
+        (place, TrashedVersion { removed, version }): (&TrashPlace, &TrashedVersion),
+        to: &[u8],
     ) -> bool {
         let was_current = self.grant.bucket().versioning == Versioning::Never && version.summary.null;
-        self.needs_consent(keys, if was_current { *removed } else { version.arrived() })
+        let removal = if was_current { Removal::At(*removed) } else { Removal::Unknown };
+        self.needs_consent([&place.key, to], (place.order, version), removal)
+    }
+
+    pub fn hidden_needs_consent(&self, hidden: &HiddenVersion) -> bool {
+        let HiddenVersion { key, hidden_by: (marker, time), order, version, .. } = hidden;
+        self.needs_consent([key, key], (*order, version), Removal::Below(*marker, *time))
+    }
+
+    /// Whether a version would get new readers if it returned from `from` to the key `to`, which it left at this time.
+    pub fn renamed_needs_consent(&self, [from, to]: [&[u8]; 2], left: Timestamp) -> bool {
+        self.shared.iter().any(|share| share.would_reveal_renamed(to, left))
+            || self.changes_policy([from, to])
     }
 
     /// Whether the bucket's policy treats the two keys differently.
-    pub fn changes_policy(&self, [from, to]: [&[u8]; 2]) -> bool {
+    fn changes_policy(&self, [from, to]: [&[u8]; 2]) -> bool {
         from != to && self.policy.as_ref().is_some_and(|policy| !policy.treats_alike([from, to]))
     }
 
@@ -155,7 +171,7 @@ impl TrashGrant {
             let marker = newest_version(view, bucket, &file.key)?;
             let removed = marker.map(|(_, marker)| marker.summary.modified).unwrap_or_default();
             let size = file.version.summary.size;
-            let needs_consent = self.needs_consent([&file.key, &file.key], removed);
+            let needs_consent = self.hidden_needs_consent(&file);
             found.push(Restorable {
                 key: file.key,
                 needs_consent,
@@ -182,7 +198,7 @@ impl TrashGrant {
         for (place, trashed) in page {
             let (to, TrashedVersion { removed, version }) = (moves.destination(&place, &trashed)?, &trashed);
             if current_version(view, bucket, &to)?.is_none() {
-                let needs_consent = self.trashed_needs_consent([&place.key, &to], &trashed);
+                let needs_consent = self.trashed_needs_consent((&place, &trashed), &to);
                 let (key, size) = (place.key.clone(), version.summary.size);
                 found.push(Restorable {
                     key,

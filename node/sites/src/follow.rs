@@ -515,7 +515,13 @@ fn is_worth_a_command(view: &dyn View, own: SiteId, take: &TakeChanges) -> Resul
     Ok(new.whole > known.whole
         || new.missing != known.missing
         || new.is_comparing != known.is_comparing
-        || new.context.last(own) > known.context.last(own))
+        || new.context.last(own) > known.context.last(own)
+        || metadata::shares::has_learned_of_share(
+            view,
+            take.bucket,
+            take.from,
+            [&known.context, &new.context],
+        )?)
 }
 
 fn wait_ms() -> u32 {

@@ -51,7 +51,7 @@ pub fn list(accounts: &Accounts<'_>, grant: &TrashGrant, place: Option<&str>) ->
             replaced: *is_replaced,
             restores_to: (*destination != place.key)
                 .then(|| String::from_utf8_lossy(destination).into_owned()),
-            new_readers: grant.trashed_needs_consent([&place.key, destination], trashed),
+            new_readers: grant.trashed_needs_consent((place, trashed), destination),
             key,
         });
     }

@@ -1,7 +1,7 @@
 //! Judges histories of one share at three sites by what people meant, which no rule of the product can read.
 //!
 //! A folder has an identity, which survives a rename and being emptied. A recipient may read only what was put into the
-//! shared folder, and nothing that its owner knew to be outside it.
+//! shared folder, and nothing that its owner knew to be outside it or that a `Deny` has protected under an earlier name.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -53,6 +53,9 @@ pub struct World {
     intentions: BTreeMap<Option<Dot>, Intention>,
     /// Whether some site has ended the share since it was last confirmed.
     has_ended: bool,
+    /// The versions that a `Deny` has protected at each site.
+    denied: [BTreeSet<Order>; SITES],
+    renamed_from: BTreeMap<Order, Order>,
 }
 
 /// Plays steps such as `0 put a/x; 0 share a/; settle; 1 rename a/ b/`, and lets the sites converge.
@@ -80,6 +83,8 @@ impl World {
             names,
             intentions,
             has_ended: false,
+            denied: Default::default(),
+            renamed_from: BTreeMap::new(),
         }
     }
 
@@ -113,7 +118,17 @@ impl World {
             ["trim"] => {
                 drop(sites.run(site, TrimFeed { scope: Scope::Bucket(bucket), through: u64::MAX }).unwrap())
             }
+            ["directory", from] => sites.take_directory(site, other(from)),
+            ["deny", key] => {
+                // A new policy replaces the earlier one.
+                if sites.deny(key) {
+                    self.denied = Default::default();
+                }
+            }
             ["empty", path] => sites.empty(site, path),
+            ["expire", key] => sites.expire(site, key),
+            ["restore", key] => self.restore(site, key, false),
+            ["restore", key, "anyway"] => self.restore(site, key, true),
             ["put", key] => self.put(site, key),
             ["touch", key] => {
                 for Version { key: name, order, .. } in sites.files(site, key) {
@@ -139,6 +154,31 @@ impl World {
         let folders = self.folders_or_new(site, path);
         self.sites.run(site, self.sites.upload(key)).unwrap();
         self.versions.insert(self.sites.files(site, key)[0].order, (self.serial, folders.clone()));
+        self.names.push(Name { path: path.to_owned(), folders, given: vec![given], taken: Vec::new() });
+    }
+
+    /// Without consent, a restore into the share does not mean to share the file.
+    fn restore(&mut self, site: usize, key: &str, has_consent: bool) {
+        let Some(file) = self.sites.restorable(site, key).filter(|it| has_consent || !it.needs_consent)
+        else {
+            return;
+        };
+        let (given, is_confirmed) = (self.next_change(site), file.needs_consent);
+        let [a, b, c] = ["a/", "b/", "c/"].map(|path| (path, self.folders_or_new(site, path)));
+        let (old, Version { key, order, .. }) = self.sites.restore(site, file);
+        let (path, folders) =
+            [a, b, c].into_iter().find(|(path, _)| key.starts_with(path.as_bytes())).unwrap();
+        let mut meaning = self.versions[&old].clone();
+        match self.active(site).filter(|it| it.share.path == path) {
+            Some(share) if is_confirmed => {
+                self.serial += 1;
+                meaning.1.extend(&self.intentions[&share.opening.change].folders);
+                meaning.0 = self.serial;
+            }
+            Some(_) => {}
+            None => meaning.1.extend(&folders),
+        }
+        self.versions.insert(order, meaning);
         self.names.push(Name { path: path.to_owned(), folders, given: vec![given], taken: Vec::new() });
     }
 
@@ -195,6 +235,7 @@ impl World {
                 self.versions[&old.order].clone()
             };
             self.versions.insert(new.order, meaning);
+            self.renamed_from.insert(new.order, old.order);
         }
         self.intentions.entry(self.sites.share(site).opening.change).or_insert(intention);
         self.take_name(site, from, self.sites.last_change(site));
@@ -228,7 +269,20 @@ impl World {
     fn check(&mut self, site: usize) -> Result<(), String> {
         let known = self.sites.share(site);
         self.was_suspended |= known.suspension().is_some();
-        if known.ended.is_some() || known.is_waiting {
+        let is_in_force = known.ended.is_none() && !known.is_waiting;
+        for Version { key, order, .. } in self.sites.files(site, "") {
+            let is_open = is_in_force && key.starts_with(known.share.path.as_bytes());
+            let mut earlier = std::iter::successors(Some(&order), |order| self.renamed_from.get(order));
+            if !self.sites.is_denied(site, &key) {
+                if is_open && earlier.any(|order| self.denied[site].contains(order)) {
+                    return Err(format!("lifted: the Deny of {key:?} at site {site}"));
+                }
+            } else if site == 0 || (is_open && self.denied[0].contains(&order)) {
+                // Only the home site knows whether the policy came before a rename that is under way.
+                self.denied[site].insert(order);
+            }
+        }
+        if !is_in_force {
             return Ok(());
         }
         let intention = &self.intentions[&known.opening.change];

@@ -1,13 +1,18 @@
 //! Three sites with one bucket and one share, on the real state machine. The feed and the accounts arrive separately.
 
 use bytes::Bytes;
+use mucura_identity::identities::Link;
 use mucura_identity::shares::{self, KnownShare, NewShare};
+use mucura_identity::trash::{Restorable, TrashGrant};
+use mucura_identity::{BucketPolicy, renames_lifting_deny};
 use mucura_metadata::accounts::{Kind, entries_of};
 use mucura_metadata::merge::Dot;
 use mucura_metadata::rename::FolderRename;
-use mucura_metadata::shares::{buckets_to_review, path_cursor, paths_after};
+use mucura_metadata::shares::{
+    FolderMoves, buckets_to_review, has_learned_of_share, path_cursor, paths_after, renames_under_way,
+};
 use mucura_metadata::*;
-use mucura_types::{BucketId, Timestamp, UserId};
+use mucura_types::{BucketId, Order, UserId};
 
 use crate::site::Site;
 
@@ -18,6 +23,7 @@ pub struct Sites {
     pub all: [Site; SITES],
     pub bucket: BucketId,
     pub owner: UserId,
+    sign_in: Link,
 }
 
 impl Sites {
@@ -37,7 +43,7 @@ impl Sites {
         let new = NewShare { bucket: name, folder, recipient, may_write: false, lifetime_s: None };
         let caller = all[0].person(&ada).into();
         all[0].change(|plan| shares::create(plan, &caller, &new)).unwrap();
-        let mut sites = Self { all, bucket, owner: ada.user };
+        let mut sites = Self { all, bucket, owner: ada.user, sign_in: ada };
         sites.vacate(0, "z/");
         for (to, from) in pairs().chain(pairs()) {
             let [site, other] = sites.all.get_disjoint_mut([to, from]).unwrap();
@@ -84,10 +90,72 @@ impl Sites {
 
     pub fn empty(&mut self, site: usize, path: &str) {
         for Version { key, .. } in self.files(site, path) {
-            let (bucket, by, condition) = (self.bucket, self.owner, DeleteCondition::default());
-            self.run(site, DeleteObject { bucket, key, version: None, by, bypass: false, condition })
+            self.delete(site, key, None);
+        }
+    }
+
+    fn delete(&mut self, site: usize, key: Bytes, version: Option<VersionId>) {
+        let (bucket, by, condition) = (self.bucket, self.owner, DeleteCondition::default());
+        self.run(site, DeleteObject { bucket, key, version, by, bypass: false, condition }).unwrap();
+    }
+
+    /// Moves the oldest version of a key to the trash unless it is current, as a lifecycle rule does.
+    pub fn expire(&mut self, site: usize, key: &str) {
+        let Some(oldest) = self.versions(site, key).pop() else { return };
+        if self.files(site, key).iter().all(|current| current.order != oldest.order) {
+            self.delete(site, oldest.key, Some(oldest.version.id(oldest.order)));
+        }
+    }
+
+    /// What the console offers for a deleted file.
+    pub fn restorable(&self, site: usize, key: &str) -> Option<Restorable> {
+        let (accounts, caller) = (self.all[site].accounts(), self.all[site].person(&self.sign_in).into());
+        let grant = TrashGrant::new(&accounts, &caller, "user-ada", key).unwrap();
+        let pages = [grant.hidden(&accounts, None, 1000), grant.deleted(&accounts, None, 1000)];
+        pages.into_iter().flat_map(|page| page.unwrap().0).next()
+    }
+
+    /// Returns the order that the version had, and the version as it is now.
+    pub fn restore(&mut self, site: usize, file: Restorable) -> (Order, Version) {
+        let (bucket, Site { id, rows, .. }) = (self.bucket, &self.all[site]);
+        let mut key = file.key;
+        if let Some(place) = file.place.clone() {
+            let found = trashed(rows, bucket, &place).unwrap().unwrap();
+            key = FolderMoves::new(rows, *id, bucket).unwrap().destination(&place, &found).unwrap();
+            self.run(site, RestoreTo { bucket, place, to: key.clone(), current: None, wrapped_key: None })
                 .unwrap();
         }
+        for marker in file.markers {
+            self.delete(site, key.clone(), Some(marker));
+        }
+        let restored = self.files(site, str::from_utf8(&key).unwrap()).remove(0);
+        (file.place.map_or(restored.order, |place| place.order), restored)
+    }
+
+    /// Sets a policy at the home site that forbids everybody to read this key. Returns whether it was accepted.
+    pub fn deny(&mut self, key: &str) -> bool {
+        let text = format!(
+            r#"{{"Statement": [{{"Effect": "Deny", "Principal": "*", "Action": "s3:GetObject",
+                "Resource": "arn:aws:s3:::user-ada/{key}"}}]}}"#
+        );
+        let Site { id, rows, .. } = &self.all[0];
+        let record = bucket_by_id(rows, self.bucket).unwrap().unwrap();
+        let policy = BucketPolicy::parse("user-ada".to_owned(), text.as_bytes());
+        if renames_under_way(rows, *id, &record)
+            .unwrap()
+            .iter()
+            .any(|[from, to]| policy.is_lifted_by_rename([from, to]))
+        {
+            return false;
+        }
+        let change = BucketChange::Document { document: BucketDocument::Policy, text: Some(text.into()) };
+        self.run(0, ChangeBucket { bucket: self.bucket, change }).unwrap();
+        true
+    }
+
+    pub fn is_denied(&self, site: usize, key: &[u8]) -> bool {
+        let text = bucket_document(&self.all[site].rows, self.bucket, BucketDocument::Policy).unwrap();
+        text.is_some_and(|text| text.windows(key.len()).any(|part| part == key))
     }
 
     pub fn vacate(&mut self, site: usize, path: &str) {
@@ -96,6 +164,10 @@ impl Sites {
     }
 
     pub fn rename(&mut self, site: usize, names: [&str; 2]) -> Outcome {
+        let policy = BucketPolicy::of(&self.all[site].rows, self.bucket).unwrap();
+        if policy.is_some_and(|policy| policy.is_lifted_by_rename(names.map(str::as_bytes))) {
+            return Err(Rejection::PreconditionFailed);
+        }
         let files = self
             .files(site, names[0])
             .into_iter()
@@ -120,13 +192,21 @@ impl Sites {
         to.pull_entries(from);
     }
 
+    /// The directory carries the policy.
+    pub fn take_directory(&mut self, to: usize, from: usize) {
+        let [to, from] = self.all.get_disjoint_mut([to, from]).unwrap();
+        to.pull_directory(from);
+    }
+
     /// Applies one page of anchors and departures. Returns whether there was one.
     pub fn take_paths(&mut self, to: usize, of: usize, max_bytes: usize) -> bool {
         let (bucket, from) = (self.bucket, self.all[of].id);
         let cursor = path_cursor(&self.all[to].rows, bucket, from).unwrap();
         let page = paths_after(&self.all[of].rows, bucket, cursor, max_bytes).unwrap();
-        page.map(|page| self.run(to, TakePaths { bucket, from, page, lifting_deny: Vec::new() }).unwrap())
-            .is_some()
+        let Some(page) = page else { return false };
+        let lifting_deny = renames_lifting_deny(&self.all[to].rows, bucket, &page.departures).unwrap();
+        self.run(to, TakePaths { bucket, from, page, lifting_deny }).unwrap();
+        true
     }
 
     /// Applies what goes ahead, and then the next changes or the next page of a comparison.
@@ -136,14 +216,21 @@ impl Sites {
         let changes = changes_after(rows, asker, bucket, known.context.last(from), max_bytes).unwrap();
         let command: Command = match (known.comparison, changes.filter(|_| known.lost_through == 0)) {
             (Some(running), _) if running.with != from => return,
-            (None, Some(changes)) => TakeChangesV2(WithLineages(TakeChanges {
-                bucket,
-                from,
-                changes,
-                acknowledged: None,
-                deletions_max,
-            }))
-            .into(),
+            (None, Some(changes)) => {
+                let context = scope(rows, Scope::Bucket(bucket)).unwrap().context;
+                let stored = acknowledged(&self.all[to].rows, Scope::Bucket(bucket), from).unwrap().context;
+                let is_sent = changes.versions.is_empty()
+                    && has_learned_of_share(&self.all[to].rows, bucket, from, [&stored, &context]).unwrap();
+                let acknowledged = is_sent.then(|| Acknowledged { context, ..Acknowledged::default() });
+                TakeChangesV2(WithLineages(TakeChanges {
+                    bucket,
+                    from,
+                    changes,
+                    acknowledged,
+                    deletions_max,
+                }))
+                .into()
+            }
             (running, _) => {
                 let read = |start, since| page(rows, asker, bucket, start, since, max_bytes).unwrap();
                 let next = running.and_then(|it| read(Some(it.next), Some(it.through)));
@@ -152,13 +239,18 @@ impl Sites {
             }
         };
         while self.take_paths(to, of, max_bytes) {}
-        self.run(to, command).unwrap();
+        match self.run(to, command) {
+            Err(Rejection::DirectoryMissing) => {
+                self.take_directory(to, of);
+                self.take_feed(to, of, max_bytes);
+            }
+            result => drop(result.unwrap()),
+        }
     }
 
     /// Does what the background job does. Returns the number of its commands.
     pub fn review(&mut self, site: usize) -> usize {
-        let is_due =
-            |it: &Site| !buckets_to_review(&it.rows, it.id, Timestamp(it.now_ms)).unwrap().is_empty();
+        let is_due = |it: &Site| !buckets_to_review(&it.rows, it.id).unwrap().is_empty();
         let is_done = |_: &usize| {
             !is_due(&self.all[site]) || self.run(site, ReviewShares { bucket: self.bucket }).is_err()
         };

@@ -1,17 +1,13 @@
 //! A share opens only what was shared, whatever the sites do concurrently, and ordinary use does not suspend it.
 
-use std::cell::Cell;
-use std::ops::ControlFlow;
-
 use bytes::Bytes;
 use mucura_identity::suspensions;
 use mucura_metadata::merge::Context;
 use mucura_metadata::shares::Suspension;
 use mucura_metadata::{
-    Acknowledged, Batch, ClockReading, ClosePeer, Envelope, LinkEnd, NoteSetBack, SiteChanges, TakeChanges,
-    TakeOver, TrimDepartures, Versioning, View, ViewError, execute,
+    Acknowledged, ClosePeer, LinkEnd, NoteSetBack, SiteChanges, TakeChanges, TakeOver, TrimDepartures,
+    Versioning,
 };
-use mucura_types::Timestamp;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
@@ -22,10 +18,13 @@ const NETWORK: &str = "[012] (accounts|path|change|change|feed|feed) [012]";
 const KEEPING: &str =
     "(put [abc]/[xy]|put [ab]/[xy]|touch [ab]/[xy]|empty [ab]/|rename [abc]/ [abc]/|rename [ab]/ [ab]/)";
 
-/// Steps that match one of these regular expressions.
+/// A step that matches one of these regular expressions.
+fn step(patterns: &[&str]) -> impl Strategy<Value = String> + use<> {
+    prop::string::string_regex(&patterns.join("|")).unwrap()
+}
+
 fn steps(patterns: &[&str]) -> impl Strategy<Value = String> + use<> {
-    let step = prop::string::string_regex(&patterns.join("|")).unwrap();
-    prop::collection::vec(step, 1..40).prop_map(|steps| steps.join("; "))
+    prop::collection::vec(step(patterns), 1..40).prop_map(|steps| steps.join("; "))
 }
 
 fn versioning() -> impl Strategy<Value = Versioning> {
@@ -39,6 +38,22 @@ fn any_history() -> impl Strategy<Value = String> {
         .prop_map(|(start, rest)| format!("{start}; {rest}"))
 }
 
+/// Few names, so that the steps meet in one file.
+fn history_with_restores() -> impl Strategy<Value = String> {
+    let work = "[012] (put a/x|empty a/x|empty a/x|expire a/x|restore a/x|restore a/x)";
+    let other = "[012] (share a/|put a/y|rename a/ b/|rename b/ a/|delete a/|restore [ab]/x anyway)";
+    let some = |max| prop::collection::vec(step(&[work, work, work, other, NETWORK, "settle"]), 0..max);
+    (some(8), 0..3, some(16)).prop_map(|(before, site, after)| {
+        format!("{}; {site} share a/; {}; settle; 0 restore a/x", before.join("; "), after.join("; "))
+    })
+}
+
+fn history_with_a_deny() -> impl Strategy<Value = String> {
+    let others = || steps(&["[012] (rename [abc]/ [abc]/|put [ab]/[xy]|directory 0)", NETWORK, NETWORK]);
+    (others(), "[ab]/x", others())
+        .prop_map(|(before, key, after)| format!("{SHARED}; {before}; 0 deny {key}; {after}"))
+}
+
 fn ordinary_history() -> impl Strategy<Value = String> {
     let after = |start: String, work: &str| {
         steps(&[work, NETWORK]).prop_map(move |rest| format!("{start}; {rest}")).boxed()
@@ -50,6 +65,8 @@ fn ordinary_history() -> impl Strategy<Value = String> {
         after(SHARED.into(), &format!("[012] {job}|[012] trim")),
         after("0 put a/x; settle; 1 put a/y; 0 share a/".into(), &format!("0 {job}|[12] put a/[xy]")),
         after(format!("{SHARED}; 1 put a/y; 0 rename a/ b/"), &format!("[12] {job}")),
+        after(SHARED.into(), &format!("[012] ({job}|restore a/x)")),
+        after("0 put a/x; 0 empty a/x; 0 put a/y; 0 share a/; settle".into(), "[012] restore a/x anyway"),
         after(SHARED.into(), "[012] (put [bc]/x|delete [bc]/|rename [bc]/ [bc]/)"),
     ]
 }
@@ -68,6 +85,16 @@ proptest! {
 
     #[test]
     fn no_merge_exposes_a_file_or_revives_a_share(versioning in versioning(), history in any_history()) {
+        prop_assert_eq!(play(versioning, &history).err(), None);
+    }
+
+    #[test]
+    fn no_restore_exposes_a_file_without_consent(versioning in versioning(), history in history_with_restores()) {
+        prop_assert_eq!(play(versioning, &history).err(), None);
+    }
+
+    #[test]
+    fn no_rename_lifts_a_deny(versioning in versioning(), history in history_with_a_deny()) {
         prop_assert_eq!(play(versioning, &history).err(), None);
     }
 
@@ -95,6 +122,53 @@ fn a_concurrent_upload_opens_no_history_that_was_deleted_or_unknown() {
             assert_eq!(play(versioning, history).err(), None, "{history}");
         }
     }
+}
+
+#[test]
+fn a_restore_needs_consent_for_a_file_that_the_share_has_never_opened() {
+    for history in [
+        // A second marker is newer than the share, but the first one has hidden the file.
+        "0 put a/x; 0 put a/y; settle; 0 empty a/x; 0 share a/; 1 empty a/x; settle",
+        // This file is dated after the share, but was in another folder of its name.
+        "0 put a/y; 0 share a/; 1 put a/x; 1 empty a/x; settle",
+        "0 put a/y; 0 share a/; 1 put a/x; 1 empty a/x; settle; 0 expire a/x",
+    ] {
+        let world = play(Versioning::Enabled, history).unwrap();
+        assert_eq!(
+            [0, 1, 2].map(|site| world.sites.restorable(site, "a/x").unwrap().needs_consent),
+            [true; 3],
+            "{history}"
+        );
+    }
+}
+
+#[test]
+fn a_restore_needs_no_consent_for_a_file_that_was_deleted_from_the_share() {
+    for versioning in [Versioning::Never, Versioning::Enabled] {
+        let world = play(versioning, &format!("{SHARED}; 0 put a/y; settle; 1 empty a/")).unwrap();
+        for key in ["a/x", "a/y"] {
+            assert_eq!(
+                [0, 1, 2].map(|site| world.sites.restorable(site, key).unwrap().needs_consent),
+                [false; 3]
+            );
+        }
+    }
+}
+
+#[test]
+fn a_share_is_suspended_if_another_site_removes_a_delete_marker_without_knowing_it() {
+    for delivery in ["0 feed 1", "1 feed 0", "2 feed 1; 2 feed 0", "2 feed 0; 2 feed 1"] {
+        let history =
+            format!("0 put a/x; 0 put a/y; 0 empty a/x; settle; 0 share a/; 1 restore a/x; {delivery}");
+        let world = play(Versioning::Enabled, &history).unwrap();
+        assert_eq!(world.sites.share(0).suspension(), Some(Suspension::ForeignFile));
+    }
+}
+
+#[test]
+fn a_deny_holds_if_it_is_set_between_a_departure_and_its_files() {
+    let history = format!("{SHARED}; 1 rename a/ b/; 0 path 1; 0 path 1; 0 deny a/x");
+    assert_eq!(play(Versioning::Never, &history).err(), None);
 }
 
 #[test]
@@ -193,40 +267,4 @@ fn a_departure_expires_only_after_all_peers_have_acknowledged_it() {
         sites.run(0, TrimDepartures { bucket }).unwrap();
         assert_eq!(sites.all[0].rows.keys().any(|key| matches!(key[0], 0xa2 | 0xa3)), is_kept);
     }
-}
-
-/// Counts the reads of records about shares and departures.
-struct Watched<'a>(&'a dyn View, Cell<usize>);
-
-impl View for Watched<'_> {
-    fn get(&self, key: &[u8]) -> Result<Option<Bytes>, ViewError> {
-        self.1.update(|count| count + usize::from(is_about_shares(key)));
-        self.0.get(key)
-    }
-
-    fn scan(
-        &self,
-        from: &[u8],
-        to: &[u8],
-        visit: &mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>,
-    ) -> Result<(), ViewError> {
-        self.1.update(|count| count + usize::from(is_about_shares(from)));
-        self.0.scan(from, to, visit)
-    }
-}
-
-/// The tables and the kinds of account entries are those of `docs/formats/shares.md`.
-fn is_about_shares(key: &[u8]) -> bool {
-    matches!((key[0], key.get(9)), (0x8f | 0xa0.., _) | (0x24, Some(26 | 30 | 36)))
-}
-
-#[test]
-fn an_upload_into_a_shared_folder_touches_no_record_about_shares() {
-    let sites = play(Versioning::Never, SHARED).unwrap().sites;
-    let (view, clock) =
-        (Watched(&sites.all[0].rows, Cell::new(0)), ClockReading::agreed(Timestamp(sites.all[0].now_ms)));
-    let commands = Vec::from(["a/x", "a/y"].map(|key| Envelope::repeatable(sites.upload(key))));
-    let done = execute(&Batch { clock, commands }, &view).unwrap();
-    assert!(done.replies.iter().all(Result::is_ok) && !done.writes.keys().any(|key| is_about_shares(key)));
-    assert_eq!(view.1.get(), 0);
 }

@@ -1,8 +1,10 @@
-//! Commands that check shares against the changes of other sites.
+//! Commands that keep shares with their files.
 
-use mucura_types::{BucketId, SiteId};
+use bytes::Bytes;
+use mucura_types::{BucketId, Order, SiteId};
 use serde::{Deserialize, Serialize};
 
+use super::ClientId;
 use super::declaration::commands;
 use crate::merge::Dot;
 use crate::reply_type::Completion;
@@ -21,6 +23,10 @@ commands! {
         TrimDepartures {
             number: 137, since: 15, reply: Completion,
             decide: |c, cx| Ok(shares::trim(c.bucket, cx.stamps, cx.rows)?),
+        }
+        CompleteSave {
+            number: 143, since: 15, reply: (),
+            decide: |c, cx| Ok(shares::complete_save(c, cx.stamps, cx.rows)?),
         }
     }
 }
@@ -45,4 +51,13 @@ pub struct ReviewShares {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TrimDepartures {
     pub bucket: BucketId,
+}
+
+/// Returns the shares that have followed a file to its backup `KEY~`, because this client has uploaded the new file.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CompleteSave {
+    pub bucket: BucketId,
+    pub key: Bytes,
+    pub version: Order,
+    pub client: ClientId,
 }

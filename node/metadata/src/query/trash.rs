@@ -130,7 +130,11 @@ pub fn replaced_versions(
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HiddenVersion {
     pub key: Bytes,
+    /// The newest comes first.
     pub markers: Vec<VersionId>,
+    /// The order and the time of the marker that lies directly above the version.
+    pub hidden_by: (Order, Timestamp),
+    pub order: Order,
     pub version: VersionRecord,
 }
 
@@ -152,6 +156,7 @@ pub fn hiding_markers(
     let (mut found, mut next, mut count) = (Vec::new(), None, 0);
     // The markers on top of the present key, until it is known whether they hide anything.
     let (mut key, mut markers, mut is_decided) = (Bytes::new(), Vec::new(), true);
+    let mut last_marker = None;
     each_version(view, (from, end), |row, value| {
         let (object, order) = keys::parse_version(row).ok_or(ExecuteError::Key { what: "version" })?;
         if key != object {
@@ -161,6 +166,7 @@ pub fn hiding_markers(
             }
             (key, is_decided) = (Bytes::from(object), false);
             markers.clear();
+            last_marker = None;
         }
         count += 1;
         if is_decided {
@@ -170,12 +176,15 @@ pub fn hiding_markers(
         if version.summary.delete_marker && version.summary.modified >= since && !version.is_left_by_rename()
         {
             markers.push(version.id(order));
+            last_marker = Some((order, version.summary.modified));
         } else {
             is_decided = true;
-            if !version.summary.delete_marker && !markers.is_empty() {
+            if let Some(hidden_by) = last_marker.filter(|_| !version.summary.delete_marker) {
                 found.push(HiddenVersion {
                     key: key.clone(),
                     markers: std::mem::take(&mut markers),
+                    hidden_by,
+                    order,
                     version,
                 });
             }

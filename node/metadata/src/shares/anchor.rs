@@ -1,6 +1,6 @@
 //! The anchor of a share, which tells the shared versions from others that have had the same path.
 
-use mucura_types::{BucketId, Order, PlantedBug, Timestamp, is_planted};
+use mucura_types::{BucketId, Order, PlantedBug, SiteId, Timestamp, is_planted};
 use serde::{Deserialize, Serialize};
 
 use crate::merge::{Context, Dot};
@@ -86,6 +86,21 @@ impl Anchor {
             return self.basis.covers(Dot::of(version.0)) || is_upload(version.1);
         }
         self.basis.covers(Dot::of(version.0)) || (has_seen(version, birth) && is_upload(version.1))
+    }
+
+    /// Whether a current version belongs to the share, and has not been brought back by a site that did not know it.
+    ///
+    /// A site that uncovers an old version gives it a new dot. So does a change of its lock, which looks the same.
+    pub(super) fn admits(&self, version: (Order, &VersionRecord), informed: &[SiteId]) -> bool {
+        let is_unaware = |dot: Dot| {
+            let has_opened = self.opening.change.is_some_and(|change| change.site == dot.site);
+            dot != Dot::of(version.0)
+                && !self.basis.covers(dot)
+                && !has_opened
+                && !informed.contains(&dot.site)
+        };
+        let mut dots = version.1.merge.iter().flat_map(|state| state.dots.iter());
+        self.includes(version) && (self.opening.precedes(version) || !dots.any(|(dot, _)| is_unaware(dot)))
     }
 }
 

@@ -1,5 +1,7 @@
 //! The records of renamed and deleted paths. They stop shares that other sites have placed there concurrently.
 
+use std::ops::ControlFlow;
+
 use bytes::Bytes;
 use mucura_types::{BucketId, PlantedBug, SiteId, Timestamp, is_planted};
 use serde::{Deserialize, Serialize};
@@ -7,12 +9,14 @@ use serde::{Deserialize, Serialize};
 use super::exchange::log_after;
 use super::keys::{self, Log};
 use super::place::{Place, covers};
-use super::set::applied;
-use crate::keys::{DEPARTURE_COUNT, all};
+use super::set::{ShareSet, applied};
+use crate::codec::decode;
+use crate::keys::{DEPARTURE, DEPARTURE_COUNT, all};
 use crate::merge::{Context, Dot};
 use crate::overlay::Overlay;
-use crate::query::{self, Found, get, records};
+use crate::query::{self, Found, each, get, records};
 use crate::record::{BucketRecord, Scope};
+use crate::rename::intents;
 use crate::reply_type::Completion;
 use crate::site_clock::Stamps;
 use crate::usage::oldest_trash;
@@ -116,6 +120,30 @@ pub(super) fn has_departed(view: &dyn View, bucket: BucketId, place: &Place) -> 
         }
     }
     Ok(false)
+}
+
+/// The old and new paths of the renames that concern a share, and whose files may still have their old names here.
+pub fn renames_under_way(view: &dyn View, own: SiteId, bucket: &BucketRecord) -> Found<Vec<[Bytes; 2]>> {
+    let mut shares = ShareSet::read(bucket, view)?;
+    let paths = Vec::from_iter(shares.active().map(|share| share.place.path.as_bytes()));
+    let mut found = Vec::new();
+    if paths.is_empty() {
+        return Ok(found);
+    }
+    let running = intents(view, Some(bucket.id), usize::MAX)?;
+    found.extend(running.into_iter().map(|intent| [intent.rename.from, intent.rename.to]));
+    let applied = applied(view, bucket.id, Dot { site: own, sequence: u64::MAX })?;
+    each(view, all(&keys::of_bucket(DEPARTURE, bucket.id)), |_, value| {
+        let StoredDeparture { departure: Departure { dot, path, kind, .. }, .. } = decode(value)?;
+        if let DepartureKind::Renamed(to) = kind
+            && !applied.covers(dot)
+            && (to.ends_with(b"/") || paths.contains(&&to[..]))
+        {
+            found.push([path, to]);
+        }
+        Ok(ControlFlow::Continue(()))
+    })?;
+    Ok(found)
 }
 
 /// Stores a departure at this position of its log. Returns false if it is stored already.

@@ -2,7 +2,10 @@
 
 use mucura_types::{BucketId, SiteId};
 
-use crate::keys::{DEPARTURE, DEPARTURE_COUNT, PATH_CURSOR, PATH_LOG, SHARE_CHECK, SHARE_REVIEW, key};
+use crate::command::ClientId;
+use crate::keys::{
+    AWAITED_UPLOAD, DEPARTURE, DEPARTURE_COUNT, PATH_CURSOR, PATH_LOG, SHARE_CHECK, SHARE_REVIEW, key,
+};
 use crate::merge::Dot;
 
 /// The logs by which peers find new records, in the order in which they are sent.
@@ -44,6 +47,10 @@ pub(super) fn departures_at(bucket: BucketId, path: &[u8]) -> Vec<u8> {
     key(DEPARTURE, &[&bucket.0.to_be_bytes(), path, &[0xff]])
 }
 
+pub(super) fn awaited_upload(bucket: BucketId, client: ClientId, path: &[u8]) -> Vec<u8> {
+    key(AWAITED_UPLOAD, &[&bucket.0.to_be_bytes(), &client.0, path, &[0xff]])
+}
+
 pub(super) fn departure(bucket: BucketId, path: &[u8], dot: Dot) -> Vec<u8> {
     [&departures_at(bucket, path)[..], &dot.site.0.to_be_bytes(), &dot.sequence.to_be_bytes()].concat()
 }
@@ -51,6 +58,6 @@ pub(super) fn departure(bucket: BucketId, path: &[u8], dot: Dot) -> Vec<u8> {
 /// The prefixes of the records that are removed with a bucket. The log of anchors goes with the account entries.
 pub(crate) fn prefixes_of(bucket: BucketId) -> impl Iterator<Item = Vec<u8>> {
     let logs = [Log::Dropped, Log::Folders, Log::Files].map(|log| log.prefix(bucket));
-    let tables = [SHARE_REVIEW, SHARE_CHECK, PATH_CURSOR, DEPARTURE_COUNT, DEPARTURE];
+    let tables = [AWAITED_UPLOAD, SHARE_REVIEW, SHARE_CHECK, PATH_CURSOR, DEPARTURE_COUNT, DEPARTURE];
     logs.into_iter().chain(tables.map(|table| of_bucket(table, bucket)))
 }

@@ -1,43 +1,21 @@
 //! Moves and ends shares when this site renames or deletes their folder or file.
-//!
-//! Editors save a file by renaming it to a backup or deleting it, and then writing or renaming a new file to its name.
-//! Its shares belong to that new file.
 
 use bytes::Bytes;
 use mucura_types::Timestamp;
-use serde::{Deserialize, Serialize};
 
+use super::FORMAT_VERSION;
 use super::anchor::Suspension;
 use super::departures::{self, Departure, DepartureKind};
 use super::place::{Progress, covers};
+use super::saves::{Save, is_kept_backup};
 use super::set::{Position, ShareSet, Tracked};
-use super::{FORMAT_VERSION, keys};
-use crate::command::{ClientId, Links};
+use crate::command::Links;
 use crate::folders::events;
-use crate::keys::SHARE_REVIEW;
 use crate::merge::Dot;
 use crate::overlay::Overlay;
 use crate::query::{self, Found};
 use crate::rename::FolderRename;
 use crate::site_clock::Stamps;
-
-/// The steps by which an editor saves a file follow each other within this time.
-const SAVE_MS: u64 = 120_000;
-
-/// A save that an editor may have begun.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Save {
-    client: ClientId,
-    at: Timestamp,
-    /// Where the share was before.
-    position: Position,
-}
-
-impl Save {
-    pub(super) fn is_over(&self, now: Timestamp) -> bool {
-        now.since_ms(self.at) > SAVE_MS
-    }
-}
 
 /// A file that this site has just renamed or deleted.
 pub(crate) struct FileDeparture<'a> {
@@ -120,6 +98,9 @@ impl ShareSet<'_> {
                 share.follow_file(file, stamps, rows)?;
             }
         }
+        if file.to.is_some_and(|to| is_kept_backup(to, file.from)) {
+            self.index_saves(stamps.timestamp(), rows)?;
+        }
         self.depart(dot, file.from, file.to, stamps, rows)
     }
 
@@ -154,7 +135,7 @@ impl ShareSet<'_> {
             departure.path.ends_with(b"/") && (is_destination || covers(&departure.path, path))
         };
         for share in &mut self.shares {
-            if share.save().is_some_and(is_in_folder) && share.save_in_place().is_none() {
+            if share.save().is_some_and(is_in_folder) {
                 share.set_check(Progress::Complete, None, stamps, rows);
             }
         }
@@ -190,33 +171,6 @@ impl Tracked<'_> {
         }
     }
 
-    fn save(&self) -> Option<&Save> {
-        self.current_check()?.save.as_ref()
-    }
-
-    /// The save during which the share has kept its path, and expects the new file there.
-    pub(super) fn save_in_place(&self) -> Option<&Save> {
-        self.save().filter(|save| self.place.end.is_none() && save.position.path == self.place.path)
-    }
-
-    /// The share's earlier position, if this step ends a save: the new file gets the name, or the backup is deleted.
-    fn completed_save(
-        &self,
-        file: &FileDeparture<'_>,
-        is_of_file: bool,
-        now: Timestamp,
-        rows: &Overlay<'_>,
-    ) -> Found<Option<Position>> {
-        let is_open = |save: &&Save| file.links == Links::ByClient(save.client) && !save.is_over(now);
-        let Some(Save { position, .. }) = self.save().filter(is_open) else { return Ok(None) };
-        let path = position.path.as_bytes();
-        if !file.to.map_or(is_of_file, |to| to == path) {
-            return Ok(None);
-        }
-        let saved = query::current_version(rows, self.bucket.id, path)?;
-        Ok(saved.filter(|(_, it)| now.since_ms(it.summary.modified) <= SAVE_MS).map(|_| position.clone()))
-    }
-
     fn follow_file(
         &mut self,
         file: &FileDeparture<'_>,
@@ -231,11 +185,6 @@ impl Tracked<'_> {
             _ => None,
         };
         match file.to.filter(|_| file.links != Links::End) {
-            // These editors keep their backup, and only upload the new file.
-            Some(to) if save.is_some() && to.strip_suffix(b"~") == Some(file.from) => {
-                rows.put_empty(keys::of_bucket(SHARE_REVIEW, self.bucket.id));
-                self.put_at(position, stamps, rows)?;
-            }
             Some(to) if let Some((order, _)) = query::current_version(rows, self.bucket.id, to)? => {
                 self.put_at(Position::moved(to, Dot::of(order), stamps), stamps, rows)?;
             }

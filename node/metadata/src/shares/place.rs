@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::anchor::{Anchor, End, Opening, Suspension};
 use super::keys;
-use super::moves::Save;
+use super::saves::Save;
 use crate::accounts::{Entry, EntryId, Kind, Share, SharePlace, Value, entries_named};
 use crate::merge::{Context, Dot};
 use crate::query::{self, Found, get};
@@ -67,20 +67,6 @@ pub fn is_waiting(view: &dyn View, bucket: &BucketRecord, name: &str, place: &Pl
     }
     let check: Option<Check> = get(view, &keys::check(bucket.id, name))?;
     Ok(!place.is_checked(check.as_ref()) || query::is_incomplete(view, bucket.id)?)
-}
-
-/// Since when a share that is in force has opened its path at this site, which may have lagged behind the share's own.
-pub fn open_since(
-    view: &dyn View,
-    own: SiteId,
-    (bucket, name): (BucketId, &str),
-    opening: Opening,
-) -> Found<Timestamp> {
-    if opening.change.is_none_or(|change| change.site == own) {
-        return Ok(opening.at);
-    }
-    let check: Option<Check> = get(view, &keys::check(bucket, name))?;
-    Ok(check.map_or(opening.at, |check| check.at.max(opening.at)))
 }
 
 impl Place {

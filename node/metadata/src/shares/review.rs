@@ -1,7 +1,7 @@
 //! Checks the anchors that other sites have sent, and the versions that become current under a share.
 
 use bytes::Bytes;
-use mucura_types::{BucketId, Order, PlantedBug, SiteId, Timestamp, is_planted};
+use mucura_types::{BucketId, Order, PlantedBug, SiteId, is_planted};
 
 use super::anchor::{Anchor, Suspension};
 use super::place::Progress;
@@ -11,6 +11,7 @@ use crate::codec::decode;
 use crate::command::{Command, RenameCommand, ReplicationCommand};
 use crate::execute::ExecuteError;
 use crate::keys::{CURRENT_VERSION, SHARE_REVIEW, parse_version};
+use crate::merge::Context;
 use crate::overlay::Overlay;
 use crate::query::{self, Found, ListQuery};
 use crate::record::{BucketRecord, Scope, ScopeRecord, VersionRecord};
@@ -55,6 +56,37 @@ impl Basis {
     }
 }
 
+/// Whether a peer that has applied these changes has begun to check the share, and so knows it in its later changes.
+fn is_informed(peer: SiteId, applied: &Context, anchor: &Anchor) -> bool {
+    peer == anchor.dot.site
+        || anchor.basis.iter().all(|(site, last)| site == peer || applied.last(site) >= last)
+}
+
+fn informed_sites(view: &dyn View, bucket: &BucketRecord, anchor: &Anchor) -> Found<Vec<SiteId>> {
+    let mut found = Vec::new();
+    for peer in query::accepting_sites(view, bucket)? {
+        let applied = query::acknowledged(view, Scope::Bucket(bucket.id), peer)?.context;
+        found.extend(is_informed(peer, &applied, anchor).then_some(peer));
+    }
+    Ok(found)
+}
+
+/// Whether a peer's new acknowledgement tells, unlike the stored one, that it knows a share of the bucket.
+pub fn has_learned_of_share(
+    view: &dyn View,
+    bucket: BucketId,
+    peer: SiteId,
+    [stored, new]: [&Context; 2],
+) -> Found<bool> {
+    if stored.includes(new) {
+        return Ok(false);
+    }
+    let Some(bucket) = query::bucket_by_id(view, bucket)? else { return Ok(false) };
+    let mut shares = ShareSet::read(&bucket, view)?;
+    let mut anchors = shares.active().filter_map(|share| share.place.anchor.as_ref());
+    Ok(anchors.any(|anchor| is_informed(peer, new, anchor) && !is_informed(peer, stored, anchor)))
+}
+
 impl ShareSet<'_> {
     /// Advances the checks of all shares, and notes whether the bucket needs another review.
     pub(super) fn review(&mut self, stamps: &mut Stamps, rows: &Overlay<'_>) -> Found<()> {
@@ -63,14 +95,12 @@ impl ShareSet<'_> {
             match share.place.end {
                 Some(end) if end.suspension.is_some() => share.report(stamps, rows)?,
                 Some(_) => {}
-                None if share.is_in_force() => share.end_save(stamps, rows)?,
+                None if share.is_in_force() => {}
                 None => share.advance(&mut budget, stamps, rows)?,
             }
         }
-        let is_needed =
-            self.has_unchecked() || self.shares.iter().any(|share| share.save_in_place().is_some());
         let key = keys::of_bucket(SHARE_REVIEW, self.bucket.id);
-        match (is_needed, rows.get(&key)?) {
+        match (self.has_unchecked(), rows.get(&key)?) {
             (true, None) => rows.put_empty(key),
             (false, Some(_)) => rows.delete(key),
             _ => {}
@@ -78,12 +108,11 @@ impl ShareSet<'_> {
         Ok(())
     }
 
-    fn is_review_due(&self, view: &dyn View, own: SiteId, now: Timestamp) -> Found<bool> {
+    fn is_review_due(&self, view: &dyn View, own: SiteId) -> Found<bool> {
         let mut has_waiting = false;
         for share in self.shares.iter().filter(|share| share.place.end.is_none()) {
-            let is_waiting = match (share.save_in_place(), &share.place.anchor) {
-                (Some(save), _) => !save.is_over(now),
-                (None, Some(anchor)) if !share.is_in_force() => {
+            let is_waiting = match &share.place.anchor {
+                Some(anchor) if !share.is_in_force() => {
                     Basis::of(view, self.bucket, own, anchor)? == Basis::Awaited
                 }
                 _ => continue,
@@ -121,11 +150,10 @@ impl Tracked<'_> {
                 };
                 let page = query::list_files(rows, self.bucket.id, &query)?;
                 *budget = budget.saturating_sub(page.objects.len());
-                if page
-                    .objects
-                    .iter()
-                    .any(|it| self.place.covers(&it.key) && !anchor.includes((it.order, &it.summary)))
-                {
+                let informed = informed_sites(rows, self.bucket, anchor)?;
+                if page.objects.iter().any(|it| {
+                    self.place.covers(&it.key) && !anchor.admits((it.order, &it.summary), &informed)
+                }) {
                     return self.suspend(Suspension::ForeignFile, stamps, rows);
                 }
                 if page.truncated && is_folder { Progress::Scanning(page.last) } else { Progress::Complete }
@@ -135,13 +163,23 @@ impl Tracked<'_> {
         Ok(())
     }
 
-    /// A share that has stayed at its path for a save must not wait there for some other file.
-    fn end_save(&mut self, stamps: &mut Stamps, rows: &Overlay<'_>) -> Found<()> {
-        if !self.save_in_place().is_some_and(|save| save.is_over(stamps.timestamp())) {
-            return Ok(());
-        }
-        self.set_check(Progress::Complete, None, stamps, rows);
-        if self.has_files(rows)? { Ok(()) } else { self.suspend(Suspension::Departed, stamps, rows) }
+    /// Whether one of these versions has become current under the share without belonging to it.
+    fn has_foreign_arrival(&self, arrived: &[Arrival], own: SiteId, view: &dyn View) -> Found<bool> {
+        let is_covered = |it: &&Arrival| it.bucket == self.bucket.id && self.place.covers(&it.key);
+        let mut covered = arrived.iter().filter(is_covered).peekable();
+        let Some(anchor) =
+            self.place.anchor.as_ref().filter(|_| self.has_begun_scan() && covered.peek().is_some())
+        else {
+            return Ok(false);
+        };
+        let informed = [informed_sites(view, self.bucket, anchor)?, vec![own]].concat();
+        Ok(covered.any(|Arrival { order, version, above, .. }| match above {
+            // Whoever has removed what was written with knowledge of the share knew the share too.
+            Some((newer, removed)) if anchor.opening.precedes((*newer, removed)) => {
+                !anchor.includes((*order, version))
+            }
+            _ => !anchor.admits((*order, version), &informed),
+        }))
     }
 
     /// Before the scan, a foreign version may be one that the awaited changes remove.
@@ -162,11 +200,11 @@ pub fn has_waiting_shares(view: &dyn View, bucket: BucketId) -> Found<bool> {
 }
 
 /// The buckets in which [`crate::ReviewShares`] would change something.
-pub fn buckets_to_review(view: &dyn View, own: SiteId, now: Timestamp) -> Found<Vec<BucketId>> {
+pub fn buckets_to_review(view: &dyn View, own: SiteId) -> Found<Vec<BucketId>> {
     let mut found = Vec::new();
     for id in query::buckets_in(view, SHARE_REVIEW)? {
         if let Some(bucket) = query::bucket_by_id(view, id)?
-            && ShareSet::read(&bucket, view)?.is_review_due(view, own, now)?
+            && ShareSet::read(&bucket, view)?.is_review_due(view, own)?
         {
             found.push(id);
         }
@@ -199,6 +237,8 @@ struct Arrival {
     key: Vec<u8>,
     order: Order,
     version: VersionRecord,
+    /// The key's newest version or delete marker before the command, if this version may have been uncovered.
+    above: Option<(Order, VersionRecord)>,
 }
 
 fn arrivals(
@@ -211,7 +251,10 @@ fn arrivals(
         let Some(value) = value else { continue };
         let (key, order) = parse_version(&row).ok_or(ExecuteError::Key { what: "version" })?;
         if !is_new(order) && before.get(&row)?.is_none() {
-            found.push(Arrival { bucket: query::bucket_of_row(&row)?, key, order, version: decode(&value)? });
+            let (bucket, version) = (query::bucket_of_row(&row)?, decode::<VersionRecord>(&value)?);
+            let newest = version.merge.as_ref().map(|_| query::newest_version(before, bucket, &key));
+            let above = newest.transpose()?.flatten().filter(|(newer, _)| *newer > order);
+            found.push(Arrival { bucket, key, order, version, above });
         }
     }
     Ok(found)
@@ -242,13 +285,14 @@ pub(crate) fn after_command(
     for id in std::collections::BTreeSet::from_iter(arrived.iter().map(|it| it.bucket).chain(named)) {
         let Some(bucket) = query::bucket_by_id(after, id)? else { continue };
         let mut shares = ShareSet::load(&bucket, after)?;
-        let has_foreign_file = |share: &Tracked<'_>| {
-            let mut covered = arrived.iter().filter(|it| it.bucket == id && share.place.covers(&it.key));
-            (share.has_begun_scan() && covered.any(|it| !share.place.includes((it.order, &it.version))))
-                // The source of a move by copying is not known here, and may be a file that the scan has yet to find.
-                || copied.is_some_and(|key| share.place.covers(key) && !share.is_in_force())
-        };
-        shares.suspend_if(Suspension::ForeignFile, has_foreign_file, stamps, after)?;
+        for share in shares.active() {
+            // The source of a move by copying is not known here, and may be a file that the scan has yet to find.
+            let has_unchecked_copy =
+                copied.is_some_and(|key| share.place.covers(key) && !share.is_in_force());
+            if has_unchecked_copy || share.has_foreign_arrival(&arrived, own, after)? {
+                share.suspend(Suspension::ForeignFile, stamps, after)?;
+            }
+        }
         shares.review(stamps, after)?;
     }
     Ok(())

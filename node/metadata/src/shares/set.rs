@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use mucura_types::{BucketId, Order, PlantedBug, UserId, is_planted};
 
 use super::anchor::{Anchor, End, Opening, Suspension};
-use super::moves::Save;
 use super::place::{Check, Place, Progress};
+use super::saves::Save;
 use super::{FORMAT_VERSION, departures, keys};
 use crate::accounts::{self, Entry, EntryId, Kind, Share, SharePlace, Value, entries_named, entries_of};
 use crate::decide::Decided;

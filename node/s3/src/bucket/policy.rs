@@ -18,12 +18,14 @@ use crate::request::call::Call;
 /// The change of the bucket that a new policy asks for.
 pub(crate) async fn requested(call: &Call<'_>, bucket: Bucket, text: Bytes) -> Result<BucketChange, Failure> {
     let (site, format_version) = (call.store().site(), call.fresh.format_version().await?);
+    let renames = call.fresh.renames_under_way(&bucket.record).await?;
     let checked = move || {
         let not_text =
             |_| S3Error::with_message(ErrorCode::MalformedPolicy, "The policy is not valid UTF-8.");
         let text = std::str::from_utf8(&text).map_err(not_text)?.trim_start_matches('\u{feff}');
         let policy = Policy::parse_new(text, &bucket.name)?;
         bucket.check_new_policy(&policy)?;
+        check_survives_renames(&policy, &bucket.name, &renames)?;
         if policy.names_self_service_action() && format_version < CEILINGS_FORMAT_VERSION {
             let message =
                 "Actions on the trash and on sharing need format version 9. Finish the upgrade of all nodes.";
@@ -35,6 +37,20 @@ pub(crate) async fn requested(call: &Call<'_>, bucket: Bucket, text: Bytes) -> R
     let ids = call.fresh.user_ids(names).await?;
     let text = call.shared.compute(move || with_ids(&text, &ids)).await??;
     Ok(BucketChange::Document { document: BucketDocument::Policy, text: Some(text.into()) })
+}
+
+/// Fails if a rename that has already begun would take keys out of a `Deny` of the new policy.
+fn check_survives_renames(policy: &Policy, bucket: &str, renames: &[[Bytes; 2]]) -> Result<(), S3Error> {
+    for [from, to] in renames.iter().map(|paths| paths.each_ref().map(|path| String::from_utf8_lossy(path))) {
+        if let Some(number) = policy.deny_lifted_by_rename(bucket, [&from, &to]) {
+            let message = format!(
+                "Statement {number} denies access under {from}, which is being renamed to {to}. \
+                 Add the new name to that statement."
+            );
+            return Err(S3Error::with_message(ErrorCode::InvalidBucketState, message));
+        }
+    }
+    Ok(())
 }
 
 /// The policy with the id that `map` gives for each user that it names by id.

@@ -4,8 +4,8 @@ use http::Method;
 use mucura_access::{Intent, RequestFacts};
 use mucura_identity::Principal;
 use mucura_identity::buckets::acts_for;
-use mucura_metadata::ClientId;
 use mucura_metadata::merge::Dot;
+use mucura_metadata::{ClientId, CompleteSave};
 use mucura_s3_wire::auth::Verified;
 use mucura_s3_wire::request::{FILE_LEN_MAX, OBJECT_PART_LEN_MAX, Request, RequestBody, Route};
 use mucura_s3_wire::{ErrorCode, RequestHead, S3Error};
@@ -13,7 +13,7 @@ use mucura_store::{
     ANONYMOUS_USER, Body, FileOptions, Fresh, PartInfo, PutObjectRequest, PutPartRequest, ROOT_USER, Store,
     StoreError, Stored,
 };
-use mucura_types::{GroupRole, Order, UserId};
+use mucura_types::{BucketId, GroupRole, Order, UserId};
 use tokio::time::Instant;
 
 use crate::access::policy_facts::{BodyFacts, PolicyFacts};
@@ -145,9 +145,21 @@ impl<'a> Call<'a> {
             Some(file) if self.fresh.can_rename().await? => Some(file),
             _ => None,
         };
-        self.store()
-            .put_file(put, FileOptions { moved_file, decides_locally: self.incoming.is_sync }, body)
-            .await
+        let (bucket, key) = (put.bucket, put.key.clone());
+        let options = FileOptions { moved_file, decides_locally: self.incoming.is_sync };
+        let stored = self.store().put_file(put, options, body).await?;
+        self.complete_save(bucket, key, stored.order).await;
+        Ok(stored)
+    }
+
+    /// Returns the shares of a file from its backup after an editor's upload. If that fails, they stay with the backup,
+    /// and the upload still counts.
+    pub(crate) async fn complete_save(&self, bucket: BucketId, key: String, version: Order) {
+        let Some(client) = self.editor() else { return };
+        let upload = CompleteSave { bucket, key: key.into(), version, client };
+        if let Err(error) = Box::pin(self.store().complete_save(upload, self.deadline())).await {
+            tracing::debug!(%error, "the shares of a saved file may have stayed with its backup");
+        }
     }
 
     /// Stores a part. Boxed, because the future is large.

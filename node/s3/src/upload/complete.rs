@@ -65,6 +65,7 @@ pub(crate) async fn complete(
     };
     let stored = call.store().complete_upload(complete).await;
     let stored = stored.map_err(|error| conditions::explain(call, &key, error.into()))?;
+    call.complete_save(bucket.record.id, request.key.clone(), stored.order).await;
     let checksum = stored.checksum.as_ref().and_then(checksums::to_wire);
     let etag = stored.etag.to_string();
     let document = xml::complete_multipart_upload(

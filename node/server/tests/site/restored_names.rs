@@ -97,6 +97,24 @@ async fn going_back_in_time_undoes_chains_swaps_and_renames_onto_one_name() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn an_undone_rename_uncovers_a_replaced_file_in_a_later_share_only_with_consent() {
+    let site = Site::start().await;
+    let (alice, bob) = (User::invite(&site, "alice").await, User::invite(&site, "bob").await);
+    let path = "/user-alice/p/report";
+    alice.client.enable_versioning("user-alice").await;
+    alice.client.put(path, "private").await;
+    alice.client.put("/user-alice/edited", "public").await;
+    let mut request = json!({ "since_ms": now_ms().await, "replaced": true });
+    alice.client.move_to("/user-alice/edited", path).await.expect(204);
+    alice.share("user-alice", "p/", "bob", false).await;
+    assert_eq!(restore(&alice, request.clone()).await, [0, 1]);
+    assert_eq!(bob.client.get(path).await, b"public");
+    request["allow_new_readers"] = true.into();
+    assert_eq!(restore(&alice, request).await, [1, 0]);
+    assert_eq!(bob.client.get(path).await, b"private");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_link_that_cannot_follow_is_suspended_and_its_owner_resumes_it_at_the_right_path() {
     let site = Site::start().await;
     let (alice, bob) = (User::invite(&site, "alice").await, User::invite(&site, "bob").await);

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::harness::{Site, User, wait_for};
+use crate::harness::{Client, Site, User, wait_for};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_recipient_cannot_read_list_copy_delete_or_uncover_versions_from_before_the_share() {
@@ -162,6 +162,46 @@ async fn a_link_goes_to_another_file_only_through_the_steps_of_one_editor() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_link_returns_from_a_kept_backup_only_with_the_upload_of_the_same_editor() {
+    let site = Site::start().await;
+    let alice = User::invite(&site, "alice").await;
+    let other = site.client(&alice.call("CreateOwnKey", json!({ "name": "job" })).await);
+    for (writer, expected) in [
+        ("editor", "new"),
+        ("editor-with-s3", "new"),
+        ("console", "public"),
+        ("other-key", "public"),
+        ("other-key-renames", "public"),
+        ("restore", "public"),
+    ] {
+        let path = format!("/user-alice/{writer}");
+        alice.client.put(&path, "private").await;
+        alice.client.put(&path, "public").await;
+        let link = alice.link("user-alice", writer).await;
+        alice.client.move_to(&path, &format!("{path}~")).await.expect(201);
+        let response = match writer {
+            "editor" => alice.client.dav("PUT", &path).body("new").await,
+            "editor-with-s3" => alice.client.s3("PUT", &path).body("new").await,
+            "console" => alice.browser("PUT", &format!("/s3{path}")).body("new").await,
+            "other-key" => other.dav("PUT", &path).body("new").await,
+            "other-key-renames" => {
+                other.put("/user-alice/part", "new").await;
+                other.move_to("/user-alice/part", &path).await
+            }
+            _ => alice.restore("user-alice", writer).await,
+        };
+        assert!(response.status < 300, "{writer}: {response:?}");
+        assert_eq!(site.follow("GET", &link).await.expect(200).text(), expected, "{writer}");
+    }
+
+    // The next save replaces the backup.
+    let link = alice.link("user-alice", "editor").await;
+    alice.client.move_to("/user-alice/editor", "/user-alice/editor~").await.expect(204);
+    alice.client.dav("PUT", "/user-alice/editor").body("newer").await.expect(201);
+    assert_eq!(site.follow("GET", &link).await.text(), "newer");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_slow_listing_breaks_off_when_a_private_folder_takes_the_shared_name() {
     let site = Site::start().await;
     let (alice, bob) = (User::invite(&site, "alice").await, User::invite(&site, "bob").await);
@@ -247,4 +287,77 @@ async fn each_file_that_a_rename_replaces_counts_for_the_limit_on_deletions() {
         .await;
     }
     assert_eq!(there.get("/user-alice/4").await, b"4");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_deny_must_cover_the_new_name_of_a_folder_that_another_site_has_renamed() {
+    let (lyon, beijing, alice) = two_sites().await;
+    let (bob, there) = (User::invite(&lyon, "bob").await, beijing.client_like(&alice.client));
+    for number in 0..9 {
+        alice.client.put(&format!("/user-alice/data/{number}"), "1").await;
+    }
+    alice.share("user-alice", "plots/", "bob", false).await;
+    let visitor = beijing.client_like(&bob.client);
+    wait_for("the share works", async || visitor.s3("GET", "/user-alice/plots/mass").await.status == 200)
+        .await;
+    // The deletion pauses the home site, which then has the departure but not the renamed files.
+    lyon.pause("sites").await;
+    there.dav("DELETE", "/user-alice/data/").await.expect(204);
+    there.move_to("/user-alice/plots/", "/user-alice/figures/").await.expect(201);
+    lyon.admin("ResumeWork", json!({ "name": "sites" })).await;
+    let deny = async |folders: &[&str]| {
+        let resources = Vec::from_iter(folders.iter().map(|it| format!("arn:aws:s3:::user-alice/{it}/mass")));
+        let statement = json!({
+            "Effect": "Deny", "Principal": { "AWS": "arn:aws:iam:::user/bob" },
+            "Action": "s3:GetObject", "Resource": resources,
+        });
+        alice
+            .client
+            .s3("PUT", "/user-alice?policy")
+            .body(json!({ "Statement": [statement] }).to_string())
+            .await
+    };
+    let waits = async || {
+        bob.client.s3("GET", "/user-alice/figures/mass").await.status == 503 && is_paused(&lyon).await
+    };
+    wait_for("the share waits", waits).await;
+    assert_eq!(alice.client.get("/user-alice/plots/mass").await, b"91");
+    deny(&["plots"]).await.expect_error(409, "InvalidBucketState");
+    deny(&["plots", "figures"]).await.expect(204);
+    lyon.admin("ReleaseBucket", json!({ "bucket": "user-alice" })).await;
+    wait_for("the share works", async || {
+        bob.client.s3("GET", "/user-alice?prefix=figures/").await.status == 200
+    })
+    .await;
+    bob.client.s3("GET", "/user-alice/figures/mass").await.expect(403);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restore_into_a_share_at_a_second_site_suspends_it_at_no_third() {
+    let lyon = Site::start().await;
+    let beijing = Site::start_in(&lyon.world, "beijing", 1, |_| {}).await;
+    let paris = Site::start_in(&lyon.world, "paris", 1, |_| {}).await;
+    for (one, other) in [(&lyon, &beijing), (&lyon, &paris), (&beijing, &paris)] {
+        one.link(other).await;
+    }
+    let (alice, bob) = (User::invite(&lyon, "alice").await, User::invite(&lyon, "bob").await);
+    let path = "/user-alice/plots/mass";
+    alice.client.enable_versioning("user-alice").await;
+    alice.client.put(path, "91").await;
+    lyon.admin("ReplicateBucket", json!({ "bucket": "user-alice", "to": ["beijing", "paris"] })).await;
+    let all_respond = async |client: &Client, status: u16| {
+        for site in [&lyon, &beijing, &paris] {
+            let client = site.client_like(client);
+            wait_for("the change has arrived", async || client.s3("GET", path).await.status == status).await;
+        }
+    };
+    all_respond(&alice.client, 200).await;
+    alice.share("user-alice", "plots/", "bob", false).await;
+    all_respond(&bob.client, 200).await;
+    let there = beijing.client_like(&alice.client);
+    let marker = there.s3("DELETE", path).await.header("x-amz-version-id").to_owned();
+    all_respond(&bob.client, 404).await;
+    there.s3("DELETE", &format!("{path}?versionId={marker}")).await.expect(204);
+    all_respond(&bob.client, 200).await;
+    assert_eq!(suspended(&alice).await, Value::Null);
 }

@@ -3,15 +3,16 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use mucura_identity::BucketPolicy;
+use mucura_identity::renames_lifting_deny;
 use mucura_metadata::folders::{self, Folder, has_folders};
 use mucura_metadata::merge::Dot;
 use mucura_metadata::rename::{FORMAT_VERSION, earlier_versions};
-use mucura_metadata::shares::{self, CurrentFile, Departure, DepartureKind, FolderMoves, Opening};
+use mucura_metadata::shares::{self, CurrentFile, Departure, FolderMoves, Opening};
 use mucura_metadata::{
-    BucketRecord, ClientId, Completion, CountFolders, Encryption, Links, ListPage, ListQuery, ListedVersion,
-    Origin, RenameVersion, StoredVersion, VacateByClient, VacatePath, VersionId, VersionPlace, VersionRecord,
-    View, accounts, current_version, format_version, has_keys, list_files, list_files_within, version_at,
+    BucketRecord, ClientId, CompleteSave, Completion, CountFolders, Encryption, Links, ListPage, ListQuery,
+    ListedVersion, Origin, RenameVersion, StoredVersion, VacateByClient, VacatePath, VersionId, VersionPlace,
+    VersionRecord, View, accounts, current_version, format_version, has_keys, list_files, list_files_within,
+    version_at,
 };
 use mucura_types::{BucketId, Order, SiteId, Timestamp};
 use tokio::time::Instant;
@@ -105,28 +106,22 @@ impl Store {
         Ok(())
     }
 
+    /// Gives an uploaded file the shares of its backup, if the upload is the last step by which an editor saves it.
+    pub async fn complete_save(&self, upload: CompleteSave, deadline: Instant) -> Result<(), StoreError> {
+        let (bucket, client, key) = (upload.bucket, upload.client, upload.key.clone());
+        if self.metadata().look_up(move |view| shares::awaits_upload(view, bucket, client, &key)).await? {
+            self.metadata().gateway.repeatable(upload, deadline).await?;
+        }
+        Ok(())
+    }
+
     /// Those of another site's renames that take keys out of a `Deny`, which that site may not have known.
     pub async fn renames_lifting_deny(
         &self,
         bucket: BucketId,
         departures: Vec<Departure>,
     ) -> Result<Vec<Dot>, StoreError> {
-        let find = move |view: &dyn View| {
-            // Only the home site changes the policy. The first copy of a bucket brings renames that are older than it.
-            let home =
-                mucura_metadata::bucket_by_id(view, bucket)?.and_then(|it| it.replication).map(|it| it.home);
-            let is_checked_here = home == mucura_metadata::site(view)?.map(|it| it.site)
-                || !mucura_metadata::is_incomplete(view, bucket)?;
-            let Some(policy) = BucketPolicy::of(view, bucket)?.filter(|_| is_checked_here) else {
-                return Ok(Vec::new());
-            };
-            let lifts_deny = |it: &&Departure| {
-                Some(it.dot.site) != home
-                    && matches!(&it.kind, DepartureKind::Renamed(to) if policy.is_lifted_by_rename([&it.path, to]))
-            };
-            Ok(departures.iter().filter(lifts_deny).map(|it| it.dot).collect())
-        };
-        self.metadata().scan(find).await
+        self.metadata().scan(move |view| renames_lifting_deny(view, bucket, &departures)).await
     }
 
     /// Gives a bucket folder records, unless it has them. Those of a small bucket are complete when this returns.
@@ -160,6 +155,12 @@ impl Fresh {
         let (bucket, key, now) =
             (bucket.clone(), key.to_owned(), Timestamp(self.store.metadata().clock.now_ms()));
         self.read(move |view| accounts::is_shared_path(view, &bucket, &key, now)).await
+    }
+
+    /// The old and new paths of the renames that concern a share, and that this site has not completed.
+    pub async fn renames_under_way(&self, bucket: &BucketRecord) -> Result<Vec<[Bytes; 2]>, StoreError> {
+        let (bucket, site) = (bucket.clone(), self.site());
+        self.store.metadata().scan(move |view| shares::renames_under_way(view, site, &bucket)).await
     }
 
     /// The present name of a key whose folder may have been renamed since a time.

@@ -7,11 +7,12 @@ use bytes::Bytes;
 use mucura_identity::trash::TrashGrant;
 use mucura_identity::{AccountError, ROOT_USER};
 use mucura_metadata::rename::Obstacle;
+use mucura_metadata::shares::Removal;
 use mucura_metadata::{
     Command, DeleteCondition, DeleteObject, ExecuteError, HiddenVersion, Rejection, ReplacedVersion,
     RestoreOver, RestoreTo, RestoreVersion, TrashPlace, TrashedVersion, UndoRename, VersionId, VersionPlace,
     VersionRecord, VersionSource, View, current_version, format_version, hiding_markers, last_removed,
-    replaced_versions, shares, trashed, visit_trash, visit_versions,
+    places, replaced_versions, shares, trashed, version_at, visit_trash, visit_versions,
 };
 use mucura_types::{BucketId, HybridTime, Order, SiteId, Timestamp};
 
@@ -125,7 +126,7 @@ impl RestorePlan {
         current: Option<Order>,
     ) -> Step {
         let (bucket, needs_consent) =
-            (self.grant.bucket(), self.grant.trashed_needs_consent([&place.key, &to], found));
+            (self.grant.bucket(), self.grant.trashed_needs_consent((&place, found), &to));
         match self.objection([&place.key, &to], &found.version, current.is_some(), needs_consent) {
             Some(objection) => objection,
             None if to != place.key => match self.wrap(&found.version, [&place.key, &to]) {
@@ -169,15 +170,10 @@ impl RestorePlan {
         let (bucket, mut steps) = (self.grant.bucket(), Vec::new());
         let (hidden, last) =
             hiding_markers(view, bucket, self.grant.prefix().as_bytes(), after, self.since, PAGE)?;
-        for HiddenVersion { key, markers, version } in hidden {
-            let first = markers
-                .last()
-                .map(|id| mucura_metadata::version(view, bucket, &key, *id))
-                .transpose()?
-                .flatten();
-            let removed = first.map(|(_, marker)| marker.summary.modified).unwrap_or_default();
-            match self.objection([&key; 2], &version, false, self.grant.needs_consent([&key, &key], removed))
-            {
+        for file in hidden {
+            let needs_consent = self.grant.hidden_needs_consent(&file);
+            let HiddenVersion { key, markers, version, .. } = file;
+            match self.objection([&key; 2], &version, false, needs_consent) {
                 Some(objection) => steps.push(objection),
                 None => steps
                     .extend(markers.into_iter().map(|id| Step::send(remove_marker(bucket, key.clone(), id)))),
@@ -239,13 +235,35 @@ impl RestorePlan {
         if let (VersionSource::Stored(_), Err(denial)) = (&source, grant.check_removal(from)) {
             return Ok(Step::Denied(denial));
         }
-        let needs_consent = grant.needs_consent([to, to], former.left) || grant.changes_policy([from, to]);
+        if let VersionSource::Stored(place) = &source
+            && !self.has_consent
+            && self.uncovers_closed_version(view, place, version)?
+        {
+            return Ok(Step::Withheld(from.clone()));
+        }
+        let needs_consent = grant.renamed_needs_consent([from, to], former.left);
         let objection = self.objection([from, to], version, current.is_some(), needs_consent);
         Ok(objection.unwrap_or_else(|| match self.wrap(version, [from, to]) {
             Ok(wrapped_key) => {
                 Step::send(UndoRename { bucket, source, to: to.clone(), since: *since, wrapped_key })
             }
             Err(error) => Step::Failed(error),
+        }))
+    }
+
+    /// Whether the version that a rename has replaced would get new readers if the renamed one left this place.
+    fn uncovers_closed_version(
+        &self,
+        view: &dyn View,
+        VersionPlace { key, order }: &VersionPlace,
+        renamed: &VersionRecord,
+    ) -> Result<bool, ExecuteError> {
+        let bucket = self.grant.bucket();
+        // The versions above it may leave in the same restore, so it need not be the newest.
+        let [_, below] = places(view, bucket, key, Some(*order), 2)?[..] else { return Ok(false) };
+        let removal = Removal::Below(*order, renamed.arrived());
+        Ok(version_at(view, bucket, key, below)?.is_some_and(|version| {
+            !version.summary.delete_marker && self.grant.needs_consent([key, key], (below, &version), removal)
         }))
     }
 }

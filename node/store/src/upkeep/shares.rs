@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use mucura_metadata::shares::{buckets_to_review, buckets_with_expired_departures};
 use mucura_metadata::{Completion, ReviewShares, TrimDepartures};
-use mucura_types::Timestamp;
 use tokio::time::Instant;
 
 use crate::error::StoreError;
@@ -48,8 +47,7 @@ impl Work for CheckShares {
 
     async fn step(&mut self, run: &WorkRun) -> Result<Next, StepFailed> {
         let (begun, site) = (Instant::now(), self.metadata.site);
-        let now = Timestamp(self.metadata.consensus.clock().now_ms());
-        let due = self.metadata.scan(move |view| buckets_to_review(view, site, now)).await?;
+        let due = self.metadata.scan(move |view| buckets_to_review(view, site)).await?;
         for &bucket in &due {
             self.metadata.gateway.repeatable(ReviewShares { bucket }, Instant::now() + TIMEOUT).await?;
             run.count("review_shares");
