@@ -107,10 +107,12 @@ async fn start_node(
     network: &Network,
     loaded: Loaded,
 ) -> anyhow::Result<Arc<Node>> {
-    let Loaded { dir, root, certificate, files } = loaded;
+    let Loaded { dir, root, certificate, files, records_read } = loaded;
+    let mut config = member_config::member_config(settings, &dir, &root)?;
+    config.log.records_read = records_read;
     let grid = crate::grid::config(settings, files.grid.as_ref());
     let node =
-        Arc::new(Node::start(settings, runtime, network, dir, &root, certificate.fingerprint, grid).await?);
+        Arc::new(Node::start(settings, runtime, network, dir, config, certificate.fingerprint, grid).await?);
     node.follow_files(files)?;
     let (store, path) = (node.store.clone(), settings.root.key_file.clone());
     let key_file = KeepRootKeyFile { runtime: runtime.clone(), store, path, written: root };

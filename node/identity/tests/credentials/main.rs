@@ -12,6 +12,7 @@ mod shares_between_sites;
 mod sharing;
 mod site;
 mod tokens;
+mod upload_cost;
 
 #[test]
 fn no_token_exceeds_its_parent_and_revocations_hold_through_partitions_and_rollbacks() {

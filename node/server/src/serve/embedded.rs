@@ -1,6 +1,7 @@
 //! Runs a node inside another program, which passes requests to its routers. The node listens on no TCP port.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
 use axum::Router;
 use mucura_runtime::Runtime;
@@ -19,6 +20,8 @@ pub struct EmbeddedNode {
     pub console: Router,
     pub admin: Router,
     pub health: Router,
+    /// How many metadata records its requests and background jobs have read, apart from those about nodes and drives.
+    pub records_read: Arc<AtomicU64>,
     node: Arc<Node>,
 }
 
@@ -27,6 +30,8 @@ impl EmbeddedNode {
     /// The node's directory, keys or drives cannot be used.
     pub async fn start(settings: &Settings, runtime: &Runtime, network: &Network) -> anyhow::Result<Self> {
         let loaded = Loaded::read(settings, runtime, &Environment::default()).await?;
+        let records_read = Arc::<AtomicU64>::default();
+        let loaded = Loaded { records_read: Some(records_read.clone()), ..loaded };
         let node = super::start_node(settings, runtime, network, loaded).await?;
         let running = RunningNode::new(node.clone().into());
         Ok(Self {
@@ -34,6 +39,7 @@ impl EmbeddedNode {
             console: node.console(settings),
             admin: admin::router(running.clone()),
             health: health::router(running),
+            records_read,
             node,
         })
     }

@@ -2,6 +2,8 @@
 //! the start before a port is opened.
 
 use std::io::ErrorKind;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
 use mucura_member::{LockedDir, MemberError, NodeDir, NodeDirError};
 use mucura_runtime::Runtime;
@@ -21,6 +23,8 @@ pub(super) struct Loaded {
     /// The certificate of the admin API.
     pub(super) certificate: NodeCertificate,
     pub(super) files: LoadedFiles,
+    /// Only an embedded node counts its reads.
+    pub(super) records_read: Option<Arc<AtomicU64>>,
 }
 
 /// What was read from the files that an operator may replace while the node runs.
@@ -62,6 +66,7 @@ impl Loaded {
             None => None,
         };
         Ok(Self {
+            records_read: None,
             dir,
             root,
             certificate: node_certificate,

@@ -11,7 +11,7 @@ use mucura_backends::{Drivers, Outbound};
 use mucura_consensus::Consensus;
 use mucura_console::{Console, ConsoleConfig};
 use mucura_import::Importer;
-use mucura_member::{LockedDir, Member, Membership};
+use mucura_member::{LockedDir, Member, MemberConfig, Membership};
 use mucura_mesh::identity::Validity;
 use mucura_people::{AccountService, GridConfig};
 use mucura_runtime::{Runtime, Timings};
@@ -26,12 +26,11 @@ use tokio::time::Instant;
 use crate::admin::dumps::OpenDumps;
 use crate::admin::{ConsoleCalls, Nonces};
 use crate::audit::{Act, Audit};
-use crate::config::{RootKey, Settings};
+use crate::config::Settings;
 use crate::grid::GridKeeper;
 use crate::outside_services::OutsideServices;
 use crate::serve::accounts;
 use crate::serve::loaded::LoadedFiles;
-use crate::serve::member_config::member_config;
 use crate::serve::network::Network;
 use crate::serve::traffic_history::RecentTraffic;
 use crate::site_keys::ReloadKeys;
@@ -87,11 +86,10 @@ impl Node {
         runtime: &Runtime,
         network: &Network,
         dir: LockedDir,
-        root: &RootKey,
+        config: MemberConfig,
         certificate: String,
         grid: GridConfig,
     ) -> anyhow::Result<Self> {
-        let config = member_config(settings, &dir, root)?;
         let (audit_settings, path) = (settings.audit.clone(), dir.dir().path().to_owned());
         let audit = runtime.blocking.run(move || Audit::open(&audit_settings, &path)).await??;
         let extra = super::extra_authorities(runtime, settings).await?;

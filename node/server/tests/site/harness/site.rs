@@ -3,6 +3,7 @@
 mod recovery;
 
 use std::path::Path;
+use std::sync::atomic::Ordering;
 
 use futures_util::future::join_all;
 use mucura_admin_api::{Declaration, PATH_PREFIX, SIGNED_FOR, calls};
@@ -137,6 +138,10 @@ impl Site {
 
     pub(super) fn any_node(&self) -> &EmbeddedNode {
         self.nodes.iter().flatten().next().expect("a node runs")
+    }
+
+    pub(crate) fn records_read(&self) -> u64 {
+        self.any_node().records_read.load(Ordering::Relaxed)
     }
 
     /// A directory for the test's own files. It is removed with the site.
