@@ -154,6 +154,7 @@ async fn read_errors(fault: &Injection<'_>) -> anyhow::Result<()> {
     let drive = fault.hit_drive(machine, FILTERED)?;
     fault.logs.expect(DRIVE_LOST);
     fault.logs.expect(super::rot::SHARDS_DAMAGED);
+    fault.logs.expect(&["segment is unreadable"]);
     super::rot::evict_from_cache(drive);
     let evict = r#"dd if="$DIR/filtered/disk" iflag=nocache count=0"#;
     fault

@@ -96,6 +96,7 @@ impl World {
                         self.play(&format!("{to} feed {from}"))?;
                     }
                 }
+                ["withhold"] => self.sites.withholds_data = true,
                 [site, ref words @ ..] => {
                     self.step(site.parse().unwrap(), words);
                     self.check(site.parse().unwrap())?;

@@ -23,6 +23,8 @@ pub struct Sites {
     pub all: [Site; SITES],
     pub bucket: BucketId,
     pub owner: UserId,
+    /// Whether versions now travel without their data, as large ones do.
+    pub withholds_data: bool,
     sign_in: Link,
 }
 
@@ -43,7 +45,7 @@ impl Sites {
         let new = NewShare { bucket: name, folder, recipient, may_write: false, lifetime_s: None };
         let caller = all[0].person(&ada).into();
         all[0].change(|plan| shares::create(plan, &caller, &new)).unwrap();
-        let mut sites = Self { all, bucket, owner: ada.user, sign_in: ada };
+        let mut sites = Self { all, bucket, owner: ada.user, withholds_data: false, sign_in: ada };
         sites.vacate(0, "z/");
         for (to, from) in pairs().chain(pairs()) {
             let [site, other] = sites.all.get_disjoint_mut([to, from]).unwrap();
@@ -216,7 +218,12 @@ impl Sites {
         let changes = changes_after(rows, asker, bucket, known.context.last(from), max_bytes).unwrap();
         let command: Command = match (known.comparison, changes.filter(|_| known.lost_through == 0)) {
             (Some(running), _) if running.with != from => return,
-            (None, Some(changes)) => {
+            (None, Some(mut changes)) => {
+                for version in changes.versions.iter_mut().filter_map(|sent| sent.version.as_mut()) {
+                    if self.withholds_data && !version.summary.delete_marker {
+                        version.body = Body::Elsewhere;
+                    }
+                }
                 let context = scope(rows, Scope::Bucket(bucket)).unwrap().context;
                 let stored = acknowledged(&self.all[to].rows, Scope::Bucket(bucket), from).unwrap().context;
                 let is_sent = changes.versions.is_empty()

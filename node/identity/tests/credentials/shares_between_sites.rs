@@ -5,8 +5,8 @@ use mucura_identity::suspensions;
 use mucura_metadata::merge::Context;
 use mucura_metadata::shares::Suspension;
 use mucura_metadata::{
-    Acknowledged, ClosePeer, LinkEnd, NoteSetBack, SiteChanges, TakeChanges, TakeOver, TrimDepartures,
-    Versioning,
+    Acknowledged, ClosePeer, GiveUpBody, LinkEnd, NoteSetBack, SiteChanges, TakeChanges, TakeOver,
+    TrimDepartures, VersionPlace, Versioning,
 };
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
@@ -43,8 +43,8 @@ fn history_with_restores() -> impl Strategy<Value = String> {
     let work = "[012] (put a/x|empty a/x|empty a/x|expire a/x|restore a/x|restore a/x)";
     let other = "[012] (share a/|put a/y|rename a/ b/|rename b/ a/|delete a/|restore [ab]/x anyway)";
     let some = |max| prop::collection::vec(step(&[work, work, work, other, NETWORK, "settle"]), 0..max);
-    (some(8), 0..3, some(16)).prop_map(|(before, site, after)| {
-        format!("{}; {site} share a/; {}; settle; 0 restore a/x", before.join("; "), after.join("; "))
+    (prop_oneof!["", "withhold"], some(8), 0..3, some(16)).prop_map(|(data, before, site, after)| {
+        format!("{data}; {}; {site} share a/; {}; settle; 0 restore a/x", before.join("; "), after.join("; "))
     })
 }
 
@@ -157,11 +157,47 @@ fn a_restore_needs_no_consent_for_a_file_that_was_deleted_from_the_share() {
 
 #[test]
 fn a_share_is_suspended_if_another_site_removes_a_delete_marker_without_knowing_it() {
-    for delivery in ["0 feed 1", "1 feed 0", "2 feed 1; 2 feed 0", "2 feed 0; 2 feed 1"] {
-        let history =
-            format!("0 put a/x; 0 put a/y; 0 empty a/x; settle; 0 share a/; 1 restore a/x; {delivery}");
-        let world = play(Versioning::Enabled, &history).unwrap();
-        assert_eq!(world.sites.share(0).suspension(), Some(Suspension::ForeignFile));
+    for data in ["", "withhold"] {
+        for delivery in ["0 feed 1", "1 feed 0", "2 feed 1; 2 feed 0", "2 feed 0; 2 feed 1"] {
+            let history = format!(
+                "{data}; 0 put a/x; 0 put a/y; 0 empty a/x; settle; 0 share a/; 1 restore a/x; {delivery}"
+            );
+            let world = play(Versioning::Enabled, &history).unwrap();
+            assert_eq!(world.sites.share(0).suspension(), Some(Suspension::ForeignFile));
+        }
+    }
+}
+
+#[test]
+fn a_marker_removed_without_the_data_suspends_no_share_that_knows_of_it_or_lies_elsewhere() {
+    for history in [
+        "0 put a/x; 0 share a/; 0 empty a/x; settle; 1 restore a/x",
+        "0 put a/x; 0 empty a/x; settle; 1 restore a/x; settle; 0 share a/",
+        "0 put a/x; 0 put b/x; 0 empty b/x; settle; 0 share a/; 1 restore b/x",
+    ] {
+        let world = play(Versioning::Enabled, &format!("withhold; {history}")).unwrap();
+        assert!(!world.was_suspended, "{history}");
+    }
+}
+
+#[test]
+fn a_share_is_suspended_if_the_loss_of_a_site_uncovers_what_its_file_had_replaced() {
+    for (history, expected) in [
+        ("0 put a/x; settle; 1 share a/; settle", Some(Suspension::LostChanges)),
+        ("1 share a/; settle; 0 put a/x; settle", None),
+    ] {
+        let mut sites =
+            play(Versioning::Enabled, &format!("1 put a/x; settle; withhold; {history}")).unwrap().sites;
+        let (site, bucket, lost) = (sites.all[0].id, sites.bucket, sites.files(1, "a/x").remove(0));
+        // There are two personal buckets.
+        for _ in 0..2 {
+            sites.run(1, TakeOver { site }).unwrap();
+        }
+        sites.run(1, ClosePeer { site, end: LinkEnd::Lost }).unwrap();
+        let version = VersionPlace { key: lost.key, order: lost.order };
+        sites.run(1, GiveUpBody { bucket, version, asked: vec![sites.all[2].id] }).unwrap();
+        assert_eq!(sites.files(1, "a/x")[0].order.site, sites.all[1].id);
+        assert_eq!(sites.share(1).suspension(), expected);
     }
 }
 

@@ -16,6 +16,7 @@ use crate::query;
 use crate::record::{BucketDocument, BucketRecord, Loss, LossRecord, LostVersion, SentItem, VersionRecord};
 use crate::reply::Rejection;
 use crate::reply_type::Completion;
+use crate::shares::ShareSet;
 use crate::site_clock::Stamps;
 use crate::view::View;
 
@@ -40,8 +41,11 @@ pub(super) fn remove_version(
         true => slot.remove((order, &version), stamps, rows)?,
         false => slot.remove_locally((order, &version), stamps, rows)?,
     }
-    slot.promote_after(order, rows)?;
+    let uncovered = slot.promote_after(order, rows)?;
     slot.reopened(rows)?.settle_null(rows)?;
+    if uncovered.is_some() {
+        ShareSet::load(bucket, rows)?.check_fallback(key, (order, &version), stamps, rows)?;
+    }
     trash::fall_back(bucket, key, &version, stamps, rows)?;
     if !is_told {
         changes::forget(stamps.site(), rows);

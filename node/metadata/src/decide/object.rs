@@ -24,6 +24,7 @@ use crate::record::{
 };
 use crate::reply::{MalformedCommand, Rejection};
 use crate::reply_type::{Deleted, StoredVersion};
+use crate::shares::ShareSet;
 use crate::site_clock::Stamps;
 use crate::{search, usage};
 
@@ -235,15 +236,20 @@ fn delete_version(
     slot.remove((order, &version), stamps, rows)?;
     let next = slot.promote_after(order, rows)?;
     if slot.bucket().replication.is_some() {
+        let is_elsewhere = match &next {
+            Some((order, _)) => query::missing_body(rows, slot.bucket().id, *order)?.is_some(),
+            None => false,
+        };
         // Another site may be deleting a version whose bytes are there alone. The new dot would keep it without them.
-        if let Some(next) = next
-            && query::missing_body(rows, slot.bucket().id, next.0)?.is_none()
-        {
+        if let Some(next) = next.filter(|_| !is_elsewhere) {
             // Who deleted the one above meant to have this one: a rule at another site that had not seen that must not remove
             // it as an old version.
             slot.reopened(rows)?.renew(next, stamps, rows)?;
         }
         slot.reopened(rows)?.settle_null(rows)?;
+        if is_elsewhere {
+            ShareSet::load(slot.bucket(), rows)?.note_uncovered(&delete.key, stamps, rows)?;
+        }
     }
     let marker = version.summary.delete_marker;
     Ok(Deleted { existed: true, version: Some(id), marker })

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use mucura_types::{BucketId, PlantedBug, SiteId, Timestamp, is_planted};
 use serde::{Deserialize, Serialize};
 
+use super::anchor::Suspension;
 use super::exchange::log_after;
 use super::keys::{self, Log};
 use super::place::{Place, covers};
@@ -49,6 +50,13 @@ pub enum DepartureKind {
         /// Covers the anchors that the site had compared with them.
         checked: Context,
     },
+    /// A deletion has made an old version current at a site that lacks its data, and so could not give it a new dot.
+    /// Its path is empty, so that the check of every anchor reads it.
+    Uncovered {
+        key: Bytes,
+        /// The openings of the shares that the site served at the key.
+        known: Vec<Dot>,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -72,10 +80,22 @@ impl Departure {
                 let has_missed_file = !place.path.ends_with('/') && !anchor.basis.includes(of_files);
                 !checked.covers(anchor.dot) && (has_missed_file || !anchor.basis.includes(of_folders))
             }
-            (DepartureKind::Dropped { .. }, None) => false,
+            (DepartureKind::Uncovered { key, known }, Some(anchor)) => {
+                let was_known = anchor.opening.change.is_some_and(|change| known.contains(&change));
+                place.covers(key) && !anchor.basis.covers(self.dot) && !was_known
+            }
+            (DepartureKind::Dropped { .. } | DepartureKind::Uncovered { .. }, None) => false,
             _ if !covers(&self.path, place.path.as_bytes()) => false,
             (_, Some(anchor)) => !anchor.basis.covers(self.dot),
             (_, None) => self.at > place.opening.at,
+        }
+    }
+
+    /// Why the shares that it displaces are suspended.
+    pub(super) fn reason(&self) -> Suspension {
+        match self.kind {
+            DepartureKind::Uncovered { .. } => Suspension::ForeignFile,
+            _ => Suspension::Departed,
         }
     }
 
@@ -111,15 +131,15 @@ pub(super) fn departures_at(view: &dyn View, bucket: BucketId, path: &[u8]) -> F
     Ok(found.into_iter().map(|((), stored)| stored.departure).collect())
 }
 
-/// Whether any stored departure displaces the share.
-pub(super) fn has_departed(view: &dyn View, bucket: BucketId, place: &Place) -> Found<bool> {
+/// The first stored departure that displaces the share.
+pub(super) fn displacing(view: &dyn View, bucket: BucketId, place: &Place) -> Found<Option<Departure>> {
     let path = place.path.as_bytes();
     for path in folders_above(path).filter(|above| *above != path).chain([&[][..], path]) {
-        if departures_at(view, bucket, path)?.iter().any(|departure| departure.displaces(place)) {
-            return Ok(true);
+        if let Some(found) = departures_at(view, bucket, path)?.into_iter().find(|it| it.displaces(place)) {
+            return Ok(Some(found));
         }
     }
-    Ok(false)
+    Ok(None)
 }
 
 /// The old and new paths of the renames that concern a share, and whose files may still have their old names here.
@@ -201,7 +221,9 @@ fn drop_oldest(bucket: &BucketRecord, stamps: &mut Stamps, rows: &Overlay<'_>) -
         Some(DepartureKind::Dropped { of_files, of_folders, .. }) => (of_files, of_folders),
         _ => Default::default(),
     };
-    let dropped = if stored.departure.log() == Log::Files { &mut of_files } else { &mut of_folders };
+    // An uncovered version concerns the shares of folders too.
+    let is_of_file = stored.departure.log() == Log::Files && !stored.departure.path.is_empty();
+    let dropped = if is_of_file { &mut of_files } else { &mut of_folders };
     dropped.raise(stored.departure.dot.site, stored.departure.dot.sequence);
     let dot = stamps.dot();
     let kind = DepartureKind::Dropped { of_files, of_folders, checked: applied(rows, bucket.id, dot)? };

@@ -104,6 +104,25 @@ impl ShareSet<'_> {
         self.depart(dot, file.from, file.to, stamps, rows)
     }
 
+    /// Records that this command has made an old version of `key` current without giving it a new dot.
+    pub(crate) fn note_uncovered(
+        &mut self,
+        key: &[u8],
+        stamps: &mut Stamps,
+        rows: &Overlay<'_>,
+    ) -> Found<()> {
+        if rows.format_version() < FORMAT_VERSION {
+            return Ok(());
+        }
+        let served = self.shares.iter().filter(|share| share.is_in_force() && share.place.covers(key));
+        let known = served.filter_map(|share| share.place.opening.change).collect();
+        let (dot, kind) =
+            (stamps.dot(), DepartureKind::Uncovered { key: Bytes::copy_from_slice(key), known });
+        let departure = Departure { dot, path: Bytes::new(), at: stamps.timestamp(), kind };
+        self.apply_departure(&departure, stamps, rows)?;
+        departures::add(self.bucket, departure, dot.sequence, stamps, rows).map(drop)
+    }
+
     /// Suspends the shares of a folder that did not exist at the time to which its last file has just returned.
     pub(crate) fn note_undone_rename(
         &mut self,
@@ -139,7 +158,7 @@ impl ShareSet<'_> {
                 share.set_check(Progress::Complete, None, stamps, rows);
             }
         }
-        self.suspend_if(Suspension::Departed, |share| departure.displaces(&share.place), stamps, rows)
+        self.suspend_if(departure.reason(), |share| departure.displaces(&share.place), stamps, rows)
     }
 
     /// Applies and records a departure of this site.

@@ -130,8 +130,8 @@ impl Tracked<'_> {
     fn advance(&mut self, budget: &mut usize, stamps: &mut Stamps, rows: &Overlay<'_>) -> Found<()> {
         let Some(anchor) = &self.place.anchor else { return Ok(()) };
         let after = match self.current_check().map(|check| &check.progress) {
-            None if departures::has_departed(rows, self.bucket.id, &self.place)? => {
-                return self.suspend(Suspension::Departed, stamps, rows);
+            None if let Some(departure) = departures::displacing(rows, self.bucket.id, &self.place)? => {
+                return self.suspend(departure.reason(), stamps, rows);
             }
             Some(Progress::Scanning(after)) => after.clone(),
             _ => Bytes::new(),

@@ -141,7 +141,7 @@ impl<'a> ShareSet<'a> {
         self.suspend_if(Suspension::ForeignFile, is_foreign, stamps, rows)
     }
 
-    /// Checks a version that returns from the trash although nobody has asked for it.
+    /// Suspends the shares that are newer than `version`, because a loss brings back that version or the one below it.
     pub(crate) fn check_fallback(
         &mut self,
         key: &[u8],
@@ -337,7 +337,9 @@ pub(crate) fn anchor_share(
         let position = Position::confirmed(bucket, path.unwrap_or(&share.place.path), stamps, rows)?;
         share.write(position, None, stamps, rows)?;
         // In both cases the owner sees something else at the path than the site will soon have there.
-        if query::is_incomplete(rows, bucket)? || departures::has_departed(rows, bucket, &share.place)? {
+        if query::is_incomplete(rows, bucket)?
+            || departures::displacing(rows, bucket, &share.place)?.is_some()
+        {
             return Err(Rejection::PathIsChanging.into());
         }
         Ok(if is_new { Ok(()) } else { share.write_place(stamps, rows) }?)
