@@ -1,6 +1,7 @@
 //! The rules for the names of users and groups, which every way of creating or renaming one applies.
 
-use mucura_metadata::user_by_name;
+use mucura_metadata::accounts::{Kind, entries_of};
+use mucura_metadata::{ExecuteError, View, user_by_name};
 use mucura_s3_wire::request::check_bucket_name;
 use mucura_types::UserId;
 
@@ -77,6 +78,31 @@ pub fn bucket_name(name: &str, bearer: Bearer) -> String {
     let bucket = [prefix].into_iter().chain(words).collect::<Vec<_>>().join("-");
     // S3 reserves a few endings.
     if check_bucket_name(&bucket).is_ok() { bucket } else { format!("{bucket}-2") }
+}
+
+/// Whether this is the name of the first bucket of a user or group other than `owner`. That bucket may be at another site,
+/// and its users would upload to the namesake. Root may prepare such a bucket, and an existing one keeps its name.
+pub fn is_reserved_for_other(view: &dyn View, bucket: &str, owner: UserId) -> Result<bool, ExecuteError> {
+    let bearer = match bucket.split_once('-') {
+        Some(("user", _)) => Bearer::User,
+        Some(("group", _)) => Bearer::Group,
+        _ => return Ok(false),
+    };
+    if owner == ROOT_USER || mucura_metadata::bucket(view, bucket)?.is_some() {
+        return Ok(false);
+    }
+    let mut is_reserved = false;
+    for (id, record) in mucura_metadata::users(view)? {
+        if bucket_name(&record.name, bearer) == bucket
+            && entries_of(view, id, Kind::Group)?.is_empty() == (bearer == Bearer::User)
+        {
+            if id == owner {
+                return Ok(false);
+            }
+            is_reserved = true;
+        }
+    }
+    Ok(is_reserved)
 }
 
 /// Finds the user or group that a person has typed: by the exact name, the id, or the mail address. So nobody can list

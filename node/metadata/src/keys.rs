@@ -139,6 +139,7 @@ pub(crate) const DEPARTURE_COUNT: u8 = 0xa3;
 pub(crate) const PATH_LOG: u8 = 0xa4;
 pub(crate) const PATH_CURSOR: u8 = 0xa5;
 pub(crate) const AWAITED_UPLOAD: u8 = 0xa6;
+pub(crate) const KEY_AHEAD: u8 = 0xa7;
 
 /// Whether a row is about the site itself, its nodes or its drives. There are few of these, however many objects there are.
 pub fn is_about_site(row: &[u8]) -> bool {

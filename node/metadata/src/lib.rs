@@ -28,6 +28,7 @@ mod format_version;
 pub mod hold;
 pub mod imports;
 mod keys;
+pub mod keys_ahead;
 pub mod merge;
 mod overlay;
 pub mod placement;

@@ -510,6 +510,9 @@ fn is_worth_a_command(view: &dyn View, own: SiteId, take: &TakeChanges) -> Resul
     if take.changes.through > take.changes.after && metadata::shares::has_waiting_shares(view, take.bucket)? {
         return Ok(true);
     }
+    if metadata::keys_ahead::has_marks(view, take.bucket, take.from)? {
+        return Ok(true);
+    }
     let Some(new) = &take.acknowledged else { return Ok(false) };
     let known = metadata::acknowledged(view, Scope::Bucket(take.bucket), take.from)?;
     Ok(new.whole > known.whole

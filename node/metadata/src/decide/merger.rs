@@ -26,7 +26,7 @@ use crate::search::{self, Fate};
 use crate::site_clock::Stamps;
 use crate::sync::conflicts::queue_losers;
 use crate::view::View;
-use crate::{changes, shares};
+use crate::{changes, keys_ahead, shares};
 use crate::{query, rename};
 
 /// The most versions of this site that one page of a comparison may cover, so that a command stays short.
@@ -69,6 +69,9 @@ pub(crate) fn take_changes(
     // A site that has compared nothing yet takes no changes: it would count older ones as taken.
     if merger.record.comparison.is_some() || merger.record.lost_through > 0 || changes.after > taken {
         return Err(Rejection::OutOfTurn.into());
+    }
+    if changes.through > taken || (changes.through == taken && changes.versions.is_empty()) {
+        keys_ahead::note_page(&bucket, *from, changes, &merger.taken, rows)?;
     }
     if changes.through > taken {
         merger.take_and_advance(*from, changes, stamps, rows)?;

@@ -12,6 +12,7 @@ mod folder_records;
 mod folders;
 mod history;
 mod ids;
+mod keys_ahead;
 mod limits;
 mod listings;
 mod merge;

@@ -187,13 +187,16 @@ impl Call<'_> {
             true => Err(no_such_object(key.clone(), version, None)),
             false => require(decision),
         };
+        let newest = found.as_ref().map(|info| info.order);
         match found {
             Some(info) if !info.is_delete_marker() => {
                 require(self.decide_on_key(bucket, action, &key, version, Some(&info))?)?;
+                Box::pin(self.fresh.check_is_in_order(&bucket.record, &key, newest)).await?;
                 Ok(Granted(Object { bucket: bucket.clone(), key, version, info }))
             }
             marker => {
                 require(self.decide_on_missing(bucket, action, &key, version)?)?;
+                Box::pin(self.fresh.check_is_in_order(&bucket.record, &key, newest)).await?;
                 if marker.is_none() {
                     let order = match version {
                         Some(VersionId::At(order)) => Some(order),

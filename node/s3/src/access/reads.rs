@@ -41,7 +41,7 @@ impl Bucket {
 impl Granted<Bucket> {
     /// Lists a page of the objects that the caller may see.
     pub(crate) async fn list(&self, fresh: &Fresh, query: ListQuery) -> Result<ListPage, StoreError> {
-        fresh.check_is_recovered(&self.record).await?;
+        fresh.check_is_complete(&self.record).await?;
         let prefix = query.prefix.clone();
         let page = match &self.only_folders {
             Some(folders) => fresh.list_folders(self.record.id, folders.clone(), query).await,
@@ -56,7 +56,7 @@ impl Granted<Bucket> {
         fresh: &Fresh,
         query: ListQuery,
     ) -> Result<ListPage<VersionRecord>, StoreError> {
-        fresh.check_is_recovered(&self.record).await?;
+        fresh.check_is_complete(&self.record).await?;
         let prefix = query.prefix.clone();
         let page = fresh.list_files(self.record.id, self.only_folders.clone(), query).await?;
         self.confirm_shares(fresh, &prefix).await.map(|()| page)
@@ -106,7 +106,7 @@ impl Granted<Bucket> {
         fresh: &Fresh,
         query: VersionQuery,
     ) -> Result<VersionPage, StoreError> {
-        fresh.check_is_recovered(&self.record).await?;
+        fresh.check_is_complete(&self.record).await?;
         let prefix = query.prefix.clone();
         let page = fresh.list_versions(self.record.id, query).await?;
         self.confirm_shares(fresh, &prefix).await.map(|()| page)

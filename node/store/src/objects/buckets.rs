@@ -1,12 +1,14 @@
 //! Buckets: creates, changes, deletes and lists them, and lists what is in them.
 
 use bytes::Bytes;
+use mucura_identity::names;
 use mucura_identity::users::BUCKETS_MAX;
 use mucura_metadata as metadata;
+use mucura_metadata::keys_ahead::Listed;
 use mucura_metadata::usage::{CEILINGS_FORMAT_VERSION, has_protected_trash};
 use mucura_metadata::{
-    BucketChange, BucketDocument, BucketRecord, ChangeBucket, CreateBucket, DeleteBucket, ListPage,
-    ListQuery, NewBucket, Origin, VersionPage, VersionQuery,
+    BucketChange, BucketDocument, BucketRecord, ChangeBucket, CreateBucket, DeleteBucket, ExecuteError,
+    ListPage, ListQuery, NewBucket, Origin, Rejection, VersionPage, VersionQuery, View,
 };
 use mucura_types::{BucketId, PlantedBug, UserId, is_planted};
 use tokio::time::Instant;
@@ -28,6 +30,10 @@ impl Store {
         origin: Origin,
         deadline: Instant,
     ) -> Result<BucketId, StoreError> {
+        let wanted = name.to_owned();
+        if self.metadata().scan(move |view| names::is_reserved_for_other(view, &wanted, owner)).await? {
+            return Err(Rejection::BucketExists { by_you: false }.into());
+        }
         let command = CreateBucket { name: name.to_owned(), owner, limit: BUCKETS_MAX, settings };
         self.metadata().gateway.once_from(origin, command, deadline).await
     }
@@ -77,7 +83,8 @@ impl Fresh {
     /// # Errors
     /// `Unavailable`, `Internal`.
     pub async fn list_objects(&self, bucket: BucketId, query: ListQuery) -> Result<ListPage, StoreError> {
-        self.store.metadata().scan(move |view| metadata::list_objects(view, bucket, &query)).await
+        self.list_in_order(bucket, query, move |view, query| metadata::list_objects(view, bucket, query))
+            .await
     }
 
     /// A page of the objects in these folders of a bucket, and of the folders that lead to them.
@@ -87,7 +94,24 @@ impl Fresh {
         folders: Vec<String>,
         query: ListQuery,
     ) -> Result<ListPage, StoreError> {
-        self.store.metadata().scan(move |view| metadata::list_folders(view, bucket, &folders, &query)).await
+        self.list_in_order(bucket, query, move |view, query| {
+            metadata::list_folders(view, bucket, &folders, query)
+        })
+        .await
+    }
+
+    /// Reads a page, unless it would show a change of another site without that site's earlier ones.
+    pub(crate) async fn list_in_order<T: Send + 'static>(
+        &self,
+        bucket: BucketId,
+        query: ListQuery,
+        list: impl FnOnce(&dyn View, &ListQuery) -> Result<ListPage<T>, ExecuteError> + Send + 'static,
+    ) -> Result<ListPage<T>, StoreError> {
+        let read = move |view: &dyn View| {
+            let page = list(view, &query)?;
+            Ok((!Listed::objects(&query, &page).is_ahead(view, bucket)?).then_some(page))
+        };
+        self.store.metadata().scan(read).await?.ok_or(StoreError::Elsewhere)
     }
 
     /// Whether the front end must refuse to delete a bucket for its trash. From format version 9 the state machine does.
@@ -117,7 +141,11 @@ impl Fresh {
         bucket: BucketId,
         query: VersionQuery,
     ) -> Result<VersionPage, StoreError> {
-        self.store.metadata().scan(move |view| metadata::list_versions(view, bucket, &query)).await
+        let read = move |view: &dyn View| {
+            let page = metadata::list_versions(view, bucket, &query)?;
+            Ok((!Listed::versions(&query, &page).is_ahead(view, bucket)?).then_some(page))
+        };
+        self.store.metadata().scan(read).await?.ok_or(StoreError::Elsewhere)
     }
 
     /// A configuration document of a bucket, such as its policy; `None` if it has none.

@@ -231,11 +231,11 @@ impl Fresh {
         folders: Option<Vec<String>>,
         query: ListQuery,
     ) -> Result<ListPage<VersionRecord>, StoreError> {
-        let list = move |view: &dyn View| match folders {
-            Some(folders) => list_files_within(view, bucket, &folders, &query),
-            None => list_files(view, bucket, &query),
+        let list = move |view: &dyn View, query: &ListQuery| match folders {
+            Some(folders) => list_files_within(view, bucket, &folders, query),
+            None => list_files(view, bucket, query),
         };
-        self.store.metadata().scan(list).await
+        self.list_in_order(bucket, query, list).await
     }
 
     /// The records of these folders, as far as the bucket has them.

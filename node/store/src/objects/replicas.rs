@@ -16,8 +16,8 @@ use mucura_metadata::merge::Dot;
 use mucura_metadata::{
     Body, BucketRecord, COUNTED_CHANGES_MAX, Encryption, EncryptionMethod, Lag, MergeState, Origin,
     PartRecord, Rejection, Replication, Scope, Seal, SentItem, SentVersion, TakeBody, TakenPart,
-    TypedCommand, VersionRecord, View, acknowledged, exchange, is_incomplete, lag, parts_of_upload, peers,
-    recovery, refusal_of_write, replication_document, scope, version_at,
+    TypedCommand, VersionRecord, View, acknowledged, exchange, is_incomplete, keys_ahead, lag,
+    parts_of_upload, peers, recovery, refusal_of_write, replication_document, scope, version_at,
 };
 use mucura_types::{BucketId, Order, SiteId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
@@ -189,27 +189,48 @@ impl Fresh {
         if may_come.await? { Err(StoreError::Elsewhere) } else { Ok(()) }
     }
 
-    /// Refuses to list a bucket that a rebuilt or rolled-back site has not recovered yet. Tools that synchronise would take
-    /// the missing keys for deleted. A bucket that is new at this site can be listed during its first synchronisation,
-    /// except during the hold that follows a rebuild or a rollback.
+    /// Refuses to show a key at which this site has a change of another site without that site's earlier ones. `newest`
+    /// is the order of the key's newest version.
+    pub async fn check_is_in_order(
+        &self,
+        bucket: &BucketRecord,
+        key: &str,
+        newest: Option<Order>,
+    ) -> Result<(), StoreError> {
+        let is_own = newest.is_some_and(|order| order.site == self.store.config().site);
+        if is_own || !bucket.replication.as_ref().is_some_and(Replication::has_peers) {
+            return Ok(());
+        }
+        let (id, key) = (bucket.id, key.to_owned());
+        let is_ahead =
+            self.store.metadata().look_up(move |view| keys_ahead::is_ahead(view, id, key.as_bytes()));
+        if is_ahead.await? { Err(StoreError::Elsewhere) } else { Ok(()) }
+    }
+
+    /// Refuses to list a bucket during its first synchronisation, or while a rebuilt or rolled-back site recovers it.
+    /// Tools that synchronise would take the missing keys for deleted.
     ///
     /// # Errors
-    /// `Rejected`; `Unavailable`, `Internal`.
-    pub async fn check_is_recovered(&self, bucket: &BucketRecord) -> Result<(), StoreError> {
+    /// `Rejected`, `Elsewhere`; `Unavailable`, `Internal`.
+    pub async fn check_is_complete(&self, bucket: &BucketRecord) -> Result<(), StoreError> {
         if !bucket.replication.as_ref().is_some_and(Replication::has_peers) {
             return Ok(());
         }
         let id = bucket.id;
-        let lacks_changes = self.read(move |view| {
+        let refusal = self.read(move |view| {
             let lost_through = scope(view, Scope::Bucket(id))?.lost_through;
+            if lost_through == 0 {
+                return Ok(None);
+            }
             // A bucket that the old metadata did not have looks like a new one, so only the hold tells them apart.
             let has_lost_metadata = |hold: Hold| {
                 hold.causes.contains(&HoldCause::Rebuild) || hold.causes.contains(&HoldCause::Rollback)
             };
-            Ok(lost_through > 0
-                && (lost_through == recovery(view)?.through || hold(view)?.is_some_and(has_lost_metadata)))
+            let recovers =
+                lost_through == recovery(view)?.through || hold(view)?.is_some_and(has_lost_metadata);
+            Ok(Some(if recovers { Rejection::BucketRecovers.into() } else { StoreError::Elsewhere }))
         });
-        if lacks_changes.await? { Err(StoreError::Rejected(Rejection::BucketRecovers)) } else { Ok(()) }
+        refusal.await?.map_or(Ok(()), Err)
     }
 
     /// For how many seconds another site has lacked changes of this one in a bucket, and how many bytes; none if no other site
