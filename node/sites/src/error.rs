@@ -33,6 +33,11 @@ pub enum SitesError {
          later"
     )]
     NotHandedOver { site: String },
+    #[error(
+        "this site has handed the bucket over, but {site} has not confirmed that: keep this site running, and run \
+         the command again"
+    )]
+    NotConfirmed { site: String },
     #[error("{site} is still connected to this site. To take over its buckets anyway, add --force")]
     StillThere { site: String },
     /// It was set back to an old state, or has just started and must first hear whether it was.

@@ -6,20 +6,22 @@ use futures_util::future::{BoxFuture, join_all};
 use mucura_mesh::CallError;
 use mucura_metadata as metadata;
 use mucura_metadata::{
-    ClosePeer, Completion, LinkEnd, PeerRecord, Rejection, Replication, TakeOver, WritingSites, bucket_by_id,
-    exchange, peers, shared_with,
+    ClosePeer, Completion, LinkEnd, PeerRecord, Rejection, Replication, Scope, TakeOver, WritingSites,
+    acknowledged, bucket_by_id, exchange, last_directory_change, peers, shared_with,
 };
 use mucura_store::StoreError;
 use mucura_types::{BucketId, NodeId, SiteId, Timestamp};
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::error::SitesError;
 use crate::protocol::{AskHandedOver, HANDED_OVER, encode};
-use crate::share::ANSWER;
+use crate::share::{ANSWER, REST};
 use crate::sites::{PROPOSE, Sites, find};
 
 /// How long `site lost` waits until the versions without data are removed.
 const GIVE_UP_WAIT: Duration = Duration::from_secs(10);
+/// How long the new home site of a bucket may take to confirm a move.
+const CONFIRMATION_WAIT: Duration = Duration::from_secs(10);
 
 /// A site whose buckets have their home here by now.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -93,7 +95,7 @@ impl Sites {
     /// site cannot write to the bucket. Gives the name of the other site.
     ///
     /// # Errors
-    /// `NoSuchSite`; `NotHandedOver`: something did not come in time, and all is as before; `Store`.
+    /// `NoSuchSite`; `NotHandedOver`: something did not come in time, and all is as before; `NotConfirmed`; `Store`.
     pub fn move_home(&self, bucket: String, wanted: String) -> BoxFuture<'_, Result<String, SitesError>> {
         Box::pin(async move {
             let sites = self.clone();
@@ -120,7 +122,7 @@ impl Sites {
         let before = before.ok_or(StoreError::Rejected(Rejection::NotShared))?;
         if before.home == home {
             // Whoever asked did not get the answer.
-            return Ok(peer.name.clone());
+            return self.wait_for_confirmation(home, &peer.name).await;
         }
         // One that was interrupted goes on.
         let writes = before.writes.without_move();
@@ -136,6 +138,24 @@ impl Sites {
                 Err(error)
             }
         };
-        moved.map(|()| peer.name.clone())
+        moved?;
+        self.wait_for_confirmation(home, &peer.name).await
+    }
+
+    /// Waits until the new home site has applied this site's directory as it is now. Returns that site's name.
+    async fn wait_for_confirmation(&self, home: SiteId, name: &str) -> Result<String, SitesError> {
+        // This node may lag behind what was committed.
+        self.inner().consensus.linearize(ANSWER).await?;
+        let (own, change) = (self.inner().site, self.read(last_directory_change).await?);
+        let deadline = Instant::now() + CONFIRMATION_WAIT;
+        while self.read(move |view| acknowledged(view, Scope::Directory, home)).await?.context.last(own)
+            < change
+        {
+            if Instant::now() >= deadline {
+                return Err(SitesError::NotConfirmed { site: name.to_owned() });
+            }
+            sleep(REST).await;
+        }
+        Ok(name.to_owned())
     }
 }

@@ -26,7 +26,7 @@ const DELETIONS_MAX: u64 = 10_000;
 /// The background job that gives up lost versions may remove them again while they are put back.
 const RECALL_ATTEMPTS: usize = 5;
 /// The pause between two questions.
-const REST: Duration = Duration::from_millis(200);
+pub(crate) const REST: Duration = Duration::from_millis(200);
 
 /// How an operator wants a bucket to be shared.
 #[derive(Clone, Debug)]

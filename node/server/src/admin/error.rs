@@ -146,6 +146,7 @@ impl From<SitesError> for AdminError {
             | SitesError::AskHome { .. }
             | SitesError::CopyIsLocked { .. }
             | SitesError::NotHandedOver { .. }
+            | SitesError::NotConfirmed { .. }
             | SitesError::StillThere { .. } => ErrorCode::Conflict,
             SitesError::Unreachable(_)
             | SitesError::Malformed

@@ -118,8 +118,11 @@ impl Handler {
     }
 
     pub(super) async fn move_home(&self, to: String) -> Result<Reply, Failure> {
-        self.sites()?.move_home(BUCKET.to_owned(), to).await.map_err(refused)?;
-        Ok(Reply::Done)
+        match self.sites()?.move_home(BUCKET.to_owned(), to).await {
+            // This site has given up the home, and the other one learns of that later.
+            Ok(_) | Err(SitesError::NotConfirmed { .. }) => Ok(Reply::Done),
+            Err(error) => Err(refused(error)),
+        }
     }
 
     pub(super) async fn settle_copy(&self, removes: bool) -> Result<Reply, Failure> {
