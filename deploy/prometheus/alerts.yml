@@ -230,6 +230,16 @@ groups:
         annotations:
           summary: "{{ $labels.site }} cannot reach {{ $labels.exported_site }}"
           runbook: docs/runbooks/site-unreachable.md
+      - alert: MucuraReplicationLags
+        # MucuraSiteAway covers a site that is not connected.
+        expr: >-
+          max by (site, exported_site) (mucura_site_behind_seconds) > 3600
+            and max by (site, exported_site) (mucura_site_connected_state) == 1
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.exported_site }} lacks changes that {{ $labels.site }} made more than an hour ago"
+          runbook: docs/runbooks/site-unreachable.md
       - alert: MucuraDeletionsHeld
         expr: max by (site, exported_site) (mucura_site_held_buckets) > 0
         labels: {severity: page}

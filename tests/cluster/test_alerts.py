@@ -42,6 +42,7 @@ FAULTS = {
     "EventsLost": ("mucura_site_lost_events", "5+0", "5+1"),
     "AuditLinesLost": ("mucura_audit_lost_lines", "5+0", "5+1"),
     "SiteAway": ("mucura_site_connected_state", "1+0", "0+0"),
+    "ReplicationLags": ("mucura_site_behind_seconds", "3000+0", "0+240"),
     "DeletionsHeld": ("mucura_site_held_buckets", "0+0", "1+0"),
 }
 SIZES = ("mucura_drive_size_bytes", "mucura_metadata_disk_size_bytes", "mucura_scrub_period_seconds")
