@@ -88,7 +88,6 @@ class FileChange:
         world, bucket = self.world, self.bucket
         if size not in bucket.holdings:
             facts = {world.contents.get(size, "unknown content")}
-            facts |= {"its key was written before"} if key in bucket.used_keys else set()
             bucket.holdings[size] = Holding(
                 size, key, self.site, self._began_at, facts, {self.site: world.step}
             )
@@ -96,7 +95,6 @@ class FileChange:
             bucket.holdings[size].renamed_in = world.step
         holding = bucket.holdings[size]
         holding.key = key
-        bucket.used_keys.add(key)
         if self.is_from_desktop:
             bucket.desktop_keys.add(key)
             holding.facts.add("from a desktop")

@@ -90,7 +90,6 @@ class Bucket:
     def __init__(self, name, owner, home, sites, trash_days):
         self.name, self.home, self.sites = name, home, list(sites)
         self.owner, self.trash_days = Setting(owner), Setting(trash_days)
-        self.former_homes = set()
         self.versioning = Setting(None)
         # The user and the folder of the policy's Deny.
         self.deny = Setting(None)
@@ -101,8 +100,8 @@ class Bucket:
         self.departures = []
         # For the key and size of an old version: the key that its file has now.
         self.file_now = {}
-        # The keys that anybody has written, and those that a sync client or a network drive has.
-        self.used_keys, self.desktop_keys = set(), set()
+        # The keys that a sync client or a network drive has written.
+        self.desktop_keys = set()
         # The sites that have paused its replication after a mass deletion.
         self.paused_at = set()
         self.facts = set()

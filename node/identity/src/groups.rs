@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use mucura_metadata::accounts::{Asserted, Entry, Issuer, Kind, Value, entries_of, indexed};
 use mucura_metadata::usage::Quota;
-use mucura_metadata::{NewBucket, Ownership, Replication, buckets_of};
+use mucura_metadata::{NewBucket, Ownership, buckets_of};
 use mucura_s3_wire::request::check_bucket_name;
-use mucura_types::{GroupRole, Membership, UserId};
+use mucura_types::{GroupRole, Membership, SiteId, UserId};
 
 use crate::accounts::{Accounts, check_text};
 use crate::error::AccountError;
@@ -168,7 +168,8 @@ pub fn create_bucket(
     name: &str,
     replicate: bool,
 ) -> Result<(), AccountError> {
-    create_enforced_bucket(plan, group, name, Quota::default(), replicate)
+    let sites = users::linked_sites_if(plan, replicate)?;
+    create_enforced_bucket(plan, group, name, Quota::default(), sites)
 }
 
 /// Creates a bucket with a name that a person has chosen. All objects in it belong to its owner.
@@ -177,7 +178,7 @@ pub(crate) fn create_enforced_bucket(
     owner: UserId,
     name: &str,
     quota: Quota,
-    replicate: bool,
+    sites: Vec<SiteId>,
 ) -> Result<(), AccountError> {
     if check_bucket_name(name).is_err() {
         let rule = "a bucket name must have 3 to 63 lower-case letters, digits, dots and hyphens";
@@ -186,17 +187,24 @@ pub(crate) fn create_enforced_bucket(
     if mucura_metadata::bucket(plan.view, name)?.is_some() {
         return Err(AccountError::Conflict(format!("the bucket {name} already exists")));
     }
+    if names::is_reserved_for_other(plan.view, name, owner)? {
+        return Err(AccountError::Conflict(format!(
+            "the bucket name {name} is reserved for the user or group of that name; choose another name"
+        )));
+    }
     let settings = NewBucket { ownership: Some(Ownership::BucketOwnerEnforced), ..NewBucket::default() };
-    users::create_bucket(plan, owner, name, (settings, quota), replicate)
+    users::create_bucket(plan, owner, name, (settings, quota), sites)
 }
 
-/// Creates a bucket at a manager's request. It is replicated if another bucket of the group is.
+/// Creates a bucket at a manager's request. It goes to the sites that have all replicated buckets of the group.
 pub fn add_bucket(plan: &mut Plan<'_>, group: UserId, name: &str) -> Result<(), AccountError> {
     plan.check_home(group)?;
     let buckets = buckets_of(plan.view, group, usize::MAX)?;
-    let is_replicated =
-        buckets.iter().any(|(_, bucket)| bucket.replication.as_ref().is_some_and(Replication::has_peers));
-    create_bucket(plan, group, name, is_replicated)
+    let mut replicated = Vec::from_iter(buckets.iter().filter_map(|(_, bucket)| bucket.replication.as_ref()));
+    replicated.retain(|replication| replication.has_peers());
+    let mut sites = users::linked_sites_if(plan, !replicated.is_empty())?;
+    sites.retain(|site| replicated.iter().all(|replication| replication.includes(*site)));
+    create_enforced_bucket(plan, group, name, Quota::default(), sites)
 }
 
 /// Gives a user a role in a group, or removes the user if there is no role.

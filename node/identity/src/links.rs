@@ -75,7 +75,7 @@ pub fn create_drop_box(
     }
     let objects = default.objects.map_or(DROP_BOX_OBJECTS, |limit| limit.min(DROP_BOX_OBJECTS));
     let quota = Quota { bytes: Some(bytes), objects: Some(objects), buckets: None };
-    groups::create_enforced_bucket(plan, caller.user, &new.bucket, quota, false)
+    groups::create_enforced_bucket(plan, caller.user, &new.bucket, quota, Vec::new())
 }
 
 pub(crate) fn check_not_blocked(bucket: &BucketRecord, name: &str) -> Result<(), AccountError> {

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use mucura_metadata::accounts::{
-    AREA_FORMAT_VERSION, Account, Kind, NewAccount, Value, entries_of, followed_entries, indexed,
+    AREA_FORMAT_VERSION, Account, Kind, NewAccount, Value, entries_of, followed_entries, indexed, is_deleted,
 };
 use mucura_metadata::usage::Quota;
 use mucura_metadata::{
     AccountStep, CreateBucket, NewBucket, Replication, WritingSites, buckets_of, peers, user_by_name,
 };
 
-use mucura_types::{Timestamp, UserId};
+use mucura_types::{SiteId, Timestamp, UserId};
 
 use crate::DAY_MS;
 use crate::accounts::{Accounts, check_text};
@@ -133,7 +133,8 @@ pub(crate) fn create(
     let expires = new.lifetime_s.map(|seconds| expiry(plan, seconds)).transpose()?;
     plan.put(id, "", Value::Account(Account { suspended: None, expires, needs_sign_in }));
     let bucket = names::bucket_name(name, Bearer::User);
-    create_bucket(plan, id, &bucket, Default::default(), new.replicate)?;
+    let sites = linked_sites_if(plan, new.replicate)?;
+    create_bucket(plan, id, &bucket, Default::default(), sites)?;
     Ok(Created { id, name: name.to_owned(), bucket })
 }
 
@@ -150,15 +151,20 @@ pub(crate) fn create_record(
     Ok(id)
 }
 
+/// The other sites of a new bucket: all linked ones, or none.
+pub(crate) fn linked_sites_if(accounts: &Accounts<'_>, replicate: bool) -> Result<Vec<SiteId>, AccountError> {
+    Ok(if replicate { peers(accounts.view)?.into_keys().collect() } else { Vec::new() })
+}
+
+/// Creates a bucket that is replicated to the other `sites`.
 pub(crate) fn create_bucket(
     plan: &mut Plan<'_>,
     owner: UserId,
     name: &str,
     (settings, quota): (NewBucket, Quota),
-    replicate: bool,
+    mut sites: Vec<SiteId>,
 ) -> Result<(), AccountError> {
-    let (home, mut sites) = (plan.site, Vec::from_iter(peers(plan.view)?.into_keys()));
-    let is_replicated = replicate && !sites.is_empty();
+    let (home, is_replicated) = (plan.site, !sites.is_empty());
     sites.push(home);
     sites.sort_unstable();
     let replication =
@@ -198,6 +204,10 @@ fn set_account(plan: &mut Plan<'_>, mut standing: Standing, account: Account) ->
 
 /// Bans a user of any site at this site, or lifts the ban if there is no reason.
 pub fn set_banned(plan: &mut Plan<'_>, id: UserId, reason: Option<&str>) -> Result<(), AccountError> {
+    if reason.is_none() && is_deleted(plan.view, id)? {
+        let why = "the account was deleted at its home site, and is listed only because it owns buckets here";
+        return Err(AccountError::Conflict(why.to_owned()));
+    }
     let Some(reason) = reason else { return plan.delete_own(id, Kind::Ban, "").map(drop) };
     check_text("a reason", reason, REASON_BYTES_MAX)?;
     plan.put(id, "", Value::Ban { reason: reason.to_owned() });

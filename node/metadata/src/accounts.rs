@@ -9,6 +9,7 @@
 //! the entries mean is decided in `mucura-identity`.
 
 mod decide;
+mod deleted;
 mod entry;
 mod exchange;
 mod keys;
@@ -17,6 +18,8 @@ mod query;
 mod value;
 
 pub(crate) use decide::{change, put_own, revoke_shares};
+pub use deleted::is_deleted;
+pub(crate) use deleted::{mark_deleted, unmark_deleted};
 pub(crate) use entry::StoredEntry;
 pub use entry::{Entry, EntryId, EntryRecord, Kind, site_subject};
 pub(crate) use exchange::{EntryCursor, forget_cursor, take, take_anchor};

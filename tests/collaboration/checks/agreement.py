@@ -100,11 +100,17 @@ def check_accounts(world, site):
         roles[one] = {it["user"]: it["role"] for group in groups for it in group["members"]}
     for user in world.users:
         listed = {one: states[one].get(user.id, {}) for one in states}
+        # A site that has a bucket of a deleted user lists that owner as banned.
+        listed = {one: {} if _is_deleted_owner(user, it) else it for one, it in listed.items()}
         found = {one: {"state": it.get("state", "absent")} for one, it in listed.items()}
         for one in found if all(listed.values()) else ():
             found[one]["role"] = roles[one].get(listed[one]["name"])
         allowed = {"state": user.state.at(site), "role": user.role.at(site)}
         yield from _compare(user, site, first, found, allowed, user.facts | world.group_facts)
+
+
+def _is_deleted_owner(user, listed):
+    return "deleted user" in user.facts and listed.get("state") == "banned"
 
 
 def _compare(subject, site, first, found, allowed, facts):

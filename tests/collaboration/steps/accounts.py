@@ -99,7 +99,7 @@ def create_bucket(world, site, user, name):
     for namesake in (it for it in world.present_users() if name == f"user-{it}" and it is not user):
         if must(site).is_active(namesake) and name in map(str, world.buckets):
             text = f"{user} takes the name of the personal bucket of {namesake} at {site}"
-            world.report(Violation("unauthorised", name, text, {"personal bucket is only at another site"}))
+            world.report(Violation("unauthorised", name, text))
     _add_bucket(world, site, name, user, [site], 0)
 
 
@@ -186,6 +186,4 @@ def delete_user(world, site, user):
     with world.changing(user.state, "absent", site):
         site.ctl("user", "delete", user)
     user.facts.add("deleted user")
-    if any(user in it.owner.at(other) for it in world.buckets for other in it.sites):
-        user.facts.add("owned a bucket at another site")
     _outdate_backups(world)

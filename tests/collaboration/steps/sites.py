@@ -134,8 +134,7 @@ def move_home(world, site, bucket, other):
 
 
 def _change_home(bucket, site):
-    bucket.facts.add("home moved back" if site in bucket.former_homes else "home moved")
-    bucket.former_homes.add(bucket.home)
+    bucket.facts.add("home moved")
     bucket.home = site
     # The changes that the new home has not received do not last.
     for setting in (bucket.deny, bucket.versioning, bucket.trash_days, bucket.owner):

@@ -1,6 +1,7 @@
 //! Accounts and credentials on the real state machine, at one site and between sites.
 #![allow(unreachable_pub, clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
+mod centres;
 mod lifecycle;
 mod model;
 mod mounts;

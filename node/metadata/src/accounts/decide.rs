@@ -146,8 +146,14 @@ fn put(put: &PutEntry, read_at: u64, position: u64, stamps: &Stamps, rows: &Over
         return Ok(());
     }
     let before = old.as_ref().map(|old| &old.record);
+    let mut replaced = before.map(|before| before.version);
+    if id.kind == Kind::BucketSettings && rows.format_version() >= shares::FORMAT_VERSION {
+        // The newest entry of any home site counts, and an earlier one may have had a clock that was ahead.
+        replaced =
+            replaced.max(indexed(rows, id.kind, Some(&id.name))?.iter().map(|it| it.record.version).max());
+    }
     let record = EntryRecord {
-        version: before.map_or(0, |before| before.version.saturating_add(1)).max(stamps.timestamp().0),
+        version: replaced.map_or(0, |version| version.saturating_add(1)).max(stamps.timestamp().0),
         change: position,
         value: value.clone(),
         sealed_secret: sealed_secret.clone(),
@@ -215,7 +221,7 @@ pub(super) fn write(id: &EntryId, old: Option<&StoredEntry>, new: &StoredEntry, 
     }
 }
 
-fn remove(id: &EntryId, old: &StoredEntry, rows: &Overlay<'_>) {
+pub(super) fn remove(id: &EntryId, old: &StoredEntry, rows: &Overlay<'_>) {
     rows.delete(keys::entry(id));
     rows.delete(keys::index(id));
     shares::unindex_anchor(old, None, rows);

@@ -6,7 +6,7 @@ use mucura_types::{BucketId, GRANTS_MAX, PlantedBug, SiteId, UserId, is_planted}
 use crate::command::{BucketChange, NewBucket};
 use crate::decide::garbage::{discard, discard_upload};
 use crate::decide::{Decided, Refused, check_text, next_number};
-use crate::decide::{feed, notification};
+use crate::decide::{feed, notification, users};
 use crate::execute::ExecuteError;
 use crate::overlay::Overlay;
 use crate::query::{self, UploadQuery};
@@ -105,6 +105,12 @@ pub(crate) fn delete(
         discard_upload(upload.id, stamps, rows);
     }
     remove(name, &bucket, stamps, rows)?;
+    if accounts::is_deleted(rows, bucket.owner)?
+        && let Some(owner) = query::user(rows, bucket.owner)?
+    {
+        // The record goes with the last bucket.
+        users::remove(bucket.owner, &owner, rows)?;
+    }
     Ok(())
 }
 

@@ -8,7 +8,6 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use mucura_types::{BucketId, SiteId, Timestamp, UserId};
 
-use crate::changes;
 use crate::command::{DirectoryRange, Notification, TakeDirectory};
 use crate::decide::{Decided, Refused, bucket, copies, feed, losses, notification, users};
 use crate::execute::ExecuteError;
@@ -21,6 +20,7 @@ use crate::record::{
 };
 use crate::reply::Rejection;
 use crate::site_clock::Stamps;
+use crate::{accounts, changes};
 
 /// The longest name of a bucket that S3 clients accept.
 const BUCKET_NAME_LEN_MAX: usize = 63;
@@ -159,7 +159,7 @@ pub(super) fn forget(
 fn replace(item: &SentItem, from: SiteId, stamps: &mut Stamps, rows: &Overlay<'_>) -> Result<(), Refused> {
     match item {
         SentItem::User { user, record } if user.site() == from => {
-            Ok(replace_user(*user, record.as_ref(), rows)?)
+            Ok(replace_user(*user, record.as_ref(), stamps, rows)?)
         }
         SentItem::AccessKey { access_key, record } => {
             let before = query::user_by_key(rows, access_key)?;
@@ -207,11 +207,18 @@ fn replace_document(
     Ok(())
 }
 
-fn replace_user(user: UserId, record: Option<&UserRecord>, rows: &Overlay<'_>) -> Result<(), ExecuteError> {
+fn replace_user(
+    user: UserId,
+    record: Option<&UserRecord>,
+    stamps: &mut Stamps,
+    rows: &Overlay<'_>,
+) -> Result<(), ExecuteError> {
     let before = query::user(rows, user)?;
     let Some(record) = record else {
-        return before.map_or(Ok(()), |before| users::remove(user, &before, rows));
+        before.map_or(Ok(()), |before| users::remove(user, &before, rows))?;
+        return query::user(rows, user)?.map_or(Ok(()), |_| accounts::mark_deleted(user, stamps, rows));
     };
+    accounts::unmark_deleted(user, stamps.site(), rows)?;
     match before {
         Some(before) if before.created == record.created => rows.remove_user(user, &before),
         // The id belonged to somebody else, whose access keys must not come to the new user.

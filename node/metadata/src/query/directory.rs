@@ -8,6 +8,7 @@ use mucura_types::{BucketId, SiteId, UserId};
 use super::{
     Found, bucket_by_id, bucket_document, bucket_name, each, get, number, site_clock, user, user_by_key,
 };
+use crate::accounts::is_deleted;
 use crate::codec::{decode, encoded_len};
 use crate::command::{DirectoryChanges, DirectoryRange, Notification};
 use crate::execute::ExecuteError;
@@ -205,6 +206,8 @@ fn sent_item(view: &dyn View, item: DirectoryItem, peer: Recipient) -> Found<Sen
         }))
     };
     Ok(match item {
+        // A home site that was rolled back must not get the user again.
+        DirectoryItem::User(id) if is_deleted(view, id)? => SentItem::User { user: id, record: None },
         DirectoryItem::User(id) => SentItem::User { user: id, record: user(view, id)? },
         DirectoryItem::AccessKey(access_key) => {
             let record = user_by_key(view, &access_key)?;

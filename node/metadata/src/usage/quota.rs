@@ -8,6 +8,7 @@ use super::query::{bucket_usage, owner_usage};
 use super::record::Usage;
 use crate::accounts::{BucketSettings, Entry, EntryId, Kind, Value, entry, indexed, site_subject};
 use crate::query::{self, Found};
+use crate::shares;
 use crate::view::View;
 
 /// A limit with this value overrides a default, and limits nothing.
@@ -102,17 +103,19 @@ pub fn quota_of_owner(view: &dyn View, own: SiteId, owner: UserId) -> Found<Quot
     Ok(quota.or(default_quota(view, own, class)?).effective())
 }
 
-/// The settings that the bucket's home site has made, or else the newest of an earlier home site.
+/// The settings that the bucket's present or a former home site has made last.
 pub fn bucket_settings(view: &dyn View, own: SiteId, bucket: BucketId) -> Found<BucketSettings> {
     let mut entries = indexed(view, Kind::BucketSettings, Some(&bucket.0.to_string()))?;
-    let mut home = own;
+    let mut preferred = None;
     if entries.iter().any(|entry| entry.id.author != own) {
         match query::bucket_by_id(view, bucket)?.and_then(|bucket| bucket.replication) {
-            Some(replication) => home = replication.home,
+            // The present home's entry may be from an earlier time as the home.
+            Some(it) if it.epoch > 0 && query::format_version(view)? >= shares::FORMAT_VERSION => {}
+            Some(replication) => preferred = Some(replication.home),
             None => entries.retain(|entry| entry.id.author == own),
         }
     }
-    let rank = |entry: &Entry| (entry.id.author == home, entry.record.version);
+    let rank = |entry: &Entry| (Some(entry.id.author) == preferred, entry.record.version);
     Ok(match entries.into_iter().max_by_key(rank).and_then(|entry| entry.record.value) {
         Some(Value::BucketSettings(settings)) => settings,
         _ => BucketSettings::default(),

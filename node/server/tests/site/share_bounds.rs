@@ -215,7 +215,7 @@ async fn a_slow_listing_breaks_off_when_a_private_folder_takes_the_shared_name()
     assert!(listing.status == 207 && listing.body.is_err(), "{listing:?}");
 }
 
-async fn is_paused(site: &Site) -> bool {
+pub(crate) async fn is_paused(site: &Site) -> bool {
     site.admin("GetStatus", json!({})).await.to_string().contains("is paused")
 }
 
@@ -224,7 +224,7 @@ async fn suspended(user: &User) -> Value {
 }
 
 /// Both sites have Alice's file `plots/mass`.
-async fn two_sites() -> (Site, Site, User) {
+pub(crate) async fn two_sites() -> (Site, Site, User) {
     let lyon = Site::start().await;
     let beijing = Site::start_in(&lyon.world, "beijing", 1, |_| {}).await;
     lyon.link(&beijing).await;
