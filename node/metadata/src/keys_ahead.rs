@@ -12,6 +12,7 @@ use bytes::Bytes;
 use mucura_types::{BucketId, SiteId};
 
 use crate::command::SiteChanges;
+use crate::folders::events::is_event;
 use crate::keys::{KEY_AHEAD, after, all, key};
 use crate::merge::{Dot, Taken};
 use crate::overlay::Overlay;
@@ -69,7 +70,9 @@ pub(crate) fn note_page(
         return Ok(());
     }
     let mut keys: BTreeMap<&Bytes, bool> = BTreeMap::new();
-    for SentVersion { key, order, ended, version, .. } in &changes.versions {
+    for SentVersion { key, order, ended, version, .. } in
+        changes.versions.iter().filter(|sent| !is_event(sent))
+    {
         let dot = Dot::of(*order);
         let is_later = match version {
             Some(_) => order.sequence > changes.through,

@@ -14,12 +14,16 @@ use crate::keys;
 use crate::merge::Dot;
 use crate::overlay::Overlay;
 use crate::query::{self, Found};
-use crate::record::{BucketRecord, ChangeRecord, Replication, Scope, TouchedKey};
+use crate::record::{BucketRecord, ChangeRecord, Replication, Scope, SentVersion, TouchedKey};
 use crate::site_clock::Stamps;
 use crate::sync::FORMAT_VERSION;
 
 /// Stands before each path of an event.
 const SEPARATOR: u8 = 0xff;
+
+pub(crate) fn is_event(sent: &SentVersion) -> bool {
+    sent.key.first() == Some(&SEPARATOR)
+}
 
 /// Adds an event to the feed. It has one path for a deletion, and the old and the new path for a rename.
 pub(crate) fn publish(bucket: &BucketRecord, paths: &[&[u8]], stamps: &mut Stamps, rows: &Overlay<'_>) {
@@ -51,8 +55,7 @@ pub(crate) fn apply(
     before: &Overlay<'_>,
     after: &Overlay<'_>,
 ) -> Found<()> {
-    let mut events: Vec<_> =
-        take.changes.versions.iter().filter(|sent| sent.key.first() == Some(&SEPARATOR)).collect();
+    let mut events: Vec<_> = take.changes.versions.iter().filter(|sent| is_event(sent)).collect();
     if events.is_empty() || after.format_version() < FORMAT_VERSION {
         return Ok(());
     }
