@@ -222,8 +222,8 @@ def test_a_link_ends_and_can_be_made_again(new_demo: Callable[..., Demo]) -> Non
 
     link(lyon, beijing)
     lyon.ctl().run(*share)
-    arrives("the objects are at both sites again", lambda: body(there, "last") == LARGE)
-    assert versions(there) == versions(here) and body(there, "kept") == LARGE
+    arrives("the objects are at both sites again", lambda: versions(there) == versions(here))
+    arrives("their data is too", lambda: body(there, "last") == body(there, "kept") == LARGE)
     # The other site is gone for good.
     beijing.stop()
     lyon.ctl().run(*close, "--force", "beijing")
