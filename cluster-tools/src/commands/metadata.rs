@@ -180,6 +180,12 @@ fn summary(site: &Rebuilt) -> String {
         }
         (Some(_), Some(at)) => format!("The search of all drives finished at {}.\n", iso8601(at)),
     };
+    for bucket in &site.paused_buckets {
+        text += &format!(
+            "The search waits for the bucket {bucket}, in which another site has deleted many files. If that was intended, \
+             run `mucuractl bucket release {bucket}`.\n"
+        );
+    }
     text + &counts(site)
         + "\nUnknown: which objects of up to 8 KiB, deletions, users and settings were newer than the copy. They left no \
            trace on the drives, so they are lost unless a linked site has them.\n"

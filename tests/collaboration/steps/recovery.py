@@ -103,11 +103,19 @@ def rebuild(world, site, source):
     for job in ("sites", "site-bytes"):
         # The backup may be from a time when they were paused.
         eventually(lambda job=job: site.ctl("jobs", "resume", job))
-    has_searched = eventually(lambda: site.client.admin("GetMetadata")["rebuilt"]["searched_ms"])
+    has_searched = eventually(lambda: _has_searched(site))
     world.expect(has_searched, site, "the search after the rebuild does not end")
     rescued = collect_lost_and_found(world, site)
     if backup:
         _forget_since(world, site, backup, rescued)
+
+
+def _has_searched(site):
+    """The operator releases the buckets that `mucuractl metadata` says the search is waiting for."""
+    rebuilt = site.client.admin("GetMetadata")["rebuilt"]
+    for bucket in rebuilt["paused_buckets"]:
+        site.ctl("bucket", "release", bucket)
+    return rebuilt["searched_ms"]
 
 
 def _forget_since(world, site, backup, rescued):

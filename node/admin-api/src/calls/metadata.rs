@@ -61,6 +61,9 @@ object! {
         pub compared_ms: Option<u64>,
         /// When the recovery of newer objects finished; `null` if it is still running.
         pub searched_ms: Option<u64>,
+        /// The buckets whose replication is paused after a mass deletion, and for whose release the search may have to wait.
+        #[serde(default)]
+        pub paused_buckets: Vec<String>,
         /// Number of chunks that had shards on other drives than the copy recorded.
         pub moved_chunks: u64,
         /// Number of chunks that have too few shards left to be read.
@@ -227,6 +230,7 @@ impl Call for GetMetadata {
             copied_ms: now - 3_661_000,
             compared_ms: Some(now - 3_100_000),
             searched_ms: Some(now - 3_000_000),
+            paused_buckets: Vec::new(),
             moved_chunks: 12,
             lost_chunks: 1,
             objects_back: 1,

@@ -112,3 +112,32 @@ fn the_last_trash_period_survives_every_move_of_the_home_whatever_the_clocks_say
         sites.reverse();
     }
 }
+
+#[test]
+fn an_upgrade_keeps_the_trash_period_that_is_in_force_after_a_failback() {
+    let [mut lyon, mut beijing] = [2, 3].map(|number| Site::at_format(number, 14));
+    let ids = [lyon.id, beijing.id];
+    lyon.link(beijing.id);
+    beijing.link(lyon.id);
+    lyon.add_user("ada");
+    let target = Target::Bucket(record(&lyon, "user-ada").id);
+    let days = |site: &Site| quotas::settings(&site.accounts(), target).unwrap().trash_days;
+    lyon.change(|plan| quotas::change(plan, target, |settings| settings.trash_days = 90)).unwrap();
+    exchange(&mut lyon, &mut beijing);
+    replicate(&mut lyon, "user-ada", &ids, beijing.id);
+    exchange(&mut lyon, &mut beijing);
+    beijing.now_ms += 60_000;
+    beijing.change(|plan| quotas::change(plan, target, |settings| settings.trash_days = 1)).unwrap();
+    replicate(&mut beijing, "user-ada", &ids, lyon.id);
+    exchange(&mut beijing, &mut lyon);
+    assert_eq!([days(&lyon), days(&beijing)], [90, 90]);
+
+    beijing.upgrade();
+    assert_eq!(days(&beijing), 90);
+    lyon.upgrade();
+    exchange(&mut lyon, &mut beijing);
+    assert_eq!([days(&lyon), days(&beijing)], [90, 90]);
+    lyon.change(|plan| quotas::change(plan, target, |settings| settings.trash_days = 3)).unwrap();
+    exchange(&mut lyon, &mut beijing);
+    assert_eq!([days(&lyon), days(&beijing)], [3, 3]);
+}

@@ -11,10 +11,10 @@ use mucura_identity::{
 use mucura_metadata::accounts::{NewAccount, entries_after, followed_entries};
 use mucura_metadata::{
     Batch, ClockReading, Command, EndRecovery, Envelope, InitSite, LEVEL, LinkPeer, NodeRecord, NoteSetBack,
-    Outcome, PeerRecord, SiteSeed, Software, TakeDirectory, TakeEntries, directory_after, directory_page,
-    execute, followed_directory, was_set_back,
+    Outcome, PeerRecord, ReportNode, SiteSeed, Software, TakeDirectory, TakeEntries, directory_after,
+    directory_page, execute, followed_directory, was_set_back,
 };
-use mucura_types::{SiteId, Timestamp};
+use mucura_types::{NodeId, SiteId, Timestamp};
 
 pub const START_MS: u64 = 1_800_000_000_000;
 pub const ROOT_KEY: &str = "ROOTKEY";
@@ -50,6 +50,19 @@ impl Vault for TestVault {
     }
 }
 
+fn node(level: u32) -> NodeRecord {
+    NodeRecord {
+        name: "node1".into(),
+        mesh: "192.0.2.1:7400".into(),
+        s3: "http://192.0.2.1:9000".into(),
+        admin: "https://192.0.2.1:9400".into(),
+        sites: String::new(),
+        store: None,
+        key: None,
+        software: Software { version: "test".into(), level },
+    }
+}
+
 pub struct Site {
     pub id: SiteId,
     pub rows: BTreeMap<Bytes, Bytes>,
@@ -60,31 +73,29 @@ pub struct Site {
 
 impl Site {
     pub fn new(number: u16) -> Self {
+        Self::at_format(number, LEVEL)
+    }
+
+    pub fn at_format(number: u16, level: u32) -> Self {
         let id = SiteId(number);
         let vault = TestVault { site: id, drawn: Cell::new(0), site_key: 0 };
         let mut site =
             Self { id, rows: BTreeMap::new(), now_ms: START_MS, vault, policies: PolicyCache::default() };
-        let node = NodeRecord {
-            name: "node1".into(),
-            mesh: "192.0.2.1:7400".into(),
-            s3: "http://192.0.2.1:9000".into(),
-            admin: "https://192.0.2.1:9400".into(),
-            sites: String::new(),
-            store: None,
-            key: None,
-            software: Software { version: "test".into(), level: LEVEL },
-        };
         let (name, ca_certificate) = (format!("site{number}"), String::new());
         site.run(InitSite(SiteSeed {
             site: id,
             name,
             ca_certificate,
             sealed_secrets: Bytes::new(),
-            nodes: vec![node],
+            nodes: vec![node(level)],
         }))
         .unwrap();
         site.change(sessions::keep_keys).unwrap();
         site
+    }
+
+    pub fn upgrade(&mut self) {
+        self.run(ReportNode { id: NodeId(1), node: node(LEVEL) }).unwrap();
     }
 
     pub fn link(&mut self, other: SiteId) {

@@ -12,12 +12,12 @@ commands! {
     pub enum TopologyCommand {
         AddNode {
             number: 1, since: 1, reply: NodeId,
-            decide: |c, cx| topology::add_node(&c.node, cx.rows),
+            decide: |c, cx| topology::add_node(&c.node, cx.stamps, cx.rows),
         }
         ReportNode {
             number: 2, since: 1, reply: (),
             sender: id,
-            decide: |c, cx| topology::report_node(c.id, &c.node, cx.rows),
+            decide: |c, cx| topology::report_node(c.id, &c.node, cx.stamps, cx.rows),
         }
         AddDrive {
             number: 3, since: 1, reply: DriveId,
@@ -34,7 +34,7 @@ commands! {
         }
         RemoveNode {
             number: 31, since: 1, reply: (),
-            decide: |c, cx| topology::remove_node(c.node, cx.rows),
+            decide: |c, cx| topology::remove_node(c.node, cx.stamps, cx.rows),
         }
         SetLeaving {
             number: 62, since: 1, reply: (),

@@ -50,7 +50,7 @@ pub(crate) fn begin(id: NodeId, node: &NodeRecord, stamps: &mut Stamps, rows: &O
         SessionId(counters.session + 1)
     })?;
     rows.put(keys::node(id), node);
-    topology::raise_level(rows)?;
+    topology::raise_level(stamps, rows)?;
     topology::next_epoch(rows)?;
     recovery::begin_after_rebuild(stamps, rows)?;
     // The copy may be from a site whose own search had not ended, and this search takes that one over.

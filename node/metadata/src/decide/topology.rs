@@ -72,7 +72,7 @@ pub(crate) fn init_site(seed: &SiteSeed, stamps: &mut Stamps, rows: &Overlay<'_>
     Ok(())
 }
 
-pub(crate) fn add_node(node: &NodeRecord, rows: &Overlay<'_>) -> Decided<NodeId> {
+pub(crate) fn add_node(node: &NodeRecord, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided<NodeId> {
     check_node(node)?;
     check_level(node, rows)?;
     if node.store.is_none() {
@@ -83,7 +83,7 @@ pub(crate) fn add_node(node: &NodeRecord, rows: &Overlay<'_>) -> Decided<NodeId>
         return if known.key == node.key { Ok(id) } else { Err(Rejection::WrongKey.into()) };
     }
     let id = put_new_node(node, rows)?;
-    raise_level(rows)?;
+    raise_level(stamps, rows)?;
     Ok(id)
 }
 
@@ -96,7 +96,7 @@ fn put_new_node(node: &NodeRecord, rows: &Overlay<'_>) -> Result<NodeId, Execute
     Ok(id)
 }
 
-pub(crate) fn report_node(id: NodeId, node: &NodeRecord, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn report_node(id: NodeId, node: &NodeRecord, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
     check_node(node)?;
     check_level(node, rows)?;
     let Some(known) = query::node(rows, id)? else {
@@ -110,7 +110,7 @@ pub(crate) fn report_node(id: NodeId, node: &NodeRecord, rows: &Overlay<'_>) -> 
         return Err(Rejection::WrongKey.into());
     }
     rows.put(keys::node(id), node);
-    raise_level(rows)?;
+    raise_level(stamps, rows)?;
     Ok(())
 }
 
@@ -124,9 +124,12 @@ pub(super) fn check_level(node: &NodeRecord, rows: &Overlay<'_>) -> Decided {
 }
 
 /// Brings the site to the level that all its nodes have.
-pub(super) fn raise_level(rows: &Overlay<'_>) -> Result<(), ExecuteError> {
+pub(super) fn raise_level(stamps: &mut Stamps, rows: &Overlay<'_>) -> Result<(), ExecuteError> {
     let level = query::nodes(rows)?.values().map(|node| node.software.level).min().unwrap_or_default();
     if let Some(site) = query::site(rows)?.filter(|site| site.level < level) {
+        if site.level < crate::shares::FORMAT_VERSION && level >= crate::shares::FORMAT_VERSION {
+            crate::usage::keep_settings_in_force(stamps, rows)?;
+        }
         rows.put(keys::SITE, &SiteRecord { level, ..site });
     }
     Ok(())
@@ -389,7 +392,7 @@ pub(crate) fn remove_drives(which: &[DriveId], rows: &Overlay<'_>) -> Decided {
 
 /// Takes a node off the books. Its record stays among those of removed nodes, by which the other nodes refuse
 /// it if it ever comes back.
-pub(crate) fn remove_node(id: NodeId, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn remove_node(id: NodeId, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
     if query::removed_nodes(rows)?.contains_key(&id) {
         return Ok(());
     }
@@ -413,7 +416,7 @@ pub(crate) fn remove_node(id: NodeId, rows: &Overlay<'_>) -> Decided {
     rows.delete(keys::maintenance(id));
     rows.delete(keys::node_labels(id));
     rows.put(keys::removed_node(id), node);
-    raise_level(rows)?;
+    raise_level(stamps, rows)?;
     next_epoch(rows)?;
     Ok(())
 }

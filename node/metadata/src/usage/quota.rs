@@ -1,14 +1,18 @@
 //! Finds the quota of an owner or a bucket. Quotas are account entries.
 
+use std::collections::BTreeMap;
+
 use mucura_types::{BucketId, SiteId, UserId};
 use serde::{Deserialize, Serialize};
 
 use super::limits::limits_of;
 use super::query::{bucket_usage, owner_usage};
 use super::record::Usage;
-use crate::accounts::{BucketSettings, Entry, EntryId, Kind, Value, entry, indexed, site_subject};
+use crate::accounts::{BucketSettings, Entry, EntryId, Kind, Value, entry, indexed, put_own, site_subject};
+use crate::overlay::Overlay;
 use crate::query::{self, Found};
 use crate::shares;
+use crate::site_clock::Stamps;
 use crate::view::View;
 
 /// A limit with this value overrides a default, and limits nothing.
@@ -120,6 +124,25 @@ pub fn bucket_settings(view: &dyn View, own: SiteId, bucket: BucketId) -> Found<
         Some(Value::BucketSettings(settings)) => settings,
         _ => BucketSettings::default(),
     })
+}
+
+/// Runs just before format version 15 is enabled. From then on the newest entry of a bucket counts, which may have a shorter
+/// trash period than the one in force. So the settings in force become the newest entry.
+pub(crate) fn keep_settings_in_force(stamps: &mut Stamps, rows: &Overlay<'_>) -> Found<()> {
+    let own = stamps.site();
+    let mut entries = indexed(rows, Kind::BucketSettings, None)?;
+    entries.sort_by_key(|entry| entry.record.version);
+    let newest: BTreeMap<String, _> =
+        entries.into_iter().map(|entry| (entry.id.name, entry.record)).collect();
+    for (name, record) in newest {
+        let Ok(bucket) = name.parse().map(BucketId) else { continue };
+        let replication = query::bucket_by_id(rows, bucket)?.and_then(|bucket| bucket.replication);
+        let in_force = Value::BucketSettings(bucket_settings(rows, own, bucket)?);
+        if replication.is_some_and(|it| it.epoch > 0) && record.value.as_ref() != Some(&in_force) {
+            put_own(site_subject(own), &name, (in_force, record.version.saturating_add(1)), stamps, rows)?;
+        }
+    }
+    Ok(())
 }
 
 /// The limits that apply to a bucket at the site `own`.

@@ -32,7 +32,15 @@ impl Handler for GetMetadata {
         let (report, findings) =
             (node.store.rebuild_report().await?, node.store.findings(Vec::new(), PAGE).await?);
         let backups = Some(node.store.read_accounts(super::backups::describe).await??);
-        Ok(MetadataState { copies, backups, rebuilt: report.map(|report| rebuilt_answer(report, findings)) })
+        let mut rebuilt = report.map(|report| rebuilt_answer(report, findings));
+        if let Some(rebuilt) = rebuilt.as_mut().filter(|rebuilt| rebuilt.searched_ms.is_none())
+            && let Some(sites) = &node.member.sites
+        {
+            let paused = sites.buckets().await?.into_iter().filter(|shared| shared.held.is_some());
+            rebuilt.paused_buckets = paused.map(|shared| shared.bucket).collect();
+            rebuilt.paused_buckets.dedup();
+        }
+        Ok(MetadataState { copies, backups, rebuilt })
     }
 }
 
@@ -67,6 +75,7 @@ fn rebuilt_answer(report: RebuildReport, findings: Vec<NamedFinding>) -> Rebuilt
         copied_ms: record.copied.0,
         compared_ms: record.compared.map(|at| at.0),
         searched_ms: record.searched.map(|at| at.0),
+        paused_buckets: Vec::new(),
         moved_chunks: record.found.moved,
         lost_chunks: record.found.lost,
         objects_back: record.found.objects + counts.of(FateGroup::Recovered),
