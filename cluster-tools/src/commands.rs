@@ -42,6 +42,7 @@ pub(crate) mod shares;
 mod site;
 mod sites;
 mod status;
+mod switchover;
 mod top;
 mod trace;
 pub(crate) mod trash;

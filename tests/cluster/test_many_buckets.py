@@ -1,6 +1,6 @@
 """Idle buckets cost replication little, and a bucket with a backlog does not delay the others.
 
-`MUCURA_FULL_SIZE=1 tests/run cluster -- -k 'many_buckets and backlog' -s` has 5,000 idle buckets.
+`MUCURA_FULL_SIZE=1 tests/run cluster -- -k many_buckets -s` has 5,000 idle buckets.
 """
 
 import os
@@ -107,6 +107,23 @@ def test_a_new_object_does_not_wait_behind_the_backlog_of_another_bucket(folder)
             lambda: here.head_object(Bucket="quiet", Key="later")["ReplicationStatus"] == "COMPLETED",
         )
         print(f"its lag was {time.monotonic() - begun:.1f} s; the backlog has {behind(lyon)['bytes']} bytes")
+
+
+def test_a_switchover_moves_many_buckets_together_and_a_failback_changes_no_setting(folder):
+    with far_apart(folder, nodes=1) as (lyon, beijing, _):
+        add_idle_buckets(lyon, beijing)
+
+        def settings(site):
+            buckets = site.ctl().json("bucket", "list")["buckets"]
+            return [(it["bucket"], it["home"], it["writes"]) for it in buckets]
+
+        before = settings(lyon)
+        for site, command in ((lyon, ["switchover", "--to", "beijing"]), (beijing, ["failback"])):
+            begun = time.monotonic()
+            report = site.ctl().json("site", *command, "--yes", timeout_s=300)
+            print(f"the {command[0]} of {len(before)} buckets took {time.monotonic() - begun:.1f} s")
+            assert (len(report["buckets"]), report["accounts"]) == (5 * BUCKETS_PER_USER, ["lyon"])
+        assert settings(lyon) == settings(beijing) == before
 
 
 def test_a_bucket_that_cannot_be_audited_does_not_keep_the_others_from_it(new_demo):

@@ -17,7 +17,7 @@ pytestmark = pytest.mark.full
 BUCKET = "runs"
 ARRIVES_S = 90.0
 # These ask for a typed sentence, which a person copies from the screen.
-ASK = ("accept", "takeover", "lost", "close", "detach", "remove")
+ASK = ("accept", "takeover", "switchover", "failback", "lost", "close", "detach", "remove")
 
 
 def test_every_command_of_the_pages_works_as_they_say(new_demo: Callable[..., Demo]) -> None:
@@ -79,6 +79,9 @@ def test_every_command_of_the_pages_works_as_they_say(new_demo: Callable[..., De
     assert run(lyon, "undelete runs --within 2h --replaced")["restored"] == 0
     # It says so if the sites have changes on their way, and is run again then.
     wait_for(lambda: audited(run, lyon), ARRIVES_S, "both have the same")
+
+    assert run(lyon, "site switchover --to beijing")["buckets"] == [BUCKET]
+    assert run(beijing, "site failback")["buckets"] == [BUCKET]
 
     # site-unreachable.md: takeover and loss
     lyon.kill(0)

@@ -169,6 +169,7 @@ def test_a_broken_job_is_held_and_its_overwrites_are_undone(bucket):
     keys = [f"run/{number}" for number in range(20)]
     for key in keys:
         bucket.put(key, b"good")
+    bucket.beijing.ctl().run("config", "set", "replication.young_content_s", "0")
     bucket.replicate("--deletions-max", "5").beijing.log.announce(CHANGES_HELD)
     for key in keys:
         bucket.put(key, b"")

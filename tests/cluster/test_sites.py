@@ -356,6 +356,7 @@ def test_mistakes_at_one_site_are_held_at_the_other_and_undone(new_demo: Callabl
     for name in names:
         here.put_object(Bucket=BUCKET, Key=name, Body=name.encode())
     here.put_object(Bucket=BUCKET, Key="large", Body=LARGE)
+    beijing.ctl().run("config", "set", "replication.young_content_s", "0")
     lyon.ctl().run("bucket", "replicate", BUCKET, "--to", "beijing", "--deletions-max", "10")
     arrives("the objects are there", lambda: status(here, "large") == "COMPLETED")
 

@@ -89,6 +89,8 @@ class Holding:
 class Bucket:
     def __init__(self, name, owner, home, sites, trash_days):
         self.name, self.home, self.sites = name, home, list(sites)
+        # Where a failback returns it.
+        self.usual_home = home
         self.owner, self.trash_days = Setting(owner), Setting(trash_days)
         self.versioning = Setting(None)
         # The user and the folder of the policy's Deny.
@@ -123,8 +125,9 @@ class Bucket:
 
 class User:
     def __init__(self, name, user_id, home):
-        self.name, self.id, self.home = name, user_id, home
-        self.has_quota = False
+        # The home is the site that manages the account now.
+        self.name, self.id, self.origin, self.home = name, user_id, home, home
+        self.has_quota, self.quota_sites = False, set()
         # "absent", "active" or "suspended".
         self.state = Setting("absent")
         self.role = Setting(None)

@@ -55,7 +55,9 @@ def _await_accounts(world, source, target):
     def make_keys():
         with suppress(Refused):
             source.client.admin("CreateUser", name=name)
-        return [source.client.admin("CreateKey", user=name, lifetime_s=it) for it in (None, 3600)]
+        # Only the steward makes keys without an expiry.
+        lifetimes = (None, 3600) if world.stewards[source] is source else (3600,)
+        return [source.client.admin("CreateKey", user=name, lifetime_s=it) for it in lifetimes]
 
     def have_arrived():
         return all(

@@ -39,7 +39,9 @@ class World(ExitStack):
         self.wan = self.enter_context(closing(Wan()))
         self.sites, self.lost_sites, self.buckets, self.users, self.events = [], [], [], [], []
         self.laptops, self.takeovers = {}, []
-        self.group_home, self.group_facts = None, set()
+        self.group_origin, self.group_home, self.group_facts = None, None, set()
+        # For each site, the one that manages its accounts, and the one to which a failback returns them.
+        self.stewards, self.usual_stewards = {}, {}
         self.step = 0
         # The kind of each content, by its size.
         self.contents = {}
@@ -62,6 +64,7 @@ class World(ExitStack):
             for other in self.sites:
                 site.ctl("site", "accept", "--yes", other.ctl("site", "invite")["invitation"])
             self.sites.append(site)
+            self.stewards[site] = self.usual_stewards[site] = site
         return new
 
     def running(self, bucket=None):
@@ -86,6 +89,13 @@ class World(ExitStack):
         """Whether no fault keeps a site from having all changes and their data."""
         is_impaired = any(site.paused_jobs or site.stopped_machines for site in self.sites)
         return self.is_connected and not is_impaired and not any(it.paused_at for it in self.buckets)
+
+    def move_accounts(self, source, target, origins=None):
+        for origin in origins or [it for it, steward in self.stewards.items() if steward is source]:
+            self.stewards[origin] = target
+        for user in self.users:
+            user.home = self.stewards[user.origin]
+        self.group_home = self.group_home and self.stewards[self.group_origin]
 
     def buckets_at(self, site):
         return [bucket for bucket in self.buckets if site in bucket.sites]

@@ -88,6 +88,7 @@ def test_an_operator_applies_a_mass_deletion_and_takes_over_from_a_lost_site(new
     bucket, keys = ReplicatedBucket(lyon, beijing), [f"run/{number}" for number in range(10)]
     for key in keys:
         bucket.put(key, b"good")
+    beijing.ctl().run("config", "set", "replication.young_content_s", "0")
     bucket.replicate("--deletions-max", "3")
     beijing.log.announce(CHANGES_HELD)
     for key in keys:

@@ -146,6 +146,8 @@ async fn takeover(fault: &Injection<'_>) -> anyhow::Result<()> {
         ensure_home(fault, away, other).await
     })
     .await?;
+    insist(other, &format!("site failback --yes --to {}", away.name)).await?;
+    // A failback leaves the buckets that were busy.
     move_home(fault, other, away).await
 }
 

@@ -151,9 +151,15 @@ async fn hand_over(client: &Client, request: HandOverUser, yes: bool, out: &Outp
         } else {
             format!("{} identities", handed.identities)
         };
+        let elsewhere = match handed.elsewhere[..] {
+            [] => String::new(),
+            _ => {
+                format!("\n  Run this command at the sites of these buckets too: {}", list(&handed.elsewhere))
+            }
+        };
         format!(
             "  Buckets that belong to {to} afterwards, with their ACLs disabled: {}\n  \
-             {user} loses {identities}, {} and all memberships, and stays suspended.",
+             {user} loses {identities}, {} and all memberships, and stays suspended.{elsewhere}",
             list(&handed.buckets),
             counted(handed.keys, "key"),
         )

@@ -3,7 +3,7 @@
 use mucura_admin_api::Client;
 use mucura_admin_api::calls::losses::{ListLosses, Losses};
 
-use crate::table::Table;
+use crate::table::{Table, or_dash};
 use crate::units::{bytes, counted};
 
 /// Reads all pages of the report.
@@ -18,7 +18,7 @@ pub(super) async fn read(client: &Client) -> anyhow::Result<Losses> {
     Ok(all)
 }
 
-/// The report for people. It lists at most `objects_max` objects.
+/// The report for people. It lists at most `objects_max` buckets, and as many objects.
 pub(super) fn report(losses: &Losses, objects_max: usize) -> String {
     let mut parts: Vec<String> = Vec::new();
     for site in &losses.sites {
@@ -38,6 +38,24 @@ pub(super) fn report(losses: &Losses, objects_max: usize) -> String {
             "Settings that a takeover has replaced (--json has the previous documents):\n{table}"
         ));
     }
+    if !losses.accounts.is_empty() {
+        let mut table = Table::new(&["ACCOUNT", "SETTING", "CHANGED AT", "REPLACED AT"]);
+        for lost in &losses.accounts {
+            table.row([&lost.account, &lost.setting, &lost.site, &lost.at].map(Clone::clone));
+        }
+        parts.push(format!("Changes to accounts that another site's change has replaced:\n{table}"));
+    }
+    if !losses.buckets.is_empty() {
+        let mut table = Table::new(&["BUCKET", "OWNER", "SITE"]);
+        for lost in losses.buckets.iter().take(objects_max) {
+            table.row([lost.bucket.clone(), or_dash(lost.owner.clone()), lost.site.clone()]);
+        }
+        parts.push(format!(
+            "This site had no replica of {}, whose files are lost unless a third site has one:\n{table}{}",
+            counted(losses.buckets.len(), "bucket"),
+            rest(losses.buckets.len(), objects_max)
+        ));
+    }
     if !losses.objects.is_empty() {
         let mut table = Table::new(&["BUCKET", "KEY", "SIZE", "WRITTEN", "THE KEY NOW"]);
         for lost in losses.objects.iter().take(objects_max) {
@@ -50,17 +68,21 @@ pub(super) fn report(losses: &Losses, objects_max: usize) -> String {
                 now.to_owned(),
             ]);
         }
-        let more = match losses.objects.len().saturating_sub(objects_max) {
-            0 => String::new(),
-            more => format!("and {more} more, which `mucuractl site losses` lists\n"),
-        };
+        let more = rest(losses.objects.len(), objects_max);
         parts.push(format!(
             "The data of {} never arrived:\n{table}{more}\
-             If an object was renamed, `mucuractl undelete` restores it under its old name.\n",
+             If an object was renamed, its previous version is under its old name, or `mucuractl undelete` restores it there.\n",
             counted(losses.objects.len(), "object version")
         ));
     }
     if parts.is_empty() { "No loss is recorded at this site.\n".to_owned() } else { parts.join("\n") }
+}
+
+fn rest(count: usize, shown: usize) -> String {
+    match count.saturating_sub(shown) {
+        0 => String::new(),
+        more => format!("and {more} more, which `mucuractl site losses` lists\n"),
+    }
 }
 
 /// Says which changes of another site may be missing.

@@ -23,7 +23,12 @@ pub(crate) fn table(shares: &[Share]) -> String {
     let mut table = Table::new(&["PATH", "WITH", "ACCESS", "ENDS (UTC)", "BY", "ID"]);
     for share in shares {
         let (path, ends) = (
-            format!("{}/{}", share.bucket, share.path),
+            format!(
+                "{}/{}{}",
+                share.bucket,
+                share.path,
+                share.site.as_ref().map(|site| format!(" (at {site})")).unwrap_or_default()
+            ),
             or_dash(share.expires.as_deref().map(to_the_second)),
         );
         table.row([

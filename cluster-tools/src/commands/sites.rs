@@ -10,13 +10,14 @@ use mucura_admin_api::calls::sites::{
     AcceptSite, CheckSite, CloseSite, Exchanged, InviteSite, Lag, Lines, ListReturns, ListSites, RejoinSites,
     Rejoining, Returns, Site, TakeOverSite,
 };
+use mucura_admin_api::calls::switchover::PlanSwitchover;
 use mucura_s3_wire::time::iso8601;
 use mucura_types::text::escape;
 use serde::Serialize;
 
 use crate::clock::now_ms;
-use crate::commands::losses;
 use crate::commands::nodes::confirm;
+use crate::commands::{losses, switchover};
 use crate::output::Output;
 use crate::table::{Table, or_dash};
 use crate::units::{bytes, parse_minutes_or_number, time_span};
@@ -35,7 +36,9 @@ pub(super) const EXAMPLES: &str = "Examples:
   mucuractl site resyncs                 what was replicated after each partition
   mucuractl site check beijing           tests the WAN link
   mucuractl site audit                   compares the replicated buckets
+  mucuractl site switchover --to lyon    before a planned outage of this site
   mucuractl site takeover beijing        while beijing is unreachable
+  mucuractl site failback                returns what either has moved here
   mucuractl site lost beijing            if beijing will never return
   mucuractl site losses                  what was lost with it
   mucuractl site close beijing";
@@ -47,7 +50,7 @@ pub(crate) enum SitesCommand {
     /// Lists the resynchronisations after partitions of over a minute, and what was replicated in each.
     #[command(visible_alias = "resyncs")]
     Returns,
-    /// Lists the objects and settings that were lost with another site, or by a takeover.
+    /// Lists the buckets, objects and settings that were lost with another site, or by a takeover.
     Losses,
     /// Tests the WAN link to another site, and shows which firewall rules are missing.
     Check {
@@ -82,7 +85,24 @@ pub(crate) enum SitesCommand {
         #[arg(long)]
         yes: bool,
     },
-    /// Makes this site the home site of the replicated buckets of an unreachable site. If that site returns,
+    /// Moves the homes of all replicated buckets, and the management of all users and groups, to another site. It
+    /// returns when that site has confirmed, so this one can then be shut down.
+    Switchover {
+        /// Name or number of the other site.
+        #[arg(long)]
+        to: String,
+        #[command(flatten)]
+        options: switchover::Options,
+    },
+    /// Returns the buckets and accounts that a switchover or a takeover has moved to this site.
+    Failback {
+        /// Name or number of the site that gets them back. It is needed only if there are several.
+        #[arg(long)]
+        to: Option<String>,
+        #[command(flatten)]
+        options: switchover::Options,
+    },
+    /// Takes over the replicated buckets, the users and the groups of an unreachable site. If that site returns,
     /// it accepts the new home site, and no write of either site is lost.
     Takeover {
         /// Name or number of the other site.
@@ -163,6 +183,12 @@ impl SitesCommand {
                 let linked = client.call(&AcceptSite { invitation, link: Some(true) }).await?;
                 out.print(&linked, |other| format!("This site is linked with {}.\n", other.name))
             }
+            Self::Switchover { to, options } => {
+                switchover::run(PlanSwitchover { to: Some(to), failback: false }, options, client, out).await
+            }
+            Self::Failback { to, options } => {
+                switchover::run(PlanSwitchover { to, failback: true }, options, client, out).await
+            }
             Self::Takeover { site, force, yes } => take_over(site, false, force, yes, client, out).await,
             Self::Lost { site, force, yes } => take_over(site, true, force, yes, client, out).await,
             Self::Close { site, force, yes } => {
@@ -193,12 +219,12 @@ async fn take_over(
     if !yes {
         let warning = match is_lost {
             true => format!(
-                "The link with {site} will end, and this site will manage its users. Changes that it has \
-                 not sent are lost."
+                "The link with {site} will end, and this site will manage its users unless another site does. Changes \
+                 that it has not sent are lost."
             ),
             false => format!(
-                "This site will become the home site of the buckets of {site}, and will remain \
-                              so when that site returns."
+                "This site will become the home site of the buckets, users and groups of {site}, until you run \
+                 `mucuractl site failback` here."
             ),
         };
         confirm(&warning, &format!("take over {site}"))?;
@@ -210,8 +236,15 @@ async fn take_over(
             Some(report) => losses::report(&report, LOSSES_SHOWN),
             None => losses::unknown_changes(&taken.name, taken.in_step.as_deref()) + "\n",
         };
+        let accounts = match &taken.steward {
+            Some(steward) if *steward != taken.name => {
+                format!("Its users and groups are managed at {steward}.")
+            }
+            _ => "Its users and groups cannot move, because that needs format version 15 at both sites."
+                .to_owned(),
+        };
         format!(
-            "This site is now the home site of the replicated buckets of {}: {}.\n{missing}",
+            "This site is now the home site of the replicated buckets of {}: {}.\n{accounts}\n{missing}",
             taken.name, taken.buckets
         )
     })

@@ -37,6 +37,7 @@ pub mod settings_file;
 pub mod shares;
 pub mod site;
 pub mod sites;
+pub mod switchover;
 pub mod trash;
 pub mod users;
 pub mod vos;
@@ -46,7 +47,7 @@ pub mod work;
 use crate::call::Declaration;
 use crate::description::object;
 
-const GROUPS: [(&str, &[Declaration]); 39] = [
+const GROUPS: [(&str, &[Declaration]); 40] = [
     ("Nonces", nonces::CALLS),
     ("Site", site::CALLS),
     ("Settings", config::CALLS),
@@ -63,6 +64,7 @@ const GROUPS: [(&str, &[Declaration]); 39] = [
     ("Backups", backups::CALLS),
     ("Hold on deletions", hold::CALLS),
     ("Linked sites", sites::CALLS),
+    ("Switchover and failback", switchover::CALLS),
     ("Replicated buckets", buckets::CALLS),
     ("Copies of the buckets of other sites", copies::CALLS),
     ("Losses", losses::CALLS),

@@ -64,7 +64,7 @@ pub fn user(accounts: &Accounts<'_>, id: UserId) -> Result<UserDetails, AccountE
     let standing = users::user(accounts, id)?;
     Ok(UserDetails {
         id: id.canonical(accounts.site).to_string(),
-        home: accounts.site_name(id.site())?,
+        home: accounts.site_name(accounts.home_of(id)?)?,
         state: state(standing.denial(accounts.now)),
         expires: standing.account.expires.map(time),
         last_sign_in: standing.last_sign_in().map(time),

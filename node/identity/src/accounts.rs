@@ -2,8 +2,8 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use mucura_metadata::View;
 use mucura_metadata::accounts::{self as entries, Entry, EntryId, Kind, Value, site_subject};
-use mucura_metadata::{View, peers};
 use mucura_types::{SiteId, Timestamp, UserId};
 
 use crate::error::AccountError;
@@ -89,25 +89,29 @@ impl Accounts<'_> {
 
     /// Fails unless this site may change the user or group.
     pub(crate) fn check_home(&self, subject: UserId) -> Result<(), AccountError> {
-        if self.is_home_of(subject)? { Ok(()) } else { Err(self.elsewhere(subject.site())?) }
+        if self.is_home_of(subject)? { Ok(()) } else { Err(self.elsewhere(self.home_of(subject)?)?) }
     }
 
     /// The error that sends the caller to another site.
     pub(crate) fn elsewhere(&self, site: SiteId) -> Result<AccountError, AccountError> {
-        let url = match self.value(site_subject(site), Kind::ConsoleUrl, "")? {
-            Some(Value::ConsoleUrl(url)) => Some(url),
-            _ => None,
-        };
-        Ok(AccountError::Elsewhere { home: self.site_name(site)?, url })
+        Ok(AccountError::Elsewhere { home: self.site_name(site)?, url: self.console_url(site)? })
     }
 
-    /// The name of a site, or its number if it is not linked.
+    pub fn console_url(&self, site: SiteId) -> Result<Option<String>, AccountError> {
+        Ok(match self.value(site_subject(site), Kind::ConsoleUrl, "")? {
+            Some(Value::ConsoleUrl(url)) => Some(url),
+            _ => None,
+        })
+    }
+
+    /// The name of a site, or its number if it is not known.
     pub fn site_name(&self, site: SiteId) -> Result<String, AccountError> {
-        let name = match site == self.site {
-            true => mucura_metadata::site(self.view)?.map(|record| record.name),
-            false => peers(self.view)?.remove(&site).map(|peer| peer.name),
-        };
-        Ok(name.unwrap_or_else(|| site.to_string()))
+        Ok(mucura_metadata::site_name(self.view, site)?)
+    }
+
+    /// The site that manages a user or group.
+    pub fn home_of(&self, subject: UserId) -> Result<SiteId, AccountError> {
+        Ok(mucura_metadata::stewards::managing_site(self.view, self.site, subject.site())?)
     }
 
     /// The name of a user or group; `None` if it was deleted.

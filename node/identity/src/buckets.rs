@@ -2,9 +2,11 @@
 
 use mucura_metadata::AccountStep;
 use mucura_metadata::accounts::BucketSettings;
+use mucura_metadata::remote_buckets;
 use mucura_metadata::usage::Quota;
 use mucura_types::{GroupRole, UserId};
 
+use crate::accounts::Accounts;
 use crate::error::AccountError;
 use crate::plan::Plan;
 use crate::principal::Principal;
@@ -31,4 +33,14 @@ pub(crate) fn set_up(plan: &mut Plan<'_>, name: &str, quota: Quota) -> Result<()
 /// Whether the caller is this user, or has at least this role in this group.
 pub fn acts_for(caller: &Principal, owner: UserId, role: GroupRole) -> bool {
     caller.user == owner || caller.requester().role_in(owner) >= Some(role)
+}
+
+/// Says which linked site has a bucket that this one lacks, if any has.
+pub fn location(accounts: &Accounts<'_>, name: &str) -> Result<Option<String>, AccountError> {
+    let Some(bucket) = remote_buckets::named(accounts.view, name)?.pop() else { return Ok(None) };
+    let url = accounts.console_url(bucket.site)?.map(|url| format!(" ({url})")).unwrap_or_default();
+    Ok(Some(format!(
+        "The bucket is at the site {}{url}, and is not replicated to this site.",
+        accounts.site_name(bucket.site)?
+    )))
 }

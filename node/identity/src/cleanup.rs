@@ -55,7 +55,7 @@ pub fn page(
         }
         let is_orphan = is_missing
             && missing_before.contains(&subject)
-            && plan.now.0.saturating_sub(entry.record.version) > ORPHAN_MS;
+            && plan.now.since_ms(entry.record.written()) > ORPHAN_MS;
         let has_ended = entry.record.keep_until.is_some_and(|until| until <= plan.now)
             && !shares::is_needed_place(plan, &entry)?;
         if has_ended
@@ -83,7 +83,9 @@ fn is_of_removed_bucket(plan: &Plan<'_>, entry: &Entry) -> Result<bool, AccountE
     let bucket = match entry.value() {
         _ if entry.id.author != plan.site => None,
         Some(Value::Share(share)) => Some(share.bucket),
-        Some(Value::BucketSettings(_) | Value::Rate(_)) => entry.id.name.parse().ok().map(BucketId),
+        Some(Value::BucketSettings(_) | Value::UsualHome(_) | Value::Rate(_)) => {
+            entry.id.name.parse().ok().map(BucketId)
+        }
         _ => None,
     };
     Ok(bucket.map(|id| mucura_metadata::bucket_name(plan.view, id)).transpose()? == Some(None))
@@ -93,7 +95,10 @@ fn is_of_removed_bucket(plan: &Plan<'_>, entry: &Entry) -> Result<bool, AccountE
 fn unsettled(plan: &Plan<'_>, entry: &Entry) -> Result<Option<Standing>, AccountError> {
     let is_account = entry.id.kind == Kind::Account;
     if !is_account
-        && !matches!(entry.value(), Some(Value::Generation(_) | Value::KeyRevoked | Value::SuspendedKey))
+        && !matches!(
+            entry.value(),
+            Some(Value::Generation(_) | Value::KeyRevoked | Value::SuspendedKey | Value::BlockedKey)
+        )
     {
         return Ok(None);
     }

@@ -72,7 +72,7 @@ pub fn describe(accounts: &Accounts<'_>, group: &Standing) -> Result<GroupInfo, 
     Ok(GroupInfo {
         id: group.id,
         name: group.record.name.clone(),
-        home: accounts.site_name(group.id.site())?,
+        home: accounts.site_name(accounts.home_of(group.id)?)?,
         members,
         mappings: entries_of(accounts.view, group.id, Kind::Mapping)?.iter().filter_map(mapping).collect(),
         buckets: buckets_of(accounts.view, group.id, usize::MAX)?.into_iter().map(|(name, _)| name).collect(),
@@ -186,6 +186,11 @@ pub(crate) fn create_enforced_bucket(
     }
     if mucura_metadata::bucket(plan.view, name)?.is_some() {
         return Err(AccountError::Conflict(format!("the bucket {name} already exists")));
+    }
+    if names::owner_elsewhere(plan.view, name, owner)?.is_some() {
+        return Err(AccountError::Conflict(format!(
+            "a linked site has a bucket {name}; choose another name"
+        )));
     }
     if names::is_reserved_for_other(plan.view, name, owner)? {
         return Err(AccountError::Conflict(format!(

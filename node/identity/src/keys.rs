@@ -227,7 +227,7 @@ fn remove(plan: &mut Plan<'_>, key: &KeyInfo) -> Result<(), AccountError> {
     let is_plain = key.key.form == KeyForm::Plain;
     if is_plain && plan.is_home_of(id)? {
         plan.step(AccountStep::DeleteKey(DeleteKey { access_key: name.to_owned() }));
-        plan.delete_own(id, Kind::SuspendedKey, name)?;
+        unmark_blocked(plan, id, name)?;
         plan.delete_own(id, Kind::Key, name)?;
     } else if !is_plain && key.author == plan.site {
         plan.delete_own(id, Kind::Key, name)?;
@@ -247,7 +247,8 @@ pub fn set_enabled(
     let key = existing(plan, id, access_key)?;
     if key.key.form == KeyForm::Plain {
         // The operator's word replaces what a suspension has noted.
-        plan.delete_own(id, Kind::SuspendedKey, access_key)?;
+        plan.check_home(id)?;
+        unmark_blocked(plan, id, access_key)?;
         plan.step(AccountStep::SetKeyEnabled(SetKeyEnabled { access_key: access_key.to_owned(), enabled }));
         return Ok(());
     }
@@ -286,11 +287,20 @@ pub fn note_use(
     Ok(())
 }
 
+/// Removes the note that a plain key is disabled only because its account is not active. Returns whether it had one.
+fn unmark_blocked(plan: &mut Plan<'_>, id: UserId, access_key: &str) -> Result<bool, AccountError> {
+    Ok(plan.delete_own(id, Kind::SuspendedKey, access_key)?
+        | plan.delete_own(id, Kind::BlockedKey, access_key)?)
+}
+
 /// Removes the revoked keys that this site is responsible for. At the user's home, it also disables or enables
 /// the plain keys to match the account, because linked sites of older releases know only these keys.
 pub(crate) fn settle(plan: &mut Plan<'_>, standing: &Standing) -> Result<(), AccountError> {
     let (id, is_home, begun) = (standing.id, plan.is_home_of(standing.id)?, plan.len());
     let is_blocked = standing.denial_everywhere(plan.now).is_some();
+    let has_stewards =
+        mucura_metadata::format_version(plan.view)? >= mucura_metadata::stewards::FORMAT_VERSION;
+    let mark = if has_stewards { Value::BlockedKey } else { Value::SuspendedKey };
     let mut names: Vec<String> =
         entries_of(plan.view, id, Kind::Key)?.into_iter().map(|entry| entry.id.name).collect();
     names.extend(keys_of_user(plan.view, id)?.into_iter().map(|(name, _)| name));
@@ -307,10 +317,12 @@ pub(crate) fn settle(plan: &mut Plan<'_>, standing: &Standing) -> Result<(), Acc
         if key.is_revoked {
             remove(plan, &key)?;
         } else if is_plain && is_blocked && key.denial(plan.now) != Some(Denial::KeyDisabled) {
-            plan.put(id, &name, Value::SuspendedKey);
+            plan.put(id, &name, mark.clone());
             plan.step(set_enabled(false));
-        } else if is_plain && !is_blocked && plan.delete_own(id, Kind::SuspendedKey, &name)? {
+        } else if is_plain && !is_blocked && unmark_blocked(plan, id, &name)? {
             plan.step(set_enabled(true));
+        } else if is_plain && mark == Value::BlockedKey && plan.delete_own(id, Kind::SuspendedKey, &name)? {
+            plan.put(id, &name, Value::BlockedKey);
         }
     }
     Ok(())

@@ -186,6 +186,11 @@ impl Link {
     /// Fails if the link is counted, and cannot be opened here or any more.
     pub fn check_openings(&self, accounts: &Accounts<'_>) -> Result<(), AccountError> {
         let (Some(max), author) = (self.openings_max, self.known.entry.id.author) else { return Ok(()) };
+        // The site that has adopted a lost one counts in its place.
+        let steward = mucura_metadata::stewards::steward(accounts.view, author)?;
+        let author = steward
+            .filter(|it| it.cause == mucura_metadata::stewards::Cause::Loss)
+            .map_or(author, |it| it.usual);
         if author != accounts.site {
             let site = accounts.site_name(author)?;
             return Err(AccountError::Conflict(format!(

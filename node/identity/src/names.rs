@@ -1,7 +1,7 @@
 //! The rules for the names of users and groups, which every way of creating or renaming one applies.
 
 use mucura_metadata::accounts::{Kind, entries_of};
-use mucura_metadata::{ExecuteError, View, user_by_name};
+use mucura_metadata::{ExecuteError, View, remote_buckets, user_by_name};
 use mucura_s3_wire::request::check_bucket_name;
 use mucura_types::UserId;
 
@@ -51,7 +51,9 @@ pub fn check(accounts: &Accounts<'_>, name: &str, bearer: Bearer) -> Result<(), 
     let bucket = bucket_name(name, bearer);
     let is_harmless =
         |owner| Some(owner) == own || (owner == ROOT_USER && matches!(bearer, Bearer::UserWithoutBucket(_)));
-    match mucura_metadata::bucket(accounts.view, &bucket)?.filter(|found| !is_harmless(found.owner)) {
+    let elsewhere = remote_buckets::named(accounts.view, &bucket)?.into_iter().map(|found| found.owner);
+    let here = mucura_metadata::bucket(accounts.view, &bucket)?.map(|found| found.owner);
+    match elsewhere.chain(here).find(|owner| !is_harmless(*owner)) {
         None => Ok(()),
         Some(_) => Err(AccountError::Conflict(format!(
             "the name {name} cannot be used, because the bucket {bucket} belongs to somebody else; choose another name"
@@ -78,6 +80,18 @@ pub fn bucket_name(name: &str, bearer: Bearer) -> String {
     let bucket = [prefix].into_iter().chain(words).collect::<Vec<_>>().join("-");
     // S3 reserves a few endings.
     if check_bucket_name(&bucket).is_ok() { bucket } else { format!("{bucket}-2") }
+}
+
+/// The owner of a bucket of this name at another site, if that keeps `creator` from using the name here. Root may use any name.
+pub fn owner_elsewhere(
+    view: &dyn View,
+    bucket: &str,
+    creator: UserId,
+) -> Result<Option<UserId>, ExecuteError> {
+    if creator == ROOT_USER || mucura_metadata::bucket(view, bucket)?.is_some() {
+        return Ok(None);
+    }
+    Ok(remote_buckets::named(view, bucket)?.pop().map(|found| found.owner))
 }
 
 /// Whether this is the name of the first bucket of a user or group other than `owner`. That bucket may be at another site,

@@ -40,6 +40,7 @@ pub fn bucket_of(
 pub(crate) fn record(plan: &mut Plan<'_>, user: UserId) -> Result<(), AccountError> {
     if format_version(plan.view)? >= FORMAT_VERSION
         && user.site() == plan.site
+        && plan.is_home_of(user)?
         && let Some(name) = plan.name_of(user)?
     {
         let (old, found) = (plan.value(user, Kind::PersonalBucket, "")?, bucket_of(plan, user, &name)?);

@@ -8,6 +8,7 @@ use mucura_access::{Action, SharedFolder};
 use mucura_metadata::accounts::{
     Audience, Entry, EntryId, Kind, Share, Value, entries_named, entries_of, indexed_by_prefix,
 };
+use mucura_metadata::remote_buckets::{self, RemoteBucket};
 use mucura_metadata::shares::{End, Opening, Suspension, is_waiting, place_of};
 use mucura_metadata::{BucketRecord, bucket_name, current_version, exchange, lost_sites, peers};
 use mucura_types::{BucketId, GroupRole, Timestamp, UserId};
@@ -88,11 +89,8 @@ pub(crate) fn in_force(
     Ok(found)
 }
 
-/// As [`in_force`], including the shares that have ended with their folder or file.
-pub(crate) fn unrevoked(
-    accounts: &Accounts<'_>,
-    entries: Vec<Entry>,
-) -> Result<Vec<KnownShare>, AccountError> {
+/// One entry of each share that no site has revoked.
+fn without_revoked(entries: Vec<Entry>) -> impl Iterator<Item = Entry> {
     let mut by_name = BTreeMap::new();
     for entry in entries {
         let name = (entry.id.subject, entry.id.name.clone());
@@ -101,8 +99,16 @@ pub(crate) fn unrevoked(
             _ => drop(by_name.entry(name).or_insert(Some(entry))),
         }
     }
+    by_name.into_values().flatten()
+}
+
+/// As [`in_force`], including the shares that have ended with their folder or file.
+pub(crate) fn unrevoked(
+    accounts: &Accounts<'_>,
+    entries: Vec<Entry>,
+) -> Result<Vec<KnownShare>, AccountError> {
     let mut found = Vec::new();
-    for entry in by_name.into_values().flatten() {
+    for entry in without_revoked(entries) {
         let Some(Value::Share(share)) = entry.value().cloned() else { continue };
         let place = place_of(accounts.view, &entry.id, &share)?;
         let share = Share { path: place.path.clone(), expires: place.expires, ..share };
@@ -145,6 +151,18 @@ pub fn received(
     recipients: &[UserId],
     bucket: Option<BucketId>,
 ) -> Result<Vec<KnownShare>, AccountError> {
+    let mut found = in_force(accounts, entries_for(accounts, recipients, bucket)?)?;
+    found.retain(|KnownShare { share, .. }| {
+        is_for(share, recipients) && bucket.is_none_or(|bucket| bucket == share.bucket)
+    });
+    Ok(found)
+}
+
+fn entries_for(
+    accounts: &Accounts<'_>,
+    recipients: &[UserId],
+    bucket: Option<BucketId>,
+) -> Result<Vec<Entry>, AccountError> {
     let mut entries = Vec::new();
     for recipient in recipients {
         let prefix =
@@ -152,13 +170,42 @@ pub fn received(
         entries.extend(indexed_by_prefix(accounts.view, Kind::Share, &prefix)?);
         entries.extend(indexed_by_prefix(accounts.view, Kind::Share, &format!("{OF_FILE}{prefix}"))?);
     }
-    // The name of an entry is only an index, and what counts is its value. A manager's share with himself would only
-    // serve to outlast his role.
-    let mut found = in_force(accounts, entries)?;
-    found.retain(|KnownShare { share, .. }| {
-        matches!(share.audience, Audience::Account { id, .. } if recipients.contains(&id) && id != share.maker)
-            && bucket.is_none_or(|bucket| bucket == share.bucket)
-    });
+    Ok(entries)
+}
+
+/// The name of an entry is only an index, and what counts is its value. A manager's share with himself would only serve to
+/// outlast his role.
+fn is_for(share: &Share, recipients: &[UserId]) -> bool {
+    matches!(share.audience, Audience::Account { id, .. } if recipients.contains(&id) && id != share.maker)
+}
+
+/// A share in a bucket that is not replicated to this site. It allows nothing here.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RemoteShare {
+    pub id: String,
+    pub share: Share,
+    pub bucket: RemoteBucket,
+}
+
+/// As [`received`], for the buckets that only other sites have.
+pub fn received_elsewhere(
+    accounts: &Accounts<'_>,
+    recipients: &[UserId],
+) -> Result<Vec<RemoteShare>, AccountError> {
+    let mut found = Vec::new();
+    for entry in without_revoked(entries_for(accounts, recipients, None)?) {
+        if let Some(Value::Share(share)) = entry.value()
+            && let Some(bucket) = remote_buckets::by_id(accounts.view, share.bucket)?
+            && bucket.owner == entry.id.subject
+            && is_for(share, recipients)
+        {
+            let place = place_of(accounts.view, &entry.id, share)?;
+            if place.end.is_none() && place.expires.is_none_or(|expires| accounts.now < expires) {
+                let share = Share { path: place.path, expires: place.expires, ..share.clone() };
+                found.push(RemoteShare { id: id_of(&entry.id.name).to_owned(), share, bucket });
+            }
+        }
+    }
     Ok(found)
 }
 

@@ -7,7 +7,8 @@ use mucura_metadata::accounts::{
 };
 use mucura_metadata::usage::Quota;
 use mucura_metadata::{
-    AccountStep, CreateBucket, NewBucket, Replication, WritingSites, buckets_of, peers, user_by_name,
+    AccountStep, CreateBucket, NewBucket, Replication, WritingSites, buckets_of, peers, remote_buckets,
+    user_by_name,
 };
 
 use mucura_types::{SiteId, Timestamp, UserId};
@@ -147,6 +148,7 @@ pub(crate) fn create_record(
     names::check(plan, name, bearer)?;
     check_email(email)?;
     let id = UserId::new(plan.site, u64::from_be_bytes(plan.random()?));
+    plan.check_home(id)?;
     plan.step(AccountStep::CreateUser { id, name: name.to_owned(), email: email.to_owned() });
     Ok(id)
 }
@@ -236,14 +238,18 @@ fn raise_generation(plan: &mut Plan<'_>, mut standing: Standing) -> Result<Stand
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Departure {
     pub buckets: Vec<String>,
+    /// The buckets that only their home site can hand over, each with the name of that site.
+    pub elsewhere: Vec<(String, String)>,
     pub identities: usize,
     pub keys: usize,
 }
 
 /// Gives the buckets of a user who leaves to another user or a group. The account loses its identities, keys
-/// and memberships, and stays suspended.
+/// and memberships, and stays suspended. After that, other sites can hand over the buckets that only they have.
 pub fn hand_over(plan: &mut Plan<'_>, leaver: &Standing, heir: &Standing) -> Result<Departure, AccountError> {
-    plan.check_home(leaver.id)?;
+    if !leaver.is_closed() {
+        plan.check_home(leaver.id)?;
+    }
     if leaver.id == heir.id {
         return Err(AccountError::Invalid("an account cannot be handed over to itself".to_owned()));
     }
@@ -255,10 +261,14 @@ pub fn hand_over(plan: &mut Plan<'_>, leaver: &Standing, heir: &Standing) -> Res
         plan.step(AccountStep::GiveBucket { bucket: bucket.id, owner: heir.id });
         departure.buckets.push(name);
     }
+    departure.elsewhere = buckets_elsewhere(plan, leaver.id)?;
     if !heir.is_group {
         crate::personal::record(plan, heir.id)?;
     }
     crate::shares::revoke_all(plan, leaver.id)?;
+    if !plan.is_home_of(leaver.id)? {
+        return Ok(departure);
+    }
     for identity in entries_of(plan.view, leaver.id, Kind::Identity)? {
         plan.delete(identity.id);
         departure.identities += 1;
@@ -272,6 +282,15 @@ pub fn hand_over(plan: &mut Plan<'_>, leaver: &Standing, heir: &Standing) -> Res
     let suspended = Some(format!("{HANDED_OVER}{}", heir.record.name));
     set_account(plan, standing, Account { suspended, ..leaver.account.clone() })?;
     Ok(departure)
+}
+
+/// The buckets of an owner that this site has no replica of, each with the name of its home site.
+pub fn buckets_elsewhere(
+    accounts: &Accounts<'_>,
+    owner: UserId,
+) -> Result<Vec<(String, String)>, AccountError> {
+    let buckets = remote_buckets::of_owner(accounts.view, owner)?;
+    buckets.into_iter().map(|bucket| Ok((bucket.name, accounts.site_name(bucket.site)?))).collect()
 }
 
 fn check_can_change_owner(
@@ -293,7 +312,7 @@ fn check_can_change_owner(
                 "it is replicated to {site}, which needs format version 3 to change the owner"
             ));
         }
-        if ![accounts.site, *site].contains(&heir.id.site()) {
+        if !mucura_metadata::stewards::may_have(accounts.view, *site, heir.id.site())? {
             return conflict(format!("{} belongs to a third site", heir.record.name));
         }
     }

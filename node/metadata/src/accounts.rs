@@ -1,13 +1,14 @@
 //! Account entries: identities, keys with a scope, groups, roles and revocations.
 //!
 //! An entry is named by a subject (a user, a group or a site), a kind, a name and the site that wrote it. A
-//! site writes only under its own number, or that of a lost site whose users it manages. So two sites never
-//! change the same entry, and the newer version of an entry always wins. Readers combine the entries of all
+//! site writes only under its own number, or that of a site whose users it manages. So two sites change
+//! the same entry only around a takeover, and otherwise the newer version wins. Readers combine the entries of all
 //! authors. `docs/formats/accounts.md` describes the records and their exchange.
 //!
 //! The state machine checks who may write an entry, and that a command does not rest on outdated reads. What
 //! the entries mean is decided in `mucura-identity`.
 
+mod conflicts;
 mod decide;
 mod deleted;
 mod entry;
@@ -22,8 +23,8 @@ pub use deleted::is_deleted;
 pub(crate) use deleted::{mark_deleted, unmark_deleted};
 pub(crate) use entry::StoredEntry;
 pub use entry::{Entry, EntryId, EntryRecord, Kind, site_subject};
-pub(crate) use exchange::{EntryCursor, forget_cursor, take, take_anchor};
-pub use exchange::{EntryPage, entries_after, followed_entries};
+pub(crate) use exchange::{EntryCursor, forget_cursor, rewind_cursor, take, take_anchor};
+pub use exchange::{EntryPage, entries_after, followed_entries, has_entries_between};
 pub(crate) use places::{FileEvent, end_empty_shares, move_shares, store_place, update_links};
 pub use places::{is_shared_path, share_place};
 pub(crate) use query::entry_at;

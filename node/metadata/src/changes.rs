@@ -163,6 +163,17 @@ pub(crate) fn forget(own: SiteId, rows: &Overlay<'_>) {
     }
 }
 
+/// Puts one user or key into the feed, in place of what the command has changed so far.
+pub(crate) fn announce(
+    item: DirectoryItem,
+    stamps: &mut Stamps,
+    rows: &Overlay<'_>,
+) -> Result<(), ExecuteError> {
+    forget(stamps.site(), rows);
+    rows.note(item);
+    close(&Origin::default(), false, stamps, rows)
+}
+
 /// Keeps what a command has done to objects so far from causing events. No other site has an importing bucket.
 pub(crate) fn hide_from_notifications(rows: &Overlay<'_>) {
     rows.changes.borrow_mut().objects.clear();

@@ -20,6 +20,7 @@ mod replication;
 mod sessions;
 mod shares;
 mod site;
+mod stewards;
 mod sync;
 #[cfg(test)]
 mod tests;
@@ -52,6 +53,7 @@ pub use replication::*;
 pub use sessions::*;
 pub use shares::*;
 pub use site::*;
+pub use stewards::*;
 pub use sync::*;
 pub use topology::*;
 pub use uploads::*;
@@ -85,6 +87,7 @@ domains! {
         Rename(RenameCommand),
         Sync(SyncCommand),
         Share(ShareCommand),
+        Steward(StewardCommand),
     }
 }
 

@@ -26,6 +26,7 @@ pub(crate) mod upload;
 pub(crate) mod users;
 pub(crate) mod version;
 pub(crate) mod webhook;
+pub(crate) mod young_files;
 
 use bytes::Bytes;
 

@@ -11,6 +11,7 @@ mod file;
 mod folder;
 mod history;
 mod keys;
+pub(crate) mod previous;
 mod undo;
 
 pub use bodies::renamed_without_data;

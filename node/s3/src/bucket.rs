@@ -70,6 +70,15 @@ async fn shared_with_caller(
     call.fresh.read_accounts(move |accounts| shares::folders(accounts, &recipients, id)).await
 }
 
+/// Tells a caller who has an account which linked site has a bucket that this one lacks.
+async fn location(call: &Call<'_>, name: &str) -> Result<Option<String>, StoreError> {
+    let (name, is_known) = (name.to_owned(), call.principal().is_some());
+    if !is_known || call.fresh.bucket(&name).await?.is_some() {
+        return Ok(None);
+    }
+    call.fresh.read_accounts(move |accounts| mucura_identity::buckets::location(accounts, &name)).await
+}
+
 impl Bucket {
     /// Finds a bucket. `expected_owner` is whose it must be, if the client
     /// insists on one.
@@ -78,8 +87,13 @@ impl Bucket {
         name: &str,
         expected_owner: Option<&str>,
     ) -> Result<Self, Failure> {
-        let record = call.fresh.bucket(name).await?;
-        let record = record.ok_or_else(|| S3Error::new(ErrorCode::NoSuchBucket).field("BucketName", name))?;
+        let Some(record) = call.fresh.bucket(name).await? else {
+            let mut error = S3Error::new(ErrorCode::NoSuchBucket).field("BucketName", name);
+            if let Some(location) = location(call, name).await? {
+                error.message = location.into();
+            }
+            return Err(error.into());
+        };
         if expected_owner.is_some_and(|expected| expected != call.canonical(record.owner).to_string()) {
             return Err(ErrorCode::AccessDenied.into());
         }

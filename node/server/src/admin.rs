@@ -45,6 +45,7 @@ mod settings_file;
 mod shares;
 mod site;
 mod sites;
+mod switchover;
 mod trash;
 mod users;
 mod vos;
@@ -62,7 +63,7 @@ pub(crate) use crate::admin::nonces::Nonces;
 use crate::serve::RunningNode;
 
 /// The handlers of all calls, by group.
-const GROUPS: [&[handler::Route]; 39] = [
+const GROUPS: [&[handler::Route]; 40] = [
     nonces::ROUTES,
     site::ROUTES,
     config::ROUTES,
@@ -79,6 +80,7 @@ const GROUPS: [&[handler::Route]; 39] = [
     backups::ROUTES,
     hold::ROUTES,
     sites::ROUTES,
+    switchover::ROUTES,
     buckets::ROUTES,
     copies::ROUTES,
     losses::ROUTES,

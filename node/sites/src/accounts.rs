@@ -13,6 +13,7 @@ use tokio::time::sleep;
 use crate::error::SitesError;
 use crate::protocol::{ACCOUNTS, AskAccounts, ROOM_MAX, decode, encode};
 use crate::serve::ServeSites;
+use crate::share::ANSWER;
 use crate::sites::Sites;
 
 /// How long the other site may wait for a change before it responds.
@@ -60,6 +61,10 @@ impl ServeSites {
     pub(crate) async fn accounts(&self, peer: SiteId, request: &[u8]) -> Result<Bytes, SitesError> {
         let AskAccounts { after, format_version, wait_ms, bytes_max } = decode(request)?;
         self.0.check_whole(after.into_iter().collect()).await?;
+        if after == Some(0) {
+            // The caller begins again after a change of stewards, which this node may not have applied yet.
+            self.0.inner().consensus.linearize(ANSWER).await?;
+        }
         let bytes_max = usize::try_from(bytes_max.min(PAGE_BYTES)).unwrap_or(0);
         let read = move |view: &dyn View| entries_after(view, peer, after.unwrap_or(0), bytes_max);
         let mut page = self.wait_for(read, |page| after != Some(page.through), wait_ms).await?;

@@ -178,7 +178,10 @@ impl Sites {
         changes: &DirectoryChanges,
     ) -> Result<Option<Before>, SitesError> {
         if changes.range.is_none()
-            && !changes.items.iter().any(|item| matches!(item, SentItem::Bucket { .. }))
+            && !changes
+                .items
+                .iter()
+                .any(|item| matches!(item, SentItem::Bucket { .. } | SentItem::RemoteBucket { .. }))
         {
             return Ok(None);
         }

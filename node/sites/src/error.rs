@@ -34,10 +34,15 @@ pub enum SitesError {
     )]
     NotHandedOver { site: String },
     #[error(
-        "this site has handed the bucket over, but {site} has not confirmed that: keep this site running, and run \
-         the command again"
+        "this site has handed over, but {site} has not confirmed that: keep this site running, and run the command again"
     )]
     NotConfirmed { site: String },
+    #[error("{site} does not respond: see `mucuractl site check {site}`, and then run the command again")]
+    NotConnected { site: String },
+    #[error("this site has nothing to return: run the failback at the site that is the home now")]
+    NothingToReturn,
+    #[error("this site has something to return to each of {sites}: add --to SITE")]
+    SeveralToReturn { sites: String },
     #[error("{site} is still connected to this site. To take over its buckets anyway, add --force")]
     StillThere { site: String },
     /// It was set back to an old state, or has just started and must first hear whether it was.

@@ -8,6 +8,7 @@ use futures_util::future::try_join_all;
 use mucura_consensus::PROPOSAL_BYTES_MAX;
 use mucura_mesh::{CallError, Refused};
 use mucura_metadata as metadata;
+use mucura_metadata::stewards::{self, Statement};
 use mucura_metadata::{
     Command, CopyNote, Exchanged, ExecuteError, HoldChanges, NoteCopies, NoteInStep, NotePeer, PeerRecord,
     Rejection, Scope, TakeChanges, TakeDirectory, View, bucket_by_id, copy_notes_from, followed_directory,
@@ -21,8 +22,8 @@ use tokio::time::{Instant, sleep};
 use crate::error::SitesError;
 use crate::news::with_deletions;
 use crate::protocol::{
-    AskBuckets, AskDirectory, BucketNews, DIRECTORY, DIRECTORY_2, DirectoryNews, DirectoryNews2, NODES,
-    Position, ROOM_MAX, decode, encode,
+    AskBuckets, AskDirectory, BucketNews, DIRECTORY, DIRECTORY_2, DIRECTORY_3, DirectoryNews, DirectoryNews2,
+    NODES, Position, ROOM_MAX, decode, encode,
 };
 use crate::sites::{PROPOSE, Sites};
 
@@ -212,13 +213,16 @@ impl Follower {
     async fn take_directory(&mut self) -> Result<(), SitesError> {
         let site = self.site;
         self.sites.take_back(site, self.sites.node_in_turn(site, self.turn).await?).await?;
+        // The other site's last changes to buckets must not wait for a merge that fails.
+        let merged = self.sites.merge_accounts(site, self.turn).await;
         let followed = self.sites.read(move |view| followed_directory(view, site)).await?;
         let request = AskDirectory { followed, wait_ms: wait_ms(), room: self.room };
-        let (news, copies) = self.ask_directory(encode(&request)).await?;
+        let (news, copies, statement) = self.ask_directory(encode(&request)).await?;
         let DirectoryNews { mut changes, acknowledged, about, behind_ms, taken } = news;
         self.note_peer(about).await?;
         // The other site may have heard of more than this one knows, as after it was set back.
         self.sites.check_whole(acknowledged.into_iter().collect()).await.or_else(only_failures)?;
+        self.sites.take_statement(site, statement).await?;
         self.sites.inner().store.seal_secrets(&mut changes.items)?;
         let is_new = !changes.items.is_empty() || changes.range.is_some();
         let watch = self.sites.watch_copies(&changes).await?;
@@ -235,24 +239,34 @@ impl Follower {
         {
             self.sites.propose(NoteCopies { site, notes }).await?;
         }
-        self.note_in_step(behind_ms, taken).await
+        self.note_in_step(behind_ms, taken).await.and(merged)
     }
 
     /// Asks for the changes of the directory, in the newest form that both sites understand.
     async fn ask_directory(
         &self,
         request: Bytes,
-    ) -> Result<(DirectoryNews, Option<BTreeMap<BucketId, CopyNote>>), SitesError> {
-        if self.sites.read(format_version).await? >= 2 {
+    ) -> Result<(DirectoryNews, Option<BTreeMap<BucketId, CopyNote>>, Option<Statement>), SitesError> {
+        let format_version = self.sites.read(format_version).await?;
+        if format_version >= stewards::FORMAT_VERSION {
+            match self.sites.ask(self.site, self.turn, DIRECTORY_3, request.clone()).await {
+                Err(SitesError::Unreachable(CallError::Refused(Refused::UnknownMethod))) => {}
+                answer => {
+                    let (DirectoryNews2 { news, copies }, statement) = decode(&answer?)?;
+                    return Ok((news, Some(copies), Some(statement)));
+                }
+            }
+        }
+        if format_version >= 2 {
             match self.sites.ask(self.site, self.turn, DIRECTORY_2, request.clone()).await {
                 Err(SitesError::Unreachable(CallError::Refused(Refused::UnknownMethod))) => {}
                 answer => {
                     let DirectoryNews2 { news, copies } = decode(&answer?)?;
-                    return Ok((news, Some(copies)));
+                    return Ok((news, Some(copies), None));
                 }
             }
         }
-        Ok((decode(&self.sites.ask(self.site, self.turn, DIRECTORY, request).await?)?, None))
+        Ok((decode(&self.sites.ask(self.site, self.turn, DIRECTORY, request).await?)?, None, None))
     }
 
     /// Notes from time to time that both sites have all changes of each other. `behind_ms` tells for how long this one has

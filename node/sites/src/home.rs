@@ -6,8 +6,9 @@ use futures_util::future::{BoxFuture, join_all};
 use mucura_mesh::CallError;
 use mucura_metadata as metadata;
 use mucura_metadata::{
-    ClosePeer, Completion, LinkEnd, PeerRecord, Rejection, Replication, Scope, TakeOver, WritingSites,
-    acknowledged, bucket_by_id, exchange, last_directory_change, peers, shared_with,
+    BucketRecord, ClosePeer, Completion, LinkEnd, NoteHomeMove, PeerRecord, Rejection, Replication, Scope,
+    TakeOver, WritingSites, acknowledged, bucket_by_id, exchange, format_version, last_directory_change,
+    peers, shared_with, stewards,
 };
 use mucura_store::StoreError;
 use mucura_types::{BucketId, NodeId, SiteId, Timestamp};
@@ -29,13 +30,15 @@ pub struct TakenOver {
     pub site: SiteId,
     pub name: String,
     pub buckets: usize,
+    /// The name of the site that manages its users and groups now.
+    pub steward: String,
     /// When both sites last had all changes of each other; none: never.
     pub in_step: Option<Timestamp>,
 }
 
 impl Sites {
-    /// Makes this site the home of all buckets that it has of another one. If `is_lost`, the link ends, and the users of that
-    /// site stay here.
+    /// Makes this site the home of all buckets that it has of another one, and the steward of that site's accounts. If
+    /// `is_lost`, the link ends.
     ///
     /// # Errors
     /// `NoSuchSite`; `StillThere`: the other site is connected, and `is_forced` is not set; `Store`.
@@ -72,7 +75,12 @@ impl Sites {
                 timeout(GIVE_UP_WAIT, self.give_up_soon()).await.ok();
             }
             tracing::info!(%site, name, buckets, is_lost, "took over the buckets of another site");
-            Ok(TakenOver { site, name, buckets, in_step })
+            let own = self.inner().site;
+            self.inner().consensus.linearize(ANSWER).await?;
+            let steward = self
+                .read(move |view| metadata::site_name(view, stewards::managing_site(view, own, site)?))
+                .await?;
+            Ok(TakenOver { site, name, buckets, steward, in_step })
         })
     }
 
@@ -118,32 +126,60 @@ impl Sites {
             };
         }
         let (home, peer) = find(&known, wanted)?;
-        let before = record.replication.filter(|before| before.includes(home));
+        let before = record.replication.as_ref().filter(|before| before.includes(home));
         let before = before.ok_or(StoreError::Rejected(Rejection::NotShared))?;
         if before.home == home {
             // Whoever asked did not get the answer.
             return self.wait_for_confirmation(home, &peer.name).await;
         }
-        // One that was interrupted goes on.
-        let writes = before.writes.without_move();
-        let moving = WritingSites::Moving { writes_anywhere: writes == WritingSites::Any };
-        let during = Replication { writes: moving, ..before.clone() };
-        self.change_sharing(record.id, during).await?;
-        // Other sites that take writes go on meanwhile: no home knows all of these when it decides.
-        let of = if writes == WritingSites::Any { vec![before.home] } else { before.sites.clone() };
-        let moved = match self.wait_for_changes(record.id, &of).await {
-            Ok(()) => self.change_sharing(record.id, Replication { home, writes, ..before }).await,
-            Err(error) => {
-                self.change_sharing(record.id, Replication { writes, ..before }).await?;
-                Err(error)
-            }
-        };
-        moved?;
+        let usual = NoteHomeMove { bucket: record.id, to: home, is_temporary: false };
+        if self.read(format_version).await? >= stewards::FORMAT_VERSION {
+            self.propose(usual).await?;
+        }
+        self.move_homes(&[record], home).await?.into_iter().try_for_each(|moved| moved)?;
         self.wait_for_confirmation(home, &peer.name).await
     }
 
+    /// Moves the homes of replicated buckets together, or goes on with moves that were interrupted. Returns for each whether
+    /// its changes reached all its sites in time. If not, it is as it was before.
+    pub(crate) async fn move_homes(
+        &self,
+        buckets: &[BucketRecord],
+        home: SiteId,
+    ) -> Result<Vec<Result<(), SitesError>>, SitesError> {
+        let settled = |bucket: &BucketRecord| {
+            let before = bucket.replication.clone()?;
+            Some((bucket.id, Replication { writes: before.writes.without_move(), ..before }))
+        };
+        let buckets: Vec<(BucketId, Replication)> = buckets.iter().filter_map(settled).collect();
+        let stopped = join_all(buckets.iter().map(|(id, before)| {
+            let writes = WritingSites::Moving { writes_anywhere: before.writes == WritingSites::Any };
+            self.change_sharing(*id, Replication { writes, ..before.clone() })
+        }));
+        let stopped = stopped.await;
+        // The results are applied together, because each of them is a change of the directory that the others would wait for.
+        let arrived = join_all(buckets.iter().zip(stopped).map(|((id, before), stopped)| async move {
+            stopped?;
+            // Other sites that take writes go on meanwhile: no home knows all of these when it decides.
+            let of = if before.writes == WritingSites::Any { &[before.home][..] } else { &before.sites };
+            Ok::<_, SitesError>(self.wait_for_changes(*id, of).await)
+        }));
+        let ended = join_all(buckets.iter().zip(arrived.await).map(|((id, before), arrived)| async move {
+            let arrived = arrived?;
+            let after = match before.writes {
+                _ if arrived.is_err() => before.clone(),
+                WritingSites::Returning { writes_anywhere: false } => {
+                    Replication { home, writes: WritingSites::Home, ..before.clone() }
+                }
+                _ => Replication { home, ..before.clone() },
+            };
+            self.change_sharing(*id, after).await.map(|()| arrived)
+        }));
+        ended.await.into_iter().collect()
+    }
+
     /// Waits until the new home site has applied this site's directory as it is now. Returns that site's name.
-    async fn wait_for_confirmation(&self, home: SiteId, name: &str) -> Result<String, SitesError> {
+    pub(crate) async fn wait_for_confirmation(&self, home: SiteId, name: &str) -> Result<String, SitesError> {
         // This node may lag behind what was committed.
         self.inner().consensus.linearize(ANSWER).await?;
         let (own, change) = (self.inner().site, self.read(last_directory_change).await?);

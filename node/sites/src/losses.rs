@@ -1,7 +1,9 @@
 //! Reports what was lost with another site, or by a takeover.
 
 use mucura_metadata::merge::Dot;
-use mucura_metadata::{LossRecord, LostVersion, bucket_name, losses, lost_versions};
+use mucura_metadata::{
+    LossRecord, LostVersion, bucket_name, losses, lost_versions, remote_buckets, site_name, user,
+};
 use mucura_types::BucketId;
 use tokio::task::JoinHandle;
 
@@ -17,7 +19,30 @@ pub struct LostObject {
     pub lost: LostVersion,
 }
 
+/// A bucket of a lost site, of which this site had no replica.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LostBucket {
+    pub name: String,
+    /// `None` for root, or a user who was deleted since.
+    pub owner: Option<String>,
+    pub site: String,
+}
+
 impl Sites {
+    /// # Errors
+    /// `Store`.
+    pub async fn lost_buckets(&self) -> Result<Vec<LostBucket>, SitesError> {
+        self.scan(|view| {
+            let mut found = Vec::new();
+            for bucket in remote_buckets::lost(view)? {
+                let owner = user(view, bucket.owner)?.map(|owner| owner.name);
+                found.push(LostBucket { name: bucket.name, owner, site: site_name(view, bucket.site)? });
+            }
+            Ok(found)
+        })
+        .await
+    }
+
     /// The losses other than object versions, oldest first.
     ///
     /// # Errors

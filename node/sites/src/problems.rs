@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use futures_util::future::BoxFuture;
+use mucura_metadata::stewards::{self, Cause, Stewardship};
 use mucura_metadata::{
     BucketRecord, CopyNote, EventTarget, ExecuteError, Scope, View, WritingSites, buckets_from, copy_note,
-    exchange, notification_rules, peers, scope, shared_with, webhook,
+    exchange, notification_rules, peers, scope, shared_with, site_name, webhook,
 };
 use mucura_types::{SiteId, Timestamp};
 
@@ -30,6 +31,7 @@ pub struct Problem {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Issue {
     Held(String),
+    PausedAt(String),
     RefusedBy(String),
     WaitingAt(String),
     WaitingHere(String),
@@ -47,6 +49,7 @@ impl Sites {
         Box::pin(async move {
             let mut found = self.sites_out_of_sync(pings).await?;
             let (own, names) = (self.inner().site, self.names().await?);
+            found.extend(self.read(move |view| moved_accounts(view, own)).await?);
             let name_of = move |site: SiteId| names.get(&site).cloned().unwrap_or_else(|| site.to_string());
             let mut issues: BTreeMap<Issue, Vec<String>> = BTreeMap::new();
             for copy in self.copies().await?.into_iter().filter(|copy| copy.state == CopyState::Waiting) {
@@ -98,6 +101,30 @@ impl Sites {
     }
 }
 
+fn moved_accounts(view: &dyn View, own: SiteId) -> Result<Vec<Problem>, ExecuteError> {
+    let (mut found, peers) = (Vec::new(), peers(view)?);
+    for (origin, Stewardship { steward, .. }) in stewards::moved(view)? {
+        let (name, manager) = (steward.origin_name, site_name(view, steward.site)?);
+        let text = match steward.cause {
+            Cause::Loss if origin == own => {
+                format!(
+                    "Site {manager} has declared this site lost, and manages its users and groups. Link the two sites again."
+                )
+            }
+            Cause::Loss if peers.contains_key(&origin) && steward.site != own => format!(
+                "Site {manager} has declared {name} lost. Shares and rebuilds here may wait for it until you run \
+                 `mucuractl site lost {name}` here too."
+            ),
+            _ if steward.site != steward.usual && [steward.site, steward.usual].contains(&own) => format!(
+                "Site {manager} manages the users and groups of {name}. To return them, run `mucuractl site failback` at {manager}."
+            ),
+            _ => continue,
+        };
+        found.push(Problem { is_fault: false, text });
+    }
+    Ok(found)
+}
+
 fn issues_of(
     view: &dyn View,
     own: SiteId,
@@ -111,6 +138,7 @@ fn issues_of(
     let mut found: Vec<Issue> = held.into_keys().map(|site| Issue::Held(name_of(site))).collect();
     for &site in &replication.sites {
         found.extend(crate::paths::lacks_anchors(view, site)?.then(|| Issue::WithoutAnchors(name_of(site))));
+        found.extend(stewards::is_paused_at(view, site, bucket.id)?.then(|| Issue::PausedAt(name_of(site))));
         match copy_note(view, site, bucket.id)? {
             Some(CopyNote::Waiting) => found.push(Issue::WaitingAt(name_of(site))),
             Some(CopyNote::Refused) => found.push(Issue::RefusedBy(name_of(site))),
@@ -145,6 +173,10 @@ impl Issue {
                 "Replication from {site} to {named} is paused: its changes are held because they delete or \
                  overwrite many objects. If that is intended, run `mucuractl bucket release`."
             ),
+            Self::PausedAt(site) => format!(
+                "Site {site} has paused the replication of {named}, because this site has deleted or overwritten many objects. \
+                 If that is intended, ask its operator to run `mucuractl bucket release`."
+            ),
             Self::RefusedBy(site) => {
                 format!(
                     "Site {site} has refused or detached {named}, and receives no changes. Contact its operator."
@@ -170,6 +202,6 @@ impl Issue {
                  repeat the command."
             ),
         };
-        Problem { is_fault: matches!(self, Self::Held(_) | Self::RefusedBy(_)), text }
+        Problem { is_fault: matches!(self, Self::Held(_) | Self::PausedAt(_) | Self::RefusedBy(_)), text }
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use mucura_metadata::shares::{PathCursor, PathPage};
+use mucura_metadata::stewards::{CopyRank, Statement};
 use mucura_metadata::{
     Acknowledged, CopyNote, DirectoryChanges, DirectoryItem, Exchanged, FollowedDirectory, HoldsVersions,
     PeerRecord, SentItem, SentPage, SentVersion, SiteChanges, VersionPlace,
@@ -30,6 +31,13 @@ pub(crate) const NODES: u16 = 6;
 pub(crate) const DIRECTORY_2: u16 = 7;
 /// Asks for the account entries that have changed. Both sites must be at format version 3.
 pub(crate) const ACCOUNTS: u16 = 8;
+/// As [`DIRECTORY_2`], with unreplicated buckets and adopted accounts. A [`Statement`] follows the response. This call and the
+/// next two need format version 15 at both sites.
+pub(crate) const DIRECTORY_3: u16 = 9;
+/// Asks for the copy of accounts whose steward the caller has become.
+pub(crate) const ACCOUNT_COPY: u16 = 10;
+/// Asks how much of the caller's accounts the other site has.
+pub(crate) const ACCOUNT_PROGRESS: u16 = 11;
 /// Asks for what has changed in the buckets that both sites have.
 pub(crate) const BUCKETS: u16 = 256;
 
@@ -143,6 +151,23 @@ pub(crate) struct AskAccounts {
     pub(crate) format_version: u32,
     pub(crate) wait_ms: u32,
     pub(crate) bytes_max: u32,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct AskAccountCopy {
+    pub(crate) statement: Statement,
+    /// The last change of the other site's directory that the caller has.
+    pub(crate) seen: Option<u64>,
+    pub(crate) origin: SiteId,
+    pub(crate) merged: CopyRank,
+    pub(crate) start: Option<DirectoryItem>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct AccountProgress {
+    pub(crate) statement: Statement,
+    /// The position up to which the other site has the caller's entries.
+    pub(crate) entries: u64,
 }
 
 #[derive(Debug, Serialize, Deserialize)]

@@ -8,6 +8,7 @@ use futures_util::StreamExt as _;
 use mucura_consensus::LogIndex;
 use mucura_mesh::{BoxFuture, BulkRecv, BulkSend, Refusal, Service};
 use mucura_metadata::shares::paths_after;
+use mucura_metadata::stewards::{self, Statement, statement_for};
 use mucura_metadata::{
     Acknowledged, DirectoryChanges, ExecuteError, HoldsVersions, Recipient, Scope, ScopeRecord, View,
     WithLineages, changes_after, copy_notes_for, directory_after, directory_page, exchange,
@@ -22,10 +23,10 @@ use tokio::time::{Instant, sleep};
 use crate::audit::AskDigest;
 use crate::error::SitesError;
 use crate::protocol::{
-    ACCOUNTS, AskBody, AskBuckets, AskDirectory, AskHandedOver, AskRead, AskVersion, BODY, BUCKETS,
-    BUCKETS_2, BUCKETS_3, BucketNews, DIGEST, DIRECTORY, DIRECTORY_2, DirectoryNews, DirectoryNews2,
-    HANDED_OVER, LACKS_BODY, NODES, OWN_DIRECTORY, PathCursors, PathPages, Position, READ, ROOM_MAX,
-    TELL_AGAIN, decode, encode,
+    ACCOUNT_COPY, ACCOUNT_PROGRESS, ACCOUNTS, AskBody, AskBuckets, AskDirectory, AskHandedOver, AskRead,
+    AskVersion, BODY, BUCKETS, BUCKETS_2, BUCKETS_3, BucketNews, DIGEST, DIRECTORY, DIRECTORY_2, DIRECTORY_3,
+    DirectoryNews, DirectoryNews2, HANDED_OVER, LACKS_BODY, NODES, OWN_DIRECTORY, PathCursors, PathPages,
+    Position, READ, ROOM_MAX, TELL_AGAIN, decode, encode,
 };
 use crate::share::ANSWER;
 use crate::sites::Sites;
@@ -58,13 +59,25 @@ impl AsRef<[u8]> for Piece {
 pub(crate) struct ServeSites(pub(crate) Arc<Sites>);
 
 impl ServeSites {
-    async fn directory_2(&self, peer: SiteId, request: &[u8]) -> Result<Bytes, SitesError> {
-        let news = self.directory(Recipient { site: peer, format_version: 2 }, request).await?;
-        let copies = self.0.scan(move |view| copy_notes_for(view, peer)).await?;
-        Ok(encode(&DirectoryNews2 { news, copies }))
+    async fn directory_2(
+        &self,
+        peer: SiteId,
+        format_version: u32,
+        request: &[u8],
+    ) -> Result<Bytes, SitesError> {
+        let (news, mut statement) = self.directory(Recipient { site: peer, format_version }, request).await?;
+        statement.paused = self.0.scan(move |view| stewards::paused_for(view, peer)).await?;
+        let news =
+            DirectoryNews2 { news, copies: self.0.scan(move |view| copy_notes_for(view, peer)).await? };
+        Ok(if format_version < stewards::FORMAT_VERSION { encode(&news) } else { encode(&(news, statement)) })
     }
 
-    async fn directory(&self, to: Recipient, request: &[u8]) -> Result<DirectoryNews, SitesError> {
+    /// The statement is read together with the page, because it says whose accounts the page covers.
+    async fn directory(
+        &self,
+        to: Recipient,
+        request: &[u8],
+    ) -> Result<(DirectoryNews, Statement), SitesError> {
         let peer = to.site;
         let AskDirectory { followed, wait_ms, room } = decode(request)?;
         self.0.check_whole(followed.iter().map(|followed| followed.through).collect()).await?;
@@ -81,18 +94,18 @@ impl ServeSites {
                 None => directory_page(view, to, None, None, room)?,
             };
             let acknowledged = followed_directory(view, peer)?.filter(|known| known.next.is_none());
-            Ok((changes, acknowledged.map(|known| known.through)))
+            Ok((changes, acknowledged.map(|known| known.through), statement_for(view, peer)?))
         };
-        let has_news = |(changes, _): &(Option<DirectoryChanges>, _)| {
+        let has_news = |(changes, ..): &(Option<DirectoryChanges>, _, _)| {
             changes.as_ref().is_some_and(|changes| !changes.items.is_empty() || changes.range.is_some())
         };
-        let (changes, acknowledged) = self.wait_for(read, has_news, wait_ms).await?;
+        let (changes, acknowledged, statement) = self.wait_for(read, has_news, wait_ms).await?;
         let mut changes = changes.ok_or(SitesError::Malformed)?;
         self.0.inner().store.open_secrets(&mut changes.items)?;
         let about = self.0.about().await?.record;
         let behind_ms = self.0.behind(peer, 1).await?.ms(self.0.now());
         let taken = self.0.read(move |view| exchange(view, peer)).await?.taken;
-        Ok(DirectoryNews { changes, acknowledged, about, behind_ms, taken })
+        Ok((DirectoryNews { changes, acknowledged, about, behind_ms, taken }, statement))
     }
 
     async fn buckets(&self, peer: SiteId, request: &[u8], method: u16) -> Result<Bytes, SitesError> {
@@ -317,19 +330,26 @@ impl Service for ServeSites {
         Box::pin(async move {
             let peer = from.site_and_node().0;
             let answer = match method {
-                DIRECTORY => self.directory(peer.into(), &payload).await.map(|news| encode(&news)),
-                DIRECTORY_2 => self.directory_2(peer, &payload).await,
+                DIRECTORY => self.directory(peer.into(), &payload).await.map(|(news, _)| encode(&news)),
+                DIRECTORY_2 => self.directory_2(peer, 2, &payload).await,
                 ACCOUNTS if self.0.has_accounts().await.unwrap_or(false) => {
                     self.accounts(peer, &payload).await
                 }
                 BUCKETS | BUCKETS_2 => self.buckets(peer, &payload, method).await,
-                // After `UnknownMethod` the caller would take versions without their departures,
-                // so a failed read must not give that.
-                BUCKETS_3 => match self.0.has_anchors().await {
-                    Ok(true) => self.buckets(peer, &payload, method).await,
-                    Ok(false) => return Err(Refusal::UnknownMethod),
-                    Err(error) => Err(error),
-                },
+                // After `UnknownMethod` the caller would take versions without their departures, or skip a merge of
+                // accounts, so a failed read must not give that.
+                BUCKETS_3 | DIRECTORY_3 | ACCOUNT_COPY | ACCOUNT_PROGRESS => {
+                    match (self.0.has_anchors().await, method) {
+                        (Ok(true), BUCKETS_3) => self.buckets(peer, &payload, method).await,
+                        (Ok(true), DIRECTORY_3) => {
+                            self.directory_2(peer, stewards::FORMAT_VERSION, &payload).await
+                        }
+                        (Ok(true), ACCOUNT_COPY) => self.0.account_copy(peer, &payload).await,
+                        (Ok(true), _) => self.0.account_progress(peer).await,
+                        (Ok(false), _) => return Err(Refusal::UnknownMethod),
+                        (Err(error), _) => Err(error),
+                    }
+                }
                 HANDED_OVER => self.handed_over(&payload).await,
                 OWN_DIRECTORY => self.own_directory(peer, &payload).await,
                 TELL_AGAIN => self.tell_again(peer, &payload).await,

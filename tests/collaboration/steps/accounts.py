@@ -15,8 +15,15 @@ from .sharing import create_key, revoking_all
 
 DEFAULT_TRASH_DAYS = 7
 REPLICATED = ("yes", "yes", "yes", "no")
-# Accounts are managed at their home site.
-AT_HOME = {"user": "anybody", "site": lambda draw: draw.anybody.home}
+
+
+def _managing_site(draw):
+    """A site that has not heard of a takeover yet goes on managing its accounts."""
+    user, sites = draw.anybody, draw.world.sites
+    return draw.one_of(it for it in sites if it is user.home or (it is user.origin and len(sites) == 2))
+
+
+AT_HOME = {"user": "anybody", "site": _managing_site}
 
 
 def _free_name(draw):
@@ -58,7 +65,7 @@ def create_group(world, site, user, replicated):
     sites, options = _replicas(world, site, replicated)
     with world.changing(user.role, "manager", site):
         site.ctl("group", "create", GROUP, "--manager", user, *options)
-    world.group_home = site
+    world.group_origin = world.group_home = site
     _add_bucket(world, site, f"group-{GROUP}", GROUP, sites)
 
 
@@ -131,13 +138,16 @@ def _outdate_backups(world):
 @step(0.6, limit=(1, 30_000, 100_000), **AT_HOME)
 def set_quota(world, site, user, limit):
     user.has_quota = True
+    user.quota_sites.add(site)
     site.ctl("quota", "set", "--user", user, "--bytes", limit)
 
 
 @step(10, **AT_HOME)
 def lift_quota(world, site, user):
     require(user.has_quota, "the user has no quota")
-    site.ctl("quota", "set", "--user", user, "--bytes", "none")
+    for setter in (it for it in world.sites if it is site or it in user.quota_sites):
+        require(setter.is_up, "a site with a quota is down")
+        setter.ctl("quota", "set", "--user", user, "--bytes", "none")
     user.has_quota = False
     user.facts.add("had a quota")
 

@@ -3,7 +3,7 @@
 from datetime import datetime
 
 from ..centre import eventually
-from ..client import require
+from ..client import Refused, require
 from ..world import Violation
 from .registry import find, step
 
@@ -12,6 +12,12 @@ JOBS = {"feed": "sites", "data": "site-bytes"}
 
 def _other(draw):
     return draw.one_of(it for it in draw.world.sites if it is not draw.any_site)
+
+
+def _note_paused_merge(world, site):
+    is_merging = any(site in it.senders and it.known_at != set(world.sites) for it in world.takeovers)
+    for one in world.sites if is_merging and JOBS["feed"] in site.paused_jobs else ():
+        one.facts.add("steward paused before its merge")
 
 
 def _await_leader(world, site):
@@ -65,6 +71,7 @@ def pause(world, site, what):
     require(world.sites[1:] and job not in site.paused_jobs, "there is nothing to pause")
     site.ctl("jobs", "pause", job)
     site.paused_jobs.add(job)
+    _note_paused_merge(world, site)
     is_paused = eventually(lambda: all(it["state"] == "paused" for it in site.jobs(job)))
     world.expect(is_paused, site, f"the job {job} does not pause")
 
@@ -105,6 +112,8 @@ def limit_deletions(world, site, bucket):
     """Makes a few deletions count as a mass deletion, which pauses the bucket at the other sites."""
     require(bucket.sites[1:] and world.is_connected, "the bucket is not replicated")
     site.ctl("bucket", "replicate", bucket, "--deletions-max", 2)
+    for replica in bucket.sites:
+        replica.ctl("config", "set", "replication.young_content_s", 0)
     world.event(site, bucket)
 
 
@@ -127,10 +136,47 @@ def release(world, site, bucket):
     other=lambda draw: draw.one_of(it for it in draw.bucket.sites if it is not draw.home),
 )
 def move_home(world, site, bucket, other):
-    """A switchover, or the failback after one or after a takeover."""
     require(world.is_calm and site is bucket.home and other in bucket.sites, "a fault lasts")
     site.ctl("bucket", "home", bucket, "--to", other)
     _change_home(bucket, other)
+    bucket.usual_home = other
+
+
+@step(0.7, is_thorough=True, site="any_site", other=_other)
+def switch_over(world, site, other):
+    buckets = [it for it in world.buckets_at(other) if it.home is site]
+    _move_all(
+        world, site, other, "switchover", buckets, [it for it in world.stewards if world.stewards[it] is site]
+    )
+
+
+def _borrowed_from(draw):
+    world = draw.world
+    owed = [
+        usual for origin, usual in world.usual_stewards.items() if world.stewards[origin] is draw.any_site
+    ]
+    return draw.one_of(it for it in owed if it is not draw.any_site)
+
+
+@step(8, is_thorough=True, site="any_site", other=_borrowed_from)
+def fail_back(world, site, other):
+    buckets = [it for it in world.buckets_at(other) if (it.home, it.usual_home) == (site, other)]
+    origins = [it for it in world.stewards if (world.stewards[it], world.usual_stewards[it]) == (site, other)]
+    _move_all(world, site, other, "failback", buckets, origins)
+
+
+def _move_all(world, site, other, command, buckets, origins):
+    require(world.is_calm, "a fault lasts")
+    try:
+        report = site.ctl("site", command, "--to", other, "--yes")
+    except Refused as error:
+        world.expect(False, site, f"the {command} to {other} fails: {error}")
+    moved, expected = (report["buckets"], len(report["accounts"])), (sorted(map(str, buckets)), len(origins))
+    world.expect(moved == expected, site, f"the {command} to {other} was to move {expected}: {report}")
+    for bucket in buckets:
+        _change_home(bucket, other)
+    if origins:
+        world.move_accounts(site, other, origins)
 
 
 def _change_home(bucket, site):
@@ -155,6 +201,8 @@ def take_over(world, site, other):
     require(not any(it.known_at != set(world.sites) for it in world.takeovers), "a takeover is in progress")
     site.ctl("site", "takeover", other, "--yes", "--force")
     world.takeovers.append(world.event(site))
+    world.move_accounts(other, site)
+    _note_paused_merge(world, site)
     for bucket in (it for it in world.buckets_at(site) if it.home is other):
         _change_home(bucket, site)
         bucket.facts.add("taken over")
@@ -179,22 +227,33 @@ def declare_lost(world, site, other):
     told = eventually(lambda: site.ctl_text("site", "lost", other, "--yes", "--force"))
     world.expect(told, site, "`site lost` fails")
     _bury(world, site, other)
+    for third in (it for it in survivors if it is not site):
+        _confirm_loss(world, third, other)
     for bucket in world.buckets_at(other):
         bucket.sites.remove(other)
         bucket.paused_at.clear()
         bucket.facts.add("bucket was at the lost site")
-        if len({frozenset(bucket.seen.get(it, ())) for it in bucket.sites}) > 1:
-            bucket.facts.add("the survivors had different files")
-        if bucket.home not in (site, other):
-            bucket.facts.add("its home is the third site")
-        if bucket.home is other and site in bucket.sites:
-            _change_home(bucket, site)
+        if bucket.home is other and bucket.sites:
+            _change_home(bucket, site if site in bucket.sites else bucket.sites[0])
         if bucket.home is site and bucket.sites[1:]:
             is_done = eventually(lambda bucket=bucket: _replicate(bucket, bucket.sites))
             world.expect(is_done, site, f"{bucket} cannot be replicated again")
         _check_loss_report(world, site, other, bucket, told)
         if not bucket.sites:
             world.buckets.remove(bucket)
+
+
+def _confirm_loss(world, site, lost):
+    """The third site's operator does what `mucuractl status` asks for, once the buckets have new homes."""
+
+    def is_told():
+        lines = site.client.admin("ListSharedBuckets")["buckets"]
+        with_survivor = {it["bucket"] for it in lines if it["site"] != lost.name}
+        return not any(it["home"] == lost.name and it["bucket"] in with_survivor for it in lines)
+
+    world.expect(eventually(is_told), site, f"buckets keep their home at {lost}")
+    is_done = eventually(lambda: site.ctl_text("site", "lost", lost, "--yes", "--force"))
+    world.expect(is_done, site, "`site lost` fails")
 
 
 def _bury(world, site, lost):
@@ -205,19 +264,11 @@ def _bury(world, site, lost):
     for survivor in world.sites:
         survivor.backup = None
         survivor.facts.add("adopting site" if survivor is site else "third site after a loss")
-        if world.sites[1:]:
-            survivor.facts.add("one of three sites was lost")
     for event in world.events:
-        if lost in event.senders and event.known_at - {lost}:
-            for survivor in set(event.bucket.sites if event.bucket else world.sites) - event.known_at:
-                survivor.facts.add("only the other survivor got a change")
         event.forget_at(lost)
-    for user in (it for it in world.users if it.home is lost):
-        user.home = site
-        user.facts.add("account of the lost site")
-    if world.group_home is lost:
-        world.group_home = site
-        world.group_facts.add("account of the lost site")
+    world.move_accounts(lost, site)
+    for origin in (it for it, usual in world.usual_stewards.items() if usual is lost):
+        world.usual_stewards[origin] = world.stewards[origin]
     world.laptops = {name: it for name, it in world.laptops.items() if it.site is not lost}
 
 

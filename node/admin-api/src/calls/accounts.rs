@@ -274,6 +274,9 @@ object! {
     pub struct HandedOver {
         /// The buckets that get the new owner. Their ACLs are disabled.
         pub buckets: Vec<String>,
+        /// The buckets that stay with the user until the operator of their site hands them over, each as `BUCKET at SITE`.
+        #[serde(default)]
+        pub elsewhere: Vec<String>,
         /// How many identities are removed.
         pub identities: usize,
         /// How many keys are revoked.
@@ -297,6 +300,6 @@ object! {
 }
 
 call!(HandOverUser => HandedOver, POST, Root, {
-    let handed = HandedOver { buckets: vec!["user-alice".to_owned()], identities: 1, keys: 2 };
+    let handed = HandedOver { buckets: vec!["user-alice".to_owned()], elsewhere: Vec::new(), identities: 1, keys: 2 };
     (Self { user: "alice".to_owned(), to: "juno".to_owned(), dry_run: true }, handed)
 });

@@ -23,6 +23,12 @@ object! {
         pub sites: Vec<LostSite>,
         /// The settings that takeovers have replaced, oldest first. Only the first page has them.
         pub settings: Vec<LostSetting>,
+        /// The changes to users and groups that did not last, because two sites made them. Only the first page has them.
+        #[serde(default)]
+        pub accounts: Vec<LostAccountChange>,
+        /// The buckets of lost sites of which this site had no replica. Only the first page has them.
+        #[serde(default)]
+        pub buckets: Vec<LostBucket>,
         /// The object versions that were removed because their data never arrived.
         pub objects: Vec<LostObject>,
         /// The continuation token for the next call; `null` if there is nothing more.
@@ -57,6 +63,32 @@ object! {
         /// The previous document, as it was stored; `null` if there was none, it exceeds 24 KiB, or the
         /// setting is not a document.
         pub previous: Option<String>,
+    }
+}
+
+object! {
+    /// A change to a user or group that another site's change has replaced. The change that removes access wins.
+    pub struct LostAccountChange {
+        /// The name of the user or group.
+        pub account: String,
+        /// What was changed, such as `member alice`.
+        pub setting: String,
+        /// The name of the site whose change did not last.
+        pub site: String,
+        /// When the two changes met.
+        pub at: String,
+    }
+}
+
+object! {
+    /// A bucket of a lost site. Its objects are lost, unless a third site has a replica.
+    pub struct LostBucket {
+        /// The name of the bucket.
+        pub bucket: String,
+        /// The name of its owner; `null` for root, or a user who was deleted since.
+        pub owner: Option<String>,
+        /// The name of the lost site.
+        pub site: String,
     }
 }
 
@@ -105,8 +137,22 @@ impl Call for ListLosses {
             modified: "2026-12-23T19:00:04.000Z".to_owned(),
             replaced: true,
         };
-        let losses =
-            Losses { sites: vec![site], settings: vec![setting], objects: vec![object], place: None };
+        let (account, setting_name) = ("juno".to_owned(), "member alice".to_owned());
+        let accounts =
+            vec![LostAccountChange { account, setting: setting_name, site: "lyon".to_owned(), at: at() }];
+        let buckets = vec![LostBucket {
+            bucket: "user-bob".to_owned(),
+            owner: Some("bob".to_owned()),
+            site: "lyon".to_owned(),
+        }];
+        let losses = Losses {
+            sites: vec![site],
+            settings: vec![setting],
+            accounts,
+            buckets,
+            objects: vec![object],
+            place: None,
+        };
         (Self { place: None }, losses)
     }
 }

@@ -43,6 +43,10 @@ object! {
         pub id: String,
         /// The name of the bucket.
         pub bucket: String,
+        /// The name of the site at which to open it, if its bucket is not replicated to this one; otherwise `null`.
+        pub site: Option<String>,
+        /// The address of that site's console, if it has one.
+        pub site_url: Option<String>,
         /// The key of one object, or a folder, which is empty for the whole bucket.
         pub path: String,
         /// The name of the user or group that it is shared with; `null` for a link.
@@ -95,6 +99,8 @@ impl Share {
         Self {
             id: "7be35a689f2c".to_owned(),
             bucket: "user-alice".to_owned(),
+            site: None,
+            site_url: None,
             path: "plots/".to_owned(),
             recipient: Some("bob".to_owned()),
             access: ShareAccess::Read,

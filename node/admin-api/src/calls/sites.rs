@@ -207,13 +207,12 @@ impl Call for CloseSite {
 }
 
 object! {
-    /// Makes this site the home site of the replicated buckets of an unreachable site.
+    /// Makes this site the home site of the replicated buckets of an unreachable site, and has it manage that site's accounts.
     #[serde(deny_unknown_fields)]
     pub struct TakeOverSite {
         /// The name or number of the other site.
         pub site: String,
-        /// Whether the other site is permanently lost. The link then ends, and this site manages its users
-        /// from now on.
+        /// Whether the other site is permanently lost. The link then ends.
         pub lost: Option<bool>,
         /// Whether to continue even if the other site is connected.
         pub force: Option<bool>,
@@ -229,6 +228,8 @@ object! {
         pub name: String,
         /// The number of buckets that were taken over.
         pub buckets: u64,
+        /// The name of the site that manages the other site's users and groups now.
+        pub steward: Option<String>,
         /// When both sites were last in sync; `null` if they never were. Later changes of the other site may be missing.
         pub in_step: Option<String>,
     }
@@ -250,6 +251,7 @@ impl Call for TakeOverSite {
                 number: 31_337,
                 name,
                 buckets: 12,
+                steward: Some("lyon".to_owned()),
                 in_step: Some("2026-12-23T19:00:00.000Z".to_owned()),
             },
         )

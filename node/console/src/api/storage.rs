@@ -164,7 +164,9 @@ impl Handler for ListOwnShares {
             let received = shares::received(accounts, &caller.principal.ids(), None)?;
             let mut given = shares::revocable(accounts, &caller.principal)?;
             given.retain(|known| !known.was_deleted());
-            describe::shares::shares(accounts, &given, &received)
+            let mut all = describe::shares::shares(accounts, &given, &received)?;
+            all.received.extend(describe::shares::received_elsewhere(accounts, &caller.principal.ids())?);
+            Ok(all)
         });
         read.await
     }

@@ -3,12 +3,13 @@
 use mucura_admin_api::calls::shares::{Share, ShareAccess, Shares, SuspensionReason};
 use mucura_admin_api::self_service::storage::SharePreview;
 use mucura_identity::links::{self, Link};
-use mucura_identity::shares::KnownShare;
+use mucura_identity::shares::{KnownShare, RemoteShare};
 use mucura_identity::suspensions::explanation;
 use mucura_identity::{AccountError, Accounts};
 use mucura_metadata::ListPage;
 use mucura_metadata::accounts::Audience;
 use mucura_metadata::shares::Suspension;
+use mucura_types::UserId;
 
 use super::{owner_name, time};
 
@@ -26,6 +27,8 @@ pub fn share(accounts: &Accounts<'_>, known: &KnownShare) -> Result<Share, Accou
     Ok(Share {
         id: known.id().to_owned(),
         bucket: known.bucket_name.clone(),
+        site: None,
+        site_url: None,
         path: known.share.path.clone(),
         stopped: recipient.is_none() && Link::of(accounts, known.clone())?.is_none(),
         waiting: known.is_waiting,
@@ -38,6 +41,43 @@ pub fn share(accounts: &Accounts<'_>, known: &KnownShare) -> Result<Share, Accou
         password: known.has_password(),
         openings: openings_max.map(|_| links::openings(accounts, known)).transpose()?,
         openings_max,
+    })
+}
+
+/// The shares with these recipients in buckets that only other sites have.
+pub fn received_elsewhere(
+    accounts: &Accounts<'_>,
+    recipients: &[UserId],
+) -> Result<Vec<Share>, AccountError> {
+    let found = mucura_identity::shares::received_elsewhere(accounts, recipients)?;
+    found.into_iter().map(|share| remote_share(accounts, share)).collect()
+}
+
+fn remote_share(
+    accounts: &Accounts<'_>,
+    RemoteShare { id, share, bucket }: RemoteShare,
+) -> Result<Share, AccountError> {
+    let (recipient, may_write) = match share.audience {
+        Audience::Account { id, may_write } => (Some(owner_name(accounts, id)?), may_write),
+        Audience::Link { .. } => (None, false),
+    };
+    Ok(Share {
+        id,
+        bucket: bucket.name,
+        site: Some(accounts.site_name(bucket.site)?),
+        site_url: accounts.console_url(bucket.site)?,
+        path: share.path,
+        recipient,
+        access: if may_write { ShareAccess::Write } else { ShareAccess::Read },
+        maker: owner_name(accounts, share.maker)?,
+        created: time(share.created),
+        expires: share.expires.map(time),
+        password: false,
+        openings: None,
+        openings_max: None,
+        stopped: false,
+        waiting: false,
+        suspended: None,
     })
 }
 

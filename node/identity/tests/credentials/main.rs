@@ -12,6 +12,7 @@ mod share_sites;
 mod shares_between_sites;
 mod sharing;
 mod site;
+mod stewards;
 mod tokens;
 mod upload_cost;
 

@@ -7,7 +7,7 @@ use mucura_types::{SiteId, UserId};
 
 use super::entry::{EntryId, EntryRecord, Kind, StoredEntry, Writer, site_subject};
 use super::keys;
-use super::query::{entries_named, entries_of, indexed, is_managed_here, stored};
+use super::query::{entries_named, entries_of, indexed, stored};
 use super::value::Value;
 use crate::codec::{decode, encoded_len};
 use crate::command::{AccountStep, BucketChange, ChangeAccounts, Execution, PutEntry};
@@ -18,8 +18,8 @@ use crate::overlay::Overlay;
 use crate::query::{self, each};
 use crate::record::{BucketDocument, BucketRecord};
 use crate::reply::{MalformedCommand, Rejection};
-use crate::shares;
 use crate::site_clock::Stamps;
+use crate::{shares, stewards};
 
 const NAME_BYTES_MAX: usize = 1024;
 /// Keeps every stored value under 32 KiB.
@@ -152,8 +152,10 @@ fn put(put: &PutEntry, read_at: u64, position: u64, stamps: &Stamps, rows: &Over
         replaced =
             replaced.max(indexed(rows, id.kind, Some(&id.name))?.iter().map(|it| it.record.version).max());
     }
+    let steward = if id.is_stewards() { stewards::steward(rows, id.subject.site())? } else { None };
+    let lowest = EntryRecord::version_at(steward.map_or(0, |steward| steward.epoch), stamps.timestamp());
     let record = EntryRecord {
-        version: replaced.map_or(0, |version| version.saturating_add(1)).max(stamps.timestamp().0),
+        version: replaced.map_or(0, |version| version.saturating_add(1)).max(lowest),
         change: position,
         value: value.clone(),
         sealed_secret: sealed_secret.clone(),
@@ -174,8 +176,11 @@ fn check_author(id: &EntryId, own: SiteId, rows: &Overlay<'_>) -> Decided {
     if *id != EntryId::new(own, id.subject, id.kind, &id.name) {
         return Err(Rejection::Malformed(MalformedCommand::SiteNumber).into());
     }
-    if id.kind.writer() == Writer::Home && !is_managed_here(rows, own, id.subject)? {
-        return Err(Rejection::ManagedElsewhere { home: query::site_name(rows, id.author)? }.into());
+    if id.is_stewards() || id.author != own {
+        let home = stewards::managing_site(rows, own, id.author)?;
+        if home != own {
+            return Err(Rejection::ManagedElsewhere { home: query::site_name(rows, home)? }.into());
+        }
     }
     Ok(())
 }

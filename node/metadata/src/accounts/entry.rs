@@ -117,6 +117,10 @@ kinds! {
     PersonalBucket = 38, Home, false;
     /// Named like the user who was last given an admin role under this name.
     RoleHolder = 39, Local, false;
+    /// Replaces `SuspendedKey`, so that the next steward enables the key again.
+    BlockedKey = 40, Home, false;
+    /// The subject is the site that has moved a bucket's home, and the name is the id of the bucket.
+    UsualHome = 41, Home, true;
 }
 
 impl Kind {
@@ -137,7 +141,7 @@ impl Kind {
 /// Which sites write the entries of a kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Writer {
-    /// The home site of the subject.
+    /// The steward of the subject, under the number of its origin.
     Home,
     /// Each site under its own number, also during a partition.
     AnySite,
@@ -161,6 +165,13 @@ impl EntryId {
         Self { subject, kind, name: name.into(), author }
     }
 
+    /// Whether only the steward of the subject writes this entry. A site keeps its own settings, and its quotas.
+    pub(super) fn is_stewards(&self) -> bool {
+        self.kind.writer() == Writer::Home
+            && self.kind != Kind::HomeQuota
+            && self.subject != site_subject(self.subject.site())
+    }
+
     /// What the entry's secret is bound to when it is encrypted, so that it cannot be moved to another entry.
     pub fn purpose(&self) -> Vec<u8> {
         super::keys::entry(self)
@@ -171,7 +182,7 @@ impl EntryId {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EntryRecord {
     /// Grows with each change. It is at least the time of the change in milliseconds, so a site that was
-    /// rolled back does not repeat a version.
+    /// rolled back does not repeat a version. Its highest bits are the epoch of the steward that wrote it.
     pub version: u64,
     /// The number of the change at the site that wrote this version.
     pub change: u64,
@@ -181,6 +192,24 @@ pub struct EntryRecord {
     pub sealed_secret: Bytes,
     /// After this time every site may drop the entry by itself.
     pub keep_until: Option<Timestamp>,
+}
+
+/// The bits of a version below the epoch. They hold times up to the year 2500.
+const TIME_BITS: u32 = 44;
+
+impl EntryRecord {
+    pub(super) fn version_at(epoch: u64, time: Timestamp) -> u64 {
+        (epoch << TIME_BITS).saturating_add(time.0)
+    }
+
+    pub(super) fn epoch(&self) -> u64 {
+        self.version >> TIME_BITS
+    }
+
+    /// The time of the last change, or a little later.
+    pub fn written(&self) -> Timestamp {
+        Timestamp(self.version % (1 << TIME_BITS))
+    }
 }
 
 /// An entry as this site stores it.

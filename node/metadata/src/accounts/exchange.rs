@@ -1,14 +1,16 @@
 //! Exchanges account entries between sites.
 //!
-//! An entry travels between the home site of its subject and the peers of that site, in both directions. So
-//! a site that was rolled back gets its own entries again. Revocations also go straight to all peers.
+//! An entry travels between the origin or the steward of its subject and their peers, in both directions. So a site that was
+//! rolled back gets its own entries again. An entry also goes straight from its author to the other peers of the origin, and
+//! a revocation to all peers.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
 use mucura_types::{BucketId, SiteId};
 use serde::{Deserialize, Serialize};
 
+use super::conflicts::restated;
 use super::decide::{is_well_formed, write};
 use super::entry::{Entry, EntryRecord, Kind, StoredEntry, Writer};
 use super::keys;
@@ -25,6 +27,7 @@ use crate::record::RecoveryRecord;
 use crate::reply::Rejection;
 use crate::search::{Fate, note_removed_again};
 use crate::site_clock::Stamps;
+use crate::stewards::{self, Cause, Steward};
 use crate::view::View;
 
 /// The most entries that are read for one page, unless a single command wrote more.
@@ -84,6 +87,32 @@ pub(crate) fn forget_cursor(peer: SiteId, rows: &Overlay<'_>) {
     }
 }
 
+/// Has this site fetch all entries of a peer again.
+pub(crate) fn rewind_cursor(peer: SiteId, rows: &Overlay<'_>) -> Found<()> {
+    if followed_entries(rows, peer)?.is_some() {
+        rows.put(keys::cursor(peer, rows.format_version()), &EntryCursor { through: 0, recovery: 0 });
+    }
+    Ok(())
+}
+
+/// Whether this site has stored an entry after the position `cursor`, and not after `last`.
+pub fn has_entries_between(view: &dyn View, cursor: u64, last: u64) -> Found<bool> {
+    let mut is_found = false;
+    if cursor < last {
+        each(view, (keys::position_prefix(cursor + 1), after(&keys::position_prefix(last))), |_, _| {
+            is_found = true;
+            Ok(ControlFlow::Break(()))
+        })?;
+    }
+    Ok(is_found)
+}
+
+/// The stewards that have merged, or will merge, what other sites know of their accounts.
+fn merging_stewards(view: &dyn View) -> Found<BTreeMap<SiteId, Steward>> {
+    let all = stewards::moved(view)?.into_iter().map(|(origin, it)| (origin, it.steward));
+    Ok(all.filter(|(_, steward)| steward.cause != Cause::Return).collect())
+}
+
 /// The entries for `peer` that have changed after the position `cursor`, about `max_bytes` of them.
 pub fn entries_after(view: &dyn View, peer: SiteId, cursor: u64, max_bytes: usize) -> Found<EntryPage> {
     let own = query::site(view)?.map_or(SiteId(0), |site| site.site);
@@ -91,7 +120,7 @@ pub fn entries_after(view: &dyn View, peer: SiteId, cursor: u64, max_bytes: usiz
     // peer lacks.
     let from = if query::gap_around(view, cursor)?.is_some() { 0 } else { cursor };
     let mut page = EntryPage { after: cursor, through: from, entries: Vec::new() };
-    let (mut read, mut bytes) = (0, 0);
+    let (mut read, mut bytes, stewards) = (0, 0, merging_stewards(view)?);
     let range = (keys::position_prefix(from.saturating_add(1)), after(keys::ALL_POSITIONS));
     each(view, range, |key, _| {
         let (position, id) = keys::parse_position(key).ok_or(BAD_KEY)?;
@@ -100,8 +129,7 @@ pub fn entries_after(view: &dyn View, peer: SiteId, cursor: u64, max_bytes: usiz
         }
         (page.through, read) = (position, read + 1);
         let entry = Entry { record: stored(view, &id)?.ok_or(BAD_KEY)?.record, id };
-        let home = entry.id.subject.site();
-        if home == own || home == peer || (entry.id.author == own && is_revocation(&entry)) {
+        if is_sent(view, &entry, (own, peer), &stewards)? {
             for entry in anchors_of(view, &entry)?.into_iter().chain([entry]) {
                 bytes += encoded_len(&entry);
                 page.entries.push(entry);
@@ -110,6 +138,25 @@ pub fn entries_after(view: &dyn View, peer: SiteId, cursor: u64, max_bytes: usiz
         Ok(ControlFlow::Continue(()))
     })?;
     Ok(page)
+}
+
+fn is_sent(
+    view: &dyn View,
+    entry: &Entry,
+    (own, peer): (SiteId, SiteId),
+    stewards: &BTreeMap<SiteId, Steward>,
+) -> Found<bool> {
+    let (origin, author) = (entry.id.subject.site(), entry.id.author);
+    if origin == own || origin == peer {
+        return Ok(true);
+    }
+    let speaks_for_author = author == own || stewards.contains_key(&author);
+    let is_between_stewards =
+        stewards.get(&origin).is_some_and(|steward| [own, peer].contains(&steward.site));
+    Ok((speaks_for_author && is_revocation(entry))
+        || ((author == own || is_between_stewards)
+            && entry.id.kind != Kind::TokenKey
+            && stewards::may_have(view, peer, origin)?))
 }
 
 /// The anchors that go into the same page as this entry. Without them, its share would be in force unchecked.
@@ -167,8 +214,10 @@ pub(crate) fn take(take: &TakeEntries, stamps: &mut Stamps, rows: &Overlay<'_>) 
     let mut lost = query::number_gaps(rows)?;
     lost.retain(|(last, _)| *last < recovery.through);
     lost.push((recovery.last, recovery.through.saturating_add(1)));
-    let mut anchored = BTreeSet::new();
-    for entry in page.entries.iter().filter(|entry| is_believed(entry, *from, own, &recovery, &lost)) {
+    let (mut anchored, stewards, moved) = (BTreeSet::new(), merging_stewards(rows)?, stewards::moved(rows)?);
+    let linked = stewards::statement_of(rows, *from)?.map(|statement| statement.peers).unwrap_or_default();
+    let sender = Sender { site: *from, linked, stewards };
+    for entry in page.entries.iter().filter(|entry| is_believed(entry, &sender, own, &recovery, &lost)) {
         let old = stored(rows, &entry.id)?;
         let is_new = match &old {
             Some(old) => entry.record.version > old.record.version,
@@ -178,8 +227,15 @@ pub(crate) fn take(take: &TakeEntries, stamps: &mut Stamps, rows: &Overlay<'_>) 
             if let Some(old) = old.as_ref().filter(|_| entry.id.author == own) {
                 report_revoked(entry, old, rows)?;
             }
+            let restated = match moved.get(&entry.id.subject.site()).filter(|_| entry.id.is_stewards()) {
+                Some(it) => restated((*from, entry), old.as_ref(), &it.steward, stamps, rows)?,
+                None => None,
+            };
             // Each entry gets a position of its own, so that a page can end after any of them.
-            let new = StoredEntry { record: entry.record.clone(), position: stamps.end_change() };
+            let position = stamps.end_change();
+            let record =
+                restated.map_or_else(|| entry.record.clone(), |it| EntryRecord { change: position, ..it });
+            let new = StoredEntry { record, position };
             write(&entry.id, old.as_ref(), &new, rows);
             anchored.extend(anchored_bucket(&new.record));
         }
@@ -203,16 +259,24 @@ fn report_revoked(entry: &Entry, old: &StoredEntry, rows: &Overlay<'_>) -> Found
     }
 }
 
-/// Whether the site `own` accepts this entry from the peer `from`. Changes of its own that it may have lost lie
+/// A peer that sends entries.
+struct Sender {
+    site: SiteId,
+    /// Its own peers.
+    linked: BTreeSet<SiteId>,
+    stewards: BTreeMap<SiteId, Steward>,
+}
+
+/// Whether the site `own` accepts this entry from a peer. Changes of its own that it may have lost lie
 /// strictly between the two numbers of a pair in `lost`.
 fn is_believed(
     entry: &Entry,
-    from: SiteId,
+    sender: &Sender,
     own: SiteId,
     recovery: &RecoveryRecord,
     lost: &[(u64, u64)],
 ) -> bool {
-    let (id, home) = (&entry.id, entry.id.subject.site());
+    let (id, home, from) = (&entry.id, entry.id.subject.site(), sender.site);
     let has_valid_author = match id.kind.writer() {
         Writer::Home => id.author == home,
         Writer::AnySite => true,
@@ -221,6 +285,12 @@ fn is_believed(
     if !has_valid_author || !is_well_formed(id, &entry.record) {
         return false;
     }
+    // Any peer may have a change of an earlier steward that the present one lacks.
+    if sender.stewards.contains_key(&home)
+        && (id.is_stewards() || (id.author != own && id.kind != Kind::TokenKey))
+    {
+        return true;
+    }
     if id.author == own {
         // No peer may speak for this site, except to return what a rollback has lost, or what it changed
         // while it managed the users of this site.
@@ -228,5 +298,7 @@ fn is_believed(
             lost.iter().any(|(last, next)| *last < entry.record.change && entry.record.change < *next);
         return was_lost || (recovery.managed_by.contains(&from) && !recovery.only_revokes);
     }
-    home == from || (id.author == from && (home == own || is_revocation(entry)))
+    home == from
+        || (id.author == from && (home == own || sender.linked.contains(&home)))
+        || ((id.author == from || sender.stewards.contains_key(&id.author)) && is_revocation(entry))
 }

@@ -10,7 +10,8 @@ use super::value::{KeyForm, Value};
 use crate::codec::decode;
 use crate::execute::ExecuteError;
 use crate::keys::{after, all};
-use crate::query::{self, Found, each, get};
+use crate::query::{Found, each, get};
+use crate::stewards;
 use crate::view::View;
 
 pub(super) const BAD_KEY: ExecuteError = ExecuteError::Key { what: "account entry" };
@@ -88,16 +89,16 @@ pub fn entries_from(view: &dyn View, last: Option<&EntryId>, max: usize) -> Foun
     Ok(found)
 }
 
-/// Whether the site `own` is the home of the subject, or manages it because its home site is lost.
+/// Whether the site `own` is the steward of the subject.
 pub fn is_managed_here(view: &dyn View, own: SiteId, subject: UserId) -> Found<bool> {
-    Ok(subject.site() == own || query::lost_sites(view)?.contains_key(&subject.site()))
+    Ok(stewards::managing_site(view, own, subject.site())? == own)
 }
 
-/// Whether the users of `site` count at the site `own`: it is that site, a linked one, or a lost one.
+/// Whether the users of `site` count at the site `own`: it is that site or a linked one, or one of these has adopted them.
 pub fn is_known_site(view: &dyn View, own: SiteId, site: SiteId) -> Found<bool> {
     Ok(site == own
         || view.get(&crate::keys::peer(site))?.is_some()
-        || query::lost_sites(view)?.contains_key(&site))
+        || stewards::managing_site(view, own, site)? != site)
 }
 
 /// Whether an account entry holds this access key. A plain key of the same name would hide it.

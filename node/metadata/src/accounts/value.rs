@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::entry::Kind;
 use crate::shares::Anchor;
 use crate::usage::{HomeQuota, Quota, Rate};
+use crate::usual_homes::UsualHome;
 
 /// For each site, how often it has revoked all credentials of a user. A credential stores the numbers that
 /// were known when it was issued, and is void once one of them has grown.
@@ -79,6 +80,8 @@ pub enum Value {
     /// `None` if the user had no personal bucket before inheriting others.
     PersonalBucket(Option<BucketId>),
     RoleHolder(UserId),
+    BlockedKey,
+    UsualHome(UsualHome),
 }
 
 impl Value {
@@ -123,6 +126,8 @@ impl Value {
             Self::ShareNotice => Kind::ShareNotice,
             Self::PersonalBucket(_) => Kind::PersonalBucket,
             Self::RoleHolder(_) => Kind::RoleHolder,
+            Self::BlockedKey => Kind::BlockedKey,
+            Self::UsualHome(_) => Kind::UsualHome,
         }
     }
 }

@@ -50,7 +50,7 @@ commands! {
         }
         NoteReturned {
             number: 55, since: 1, reply: (),
-            decide: |c, cx| peer::note_returned(c.site, cx.rows),
+            decide: |c, cx| peer::note_returned(c.site, cx.stamps, cx.rows),
         }
     }
 }

@@ -20,10 +20,16 @@ use crate::record::{
 };
 use crate::reply::Rejection;
 use crate::site_clock::Stamps;
-use crate::{accounts, changes};
+use crate::{accounts, changes, remote_buckets, stewards};
 
 /// The longest name of a bucket that S3 clients accept.
 const BUCKET_NAME_LEN_MAX: usize = 63;
+
+/// A site whose items are applied, with the origins of the users and keys that it decides over.
+struct Source {
+    site: SiteId,
+    origins: BTreeSet<SiteId>,
+}
 
 pub(crate) fn take(take: &TakeDirectory, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided {
     let TakeDirectory { from, changes, acknowledged } = take;
@@ -63,13 +69,17 @@ pub(crate) fn take(take: &TakeDirectory, stamps: &mut Stamps, rows: &Overlay<'_>
     let documents: Vec<_> = new.iter().copied().filter(is_document).collect();
     let mut gone: Vec<_> = gone.into_iter().rev().collect();
     gone.sort_by_key(|item| removal_rank(&item.item(), rows));
+    let source = Source { site: *from, origins: stewards::followed_origins(rows, stamps.site(), *from)? };
     for item in gone.into_iter().chain(documents).chain(new) {
-        replace(item, *from, stamps, rows)?;
+        replace(item, &source, stamps, rows)?;
     }
     if let Some(range) = &changes.range {
-        remove_others(&changes.items, range, *from, stamps, rows)?;
+        remove_others(&changes.items, range, &source, stamps, rows)?;
     }
     let next = changes.range.as_ref().and_then(|range| range.end.clone());
+    if next.is_none() {
+        stewards::note_followed(&source.origins, changes.through, rows)?;
+    }
     let record = FollowedDirectory { through: changes.through, next };
     rows.put(keys::followed_directory(*from), &record);
     if let Some(through) = acknowledged {
@@ -89,28 +99,34 @@ fn removal_rank(item: &DirectoryItem, rows: &Overlay<'_>) -> bool {
 fn remove_others(
     there: &[SentItem],
     range: &DirectoryRange,
-    from: SiteId,
+    source: &Source,
     stamps: &mut Stamps,
     rows: &Overlay<'_>,
 ) -> Result<(), Refused> {
     let there: BTreeSet<DirectoryItem> = there.iter().map(SentItem::item).collect();
-    let mut here = query::items_from(rows, from, false, range.start.as_ref(), usize::MAX)?;
+    let (from, start) = (source.site, range.start.as_ref());
+    let mut here = query::accounts_from(rows, &source.origins, start, usize::MAX)?;
+    let first_bucket = DirectoryItem::Bucket(BucketId(0));
+    here.extend(query::items_from(rows, from, false, start.max(Some(&first_bucket)), usize::MAX)?);
     let offered = query::incoming_buckets(rows)?.into_iter().filter(|(_, incoming)| incoming.from == from);
-    let offered = offered.map(|(bucket, _)| DirectoryItem::Bucket(bucket));
+    let offered = offered
+        .map(|(bucket, _)| bucket)
+        .chain(remote_buckets::of_site(rows, from)?)
+        .map(DirectoryItem::Bucket);
     here.extend(offered.filter(|item| range.start.as_ref().is_none_or(|start| item >= start)));
     here.retain(|item| range.end.as_ref().is_none_or(|end| item < end));
     here.reverse();
     here.sort_by_key(|item| removal_rank(item, rows));
     for item in here {
         if !there.contains(&item) {
-            replace(&SentItem::gone(item), from, stamps, rows)?;
+            replace(&SentItem::gone(item), source, stamps, rows)?;
         }
     }
     Ok(())
 }
 
 /// Removes all access keys of the users of a site that is linked no more: nobody must sign with them from now on.
-pub(super) fn forget_keys(site: SiteId, stamps: &Stamps, rows: &Overlay<'_>) -> Result<(), ExecuteError> {
+pub(crate) fn forget_keys(site: SiteId, stamps: &Stamps, rows: &Overlay<'_>) -> Result<(), ExecuteError> {
     for item in query::items_from(rows, site, false, None, usize::MAX)? {
         if let DirectoryItem::AccessKey(access_key) = item
             && let Some(record) = query::user_by_key(rows, &access_key)?
@@ -136,10 +152,13 @@ pub(super) fn forget(
         return Ok(0);
     }
     let mut count = 0;
+    // A steward has kept its users valid here.
+    let is_adopted = stewards::steward(rows, site)?.is_some_and(|steward| steward.site != site);
+    let source = Source { site, origins: [site].into() };
     // A user goes after the buckets that belong to it.
     for item in query::items_from(rows, site, false, None, usize::MAX)?.into_iter().rev() {
         let is_due = match &item {
-            DirectoryItem::User(user) => query::buckets_of(rows, *user, 1)?.is_empty(),
+            DirectoryItem::User(user) => !is_adopted && query::buckets_of(rows, *user, 1)?.is_empty(),
             DirectoryItem::Bucket(bucket) => {
                 query::bucket_by_id(rows, *bucket)?.is_some_and(|copy| !copy.is_detached())
             }
@@ -147,7 +166,7 @@ pub(super) fn forget(
             DirectoryItem::AccessKey(_) | DirectoryItem::Document { .. } => false,
         };
         if is_due && count < max {
-            replace(&SentItem::gone(item), site, stamps, rows)?;
+            replace(&SentItem::gone(item), &source, stamps, rows)?;
             count += 1;
         }
     }
@@ -156,34 +175,63 @@ pub(super) fn forget(
 }
 
 /// Puts an item of another site in the place of what is here. What that site does not decide over stays.
-fn replace(item: &SentItem, from: SiteId, stamps: &mut Stamps, rows: &Overlay<'_>) -> Result<(), Refused> {
+fn replace(item: &SentItem, source: &Source, stamps: &mut Stamps, rows: &Overlay<'_>) -> Result<(), Refused> {
+    let from = source.site;
     match item {
-        SentItem::User { user, record } if user.site() == from => {
-            Ok(replace_user(*user, record.as_ref(), stamps, rows)?)
-        }
-        SentItem::AccessKey { access_key, record } => {
-            let before = query::user_by_key(rows, access_key)?;
-            if before.as_ref().is_some_and(|before| before.user.site() != from) {
-                return Ok(());
-            }
-            if let Some(before) = before {
-                rows.remove_access_key(access_key, before.user);
-            }
-            if let Some(record) = record.as_ref().filter(|record| record.user.site() == from)
-                && !users::would_hide_key(access_key, rows)?
-            {
-                rows.put_access_key(access_key, record);
+        SentItem::User { .. } | SentItem::AccessKey { .. } => {
+            // The origin passes its steward's changes on to the peers that do not follow the steward.
+            if replace_account(item, &source.origins, stamps, rows)? == Some(stamps.site()) {
+                changes::announce(item.item(), stamps, rows)?;
             }
             Ok(())
         }
-        SentItem::Bucket { bucket, record } => replace_bucket(*bucket, record.as_ref(), from, stamps, rows),
+        SentItem::Bucket { bucket, record } => {
+            replace_bucket(*bucket, record.as_ref(), from, stamps, rows)?;
+            let sent = record.as_ref().filter(|named| is_home(&named.record, from));
+            Ok(remote_buckets::note(*bucket, from, sent.map(|it| (it.name.as_str(), it.record.owner)), rows)?)
+        }
+        SentItem::RemoteBucket { bucket, name, owner } => {
+            replace_bucket(*bucket, None, from, stamps, rows)?;
+            Ok(remote_buckets::note(*bucket, from, Some((name, *owner)), rows)?)
+        }
         SentItem::Document { bucket, document, text } => {
             replace_document(*bucket, *document, text.as_ref(), &[], from, stamps, rows)
         }
         SentItem::Notification { bucket, settings: Notification { text, rules } } => {
             replace_document(*bucket, BucketDocument::Notification, Some(text), rules, from, stamps, rows)
         }
-        SentItem::User { .. } => Ok(()),
+    }
+}
+
+/// Replaces a user or a plain key if it is of one of these origins, and returns that origin.
+pub(crate) fn replace_account(
+    item: &SentItem,
+    origins: &BTreeSet<SiteId>,
+    stamps: &mut Stamps,
+    rows: &Overlay<'_>,
+) -> Result<Option<SiteId>, ExecuteError> {
+    match item {
+        SentItem::User { user, record } if origins.contains(&user.site()) => {
+            replace_user(*user, record.as_ref(), stamps, rows)?;
+            Ok(Some(user.site()))
+        }
+        SentItem::AccessKey { access_key, record } => {
+            let before = query::user_by_key(rows, access_key)?;
+            if before.as_ref().is_some_and(|before| !origins.contains(&before.user.site())) {
+                return Ok(None);
+            }
+            if let Some(before) = &before {
+                rows.remove_access_key(access_key, before.user);
+            }
+            let record = record.as_ref().filter(|record| origins.contains(&record.user.site()));
+            if let Some(record) = record
+                && !users::would_hide_key(access_key, rows)?
+            {
+                rows.put_access_key(access_key, record);
+            }
+            Ok(record.or(before.as_ref()).map(|key| key.user.site()))
+        }
+        _ => Ok(None),
     }
 }
 

@@ -9,7 +9,7 @@ use crate::query;
 use crate::record::{Replication, Scope, ScopeRecord};
 use crate::reply_type::Completion;
 use crate::site_clock::Stamps;
-use crate::{keys, shares};
+use crate::{keys, shares, stewards};
 
 /// The most rows of the feed that one command removes.
 const TRIMMED_MAX: usize = 4000;
@@ -56,7 +56,9 @@ pub(super) fn acknowledge_directory(
     known.context.raise(stamps.site(), through);
     rows.put(keys::acknowledged(scope, peer), &known);
     let mut record = query::scope(rows, scope)?;
-    if trim(scope, &mut record, query::peers(rows)?.into_keys(), stamps, rows)? {
+    // A merge needs to know what this site has changed as the steward.
+    let is_merging = stewards::moved(rows)?.values().any(|it| !it.unmerged.is_empty());
+    if !is_merging && trim(scope, &mut record, query::peers(rows)?.into_keys(), stamps, rows)? {
         rows.put(keys::scope(scope), &record);
     }
     Ok(())
@@ -67,6 +69,9 @@ pub(crate) fn trim_feed(scope: Scope, through: u64, rows: &Overlay<'_>) -> Decid
     let mut record = query::scope(rows, scope)?;
     if !trim_through(scope, &mut record, through, rows)? {
         return Ok(Completion::Done);
+    }
+    if scope == Scope::Directory {
+        stewards::note_trimmed(through, rows)?;
     }
     rows.put(keys::scope(scope), &record);
     Ok(if record.trimmed < through { Completion::More } else { Completion::Done })

@@ -47,6 +47,7 @@ pub(super) fn remove_version(
         ShareSet::load(bucket, rows)?.check_fallback(key, (order, &version), stamps, rows)?;
     }
     trash::fall_back(bucket, key, &version, stamps, rows)?;
+    trash::fall_back_at_old_key(bucket, (order, &version), stamps, rows)?;
     if !is_told {
         changes::forget(stamps.site(), rows);
     }
@@ -98,6 +99,9 @@ pub(super) fn note_replaced_settings(
             continue;
         }
         let mut replaced = replaced_fields(&here, &named.record);
+        if here.owner != named.record.owner && rows.format_version() >= crate::stewards::FORMAT_VERSION {
+            replaced.push(("owner", None));
+        }
         replaced.extend(replaced_documents(&here, &named.record, items, rows)?);
         for (setting, previous) in replaced {
             let previous = previous.filter(|previous| previous.len() <= PREVIOUS_BYTES_MAX);
@@ -154,7 +158,7 @@ fn replaced_documents(
 }
 
 /// Records a loss that concerns another site.
-pub(super) fn note(
+pub(crate) fn note(
     site: SiteId,
     loss: Loss,
     stamps: &mut Stamps,

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use mucura_types::{BucketId, Order, PlantedBug, SiteId, is_planted};
 
 use super::replaced_files::ReplacedFiles;
+use super::young_files::YoungFiles;
 use crate::command::{SentPage, SiteChanges, TakeChanges, TakePage};
 use crate::decide::object::check_attributes;
 use crate::decide::version::Slot;
@@ -188,6 +189,7 @@ struct Merger<'a> {
     /// The keys that had a version, and get another.
     contested: BTreeSet<Bytes>,
     replaced: ReplacedFiles,
+    young: YoungFiles,
     /// Whether the log holds the lineages of the sent versions. Otherwise every node must ignore them.
     has_lineages: bool,
 }
@@ -223,6 +225,7 @@ impl<'a> Merger<'a> {
             overwritten,
             contested,
             replaced: ReplacedFiles::default(),
+            young: YoungFiles::at(stamps.timestamp(), rows)?,
             has_lineages: false,
         })
     }
@@ -321,7 +324,9 @@ impl<'a> Merger<'a> {
     ) -> Result<(), ExecuteError> {
         let slot = Slot::open(self.bucket, key, rows)?;
         let hides = after.as_ref().is_none_or(|after| after.summary.delete_marker);
-        if hides && !by_rule && slot.current().is_some() {
+        if let Some(current) = slot.current().filter(|_| hides && !by_rule)
+            && !self.young.fill_key(self.bucket.id, key, current, rows)?
+        {
             self.emptied.insert(key.clone());
         }
         let conflicts = |rows: &Overlay<'_>| match slot.newest() {
@@ -334,7 +339,11 @@ impl<'a> Merger<'a> {
             (Some(before), Some(after)) if before == after => return Ok(()),
             (Some(before), None) => {
                 self.sum.removed += 1;
-                if !by_rule && rows.format_version() >= 2 && counts_for_brake(&before, stamps) {
+                if !by_rule
+                    && rows.format_version() >= 2
+                    && counts_for_brake(&before, stamps)
+                    && !self.young.includes(&before)
+                {
                     self.overwritten.insert(key.clone());
                 }
                 slot.remove((order, &before), stamps, rows)?;
@@ -358,6 +367,7 @@ impl<'a> Merger<'a> {
                 self.sum.versions += 1;
                 if let Some((other, current)) = slot.newest()
                     && rows.format_version() >= shares::FORMAT_VERSION
+                    && !self.young.includes(current)
                 {
                     self.replaced.note(key, [(order, &after), (*other, current)], stamps.timestamp());
                 }

@@ -2,7 +2,6 @@
 
 use mucura_types::{SiteId, Timestamp};
 
-use crate::accounts;
 use crate::command::LinkEnd;
 use crate::decide::garbage::discard;
 use crate::decide::topology::SECRETS_MAX;
@@ -20,6 +19,7 @@ use crate::reply_type::Completion;
 use crate::site_clock::Stamps;
 use crate::sync::renew_fingerprint;
 use crate::view::View;
+use crate::{accounts, remote_buckets, stewards, usual_homes};
 
 /// The most authorities that a peer may have, and the most nodes that are noted of it.
 const PEER_PARTS_MAX: usize = 64;
@@ -116,6 +116,7 @@ pub(crate) fn close(site: SiteId, end: LinkEnd, stamps: &mut Stamps, rows: &Over
     if in_the_way > 0 {
         return Err(Rejection::SharesBuckets { count: in_the_way }.into());
     }
+    let keeps_users = stewards::unlink(site, end == LinkEnd::Lost, stamps, rows)?;
     let mut lost = query::lost_sites(rows)?;
     if end == LinkEnd::Lost {
         lost.insert(site, false);
@@ -127,7 +128,12 @@ pub(crate) fn close(site: SiteId, end: LinkEnd, stamps: &mut Stamps, rows: &Over
     } else {
         // Its users go, so that there is nothing to give back to it.
         lost.remove(&site);
-        directory::forget_keys(site, stamps, rows)?;
+        if !keeps_users {
+            directory::forget_keys(site, stamps, rows)?;
+        }
+        for bucket in remote_buckets::of_site(rows, site)? {
+            remote_buckets::note(bucket, site, None, rows)?;
+        }
         discard(GarbageClass::AtOnce, Garbage::Site(site), stamps, rows);
     }
     rows.put(keys::LOST_SITES, &LostSites(lost));
@@ -153,11 +159,12 @@ pub(crate) fn close(site: SiteId, end: LinkEnd, stamps: &mut Stamps, rows: &Over
     Ok(())
 }
 
-/// Makes this site the home of buckets that the other one cannot decide over now. If that site comes back, it hears of it.
-pub(crate) fn take_over(site: SiteId, stamps: &Stamps, rows: &Overlay<'_>) -> Decided<Completion> {
+/// Makes this site the steward of the accounts and the home of the buckets that the other one cannot decide over now. If that site comes back, it hears of it.
+pub(crate) fn take_over(site: SiteId, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided<Completion> {
     if rows.get(&keys::peer(site))?.is_none() {
         return Err(Rejection::NoSuchPeer.into());
     }
+    stewards::claim_from(site, stamps, rows)?;
     let shared = shared_with(site, rows)?;
     let mut theirs = shared.iter().filter(|(_, bucket)| home(bucket) == Some(site));
     // One at a time: what tells other sites of it must fit one message, with all documents.
@@ -169,6 +176,7 @@ pub(crate) fn take_over(site: SiteId, stamps: &Stamps, rows: &Overlay<'_>) -> De
             WritingSites::Any => WritingSites::Any,
             _ => WritingSites::Returning { writes_anywhere: false },
         };
+        usual_homes::note_move(bucket.id, stamps.site(), true, stamps, rows)?;
         let new = Replication { home: stamps.site(), epoch: before.epoch + 1, writes, ..before };
         let bucket = BucketRecord { replication: Some(new), ..bucket.clone() };
         rows.put_bucket(name, &bucket);
@@ -204,9 +212,10 @@ fn forget_acknowledged(site: SiteId, rows: &Overlay<'_>) -> Result<(), ExecuteEr
 }
 
 /// Notes that a site which was taken for lost has got how its users were managed meanwhile. It decides over them again.
-pub(crate) fn note_returned(site: SiteId, rows: &Overlay<'_>) -> Decided {
+pub(crate) fn note_returned(site: SiteId, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
     let mut lost = query::lost_sites(rows)?;
     if let Some(has_returned) = lost.get_mut(&site) {
+        stewards::give_back(site, stamps, rows)?;
         *has_returned = true;
         rows.put(keys::LOST_SITES, &LostSites(lost));
     }

@@ -21,7 +21,7 @@ use crate::record::{
 use crate::reply::Rejection;
 use crate::search::{Fate, note_removed_again};
 use crate::site_clock::Stamps;
-use crate::{changes, shares};
+use crate::{changes, shares, stewards};
 
 /// How many changes a site may make in a millisecond, on the average, so that its numbers do not overtake the clock.
 pub(crate) const NUMBERS_PER_MS: u64 = 16;
@@ -120,6 +120,7 @@ fn note_lost_changes(seen: u64, stamps: &mut Stamps, rows: &Overlay<'_>) -> Deci
     let mut directory = query::scope(rows, Scope::Directory)?;
     directory.trimmed = directory.trimmed.max(through);
     rows.put(keys::scope(Scope::Directory), &directory);
+    stewards::note_rollback(through, stamps, rows)?;
     let pending = query::peers(rows)?.into_keys().collect();
     let new = RecoveryRecord { last, through, pending, ..RecoveryRecord::default() };
     rows.put(keys::RECOVERY, &new);

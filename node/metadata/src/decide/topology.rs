@@ -129,6 +129,7 @@ pub(super) fn raise_level(stamps: &mut Stamps, rows: &Overlay<'_>) -> Result<(),
     if let Some(site) = query::site(rows)?.filter(|site| site.level < level) {
         if site.level < crate::shares::FORMAT_VERSION && level >= crate::shares::FORMAT_VERSION {
             crate::usage::keep_settings_in_force(stamps, rows)?;
+            crate::stewards::adopt_earlier_losses(stamps, rows)?;
         }
         rows.put(keys::SITE, &SiteRecord { level, ..site });
     }

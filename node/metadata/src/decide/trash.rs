@@ -55,7 +55,7 @@ pub(crate) fn empty(
                 .is_some_and(|it| hold.covers_trash(place.order, it.removed)),
             None => false,
         };
-        if !is_held && !is_needed(bucket, &place.key, rows)? {
+        if !is_held && !is_needed(bucket, place, rows)? {
             remove(bucket, place, stamps, rows)?;
         }
     }
@@ -77,9 +77,16 @@ pub(crate) fn rewrap(bucket: BucketId, place: &TrashPlace, change: &Rewrap, rows
     Ok(())
 }
 
-fn is_needed(bucket: BucketId, key: &[u8], rows: &Overlay<'_>) -> Result<bool, ExecuteError> {
-    let newest = query::newest_version(rows, bucket, key)?;
-    Ok(newest.is_some_and(|(_, version)| version.body == Body::Elsewhere))
+fn is_needed(bucket: BucketId, place: &TrashPlace, rows: &Overlay<'_>) -> Result<bool, ExecuteError> {
+    if query::newest_version(rows, bucket, &place.key)?
+        .is_some_and(|(_, version)| version.body == Body::Elsewhere)
+    {
+        return Ok(true);
+    }
+    match query::trashed(rows, bucket, place)?.filter(|_| rows.format_version() >= shares::FORMAT_VERSION) {
+        Some(trashed) => rename::previous::awaits_data(bucket, trashed.version.file(place.order), rows),
+        None => Ok(false),
+    }
 }
 
 fn remove(
@@ -214,6 +221,31 @@ pub(super) fn fall_back(
         return slot.add(place.order, trashed.version, rows);
     }
     ShareSet::load(bucket, rows)?.check_fallback(key, (place.order, &trashed.version), stamps, rows)?;
+    add_again(&slot, &place, trashed, stamps, rows).map(drop)
+}
+
+/// As [`fall_back`], for a lost version that was renamed. The previous version of its file returns to its own key, if that is free.
+pub(super) fn fall_back_at_old_key(
+    bucket: &BucketRecord,
+    (order, lost): (Order, &VersionRecord),
+    stamps: &mut Stamps,
+    rows: &Overlay<'_>,
+) -> Result<(), ExecuteError> {
+    let file = lost.file(order);
+    if lost.lineage.renamed.is_none() || !lost.is_replaceable() || bucket.is_detached() {
+        return Ok(());
+    }
+    let Some(place) = rename::previous::last_with_data(bucket.id, file, rows)? else { return Ok(()) };
+    let slot = Slot::open(bucket, &place.key, rows)?;
+    let Some(trashed) = query::trashed(rows, bucket.id, &place)?.filter(|_| slot.current().is_none()) else {
+        return Ok(());
+    };
+    ShareSet::load(bucket, rows)?.check_fallback(
+        &place.key,
+        (place.order, &trashed.version),
+        stamps,
+        rows,
+    )?;
     add_again(&slot, &place, trashed, stamps, rows).map(drop)
 }
 

@@ -7,11 +7,11 @@ use crate::command::{CreateUser, NewKey};
 use crate::decide::{Decided, Refused, TEXT_MAX, check_text};
 use crate::execute::ExecuteError;
 use crate::overlay::Overlay;
-use crate::query;
 use crate::record::{AccessKeyRecord, UserRecord};
 use crate::reply::{MalformedCommand, Rejection};
 use crate::site_clock::Stamps;
 use crate::usage::CEILINGS_FORMAT_VERSION;
+use crate::{query, remote_buckets, stewards};
 
 pub(crate) fn check_key(key: &NewKey) -> Result<(), Rejection> {
     check_text(&key.access_key)?;
@@ -41,6 +41,7 @@ pub(crate) fn create(create: &CreateUser, stamps: &Stamps, rows: &Overlay<'_>) -
     if create.id.site() != stamps.site() || query::user(rows, create.id)?.is_some() {
         return Err(Rejection::UserIdUnusable.into());
     }
+    check_home(create.id, stamps, rows)?;
     let created = stamps.timestamp();
     rows.put_user(create.id, &UserRecord { name: create.name.clone(), email: create.email.clone(), created });
     put_key(create.id, &create.key, created, rows);
@@ -65,6 +66,7 @@ pub(crate) fn create_without_key(
     if id.site() != stamps.site() || id == site_subject(id.site()) || query::user(rows, id)?.is_some() {
         return Err(Rejection::UserIdUnusable.into());
     }
+    check_home(id, stamps, rows)?;
     let record = UserRecord { name: name.to_owned(), email: email.to_owned(), created: stamps.timestamp() };
     rows.put_user(id, &record);
     Ok(())
@@ -98,7 +100,7 @@ pub(crate) fn delete(id: UserId, stamps: &Stamps, rows: &Overlay<'_>) -> Decided
         return Err(Rejection::NoSuchUser.into());
     };
     check_home(id, stamps, rows)?;
-    if !query::buckets_of(rows, id, 1)?.is_empty() {
+    if !query::buckets_of(rows, id, 1)?.is_empty() || !remote_buckets::of_owner(rows, id)?.is_empty() {
         return Err(Rejection::UserOwnsBuckets.into());
     }
     remove(id, &user, rows)?;
@@ -116,10 +118,10 @@ pub(super) fn remove(id: UserId, user: &UserRecord, rows: &Overlay<'_>) -> Resul
     Ok(())
 }
 
-/// Users and their access keys are changed at the site that made them, which tells the others.
+/// Users and their access keys are changed at their steward, which tells the others.
 pub(crate) fn check_home(user: UserId, stamps: &Stamps, rows: &Overlay<'_>) -> Result<(), Refused> {
-    let home = user.site();
-    if home == SiteId(0) || home == stamps.site() || query::lost_sites(rows)?.contains_key(&home) {
+    let home = stewards::managing_site(rows, stamps.site(), user.site())?;
+    if home == SiteId(0) || home == stamps.site() {
         return Ok(());
     }
     Err(Rejection::ManagedElsewhere { home: query::site_name(rows, home)? }.into())

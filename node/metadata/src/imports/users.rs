@@ -18,6 +18,9 @@ pub(crate) fn import_user(import: &ImportUser, stamps: &Stamps, rows: &Overlay<'
     let user = find_or_create(import, stamps, rows)?;
     users::check_home(user, stamps, rows)?;
     for key in &import.keys {
+        if rows.format_version() >= crate::stewards::FORMAT_VERSION {
+            users::check_home(user, stamps, rows)?;
+        }
         users::check_key(&key.key)?;
         match user_by_key(rows, &key.key.access_key)? {
             Some(known) if known.user != user => return Err(Rejection::AccessKeyExists.into()),

@@ -14,9 +14,10 @@ use crate::command::{DirectoryChanges, DirectoryRange, Notification};
 use crate::execute::ExecuteError;
 use crate::keys;
 use crate::record::{
-    AccessKeyRecord, BucketDocument, DirectoryChange, DirectoryItem, FollowedDirectory, LastDirectoryChange,
-    NamedBucket, Scope, SentItem,
+    AccessKeyRecord, BucketDocument, BucketRecord, DirectoryChange, DirectoryItem, FollowedDirectory,
+    LastDirectoryChange, NamedBucket, Scope, SentItem,
 };
+use crate::stewards;
 use crate::view::View;
 
 /// The most items in one answer.
@@ -68,6 +69,8 @@ pub fn directory_after(
     }
     let mut through = site_clock(view)?.sequence.max(after);
     let (mut items, mut sent, mut bytes) = (BTreeSet::new(), Vec::new(), 0);
+    let own = super::site(view)?.map_or(SiteId(0), |site| site.site);
+    let origins = stewards::sent_origins(view, own, peer.site)?;
     let range = (
         keys::change(Scope::Directory, after.saturating_add(1)),
         keys::after(&keys::change(Scope::Directory, u64::MAX)),
@@ -81,8 +84,15 @@ pub fn directory_after(
         for item in changed {
             if items.insert(item.clone()) {
                 let item = sent_item(view, item, peer)?;
-                bytes += encoded_len(&item);
-                sent.push(item);
+                let user = match &item {
+                    SentItem::User { user, .. } => Some(*user),
+                    SentItem::AccessKey { record, .. } => record.as_ref().map(|key| key.user),
+                    _ => None,
+                };
+                if user.is_none_or(|user| origins.contains(&user.site())) {
+                    bytes += encoded_len(&item);
+                    sent.push(item);
+                }
             }
         }
         if bytes < max_bytes && sent.len() < ITEMS_MAX {
@@ -129,7 +139,12 @@ pub fn directory_page(
     let known: BTreeSet<DirectoryItem> = page.items.iter().map(SentItem::item).collect();
     let home = super::site(view)?.map_or(SiteId(0), |site| site.site);
     let (mut bytes, mut end) = (0, None);
-    for (place, item) in items_from(view, home, true, start.as_ref(), ITEMS_MAX)?.into_iter().enumerate() {
+    let mut items =
+        accounts_from(view, &stewards::sent_origins(view, home, peer.site)?, start.as_ref(), ITEMS_MAX)?;
+    if items.len() <= ITEMS_MAX {
+        items.extend(buckets_from(view, home, true, start.as_ref(), ITEMS_MAX)?);
+    }
+    for (place, item) in items.into_iter().enumerate() {
         if bytes >= max_bytes || place == ITEMS_MAX {
             end = Some(item);
             break;
@@ -144,8 +159,8 @@ pub fn directory_page(
     Ok(Some(page))
 }
 
-/// The items that the site `home` decides over, from `start` on, in order: at most `max`, and then one more that tells
-/// where the next begin. `with_buckets`: also the buckets that have another home, which may not be known elsewhere yet.
+/// The users and keys that the site `home` has created, and the buckets whose home it is, from `start` on, in order: at most
+/// `max`, and then one more that tells where the next begin. `with_buckets`: also all other buckets.
 pub(crate) fn items_from(
     view: &dyn View,
     home: SiteId,
@@ -153,8 +168,20 @@ pub(crate) fn items_from(
     start: Option<&DirectoryItem>,
     max: usize,
 ) -> Found<Vec<DirectoryItem>> {
-    let mut found = Vec::new();
-    let mut add = |item: DirectoryItem| {
+    let mut found = accounts_from(view, &[home].into(), start, max)?;
+    if let Some(rest) = max.checked_sub(found.len()) {
+        found.extend(buckets_from(view, home, with_buckets, start, rest)?);
+    }
+    Ok(found)
+}
+
+/// Collects the items from `start` on, until there is one more than `max`.
+fn collector<'a>(
+    found: &'a mut Vec<DirectoryItem>,
+    start: Option<&'a DirectoryItem>,
+    max: usize,
+) -> impl FnMut(DirectoryItem) -> ControlFlow<()> + 'a {
+    move |item| {
         if found.len() > max {
             return ControlFlow::Break(());
         }
@@ -162,26 +189,52 @@ pub(crate) fn items_from(
             found.push(item);
         }
         ControlFlow::Continue(())
-    };
-    let (first, last) = (keys::user(UserId::new(home, 0)), keys::user(UserId::new(home, u64::MAX)));
-    each(view, (first.to_vec(), keys::after(&last)), |key, _| {
-        Ok(add(DirectoryItem::User(UserId(u64::from_be_bytes(number("user", key)?)))))
-    })?;
+    }
+}
+
+/// As [`items_from`], for the users and keys that these sites have created.
+pub(crate) fn accounts_from(
+    view: &dyn View,
+    origins: &BTreeSet<SiteId>,
+    start: Option<&DirectoryItem>,
+    max: usize,
+) -> Found<Vec<DirectoryItem>> {
+    let mut found = Vec::new();
+    let mut add = collector(&mut found, start, max);
+    for &origin in origins {
+        let (first, last) = (keys::user(UserId::new(origin, 0)), keys::user(UserId::new(origin, u64::MAX)));
+        each(view, (first.to_vec(), keys::after(&last)), |key, _| {
+            Ok(add(DirectoryItem::User(UserId(u64::from_be_bytes(number("user", key)?)))))
+        })?;
+    }
     each(view, keys::all(keys::ALL_ACCESS_KEYS), |key, value| {
         let record: AccessKeyRecord = decode(value)?;
-        if record.user.site() != home {
+        if !origins.contains(&record.user.site()) {
             return Ok(ControlFlow::Continue(()));
         }
         let name = std::str::from_utf8(&key[1..]).map_err(|_| ExecuteError::Key { what: "access key" })?;
         Ok(add(DirectoryItem::AccessKey(name.to_owned())))
     })?;
+    drop(add);
+    Ok(found)
+}
+
+fn buckets_from(
+    view: &dyn View,
+    home: SiteId,
+    with_buckets: bool,
+    start: Option<&DirectoryItem>,
+    max: usize,
+) -> Found<Vec<DirectoryItem>> {
+    let mut found = Vec::new();
+    let mut add = collector(&mut found, start, max);
     let mut documents = Vec::new();
     each(view, keys::all(keys::ALL_BUCKET_IDS), |key, _| {
         let bucket = BucketId(u64::from_be_bytes(number("bucket", key)?));
         let Some(record) = bucket_by_id(view, bucket)? else { return Ok(ControlFlow::Continue(())) };
         match record.replication {
             Some(replication) if replication.home == home => {}
-            Some(_) if with_buckets => return Ok(add(DirectoryItem::Bucket(bucket))),
+            _ if with_buckets => return Ok(add(DirectoryItem::Bucket(bucket))),
             _ => return Ok(ControlFlow::Continue(())),
         }
         documents.extend(
@@ -194,17 +247,19 @@ pub(crate) fn items_from(
             break;
         }
     }
+    drop(add);
     Ok(found)
+}
+
+/// A user or a plain key as it is now.
+pub(crate) fn account_item(view: &dyn View, item: DirectoryItem) -> Found<SentItem> {
+    sent_item(view, item, SiteId(0).into())
 }
 
 /// An item as it is by now. What is not for the peer is as good as gone.
 fn sent_item(view: &dyn View, item: DirectoryItem, peer: Recipient) -> Found<SentItem> {
-    let shared = |bucket: BucketId| {
-        let record = bucket_by_id(view, bucket)?;
-        Ok::<_, ExecuteError>(record.filter(|record| {
-            record.replication.as_ref().is_some_and(|replication| replication.sites.contains(&peer.site))
-        }))
-    };
+    let is_replicated =
+        |record: &BucketRecord| record.replication.as_ref().is_some_and(|it| it.sites.contains(&peer.site));
     Ok(match item {
         // A home site that was rolled back must not get the user again.
         DirectoryItem::User(id) if is_deleted(view, id)? => SentItem::User { user: id, record: None },
@@ -213,16 +268,21 @@ fn sent_item(view: &dyn View, item: DirectoryItem, peer: Recipient) -> Found<Sen
             let record = user_by_key(view, &access_key)?;
             SentItem::AccessKey { access_key, record }
         }
-        DirectoryItem::Bucket(bucket) => {
-            let named = match (shared(bucket)?, bucket_name(view, bucket)?) {
-                (Some(record), Some(name)) => Some(NamedBucket { name, record }),
-                _ => None,
-            };
-            SentItem::Bucket { bucket, record: named }
-        }
+        DirectoryItem::Bucket(bucket) => match (bucket_by_id(view, bucket)?, bucket_name(view, bucket)?) {
+            (Some(record), Some(name)) if is_replicated(&record) => {
+                SentItem::Bucket { bucket, record: Some(NamedBucket { name, record }) }
+            }
+            (Some(record), Some(name))
+                if peer.format_version >= stewards::FORMAT_VERSION && is_home(view, &record)? =>
+            {
+                SentItem::RemoteBucket { bucket, name, owner: record.owner }
+            }
+            _ => SentItem::Bucket { bucket, record: None },
+        },
         DirectoryItem::Document { bucket, document } => {
             let is_notification = document == BucketDocument::Notification;
-            let is_sent = (!is_notification || peer.format_version >= 2) && shared(bucket)?.is_some();
+            let is_sent = (!is_notification || peer.format_version >= 2)
+                && bucket_by_id(view, bucket)?.is_some_and(|it| is_replicated(&it));
             match if is_sent { bucket_document(view, bucket, document)? } else { None } {
                 Some(text) if is_notification => {
                     let rules = super::notification_rules(view, bucket)?;
@@ -232,6 +292,11 @@ fn sent_item(view: &dyn View, item: DirectoryItem, peer: Recipient) -> Found<Sen
             }
         }
     })
+}
+
+fn is_home(view: &dyn View, bucket: &BucketRecord) -> Found<bool> {
+    let own = super::site(view)?.map(|site| site.site);
+    Ok(bucket.replication.as_ref().is_none_or(|it| Some(it.home) == own))
 }
 
 /// What this site knows of the directory of the site `peer`, for that site: items from `start` on, and the first one behind

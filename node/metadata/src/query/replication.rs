@@ -161,7 +161,12 @@ pub fn lost_sites(view: &dyn View) -> Found<BTreeMap<SiteId, bool>> {
 /// The name of a site, or its number if it is not known.
 pub fn site_name(view: &dyn View, site: SiteId) -> Found<String> {
     let peer: Option<PeerRecord> = get(view, &keys::peer(site))?;
-    Ok(peer.map_or_else(|| site.to_string(), |peer| peer.name))
+    let name = match (peer, super::site(view)?) {
+        (Some(peer), _) => Some(peer.name),
+        (None, Some(own)) if own.site == site => Some(own.name),
+        (None, _) => crate::stewards::steward(view, site)?.map(|steward| steward.origin_name),
+    };
+    Ok(name.unwrap_or_else(|| site.to_string()))
 }
 
 /// Whether any other site follows the changes of this one.

@@ -92,6 +92,12 @@ pub enum SentItem {
         bucket: BucketId,
         settings: Notification,
     },
+    /// A bucket that is not replicated to the recipient. A site that cannot read this is told that the bucket is gone.
+    RemoteBucket {
+        bucket: BucketId,
+        name: String,
+        owner: UserId,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -107,6 +113,7 @@ impl SentItem {
         let since = |item: &Self| match item {
             Self::User { .. } | Self::AccessKey { .. } | Self::Bucket { .. } | Self::Document { .. } => 1,
             Self::Notification { .. } => 2,
+            Self::RemoteBucket { .. } => crate::stewards::FORMAT_VERSION,
         };
         items.iter().map(since).max().unwrap_or(1)
     }
@@ -128,6 +135,7 @@ impl SentItem {
             Self::Bucket { record, .. } => record.is_some(),
             Self::Document { text, .. } => text.is_some(),
             Self::Notification { .. } => true,
+            Self::RemoteBucket { .. } => false,
         }
     }
 
@@ -135,7 +143,7 @@ impl SentItem {
         match self {
             Self::User { user, .. } => DirectoryItem::User(*user),
             Self::AccessKey { access_key, .. } => DirectoryItem::AccessKey(access_key.clone()),
-            Self::Bucket { bucket, .. } => DirectoryItem::Bucket(*bucket),
+            Self::Bucket { bucket, .. } | Self::RemoteBucket { bucket, .. } => DirectoryItem::Bucket(*bucket),
             Self::Document { bucket, document, .. } => {
                 DirectoryItem::Document { bucket: *bucket, document: *document }
             }

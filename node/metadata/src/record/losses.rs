@@ -42,4 +42,6 @@ pub enum Loss {
         /// The previous value. None if the setting was absent, or too long for a record.
         previous: Option<Bytes>,
     },
+    /// Two sites changed a setting of a user or group, and the change of this site did not last. From format version 15.
+    Account { account: String, setting: String },
 }

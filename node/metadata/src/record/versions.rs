@@ -12,10 +12,12 @@ use crate::placement::{
     BackendRecord, BlobDamage, BlobRecord, BlobSum, ClassTarget, MarkerRecord, MoveSum, MovedBody,
     PlacementRecord, PoolName, QueuedMove,
 };
+use crate::remote_buckets::RemoteBucket;
 use crate::rename::{BodyOwner, Intent};
 use crate::search::{Finding, FindingCounts, FoundUpload, LastRemoval, LastRename, ReachedPeer};
 use crate::shares::{Check, DepartureCount, PathCursor, StoredDeparture};
 use crate::site_clock::SiteClock;
+use crate::stewards::{Statement, Stewardships};
 use crate::sync::StateLost;
 use crate::sync::chunked::ChunkedUpload;
 use crate::sync::conflicts::Loser;
@@ -62,6 +64,9 @@ records! {
     DepartureCount, "departure count": [Version::current(1)];
     EmptiedFolders, "empty folders": [Version::current(1)];
     PathCursor, "path cursor": [Version::current(1)];
+    RemoteBucket, "remote bucket": [Version::current(1)];
+    Statement, "statement of stewards": [Version::current(1)];
+    Stewardships, "stewards": [Version::current(1)];
     Check, "share check": [Version::current(1)];
     DirectoryChange, "directory change": [Version::current(1)];
     DriveRecord, "drive": [Version::current(1)];

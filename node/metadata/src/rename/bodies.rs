@@ -9,7 +9,7 @@ use bytes::Bytes;
 use mucura_types::{BucketId, Order, PlantedBug, SiteId, is_planted};
 use serde::{Deserialize, Serialize};
 
-use super::{FORMAT_VERSION, keys};
+use super::{FORMAT_VERSION, keys, previous};
 use crate::changes::ObjectKey;
 use crate::codec::decode;
 use crate::decide::version::Slot;
@@ -44,14 +44,16 @@ fn is_indexed(object: ObjectKey<'_>, version: &VersionRecord) -> bool {
 
 pub(crate) fn index_version(object: ObjectKey<'_>, version: (Order, &VersionRecord), rows: &Overlay<'_>) {
     if is_indexed(object, version.1) {
-        let place = VersionPlace { key: object.key.clone(), order: version.0 };
-        rows.put(key_of(object.bucket.id, version), &BodyOwner::Version(place));
+        let place = BodyOwner::Version(VersionPlace { key: object.key.clone(), order: version.0 });
+        rows.put(key_of(object.bucket.id, version), &place);
+        previous::index(object.bucket.id, version, &place, rows);
     }
 }
 
 pub(crate) fn unindex_version(object: ObjectKey<'_>, version: (Order, &VersionRecord), rows: &Overlay<'_>) {
     if is_indexed(object, version.1) {
         rows.delete(key_of(object.bucket.id, version));
+        previous::unindex_version(object.bucket.id, version, rows);
     }
 }
 
@@ -63,8 +65,9 @@ pub(crate) fn index_trashed(
     rows: &Overlay<'_>,
 ) {
     if version.body != Body::Elsewhere && !version.summary.delete_marker {
-        let place = TrashPlace { key: key.clone(), change: stamps.next_change(), order };
-        rows.put(key_of(bucket, (order, version)), &BodyOwner::Trashed(place));
+        let place = BodyOwner::Trashed(TrashPlace { key: key.clone(), change: stamps.next_change(), order });
+        rows.put(key_of(bucket, (order, version)), &place);
+        previous::index(bucket, (order, version), &place, rows);
     }
 }
 
@@ -78,6 +81,7 @@ pub(crate) fn unindex_trashed(
         let key = key_of(bucket, (place.order, version));
         if matches!(get(rows, &key)?, Some(BodyOwner::Trashed(listed)) if listed == *place) {
             rows.delete(key);
+            previous::unindex_trashed(bucket, place, version, rows)?;
         }
     }
     Ok(())

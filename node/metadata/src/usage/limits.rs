@@ -4,11 +4,12 @@ use mucura_types::{BucketId, SiteId, UserId};
 use serde::{Deserialize, Serialize};
 
 use super::CEILINGS_FORMAT_VERSION;
-use super::quota::{Allowance, Quota};
+use super::quota::{Allowance, Quota, own_quota};
 use super::record::{Amount, Usage};
-use crate::accounts::{EntryId, Kind, Value, entry, is_managed_here};
+use crate::accounts::{EntryId, Kind, Value, entry};
 use crate::hold::unheld_trash;
 use crate::query::{Found, format_version};
+use crate::stewards::{self, Cause};
 use crate::view::View;
 
 /// Whose usage a limit bounds.
@@ -67,10 +68,9 @@ pub fn limits_of(view: &dyn View, own: SiteId, bucket: BucketId, owner: UserId) 
         (of_bucket.ceiling, of_owner.ceiling.objects) = (Quota::default(), None);
     }
     let mut limits = vec![of_bucket, of_owner];
-    // The quota of a lost site no longer applies, because nobody could raise it.
     if ![own, SiteId(0)].contains(&owner.site())
         && let Some(home) = home_quota(view, bucket, owner)?
-        && !is_managed_here(view, own, owner)?
+        && is_under_home_quota(view, own, owner)?
     {
         let usage = of_bucket.usage.plus(Usage {
             current: home.other_buckets,
@@ -80,4 +80,13 @@ pub fn limits_of(view: &dyn View, own: SiteId, bucket: BucketId, owner: UserId) 
         limits.push(limit(Holder::Replica(bucket, owner), Allowance { quota: home.quota, usage }));
     }
     Ok(limits)
+}
+
+/// The quota of a lost site ends, because nobody could raise it. For the same reason, a steward can replace an owner's quota.
+fn is_under_home_quota(view: &dyn View, own: SiteId, owner: UserId) -> Found<bool> {
+    Ok(match stewards::steward(view, owner.site())? {
+        Some(steward) if steward.cause == Cause::Loss => false,
+        Some(steward) => steward.site != own || own_quota(view, own, owner)? == Quota::default(),
+        None => stewards::managing_site(view, own, owner.site())? != own,
+    })
 }

@@ -266,6 +266,7 @@ fn send_with_brake(world: &mut World) -> Result<(), Rejection> {
 fn overwrites_and_deletions_by_id_count_for_the_brake_and_a_busy_key_counts_once() {
     for versioning in [Versioning::Never, Versioning::Enabled] {
         let mut world = two(versioning, LEVEL);
+        world.age_files();
         for (key, order, _) in world.sites[HOME].versions(world.bucket) {
             write(&mut world, HOME, &key, 9).unwrap();
             if versioning == Versioning::Enabled {
@@ -280,6 +281,30 @@ fn overwrites_and_deletions_by_id_count_for_the_brake_and_a_busy_key_counts_once
     for content in 10..20 {
         write(&mut world, HOME, b"a", content).unwrap();
         assert_eq!(send_with_brake(&mut world), Ok(()));
+    }
+}
+
+#[test]
+fn deleting_young_files_does_not_count_for_the_brake_unless_they_hide_or_repeat_old_ones() {
+    for versioning in [Versioning::Never, Versioning::Enabled] {
+        let mut world = two(versioning, LEVEL);
+        let (bucket, old) = (world.bucket, world.sites[HOME].versions(world.bucket));
+        let delete_all = |world: &mut World, keys: &[Bytes]| {
+            world.heal();
+            keys.iter()
+                .for_each(|key| drop(world.sites[HOME].one(delete(bucket, key, <_>::default())).unwrap()));
+            send_with_brake(world)
+        };
+        world.age_files();
+        let temporary = Vec::from_iter((0..9).map(|number| Bytes::from(vec![b't', number])));
+        temporary.iter().for_each(|key| write(&mut world, HOME, key, 7).unwrap());
+        assert_eq!(delete_all(&mut world, &temporary), Ok(()));
+
+        // These are copies onto themselves. Without versioning they count at once, and otherwise with the deletion.
+        old.iter().for_each(|(key, _, it)| write(&mut world, HOME, key, it.summary.etag.md5[0]).unwrap());
+        let keys = Vec::from_iter(old.into_iter().map(|(key, ..)| key));
+        let counted = send_with_brake(&mut world).and_then(|()| delete_all(&mut world, &keys));
+        assert_eq!(counted, Err(Rejection::TooManyDeletions { emptied: 3 }));
     }
 }
 

@@ -125,6 +125,7 @@ fn a_site_that_deletes_a_great_deal_is_held_until_an_operator_has_looked() {
     world.heal();
     let keys = |site: &Site| site.versions(bucket).len();
     assert_eq!(keys(&world.sites[1]), 23);
+    world.age_files();
     let limited = |world: &World| {
         let mut found = world.exchange(1, 0, EVERYTHING);
         found.iter_mut().for_each(|command| {

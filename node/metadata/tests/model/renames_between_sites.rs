@@ -62,6 +62,7 @@ fn a_chain_of_renames_crosses_without_data_and_is_no_deletion() {
         [Versioning::Never, Versioning::Enabled].map(|it| [(it, 1), (it, 100_000)]).concat()
     {
         let mut world = world(versioning);
+        world.age_files();
         // The new names sort both before and after the old ones.
         for (from, to) in [("x", "m"), ("m", "z"), ("y", "n"), ("n", "k")] {
             rename(&mut world, 0, from, to);
@@ -80,6 +81,7 @@ fn a_chain_of_renames_crosses_without_data_and_is_no_deletion() {
 #[test]
 fn a_rename_does_not_carry_a_deletion_past_the_brake() {
     let mut world = world(Versioning::Never);
+    world.age_files();
     rename(&mut world, 0, "x", "z");
     world.sites[0].one(delete(world.bucket, b"z", <_>::default())).unwrap();
     assert_eq!(send(&mut world, 1), Err(Rejection::TooManyDeletions { emptied: 1 }));

@@ -426,6 +426,11 @@ impl World {
         [directory].into_iter().chain(ask(to, other, self.bucket, max_bytes)).collect()
     }
 
+    /// Lets an hour pass, after which the deletion of any file counts for the brake.
+    pub fn age_files(&mut self) {
+        self.sites.iter_mut().for_each(|site| site.wall += 3_600_000);
+    }
+
     pub fn heal(&mut self) {
         for _ in 0..40 {
             let before: Vec<Rows> = self.sites.iter().map(|site| site.rows.clone()).collect();

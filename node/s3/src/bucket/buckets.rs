@@ -87,9 +87,15 @@ pub(crate) async fn create(
     let new = NewBucket { acl, ownership: request.ownership, lock: request.object_lock, tags };
     match call.store().create_bucket(&request.bucket, caller.user, new, call.origin(), call.deadline()).await
     {
-        // In this region alone, S3 accepts that a user creates their own bucket again.
-        Err(StoreError::Rejected(Rejection::BucketExists { by_you: true }))
-            if call.shared.config.region == FIRST_REGION => {}
+        Err(error @ StoreError::Rejected(Rejection::BucketExists { by_you: true })) => {
+            if let Some(location) = super::location(call, &request.bucket).await? {
+                return Err(S3Error::with_message(ErrorCode::BucketAlreadyOwnedByYou, location).into());
+            }
+            // In this region alone, S3 accepts that a user creates their own bucket again.
+            if call.shared.config.region != FIRST_REGION {
+                return Err(error.into());
+            }
+        }
         other => drop(other?),
     }
     Ok(Answer::ok()

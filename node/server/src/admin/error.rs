@@ -147,6 +147,9 @@ impl From<SitesError> for AdminError {
             | SitesError::CopyIsLocked { .. }
             | SitesError::NotHandedOver { .. }
             | SitesError::NotConfirmed { .. }
+            | SitesError::NotConnected { .. }
+            | SitesError::NothingToReturn
+            | SitesError::SeveralToReturn { .. }
             | SitesError::StillThere { .. } => ErrorCode::Conflict,
             SitesError::Unreachable(_)
             | SitesError::Malformed

@@ -1,6 +1,8 @@
 //! Handler of the call that lists what was lost with another site, or by a takeover.
 
-use mucura_admin_api::calls::losses::{ListLosses, Losses, LostObject, LostSetting, LostSite};
+use mucura_admin_api::calls::losses::{
+    ListLosses, Losses, LostAccountChange, LostBucket, LostObject, LostSetting, LostSite,
+};
 use mucura_metadata::merge::Dot;
 use mucura_metadata::{Loss, LossRecord};
 use mucura_s3_wire::time::iso8601;
@@ -23,7 +25,14 @@ impl Handler for ListLosses {
         let invalid =
             || AdminError::invalid("`place` must be the continuation token from the previous response");
         let after = self.place.map(|text| parse_place(&text).ok_or_else(invalid)).transpose()?;
-        let mut answer = Losses { sites: Vec::new(), settings: Vec::new(), objects: Vec::new(), place: None };
+        let mut answer = Losses {
+            sites: Vec::new(),
+            settings: Vec::new(),
+            accounts: Vec::new(),
+            buckets: Vec::new(),
+            objects: Vec::new(),
+            place: None,
+        };
         if after.is_none() {
             for LossRecord { at, site, loss } in sites.losses().await? {
                 let at = iso8601(at.0);
@@ -35,7 +44,13 @@ impl Handler for ListLosses {
                         let previous = previous.and_then(|text| String::from_utf8(text.into()).ok());
                         answer.settings.push(LostSetting { bucket, setting, site, at, previous });
                     }
+                    Loss::Account { account, setting } => {
+                        answer.accounts.push(LostAccountChange { account, setting, site, at })
+                    }
                 }
+            }
+            for mucura_sites::LostBucket { name, owner, site } in sites.lost_buckets().await? {
+                answer.buckets.push(LostBucket { bucket: name, owner, site });
             }
         }
         let objects = sites.lost_objects(after, PAGE).await?;

@@ -21,13 +21,15 @@ impl Handler for ListShares {
     async fn handle(self, node: &Node, _deadline: Instant) -> Result<Shares, AdminError> {
         let read = node.accounts.read(move |accounts| {
             let id = owner(accounts, &self.owner)?;
-            describe::shares::shares(
+            let mut all = describe::shares::shares(
                 accounts,
                 &Vec::from_iter(
                     shares::all_of_owner(accounts, id)?.into_iter().filter(|it| !it.was_deleted()),
                 ),
                 &shares::received(accounts, &[id], None)?,
-            )
+            )?;
+            all.received.extend(describe::shares::received_elsewhere(accounts, &[id])?);
+            Ok(all)
         });
         Ok(read.await?)
     }

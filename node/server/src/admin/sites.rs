@@ -94,6 +94,7 @@ impl Handler for TakeOverSite {
             number: taken.site.0,
             name: taken.name,
             buckets,
+            steward: Some(taken.steward),
             in_step: taken.in_step.map(|at| iso8601(at.0)),
         })
     }

@@ -78,6 +78,13 @@ impl Handler for SetUserEmail {
 impl Handler for DeleteUser {
     async fn handle(self, node: &Node, deadline: Instant) -> Result<Deleted, AdminError> {
         let id = find_user(node, &self.user).await?;
+        let elsewhere = node.accounts.read(move |accounts| users::buckets_elsewhere(accounts, id)).await?;
+        if let Some((bucket, site)) = elsewhere.first() {
+            let text = format!(
+                "the user owns the bucket {bucket} at the site {site}: hand it over or delete it there first"
+            );
+            return Err(AdminError::new(mucura_admin_api::ErrorCode::UserOwnsBuckets, text));
+        }
         node.store.delete_user(id, deadline).await?;
         Ok(Deleted { deleted: id.canonical(node.store.site()).to_string() })
     }

@@ -33,6 +33,7 @@ mod s3;
 mod self_service;
 mod share_bounds;
 mod status;
+mod switchover;
 mod sync_login;
 mod sync_sites;
 mod sync_tree;

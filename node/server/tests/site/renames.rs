@@ -295,6 +295,7 @@ async fn another_site_renames_its_own_copy_of_the_data_and_counts_no_deletion() 
     lyon.link(&beijing).await;
     let (here, there) = (lyon.root(), beijing.root());
     here.create_bucket("runs").await;
+    beijing.set("replication.young_content_s", 0).await;
     lyon.admin("ReplicateBucket", json!({ "bucket": "runs", "to": ["beijing"], "deletions_max": 1 })).await;
     let sizes = [10, 1000, 300_000, 300_001];
     for size in sizes {

@@ -14,7 +14,7 @@ async fn write_output(client: &Client, folder: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_jobs_last_marker_is_not_shown_before_its_output() {
-    let (_lyon, beijing, alice) = two_sites().await;
+    let (lyon, beijing, alice) = two_sites().await;
     let there = beijing.client_like(&alice.client);
     for number in 0..9 {
         alice.client.put(&format!("/user-alice/old/{number}"), "old").await;
@@ -31,6 +31,9 @@ async fn a_jobs_last_marker_is_not_shown_before_its_output() {
     alice.client.delete("/user-alice/cube/lock").await;
     beijing.admin("ResumeWork", json!({ "name": "sites" })).await;
     wait_for("the bucket is paused", async || is_paused(&beijing).await).await;
+    let status = async || lyon.admin("GetStatus", json!({})).await.to_string();
+    wait_for("lyon's operator sees the pause", async || status().await.contains("Site beijing has paused"))
+        .await;
 
     there.s3("GET", "/user-alice/cube/c/last").await.expect(404);
     for path in ["/cube/state", "/cube/lock", "?prefix=cube/", "?list-type=2", "?versions"] {
@@ -75,4 +78,29 @@ async fn nobody_can_take_the_name_of_a_visitors_personal_bucket() {
     let visitor = beijing.client_like(&User::invite(&lyon, "bob").await.client);
     wait_for("beijing knows the visitor", async || visitor.s3("GET", "/").await.status == 200).await;
     beijing.client_like(&alice.client).s3("PUT", "/user-bob").await.expect_error(409, "BucketAlreadyExists");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_file_that_was_saved_and_renamed_at_a_lost_site_falls_back_to_its_previous_version() {
+    let (mut lyon, beijing, alice) = two_sites().await;
+    let (there, old) = (beijing.client_like(&alice.client), vec![1; 200_000]);
+    alice.client.put("/user-alice/draft/thesis", old.clone()).await;
+    let status = async || alice.client.s3("HEAD", "/user-alice/draft/thesis").await;
+    wait_for("beijing has the data", async || {
+        status().await.header("x-amz-replication-status") == "COMPLETED"
+    })
+    .await;
+    beijing.pause("site-bytes").await;
+    alice.client.put("/user-alice/draft/thesis", vec![2; 200_001]).await;
+    alice.client.move_to("/user-alice/draft/", "/user-alice/final/").await.expect(201);
+    wait_for("beijing has the name", async || {
+        there.s3("HEAD", "/user-alice/final/thesis").await.status == 200
+    })
+    .await;
+    lyon.stop_node(0).await;
+    beijing.admin("ResumeWork", json!({ "name": "site-bytes" })).await;
+    beijing.admin("TakeOverSite", json!({ "site": "lyon", "lost": true, "force": true })).await;
+    wait_for("the file is back", async || there.s3("HEAD", "/user-alice/draft/thesis").await.status == 200)
+        .await;
+    assert!(there.get("/user-alice/draft/thesis").await == old);
 }

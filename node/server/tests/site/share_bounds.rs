@@ -228,6 +228,7 @@ pub(crate) async fn two_sites() -> (Site, Site, User) {
     let lyon = Site::start().await;
     let beijing = Site::start_in(&lyon.world, "beijing", 1, |_| {}).await;
     lyon.link(&beijing).await;
+    tokio::join!(lyon.set("replication.young_content_s", 0), beijing.set("replication.young_content_s", 0));
     let alice = User::invite(&lyon, "alice").await;
     alice.client.put("/user-alice/plots/mass", "91").await;
     lyon.admin("ReplicateBucket", json!({ "bucket": "user-alice", "to": ["beijing"], "deletions_max": 2 }))

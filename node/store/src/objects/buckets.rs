@@ -31,8 +31,14 @@ impl Store {
         deadline: Instant,
     ) -> Result<BucketId, StoreError> {
         let wanted = name.to_owned();
-        if self.metadata().scan(move |view| names::is_reserved_for_other(view, &wanted, owner)).await? {
-            return Err(Rejection::BucketExists { by_you: false }.into());
+        let is_taken_by_creator = self.metadata().scan(move |view| {
+            Ok(match names::owner_elsewhere(view, &wanted, owner)? {
+                Some(holder) => Some(holder == owner),
+                None => names::is_reserved_for_other(view, &wanted, owner)?.then_some(false),
+            })
+        });
+        if let Some(by_you) = is_taken_by_creator.await? {
+            return Err(Rejection::BucketExists { by_you }.into());
         }
         let command = CreateBucket { name: name.to_owned(), owner, limit: BUCKETS_MAX, settings };
         self.metadata().gateway.once_from(origin, command, deadline).await

@@ -1,7 +1,9 @@
 //! Tells for each object of a listing which sites have it.
 
 use bytes::Bytes;
-use mucura_metadata::{BucketRecord, Replication, Scope, acknowledged, has_conflict, peers, version_at};
+use mucura_metadata::{
+    BucketRecord, Replication, Scope, acknowledged, has_conflict, peers, stewards, version_at,
+};
 use mucura_types::{Order, SiteId};
 use serde::Serialize;
 
@@ -16,6 +18,8 @@ pub struct Copies {
     pub written_at: Option<String>,
     /// The other sites that do not have all of it yet.
     pub pending: Vec<String>,
+    /// Those of them that have paused the bucket's replication after a mass deletion.
+    pub paused_at: Vec<String>,
     /// Whether its bytes are still on their way to this site.
     pub is_arriving: bool,
     /// Whether another site wrote the key at the same time, and that version is kept too.
@@ -43,15 +47,18 @@ impl Fresh {
             let mut reached = Vec::new();
             for site in replication.sites.into_iter().filter(|site| *site != own) {
                 let confirmed = acknowledged(view, Scope::Bucket(bucket), site)?;
-                reached.push((site, confirmed.context.last(own).min(confirmed.whole)));
+                let is_paused = stewards::is_paused_at(view, site, bucket)?;
+                reached.push((site, confirmed.context.last(own).min(confirmed.whole), is_paused));
             }
             let mut all = Vec::with_capacity(versions.len());
             for (key, order) in versions {
                 let mut copies =
                     Copies { has_conflict: has_conflict(view, bucket, &key, order)?, ..Copies::default() };
                 if order.site == own {
-                    let behind = reached.iter().filter(|(_, sequence)| *sequence < order.sequence);
-                    copies.pending = behind.map(|(site, _)| name(*site)).collect();
+                    let behind = reached.iter().filter(|(_, sequence, _)| *sequence < order.sequence);
+                    copies.pending = behind.clone().map(|(site, ..)| name(*site)).collect();
+                    copies.paused_at =
+                        behind.filter(|(.., is_paused)| *is_paused).map(|(site, ..)| name(*site)).collect();
                 } else {
                     copies.written_at = Some(name(order.site));
                     copies.is_arriving = version_at(view, bucket, &key, order)?

@@ -110,6 +110,13 @@ const APPROVE_INCOMING: Setting = Setting {
     about: "Whether a bucket that another site starts to replicate to this one waits for `mucuractl bucket approve`.",
 };
 
+const YOUNG_CONTENT_S: Setting = Setting {
+    name: mucura_metadata::YOUNG_CONTENT_S,
+    values: Values::Number { min: 0, max: DAY_S },
+    default: mucura_metadata::YOUNG_CONTENT_DEFAULT_S,
+    about: "Seconds after its upload during which another site can delete a file without that counting as a mass deletion.",
+};
+
 pub(crate) const MOVE_MIB_PER_S: Setting = Setting {
     name: "move.mib_per_s",
     values: Values::Number { min: 1, max: 100_000 },
@@ -154,7 +161,7 @@ pub const IMPORT_TRANSFERS: Setting = Setting {
 };
 
 /// All settings, in the order in which operators see them.
-pub const SETTINGS: [Setting; 17] = [
+pub const SETTINGS: [Setting; 18] = [
     ENCRYPT_ALL,
     PROFILE,
     GC_GRACE_S,
@@ -166,6 +173,7 @@ pub const SETTINGS: [Setting; 17] = [
     LOOKS_PER_S,
     CHANGES_PER_S,
     APPROVE_INCOMING,
+    YOUNG_CONTENT_S,
     MOVE_MIB_PER_S,
     BACKLOG_MIB,
     SCRUB_GIB,

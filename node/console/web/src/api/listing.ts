@@ -6,6 +6,8 @@ import { children, field, type Place, s3, s3Xml } from "./s3";
 export interface Copies {
   written_at: string | null;
   pending: string[];
+  /** Absent if a node with an older release responds. */
+  paused_at?: string[];
   is_arriving: boolean;
   has_conflict: boolean;
 }

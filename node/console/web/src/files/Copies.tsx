@@ -17,6 +17,12 @@ export function FileCopies({ copies, otherSites }: { copies: Copies | null; othe
   if (copies.has_conflict) return <Status tone="warn">{t("Changed at two sites")}</Status>;
   if (copies.is_arriving)
     return <Status tone="busy">{t("Arriving from {site}", { site: copies.written_at ?? "" })}</Status>;
+  if (copies.paused_at?.length)
+    return (
+      <Status tone="warn">
+        {t("{site} has paused after many deletions: ask its operator", { site: list(copies.paused_at) })}
+      </Status>
+    );
   if (copies.pending.length > 0)
     return <Status tone="busy">{t("On the way to {site}", { site: list(copies.pending) })}</Status>;
   return <Status tone="good">{list([session.site, ...(copies.written_at ? [copies.written_at] : otherSites)])}</Status>;

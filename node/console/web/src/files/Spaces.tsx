@@ -15,7 +15,7 @@ import { t } from "../text/language";
 import { type Action, ActionButton } from "../ui/actions";
 import { Icon } from "../ui/Icon";
 import { Card, Page, Search, useFilter } from "../ui/Page";
-import { Loaded } from "../ui/States";
+import { Empty, Loaded } from "../ui/States";
 import { Table } from "../ui/Table";
 import { spaceName } from "./names";
 import { folderUrl } from "./paths";
@@ -44,6 +44,18 @@ export function useSpaces(): UseQueryResult<Space[]> {
 export interface Permissions {
   mayWrite: boolean;
   mayManage: boolean;
+}
+
+/** What to tell a person who has no space at this site. A visitor may have some at their home site. */
+function useNoSpacesText(): string {
+  const home = useOwn("GetAccount").data?.user.home;
+  return home && home !== session.site
+    ? t("You have no spaces here. Those that are not replicated are at your home site, {site}.", { site: home })
+    : t("There are no spaces here. Create one to store files.");
+}
+
+export function NoSpaces({ icon }: { icon: "trash" | "chart" }): ReactNode {
+  return <Empty icon={icon} title={useNoSpacesText()} />;
 }
 
 /** What to offer in a folder. A policy can allow more or less than this, and the server decides. */
@@ -92,7 +104,7 @@ function newSpace(): Action {
 }
 
 export function Spaces(): ReactNode {
-  const [query, filter] = [useSpaces(), useFilter()];
+  const [query, filter, noSpaces] = [useSpaces(), useFilter(), useNoSpacesText()];
   return (
     <Page title={t("All spaces")} tools={<Search label={t("Find a space")} />}>
       <Card title={t("Spaces")} tools={<ActionButton action={newSpace()} className="primary small" />}>
@@ -102,7 +114,7 @@ export function Spaces(): ReactNode {
               label={t("Spaces")}
               items={filter(spaces, ({ name }) => name)}
               id={({ name }) => name}
-              empty={t("There are no spaces here. Create one to store files.")}
+              empty={noSpaces}
               columns={[
                 [
                   t("Name"),

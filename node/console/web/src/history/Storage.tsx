@@ -11,7 +11,7 @@ import { iconOf } from "../files/kinds";
 import { useListing } from "../files/listing";
 import { placeName, spaceName } from "../files/names";
 import { viewUrl } from "../files/paths";
-import { type Space, SpaceChoice, usePermissions, useSpaces } from "../files/Spaces";
+import { NoSpaces, type Space, SpaceChoice, usePermissions, useSpaces } from "../files/Spaces";
 import { session } from "../session";
 import { size } from "../text/format";
 import { t } from "../text/language";
@@ -19,7 +19,7 @@ import { ActionButton } from "../ui/actions";
 import { Bar } from "../ui/Charts";
 import { Icon } from "../ui/Icon";
 import { Card, Page, useParameter, withParameters } from "../ui/Page";
-import { Empty, Incomplete, Loaded } from "../ui/States";
+import { Incomplete, Loaded } from "../ui/States";
 import { Table } from "../ui/Table";
 import { deleteOldVersions, describeThinning, discardUploads, readThinning, setThinning } from "./cleanup";
 
@@ -44,7 +44,7 @@ export function Storage(): ReactNode {
               <Largest bucket={space.name} />
             </>
           ) : (
-            <Empty icon="chart" title={t("There are no spaces here. Create one to store files.")} />
+            <NoSpaces icon="chart" />
           )
         }
       </Loaded>

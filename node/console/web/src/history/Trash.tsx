@@ -10,13 +10,13 @@ import { iconOf } from "../files/kinds";
 import { useListing } from "../files/listing";
 import { placePath } from "../files/names";
 import { folderUrl, isFolder, parentOf, viewUrl } from "../files/paths";
-import { SpaceChoice, useSpaces } from "../files/Spaces";
+import { NoSpaces, SpaceChoice, useSpaces } from "../files/Spaces";
 import { days, shortTime, size, visible } from "../text/format";
 import { t } from "../text/language";
 import { ActionButton } from "../ui/actions";
 import { Icon } from "../ui/Icon";
 import { Card, Page, Search, useFilter, useParameter } from "../ui/Page";
-import { Empty, Incomplete, Loaded, Notice } from "../ui/States";
+import { Incomplete, Loaded, Notice } from "../ui/States";
 import { Table } from "../ui/Table";
 import { listDeleted, restoration, restoreMany } from "./restore";
 
@@ -45,9 +45,7 @@ export function Trash({ folder }: { folder: Place }): ReactNode {
           <Conflicts folder={folder} />
         </>
       ) : (
-        <Loaded query={spaces}>
-          {() => <Empty icon="trash" title={t("There are no spaces here. Create one to store files.")} />}
-        </Loaded>
+        <Loaded query={spaces}>{() => <NoSpaces icon="trash" />}</Loaded>
       )}
     </Page>
   );

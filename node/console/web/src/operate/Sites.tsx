@@ -113,7 +113,7 @@ function siteActions({ name: site, buckets, in_step }: Site): Action[] {
       label: t("Take over its buckets"),
       call: "TakeOverSite",
       description: t(
-        "This site becomes the home site of the replicated buckets. Until the other site learns of it, both grant locks.",
+        "This site takes the replicated buckets and the accounts. Until the other site learns of it, both grant locks.",
       ),
       command: () => ctl("site takeover", site),
       run: () => admin("TakeOverSite", { site }),

@@ -49,7 +49,11 @@ export function NewShares(): ReactNode {
         <span className="grow">
           {t("{person} has shared “{name}” with you.", { person: share.maker, name: placeName(placeOf(share)) })}
         </span>
-        <Link className="button small" href={viewUrl(placeOf(share))} onClick={() => markAsSeen([share])}>
+        <Link
+          className="button small"
+          href={share.site ? "/sharing/received" : viewUrl(placeOf(share))}
+          onClick={() => markAsSeen([share])}
+        >
           {t("Open")}
         </Link>
         <button type="button" className="bare square" aria-label={t("Dismiss")} onClick={() => markAsSeen([share])}>

@@ -25,12 +25,23 @@ function columns(
   other: Column<Share>,
   actions: (share: Share) => ReactNode,
 ): Array<Column<Share>> {
-  const target = (share: Share): ReactNode => (
-    <Link className="with-icon" href={viewUrl(placeOf(share))}>
-      <Icon name={isFolder(share.path) ? "folder" : "file"} tone="accent" />
-      {name(placeOf(share))}
-    </Link>
-  );
+  const target = (share: Share): ReactNode => {
+    const label = (
+      <>
+        <Icon name={isFolder(share.path) ? "folder" : "file"} tone="accent" />
+        {name(placeOf(share))}
+      </>
+    );
+    return share.site_url?.match(/^https?:/) ? (
+      <a className="with-icon" href={`${share.site_url}/sharing/received?open=${encodeURIComponent(share.id)}`}>
+        {label}
+      </a>
+    ) : (
+      <Link className="with-icon" href={viewUrl(placeOf(share))}>
+        {label}
+      </Link>
+    );
+  };
   return [
     [t("Name"), target, "wide"],
     other,
@@ -41,11 +52,13 @@ function columns(
 }
 
 function access(share: Share): ReactNode {
+  if (share.site) return `${accessOf(share)} · ${t("At {site}", { site: share.site })}`;
   const warning = share.stopped ? t("Stopped") : share.waiting && t("Waiting for another site");
   return warning ? <Status tone="warn">{warning}</Status> : accessOf(share);
 }
 
 function declining(share: Share, managed: string[]): Action | false {
+  if (share.site) return false;
   const isOwn = share.recipient === session.user;
   const description = isOwn
     ? t("You lose your access. The files stay with their owner.")
@@ -63,10 +76,10 @@ export function ReceivedShares(): ReactNode {
   const all = query.data?.received;
   const opened = all?.find(({ id }) => id === wanted);
   useEffect(() => markAsSeen(opened ? [opened] : (all ?? [])), [all, opened]);
-  if (opened) return <Redirect replace to={viewUrl(placeOf(opened))} />;
+  if (opened && !opened.site) return <Redirect replace to={viewUrl(placeOf(opened))} />;
   return (
     <Page title={t("Shared with me")}>
-      {wanted && all && (
+      {wanted && all && !opened && (
         <Notice>
           {t("That share has ended or was changed. If it is not in this list, ask the person who shared it.")}
         </Notice>

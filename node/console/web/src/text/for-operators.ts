@@ -408,9 +408,9 @@ export const forOperators = {
   ],
   "This is not a report of a drill.": ["Ce n’est pas un rapport d’exercice.", "这不是演练报告。"],
   "This is not safe:": ["Ce n’est pas sûr :", "此操作不安全："],
-  "This site becomes the home site of the replicated buckets. Until the other site learns of it, both grant locks.": [
-    "Ce site devient le site d’origine des buckets répliqués. Tant que l’autre site l’ignore, les deux accordent des verrous.",
-    "本站点将成为已同步存储桶的主站点。在对方得知之前，两个站点都会授予锁。",
+  "This site takes the replicated buckets and the accounts. Until the other site learns of it, both grant locks.": [
+    "Ce site reprend les buckets répliqués et les comptes. Tant que l’autre site l’ignore, les deux accordent des verrous.",
+    "本站点接管已复制的存储桶和账户。在对方站点得知之前，两个站点都会授予锁。",
   ],
   "This site stores a copy, and applies all changes of the home site to it, including deletions.": [
     "Ce site stocke une copie, et y applique toutes les modifications du site d’origine, suppressions comprises.",

@@ -62,6 +62,11 @@ export const forUsers = {
   "Arrived in full": ["Arrivé en entier", "已完整到达"],
   "Arriving from {site}": ["Arrive de {site}", "正从 {site} 传入"],
   "At least 12 characters": ["Au moins 12 caractères", "至少 12 个字符"],
+  "{site} has paused after many deletions: ask its operator": [
+    "{site} est en pause après de nombreuses suppressions : contactez son opérateur",
+    "{site} 因大量删除已暂停复制：请联系其运维人员",
+  ],
+  "At {site}": ["À {site}", "位于 {site}"],
   "Audit log": ["Journal d’audit", "审计日志"],
   Auditor: ["Auditeur", "审计员"],
   Automatic: ["Auto", "自动"],
@@ -568,6 +573,10 @@ export const forUsers = {
   "You cannot sign in through {name} afterwards.": [
     "Vous ne pourrez plus vous connecter par {name}.",
     "之后您将无法通过 {name} 登录。",
+  ],
+  "You have no spaces here. Those that are not replicated are at your home site, {site}.": [
+    "Vous n’avez aucun espace ici. Ceux qui ne sont pas répliqués sont sur votre site d’origine, {site}.",
+    "您在此站点没有空间。未复制的空间位于您的主站点 {site}。",
   ],
   "You lose your access. The files stay with their owner.": [
     "Vous perdez votre accès. Les fichiers restent chez leur propriétaire.",
