@@ -306,7 +306,8 @@ def test_the_buckets_of_a_leaver_are_handed_over(demo, invite):
     before = leaver.s3()
     before.put_object(Bucket=leaver.bucket, Key="thesis", Body=b"text")
     command = ["user", "hand-over", leaver.name, "--to", heir.name]
-    assert ctl.json(*command, "--dry-run") == {"buckets": [leaver.bucket], "identities": 1, "keys": 1}
+    plan = {"buckets": [leaver.bucket], "elsewhere": [], "identities": 1, "keys": 1}
+    assert ctl.json(*command, "--dry-run") == plan
     declined = ctl.attempt(*command, typed="yes\n")
     assert leaver.bucket in declined.stderr and declined.returncode == 1 and may(before.list_buckets)
     assert ctl.attempt(*command, typed=f"hand over {leaver.name}\n").returncode == 0

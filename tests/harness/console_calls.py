@@ -13,6 +13,7 @@ WITHOUT_SCREEN = {
     "they are set up once": "SetIssuer RemoveIssuer SetVo RemoveVo ListVos SetGroupMapping",
     "they belong to the set-up of a VO": "SetArea RemoveArea",
     "runbooks use them": "GetMetadata ReadMetadataCopy RejoinSites ListLosses ListReturns",
+    "they move a whole site, and outlast a browser tab": "PlanSwitchover SwitchOver",
     "they belong to the recovery of a site": "ListFindings StartHold",
     "they run for long, or follow a stream": "AuditBucket RecountBucket ListNotableRequests",
     "they take files of another store": "AddBackend UpdateBackend StartImport ImportUser ImportEvents",
