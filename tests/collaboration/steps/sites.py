@@ -235,6 +235,8 @@ def declare_lost(world, site, other):
         bucket.facts.add("bucket was at the lost site")
         if bucket.home is other and bucket.sites:
             _change_home(bucket, site if site in bucket.sites else bucket.sites[0])
+        if bucket.usual_home is other:
+            bucket.usual_home = bucket.home
         if bucket.home is site and bucket.sites[1:]:
             is_done = eventually(lambda bucket=bucket: _replicate(bucket, bucket.sites))
             world.expect(is_done, site, f"{bucket} cannot be replicated again")
