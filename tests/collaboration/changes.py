@@ -96,8 +96,9 @@ class FileChange:
         holding = bucket.holdings[size]
         holding.key = key
         if self.is_from_desktop:
-            bucket.desktop_keys.add(key)
             holding.facts.add("from a desktop")
+        if "from a desktop" in holding.facts:
+            bucket.desktop_keys.add(key)
         bucket.file_now.pop((key, size), None)
         for grant in bucket.grants if self.may_add_readers else ():
             if any(covers(path, key) for path in grant.path.at(self.site)):

@@ -21,6 +21,7 @@ use crate::record::{
     UserRecord, VersionId, VersionRecord,
 };
 use crate::site_clock::Stamps;
+use crate::sync::conflicts;
 use crate::view::View;
 use crate::{query, rename};
 
@@ -51,6 +52,8 @@ pub(crate) struct Changes {
     /// Users who left their name to an older user.
     renamed: BTreeSet<UserId>,
     objects: Vec<ObjectChange>,
+    /// Whether a sync client or a network drive has sent the command.
+    is_from_desktop: bool,
 }
 
 /// A change of one key. It has what events tell of the change besides what is in the feed.
@@ -62,6 +65,8 @@ pub(crate) struct ObjectChange {
     touched: Vec<(Order, Vec<Dot>)>,
     has_rules: bool,
     has_peers: bool,
+    /// The change that first stored the data of the file that was written.
+    body_of: Option<Dot>,
     /// The version that was made or changed, or else the one that was removed.
     pub version: VersionId,
     pub size: Option<u64>,
@@ -88,6 +93,7 @@ impl Changes {
                 touched: Vec::new(),
                 has_rules: object.bucket.has(BucketDocument::Notification),
                 has_peers: object.bucket.replication.as_ref().is_some_and(Replication::has_peers),
+                body_of: None,
                 version: VersionId::Null,
                 size: None,
                 etag: None,
@@ -117,7 +123,14 @@ pub(crate) fn close_rename(
     stamps: &mut Stamps,
     rows: &Overlay<'_>,
 ) -> Result<(), ExecuteError> {
+    if origin.kind == OriginKind::Desktop {
+        note_desktop(rows);
+    }
     publish(&Origin { kind: OriginKind::Copy, ..origin.clone() }, false, Some(body_of), stamps, rows)
+}
+
+pub(crate) fn note_desktop(rows: &Overlay<'_>) {
+    rows.changes.borrow_mut().is_from_desktop = true;
 }
 
 fn publish(
@@ -127,7 +140,7 @@ fn publish(
     stamps: &mut Stamps,
     rows: &Overlay<'_>,
 ) -> Result<(), ExecuteError> {
-    let Changes { directory, objects, .. } = rows.changes.take();
+    let Changes { directory, objects, is_from_desktop, .. } = rows.changes.take();
     if directory.is_empty() && objects.is_empty() {
         return Ok(());
     }
@@ -138,7 +151,10 @@ fn publish(
     let (at, by_rule) = (stamps.timestamp(), is_lost || origin.kind == OriginKind::Lifecycle);
     let mut feeds: BTreeMap<BucketId, ChangeRecord> = BTreeMap::new();
     for object in objects.into_iter().filter(|object| object.has_peers) {
-        let ObjectChange { bucket, key, touched: versions, size, .. } = object;
+        let ObjectChange { bucket, key, touched: versions, size, body_of, .. } = object;
+        if let Some(body_of) = body_of.filter(|_| is_from_desktop) {
+            conflicts::mark(bucket, body_of, rows)?;
+        }
         let new = || ChangeRecord { at, bytes: 0, by_rule, keys: Vec::new(), renamed };
         let change = feeds.entry(bucket).or_insert_with(new);
         change.bytes += size.filter(|_| renamed.is_none()).unwrap_or(0);
@@ -302,6 +318,7 @@ impl Overlay<'_> {
         change.version = record.id(order);
         let is_new = matches!(action, ObjectAction::Put | ObjectAction::CompleteUpload);
         change.size = is_new.then_some(record.summary.size);
+        change.body_of = (is_new && !record.summary.delete_marker).then(|| record.body_of(order));
         change.etag = (!record.summary.delete_marker).then_some(record.summary.etag);
     }
 

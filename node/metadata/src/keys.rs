@@ -36,6 +36,7 @@ pub(crate) const HOLD: &[u8] = &[0x01, 10];
 pub(crate) const FINDING_COUNTS: &[u8] = &[0x01, 11];
 pub(crate) const STATE_LOST: &[u8] = &[0x01, 12];
 pub(crate) const STEWARDS: &[u8] = &[0x01, 13];
+pub(crate) const UNMARKED_THROUGH: &[u8] = &[0x01, 14];
 pub(crate) const SITE_TABLE: u8 = 0x01;
 const SESSION: u8 = 0x02;
 const RESULT: u8 = 0x03;
@@ -145,6 +146,7 @@ pub(crate) const STATEMENT: u8 = 0xa8;
 pub(crate) const REMOTE_BUCKET: u8 = 0xa9;
 pub(crate) const REMOTE_BUCKET_NAME: u8 = 0xaa;
 pub(crate) const VERSION_OF_FILE: u8 = 0xab;
+pub(crate) const DESKTOP_FILE: u8 = 0xae;
 
 /// Whether a row is about the site itself, its nodes or its drives. There are few of these, however many objects there are.
 pub fn is_about_site(row: &[u8]) -> bool {

@@ -14,12 +14,13 @@ pub use fingerprint::data_fingerprint;
 pub(crate) use fingerprint::{StateLost, renew_fingerprint};
 pub(crate) use writes::{put_locally, set_mtime};
 
-use crate::keys::{DAV_LOCK, KEPT_SOURCE, LOSER, SYNCED_BUCKET, key};
+use crate::keys::{DAV_LOCK, DESKTOP_FILE, KEPT_SOURCE, LOSER, SYNCED_BUCKET, key};
 
 /// The format version from which a site serves sync clients and has WebDAV locks.
 pub const FORMAT_VERSION: u32 = 12;
 
 /// The prefixes of the records that are removed with a bucket.
-pub(crate) fn prefixes_of(bucket: BucketId) -> [Vec<u8>; 4] {
-    [DAV_LOCK, SYNCED_BUCKET, LOSER, KEPT_SOURCE].map(|table| key(table, &[&bucket.0.to_be_bytes()]))
+pub(crate) fn prefixes_of(bucket: BucketId) -> [Vec<u8>; 5] {
+    [DAV_LOCK, SYNCED_BUCKET, LOSER, KEPT_SOURCE, DESKTOP_FILE]
+        .map(|table| key(table, &[&bucket.0.to_be_bytes()]))
 }

@@ -130,6 +130,7 @@ pub(super) fn raise_level(stamps: &mut Stamps, rows: &Overlay<'_>) -> Result<(),
         if site.level < crate::shares::FORMAT_VERSION && level >= crate::shares::FORMAT_VERSION {
             crate::usage::keep_settings_in_force(stamps, rows)?;
             crate::stewards::adopt_earlier_losses(stamps, rows)?;
+            crate::sync::conflicts::begin_marks(stamps, rows)?;
         }
         rows.put(keys::SITE, &SiteRecord { level, ..site });
     }

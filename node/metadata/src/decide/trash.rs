@@ -110,6 +110,7 @@ pub(crate) fn take_out(
     rows: &Overlay<'_>,
 ) -> Result<(), ExecuteError> {
     rows.delete(keys::trash(bucket, place));
+    crate::sync::conflicts::unmark(bucket, version.body_of(place.order), rows)?;
     rename::unindex_trashed(bucket, place, version, rows)
 }
 

@@ -44,6 +44,8 @@ pub enum OriginKind {
     Copy,
     /// A rule of the bucket's lifecycle.
     Lifecycle,
+    /// A request through the sync endpoint. From format version 15.
+    Desktop,
 }
 
 /// Where a command comes from, according to its sender. The default stands for the store's own work, and for operators who change users and keys.

@@ -20,7 +20,7 @@ use crate::site_clock::SiteClock;
 use crate::stewards::{Statement, Stewardships};
 use crate::sync::StateLost;
 use crate::sync::chunked::ChunkedUpload;
-use crate::sync::conflicts::Loser;
+use crate::sync::conflicts::{Loser, UnmarkedThrough};
 use crate::sync::locks::DavLock;
 use crate::usage::{BucketUsage, PeriodUsage, SmallParts, TrashAge, UploadUsage, Usage};
 
@@ -66,6 +66,7 @@ records! {
     PathCursor, "path cursor": [Version::current(1)];
     RemoteBucket, "remote bucket": [Version::current(1)];
     Statement, "statement of stewards": [Version::current(1)];
+    UnmarkedThrough, "last unmarked change": [Version::current(1)];
     Stewardships, "stewards": [Version::current(1)];
     Check, "share check": [Version::current(1)];
     DirectoryChange, "directory change": [Version::current(1)];

@@ -1,7 +1,8 @@
 //! Gives the loser of a conflict between sites a name of its own.
 //!
-//! A sync client replaces its copy with the winner, and does not show other versions. So in a bucket that such a client
-//! has written to, the merge queues each loser, and a background job renames it.
+//! A sync client replaces its copy with the winner, and does not show other versions. So if such a client or a network
+//! drive has written one of the versions at this site, the merge queues the loser, and a background job renames it. A
+//! conflict between jobs adds no file, because programs that read a whole folder would count its data twice.
 //!
 //! Invariant: no write or deletion at this site replaces a queued loser.
 
@@ -17,10 +18,10 @@ use crate::codec::decode;
 use crate::command::{Execution, SettleConflict};
 use crate::decide::Decided;
 use crate::decide::version::Slot;
-use crate::keys::{LOSER, SYNCED_BUCKET, after, key};
+use crate::keys::{DESKTOP_FILE, LOSER, SYNCED_BUCKET, UNMARKED_THROUGH, after, key};
 use crate::merge::Dot;
 use crate::overlay::Overlay;
-use crate::query::{self, Found, each};
+use crate::query::{self, Found, each, get};
 use crate::record::{BucketRecord, Lineage, ObjectAction, Renamed, VersionRecord};
 use crate::rename::{renamable_bucket, rewrapped};
 use crate::reply::Rejection;
@@ -30,6 +31,13 @@ use crate::view::View;
 
 /// How many of a key's newest versions are compared.
 const VERSIONS_MAX: usize = 16;
+
+/// The format version from which files have marks. Before it, all conflicts in a watched bucket count.
+pub const MARKS_FORMAT_VERSION: u32 = 15;
+
+/// The last change of this site that may have come from a desktop without leaving a mark.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct UnmarkedThrough(u64);
 
 /// A version that has lost a conflict, and waits for its new name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,8 +57,52 @@ fn synced_key(bucket: BucketId) -> Vec<u8> {
     key(SYNCED_BUCKET, &[&bucket.0.to_be_bytes()])
 }
 
-/// Has the losers of a replicated bucket's conflicts queued from now on.
+fn mark_key(bucket: BucketId, Dot { site, sequence }: Dot) -> Vec<u8> {
+    key(DESKTOP_FILE, &[&bucket.0.to_be_bytes(), &site.0.to_be_bytes(), &sequence.to_be_bytes()])
+}
+
+/// Runs just before format version 15 is enabled.
+pub(crate) fn begin_marks(stamps: &Stamps, rows: &Overlay<'_>) -> Found<()> {
+    if query::has_peers(rows)? {
+        rows.put(UNMARKED_THROUGH, &UnmarkedThrough(stamps.clock().sequence));
+    }
+    Ok(())
+}
+
+/// Notes that a desktop has written or renamed the file whose data the change `body_of` first stored.
+pub(crate) fn mark(bucket: BucketId, body_of: Dot, rows: &Overlay<'_>) -> Found<()> {
+    if rows.format_version() >= MARKS_FORMAT_VERSION {
+        rows.put_empty(mark_key(bucket, body_of));
+        if rows.get(&synced_key(bucket))?.is_none() {
+            rows.put_empty(synced_key(bucket));
+        }
+    }
+    Ok(())
+}
+
+/// Removes the mark of a file that leaves the trash. Doing so earlier would cost every overwrite a read.
+pub(crate) fn unmark(bucket: BucketId, body_of: Dot, rows: &Overlay<'_>) -> Found<()> {
+    if rows.format_version() >= MARKS_FORMAT_VERSION && rows.get(&mark_key(bucket, body_of))?.is_some() {
+        rows.delete(mark_key(bucket, body_of));
+    }
+    Ok(())
+}
+
+fn is_from_desktop(
+    bucket: BucketId,
+    (order, version): (Order, &VersionRecord),
+    stamps: &Stamps,
+    rows: &Overlay<'_>,
+) -> Found<bool> {
+    let may_lack_mark = |UnmarkedThrough(last)| order.site == stamps.site() && order.sequence <= last;
+    Ok(rows.format_version() < MARKS_FORMAT_VERSION
+        || rows.get(&mark_key(bucket, version.body_of(order)))?.is_some()
+        || get(rows, UNMARKED_THROUGH)?.is_some_and(may_lack_mark))
+}
+
+/// Notes that the running command comes from a desktop, so that the merge looks for losers in the bucket.
 pub(super) fn watch(bucket: &BucketRecord, rows: &Overlay<'_>) -> Found<()> {
+    changes::note_desktop(rows);
     if bucket.replication.is_some() && rows.get(&synced_key(bucket.id))?.is_none() {
         rows.put_empty(synced_key(bucket.id));
     }
@@ -72,13 +124,18 @@ pub(crate) fn queue_losers<'a>(
         return Ok(());
     }
     for key in keys.filter(|key| !key.ends_with(b"/")) {
-        let mut newer: Vec<VersionRecord> = Vec::new();
+        let (mut newer, mut has_desktop_winner) = (Vec::<VersionRecord>::new(), false);
         for order in query::places(rows, bucket, key, None, VERSIONS_MAX)? {
             let Some(version) = query::version_at(rows, bucket, key, order)? else { continue };
-            if has_lost((order, &version), &newer) && !is_queued(bucket, order, rows)? {
+            let is_desktop = is_from_desktop(bucket, (order, &version), stamps, rows)?;
+            if (is_desktop || has_desktop_winner)
+                && has_lost((order, &version), &newer)
+                && !is_queued(bucket, order, rows)?
+            {
                 let loser = Loser { bucket, key: key.clone(), order, since: stamps.timestamp() };
                 rows.put(loser_key(bucket, order), &loser);
             }
+            has_desktop_winner |= is_desktop;
             newer.push(version);
         }
     }

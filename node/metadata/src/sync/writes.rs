@@ -16,8 +16,8 @@ use crate::reply::Rejection;
 use crate::reply_type::StoredVersion;
 use crate::shares::ShareSet;
 
-/// Checks a condition against what this site has. Another site may accept the same, so from now on the losers of
-/// conflicts in the bucket become files.
+/// Checks a condition against what this site has. Another site may accept the same, so the loser of a
+/// conflict with this write becomes a file.
 pub(super) fn check_locally(
     (bucket, key): (BucketId, &Bytes),
     condition: &WriteCondition,

@@ -20,7 +20,7 @@ impl Call<'_> {
     /// Where the commands of this request come from.
     pub(crate) fn origin(&self) -> Origin {
         Origin {
-            kind: OriginKind::Plain,
+            kind: if self.incoming.is_sync { self.store().desktop_origin() } else { OriginKind::Plain },
             user: Some(self.user),
             source: self.incoming.source_ip,
             request: RequestIds {

@@ -116,3 +116,29 @@ async fn a_rollback_that_the_other_site_reveals_changes_the_fingerprint() {
     wait_for("lyon has recovered", async || here.listing("/").await.text().contains("later")).await;
     assert_ne!(here.fingerprint().await, before);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_conflict_adds_a_file_only_if_a_desktop_has_written_or_renamed_one_of_the_versions() {
+    let ([lyon, beijing], alice, [here, _]) = two_sites("any").await;
+    tokio::join!(lyon.pause("sites"), beijing.pause("sites"));
+    for name in ["job", "draft", "output", "replaced"] {
+        alice.client.put(&format!("/user-alice/run/{name}"), "from lyon").await;
+    }
+    here.sync("MOVE", "/run/draft").header("destination", &here.url_of("/run/moved")).await.expect(201);
+    alice.client.move_to("/user-alice/run/output", "/user-alice/run/renamed-by-job").await.expect(201);
+    here.edit("/run/replaced", "from a laptop").await;
+    alice.client.put("/user-alice/run/replaced", "from a job").await;
+    here.sync("PUT", "/run/saved").body("from a laptop").await.expect(201);
+    for name in ["job", "renamed-by-job", "replaced", "moved", "saved"] {
+        beijing.client_like(&alice.client).put(&format!("/user-alice/run/{name}"), "from beijing").await;
+    }
+
+    lyon.admin("ResumeWork", json!({ "name": "sites" })).await;
+
+    let copies = async || {
+        let names = here.names("/run").await;
+        Vec::from_iter(names.iter().filter_map(|name| Some(name.split_once(" (from lyon")?.0.to_owned())))
+    };
+    wait_for("the last loser has a name", async || copies().await.contains(&"saved".to_owned())).await;
+    assert_eq!(copies().await, ["moved", "saved"]);
+}

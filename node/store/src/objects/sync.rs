@@ -5,10 +5,12 @@ use mucura_metadata::folders::{Folder, subfolders, visible_folder};
 use mucura_metadata::rename::intents;
 use mucura_metadata::sync::FORMAT_VERSION;
 use mucura_metadata::sync::chunked::{ChunkedUpload, chunked_upload};
+use mucura_metadata::sync::conflicts::MARKS_FORMAT_VERSION;
 use mucura_metadata::sync::locks::{DavLock, locks_around};
 use mucura_metadata::{
-    AbortChunks, Attributes, CompleteChunks, Encryption, ExecuteError, NameChunks, Origin, PutDavLockV2,
-    RemoveDavLocks, Returning, SetMtime, UploadRecord, View, format_version, is_searching, shares,
+    AbortChunks, Attributes, CompleteChunks, Encryption, ExecuteError, NameChunks, Origin, OriginKind,
+    PutDavLockV2, RemoveDavLocks, Returning, SetMtime, UploadRecord, View, format_version, is_searching,
+    shares,
 };
 use mucura_types::{BucketId, Timestamp, UserId, WriteId};
 use tokio::time::Instant;
@@ -28,6 +30,14 @@ pub(crate) fn take_total_length(attributes: &mut Attributes) -> Option<u64> {
 }
 
 impl Store {
+    /// The kind of origin for a request through the sync endpoint. Nodes below format version 15 know only `Plain`.
+    pub fn desktop_origin(&self) -> OriginKind {
+        match self.metadata().topology.last().format_version {
+            ..MARKS_FORMAT_VERSION => OriginKind::Plain,
+            _ => OriginKind::Desktop,
+        }
+    }
+
     pub async fn put_dav_lock(&self, put: PutDavLockV2, deadline: Instant) -> Result<(), StoreError> {
         let has_requesters = self.metadata().look_up(format_version).await? >= shares::FORMAT_VERSION;
         let command = if has_requesters { Returning::new(put) } else { Returning::new(put.put) };
