@@ -14,7 +14,7 @@ from .checks import check
 from .client import Inapplicable, Refused
 from .generate import TimeIsUp
 from .history import History
-from .replication import catch_up, resolve_conflicts
+from .replication import catch_up, complete_hand_overs, resolve_conflicts
 from .steps import STEPS, disks, files, laptops, sites
 from .world import Broken, Violation, World
 
@@ -112,6 +112,7 @@ def _take(world, step, outcome):
 def _settle(world):
     catch_up(world, world.buckets, is_thorough=True)
     resolve_conflicts(world)
+    complete_hand_overs(world)
     check(world, world.buckets, is_thorough=True)
 
 

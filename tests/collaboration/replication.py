@@ -48,6 +48,16 @@ def resolve_conflicts(world):
         catch_up(world, buckets, is_thorough=True)
 
 
+def complete_hand_overs(world):
+    """Has a hand-over that a takeover has undone repeated now, and not within five minutes."""
+    buckets = [it for it in world.buckets if {"bucket handed over", "taken over"} <= it.facts]
+    for site in world.running() if buckets else ():
+        with suppress(Refused):
+            site.run_job("accounts")
+    if buckets:
+        catch_up(world, buckets, is_thorough=True)
+
+
 def _await_accounts(world, source, target):
     """No figure shows the lag of accounts, so new keys are markers. Those with an expiry travel apart."""
     name = f"marker-{source}"
@@ -136,5 +146,5 @@ def _note_copies(world, site, bucket):
     ]
     has_all_data = new and not any(state["missing"] for state in _states(site, bucket).values())
     for holding in new:
-        if (has_all_data or holding.size <= INLINE_MAX) and "ruined replica" not in holding.facts:
+        if has_all_data or holding.size <= INLINE_MAX:
             holding.stored_at[site] = world.step

@@ -66,6 +66,8 @@ pub fn page(
             || shares::is_unused_place(plan, &entry)?
         {
             dropped.push(entry.id);
+        } else if entry.id.kind == Kind::Heir {
+            crate::heirs::complete(plan, &entry)?;
         } else if settled != Some(subject)
             && let Some(standing) = unsettled(plan, &entry)?
         {

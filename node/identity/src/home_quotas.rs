@@ -1,8 +1,9 @@
-//! Tells other sites the quotas of this site's users and groups, for the buckets that are replicated to them.
+//! Tells other sites the quotas of this site's own and adopted users and groups, for the buckets that are replicated to them.
 
 use std::collections::BTreeMap;
 
 use mucura_metadata::accounts::{Kind, Value, entries_of};
+use mucura_metadata::stewards::{has_adopted, moved};
 use mucura_metadata::usage::{Amount, CEILINGS_FORMAT_VERSION, HomeQuota, Quota, limits_of, quota_of_owner};
 use mucura_metadata::{Replication, buckets_from, format_version, peers};
 use mucura_types::{BucketId, UserId};
@@ -20,9 +21,14 @@ pub fn publish(plan: &mut Plan<'_>) -> Result<bool, AccountError> {
     if format_version(plan.view)? < CEILINGS_FORMAT_VERSION || peers(plan.view)?.is_empty() {
         return Ok(false);
     }
+    let mut origins = vec![plan.site];
+    for origin in moved(plan.view)?.into_keys() {
+        origins.extend(has_adopted(plan.view, plan.site, origin)?.then_some(origin));
+    }
     let mut replicated: BTreeMap<UserId, Vec<BucketId>> = BTreeMap::new();
     for (_, bucket) in buckets_from(plan.view, "", usize::MAX)? {
-        if bucket.owner.site() == plan.site && bucket.replication.as_ref().is_some_and(Replication::has_peers)
+        if origins.contains(&bucket.owner.site())
+            && bucket.replication.as_ref().is_some_and(Replication::has_peers)
         {
             replicated.entry(bucket.owner).or_default().push(bucket.id);
         }

@@ -28,6 +28,7 @@ pub mod enrolment;
 mod error;
 mod grant;
 pub mod groups;
+mod heirs;
 pub mod home_quotas;
 pub mod identities;
 pub mod issuers;

@@ -2,6 +2,7 @@
 
 use mucura_access::Action;
 use mucura_metadata::accounts::{Audience, EntryId, Kind, Share, SharePlace, Value, share_place};
+use mucura_types::Timestamp;
 
 use crate::error::AccountError;
 use crate::grant::Caller;
@@ -33,8 +34,9 @@ pub fn change(
     let grant = shares::grant(plan, caller, Action::CreateLink, (&known.bucket_name, &known.share.path))?;
     links::check_not_blocked(grant.bucket(), &known.bucket_name)?;
     let EntryId { subject, name, author, .. } = &known.entry.id;
-    if *author != plan.site {
-        let site = plan.site_name(*author)?;
+    let manager = links::managing_site(plan, *author)?;
+    if manager != plan.site {
+        let site = plan.site_name(manager)?;
         return Err(AccountError::Conflict(format!(
             "only the site {site}, which made this link, can change it"
         )));
@@ -47,7 +49,9 @@ pub fn change(
         PasswordChange::Keep | PasswordChange::Remove => None,
         PasswordChange::Set(hash) => Some(hash.clone().into_bytes()),
     };
-    let share = Value::Share(Share { expires, ..known.share.clone() });
+    // The later date makes this site's entry replace that of the lost site.
+    let created = Timestamp(known.share.created.0 + u64::from(*author != plan.site));
+    let share = Value::Share(Share { expires, created, ..known.share.clone() });
     match hash {
         Some(hash) => plan.put_secret(*subject, name, share, &hash, keep_until)?,
         None => plan.put_until(*subject, name, share, keep_until),

@@ -7,11 +7,12 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use mucura_access::{Action, LinkLimit, LinkMaker};
 use mucura_metadata::accounts::{Audience, Generations, Kind, Value, entries_named, indexed};
+use mucura_metadata::stewards::{Cause, steward};
 use mucura_metadata::usage::{Class, Quota, default_quota};
 use mucura_metadata::{BucketRecord, ListQuery, current_version, list_objects};
 use mucura_s3_wire::time::amz_date;
 use mucura_types::units::SizeUnits;
-use mucura_types::{GroupRole, PlantedBug, is_planted};
+use mucura_types::{GroupRole, PlantedBug, SiteId, is_planted};
 
 use crate::accounts::{Accounts, to_text};
 use crate::authenticate::{credential, limits, of_token};
@@ -186,11 +187,7 @@ impl Link {
     /// Fails if the link is counted, and cannot be opened here or any more.
     pub fn check_openings(&self, accounts: &Accounts<'_>) -> Result<(), AccountError> {
         let (Some(max), author) = (self.openings_max, self.known.entry.id.author) else { return Ok(()) };
-        // The site that has adopted a lost one counts in its place.
-        let steward = mucura_metadata::stewards::steward(accounts.view, author)?;
-        let author = steward
-            .filter(|it| it.cause == mucura_metadata::stewards::Cause::Loss)
-            .map_or(author, |it| it.usual);
+        let author = managing_site(accounts, author)?;
         if author != accounts.site {
             let site = accounts.site_name(author)?;
             return Err(AccountError::Conflict(format!(
@@ -214,6 +211,11 @@ pub fn with_url(accounts: &Accounts<'_>, url: &str) -> Result<Option<KnownShare>
         _ => name_of(secret),
     };
     Ok(shares::unrevoked(accounts, indexed(accounts.view, Kind::Share, Some(&name))?)?.pop())
+}
+
+/// The site that counts and changes the links of `author`: that site itself, or the one that has adopted it after its loss.
+pub(crate) fn managing_site(accounts: &Accounts<'_>, author: SiteId) -> Result<SiteId, AccountError> {
+    Ok(steward(accounts.view, author)?.filter(|it| it.cause == Cause::Loss).map_or(author, |it| it.usual))
 }
 
 fn gone() -> AccountError {

@@ -89,8 +89,11 @@ pub(crate) fn in_force(
     Ok(found)
 }
 
-/// One entry of each share that no site has revoked.
-fn without_revoked(entries: Vec<Entry>) -> impl Iterator<Item = Entry> {
+/// One entry of each share that no site has revoked. A changed link of a lost site has two, of which the later one counts.
+fn without_revoked(mut entries: Vec<Entry>) -> impl Iterator<Item = Entry> {
+    let created =
+        |entry: &Entry| if let Some(Value::Share(it)) = entry.value() { Some(it.created) } else { None };
+    entries.sort_by_key(|entry| std::cmp::Reverse(created(entry)));
     let mut by_name = BTreeMap::new();
     for entry in entries {
         let name = (entry.id.subject, entry.id.name.clone());

@@ -257,6 +257,7 @@ pub fn hand_over(plan: &mut Plan<'_>, leaver: &Standing, heir: &Standing) -> Res
     for (name, bucket) in buckets_of(plan.view, leaver.id, usize::MAX)? {
         if let Some(replication) = &bucket.replication {
             check_can_change_owner(plan, &name, replication, heir)?;
+            crate::heirs::note(plan, &bucket, heir.id)?;
         }
         plan.step(AccountStep::GiveBucket { bucket: bucket.id, owner: heir.id });
         departure.buckets.push(name);
@@ -293,7 +294,7 @@ pub fn buckets_elsewhere(
     buckets.into_iter().map(|bucket| Ok((bucket.name, accounts.site_name(bucket.site)?))).collect()
 }
 
-fn check_can_change_owner(
+pub(crate) fn check_can_change_owner(
     accounts: &Accounts<'_>,
     bucket: &str,
     replication: &Replication,

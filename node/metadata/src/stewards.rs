@@ -121,6 +121,11 @@ pub fn managing_site(view: &dyn View, own: SiteId, origin: SiteId) -> Found<Site
     })
 }
 
+/// Whether the site `own` has taken the place of a lost origin, and manages its accounts now.
+pub fn has_adopted(view: &dyn View, own: SiteId, origin: SiteId) -> Found<bool> {
+    Ok(steward(view, origin)?.is_some_and(|it| it.cause == Cause::Loss && it.usual == own && it.site == own))
+}
+
 /// The last statement of a peer; `None` if one of the two sites is below format version 15.
 pub fn statement_of(view: &dyn View, peer: SiteId) -> Found<Option<Statement>> {
     get(view, &statement_key(peer))

@@ -28,6 +28,7 @@ pub(crate) use history::{add_traffic, fold, record_stored};
 pub use limits::{Holder, HomeQuota, Limit, home_quota, limits_of};
 pub use query::{bucket_usage, owner_usage, owner_usages, recount};
 
+pub(crate) use limits::adopt_quotas;
 pub(crate) use quota::keep_settings_in_force;
 pub use quota::{
     Allowance, Class, Quota, UNLIMITED, bucket_settings, default_quota, is_group, own_quota, quota_of_bucket,

@@ -102,6 +102,8 @@ impl Sites {
         sites.0.store.run(move || keeper.clone());
         let follower = sites.clone();
         sites.0.store.run(move || FollowSites::new(follower.clone()));
+        let merger = sites.clone();
+        sites.0.store.run(move || crate::stewards::MergeWhilePaused { sites: merger.clone(), turn: 0 });
         let fetcher = sites.clone();
         sites.0.store.run(move || FetchBodies::new(fetcher.clone()));
         let limiter = sites.clone();

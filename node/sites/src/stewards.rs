@@ -1,16 +1,62 @@
 //! Exchanges the records of who manages which accounts, and fetches the copies that a new steward merges.
 
+use std::collections::BTreeSet;
+use std::time::Duration;
+
 use bytes::Bytes;
+use futures_util::future::join_all;
 use mucura_mesh::{CallError, Refused};
 use mucura_metadata::accounts::followed_entries;
 use mucura_metadata::stewards::{AccountCopy, Statement, copy_of, moved, statement_for, statement_of};
-use mucura_metadata::{MergeAccounts, TakeStatement, View, followed_directory};
+use mucura_metadata::{MergeAccounts, TakeStatement, View, followed_directory, paused_works};
+use mucura_store::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
 use mucura_types::SiteId;
 
 use crate::error::SitesError;
+use crate::follow::FollowSites;
 use crate::protocol::{ACCOUNT_COPY, AccountProgress, AskAccountCopy, decode, encode};
 use crate::share::ANSWER;
 use crate::sites::Sites;
+
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
+
+/// Merges the peers' copies while an operator has paused the job that usually does so.
+pub(crate) struct MergeWhilePaused {
+    pub(crate) sites: Sites,
+    pub(crate) turn: usize,
+}
+
+impl Work for MergeWhilePaused {
+    const KIND: WorkKind = WorkKind {
+        name: "site-accounts",
+        runs_on: RunsOn::Leader,
+        pausing: Pausing::Never {
+            because: "after a takeover, other sites would not learn of deleted users and keys",
+        },
+        rest_max: POLL_INTERVAL,
+    };
+
+    async fn step(&mut self, _: &WorkRun) -> Result<Next, StepFailed> {
+        let read = |view: &dyn View| {
+            let is_paused = paused_works(view)?.contains(FollowSites::KIND.name);
+            Ok(BTreeSet::from_iter(
+                moved(view)?.into_values().flat_map(|it| it.unmerged).filter(|_| is_paused),
+            ))
+        };
+        let peers = self.sites.read(read).await.map_err(StepFailed::new)?;
+        self.turn = self.turn.wrapping_add(1);
+        let merges = join_all(peers.into_iter().map(|peer| self.sites.merge_accounts(peer, self.turn))).await;
+        // The site that was taken over is usually down.
+        match merges
+            .into_iter()
+            .filter_map(Result::err)
+            .find(|error| !matches!(error, SitesError::Unreachable(_)))
+        {
+            Some(error) => Err(StepFailed::new(error)),
+            None => Ok(Next::after(POLL_INTERVAL)),
+        }
+    }
+}
 
 impl Sites {
     /// Stores the statement of a peer if it has changed.

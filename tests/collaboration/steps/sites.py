@@ -14,12 +14,6 @@ def _other(draw):
     return draw.one_of(it for it in draw.world.sites if it is not draw.any_site)
 
 
-def _note_paused_merge(world, site):
-    is_merging = any(site in it.senders and it.known_at != set(world.sites) for it in world.takeovers)
-    for one in world.sites if is_merging and JOBS["feed"] in site.paused_jobs else ():
-        one.facts.add("steward paused before its merge")
-
-
 def _await_leader(world, site):
     def serves():
         return site.client.admin("ListUsers") and site.client.admin("GetStatus")["leader"]
@@ -71,7 +65,6 @@ def pause(world, site, what):
     require(world.sites[1:] and job not in site.paused_jobs, "there is nothing to pause")
     site.ctl("jobs", "pause", job)
     site.paused_jobs.add(job)
-    _note_paused_merge(world, site)
     is_paused = eventually(lambda: all(it["state"] == "paused" for it in site.jobs(job)))
     world.expect(is_paused, site, f"the job {job} does not pause")
 
@@ -202,7 +195,6 @@ def take_over(world, site, other):
     site.ctl("site", "takeover", other, "--yes", "--force")
     world.takeovers.append(world.event(site))
     world.move_accounts(other, site)
-    _note_paused_merge(world, site)
     for bucket in (it for it in world.buckets_at(site) if it.home is other):
         _change_home(bucket, site)
         bucket.facts.add("taken over")
@@ -269,6 +261,8 @@ def _bury(world, site, lost):
     for event in world.events:
         event.forget_at(lost)
     world.move_accounts(lost, site)
+    for user in (it for it in world.users if lost in it.quota_sites):
+        user.quota_sites.update(world.sites)
     for origin in (it for it, usual in world.usual_stewards.items() if usual is lost):
         world.usual_stewards[origin] = world.stewards[origin]
     world.laptops = {name: it for name, it in world.laptops.items() if it.site is not lost}
@@ -285,7 +279,7 @@ def _check_loss_report(world, site, lost, bucket, told):
         if not was_only_there or holding.is_removed or is_recent:
             continue
         is_listed = any(it.size == holding.size for one in bucket.sites for it in bucket.seen.get(one, ()))
-        if is_listed or "ruined replica" in holding.facts:
+        if is_listed:
             continue
         if site in bucket.sites or not any(str(it) in told for it in (bucket, *bucket.owner.at(lost))):
             facts = bucket.facts_of(holding.size) | (

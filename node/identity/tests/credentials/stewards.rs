@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 
 use mucura_identity::keys::{self, KeyRequest};
-use mucura_identity::{AccountError, Denial, groups, users};
+use mucura_identity::link_changes::{self, PasswordChange};
+use mucura_identity::links::{self, Link, NewLink};
+use mucura_identity::{AccountError, Denial, cleanup, groups, users};
 use mucura_metadata::stewards::{copy_of, managing_site, moved, statement_for};
 use mucura_metadata::usage::{Holder, limits_of};
 use mucura_metadata::{
@@ -261,9 +263,14 @@ fn a_key_from_one_site_reaches_the_third_while_its_users_site_is_down() {
 }
 
 #[test]
-fn an_owners_quota_stays_in_force_after_a_takeover_until_the_steward_sets_one() {
+fn an_owners_quota_stays_in_force_after_a_takeover_or_a_loss_until_the_steward_sets_one() {
+    [Sites::take_over, Sites::declare_lost].into_iter().for_each(check_quota_after);
+}
+
+fn check_quota_after(failover: fn(&mut Sites, usize, usize)) {
+    use mucura_identity::home_quotas::publish;
     use mucura_identity::quotas::{self, Target};
-    let (mut sites, ada) = Sites::new(2);
+    let (mut sites, ada) = Sites::new(3);
     let set = |site: &mut Site, bytes| {
         site.change(|plan| quotas::change(plan, Target::Owner(ada), |it| it.quota.bytes = Some(bytes)))
             .unwrap()
@@ -278,12 +285,17 @@ fn an_owners_quota_stays_in_force_after_a_takeover_until_the_steward_sets_one() 
             .min()
     };
     set(&mut sites.0[LYON], 1000);
-    sites.0[LYON].change(mucura_identity::home_quotas::publish).unwrap();
+    sites.0[LYON].change(publish).unwrap();
     sites.settle();
-    sites.take_over(BEIJING, LYON);
-    assert_eq!(limit(&sites.0[BEIJING]), Some(1000));
+    failover(&mut sites, BEIJING, LYON);
+    sites.settle_among(&[BEIJING, PARIS]);
+    assert_eq!([BEIJING, PARIS].map(|site| limit(&sites.0[site])), [Some(1000); 2]);
     set(&mut sites.0[BEIJING], 5000);
-    assert_eq!(limit(&sites.0[BEIJING]), Some(5000));
+    sites.0[BEIJING].change(publish).unwrap();
+    sites.settle_among(&[BEIJING, PARIS]);
+    // After a takeover, a third site keeps the quota of the site that will return.
+    let at_third_site = if peers(&sites.0[BEIJING].rows).unwrap().len() == 1 { 5000 } else { 1000 };
+    assert_eq!([BEIJING, PARIS].map(|site| limit(&sites.0[site])), [Some(5000), Some(at_third_site)]);
 }
 
 proptest! {
@@ -322,6 +334,64 @@ proptest! {
             prop_assert!(!(deleted.contains(key) && accepted.contains(&true)), "{} has returned", key);
             // Moves that overlap may drop a key that only an earlier steward knew.
             prop_assert!(moves > 1 || deleted.contains(key) || accepted.contains(&true), "{} is lost", key);
+        }
+    }
+}
+
+#[test]
+fn the_adopting_site_changes_the_links_of_a_lost_one() {
+    let (mut sites, _) = Sites::new(3);
+    let bo = sites.0[LYON].add_user("bo");
+    sites.0[LYON].change(|plan| groups::create(plan, "juno", Some(bo.user), true)).unwrap();
+    let (here, link) =
+        (sites.0[LYON].person(&bo).into(), NewLink { bucket: "group-juno".into(), ..NewLink::default() });
+    let (id, secret) = sites.0[LYON].change(|plan| links::create(plan, &here, &link, Some("old"))).unwrap();
+    sites.settle();
+    sites.declare_lost(BEIJING, LYON);
+    sites.settle_among(&[BEIJING, PARIS]);
+    let change = |site: &mut Site| {
+        let (caller, password) = (site.person(&bo).into(), PasswordChange::Set("new".to_owned()));
+        site.change(|plan| link_changes::change(plan, &caller, &id, Some(90 * 86_400), &password))
+    };
+
+    change(&mut sites.0[BEIJING]).unwrap();
+
+    sites.settle_among(&[BEIJING, PARIS]);
+    for site in &mut sites.0[BEIJING..] {
+        for _ in 0..2 {
+            let link = Link::find(&site.accounts(), &secret).unwrap();
+            assert_eq!(link.password_hash(&site.accounts()).unwrap().as_deref(), Some("new"));
+            site.now_ms += 40 * 86_400_000;
+        }
+    }
+}
+
+#[test]
+fn a_hand_over_that_a_takeover_has_undone_is_completed_unless_the_account_was_reopened() {
+    for is_reopened in [false, true] {
+        let (mut sites, ada) = Sites::new(2);
+        let bo = sites.0[LYON].add_user("bo").user;
+        sites.settle();
+        sites.take_over(BEIJING, LYON);
+        let hand_over = |plan: &mut mucura_identity::Plan<'_>| {
+            users::hand_over(plan, &users::user(plan, ada)?, &users::user(plan, bo)?)
+        };
+        assert_eq!(sites.0[LYON].change(hand_over).unwrap().buckets, ["user-ada"]);
+        sites.settle();
+        if is_reopened {
+            suspend(&mut sites.0[BEIJING], ada, None).unwrap();
+        }
+
+        for site in &mut sites.0 {
+            site.change(|plan| cleanup::page(plan, None, &BTreeSet::new())).unwrap();
+        }
+        sites.settle();
+
+        for site in &sites.0 {
+            assert_eq!(
+                bucket(&site.rows, "user-ada").unwrap().unwrap().owner,
+                if is_reopened { ada } else { bo }
+            );
         }
     }
 }

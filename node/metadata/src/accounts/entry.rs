@@ -121,6 +121,8 @@ kinds! {
     BlockedKey = 40, Home, false;
     /// The subject is the site that has moved a bucket's home, and the name is the id of the bucket.
     UsualHome = 41, Home, true;
+    /// The subject has left, and the name is the id of a replicated bucket that was handed over.
+    Heir = 42, AnySite, false;
 }
 
 impl Kind {

@@ -82,6 +82,7 @@ pub enum Value {
     RoleHolder(UserId),
     BlockedKey,
     UsualHome(UsualHome),
+    Heir(UserId),
 }
 
 impl Value {
@@ -128,6 +129,7 @@ impl Value {
             Self::RoleHolder(_) => Kind::RoleHolder,
             Self::BlockedKey => Kind::BlockedKey,
             Self::UsualHome(_) => Kind::UsualHome,
+            Self::Heir(_) => Kind::Heir,
         }
     }
 }

@@ -6,7 +6,7 @@ use mucura_types::{SiteId, UserId};
 
 use super::{
     Cause, CopyRank, FORMAT_VERSION, Statement, Steward, Stewardship, Stewardships, followed_origins,
-    managing_site, may_have, moved, statement_key, statement_of, steward,
+    has_adopted, managing_site, may_have, moved, statement_key, statement_of, steward,
 };
 use crate::accounts;
 use crate::decide::garbage::discard;
@@ -180,13 +180,16 @@ pub(crate) fn unlink(peer: SiteId, is_lost: bool, stamps: &mut Stamps, rows: &Ov
     let (own, lost) = (stamps.site(), query::lost_sites(rows)?);
     let from = (peer, accounts::followed_entries(rows, peer)?.unwrap_or(0));
     for origin in BTreeSet::from_iter(moved(rows)?.into_keys().chain([peer])) {
-        let manager = managing_site(rows, own, origin)?;
+        let (manager, was_adopted) = (managing_site(rows, own, origin)?, has_adopted(rows, own, origin)?);
         if origin == peer && [own, peer].contains(&manager) {
             if is_lost { claim(origin, from, true, stamps, rows)? } else { give_back(origin, stamps, rows)? }
         } else if manager == peer && (is_lost || origin == own || lost.contains_key(&origin)) {
             claim(origin, from, true, stamps, rows)?;
         } else if manager == peer {
             release(origin, stamps, rows)?;
+        }
+        if !was_adopted && origin != own && has_adopted(rows, own, origin)? {
+            crate::usage::adopt_quotas(origin, stamps, rows)?;
         }
     }
     rows.delete(statement_key(peer));

@@ -1,14 +1,18 @@
 //! The limits that apply to one bucket at one site. Each bounds a total and a trash in the same way.
 
+use std::collections::BTreeMap;
+
 use mucura_types::{BucketId, SiteId, UserId};
 use serde::{Deserialize, Serialize};
 
 use super::CEILINGS_FORMAT_VERSION;
 use super::quota::{Allowance, Quota, own_quota};
 use super::record::{Amount, Usage};
-use crate::accounts::{EntryId, Kind, Value, entry};
+use crate::accounts::{EntryId, Kind, Value, entry, put_own};
 use crate::hold::unheld_trash;
-use crate::query::{Found, format_version};
+use crate::overlay::Overlay;
+use crate::query::{Found, buckets_from, format_version};
+use crate::site_clock::Stamps;
 use crate::stewards::{self, Cause};
 use crate::view::View;
 
@@ -82,11 +86,44 @@ pub fn limits_of(view: &dyn View, own: SiteId, bucket: BucketId, owner: UserId) 
     Ok(limits)
 }
 
-/// The quota of a lost site ends, because nobody could raise it. For the same reason, a steward can replace an owner's quota.
+/// A steward can replace an owner's quota, because the home site cannot raise it meanwhile.
 fn is_under_home_quota(view: &dyn View, own: SiteId, owner: UserId) -> Found<bool> {
     Ok(match stewards::steward(view, owner.site())? {
-        Some(steward) if steward.cause == Cause::Loss => false,
+        Some(steward) if steward.cause == Cause::Loss && steward.usual == own => false,
         Some(steward) => steward.site != own || own_quota(view, own, owner)? == Quota::default(),
         None => stewards::managing_site(view, own, owner.site())? != own,
     })
+}
+
+/// Makes the quotas that a lost site has published this site's own, unless it has set others for these owners.
+pub(crate) fn adopt_quotas(origin: SiteId, stamps: &mut Stamps, rows: &Overlay<'_>) -> Found<()> {
+    let own = stamps.site();
+    let mut covered: BTreeMap<UserId, (Quota, Usage)> = BTreeMap::new();
+    for (_, bucket) in
+        buckets_from(rows, "", usize::MAX)?.into_iter().filter(|(_, it)| it.owner.site() == origin)
+    {
+        if let Some(home) = home_quota(rows, bucket.id, bucket.owner)? {
+            let (_, usage) = covered.entry(bucket.owner).or_insert((home.quota, Usage::default()));
+            *usage = usage.plus(Allowance::of_bucket(rows, own, bucket.id)?.usage);
+        }
+    }
+    for (owner, (quota, usage)) in covered {
+        let here = Allowance::of_owner(rows, own, owner)?;
+        // The quota did not cover the owner's other buckets at this site, and must not empty their trash.
+        let (stored, trash) = (here.usage.total().minus(usage.total()), here.usage.trash.minus(usage.trash));
+        let adopted = |limit: Option<u64>, present: Option<u64>, others: u64| {
+            limit
+                .map(|limit| limit.saturating_add(others))
+                .filter(|limit| present.is_none_or(|it| *limit < it))
+        };
+        let quota = Quota {
+            bytes: adopted(quota.bytes, here.quota.bytes, stored.bytes.max(trash.bytes)),
+            objects: adopted(quota.objects, here.quota.objects, stored.objects.max(trash.objects)),
+            buckets: None,
+        };
+        if quota != Quota::default() && own_quota(rows, own, owner)? == Quota::default() {
+            put_own(owner, "", (Value::Quota(quota), stamps.timestamp().0), stamps, rows)?;
+        }
+    }
+    Ok(())
 }
