@@ -1,6 +1,7 @@
 //! `mucuractl site switchover` and `site failback`: move all buckets and accounts to another site.
 
 use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use clap::Args;
@@ -32,6 +33,7 @@ struct Report {
     #[serde(flatten)]
     plan: SwitchoverPlan,
     delayed: Vec<String>,
+    causes: BTreeSet<String>,
 }
 
 pub(super) async fn run(
@@ -55,15 +57,16 @@ pub(super) async fn run(
         );
         confirm(&warning, &format!("move to {to}"))?;
     }
-    let (total, state) = (plan.buckets.len(), RefCell::new((None, Vec::new())));
+    let (total, state) = (plan.buckets.len(), RefCell::new((None, Vec::new(), BTreeSet::new())));
     progress::wait(async || {
         let place = state.borrow().0.clone();
         let step = client.call(&SwitchOver { to: to.clone(), failback, place }).await?;
         let Some(last) = step.place else { return Ok(ControlFlow::Break(())) };
         let done = plan.buckets.partition_point(|name| *name <= last);
-        let (place, delayed) = &mut *state.borrow_mut();
+        let (place, delayed, causes) = &mut *state.borrow_mut();
         *place = Some(last);
         delayed.extend(step.delayed);
+        causes.extend(step.causes);
         Ok(ControlFlow::Continue(format!(
             "{} {done} of {}",
             bar(done as u64, total as u64),
@@ -71,18 +74,21 @@ pub(super) async fn run(
         )))
     })
     .await?;
-    let (_, delayed) = state.into_inner();
+    let (_, delayed, causes) = state.into_inner();
     plan.buckets.retain(|name| !delayed.contains(name));
     out.verdict(delayed.is_empty() && plan.immovable_accounts.is_empty());
-    out.print(&Report { plan, delayed }, |Report { plan, delayed }| {
+    out.print(&Report { plan, delayed, causes }, |Report { plan, delayed, causes }| {
         let mut text = match is_empty && failback {
-            true => format!("This site has nothing to return to {to}. Run a failback at the site that is the home now.\n"),
+            true => format!(
+                "This site has nothing to return to {to}. Run a failback at the site that is the home now.\n"
+            ),
             false => format!("{to} has confirmed the move:\n{}", describe(plan)),
         };
         if !delayed.is_empty() {
             text += &format!(
-                "Not moved, because changes are still on their way: {}\nSee `mucuractl bucket list`, and run the command again.\n",
-                named(delayed)
+                "Not moved: {}\nCause: {}\nSee `mucuractl bucket list`, and run the command again.\n",
+                named(delayed),
+                Vec::from_iter(causes.iter().map(String::as_str)).join("; ")
             );
         }
         text

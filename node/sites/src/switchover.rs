@@ -1,5 +1,6 @@
 //! Moves all buckets and accounts of this site to another one for a planned outage, and back.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, try_join_all};
@@ -54,6 +55,7 @@ pub struct SwitchoverStep {
     pub moved: Vec<String>,
     /// The buckets that stay for now, because their changes did not reach all their sites in time.
     pub delayed: Vec<String>,
+    pub causes: BTreeSet<String>,
     /// The bucket after which the next batch begins; `None` once the accounts have moved too.
     pub last: Option<String>,
 }
@@ -121,7 +123,13 @@ impl Sites {
             .await?;
         }
         for (name, result) in names.into_iter().zip(self.move_homes(&records, to).await?) {
-            if result.is_ok() { step.moved.push(name) } else { step.delayed.push(name) }
+            match result {
+                Ok(_) => step.moved.push(name),
+                Err(error) => {
+                    step.causes.insert(error.to_string());
+                    step.delayed.push(name);
+                }
+            }
         }
         Ok(step)
     }

@@ -72,6 +72,8 @@ object! {
         pub moved: Vec<String>,
         /// The buckets that stay for now, because their changes did not reach all their sites within 20 seconds.
         pub delayed: Vec<String>,
+        /// The different errors that have delayed them.
+        pub causes: Vec<String>,
         /// The continuation token for the next call; `null` if there is nothing more.
         pub place: Option<String>,
     }
@@ -88,6 +90,7 @@ impl Call for SwitchOver {
         let done = SwitchedOver {
             moved: vec!["runs".to_owned()],
             delayed: Vec::new(),
+            causes: Vec::new(),
             place: Some("runs".to_owned()),
         };
         (Self { to: "beijing".to_owned(), failback: false, place: None }, done)

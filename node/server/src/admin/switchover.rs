@@ -29,8 +29,8 @@ impl Handler for PlanSwitchover {
 impl Handler for SwitchOver {
     async fn handle(self, node: &Node, _deadline: Instant) -> Result<SwitchedOver, AdminError> {
         let direction = direction(Some(self.to), self.failback)?;
-        let SwitchoverStep { moved, delayed, last } =
+        let SwitchoverStep { moved, delayed, causes, last } =
             sites(node)?.switch_over(direction, self.place.unwrap_or_default()).await?;
-        Ok(SwitchedOver { moved, delayed, place: last })
+        Ok(SwitchedOver { moved, delayed, causes: causes.into_iter().collect(), place: last })
     }
 }
