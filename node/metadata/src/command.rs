@@ -16,6 +16,7 @@ mod peers;
 mod placement;
 mod rebuild;
 mod renames;
+mod replicas;
 mod replication;
 mod sessions;
 mod shares;
@@ -49,6 +50,7 @@ pub use peers::*;
 pub use placement::*;
 pub use rebuild::*;
 pub use renames::*;
+pub use replicas::*;
 pub use replication::*;
 pub use sessions::*;
 pub use shares::*;
@@ -88,6 +90,7 @@ domains! {
         Sync(SyncCommand),
         Share(ShareCommand),
         Steward(StewardCommand),
+        Replica(ReplicaCommand),
     }
 }
 

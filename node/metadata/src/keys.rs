@@ -146,6 +146,8 @@ pub(crate) const STATEMENT: u8 = 0xa8;
 pub(crate) const REMOTE_BUCKET: u8 = 0xa9;
 pub(crate) const REMOTE_BUCKET_NAME: u8 = 0xaa;
 pub(crate) const VERSION_OF_FILE: u8 = 0xab;
+pub(crate) const PEER_GAPS: u8 = 0xac;
+pub(crate) const DAMAGED_BODY: u8 = 0xad;
 pub(crate) const DESKTOP_FILE: u8 = 0xae;
 
 /// Whether a row is about the site itself, its nodes or its drives. There are few of these, however many objects there are.

@@ -37,6 +37,7 @@ mod read_cache;
 mod record;
 pub mod remote_buckets;
 pub mod rename;
+pub mod replicas;
 mod reply;
 mod reply_type;
 pub mod search;

@@ -209,8 +209,7 @@ impl Browse {
             let of_file = copies.as_ref().filter(|_| !is_marker(&object));
             let has_conflict = of_file.is_some_and(|copies| copies.has_conflict);
             page.totals.conflicts += u64::from(has_conflict);
-            page.totals.on_the_way +=
-                u64::from(of_file.is_some_and(|copies| copies.is_arriving || !copies.pending.is_empty()));
+            page.totals.on_the_way += u64::from(of_file.is_some_and(|copies| !copies.is_complete()));
             if self.mode == Mode::Totals || (self.mode == Mode::Conflicts && !has_conflict) {
                 continue;
             }

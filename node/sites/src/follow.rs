@@ -70,6 +70,7 @@ enum Lane {
     Buckets,
     Nodes,
     Accounts,
+    Gaps,
 }
 
 /// Has a task for each other site and each lane, as long as this node leads.
@@ -115,7 +116,7 @@ impl Work for FollowSites {
             if *looks < LOOKS_FIRST {
                 continue;
             }
-            for lane in [Lane::Directory, Lane::Buckets, Lane::Nodes, Lane::Accounts] {
+            for lane in [Lane::Directory, Lane::Buckets, Lane::Nodes, Lane::Accounts, Lane::Gaps] {
                 let (sites, run) = (self.sites.clone(), run.clone());
                 self.running.entry((site, lane)).or_insert_with(|| {
                     self.tasks.spawn(async move {
@@ -175,6 +176,7 @@ impl Follower {
                 Lane::Buckets => self.take_buckets().await,
                 Lane::Nodes => self.announce_nodes().await,
                 Lane::Accounts => self.sites.take_accounts(self.site, self.turn).await,
+                Lane::Gaps => self.sites.take_gaps(self.site, self.turn).await,
             };
             match done {
                 Ok(()) => {
@@ -387,11 +389,10 @@ impl Follower {
         if idle.is_empty() {
             return Ok(true);
         }
-        let own = self.sites.inner().site;
         let read = move |view: &dyn View| {
             let mut due = Vec::new();
             for take in idle {
-                due.extend(is_worth_a_command(view, own, &take)?.then(|| Command::from(take)));
+                due.extend(is_worth_a_command(view, &take)?.then(|| Command::from(take)));
             }
             Ok(due)
         };
@@ -516,8 +517,8 @@ impl Sites {
 }
 
 /// Whether news without versions is worth a command: the position has moved far, or the other site has more of this one's
-/// changes.
-fn is_worth_a_command(view: &dyn View, own: SiteId, take: &TakeChanges) -> Result<bool, ExecuteError> {
+/// or a third one's changes.
+fn is_worth_a_command(view: &dyn View, take: &TakeChanges) -> Result<bool, ExecuteError> {
     if take.changes.through.saturating_sub(take.changes.after) > MOVED_MAX {
         return Ok(true);
     }
@@ -532,7 +533,7 @@ fn is_worth_a_command(view: &dyn View, own: SiteId, take: &TakeChanges) -> Resul
     Ok(new.whole > known.whole
         || new.missing != known.missing
         || new.is_comparing != known.is_comparing
-        || new.context.last(own) > known.context.last(own)
+        || new.context.iter().any(|(site, last)| site != take.from && last > known.context.last(site))
         || metadata::shares::has_learned_of_share(
             view,
             take.bucket,

@@ -22,6 +22,7 @@ mod error;
 mod far_bodies;
 mod fetch;
 mod follow;
+mod gaps;
 mod home;
 mod invitation;
 mod limit_feed;

@@ -55,6 +55,9 @@ pub(crate) const BUCKETS_2: u16 = 260;
 /// As [`BUCKETS_2`], with the anchors and departures that go ahead. Both sites must be at format version 15.
 pub(crate) const BUCKETS_3: u16 = 261;
 
+/// Asks which data the other site lacks, in the buckets after the one in the request. It needs format version 15.
+pub(crate) const GAPS: u16 = 262;
+
 /// Follows the [`AskBuckets`] of such a call. A bucket that is missing is at the beginning.
 pub(crate) type PathCursors = BTreeMap<BucketId, PathCursor>;
 

@@ -25,8 +25,8 @@ use crate::error::SitesError;
 use crate::protocol::{
     ACCOUNT_COPY, ACCOUNT_PROGRESS, ACCOUNTS, AskBody, AskBuckets, AskDirectory, AskHandedOver, AskRead,
     AskVersion, BODY, BUCKETS, BUCKETS_2, BUCKETS_3, BucketNews, DIGEST, DIRECTORY, DIRECTORY_2, DIRECTORY_3,
-    DirectoryNews, DirectoryNews2, HANDED_OVER, LACKS_BODY, NODES, OWN_DIRECTORY, PathCursors, PathPages,
-    Position, READ, ROOM_MAX, TELL_AGAIN, decode, encode,
+    DirectoryNews, DirectoryNews2, GAPS, HANDED_OVER, LACKS_BODY, NODES, OWN_DIRECTORY, PathCursors,
+    PathPages, Position, READ, ROOM_MAX, TELL_AGAIN, decode, encode,
 };
 use crate::share::ANSWER;
 use crate::sites::Sites;
@@ -338,13 +338,14 @@ impl Service for ServeSites {
                 BUCKETS | BUCKETS_2 => self.buckets(peer, &payload, method).await,
                 // After `UnknownMethod` the caller would take versions without their departures, or skip a merge of
                 // accounts, so a failed read must not give that.
-                BUCKETS_3 | DIRECTORY_3 | ACCOUNT_COPY | ACCOUNT_PROGRESS => {
+                BUCKETS_3 | DIRECTORY_3 | ACCOUNT_COPY | ACCOUNT_PROGRESS | GAPS => {
                     match (self.0.has_anchors().await, method) {
                         (Ok(true), BUCKETS_3) => self.buckets(peer, &payload, method).await,
                         (Ok(true), DIRECTORY_3) => {
                             self.directory_2(peer, stewards::FORMAT_VERSION, &payload).await
                         }
                         (Ok(true), ACCOUNT_COPY) => self.0.account_copy(peer, &payload).await,
+                        (Ok(true), GAPS) => self.0.gaps(peer, &payload).await,
                         (Ok(true), _) => self.0.account_progress(peer).await,
                         (Ok(false), _) => return Err(Refusal::UnknownMethod),
                         (Err(error), _) => Err(error),

@@ -46,6 +46,7 @@ use crate::upkeep::collect::CollectGarbage;
 use crate::upkeep::compare_metadata::CompareMetadata;
 use crate::upkeep::conflicts::RenameLosers;
 use crate::upkeep::copies::{CopyMetadata, WholeCopies};
+use crate::upkeep::damaged_replicas::RepairFromPeers;
 use crate::upkeep::find_shards::{FindShards, ShardFinder};
 use crate::upkeep::folders::KeepFolders;
 use crate::upkeep::lifecycle::{Lifecycle, RuleRunner};
@@ -426,6 +427,7 @@ impl Parts {
             Mover::new(objects, mesh)
         });
         self.start(metadata(), ScanForMoves::new);
+        self.start(self.survey.clone(), RepairFromPeers::new);
         self.start(ProbeBackends(backends()), identity);
         self.start(backends(), AdvanceMarkers::new);
         self.start(CollectBlobs(backends()), identity);

@@ -8,6 +8,7 @@ pub(crate) mod cleanup;
 pub(crate) mod collect;
 pub(crate) mod compare_metadata;
 pub(crate) mod copies;
+pub(crate) mod damaged_replicas;
 pub(crate) mod deliver;
 pub(crate) mod find_shards;
 mod found_blobs;

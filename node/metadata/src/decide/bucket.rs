@@ -241,7 +241,7 @@ pub(crate) fn apply_change(
             // A site that is left out may remove its copy. If it gets the bucket again, it may have nothing of it.
             for site in bucket.replication.iter().flat_map(|before| &before.sites) {
                 if !new.sites.contains(site) {
-                    rows.delete(keys::acknowledged(Scope::Bucket(id), *site));
+                    crate::replicas::forget_peer(id, *site, rows);
                 }
             }
             let epoch = bucket

@@ -104,7 +104,7 @@ fn detach(name: &str, copy: &BucketRecord, stamps: &Stamps, rows: &Overlay<'_>) 
     let Some(before) = &copy.replication else { return Ok(()) };
     let scope = Scope::Bucket(copy.id);
     for site in &before.sites {
-        rows.delete(keys::acknowledged(scope, *site));
+        crate::replicas::forget_peer(copy.id, *site, rows);
     }
     let record = ScopeRecord { comparison: None, brake: Brake::default(), ..query::scope(rows, scope)? };
     rows.put(keys::scope(scope), &record);
@@ -229,7 +229,7 @@ pub(crate) fn note(site: SiteId, notes: &BTreeMap<BucketId, CopyNote>, rows: &Ov
             CopyNote::Renamed(name) => check_text(name)?,
             // The site may remove its copy at any time, so no version counts as replicated.
             CopyNote::Waiting | CopyNote::Refused => {
-                rows.delete(keys::acknowledged(Scope::Bucket(*bucket), site));
+                crate::replicas::forget_peer(*bucket, site, rows);
             }
         }
         rows.put(keys::copy_note(site, *bucket), note);

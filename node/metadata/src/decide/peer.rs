@@ -206,7 +206,7 @@ fn shared_with(site: SiteId, rows: &Overlay<'_>) -> Result<Vec<(String, BucketRe
 fn forget_acknowledged(site: SiteId, rows: &Overlay<'_>) -> Result<(), ExecuteError> {
     rows.delete(keys::acknowledged(Scope::Directory, site));
     for (bucket, _) in query::shared_with(rows, site)? {
-        rows.delete(keys::acknowledged(Scope::Bucket(bucket), site));
+        crate::replicas::forget_peer(bucket, site, rows);
     }
     Ok(())
 }

@@ -14,6 +14,7 @@ use crate::placement::{
 };
 use crate::remote_buckets::RemoteBucket;
 use crate::rename::{BodyOwner, Intent};
+use crate::replicas::{DamagedBody, Gaps};
 use crate::search::{Finding, FindingCounts, FoundUpload, LastRemoval, LastRename, ReachedPeer};
 use crate::shares::{Check, DepartureCount, PathCursor, StoredDeparture};
 use crate::site_clock::SiteClock;
@@ -66,6 +67,8 @@ records! {
     PathCursor, "path cursor": [Version::current(1)];
     RemoteBucket, "remote bucket": [Version::current(1)];
     Statement, "statement of stewards": [Version::current(1)];
+    DamagedBody, "damaged body": [Version::current(1)];
+    Gaps, "gaps of a peer": [Version::current(1)];
     UnmarkedThrough, "last unmarked change": [Version::current(1)];
     Stewardships, "stewards": [Version::current(1)];
     Check, "share check": [Version::current(1)];

@@ -26,6 +26,7 @@ mod refusals;
 mod removal;
 mod renames;
 mod renames_between_sites;
+mod replicas;
 mod rows;
 mod shared_keys;
 mod shelf;

@@ -185,7 +185,7 @@ async fn open(
     algorithm: Option<ChecksumAlgorithm>,
 ) -> Result<CopySource, Failure> {
     let Object { bucket, key, info, .. } = &*source.object;
-    let reader = call.fresh.reader(bucket.record.id, key, info, source.customer.as_ref())?;
+    let reader = call.fresh.reader_with_replicas(&bucket.record, key, info, source.customer.as_ref())?;
     let stream = reader.open(span.start..span.end).await?;
     Ok(CopySource::new(stream, algorithm))
 }

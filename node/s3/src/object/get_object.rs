@@ -5,8 +5,8 @@ use mucura_access::policy::Action;
 use mucura_s3_wire::range::{ByteSpan, ResolvedRange, resolve};
 use mucura_s3_wire::request::GetObject;
 use mucura_s3_wire::time::{http_date, iso8601};
-use mucura_s3_wire::{ErrorCode, S3Error};
-use mucura_store::{ObjectInfo, ObjectReader, ReplicationStatus};
+use mucura_s3_wire::{ErrorCode, S3Error, encode_uri};
+use mucura_store::{Copies, ObjectInfo, ObjectReader};
 
 use crate::access::actions::READ_TAGS;
 use crate::access::grant::{Granted, Object};
@@ -24,6 +24,7 @@ use crate::request::call::Call;
 const PARTS_COUNT: HeaderName = HeaderName::from_static("x-amz-mp-parts-count");
 const TAGGING_COUNT: HeaderName = HeaderName::from_static("x-amz-tagging-count");
 const REPLICATION_STATUS: HeaderName = HeaderName::from_static("x-amz-replication-status");
+const STORED_AT: HeaderName = HeaderName::from_static("x-mucura-stored-at");
 const LOCK_MODE: HeaderName = HeaderName::from_static("x-amz-object-lock-mode");
 const RETAIN_UNTIL: HeaderName = HeaderName::from_static("x-amz-object-lock-retain-until-date");
 const LEGAL_HOLD: HeaderName = HeaderName::from_static("x-amz-object-lock-legal-hold");
@@ -100,7 +101,7 @@ pub(crate) async fn show(
     let Object { bucket, key, info: object, .. } = &**granted;
     let encryption = object.record.attributes.encryption.as_ref();
     let customer = encryption::of_read(&call.facts.head, encryption)?;
-    let reader = call.fresh.reader(bucket.record.id, key, object, customer.as_ref())?;
+    let reader = call.fresh.reader_with_replicas(&bucket.record, key, object, customer.as_ref())?;
     let summary = &object.record.summary;
     let whole = ByteSpan { start: 0, end: summary.size };
     let mut headers = identity(object);
@@ -138,15 +139,8 @@ pub(crate) async fn show(
     };
     attributes::show(&object.record.attributes, &mut headers);
     storage_class::show(summary.storage_class.as_deref(), &mut headers);
-    if let Some(status) =
-        call.fresh.replication_status(&bucket.record, object.order, object.record.merge.as_deref()).await?
-    {
-        let status = match status {
-            ReplicationStatus::Pending => "PENDING",
-            ReplicationStatus::Completed => "COMPLETED",
-            ReplicationStatus::Replica => "REPLICA",
-        };
-        headers.insert(REPLICATION_STATUS, HeaderValue::from_static(status));
+    if let Some(copies) = call.fresh.copies_of(&bucket.record, object).await? {
+        show_copies(&copies, &mut headers);
     }
     if request.version.is_none() {
         let attributes = &object.record.attributes;
@@ -197,6 +191,19 @@ fn describe_bytes(spans: &Spans, partial: bool, size: u64, headers: &mut HeaderM
         }
     };
     headers.insert(header::CONTENT_LENGTH, HeaderValue::from(len));
+}
+
+fn show_copies(copies: &Copies, headers: &mut HeaderMap) {
+    let status = match copies.written_at {
+        Some(_) => "REPLICA",
+        None if copies.is_complete() => "COMPLETED",
+        None => "PENDING",
+    };
+    headers.insert(REPLICATION_STATUS, HeaderValue::from_static(status));
+    let names = Vec::from_iter(copies.stored_at.iter().map(|name| encode_uri(name.as_bytes(), false)));
+    if let Ok(names) = HeaderValue::from_str(&names.join(", ")) {
+        headers.insert(STORED_AT, names);
+    }
 }
 
 /// Sets the headers for the lock of a version, for those who may know it.

@@ -90,7 +90,7 @@ async fn pieces(call: &Call<'_>, object: &Object) -> Result<Bytes, Failure> {
     if let Some(hashes) = cache.get(version) {
         return Ok(hashes);
     }
-    let reader = call.fresh.reader(bucket.record.id, key, info, None)?;
+    let reader = call.fresh.reader_with_replicas(&bucket.record, key, info, None)?;
     let hashes = hash(call, reader, info.record.summary.size).await?;
     cache.insert(version, hashes.clone());
     Ok(hashes)

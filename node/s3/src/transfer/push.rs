@@ -35,7 +35,8 @@ pub(super) async fn prepare(
     let object = subject.object()?;
     let record = &object.info.record;
     let customer = encryption::of_read(&call.facts.head, record.attributes.encryption.as_ref())?;
-    let reader = call.fresh.reader(object.bucket.record.id, key, &object.info, customer.as_ref())?;
+    let reader =
+        call.fresh.reader_with_replicas(&object.bucket.record, key, &object.info, customer.as_ref())?;
     let upload = Upload {
         reader,
         size: record.summary.size,

@@ -216,10 +216,8 @@ impl Client {
                     self.ahead = None;
                     sleep(SHORTAGE_PAUSE).await;
                 }
-                // The body may have been moved since the download began.
-                Err(error @ StoreError::NotEnoughShards { .. })
-                    if self.objects.metadata.topology.last().has_placement =>
-                {
+                // The body may have been moved since the download began, or another site may have it.
+                Err(error @ StoreError::NotEnoughShards { .. }) => {
                     self.ahead = None;
                     return self.try_read_on(at, piece_end).await.map_err(|_| error);
                 }

@@ -7,10 +7,12 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{self, StreamExt};
 use mucura_metadata as metadata;
-use mucura_metadata::{Body, EncryptionMethod, PartPlace, PartRecord, Seal, VersionRecord};
+use mucura_metadata::{
+    Body, BucketRecord, EncryptionMethod, PartPlace, PartRecord, Replication, Seal, VersionRecord,
+};
 use mucura_types::{BucketId, WriteId};
 
-use crate::body::remote::{Location, RemoteBody};
+use crate::body::remote::{Location, RemoteBody, at_other_site};
 use crate::encryption::{BodyKey, BodySalt, CustomerKey, DataKey, SealedLayout, SealedSpan, open_sealed};
 use crate::error::StoreError;
 use crate::fresh::Fresh;
@@ -27,6 +29,8 @@ pub struct ObjectReader {
     data_key: Option<Arc<DataKey>>,
     /// The body and the name of the version, if its bytes are not on the drives of this site.
     remote: Option<(Arc<dyn RemoteBody>, Arc<TakenVersion>)>,
+    /// The name under which other sites may have the version, in case the drives cannot be read.
+    replica: Option<Arc<TakenVersion>>,
     /// Where the search for the parts of the version begins. A client that reads slowly would have all of them looked up again
     /// and again.
     place: Arc<Mutex<PartPlace>>,
@@ -47,6 +51,28 @@ impl Fresh {
     ) -> Result<ObjectReader, StoreError> {
         self.store.objects().reader(bucket, key, object, customer)
     }
+
+    /// As [`Fresh::reader`], but what the drives have lost is read from another site.
+    pub fn reader_with_replicas(
+        &self,
+        bucket: &BucketRecord,
+        key: &str,
+        object: &ObjectInfo,
+        customer: Option<&CustomerKey>,
+    ) -> Result<ObjectReader, StoreError> {
+        let mut reader = self.reader(bucket.id, key, object, customer)?;
+        if bucket.replication.as_ref().is_some_and(Replication::has_peers)
+            && matches!(Location::of(&object.record.body), Location::Chunks(_) | Location::Parts(_))
+        {
+            reader.replica = Some(taken_version(bucket.id, key, object));
+        }
+        Ok(reader)
+    }
+}
+
+fn taken_version(bucket: BucketId, key: &str, object: &ObjectInfo) -> Arc<TakenVersion> {
+    let (key, owner) = (Bytes::copy_from_slice(key.as_bytes()), object.record.summary.owner);
+    Arc::new(TakenVersion { bucket, key, order: object.order, owner })
 }
 
 impl Objects {
@@ -61,13 +87,17 @@ impl Objects {
         let unwrap = |encryption| self.keys.data_key(encryption, bucket, key, customer).map(Arc::new);
         let data_key = record.attributes.encryption.as_ref().map(unwrap).transpose()?;
         let remote = match Location::of(&record.body) {
-            Location::Remote(body) => {
-                let (key, owner) = (Bytes::copy_from_slice(key.as_bytes()), record.summary.owner);
-                Some((body, Arc::new(TakenVersion { bucket, key, order: object.order, owner })))
-            }
+            Location::Remote(body) => Some((body, taken_version(bucket, key, object))),
             Location::Inline(_) | Location::Chunks(_) | Location::Parts(_) => None,
         };
-        Ok(ObjectReader { objects: self.clone(), record, data_key, remote, place: Arc::default() })
+        Ok(ObjectReader {
+            objects: self.clone(),
+            record,
+            data_key,
+            remote,
+            replica: None,
+            place: Arc::default(),
+        })
     }
 }
 
@@ -77,6 +107,19 @@ impl ObjectReader {
     /// # Errors
     /// `Unavailable`, `Internal`; later the stream may give the same.
     pub fn open(&self, range: Range<u64>) -> BoxFuture<'_, Result<ObjectStream, StoreError>> {
+        let Some(version) = &self.replica else { return self.open_first_choice(range) };
+        Box::pin(async move {
+            match self.open_first_choice(range.clone()).await {
+                Err(error @ StoreError::NotEnoughShards { .. }) => {
+                    let replica = Self { remote: Some((at_other_site(), version.clone())), ..self.clone() };
+                    replica.open_first_choice(range).await.map_err(|_| error)
+                }
+                opened => opened,
+            }
+        })
+    }
+
+    fn open_first_choice(&self, range: Range<u64>) -> BoxFuture<'_, Result<ObjectStream, StoreError>> {
         Box::pin(async move {
             let record = &self.record;
             let end = range.end.min(record.summary.size);

@@ -38,7 +38,7 @@ impl<'a> Location<'a> {
             Body::Inline(sealed) => Self::Inline(sealed),
             Body::Chunks(write) => Self::Chunks(*write),
             Body::Parts(upload) => Self::Parts(*upload),
-            Body::Elsewhere => Self::Remote(Arc::new(AtOtherSite)),
+            Body::Elsewhere => Self::Remote(at_other_site()),
         }
     }
 
@@ -101,6 +101,10 @@ pub(crate) trait RemoteBody: Debug + Send + Sync {
 /// A version that was replicated from another site, and whose bytes have not arrived yet.
 #[derive(Debug)]
 struct AtOtherSite;
+
+pub(crate) fn at_other_site() -> Arc<dyn RemoteBody> {
+    Arc::new(AtOtherSite)
+}
 
 impl RemoteBody for AtOtherSite {
     fn is_held(&self) -> bool {

@@ -1,72 +1,204 @@
-//! Tells for each object of a listing which sites have it.
+//! Tells for each file which sites have it.
+
+use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use mucura_metadata::replicas::{ReplicaState, Replicas};
 use mucura_metadata::{
-    BucketRecord, Replication, Scope, acknowledged, has_conflict, peers, stewards, version_at,
+    BucketRecord, ExecuteError, ListQuery, ListedObject, Replication, VersionRecord, View, current_version,
+    exchange, has_conflict, list_files, remote_buckets, site_name, stewards, version_at,
 };
-use mucura_types::{Order, SiteId};
+use mucura_types::{BucketId, Order, SiteId, Timestamp};
 use serde::Serialize;
 
-use crate::body::remote::Location;
 use crate::error::StoreError;
 use crate::fresh::Fresh;
+use crate::objects::object::ObjectInfo;
+
+/// Sites that were not in sync for this long count as out of contact.
+const OUT_OF_SYNC_MS: u64 = 60_000;
+const PAGE: usize = 1000;
 
 /// What this site knows about the copies of a version. Sites are given by their names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Copies {
-    /// `None` if it was written at this site. Only that site knows which others have it.
+    /// `None` if it was written at this site.
     pub written_at: Option<String>,
-    /// The other sites that do not have all of it yet.
+    /// The sites that have it with its data, this one first.
+    pub stored_at: Vec<String>,
+    /// The other sites that have not confirmed all of it yet.
     pub pending: Vec<String>,
     /// Those of them that have paused the bucket's replication after a mass deletion.
     pub paused_at: Vec<String>,
+    /// The sites that have lost its data, and fetch it again.
+    pub damaged_at: Vec<String>,
     /// Whether its bytes are still on their way to this site.
     pub is_arriving: bool,
     /// Whether another site wrote the key at the same time, and that version is kept too.
     pub has_conflict: bool,
+    /// When the sites were last in sync, if that is over a minute ago.
+    pub in_sync_ms: Option<u64>,
+}
+
+impl Copies {
+    /// Whether every site of the bucket has the version.
+    pub fn is_complete(&self) -> bool {
+        !self.is_arriving && self.pending.is_empty() && self.damaged_at.is_empty()
+    }
+}
+
+/// A page of files with their sizes.
+#[derive(Clone, Debug, Default)]
+pub struct LocatedFiles {
+    /// The name of this site.
+    pub site: String,
+    pub files: Vec<(Bytes, u64, Copies)>,
+    /// The key after which the next page begins.
+    pub last: Option<Bytes>,
+}
+
+/// What all files of a bucket have in common.
+struct Sites {
+    own: SiteId,
+    replicas: Replicas,
+    names: BTreeMap<SiteId, String>,
+    paused: Vec<SiteId>,
+    in_sync_ms: Option<u64>,
+}
+
+impl Sites {
+    fn load(view: &dyn View, own: SiteId, bucket: &BucketRecord) -> Result<Self, ExecuteError> {
+        let replicas = Replicas::load(view, own, bucket)?;
+        let names = replicas.peers().into_iter().chain([own]).map(|site| Ok((site, site_name(view, site)?)));
+        let names = names.collect::<Result<_, ExecuteError>>()?;
+        Ok(Self { own, replicas, names, paused: Vec::new(), in_sync_ms: None })
+    }
+
+    /// Adds the causes of delays, which only people need.
+    fn with_delays(
+        mut self,
+        view: &dyn View,
+        bucket: BucketId,
+        now: Timestamp,
+    ) -> Result<Self, ExecuteError> {
+        for site in self.replicas.peers() {
+            self.paused.extend(stewards::is_paused_at(view, site, bucket)?.then_some(site));
+            let in_sync = exchange(view, site)?.in_step;
+            if in_sync != Timestamp::default() && now.since_ms(in_sync) > OUT_OF_SYNC_MS {
+                self.in_sync_ms = self.in_sync_ms.into_iter().chain([in_sync.0]).min();
+            }
+        }
+        Ok(self)
+    }
+
+    fn copies(&self, view: &dyn View, order: Order, version: &VersionRecord) -> Result<Copies, ExecuteError> {
+        let name = |site| self.names.get(&site).cloned().map_or_else(|| site_name(view, site), Ok);
+        let written_at = (order.site != self.own).then(|| name(order.site)).transpose()?;
+        let mut copies = Copies { written_at, in_sync_ms: self.in_sync_ms, ..Copies::default() };
+        for (site, state) in self.replicas.of(view, order, version)? {
+            match state {
+                ReplicaState::Stored => copies.stored_at.push(name(site)?),
+                ReplicaState::Damaged => copies.damaged_at.push(name(site)?),
+                ReplicaState::Pending if site == self.own => copies.is_arriving = true,
+                ReplicaState::Pending => {
+                    copies.pending.push(name(site)?);
+                    copies.paused_at.extend(self.paused.contains(&site).then(|| name(site)).transpose()?);
+                }
+            }
+        }
+        Ok(copies)
+    }
+}
+
+fn has_peers(bucket: &BucketRecord) -> bool {
+    bucket.replication.as_ref().is_some_and(Replication::has_peers)
 }
 
 impl Fresh {
+    fn site_and_time(&self) -> (SiteId, Timestamp) {
+        (self.store.config().site, Timestamp(self.store.metadata().consensus.clock().now_ms()))
+    }
+
+    /// The copies of one version, without its conflicts and the causes of delays. `None` if no other site has the bucket.
+    pub async fn copies_of(
+        &self,
+        bucket: &BucketRecord,
+        object: &ObjectInfo,
+    ) -> Result<Option<Copies>, StoreError> {
+        if !has_peers(bucket) {
+            return Ok(None);
+        }
+        let (own, bucket, object) = (self.store.config().site, bucket.clone(), object.clone());
+        self.read(move |view| {
+            Sites::load(view, own, &bucket)?.copies(view, object.order, &object.record).map(Some)
+        })
+        .await
+    }
+
     /// The copies of these current versions, in their order. `None` if no other site has the bucket.
-    ///
-    /// # Errors
-    /// `Unavailable`, `Internal`.
     pub async fn copies(
         &self,
         bucket: &BucketRecord,
         versions: Vec<(Bytes, Order)>,
     ) -> Result<Option<Vec<Copies>>, StoreError> {
-        let Some(replication) = bucket.replication.clone().filter(Replication::has_peers) else {
+        if !has_peers(bucket) {
             return Ok(None);
-        };
-        let (own, bucket) = (self.store.config().site, bucket.id);
+        }
+        let ((own, now), bucket) = (self.site_and_time(), bucket.clone());
         let scan = self.store.metadata().scan(move |view| {
-            let known = peers(view)?;
-            let name =
-                |site: SiteId| known.get(&site).map_or_else(|| site.to_string(), |peer| peer.name.clone());
-            let mut reached = Vec::new();
-            for site in replication.sites.into_iter().filter(|site| *site != own) {
-                let confirmed = acknowledged(view, Scope::Bucket(bucket), site)?;
-                let is_paused = stewards::is_paused_at(view, site, bucket)?;
-                reached.push((site, confirmed.context.last(own).min(confirmed.whole), is_paused));
-            }
+            let sites = Sites::load(view, own, &bucket)?.with_delays(view, bucket.id, now)?;
             let mut all = Vec::with_capacity(versions.len());
             for (key, order) in versions {
-                let mut copies =
-                    Copies { has_conflict: has_conflict(view, bucket, &key, order)?, ..Copies::default() };
-                if order.site == own {
-                    let behind = reached.iter().filter(|(_, sequence, _)| *sequence < order.sequence);
-                    copies.pending = behind.clone().map(|(site, ..)| name(*site)).collect();
-                    copies.paused_at =
-                        behind.filter(|(.., is_paused)| *is_paused).map(|(site, ..)| name(*site)).collect();
-                } else {
-                    copies.written_at = Some(name(order.site));
-                    copies.is_arriving = version_at(view, bucket, &key, order)?
-                        .is_some_and(|version| !Location::of(&version.body).is_held());
-                }
-                all.push(copies);
+                let copies = match version_at(view, bucket.id, &key, order)? {
+                    Some(version) => sites.copies(view, order, &version)?,
+                    None => Copies { is_arriving: true, ..Copies::default() },
+                };
+                all.push(Copies { has_conflict: has_conflict(view, bucket.id, &key, order)?, ..copies });
             }
             Ok(Some(all))
+        });
+        scan.await
+    }
+
+    /// The name of another site that has an unreplicated bucket of this name.
+    pub async fn site_with_bucket(&self, name: String) -> Result<Option<String>, StoreError> {
+        self.read(move |view| {
+            remote_buckets::named(view, &name)?.pop().map(|it| site_name(view, it.site)).transpose()
+        })
+        .await
+    }
+
+    /// The copies of the file at `path`, or else of the next files in the folder of that name.
+    pub async fn locate(
+        &self,
+        bucket: BucketRecord,
+        path: String,
+        after: Bytes,
+    ) -> Result<LocatedFiles, StoreError> {
+        let (own, now) = self.site_and_time();
+        let scan = self.store.metadata().scan(move |view| {
+            let is_folder = path.is_empty() || path.ends_with('/');
+            let file =
+                current_version(view, bucket.id, path.as_bytes())?.filter(|_| !is_folder && after.is_empty());
+            let (objects, last) = if let Some((order, summary)) = file {
+                (vec![ListedObject { key: path.into(), order, summary }], None)
+            } else {
+                let prefix = if is_folder { path } else { path + "/" }.into();
+                let page = list_files(
+                    view,
+                    bucket.id,
+                    &ListQuery { prefix, after, max: PAGE, ..ListQuery::default() },
+                )?;
+                (page.objects, page.truncated.then_some(page.last))
+            };
+            let sites = Sites::load(view, own, &bucket)?.with_delays(view, bucket.id, now)?;
+            let mut files = Vec::new();
+            for ListedObject { key, order, summary: version } in objects {
+                if version.summary.size > 0 || !key.ends_with(b"/") {
+                    files.push((key, version.summary.size, sites.copies(view, order, &version)?));
+                }
+            }
+            Ok(LocatedFiles { site: site_name(view, own)?, files, last })
         });
         scan.await
     }

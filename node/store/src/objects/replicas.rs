@@ -12,12 +12,13 @@ use bytes::Bytes;
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use mucura_metadata::hold::{Hold, HoldCause, hold};
-use mucura_metadata::merge::Dot;
+use mucura_metadata::placement::current_copy;
+use mucura_metadata::replicas::{DamagedBody, is_damaged};
 use mucura_metadata::{
-    Body, BucketRecord, COUNTED_CHANGES_MAX, Encryption, EncryptionMethod, Lag, MergeState, Origin,
-    PartRecord, Rejection, Replication, Scope, Seal, SentItem, SentVersion, TakeBody, TakenPart,
-    TypedCommand, VersionRecord, View, acknowledged, exchange, is_incomplete, keys_ahead, lag,
-    parts_of_upload, peers, recovery, refusal_of_write, replication_document, scope, version_at,
+    Body, BucketRecord, COUNTED_CHANGES_MAX, Encryption, EncryptionMethod, Lag, Origin, PartRecord,
+    Rejection, Replication, Scope, Seal, SentItem, SentVersion, TakeBody, TakenPart, TypedCommand,
+    VersionRecord, View, exchange, is_incomplete, keys_ahead, lag, parts_of_upload, peers, recovery,
+    refusal_of_write, replication_document, scope, version_at,
 };
 use mucura_types::{BucketId, Order, SiteId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
@@ -139,16 +140,6 @@ pub trait OtherSites: Send + Sync + 'static {
         sites: Vec<String>,
         document: Option<Bytes>,
     ) -> Pin<Box<dyn Future<Output = Result<(), StoreError>> + Send + '_>>;
-}
-
-/// Whether all other sites have a version of a bucket, as S3 tells it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ReplicationStatus {
-    Pending,
-    /// All of them have the version with its bytes.
-    Completed,
-    /// It comes from another site.
-    Replica,
 }
 
 impl Fresh {
@@ -298,41 +289,6 @@ impl Fresh {
         })
         .await
     }
-
-    /// Whether the other sites have a version, with the changes of its lock, tags and ACL that this site has made; none if no
-    /// other site has the bucket.
-    ///
-    /// # Errors
-    /// `Unavailable`, `Internal`.
-    pub async fn replication_status(
-        &self,
-        bucket: &BucketRecord,
-        order: Order,
-        changes: Option<&MergeState>,
-    ) -> Result<Option<ReplicationStatus>, StoreError> {
-        let own = self.store.config().site;
-        let Some(replication) = bucket.replication.clone().filter(Replication::has_peers) else {
-            return Ok(None);
-        };
-        if order.site != own {
-            return Ok(Some(ReplicationStatus::Replica));
-        }
-        let scope = Scope::Bucket(bucket.id);
-        let dots = changes.into_iter().flat_map(|changes| {
-            changes.dots.iter().map(|(dot, _)| dot).chain([changes.tags, changes.acl].map(Dot::of))
-        });
-        let last_change = dots.filter(|dot| dot.site == own).map(|dot| dot.sequence).max().unwrap_or(0);
-        self.read(move |view| {
-            for peer in replication.sites.into_iter().filter(|site| *site != own) {
-                let known = acknowledged(view, scope, peer)?;
-                if known.context.last(own) < order.sequence.max(last_change) || known.whole < order.sequence {
-                    return Ok(Some(ReplicationStatus::Pending));
-                }
-            }
-            Ok(Some(ReplicationStatus::Completed))
-        })
-        .await
-    }
 }
 
 impl Store {
@@ -400,7 +356,8 @@ impl Store {
         let read = move |view: &dyn View| {
             let Some(version) = version_at(view, bucket, &key, order)? else { return Ok(None) };
             let stored = |size, seal: Option<Seal>| seal.map_or(size, |seal| seal.stored);
-            Ok(match version.body {
+            let body_of = version.body_of(order);
+            let bodies: Option<Vec<(SentBody, Body)>> = match version.body {
                 ref body if !Location::of(body).is_held() => None,
                 Body::Parts(upload) => {
                     let parts = parts_of_upload(view, upload, after, usize::MAX)?;
@@ -416,7 +373,17 @@ impl Store {
                     let stored = stored(version.summary.size, version.seal);
                     Some(vec![(SentBody { part: None, stored }, body)])
                 }
-            })
+            };
+            // The caller then asks a third site.
+            if let Some((_, Body::Chunks(body))) = bodies.iter().flatten().next()
+                && is_damaged(
+                    view,
+                    &DamagedBody { bucket, body_of, body: *body, copy: current_copy(view, *body)? },
+                )?
+            {
+                return Ok(None);
+            }
+            Ok(bodies)
         };
         self.metadata().read(read).await
     }

@@ -1,9 +1,11 @@
 //! Finds the bodies that are not stored where their storage class says, or that were cut into many small chunks.
 
 use bytes::Bytes;
+use mucura_metadata::merge::Dot;
 use mucura_metadata::placement::{
     BodyCopy, ClassTarget, Destination, MoveKey, STANDARD_CLASS, blob_damage, current_copy,
 };
+use mucura_metadata::replicas::{DamagedBody, is_damaged};
 use mucura_metadata::{
     Body, BucketRecord, ExecuteError, ListedUpload, ListedVersion, Replication, Seal, TrashPlace,
     VersionRecord, View, all_trash, bucket_by_id, chunk, parts_of_upload, unended_rebuild,
@@ -32,13 +34,17 @@ pub(crate) struct StoredPiece {
     pub(crate) size: u64,
     pub(crate) md5: [u8; 16],
     pub(crate) seal: Option<Seal>,
-    /// Whether its back end has lost it, so that it must come from another site.
+    /// Whether the drives or its back end have lost it, so that it must come from another site.
     pub(crate) is_lost: bool,
 }
 
 impl StoredPiece {
     pub(crate) fn stored_bytes(&self) -> u64 {
         self.seal.map_or(self.size, |seal| seal.stored)
+    }
+
+    pub(crate) fn as_damaged(&self, bucket: BucketId, body_of: Dot) -> DamagedBody {
+        DamagedBody { bucket, body_of, body: self.body, copy: self.copy }
     }
 }
 
@@ -76,13 +82,14 @@ impl Rules<'_> {
     pub(crate) fn misplaced(
         &self,
         bucket: BucketId,
+        order: Order,
         version: &VersionRecord,
         is_trashed: bool,
     ) -> Found<(Destination, Vec<StoredPiece>)> {
         let class = version.summary.storage_class.as_deref().unwrap_or(STANDARD_CLASS);
         let target = self.topology.classes.get(class).filter(|target| target.takes(version, self.now));
         let mut misplaced = Vec::new();
-        for piece in self.pieces(version)? {
+        for piece in self.pieces(bucket, order, version)? {
             let must_move = match (piece.is_lost, is_trashed) {
                 (true, _) => !is_trashed && self.is_replicated(bucket)?,
                 // The trash expires by itself, so it is only moved off back ends that are being drained.
@@ -128,7 +135,12 @@ impl Rules<'_> {
     }
 
     /// The bodies of a version that are neither inline nor at another site.
-    pub(crate) fn pieces(&self, version: &VersionRecord) -> Found<Vec<StoredPiece>> {
+    pub(crate) fn pieces(
+        &self,
+        bucket: BucketId,
+        order: Order,
+        version: &VersionRecord,
+    ) -> Found<Vec<StoredPiece>> {
         let bodies = match &version.body {
             Body::Parts(upload) => parts_of_upload(self.view, *upload, 0, usize::MAX)?
                 .into_iter()
@@ -140,12 +152,14 @@ impl Rules<'_> {
         for (body, part, size, md5, seal) in bodies {
             let Body::Chunks(body) = body else { continue };
             let copy = current_copy(self.view, body)?;
-            pieces.push(StoredPiece { body, copy, part, size, md5, seal, is_lost: self.is_lost(copy)? });
+            let damaged = DamagedBody { bucket, body_of: version.body_of(order), body, copy };
+            let is_lost = self.is_lost_by_backend(copy)? || is_damaged(self.view, &damaged)?;
+            pieces.push(StoredPiece { body, copy, part, size, md5, seal, is_lost });
         }
         Ok(pieces)
     }
 
-    fn is_lost(&self, copy: BodyCopy) -> Found<bool> {
+    pub(crate) fn is_lost_by_backend(&self, copy: BodyCopy) -> Found<bool> {
         let Some(backend) = copy.backend else { return Ok(false) };
         Ok(self.topology.backends.get(&backend).is_some_and(|record| record.is_given_up)
             || blob_damage(self.view, backend, copy.write)?.iter().any(|(_, damage)| damage.is_lost))
@@ -198,7 +212,7 @@ impl Rules<'_> {
         };
         let mut page = ScanPage { found: Vec::new(), looked: versions.len().max(1), next };
         for (bucket, key, order, version) in versions {
-            let (destination, pieces) = self.misplaced(bucket, &version, is_trash)?;
+            let (destination, pieces) = self.misplaced(bucket, order, &version, is_trash)?;
             if !pieces.is_empty() {
                 let bytes = pieces.iter().map(|piece| piece.size).sum();
                 page.found.push((
@@ -213,10 +227,17 @@ impl Rules<'_> {
 }
 
 #[derive(Default)]
-struct Collector {
+pub(crate) struct Collector {
+    is_for_replicated_only: bool,
     bucket: BucketId,
-    versions: Vec<(BucketId, Bytes, Order, VersionRecord)>,
+    pub(crate) versions: Vec<(BucketId, Bytes, Order, VersionRecord)>,
     parts: usize,
+}
+
+impl Collector {
+    pub(crate) fn of_replicated_buckets() -> Self {
+        Self { is_for_replicated_only: true, ..Self::default() }
+    }
 }
 
 impl Visitor for Collector {
@@ -228,7 +249,8 @@ impl Visitor for Collector {
         _: Option<&VersionPlace>,
     ) -> Found<Wanted> {
         self.bucket = bucket.id;
-        Ok(Wanted { uploads: false, versions: true })
+        let is_replicated = bucket.replication.as_ref().is_some_and(Replication::has_peers);
+        Ok(Wanted { uploads: false, versions: is_replicated || !self.is_for_replicated_only })
     }
 
     fn upload(&mut self, _: &ListedUpload) {}

@@ -105,8 +105,8 @@ impl ScanForMoves {
         progress: &mut ScanProgress,
     ) -> Result<Next, StoreError> {
         let (page, next) = self.page(position).await?;
-        if !page.found.is_empty() && self.metadata.read(placement).await?.is_none() {
-            self.create_placement_record().await?;
+        if !page.found.is_empty() {
+            create_placement_record(&self.metadata).await?;
         }
         let bytes = bytes + page.found.iter().map(|(_, bytes, _)| (*bytes).max(1)).sum::<u64>();
         self.stage = match page.next {
@@ -163,13 +163,6 @@ impl ScanForMoves {
         Ok(next)
     }
 
-    /// Readers look for moved bodies only if this record exists. The command creates it and changes no setting, so it
-    /// cannot undo one that an operator makes at the same time.
-    async fn create_placement_record(&self) -> Result<(), StoreError> {
-        let command = LabelDrives { drives: Vec::new(), pool: DEFAULT_POOL.to_owned() };
-        self.metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await
-    }
-
     async fn end_reencoding(&self) -> Result<(), StoreError> {
         self.metadata
             .gateway
@@ -201,6 +194,16 @@ impl ScanForMoves {
         }
         Ok(())
     }
+}
+
+/// Readers look for moved bodies only if this record exists. The command creates it and changes no setting, so it
+/// cannot undo one that an operator makes at the same time.
+pub(super) async fn create_placement_record(metadata: &SiteMetadata) -> Result<(), StoreError> {
+    if metadata.read(placement).await?.is_some() {
+        return Ok(());
+    }
+    let command = LabelDrives { drives: Vec::new(), pool: DEFAULT_POOL.to_owned() };
+    metadata.gateway.repeatable(command, Instant::now() + PROPOSE_TIMEOUT).await
 }
 
 impl Work for ScanForMoves {

@@ -6,7 +6,7 @@ use mucura_metadata::{
     VersionChange, VersionId, VersionQuery, missing_body,
 };
 use mucura_sites::{Sharing, Sites, SitesError};
-use mucura_store::{Fresh, ReplicationStatus};
+use mucura_store::Fresh;
 use mucura_types::Order;
 
 use super::{BUCKET, Handler, TOKEN_LIFE, nothing_done};
@@ -73,9 +73,13 @@ impl Handler {
         let query = VersionQuery { max: PAGE, ..VersionQuery::default() };
         let (mut pending, mut own) = (0, Vec::new());
         for listed in fresh.list_versions(bucket.id, query).await.map_err(nothing_done)?.versions {
-            let status = fresh.replication_status(&bucket, listed.order, None).await.map_err(nothing_done)?;
-            pending += usize::from(status == Some(ReplicationStatus::Pending));
-            own.extend((status != Some(ReplicationStatus::Replica)).then_some(listed.order));
+            let copies =
+                fresh.copies(&bucket, vec![(listed.key, listed.order)]).await.map_err(nothing_done)?;
+            let copies = copies.into_iter().flatten().next().unwrap_or_default();
+            if copies.written_at.is_none() {
+                pending += usize::from(!copies.pending.is_empty() || !copies.damaged_at.is_empty());
+                own.push(listed.order);
+            }
         }
         // After it has given the bucket back, a site lacks even the bytes of what it made itself.
         let missing = self.consensus.read(move |view, _| {

@@ -6,8 +6,8 @@ use std::time::Duration;
 use mucura_metadata::placement::{Destination, MoveKey, is_live};
 use mucura_metadata::search::{KeyState, UploadEnd};
 use mucura_metadata::{
-    Attributes, Body, ExecuteError, Rejection, VersionRecord, View, format_version, hold, rebuild,
-    trashed_at, version_at,
+    Attributes, Body, ExecuteError, NoteDamage, Rejection, VersionRecord, View, format_version, hold,
+    rebuild, replicas, trashed_at, version_at,
 };
 use mucura_runtime::BoxFuture;
 use mucura_types::Timestamp;
@@ -104,8 +104,8 @@ impl VersionMover {
                     None => return Ok(None),
                 },
             };
-            let (destination, pieces) =
-                Rules { view, topology: &*cache.of(view)?, now }.misplaced(bucket, &version, is_trashed)?;
+            let (destination, pieces) = Rules { view, topology: &*cache.of(view)?, now }
+                .misplaced(bucket, order, &version, is_trashed)?;
             Ok((!pieces.is_empty()).then_some((version, destination, pieces)))
         };
         metadata.scan(read).await
@@ -144,6 +144,9 @@ impl VersionMover {
         if let (Destination::Backend(backend), false) = (destination, piece.is_lost) {
             return objects.move_to_backend(&body, backend).await;
         }
+        if piece.is_lost {
+            self.list_as_damaged(piece.as_damaged(item.bucket, version.body_of(item.order))).await?;
+        }
         self.check_drives(body.label.class.as_deref())?;
         if !piece.is_lost {
             return objects
@@ -162,12 +165,25 @@ impl VersionMover {
         if sent.first().is_none_or(|sent| {
             sent.stored != size || sent.part.as_ref().map(|(number, _)| *number) != piece.part
         }) {
-            return Err(StoreError::unavailable("no other site has sent the data that a back end has lost"));
+            return Err(StoreError::unavailable("no other site has sent the data that this one has lost"));
         }
         objects
             .move_to_drives(&body, first_bytes(bytes, size), piece.seal.is_none().then_some(piece.md5))
             .await?;
-        tracing::info!(bucket = %item.bucket, key = %body.label.key, "data that a back end had lost was fetched from another site");
+        tracing::info!(bucket = %item.bucket, key = %body.label.key, "lost data was fetched from another site");
+        Ok(())
+    }
+
+    /// Keeps what a back end has lost from counting as a replica.
+    async fn list_as_damaged(&self, body: replicas::DamagedBody) -> Result<(), StoreError> {
+        let metadata = &self.objects.metadata;
+        let is_due = move |view: &dyn View| {
+            Ok(format_version(view)? >= replicas::FORMAT_VERSION && !replicas::is_damaged(view, &body)?)
+        };
+        if metadata.read(is_due).await? {
+            let command = NoteDamage { found: vec![body], ended: Vec::new() };
+            metadata.gateway.repeatable(command, Instant::now() + READ_TIMEOUT).await?;
+        }
         Ok(())
     }
 
