@@ -27,6 +27,7 @@ mod imports;
 mod issuers;
 pub(crate) mod keys;
 mod keys_file;
+mod locations;
 mod losses;
 mod metadata;
 mod moves;
@@ -119,6 +120,9 @@ pub(crate) enum Command {
     /// Lists the versions that lost a conflict with a concurrent write at another site.
     #[command(after_help = buckets::CONFLICTS_EXAMPLES)]
     Conflicts(buckets::ConflictsCommand),
+    /// Shows which sites have a file, or the files of a folder.
+    #[command(after_help = locations::EXAMPLES)]
+    Where(locations::WhereCommand),
     /// Restores deleted and overwritten objects from the trash of a bucket.
     #[command(after_help = trash::EXAMPLES)]
     Undelete(trash::UndeleteCommand),
@@ -207,6 +211,7 @@ impl Command {
             Self::Sites(command) => command.run(client, out).await,
             Self::Bucket(command) => command.run(client, out).await,
             Self::Conflicts(command) => command.run(client, out).await,
+            Self::Where(command) => command.run(client, out).await,
             Self::Undelete(command) => command.run(client, out).await,
             Self::Quota(command) => command.run(client, out).await,
             Self::Usage(arguments) => arguments.run(client, out).await,

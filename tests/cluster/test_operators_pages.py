@@ -63,6 +63,8 @@ def test_every_command_of_the_pages_works_as_they_say(new_demo: Callable[..., De
     run(beijing, "bucket detach runs")
     run(beijing, "bucket approve runs")
     wait_for(has(there, "first"), ARRIVES_S, "the object is there")
+    wait_for(lambda: run(lyon, "where runs/first")["is_safe"], ARRIVES_S, "the object is safe")
+    assert run(beijing, "where runs/first")["states"] == {"Safe at beijing and lyon": {"files": 1, "bytes": 1}}
     run(lyon, "bucket replicate runs --deletions-max 500")
     assert run(lyon, "site list")["sites"][0]["name"] == "beijing"
     assert run(lyon, "bucket list")["buckets"][0]["bucket"] == BUCKET

@@ -9,6 +9,7 @@ from .demo import binary
 WITHOUT_SCREEN = {
     "programs make them": "GetNonce ReadEvents DropEvents GetStorageReport DumpArea DumpBucket ReadDump",
     "a screen has the same from another call": "GetHold GetQuota GetTraffic ListDrives ListTrash Undelete",
+    "the list of files shows the same to their owner": "LocateFiles",
     "the console invites users, and runs a scrub as a job": "CreateUser StartScrub",
     "they are set up once": "SetIssuer RemoveIssuer SetVo RemoveVo ListVos SetGroupMapping",
     "they belong to the set-up of a VO": "SetArea RemoveArea",

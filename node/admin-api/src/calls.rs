@@ -22,6 +22,7 @@ pub mod hold;
 pub mod imports;
 pub mod issuers;
 pub mod keys;
+pub mod locations;
 pub mod losses;
 pub mod metadata;
 pub mod nodes;
@@ -47,7 +48,7 @@ pub mod work;
 use crate::call::Declaration;
 use crate::description::object;
 
-const GROUPS: [(&str, &[Declaration]); 40] = [
+const GROUPS: [(&str, &[Declaration]); 41] = [
     ("Nonces", nonces::CALLS),
     ("Site", site::CALLS),
     ("Settings", config::CALLS),
@@ -67,6 +68,7 @@ const GROUPS: [(&str, &[Declaration]); 40] = [
     ("Switchover and failback", switchover::CALLS),
     ("Replicated buckets", buckets::CALLS),
     ("Copies of the buckets of other sites", copies::CALLS),
+    ("The sites of a file", locations::CALLS),
     ("Losses", losses::CALLS),
     ("Users", users::CALLS),
     ("Accounts", accounts::CALLS),

@@ -29,6 +29,7 @@ mod hold;
 mod imports;
 mod issuers;
 mod keys;
+mod locations;
 mod losses;
 mod metadata;
 mod missing;
@@ -63,7 +64,7 @@ pub(crate) use crate::admin::nonces::Nonces;
 use crate::serve::RunningNode;
 
 /// The handlers of all calls, by group.
-const GROUPS: [&[handler::Route]; 40] = [
+const GROUPS: [&[handler::Route]; 41] = [
     nonces::ROUTES,
     site::ROUTES,
     config::ROUTES,
@@ -83,6 +84,7 @@ const GROUPS: [&[handler::Route]; 40] = [
     switchover::ROUTES,
     buckets::ROUTES,
     copies::ROUTES,
+    locations::ROUTES,
     losses::ROUTES,
     users::ROUTES,
     accounts::ROUTES,

@@ -56,10 +56,18 @@ def ruin_replica(world, site, bucket, path):
     require(sum(holding.size in it.holdings for it in world.buckets) == 1, "other buckets have that content")
     for places in _shards(site, holding.size).values():
         flip_byte(*places[0])
-    del holding.stored_at[site]
     holding.facts.add("ruined replica")
     site.facts.add("a replica was ruined")
     _scrub(world, site)
+
+    def is_repaired():
+        listed = {(it["bucket"], it["key"]) for it in site.ctl("unreadable")["objects"]}
+        return (bucket.name, path) not in listed and all(
+            one.ctl("where", f"{bucket}/{path}")["is_safe"] for one in (site, holding.origin)
+        )
+
+    world.expect(eventually(is_repaired), site, f"{bucket}/{path} is not fetched from another site")
+    _await_repair(world, site)
 
 
 @step(4, site=lambda draw: draw.one_of(it for it in draw.world.running() if it.damaged_drive))

@@ -24,6 +24,7 @@ mod rebuild;
 mod renamed_shares;
 mod renames;
 mod renames_with_features;
+mod replica_status;
 mod replicas;
 mod request_cost;
 mod request_limits;

@@ -6,8 +6,11 @@ import { children, field, type Place, s3, s3Xml } from "./s3";
 export interface Copies {
   written_at: string | null;
   pending: string[];
-  /** Absent if a node with an older release responds. */
+  /** This and the next three are absent if a node with an older release responds. */
   paused_at?: string[];
+  stored_at?: string[];
+  damaged_at?: string[];
+  in_sync_ms?: number | null;
   is_arriving: boolean;
   has_conflict: boolean;
 }

@@ -3,17 +3,19 @@
 import type { ReactNode } from "react";
 import type { Copies, Totals } from "../api/listing";
 import { session } from "../session";
-import { list } from "../text/format";
+import { fullTime, list } from "../text/format";
 import { t } from "../text/language";
 import { Status } from "../ui/Icon";
 import { Facts } from "../ui/Table";
 
 export function isOnTheWay(copies: Copies | null): boolean {
-  return copies !== null && (copies.is_arriving || copies.pending.length > 0);
+  return copies !== null && (copies.is_arriving || copies.pending.length > 0 || Boolean(copies.damaged_at?.length));
 }
 
 export function FileCopies({ copies, otherSites }: { copies: Copies | null; otherSites: string[] }): ReactNode {
   if (!copies) return <Status tone="good">{session.site}</Status>;
+  if (copies.damaged_at?.length)
+    return <Status tone="warn">{t("Damaged at {site}", { site: list(copies.damaged_at) })}</Status>;
   if (copies.has_conflict) return <Status tone="warn">{t("Changed at two sites")}</Status>;
   if (copies.is_arriving)
     return <Status tone="busy">{t("Arriving from {site}", { site: copies.written_at ?? "" })}</Status>;
@@ -25,7 +27,8 @@ export function FileCopies({ copies, otherSites }: { copies: Copies | null; othe
     );
   if (copies.pending.length > 0)
     return <Status tone="busy">{t("On the way to {site}", { site: list(copies.pending) })}</Status>;
-  return <Status tone="good">{list([session.site, ...(copies.written_at ? [copies.written_at] : otherSites)])}</Status>;
+  const sites = copies.stored_at ?? [session.site, ...(copies.written_at ? [copies.written_at] : otherSites)];
+  return <Status tone="good">{list(sites)}</Status>;
 }
 
 export function FolderCopies({ totals }: { totals: Totals }): ReactNode {
@@ -43,15 +46,23 @@ export function FolderCopies({ totals }: { totals: Totals }): ReactNode {
   return <Status tone="good">{t("{count, plural, one {# file} other {# files}}", { count: totals.files })}</Status>;
 }
 
-/** One line for each site. Of a file from another site, only that site knows which third sites have it. */
+/** One line for each site. */
 export function CopiesBySite({ copies, otherSites }: { copies: Copies | null; otherSites: string[] }): ReactNode {
   const stateAt = (site: string): ReactNode => {
     const isHere = site === session.site;
-    if (site === (copies?.written_at ?? session.site)) return <Status tone="good">{t("Original upload")}</Status>;
+    if (copies?.damaged_at?.includes(site)) return <Status tone="warn">{t("Damaged, and being restored")}</Status>;
     if (copies?.pending.includes(site) || (isHere && copies?.is_arriving))
       return <Status tone="busy">{t("On the way")}</Status>;
-    if (copies?.written_at && !isHere) return <Status tone="quiet">{t("Not known here")}</Status>;
+    if (site === (copies?.written_at ?? session.site)) return <Status tone="good">{t("Original upload")}</Status>;
+    if (copies?.written_at && !copies.stored_at && !isHere) return <Status tone="quiet">{t("Not known here")}</Status>;
     return <Status tone="good">{t("Arrived in full")}</Status>;
   };
-  return <Facts facts={[session.site, ...otherSites].map((site) => [site, stateAt(site)])} />;
+  return (
+    <>
+      <Facts facts={[session.site, ...otherSites].map((site) => [site, stateAt(site)])} />
+      {copies?.in_sync_ms && (
+        <p>{t("The sites were last in sync on {time}.", { time: fullTime(copies.in_sync_ms) })}</p>
+      )}
+    </>
+  );
 }

@@ -18,6 +18,8 @@ export const forFiles = {
   "Clean up automatically": ["Nettoyer automatiquement", "自动清理"],
   "Copied to {name}": ["Copié vers {name}", "已复制到 {name}"],
   "Copy {name}": ["Copier {name}", "复制 {name}"],
+  "Damaged at {site}": ["Endommagé à {site}", "{site} 的副本已损坏"],
+  "Damaged, and being restored": ["Endommagé, restauration en cours", "已损坏，正在恢复"],
   "Delete old versions": ["Supprimer les anciennes versions", "删除旧版本"],
   "Delete old versions after": ["Supprimer les anciennes versions après", "旧版本保留时间"],
   "Deleted files are kept for {time}.": [
@@ -110,6 +112,10 @@ export const forFiles = {
   "The owner may have earlier versions.": [
     "Le propriétaire a peut-être des versions antérieures.",
     "所有者可能有更早的版本。",
+  ],
+  "The sites were last in sync on {time}.": [
+    "Dernière synchronisation des sites : {time}.",
+    "各站点上次同步于 {time}。",
   ],
   "The trash does not count towards the quota.": ["La corbeille ne compte pas dans le quota.", "回收站不计入配额。"],
   "The version of {time} becomes the current file. The present one stays in this list.": [

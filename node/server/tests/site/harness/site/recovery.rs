@@ -33,6 +33,20 @@ impl Site {
         files.filter(|file| file.metadata().is_ok_and(|it| it.len() > 100_000) && !is_segment(file)).count()
     }
 
+    /// Overwrites the shards that contain the first of these bytes with zeros.
+    pub(crate) fn destroy_shards(&self, bytes: &[u8]) {
+        let drives = self.settings.iter().flat_map(|node| &node.storage.drives);
+        let mut count = 0;
+        for file in drives.flat_map(|drive| files_below(&drive.join("shards"))) {
+            let stored = fs::read(&file).unwrap_or_default();
+            if stored.windows(32).any(|window| window == &bytes[..32]) {
+                fs::write(file, vec![0; stored.len()]).unwrap();
+                count += 1;
+            }
+        }
+        assert!(count > 0, "no shard has these bytes");
+    }
+
     /// Returns the directory of a new metadata backup.
     pub(crate) async fn back_up(&self) -> PathBuf {
         let (dir, mut bytes, mut copy) = (self.new_dir(), Vec::new(), Value::Null);
