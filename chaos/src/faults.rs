@@ -5,6 +5,7 @@ mod clock;
 mod cluster;
 mod compound;
 mod drive;
+mod failover;
 mod injection;
 mod line;
 mod metadata;
@@ -19,7 +20,7 @@ pub(crate) use injection::{DRIVE_HANGS, FaultRecord, Injection, POWER_CUT, REQUE
 pub(crate) use rebuild::RESTORE_LINKED;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-pub const FAULT_GROUPS: [(&str, &[Fault]); 12] = [
+pub const FAULT_GROUPS: [(&str, &[Fault]); 13] = [
     ("network", network::FAULTS),
     ("line", line::FAULTS),
     ("process", process::FAULTS),
@@ -29,6 +30,7 @@ pub const FAULT_GROUPS: [(&str, &[Fault]); 12] = [
     ("metadata", metadata::FAULTS),
     ("clock", clock::FAULTS),
     ("cluster", cluster::FAULTS),
+    ("failover", failover::FAULTS),
     ("rebuild", rebuild::FAULTS),
     ("replication", replication::FAULTS),
     ("compound", compound::FAULTS),
@@ -62,6 +64,7 @@ pub(crate) enum Need {
     Testbed,
     FakeClocks,
     DiskFilter,
+    Console,
 }
 
 impl Fault {

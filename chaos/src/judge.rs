@@ -27,6 +27,7 @@ pub enum Promise {
     Durability,
     ColdRestart,
     Usage,
+    Access,
     Convergence,
     Errors,
     Availability,

@@ -88,6 +88,8 @@ enum Measure {
     ErrorsPercent,
     RecoveryS,
     LostDataS,
+    UserOutageS,
+    LostFiles,
     UsualLagS,
     MedianLatencyMs,
     P99LatencyMs,
@@ -198,6 +200,17 @@ impl Report {
                     ),
                 );
             }
+            if let Some(users) = &fault.users {
+                self.findings.checked(Promise::Access, users.requests);
+                users
+                    .wrong_access
+                    .iter()
+                    .for_each(|text| self.findings.violated(Promise::Access, text.clone()));
+                for path in &users.wrongly_lost_files {
+                    self.findings
+                        .violated(Promise::Durability, format!("{name}: the upload {path} is missing."));
+                }
+            }
             self.findings.checked(Promise::Rot, *mended_shards);
             if mended_shards < damaged_shards && has_overdue {
                 self.findings.violated(
@@ -218,6 +231,10 @@ impl Report {
         self.findings.checked(Promise::Availability, count);
         let recovery_s =
             self.faults.iter().filter_map(|fault| Some(fault.recovered_s? - fault.ended_s)).reduce(f64::max);
+        let users = self.faults.iter().filter_map(|fault| fault.users.as_ref());
+        let user_outage_s =
+            users.clone().flat_map(|it| it.interruptions_s.values().copied()).reduce(f64::max);
+        let lost_files = users.map(|it| it.lost_files.len() as f64).reduce(|one, other| one + other);
         let figures = [
             (Measure::OutageS, Some(availability::longest_outage_s(history)), Some(limits.outage_s)),
             (
@@ -231,6 +248,8 @@ impl Report {
                 availability::lost_data_window_s(history, &self.faults),
                 Some(limits.lost_data_s),
             ),
+            (Measure::UserOutageS, user_outage_s, None),
+            (Measure::LostFiles, lost_files, None),
             (Measure::UsualLagS, usual_lag_s(&self.samples, &self.faults), None),
             (Measure::MedianLatencyMs, latency_ms(promised.clone(), 50), None),
             (Measure::P99LatencyMs, latency_ms(promised, 99), None),
@@ -316,6 +335,7 @@ async fn commit_of(program: &Path) -> Option<String> {
 mod tests {
     use super::*;
     use crate::plan::{Drill, Programs};
+    use crate::workload::Impact;
 
     /// The verdict on a run with one fault, and one write that took so long.
     async fn verdict(write_s: f64, spoil: impl FnOnce(&mut Report)) -> Conclusion {
@@ -347,6 +367,18 @@ mod tests {
             verdict(1.0, |report| report.failures.push("no nft".into())).await,
             Conclusion::HarnessFailed
         );
+    }
+
+    #[tokio::test]
+    async fn users_may_lose_only_unreplicated_uploads_and_no_permissions() {
+        let with = async |users| verdict(1.0, |report| report.faults[0].users = Some(users)).await;
+        let one = || vec!["user-alice/a".to_owned()];
+        assert_eq!(with(Impact { lost_files: one(), ..Impact::default() }).await, Conclusion::Passed);
+        assert_eq!(
+            with(Impact { wrongly_lost_files: one(), ..Impact::default() }).await,
+            Conclusion::Violated
+        );
+        assert_eq!(with(Impact { wrong_access: one(), ..Impact::default() }).await, Conclusion::Violated);
     }
 
     #[test]

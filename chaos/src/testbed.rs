@@ -34,6 +34,8 @@ const SITE_NAMES: [&str; 2] = ["lyon", "beijing"];
 
 /// The images are sparse, and take only the room of what was written.
 const VOLUME_MIB: u64 = 4096;
+/// The console needs HTTPS on any other address.
+pub(crate) const CONSOLE: &str = "127.0.0.1:9500";
 const SITES_PORT: u16 = 7500;
 /// Nobody outside of the sandbox can reach the sites, so their key is no secret.
 const ROOT_KEY: (&str, &str) = ("MUCURATESTBEDROOTKEY", "the-secret-key-of-the-sites-of-a-testbed");
@@ -107,8 +109,13 @@ impl Testbed {
         let (ip, line) = (Ipv4Addr::new(10, site, 0, node), Ipv4Addr::new(10, site, 1, node));
         let dir = self.root.join(&name);
         let engine = if node % 2 == 1 { "redb" } else { "sled" };
+        let console = if plan.needs(Need::Console) {
+            format!(" MUCURA_CONSOLE_LISTEN={CONSOLE}")
+        } else {
+            String::new()
+        };
         let definitions = format!(
-            "DIR={}\nENGINE={engine}\nexport {NODE_SETTINGS} MUCURA_SITES_LISTEN={ip}:{SITES_PORT} MUCURA_SITES_ADVERTISE={line}:{SITES_PORT}\n{}",
+            "DIR={}\nENGINE={engine}\nexport {NODE_SETTINGS}{console} MUCURA_SITES_LISTEN={ip}:{SITES_PORT} MUCURA_SITES_ADVERTISE={line}:{SITES_PORT}\n{}",
             quoted(&dir),
             include_str!("testbed/service.sh")
         );
@@ -147,15 +154,14 @@ impl Testbed {
     /// Makes nodes of all machines but the last of each site, and links the sites.
     pub(crate) async fn found(&self, sites: &[Site]) -> anyhow::Result<()> {
         try_join_all(sites.iter().map(|site| self.found_site(site))).await?;
-        if let [one, other] = sites {
-            let link = async || {
-                other
-                    .command(&format!("site accept --yes {}", one.text("site invite", "invitation").await?))
-                    .await
-            };
-            wait_until("the sites are linked", PATIENCE, link).await?;
-        }
-        Ok(())
+        if let [one, other] = sites { link(one, other).await } else { Ok(()) }
+    }
+
+    /// Installs a new site on the machines of one that was destroyed, and links it.
+    pub(crate) async fn replace_site(&self, site: &Site, survivor: &Site) -> anyhow::Result<()> {
+        std::fs::remove_dir_all(self.safe(site))?;
+        self.found_site(site).await?;
+        link(survivor, site).await
     }
 
     async fn found_site(&self, site: &Site) -> anyhow::Result<()> {
@@ -247,6 +253,13 @@ impl Testbed {
     }
 }
 
+async fn link(one: &Site, other: &Site) -> anyhow::Result<()> {
+    let link = async || {
+        other.command(&format!("site accept --yes {}", one.text("site invite", "invitation").await?)).await
+    };
+    Ok(wait_until("the sites are linked", PATIENCE, link).await?)
+}
+
 /// The volume that belongs on a folder of a machine.
 pub(crate) fn volume(folder: &Path) -> Volume {
     let filtered = folder.with_file_name("filtered/disk");
@@ -284,8 +297,13 @@ pub(crate) async fn pause_work(site: &Site, name: &str) -> anyhow::Result<()> {
     let is_paused = async || {
         let answer: serde_json::Value = site.query("work").await?;
         let works = answer["works"].as_array().into_iter().flatten();
-        let paused = works.filter(|work| work["name"] == name && work["state"] == "paused").count();
-        ensure!(paused == site.members().len(), "it is paused on {paused}");
+        let count =
+            |state: &str| works.clone().filter(|work| work["name"] == name && work["state"] == state).count();
+        let paused = count("paused");
+        ensure!(
+            paused > 0 && paused + count("elsewhere") == site.members().len(),
+            "it is paused on {paused}"
+        );
         Ok(())
     };
     Ok(wait_until(&format!("{name} is paused on all nodes"), PATIENCE, is_paused).await?)

@@ -5,6 +5,7 @@ mod buckets;
 mod client;
 mod mix;
 mod s3;
+mod team;
 
 use std::cell::{Cell, Ref, RefCell};
 use std::collections::{BTreeSet, HashMap};
@@ -20,6 +21,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use self::body::Body;
 pub(crate) use self::client::Client;
 use self::s3::{Call, S3};
+pub(crate) use self::team::{Impact, Team};
 use crate::deployment::{Deployment, Machine, Site};
 use crate::request::{Bucket, Phase, Request, Verb};
 use crate::timing::Clock;
@@ -164,6 +166,12 @@ impl<'a> Workload<'a> {
 
     pub(crate) fn take_history(&self) -> Vec<Request> {
         self.history.take()
+    }
+
+    /// Forgets the unreplicated buckets of a site that is destroyed.
+    pub(crate) fn forget_buckets_of(&self, site: usize) {
+        self.history.borrow_mut().retain(|request| request.bucket.site != Some(site));
+        self.archive.borrow_mut().retain(|object| object.bucket.site != Some(site));
     }
 
     pub(crate) fn acknowledged_writes(&self, site: usize) -> u64 {

@@ -14,6 +14,7 @@ from harness.drills import KEPT_REPORTS, chaos, hold
 pytestmark = pytest.mark.drill
 
 DRILLS = [drill["name"] for drill in tomllib.loads((REPOSITORY / "chaos/src/drills.toml").read_text())["drill"]]
+FAILOVERS = ("takeover", "switchover", "replace-site")
 REGRESSIONS = sorted((REPOSITORY / "tests/regressions/drills").glob("*.json"))
 
 
@@ -38,6 +39,19 @@ def test_a_linked_site_is_rebuilt_under_load(seed: int) -> None:
     assert "the site has recovered objects that are newer than the backup" in report["faults"][0]["evidence"]
 
 
+@pytest.mark.parametrize("name", FAILOVERS)
+def test_users_carry_on_at_the_other_site(name: str, seed: int) -> None:
+    report = hold(KEPT_REPORTS, "run", name, f"--seed={seed}")
+    users = report["faults"][0]["users"]
+    figures = {it["measure"]: it["value"] for it in report["figures"]}
+    assert report["findings"]["access"]["checked"] > 100 and len(users["interruptions_s"]) == 5
+    assert figures["user_outage_s"] == max(users["interruptions_s"].values()) > 0
+    assert figures["lost_files"] == len(users["lost_files"]) < users["uploads"]
+    assert bool(users["lost_files"]) == (name == "replace-site")
+    page = (report["folder"] / "report.html").read_text()
+    assert all(text in page for text in ("create a lock file", *users["lost_files"]))
+
+
 @pytest.mark.packaged
 def test_a_site_of_24_nodes_with_12_drives_each_survives_the_loss_of_a_node(seed: int) -> None:
     """In the test build, 24 nodes under the lowest load need more than two cores of a 2 GHz Xeon."""
@@ -45,7 +59,7 @@ def test_a_site_of_24_nodes_with_12_drives_each_survives_the_loss_of_a_node(seed
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("name", [name for name in DRILLS if name not in ("mix", "random", "restore-linked")])
+@pytest.mark.parametrize("name", [name for name in DRILLS if name not in ("mix", "random", "restore-linked", *FAILOVERS)])
 def test_every_drill_passes(name: str, seed: int) -> None:
     hold(KEPT_REPORTS, "run", name, f"--seed={seed}")
 

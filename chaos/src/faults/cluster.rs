@@ -50,19 +50,11 @@ pub(super) const FAULTS: &[Fault] = &[
         needs: &[Need::Testbed],
         inject: |fault| Box::pin(profile_change(fault)),
     },
-    Fault {
-        name: "takeover",
-        about: "A site goes down, and the other site takes over its buckets. The first site returns and \
-                becomes their home site again.",
-        radius: Radius::Site,
-        needs: &[Need::TwoSites, Need::Testbed],
-        inject: |fault| Box::pin(takeover(fault)),
-    },
 ];
 
 /// The others call a machine's old node at its address for a while after it has become a new one, and a join may have to wait
 /// for a leader.
-const JOINED: &[&str] = &[
+pub(super) const JOINED: &[&str] = &[
     "peer refused the connection",
     "the peer is not a valid node of this site",
     "a join request failed; the machine will retry",
@@ -130,46 +122,6 @@ async fn profile_change(fault: &Injection<'_>) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn takeover(fault: &Injection<'_>) -> anyhow::Result<()> {
-    let (away, other) = (fault.site, fault.other_site()?);
-    move_home(fault, other, away).await?;
-    process::kill(fault, &fault.hit_all()).await?;
-    insist(other, &format!("site takeover --yes {}", away.name)).await?;
-    fault
-        .verify(&format!("{} is the home site of the buckets", other.name), async || {
-            ensure_home(fault, other, other).await
-        })
-        .await;
-    fault.hold_apart().await;
-    fault.undo().await?;
-    wait_until("the returning site learns of the takeover", PATIENCE, async || {
-        ensure_home(fault, away, other).await
-    })
-    .await?;
-    insist(other, &format!("site failback --yes --to {}", away.name)).await?;
-    // A failback leaves the buckets that were busy.
-    move_home(fault, other, away).await
-}
-
-async fn move_home(fault: &Injection<'_>, from: &Site, to: &Site) -> anyhow::Result<()> {
-    let has_moved = async || {
-        for shared in
-            from.shared_buckets(&fault.workload.prefix).await?.iter().filter(|shared| shared.home != to.name)
-        {
-            from.command(&format!("bucket home {} --to {}", shared.bucket, to.name)).await?;
-        }
-        ensure_home(fault, to, to).await
-    };
-    Ok(wait_until(&format!("{} is the home site of the buckets", to.name), PATIENCE, has_moved).await?)
-}
-
-async fn ensure_home(fault: &Injection<'_>, witness: &Site, home: &Site) -> anyhow::Result<()> {
-    for shared in witness.shared_buckets(&fault.workload.prefix).await? {
-        ensure!(shared.home == home.name, "{} reports {} as the home site", witness.name, shared.home);
-    }
-    Ok(())
-}
-
 /// Makes a new node of a machine whose metadata is of no use, as `docs/operators/recover.md` says.
 pub(super) async fn rejoin<'a>(fault: &Injection<'a>, machine: &'a Machine) -> anyhow::Result<()> {
     let old = node_id(fault.site, machine).await?;
@@ -222,7 +174,7 @@ pub(super) async fn retire<'a>(fault: &Injection<'a>, machine: &'a Machine) -> a
     destroy(fault, machine).await
 }
 
-async fn destroy(fault: &Injection<'_>, machine: &Machine) -> anyhow::Result<()> {
+pub(super) async fn destroy(fault: &Injection<'_>, machine: &Machine) -> anyhow::Result<()> {
     machine.is_member.set(false);
     machine.run(&format!(r#"{LOSE_METADATA}; find "$DIR"/disk? -mindepth 1 -delete"#)).await?;
     process::verify_gone(fault, machine).await;

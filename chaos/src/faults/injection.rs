@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::deployment::{Deployment, Logs, Machine, Site};
 use crate::testbed::{PATIENCE, Testbed};
 use crate::timing::{Overdue, wait_until};
-use crate::workload::Workload;
+use crate::workload::{Impact, Workload};
 
 const VERIFY_TIME_MAX: Duration = Duration::from_secs(40);
 /// How many writes the nodes that are not hit should acknowledge under a fault, at least.
@@ -56,6 +56,7 @@ pub(crate) struct FaultRecord {
     pub(crate) apart_s: Option<(f64, f64)>,
     pub(crate) damaged_shards: usize,
     pub(crate) mended_shards: usize,
+    pub(crate) users: Option<Impact>,
 }
 
 pub(crate) struct Injection<'a> {

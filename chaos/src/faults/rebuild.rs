@@ -40,6 +40,7 @@ const REBUILT: &[&str] = &[
     "this site was rolled back to an earlier state",
     "too few shards of a chunk are left",
     "newer than the copy",
+    "an object is unreadable; it will be fetched from another site",
 ];
 
 /// Clients pause, because not everything that is newer than a backup comes back.
@@ -61,20 +62,7 @@ async fn restore_linked(fault: &Injection<'_>) -> anyhow::Result<()> {
         workload.extend_archive(site, Bucket { site: Some(site), is_versioned }).await;
     }
     workload.restrict(site, Restriction::Paused).await;
-    let is_replicated = async || {
-        for shared in fault.site.shared_buckets(&workload.prefix).await? {
-            ensure!(
-                shared.behind.changes == 0 && shared.behind.seconds.is_some(),
-                "{} is behind",
-                shared.bucket
-            );
-        }
-        for shared in fault.other_site()?.shared_buckets(&workload.prefix).await? {
-            ensure!(shared.missing == 0, "it lacks data of {}", shared.bucket);
-        }
-        Ok(())
-    };
-    wait_until("the other site has all changes", fault.patience, is_replicated).await?;
+    wait_until_replicated(fault).await?;
     rebuild(fault, &backup, || workload.relax(Some((site, Restriction::ReplicatedBuckets)))).await?;
     workload.relax(None);
     let has_recovered = async || {
@@ -83,6 +71,23 @@ async fn restore_linked(fault: &Injection<'_>) -> anyhow::Result<()> {
     };
     fault.verify("the site has recovered objects that are newer than the backup", has_recovered).await;
     Ok(())
+}
+
+pub(super) async fn wait_until_replicated(fault: &Injection<'_>) -> anyhow::Result<()> {
+    let is_replicated = async || {
+        for shared in fault.site.shared_buckets(&fault.workload.prefix).await? {
+            ensure!(
+                shared.behind.changes == 0 && shared.behind.seconds.is_some(),
+                "{} is behind",
+                shared.bucket
+            );
+        }
+        for shared in fault.other_site()?.shared_buckets(&fault.workload.prefix).await? {
+            ensure!(shared.missing == 0, "it lacks data of {}", shared.bucket);
+        }
+        Ok(())
+    };
+    Ok(wait_until("the other site has all changes", fault.patience, is_replicated).await?)
 }
 
 async fn back_up(fault: &Injection<'_>) -> anyhow::Result<PathBuf> {

@@ -57,6 +57,7 @@ pub(super) fn render(report: &Report, history: &[Request], folder: &Path) -> Mar
                 p class={ "verdict " (verdict.name()) } { b { (verdict.name()) } span { (prose(verdict.advice())) } }
                 (problems(report))
                 (figures(report))
+                (impact_on_users(report))
                 (faults(report))
                 (charts(report, history))
                 (promises(report))
@@ -124,6 +125,22 @@ fn figures(report: &Report) -> Markup {
                 td.number { (figure.limit_text()) }
                 td { (figure.measure.wording().meaning) }
             } }
+        }
+    }
+}
+
+fn impact_on_users(report: &Report) -> Markup {
+    html! {
+        @for (fault, users) in report.faults.iter().filter_map(|fault| Some((fault, fault.users.as_ref()?))) {
+            h2 { "Effect of " (fault.name) " on users" }
+            table {
+                thead { tr { th { "Task" } th.number { "Longest interruption" } } }
+                @for (task, longest_s) in &users.interruptions_s { tr { td { (task) } (seconds(*longest_s)) } }
+            }
+            p {
+                (users.lost_files.len()) " of " (users.uploads) " uploads were lost"
+                @if users.lost_files.is_empty() { "." } @else { ": " (users.lost_files.join(", ")) }
+            }
         }
     }
 }

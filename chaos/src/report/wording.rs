@@ -10,7 +10,7 @@ pub(super) struct Wording {
 }
 
 impl Promise {
-    pub(super) const ALL: [Self; 16] = [
+    pub(super) const ALL: [Self; 17] = [
         Self::Integrity,
         Self::Linearizability,
         Self::Listings,
@@ -18,6 +18,7 @@ impl Promise {
         Self::Durability,
         Self::ColdRestart,
         Self::Usage,
+        Self::Access,
         Self::Convergence,
         Self::Errors,
         Self::Availability,
@@ -64,6 +65,11 @@ impl Promise {
                 "keys",
                 "In the end both sites have the same objects. No acknowledged write is lost, and no deleted \
                  object reappears.",
+            ),
+            Self::Access => (
+                "Access",
+                "requests",
+                "Keys, shares, groups and quotas apply at both sites, through a failover and after it.",
             ),
             Self::Errors => (
                 "Error codes",
@@ -155,6 +161,15 @@ impl Measure {
                  before the fault. The drill starts a fault only when the sites are in sync, so this is the \
                  best case.",
             ),
+            Self::UserOutageS => (
+                "Users interrupted",
+                "s",
+                "The longest time in which a user could do a task at neither site. The drill runs the \
+                 operator's commands at once, so add the time that an operator takes to decide.",
+            ),
+            Self::LostFiles => {
+                ("Uploads lost", "files", "Acknowledged uploads of the users that no site has any more.")
+            }
             Self::UsualLagS => (
                 "Longest lag without a fault",
                 "s",
@@ -172,7 +187,8 @@ impl Measure {
 
 impl Figure {
     pub(super) fn value_text(&self) -> String {
-        format!("{:.1} {}", self.value, self.measure.wording().unit)
+        let decimals = usize::from(self.measure != Measure::LostFiles);
+        format!("{:.decimals$} {}", self.value, self.measure.wording().unit)
     }
 
     pub(super) fn limit_text(&self) -> String {

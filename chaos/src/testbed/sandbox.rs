@@ -11,12 +11,13 @@ use crate::plan::DrillPlan;
 use crate::program::output;
 
 /// What a testbed may need, how a shell finds it, and the Debian package that has it.
-const PACKAGES: [(Option<Need>, &str, &str); 8] = [
+const PACKAGES: [(Option<Need>, &str, &str); 9] = [
     (None, "command -v ip", "iproute2"),
     (None, "command -v nft", "nftables"),
     (None, "command -v mkfs.ext4", "e2fsprogs"),
     (None, "command -v xfs_io", "xfsprogs"),
     (Some(Need::FakeClocks), "ls /usr/lib/*/faketime/libfaketimeMT.so.1", "libfaketime"),
+    (Some(Need::Console), "command -v curl", "curl"),
     (Some(Need::DiskFilter), "command -v nbdkit", "nbdkit"),
     (Some(Need::DiskFilter), "command -v nbdfuse", "libnbd-bin"),
     (Some(Need::DiskFilter), "command -v fusermount3", "fuse3"),

@@ -36,7 +36,11 @@ impl Workload<'_> {
     }
 
     pub(crate) async fn create_buckets(&self) -> anyhow::Result<()> {
-        for bucket in self.buckets() {
+        self.create_buckets_if(|_| true).await
+    }
+
+    pub(crate) async fn create_buckets_if(&self, is_wanted: impl Fn(&Bucket) -> bool) -> anyhow::Result<()> {
+        for bucket in self.buckets().filter(is_wanted) {
             let client = self.client(bucket.site.unwrap_or(0), bucket, Phase::Load);
             let create = async || {
                 manage(client, client.call(Method::PUT, ""), "BucketAlreadyOwnedByYou").await?;

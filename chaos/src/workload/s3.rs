@@ -34,6 +34,14 @@ pub(super) struct Call {
     target: String,
     headers: Vec<(&'static str, String)>,
     body: Bytes,
+    /// `None` for the root key.
+    key: Option<Key>,
+}
+
+#[derive(Clone, Deserialize)]
+pub(super) struct Key {
+    access_key: String,
+    secret_key: String,
 }
 
 pub(super) struct Answer(http::Response<Bytes>);
@@ -53,7 +61,11 @@ pub(super) enum Failure {
 
 impl Call {
     pub(super) fn new(method: Method, path: &str) -> Self {
-        Self { method, target: path.to_owned(), headers: Vec::new(), body: Bytes::new() }
+        Self { method, target: path.to_owned(), headers: Vec::new(), body: Bytes::new(), key: None }
+    }
+
+    pub(super) fn key(self, key: Key) -> Self {
+        Self { key: Some(key), ..self }
     }
 
     pub(super) fn query(mut self, name: &str, value: &str) -> Self {
@@ -80,8 +92,10 @@ impl Call {
 
     fn signed(self, site: &Site, endpoint: &str) -> anyhow::Result<http::Request<Full<Bytes>>> {
         let url = format!("{}{}", endpoint.trim_end_matches('/'), self.target);
-        let identity =
-            Credentials::new(&site.profile.access_key, &site.profile.secret_key, None, None, "drill").into();
+        let root = (&site.profile.access_key, &site.profile.secret_key);
+        let (access_key, secret_key) =
+            self.key.as_ref().map_or(root, |key| (&key.access_key, &key.secret_key));
+        let identity = Credentials::new(access_key, secret_key, None, None, "drill").into();
         let mut settings = SigningSettings::default();
         settings.percent_encoding_mode = PercentEncodingMode::Single;
         settings.payload_checksum_kind = PayloadChecksumKind::XAmzSha256;
