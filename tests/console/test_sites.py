@@ -1,11 +1,14 @@
 """The console shows which sites have a file, and lets people link sites and resolve conflicts."""
 
+import os
+
 import pytest
 from playwright.sync_api import expect
 
+from harness import layout
 from harness.console import confirm, copied, press
 from harness.console_operator import Operator
-from harness.provoked import CHANGES_HELD, LINK_ENDED, TAKEN_OVER
+from harness.provoked import CHANGES_HELD, LINK_ENDED, SHARDS_DAMAGED, TAKEN_OVER
 from harness.replicated import ReplicatedBucket
 from harness.researcher import client
 from harness.waiting import wait_for
@@ -43,6 +46,33 @@ def test_a_file_is_on_its_way_then_in_conflict_and_then_at_both_sites(linked_dem
     confirm(page, "Keep this one")
     expect(line).to_contain_text("lyon, beijing", timeout=60_000)
     assert there.get_object(Bucket="runs", Key="fit.txt")["Body"].read() == b"lyon"
+
+
+@pytest.mark.full
+def test_a_file_is_shown_as_damaged_until_the_other_site_has_it_again(linked_demos, new_page):
+    lyon, beijing = linked_demos
+    here = client("s3", lyon, lyon.described)
+    here.create_bucket(Bucket="papers")
+    lyon.ctl().run("bucket", "replicate", "papers", "--to", "beijing")
+    here.put_object(Bucket="papers", Key="thesis.pdf", Body=os.urandom(2 << 20))
+    wait_for(lambda: lyon.ctl().json("where", "papers")["is_safe"], 60, "beijing has the file")
+    beijing.ctl().run("jobs", "pause", "move")
+    beijing.log.announce(SHARDS_DAMAGED)
+    for shard in (it for drive in layout.drives(beijing.path(0)) for it in layout.shards(drive)):
+        shard.unlink()
+    beijing.ctl().run("scrub")
+    wait_for(lambda: not lyon.ctl().json("where", "papers")["is_safe"], 60, "lyon knows of the damage")
+
+    page = new_page()
+    page.goto(lyon.described["console_url"])
+    page.get_by_role("main").get_by_role("link", name="papers").click()
+    line = page.get_by_role("row", name="thesis.pdf")
+    expect(line).to_contain_text("Damaged at beijing")
+    line.get_by_role("link").click()
+    page.get_by_role("link", name="Details").click()
+    expect(page.get_by_text("Damaged, and being restored")).to_be_visible()
+    beijing.ctl().run("jobs", "resume", "move")
+    expect(line).to_contain_text("lyon, beijing", timeout=60_000)
 
 
 @pytest.mark.full
