@@ -112,6 +112,7 @@ async fn site_destroyed(fault: &Injection<'_>, team: &Team<'_>) -> anyhow::Resul
     verify_new_home(fault, team).await?;
     fault.hold_part(1).await;
 
+    team.avoid(number);
     fault.logs.expect(NEW_SITE);
     fault.logs.expect(cluster::JOINED);
     fault.testbed()?.replace_site(lost, survivor).await?;
@@ -122,6 +123,7 @@ async fn site_destroyed(fault: &Injection<'_>, team: &Team<'_>) -> anyhow::Resul
     fault.end();
     let has_caught_up = async || workload.ensure_replicated(5).await;
     wait_until("the new site has all buckets", fault.patience, has_caught_up).await?;
+    team.announce_new_site(1 - number).await?;
     workload.relax(None);
     Ok(Ending { home: 1 - number, unreplicated_s })
 }

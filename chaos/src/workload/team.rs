@@ -94,6 +94,8 @@ pub(crate) struct Team<'a> {
     group: String,
     /// When each of [`TASKS`] last succeeded.
     succeeded_s: [Cell<f64>; TASKS.len()],
+    /// A site whose address the users do not know yet.
+    unannounced: Cell<Option<usize>>,
     uploads: RefCell<Vec<Upload>>,
     impact: RefCell<Impact>,
 }
@@ -128,6 +130,7 @@ impl<'a> Team<'a> {
             leaver: with_key(leaver).await?,
             group,
             succeeded_s: Default::default(),
+            unannounced: Cell::new(None),
             uploads: RefCell::default(),
             impact: RefCell::default(),
         };
@@ -164,8 +167,7 @@ impl<'a> Team<'a> {
     pub(crate) async fn work(&self) {
         let repeat = async |(task, succeeded_s): (Task, &Cell<f64>)| {
             loop {
-                if self.attempt(self.origin, task).await.is_ok()
-                    || self.attempt(1 - self.origin, task).await.is_ok()
+                if self.try_as_user(self.origin, task).await || self.try_as_user(1 - self.origin, task).await
                 {
                     self.note_interruption(task, succeeded_s);
                 }
@@ -175,7 +177,7 @@ impl<'a> Team<'a> {
         let trespass = async |task: Task| {
             loop {
                 for site in 0..2 {
-                    if self.attempt(site, task).await.is_ok() {
+                    if self.try_as_user(site, task).await {
                         self.note_wrong_access(format!(
                             "{} let a user {}.",
                             self.name_of(site),
@@ -190,6 +192,23 @@ impl<'a> Team<'a> {
             join_all(TASKS.into_iter().zip(&self.succeeded_s).map(repeat)),
             join_all(TRESPASSES.map(trespass))
         );
+    }
+
+    async fn try_as_user(&self, site: usize, task: Task) -> bool {
+        self.unannounced.get() != Some(site) && self.attempt(site, task).await.is_ok()
+    }
+
+    /// Keeps the users away from the machines of a site that is being replaced.
+    pub(crate) fn avoid(&self, site: usize) {
+        self.unannounced.set(Some(site));
+    }
+
+    /// Lets the users work at the new site once it has their permissions and quotas, which arrive some seconds after the buckets.
+    pub(crate) async fn announce_new_site(&self, home: usize) -> anyhow::Result<()> {
+        wait_until("the new site knows the users", PATIENCE, async || self.ensure_access(home, false).await)
+            .await?;
+        self.unannounced.set(None);
+        Ok(())
     }
 
     /// Removes a member from the group, which only the site that manages the accounts can do.
@@ -258,15 +277,14 @@ impl<'a> Team<'a> {
 
     async fn attempt(&self, site: usize, task: Task) -> Result<(), Failure> {
         let name = format!("uploads/{}", self.workload.next_id());
-        let oversized = |path: String| put(&path).body(vec![0; QUOTA_BYTES + 1]);
         let (user, path) = match task {
             Task::Read => return self.read(site, &self.owner, &self.own(PRIVATE_FILE)).await,
             Task::ReadShare => return self.read(site, &self.guest, &self.own(SHARED_FILE)).await,
             Task::ReadBesideShare => return self.read(site, &self.guest, &self.own(PRIVATE_FILE)).await,
             Task::ReadAsLeaver => return self.read(site, &self.leaver, &self.of_group(SHARED_FILE)).await,
-            Task::ExceedQuota => return self.send(site, &self.owner, oversized(self.own(&name))).await,
+            Task::ExceedQuota => return self.exceed_quota(site, &self.owner, &self.own(&name)).await,
             Task::ExceedGroupQuota => {
-                return self.send(site, &self.member, oversized(self.of_group(&name))).await;
+                return self.exceed_quota(site, &self.member, &self.of_group(&name)).await;
             }
             Task::Upload | Task::Lock => (&self.owner, self.own(&name)),
             Task::UploadToGroup => (&self.member, self.of_group(&name)),
@@ -274,6 +292,15 @@ impl<'a> Team<'a> {
         let call = if task == Task::Lock { put(&path).header("if-none-match", "*") } else { put(&path) };
         self.send(site, user, call).await?;
         self.uploads.borrow_mut().push(Upload { path, task, acknowledged_s: self.workload.clock.now_s() });
+        Ok(())
+    }
+
+    async fn exceed_quota(&self, site: usize, user: &User, path: &str) -> Result<(), Failure> {
+        self.send(site, user, put(path).body(vec![0; QUOTA_BYTES + 1])).await?;
+        // The file would make the user's other uploads fail.
+        let delete =
+            async || Ok(self.send(site, user, Call::new(Method::DELETE, &format!("/{path}"))).await?);
+        wait_until("the file is deleted", PATIENCE, delete).await.ok();
         Ok(())
     }
 
