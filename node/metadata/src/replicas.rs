@@ -7,6 +7,7 @@
 
 mod damage;
 mod gaps;
+mod summary;
 
 use std::collections::BTreeSet;
 
@@ -16,6 +17,7 @@ pub use self::damage::{DamagedBody, damaged_bodies, is_damaged};
 pub(crate) use self::damage::{damage_prefix, note_damage};
 pub use self::gaps::{GapChanges, GapPage, Gaps, buckets_ahead, gap_changes, gaps_for};
 pub(crate) use self::gaps::{forget_peer, note_gaps};
+pub(crate) use self::summary::update_summary;
 use crate::merge::Dot;
 use crate::query::{self, Found};
 use crate::record::{Acknowledged, Body, BucketRecord, Scope, VersionRecord};
@@ -48,14 +50,36 @@ struct Peer {
     gaps: Gaps,
 }
 
+fn other_sites(own: SiteId, bucket: &BucketRecord) -> impl Iterator<Item = SiteId> {
+    bucket.replication.iter().flat_map(|it| &it.sites).copied().filter(move |site| *site != own)
+}
+
 impl Replicas {
     pub fn load(view: &dyn View, own: SiteId, bucket: &BucketRecord) -> Found<Self> {
         let mut peers = Vec::new();
-        for &site in bucket.replication.iter().flat_map(|it| &it.sites).filter(|site| **site != own) {
+        for site in other_sites(own, bucket) {
             let acknowledged = query::acknowledged(view, Scope::Bucket(bucket.id), site)?;
             peers.push(Peer { site, acknowledged, gaps: gaps::reported(view, site, bucket.id)? });
         }
         Ok(Self { own, bucket: bucket.id, has_damage: damage::exists(view, bucket.id, None)?, peers })
+    }
+
+    /// Whether every site of the bucket has the version. This usually reads one record for each peer.
+    pub fn all_have(
+        view: &dyn View,
+        own: SiteId,
+        bucket: &BucketRecord,
+        (order, version): (Order, &VersionRecord),
+    ) -> Found<bool> {
+        let summarised = |site| {
+            let found = summary::summary(view, bucket.id, site)?;
+            Ok(found.map(|acknowledged| Peer { site, acknowledged, gaps: Gaps::default() }))
+        };
+        let replicas = match other_sites(own, bucket).map(summarised).collect::<Found<_>>()? {
+            Some(peers) => Self { own, bucket: bucket.id, has_damage: false, peers },
+            None => Self::load(view, own, bucket)?,
+        };
+        Ok(replicas.of(view, order, version)?.iter().all(|(_, state)| *state == ReplicaState::Stored))
     }
 
     pub fn peers(&self) -> BTreeSet<SiteId> {

@@ -53,7 +53,7 @@ pub use body::reader::ObjectReader;
 pub use encryption::sealed::{SITE_KEYS_FROM, SiteKey, SiteKeyRing};
 pub use mucura_identity::{ANONYMOUS_USER, ROOT_NAME, ROOT_USER};
 pub use mucura_s3_wire::checksum::{BodyBytes, BodyPlan, Digests};
-pub use objects::copies::{Copies, LocatedFiles};
+pub use objects::copies::{Copies, LocatedFiles, ReplicationStatus};
 pub use objects::folder_rename::{COPIES_AT_ONCE, FolderFile, RenameAuthority, Verdict};
 pub use objects::imports::{ImportPass, ImportSecrets, KeyToImport, NewVersion, UserToImport};
 pub use objects::object::{

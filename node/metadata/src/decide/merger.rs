@@ -462,6 +462,7 @@ impl<'a> Merger<'a> {
         known.whole = known.whole.max(acknowledged.whole);
         (known.missing, known.is_comparing) = (acknowledged.missing, acknowledged.is_comparing);
         rows.put(keys::acknowledged(scope, peer), &known);
+        crate::replicas::update_summary(self.bucket.id, peer, rows)?;
         let sites = query::accepting_sites(rows, self.bucket)?;
         feed::trim(scope, &mut self.record, sites.into_iter(), stamps, rows)?;
         Ok(())

@@ -1,5 +1,6 @@
 //! Lists the bodies in replicated buckets that this site has lost, until it has fetched them from a peer.
 
+use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use mucura_types::{BucketId, WriteId};
@@ -74,5 +75,6 @@ pub(crate) fn note_damage(NoteDamage { found, ended }: &NoteDamage, rows: &Overl
             rows.put(body.key(), body);
         }
     }
-    Ok(())
+    let buckets = BTreeSet::from_iter(found.iter().chain(ended).map(|body| body.bucket));
+    buckets.into_iter().try_for_each(|bucket| super::summary::update_all(bucket, rows))
 }

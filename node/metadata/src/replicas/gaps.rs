@@ -6,8 +6,8 @@ use std::ops::{Bound, ControlFlow};
 use mucura_types::{BucketId, SiteId};
 use serde::{Deserialize, Serialize};
 
-use super::FORMAT_VERSION;
 use super::damage::{self, damage_prefix};
+use super::{FORMAT_VERSION, summary};
 use crate::command::NoteGaps;
 use crate::decide::Decided;
 use crate::execute::ExecuteError;
@@ -63,6 +63,10 @@ fn number_at(row: &[u8], start: usize) -> Option<u64> {
 
 pub(super) fn reported(view: &dyn View, peer: SiteId, bucket: BucketId) -> Found<Gaps> {
     Ok(get(view, &gaps_key(peer, bucket))?.unwrap_or_default())
+}
+
+pub(super) fn exist(view: &dyn View, peer: SiteId, bucket: BucketId) -> Found<bool> {
+    Ok(view.get(&gaps_key(peer, bucket))?.is_some())
 }
 
 /// The buckets in which a peer's last gaps say more than its acknowledgement. The site `own` asks for them even if they have
@@ -191,6 +195,7 @@ pub(crate) fn note_gaps(NoteGaps { from, changes }: &NoteGaps, rows: &Overlay<'_
             Some(gaps) if is_wanted(rows, *from, bucket)? => rows.put(gaps_key(*from, bucket), gaps),
             _ => rows.delete(gaps_key(*from, bucket)),
         }
+        summary::update_summary(bucket, *from, rows)?;
     }
     Ok(())
 }
@@ -200,5 +205,6 @@ pub(crate) fn forget_peer(bucket: BucketId, peer: SiteId, rows: &Overlay<'_>) {
     rows.delete(keys::acknowledged(Scope::Bucket(bucket), peer));
     if rows.format_version() >= FORMAT_VERSION {
         rows.delete(gaps_key(peer, bucket));
+        summary::remove(bucket, peer, rows);
     }
 }

@@ -1,12 +1,12 @@
 //! The operations GetObject and HeadObject.
 
-use http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
+use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use mucura_access::policy::Action;
 use mucura_s3_wire::range::{ByteSpan, ResolvedRange, resolve};
 use mucura_s3_wire::request::GetObject;
 use mucura_s3_wire::time::{http_date, iso8601};
 use mucura_s3_wire::{ErrorCode, S3Error, encode_uri};
-use mucura_store::{Copies, ObjectInfo, ObjectReader};
+use mucura_store::{ObjectInfo, ObjectReader, ReplicationStatus};
 
 use crate::access::actions::READ_TAGS;
 use crate::access::grant::{Granted, Object};
@@ -139,9 +139,7 @@ pub(crate) async fn show(
     };
     attributes::show(&object.record.attributes, &mut headers);
     storage_class::show(summary.storage_class.as_deref(), &mut headers);
-    if let Some(copies) = call.fresh.copies_of(&bucket.record, object).await? {
-        show_copies(&copies, &mut headers);
-    }
+    show_replication(call, granted, &mut headers).await?;
     if request.version.is_none() {
         let attributes = &object.record.attributes;
         let current = Current { key, size: summary.size, modified_ms: summary.modified.0, attributes };
@@ -193,17 +191,25 @@ fn describe_bytes(spans: &Spans, partial: bool, size: u64, headers: &mut HeaderM
     headers.insert(header::CONTENT_LENGTH, HeaderValue::from(len));
 }
 
-fn show_copies(copies: &Copies, headers: &mut HeaderMap) {
-    let status = match copies.written_at {
-        Some(_) => "REPLICA",
-        None if copies.is_complete() => "COMPLETED",
-        None => "PENDING",
+/// Only HEAD names the sites, which costs a few more records.
+async fn show_replication(call: &Call<'_>, object: &Object, headers: &mut HeaderMap) -> Result<(), Failure> {
+    let (bucket, version) = (&object.bucket.record, &object.info);
+    let status = if call.facts.head.method != Method::HEAD {
+        call.fresh.replication_status(bucket, version).await?
+    } else if let Some(copies) = call.fresh.copies_of(bucket, version).await? {
+        let names = Vec::from_iter(copies.stored_at.iter().map(|name| encode_uri(name.as_bytes(), false)));
+        set(headers, STORED_AT, &names.join(", "));
+        Some(copies.status())
+    } else {
+        None
     };
-    headers.insert(REPLICATION_STATUS, HeaderValue::from_static(status));
-    let names = Vec::from_iter(copies.stored_at.iter().map(|name| encode_uri(name.as_bytes(), false)));
-    if let Ok(names) = HeaderValue::from_str(&names.join(", ")) {
-        headers.insert(STORED_AT, names);
-    }
+    let text = status.map(|status| match status {
+        ReplicationStatus::Pending => "PENDING",
+        ReplicationStatus::Completed => "COMPLETED",
+        ReplicationStatus::Replica => "REPLICA",
+    });
+    headers.extend(text.map(|text| (REPLICATION_STATUS, HeaderValue::from_static(text))));
+    Ok(())
 }
 
 /// Sets the headers for the lock of a version, for those who may know it.

@@ -59,6 +59,7 @@ async fn either_site_reports_lost_data_reads_it_from_its_peer_and_repairs_it() {
         assert!(client.get(&first).await == data);
         let is_damaged = async |site, key: &str| locate(site, key).await[0]["damaged_at"] == json!([name]);
         wait_for("the peer knows", async || is_damaged(intact, &format!("{name}-draft")).await).await;
+        assert_eq!(alice.client.s3("GET", &first).await.header("x-amz-replication-status"), "PENDING");
         alice.client.move_to(&first, &path).await.expect(201);
         assert_eq!(status(&alice.client, &path).await[0], "PENDING");
         wait_for("the new name is damaged too", async || is_damaged(&beijing, name).await).await;

@@ -40,7 +40,24 @@ pub struct Copies {
     pub in_sync_ms: Option<u64>,
 }
 
+/// The replication status of a version, as S3 defines it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ReplicationStatus {
+    Pending,
+    Completed,
+    /// It was written at another site.
+    Replica,
+}
+
 impl Copies {
+    pub fn status(&self) -> ReplicationStatus {
+        match self.written_at {
+            Some(_) => ReplicationStatus::Replica,
+            None if self.is_complete() => ReplicationStatus::Completed,
+            None => ReplicationStatus::Pending,
+        }
+    }
+
     /// Whether every site of the bucket has the version.
     pub fn is_complete(&self) -> bool {
         !self.is_arriving && self.pending.is_empty() && self.damaged_at.is_empty()
@@ -117,6 +134,23 @@ fn has_peers(bucket: &BucketRecord) -> bool {
 impl Fresh {
     fn site_and_time(&self) -> (SiteId, Timestamp) {
         (self.store.config().site, Timestamp(self.store.metadata().consensus.clock().now_ms()))
+    }
+
+    /// `None` if no other site has the bucket.
+    pub async fn replication_status(
+        &self,
+        bucket: &BucketRecord,
+        object: &ObjectInfo,
+    ) -> Result<Option<ReplicationStatus>, StoreError> {
+        let own = self.store.config().site;
+        if !has_peers(bucket) || object.order.site != own {
+            return Ok(has_peers(bucket).then_some(ReplicationStatus::Replica));
+        }
+        let (bucket, object) = (bucket.clone(), object.clone());
+        let read =
+            move |view: &dyn View| Replicas::all_have(view, own, &bucket, (object.order, &object.record));
+        let is_complete = self.read(read).await?;
+        Ok(Some(if is_complete { ReplicationStatus::Completed } else { ReplicationStatus::Pending }))
     }
 
     /// The copies of one version, without its conflicts and the causes of delays. `None` if no other site has the bucket.
