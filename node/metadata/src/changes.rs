@@ -179,7 +179,7 @@ pub(crate) fn forget(own: SiteId, rows: &Overlay<'_>) {
     }
 }
 
-/// Puts one user or key into the feed, in place of what the command has changed so far.
+/// Puts one item into the feed, in place of what the command has changed so far.
 pub(crate) fn announce(
     item: DirectoryItem,
     stamps: &mut Stamps,

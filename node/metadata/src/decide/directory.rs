@@ -186,7 +186,11 @@ fn replace(item: &SentItem, source: &Source, stamps: &mut Stamps, rows: &Overlay
             Ok(())
         }
         SentItem::Bucket { bucket, record } => {
+            let had_to_announce = must_announce(*bucket, stamps.site(), rows)?;
             replace_bucket(*bucket, record.as_ref(), from, stamps, rows)?;
+            if !had_to_announce && must_announce(*bucket, stamps.site(), rows)? {
+                changes::announce(item.item(), stamps, rows)?;
+            }
             let sent = record.as_ref().filter(|named| is_home(&named.record, from));
             Ok(remote_buckets::note(*bucket, from, sent.map(|it| (it.name.as_str(), it.record.owner)), rows)?)
         }
@@ -201,6 +205,16 @@ fn replace(item: &SentItem, source: &Source, stamps: &mut Stamps, rows: &Overlay
             replace_document(*bucket, BucketDocument::Notification, Some(text), rules, from, stamps, rows)
         }
     }
+}
+
+/// Whether this site is the bucket's home, and has a peer without a replica. That peer learns the name only from the home.
+fn must_announce(bucket: BucketId, own: SiteId, rows: &Overlay<'_>) -> Result<bool, ExecuteError> {
+    if rows.format_version() < stewards::FORMAT_VERSION {
+        return Ok(false);
+    }
+    let replication = query::bucket_by_id(rows, bucket)?.and_then(|record| record.replication);
+    let Some(replication) = replication.filter(|it| it.home == own) else { return Ok(false) };
+    Ok(query::peers(rows)?.keys().any(|peer| !replication.sites.contains(peer)))
 }
 
 /// Replaces a user or a plain key if it is of one of these origins, and returns that origin.
