@@ -2,6 +2,7 @@
 
 mod account;
 mod client_config;
+mod computers;
 mod credentials;
 mod grid_config;
 mod login;

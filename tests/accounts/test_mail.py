@@ -5,10 +5,12 @@ import socket
 
 import pytest
 
+from harness import fake_clock
 from harness.grid_pki import Pki
+from harness.identity_provider import IdentityProvider
 from harness.mail import MailServer
 from harness.provoked import Provoked
-from harness.researcher import client
+from harness.researcher import Researcher, client
 from harness.waiting import wait_for
 
 MAIL_FAILS = Provoked("the mail server fails")
@@ -78,3 +80,24 @@ def test_a_quota_warning_is_repeated_after_a_refusal_but_not_after_a_missing_con
             fill_quota(name)
             wait_for(lambda name=name: name in recipients(), 60, "the job has run again", 0.5)
         assert recipients() == ["ada", "ada", "bob", "eva"]
+
+
+@pytest.mark.full
+@pytest.mark.needs("faketime")
+def test_a_member_is_mailed_a_week_before_her_groups_lapse(new_demo, folder):
+    with MailServer() as server:
+        demo = new_demo(nodes=1, environment=server.environment() | fake_clock.ahead(0))
+        with IdentityProvider(demo) as provider:
+            provider.register(demo, "--admit", "/juno")
+            demo.ctl().run("group", "create", "juno")
+            demo.ctl().run(
+                "group", "map", "juno", "--issuer", "iam", "--asserted", "/juno", "--role", "writer"
+            )
+            provider.describe("marie", groups=["/juno"], email="marie@example.org", email_verified=True)
+            (marie := Researcher(demo, folder, "marie")).sign_in_through(provider)
+            marie.log_in().run("account", "create-key", "laptop")
+            demo.stop()
+            demo.environment |= fake_clock.ahead(24)
+            demo.start()
+            wait_for(lambda: server.mails, 60, "a mail arrives")
+        assert "ends in 5 days:\n\n- juno\n" in server.take("marie@example.org").replace("\r", "")

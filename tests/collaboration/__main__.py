@@ -27,7 +27,7 @@ examples:
   tests/run collaboration --minutes 45                       a long run
   tests/run collaboration --sites 1 --stress back_up rebuild  a run with many rebuilds
   tests/run collaboration --seed 7 --programs target/release  one history, against another build
-  tests/run collaboration --known sync/                      do these known faults still occur?"""
+  tests/run collaboration --known apps/                      do these known faults still occur?"""
 
 
 def positive(text):

@@ -47,6 +47,7 @@ OF_USERS = [
     "sharing/received",
     "account",
     "account/keys",
+    "account/computers",
     "account/connect",
     "account/connect?for=sync",
     "identities",

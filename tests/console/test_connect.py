@@ -30,9 +30,10 @@ def open_in_another_browser(person, page):
 def test_the_page_gives_the_addresses_for_each_system_and_a_key_for_the_drive(ada):
     page = ada.page
     page.get_by_role("link", name="Connect a computer").click()
-    titles = ["Synchronised folder", "Network drive", "Servers and S3 clients"]
+    titles = ["Synchronised folder", "Network drive", "Phone or tablet", "Servers and S3 clients"]
     expect(page.get_by_role("main").get_by_role("heading", level=2)).to_have_text(titles)
-    folder, drive, servers = (card(page, title) for title in titles)
+    folder, drive, phone, servers = (card(page, title) for title in titles)
+    expect(phone.locator("code")).to_have_text([ada.console])
     perform(drive, "Create a key", {"Name of the computer": "laptop"})
     for system, (_, step) in SYSTEMS.items():
         page.get_by_role("link", name=system).click()

@@ -42,6 +42,7 @@ def views(request, ada):
         return [f"{ada.console}/files/{ada.bucket}/", f"{ada.console}/operate"]
     of_users = ["files", f"files/{ada.bucket}/", f"files/{ada.bucket}/?file=notes.txt", f"trash/{ada.bucket}"]
     of_users += ["sharing/given", "sharing/received", "account", "account/keys", "account/storage"]
+    of_users += ["account/computers"]
     explain = f"operate/explain?user={ada.name}&action=s3:GetObject&resource={ada.bucket}/a"
     return [
         f"{ada.console}/{path}" for path in [*of_users, explain, *(f"operate{path}" for path in OF_OPERATORS)]

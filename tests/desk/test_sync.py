@@ -15,7 +15,7 @@ TREE = {f"run/sub{number % 2}/{number}.dat": bytes([65 + number]) * 1000 for num
 
 
 def test_files_of_any_name_and_size_reach_the_other_computer_and_s3_with_their_dates(ada, version):
-    one, other = ada.computer(version), ada.computer(version)
+    one, other = ada.own_computer(version), ada.computer(version)
     one.set_chunk_size(40_000)
     files = {"new/é 数据+%20#&.txt": b"new", "empty": b"", "new/é 100% (1).root": os.urandom(100_000)}
     dates = {name: one.write(name, data) for name, data in files.items()}
@@ -30,9 +30,9 @@ def test_files_of_any_name_and_size_reach_the_other_computer_and_s3_with_their_d
     for name, data in edits.items():
         one.write(name, data)
     one.remove("run")
-    synchronise(one, other)
+    synchronise(one, other, one)
     assert other.files() == ada.files() == edits | UNTOUCHED
-    assert not (other.folder / "run").exists()
+    assert (other.folder / "run").exists() and not (one.folder / "run").exists()
 
 
 def test_unsent_work_survives_a_rename_in_the_console_and_one_by_copying(ada, version):
@@ -91,10 +91,10 @@ def test_a_share_is_written_through_follows_a_rename_and_cannot_be_deleted_by_it
     assert ada.get("final/sub0/0.dat") == edit
 
     before = ada.files()
-    computer.remove(mount.replace("run", "final"))
+    computer.remove_as_user(mount.replace("run", "final"))
     computer.sync()
     assert ada.files() == before
-    computer.remove("Shared")
+    computer.remove_as_user("Shared")
     computer.sync()
     assert ada.files() == before
 

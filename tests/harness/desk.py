@@ -29,6 +29,19 @@ class Desk(Researcher):
         url, options = url or self.demo.described["sync_url"], ["--trust"] if self.ca_certificate else []
         return Computer(self.home / unique("computer"), url, *self.login, version, options)
 
+    def own_computer(self, version):
+        """A computer with a key of its own, as after the browser login."""
+        url, here = self.console, {"Origin": self.console}
+        begun = self.browser.session.post(f"{url}/index.php/login/v2", timeout=60).json()
+        request = {"request": begun["login"].partition("request=")[2]}
+        assert self.browser.session.post(f"{url}/sync-login", request, headers=here, timeout=60).ok
+        issued = self.browser.session.post(
+            begun["poll"]["endpoint"], {"token": begun["poll"]["token"]}, timeout=60
+        ).json()
+        return Computer(
+            self.home / unique("computer"), url, issued["loginName"], issued["appPassword"], version
+        )
+
     def put(self, files):
         for key, data in files.items():
             self.job.put_object(Bucket=self.bucket, Key=key, Body=data)
@@ -57,7 +70,9 @@ class Desk(Researcher):
         return response.json()
 
     def share(self, folder, recipient, *, write=False):
-        self.call("CreateShare", bucket=self.bucket, folder=folder, recipient=recipient.name, write=write)
+        return self.call(
+            "CreateShare", bucket=self.bucket, folder=folder, recipient=recipient.name, write=write
+        )
 
     def rename(self, old, new):
         """Renames a file in the console, or a folder if the names end with a slash."""

@@ -47,7 +47,7 @@ class Client(StrEnum):
     def command(self, program: str) -> list[str]:
         """The command that starts one of the client's programs. Skips the test if it is missing."""
         # Both versions read the list of ignored names that the machine's package installs in /etc.
-        skip_without("nextcloudcmd")
+        skip_without("nextcloudcmd", *AS_ORDINARY_USER[:1], "rm")
         if self is STABLE:
             return [program]
         if not (UNPACKED / "installed").exists():
@@ -113,6 +113,10 @@ class LocalFolder:
         else:
             path.unlink()
 
+    def remove_as_user(self, name: str) -> None:
+        """Runs `rm -rf`, which leaves what the file modes protect."""
+        subprocess.run([*AS_ORDINARY_USER, "rm", "-rf", self.folder / name], capture_output=True, check=False)
+
     def files(self) -> dict[str, bytes]:
         """The user's files, including hidden files and conflict copies."""
         return {
@@ -136,10 +140,9 @@ class Computer(LocalFolder):
         password: str,
         client: Client = STABLE,
         options: Sequence[str] = (),
-        wrapper: Sequence[str] = (),
     ) -> None:
         super().__init__(folder)
-        self._command = [*wrapper, *client.command("nextcloudcmd")]
+        self._command = [*AS_ORDINARY_USER, *client.command("nextcloudcmd")]
         self.url, self.user, self.password = url, user, password
         self.client, self.options = client, options
         self.home = folder.with_name(f"{folder.name}-home")

@@ -1,7 +1,4 @@
-"""A random history of two computers, an S3 job and a console user, who change one folder.
-
-Nobody deletes a folder as such, because the client then discards unsent work (docs/users/sync.md).
-"""
+"""A random history of two computers, an S3 job and a console user, who change one folder."""
 
 import itertools
 import random
@@ -24,7 +21,7 @@ IN_CONSOLE = ("edit", "rename file", "rename folder")
 
 
 def without_conflict_copies(files):
-    """The client keeps these on its own computer."""
+    """Their names have the time of day, so a seed could not repeat their changes."""
     return {name: data for name, data in files.items() if "conflicted copy" not in name}
 
 
@@ -141,9 +138,8 @@ class History(ExitStack):
         def agree():
             synchronise(*self.computers)
             copies = [it.files() for it in self.computers] + [self.desk.files(site) for site in self.sites]
-            shared = map(without_conflict_copies, copies)
             views = [
-                view({name: (data.strip(), len(data)) for name, data in files.items()}) for files in shared
+                view({name: (data.strip(), len(data)) for name, data in files.items()}) for files in copies
             ]
             assert all(it == views[0] for it in views), views
             lost = self.saved.difference(*(files.values() for files in copies))

@@ -214,6 +214,15 @@ install_rucio() {
         echo "$version" >"$folder/installed"
 }
 
+# Installs Nextcloud's Python library into an environment of its own, because it replaces urllib3.
+install_nc_py_api() {
+    local folder=${XDG_CACHE_HOME:-$HOME/.cache}/mucura/nc-py-api version=0.30.3
+    [[ $(cat "$folder/installed" 2>/dev/null) == "$version" ]] && return
+    python3 -m venv --clear "$folder" &&
+        "$folder/bin/python" -m pip install --quiet --disable-pip-version-check "nc-py-api==$version" &&
+        echo "$version" >"$folder/installed"
+}
+
 # Installs the AWS SDK for JavaScript into the user's cache. Without npm, its tests are skipped.
 install_js() {
     install_npm tests/clients/js "${MUCURA_JS:-${XDG_CACHE_HOME:-$HOME/.cache}/mucura/js-sdk}" MUCURA_JS_MODULES

@@ -2,6 +2,7 @@
 
 use clap::{Args, Subcommand};
 use mucura_admin_api::calls::reports::GetUsageReport;
+use mucura_admin_api::self_service::computers::ListOwnComputers;
 use mucura_admin_api::self_service::storage::{GetOwnUsage, GetOwnUsageReport};
 use mucura_admin_api::self_service::{
     CreateManagedBucket, CreateOwnKey, DecideManagedEnrolment, DeleteOwnKey, GetAccount,
@@ -9,6 +10,7 @@ use mucura_admin_api::self_service::{
     UnlinkOwnIdentity,
 };
 
+use super::computers;
 use super::login_file::LoginArgument;
 use crate::commands::accounts::{details_text, labelled};
 use crate::commands::enrolments::{self, decided_text};
@@ -25,6 +27,8 @@ pub(super) const EXAMPLES: &str = "Examples:
   mucuractl account report --by bucket --csv
   mucuractl account create-key jobs --lifetime 30d --read group-juno --write user-alice/out/
   mucuractl account keys
+  mucuractl account computers
+  mucuractl account change-computer ACCESS_KEY --hide group-juno
 
 For managers of a group:
   mucuractl account add-member juno bob --role writer
@@ -48,6 +52,10 @@ enum AccountCommand {
     Report(ReportArguments),
     /// Lists your access keys, and the computers that are signed in.
     Keys,
+    /// Lists the computers that synchronise, with the groups and shares that each shows.
+    Computers,
+    /// Chooses what a computer shows, or decides about its mass deletion.
+    ChangeComputer(computers::ChangeArguments),
     /// Creates an access key. This needs a login within the last ten minutes.
     CreateKey {
         /// A name that says what the key is for.
@@ -128,6 +136,8 @@ impl AccountArguments {
             Command::Keys => {
                 out.print(&login.call(&ListOwnKeys {}).await?, |own| keys::table(&own.keys).to_string())
             }
+            Command::Computers => out.print(&login.call(&ListOwnComputers {}).await?, computers::list_text),
+            Command::ChangeComputer(change) => change.run(&login, out).await,
             Command::CreateKey { name, limits } => {
                 let request = CreateOwnKey { name, lifetime_s: limits.lifetime, scope: limits.scope() };
                 out.print(&login.call(&request).await?, created_text)

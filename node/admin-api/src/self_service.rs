@@ -3,6 +3,7 @@
 //! Its calls are declared like those of the admin API, and share their types.
 
 mod client;
+pub mod computers;
 mod grid_client;
 pub mod storage;
 
@@ -28,6 +29,7 @@ pub const DEVICE_GRANT: &str = "urn:ietf:params:oauth:grant-type:device_code";
 /// Every call, by group, in the order of the OpenAPI document.
 pub const GROUPS: &[(&str, &[Declaration])] = &[
     ("Own account", OWN),
+    ("Computers", computers::CALLS),
     ("Managed groups", MANAGED),
     ("Usage", storage::USAGE),
     ("Trash", storage::TRASH),

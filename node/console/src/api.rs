@@ -1,5 +1,6 @@
 //! Authenticates a call of the self-service API, checks its role, and runs its handler.
 
+mod computers;
 mod handlers;
 mod storage;
 
@@ -83,6 +84,7 @@ pub(crate) async fn serve(visit: &Visit, name: &str) -> Response {
     }
     let found = handlers::ROUTES
         .iter()
+        .chain(computers::ROUTES)
         .chain(storage::ROUTES)
         .find(|route| route.name == name && route.method == visit.parts.method);
     let Some(route) = found else {

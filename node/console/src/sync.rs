@@ -21,6 +21,7 @@ use crate::visit::Visit;
 
 /// The version of the protocol, by which the clients choose their features. It is not Mucura's release.
 const VERSION: u32 = 33;
+const THEME_COLOUR: &str = "#a8461f";
 const POLL_INTERVAL_MS: u32 = 30_000;
 
 /// Windows also asks the root of a server whether it speaks WebDAV.
@@ -83,14 +84,19 @@ fn status() -> Value {
 
 fn capabilities(visit: &Visit) -> Value {
     json!({
-        "version": {"major": VERSION, "minor": 0, "micro": 0, "string": format!("{VERSION}.0.0")},
+        "version": {
+            "major": VERSION, "minor": 0, "micro": 0, "string": format!("{VERSION}.0.0"),
+            "edition": "", "extendedSupport": false,
+        },
         "capabilities": {
             "core": {"pollinterval": POLL_INTERVAL_MS, "webdav-root": "remote.php/webdav", "status": status()},
             "dav": {"chunking": "1.0"},
             "files": {"bigfilechunking": true},
-            "files_sharing": {"api_enabled": false},
-            "checksums": {"supportedTypes": ["Adler32"], "preferredUploadType": "Adler32"},
-            "theming": {"name": format!("Mucura {}", visit.console.site_name())},
+            "files_sharing": {"api_enabled": false, "resharing": false},
+            // By the preferred type, the client also decides whether a download differs from its own file.
+            "checksums": {"supportedTypes": ["MD5", "Adler32"], "preferredUploadType": "MD5"},
+            "uploadConflictFiles": true,
+            "theming": {"name": format!("Mucura {}", visit.console.site_name()), "slogan": "", "color": THEME_COLOUR},
         },
     })
 }

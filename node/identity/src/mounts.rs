@@ -5,14 +5,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mucura_metadata::accounts::Value;
-use mucura_metadata::folders::{Folder, folder};
+use mucura_metadata::folders::{Folder, LocalCopy, folder, visible_folder};
 use mucura_metadata::rename::intents;
 use mucura_metadata::sync::data_fingerprint;
 use mucura_metadata::{
     BucketDocument, BucketRecord, Rejection, bucket_document, buckets_of, is_incomplete, refusal_of_write,
     user,
 };
-use mucura_types::BucketId;
+use mucura_types::{BucketId, Timestamp};
 
 use crate::DAY_MS;
 use crate::accounts::Accounts;
@@ -46,16 +46,27 @@ pub struct Mount {
     pub is_writable: bool,
     /// Hashes all that a listing depends on, apart from the files.
     pub epoch: [u8; 32],
+    /// A time before which the caller's computer cannot have had the mount.
+    pub since: Timestamp,
+    /// Set if the client keeps a copy of the files.
+    pub copy: Option<LocalCopy>,
+    /// Whether the user has declined a mass deletion, so that the client is to fetch the files again.
+    pub is_restoring: bool,
 }
 
-pub struct Tree {
-    pub fingerprint: String,
-    pub personal: Option<Mount>,
-    pub shared: Vec<Mount>,
+/// What the caller has access to. Names in `shared` may clash until [`crate::computers::tree`] has settled them.
+pub(crate) struct Mounts {
+    pub(crate) fingerprint: String,
+    pub(crate) personal: Option<Mount>,
+    pub(crate) shared: Vec<Mount>,
 }
 
-/// Reads the caller's tree. A request below the root of the personal bucket does not need the mounts of `Shared/`.
-pub fn tree(accounts: &Accounts<'_>, caller: &Principal, with_shared: bool) -> Result<Tree, AccountError> {
+/// A request below the root of the personal bucket does not need the mounts of `Shared/`.
+pub(crate) fn read(
+    accounts: &Accounts<'_>,
+    caller: &Principal,
+    with_shared: bool,
+) -> Result<Mounts, AccountError> {
     let personal = crate::personal::bucket_of(accounts, caller.user, &caller.name)?;
     // Another bucket, or a key that sees less, must not make a client delete its files either.
     let scope: Vec<_> =
@@ -65,10 +76,10 @@ pub fn tree(accounts: &Accounts<'_>, caller: &Principal, with_shared: bool) -> R
     let mut reader = Reader { accounts, caller, fingerprint, shares: BTreeMap::new() };
     let personal = personal.map(|bucket| reader.mount(String::new(), "", bucket, "")).transpose()?;
     let shared = if with_shared { reader.shared(personal.as_ref())? } else { Vec::new() };
-    Ok(Tree { fingerprint: reader.fingerprint, personal, shared })
+    Ok(Mounts { fingerprint: reader.fingerprint, personal, shared })
 }
 
-fn short_hash(text: &str) -> String {
+pub(crate) fn short_hash(text: &str) -> String {
     hex::encode(&blake3::hash(text.as_bytes()).as_bytes()[..8])
 }
 
@@ -99,7 +110,7 @@ impl Reader<'_> {
         // A real folder of this name would be hidden.
         let hidden = format!("{SHARED}/");
         if let Some(own) = personal
-            && folder(view, own.bucket.id, hidden.as_bytes())?.is_some()
+            && visible_folder(view, own.bucket.id, hidden.as_bytes(), None)?.is_some()
         {
             let bucket = (own.bucket_name.clone(), own.bucket.clone());
             mounts.push(self.mount(format!("{SHARED} ({})", caller.name), SHARED, bucket, &hidden)?);
@@ -116,7 +127,6 @@ impl Reader<'_> {
                 mounts.push(self.share(known)?);
             }
         }
-        distinguish(&mut mounts);
         Ok(mounts)
     }
 
@@ -127,6 +137,7 @@ impl Reader<'_> {
         let folder = folder.get(..folder.floor_char_boundary(FOLDER_NAME_BYTES_MAX)).unwrap_or_default();
         let bucket = (known.bucket_name.clone(), known.bucket.clone());
         let mut mount = self.mount(format!("{folder} ({owner})"), known.id(), bucket, path)?;
+        mount.since = mount.since.max(known.share.created);
         // A share follows a rename at once. Its files follow in steps, or from another site.
         let has_moved = matches!(known.entry.value(), Some(Value::Share(first)) if first.path != *path);
         let awaits_files = has_moved && mount.folder.is_none() && mount.bucket.replication.is_some();
@@ -171,16 +182,19 @@ impl Reader<'_> {
             .finalize()
             .into();
         let prefix = prefix.to_owned();
-        Ok(Mount { name, id, bucket_name, bucket, prefix, folder: record, is_ready, is_writable, epoch })
-    }
-}
-
-/// Adds a suffix to all mounts whose names are equal on a file system that ignores case. If one of them kept the plain
-/// name, another would inherit it together with the local files when the first share ends.
-fn distinguish(mounts: &mut [Mount]) {
-    let mut counts: BTreeMap<String, usize> = BTreeMap::new();
-    mounts.iter().for_each(|mount| *counts.entry(mount.name.to_lowercase()).or_default() += 1);
-    for mount in mounts.iter_mut().filter(|mount| counts.get(&mount.name.to_lowercase()) > Some(&1)) {
-        mount.name = format!("{} {:.8}", mount.name, mount.id);
+        Ok(Mount {
+            name,
+            id,
+            bucket_name,
+            bucket,
+            prefix,
+            folder: record,
+            is_ready,
+            is_writable,
+            epoch,
+            since: caller.credential.issued,
+            copy: None,
+            is_restoring: false,
+        })
     }
 }

@@ -124,6 +124,11 @@ impl Principal {
         }
     }
 
+    /// Whether the credential is a key from the browser login of a sync client, which serves only that computer.
+    pub fn is_of_one_computer(&self) -> bool {
+        self.parent_key().is_some_and(|access_key| access_key.starts_with(crate::keys::SYNC_KEY_PREFIX))
+    }
+
     /// The identity that the credential is or came from, such as the subject of a certificate.
     pub fn identity(&self) -> Option<&str> {
         match &self.credential.parent {

@@ -117,6 +117,12 @@ impl Standing {
             .is_some_and(|last| !last.groups.is_empty() && now.since_ms(last.at) <= ASSERTED_MS)
     }
 
+    /// When the groups of each identity's last sign-in stop counting.
+    pub(crate) fn lapse_times(&self) -> impl Iterator<Item = Timestamp> {
+        let with_groups = self.sign_ins.values().filter(|sign_in| !sign_in.groups.is_empty());
+        with_groups.map(|sign_in| Timestamp(sign_in.at.0.saturating_add(ASSERTED_MS)))
+    }
+
     /// The groups that issuers have asserted at the last sign-ins.
     pub(crate) fn asserted(&self, now: Timestamp) -> Vec<Asserted> {
         let recent = self.sign_ins.values().filter(|sign_in| now.since_ms(sign_in.at) <= ASSERTED_MS);

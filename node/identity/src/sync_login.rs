@@ -9,6 +9,7 @@ use mucura_types::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::accounts::Accounts;
+use crate::computers::choices;
 use crate::device::{self, Collected, LIFETIME_MS};
 use crate::error::{AccountError, Denial};
 use crate::keys;
@@ -60,11 +61,18 @@ pub fn pending(accounts: &Accounts<'_>, text: &str) -> Result<Option<LoginReques
     }
 }
 
-pub fn approve(plan: &mut Plan<'_>, caller: &Principal, text: &str) -> Result<(), AccountError> {
+/// `hidden` has the ids of the mounts that the computer is not to show.
+pub fn approve(
+    plan: &mut Plan<'_>,
+    caller: &Principal,
+    text: &str,
+    hidden: &[String],
+) -> Result<(), AccountError> {
     device::check_approver(plan, caller)?;
     let request = pending(plan, text)?.ok_or(Denial::TokenExpired)?;
     // The client would not show this error.
     keys::check_own_count(plan, caller.user)?;
+    choices::hide_for_login(plan, caller, (&request.code, request.expires), hidden)?;
     device::store_approval(plan, caller, &request.code)
 }
 
@@ -73,7 +81,11 @@ pub fn collect(plan: &mut Plan<'_>, token: &str) -> Result<Collected, AccountErr
     let request = open(plan, Purpose::SyncPoll, token)?;
     let place = request.address.map(|address| format!(" at {address}")).unwrap_or_default();
     let label = format!("Sync: {}{place}", request.device);
-    device::redeem(plan, &request.code, label.trim(), keys::create_for_sync)
+    let collected = device::redeem(plan, &request.code, label.trim(), keys::create_for_sync)?;
+    if let Collected::Key(key) = &collected {
+        choices::copy_from_login(plan, key.user, &request.code, &key.access_key)?;
+    }
+    Ok(collected)
 }
 
 /// Deletes the key of a client that removes its account, unless the user has made that key for other purposes too.

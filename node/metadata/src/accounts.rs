@@ -8,6 +8,7 @@
 //! The state machine checks who may write an entry, and that a command does not rest on outdated reads. What
 //! the entries mean is decided in `mucura-identity`.
 
+pub mod computer;
 mod conflicts;
 mod decide;
 mod deleted;
@@ -29,8 +30,8 @@ pub(crate) use places::{FileEvent, end_empty_shares, move_shares, store_place, u
 pub use places::{is_shared_path, share_place};
 pub(crate) use query::entry_at;
 pub use query::{
-    entries_from, entries_named, entries_of, entry, indexed, indexed_by_prefix, is_known_site,
-    is_managed_here, is_reserved_key, standing_entries,
+    entries_by_prefix, entries_from, entries_named, entries_of, entry, indexed, indexed_by_prefix,
+    is_known_site, is_managed_here, is_reserved_key, standing_entries,
 };
 pub use value::{
     Account, AdminKey, AdminRole, Area, Asserted, Audience, BucketSettings, Enrolment, Generations, Issuer,

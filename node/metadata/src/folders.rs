@@ -13,6 +13,7 @@ mod count;
 pub(crate) mod events;
 mod ids;
 mod record;
+mod removals;
 mod subfolders;
 mod update;
 
@@ -24,5 +25,8 @@ pub use ids::{EMPTY_FOLDER_MS, expired_folders};
 pub(crate) use ids::{forget_expired, move_ids, remove_empty};
 pub(crate) use record::FolderCount;
 pub use record::{DEPTH_MAX, Folder, FolderId, FolderRecord, folder, folders_of};
-pub use subfolders::{subfolders, visible_folder};
+pub use removals::LocalCopy;
+pub(crate) use removals::{Removal, hide, note_kept_source};
+pub(crate) use subfolders::may_be_known;
+pub use subfolders::{Subfolders, existing_folder, subfolders, visible_folder};
 pub(crate) use update::account_for;

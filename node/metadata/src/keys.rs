@@ -37,6 +37,7 @@ pub(crate) const FINDING_COUNTS: &[u8] = &[0x01, 11];
 pub(crate) const STATE_LOST: &[u8] = &[0x01, 12];
 pub(crate) const STEWARDS: &[u8] = &[0x01, 13];
 pub(crate) const UNMARKED_THROUGH: &[u8] = &[0x01, 14];
+pub(crate) const COMPUTERS_SINCE: &[u8] = &[0x01, 15];
 pub(crate) const SITE_TABLE: u8 = 0x01;
 const SESSION: u8 = 0x02;
 const RESULT: u8 = 0x03;
@@ -149,6 +150,7 @@ pub(crate) const VERSION_OF_FILE: u8 = 0xab;
 pub(crate) const PEER_GAPS: u8 = 0xac;
 pub(crate) const DAMAGED_BODY: u8 = 0xad;
 pub(crate) const DESKTOP_FILE: u8 = 0xae;
+pub(crate) const FOLDER_REMOVAL: u8 = 0xaf;
 
 /// Whether a row is about the site itself, its nodes or its drives. There are few of these, however many objects there are.
 pub fn is_about_site(row: &[u8]) -> bool {

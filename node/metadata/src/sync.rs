@@ -10,8 +10,8 @@ mod writes;
 
 use mucura_types::BucketId;
 
-pub use fingerprint::data_fingerprint;
-pub(crate) use fingerprint::{StateLost, renew_fingerprint};
+pub(crate) use fingerprint::{ComputersSince, StateLost, begin_computers, renew_fingerprint};
+pub use fingerprint::{computers_since, data_fingerprint, last_loss};
 pub(crate) use writes::{put_locally, set_mtime};
 
 use crate::keys::{DAV_LOCK, DESKTOP_FILE, KEPT_SOURCE, LOSER, SYNCED_BUCKET, key};

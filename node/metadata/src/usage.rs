@@ -18,6 +18,7 @@ mod query;
 mod quota;
 mod rates;
 mod record;
+mod reservation;
 mod trash_age;
 
 pub(crate) use check::is_at_object_limit;
@@ -37,6 +38,8 @@ pub use quota::{
 pub use rates::{Rate, Rates};
 pub use record::{Amount, BucketUsage, Usage};
 pub(crate) use record::{SmallParts, TrashAge, UploadUsage};
+pub(crate) use reservation::Reservation;
+pub use reservation::{RESERVATIONS_FORMAT_VERSION, RESERVED_BYTES, unused_reservation};
 pub use trash_age::{AgedTrash, has_protected_trash, oldest_trash};
 
 use mucura_types::{PlantedBug, SiteId, is_planted};
@@ -77,9 +80,10 @@ pub(crate) fn account_for(
         Command::Sync(SyncCommand::PutLocally(local)) => {
             (local.put.bucket, Writer::Client(envelope.origin.user))
         }
-        // Within a bucket, the parts have been counted already.
+        // Within a bucket, the parts have been counted already, apart from a credit.
         Command::Sync(SyncCommand::CompleteChunks(chunks))
-            if chunks.upload.bucket != chunks.complete.bucket =>
+            if chunks.upload.bucket != chunks.complete.bucket
+                || Reservation::of(before, chunks.upload.id)?.has_credit() =>
         {
             (chunks.complete.bucket, Writer::Client(envelope.origin.user))
         }

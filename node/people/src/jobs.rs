@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mucura_identity::{AccountError, cleanup, home_quotas, issuers, keys, sessions};
+use mucura_identity::{AccountError, cleanup, computers, home_quotas, issuers, keys, sessions};
 use mucura_metadata::accounts::EntryId;
 use mucura_store::{Next, Pausing, RunsOn, StepFailed, StoreError, Work, WorkKind, WorkRun};
 use mucura_types::UserId;
@@ -19,6 +19,7 @@ const ISSUER_REFRESH_PERIOD: Duration = Duration::from_secs(3600);
 const KEY_USE_PERIOD: Duration = Duration::from_secs(5);
 const HOME_QUOTA_PERIOD: Duration = Duration::from_secs(2);
 const KEY_USES_MAX: usize = 500;
+const COMPUTERS_MAX: usize = 200;
 
 /// A job of accounts has nothing to do before the site has accounts, and waits while it has no quorum. Other
 /// jobs and the status report that.
@@ -136,8 +137,23 @@ impl Work for RefreshIssuers {
     }
 }
 
-/// Stores when the keys that this node has seen were last used.
+/// Stores when the keys that this node has seen were last used, and the activity of their computers.
 pub(crate) struct StoreKeyUses(pub(crate) AccountService);
+
+impl StoreKeyUses {
+    async fn store_activity(&self) -> Result<(), StepFailed> {
+        let service = &self.0;
+        let activity = Arc::new(service.contacts().take_unstored(service.now(), COMPUTERS_MAX));
+        if activity.is_empty() {
+            return Ok(());
+        }
+        let batch = activity.clone();
+        let stored = service.change(move |plan| {
+            batch.iter().try_for_each(|(caller, transfer)| computers::note_activity(plan, caller, *transfer))
+        });
+        or_later(stored.await.inspect_err(|_| service.contacts().put_back(&activity))).map(drop)
+    }
+}
 
 impl Work for StoreKeyUses {
     const KIND: WorkKind = WorkKind {
@@ -148,6 +164,7 @@ impl Work for StoreKeyUses {
     };
 
     async fn step(&mut self, _run: &WorkRun) -> Result<Next, StepFailed> {
+        self.store_activity().await?;
         let service = &self.0;
         let uses = Arc::new(service.0.key_uses.take(KEY_USES_MAX));
         if uses.is_empty() {

@@ -11,10 +11,12 @@
 mod attempts;
 mod bearer;
 mod certificates;
+mod contacts;
 mod error;
 mod grid;
 mod jobs;
 mod key_uses;
+mod lapse_warnings;
 mod links;
 mod mail;
 mod outbox;
@@ -28,6 +30,7 @@ mod share_notices;
 mod sign_in;
 
 pub use certificates::CERTIFICATE_PATH;
+pub use contacts::{Contacts, SyncRun};
 pub use error::ServiceError;
 pub use grid::{GridConfig, SharedTrust};
 pub use outbox::{Mail, MailError, Mailer};

@@ -12,10 +12,12 @@ use mucura_store::{Fresh, Store, StoreError};
 use mucura_types::Timestamp;
 use tokio::time::Instant;
 
+use crate::contacts::Contacts;
 use crate::error::ServiceError;
 use crate::grid::GridConfig;
 use crate::jobs::{KeepAccounts, PublishQuotas, RefreshIssuers, StoreKeyUses};
 use crate::key_uses::KeyUses;
+use crate::lapse_warnings::WarnMembers;
 use crate::outbox::{Mailer, Outbox};
 use crate::passwords::PasswordGuard;
 use crate::provider::Web;
@@ -50,6 +52,7 @@ pub(crate) struct Inner {
     pub(crate) store: Store,
     pub(crate) runtime: Runtime,
     pub(crate) key_uses: KeyUses,
+    contacts: Contacts,
     pub(crate) passwords: PasswordGuard,
     pub(crate) refreshes: Refreshes,
     pub(crate) outbox: Outbox,
@@ -62,23 +65,25 @@ type Change = Arc<dyn Fn(&mut Plan<'_>) -> Result<AnyResult, ServiceError> + Sen
 impl AccountService {
     /// Starts the service and its background jobs. The clock of `runtime` must be the site's.
     pub fn start(config: ServiceConfig, store: Store, runtime: Runtime) -> Self {
-        let (key_uses, passwords, refreshes, outbox) = Default::default();
+        let (key_uses, contacts, passwords, refreshes, outbox) = Default::default();
         let service = Self(Arc::new(Inner {
             config,
             store: store.clone(),
             runtime,
             key_uses,
+            contacts,
             passwords,
             refreshes,
             outbox,
         }));
-        let [first, second, third, fourth, fifth, sixth] = [(); 6].map(|()| service.clone());
+        let [first, second, third, fourth, fifth, sixth, seventh] = [(); 7].map(|()| service.clone());
         store.run(move || KeepAccounts::new(first.clone()));
         store.run(move || RefreshIssuers(second.clone()));
         store.run(move || StoreKeyUses(third.clone()));
         store.run(move || WarnOwners(fourth.clone()));
         store.run(move || PublishQuotas(fifth.clone()));
         store.run(move || NotifyOwners(sixth.clone()));
+        store.run(move || WarnMembers(seventh.clone()));
         service
     }
 
@@ -88,6 +93,10 @@ impl AccountService {
 
     pub fn store(&self) -> &Store {
         &self.0.store
+    }
+
+    pub fn contacts(&self) -> &Contacts {
+        &self.0.contacts
     }
 
     pub fn now(&self) -> Timestamp {

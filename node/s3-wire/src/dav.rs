@@ -9,6 +9,7 @@ mod lock;
 mod macaroon;
 mod method;
 mod multistatus;
+pub mod names;
 mod propfind;
 mod proppatch;
 mod redirect;
@@ -24,7 +25,7 @@ pub use lock::{
 };
 pub use macaroon::{Activity, MacaroonRequest, macaroon_response};
 pub use method::{ALLOW, DavMethod, is_dav_agent, is_office};
-pub use multistatus::{Entry, MULTISTATUS_END, NEXTCLOUD, OWNCLOUD, encode_path, multistatus_start};
+pub use multistatus::{Dialect, Entry, NEXTCLOUD, OWNCLOUD, encode_path};
 pub use propfind::{Depth, Propfind};
 pub use proppatch::Proppatch;
 pub use redirect::redirected;

@@ -60,7 +60,15 @@ pub fn iso8601_seconds(unix_ms: u64) -> String {
 
 /// `Sun, 22 Nov 2026 15:00:00 GMT`, as in HTTP headers; the milliseconds are cut off.
 pub fn http_date(unix_ms: u64) -> String {
-    let at = calendar(unix_ms);
+    http_date_of(calendar(unix_ms))
+}
+
+/// As [`http_date`], for seconds that may lie before 1970; `None` outside the years 1 to 9999.
+pub fn http_date_of_seconds(seconds: i64) -> Option<String> {
+    OffsetDateTime::from_unix_timestamp(seconds).ok().filter(|at| at.year() > 0).map(http_date_of)
+}
+
+fn http_date_of(at: OffsetDateTime) -> String {
     format!(
         "{}, {:02} {} {:04} {:02}:{:02}:{:02} GMT",
         name(&WEEKDAYS, at.weekday().number_days_from_monday()),

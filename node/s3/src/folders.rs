@@ -31,6 +31,9 @@ pub struct FolderFacts {
     pub bytes: Option<u64>,
     #[serde(skip)]
     pub(crate) stamp: u64,
+    /// Whether no key is left below the folder.
+    #[serde(skip)]
+    pub(crate) is_emptied: bool,
 }
 
 impl FolderFacts {
@@ -47,6 +50,7 @@ impl FolderFacts {
             files: below.is_empty().then_some(record.files),
             bytes: below.is_empty().then_some(record.bytes),
             stamp: record.stamp,
+            is_emptied: record.keys == 0,
         }
     }
 }

@@ -149,10 +149,7 @@ async fn serve(
         Incoming { chain: parts.extensions.get(), browser: parts.extensions.get(), is_sync, ..incoming };
     let config = &shared.config;
     let mut answer = match WebsiteHost::of(&incoming.head, &config.domains, &config.website_domains) {
-        _ if is_sync => {
-            let result = Box::pin(dav::sync::serve(&shared, &incoming, &mut payload, &mut account)).await;
-            incoming.answer(result, HeaderMap::new())
-        }
+        _ if is_sync => Box::pin(dav::sync::serve(&shared, &incoming, &mut payload, &mut account)).await,
         Some(site) => Box::pin(website::answer(&incoming, &site, &mut account)).await,
         None => {
             let result = Box::pin(answer(&incoming, &mut payload, &mut account)).await;

@@ -2,14 +2,15 @@
 
 import os
 import stat
-import subprocess
 from contextlib import ExitStack, suppress
 
-from harness.sync_client import AS_ORDINARY_USER, Client, Computer
+from harness.fleet import KEYS
+from harness.sync_client import Client, Computer
 from harness.waiting import Final, Late
 
+from ..actor import Actor
 from ..changes import changing_files
-from ..client import Refused, ensure, require
+from ..client import Refused, checked, ensure, require
 from ..draw import FILES, FOLDERS, folder_of, folders_of
 from ..model import bytes_of, covers, is_folder, size_in
 from ..permissions import must
@@ -24,9 +25,7 @@ CHUNK_BYTES = 40_000
 class Laptop(Computer):
     def __init__(self, folder, site, credential, client):
         keys = credential.keys
-        super().__init__(
-            folder, site.sync_url, keys.access_key, keys.secret_key, client, wrapper=AS_ORDINARY_USER
-        )
+        super().__init__(folder, site.sync_url, keys.access_key, keys.secret_key, client)
         self.name, self.site, self.credential = folder.name, site, credential
         self.set_chunk_size(CHUNK_BYTES)
         # The sizes of the contents that no site has, and of those that its user has renamed.
@@ -141,9 +140,61 @@ def drop_local_copy(world, laptop, path):
     laptop.facts.add("dropped an entry of Shared")
 
 
+def _change_computer(world, laptop, **choices):
+    actor, access_key = Actor(world, laptop.site, laptop.credential.user), laptop.credential.keys.access_key
+    actor.call("ChangeOwnComputer", access_key=access_key, **choices)
+
+
+def _computer(world, laptop):
+    """What the console shows about the laptop."""
+    require(laptop.site.is_up, "its site is down")
+    computers = Actor(world, laptop.site, laptop.credential.user).call("ListOwnComputers")["computers"]
+    return require([it for it in computers if it["access_key"] == laptop.user], "its key is gone")[0]
+
+
+@step(3, path=lambda draw: draw.one_of(draw.laptop.mounts()))
+def hide_on_laptop(world, laptop, path):
+    """Removes an entry of Shared in the console, which warns that its unsent work is lost."""
+    found = [it["id"] for it in _computer(world, laptop)["folders"] if f"Shared/{it['name']}/" == path]
+    _change_computer(world, laptop, hide=require(found, "the site has no such entry"))
+    laptop.unsent -= set(laptop.sizes(path).values())
+    sync(world, laptop)
+
+
+@step(3)
+def show_on_laptop(world, laptop):
+    """Shows all entries of Shared again, and ends a recovery if the laptop has nothing to upload."""
+    hidden = [it["id"] for it in _computer(world, laptop)["folders"] if not it["shown"]]
+    _change_computer(world, laptop, show=hidden, end_recovery=not laptop.unsent)
+
+
+@step(
+    3,
+    bucket=lambda draw: draw.one_of(it for it in draw.world.buckets if it.name.startswith("group-")),
+    decision=("allow", "keep"),
+)
+def delete_many_on_laptop(world, laptop, bucket, decision):
+    """Deletes most of a group's files, which the site holds back until the user has decided."""
+    site, folder = laptop.site, f"Shared/{bucket}/many/"
+    require(site.is_up and site in bucket.sites and not laptop.sizes(folder), "the group is not here")
+    laptop.require_writable(folder)
+    with changing_files(world, site, bucket):
+        for number in range(10 + len(bucket.files(site))):
+            data = bytes_of(world.new_content("inline"))
+            checked(site.client.s3(KEYS, "PUT", f"{bucket}/many/{number}", body=data))
+    sync(world, laptop)
+    sizes = _remove(laptop, folder)
+    with suppress(Refused):
+        sync(world, laptop)
+    if decision == "allow":
+        _discard(world, laptop, sizes)
+    _change_computer(world, laptop, allow_deletions=decision == "allow")
+    sync(world, laptop)
+
+
 def _remove(laptop, path):
     before = laptop.sizes(path)
-    subprocess.run([*AS_ORDINARY_USER, "rm", "-rf", laptop.folder / path], capture_output=True, check=False)
+    laptop.remove_as_user(path)
     return require(
         {size for name, size in before.items() if not os.path.exists(laptop.folder / name)},
         "nothing was removed",
@@ -218,9 +269,8 @@ def check_converges(world, laptop):
             return
         (bucket,) = buckets
         local = {it for it in laptop.sizes().items() if not it[0].startswith("Shared/")}
-        different = [it for it in local ^ bucket.files(site).items() if "conflicted copy" not in it[0]]
         # A run with errors may put off its deletions, and tells the user that it is incomplete.
-        different = [it for it in different if has_succeeded or it in local]
+        different = [it for it in local ^ bucket.files(site).items() if has_succeeded or it in local]
         if not different or not all(must(site).is_not_denied(user, bucket, key) for key, _ in different):
             return
     shown = (

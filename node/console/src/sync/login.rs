@@ -3,6 +3,7 @@
 use axum::response::{IntoResponse as _, Response};
 use http::{StatusCode, header};
 use maud::{Markup, html};
+use mucura_identity::computers::choices;
 use mucura_identity::device::Collected;
 use mucura_identity::sync_login::{self, LoginRequest};
 use mucura_identity::{AccountError, Principal};
@@ -37,13 +38,16 @@ pub(super) async fn begin(visit: &Visit) -> Response {
 
 /// Some versions of the client send the name of their computer, and others only that of its system.
 fn device_of(agent: &str) -> &str {
-    let system = agent.strip_prefix("Mozilla/5.0 (").and_then(|rest| rest.split_once(") mirall"));
+    let system = agent
+        .strip_prefix("Mozilla/5.0 (")
+        .and_then(|rest| rest.split_once(") mirall").or(rest.split_once(") Nextcloud-")));
     system.map_or(agent, |(system, _)| system)
 }
 
 /// The client goes on polling for as long as it gets 404.
 pub(super) async fn poll(visit: &Visit) -> Response {
-    let token = visit.field("token");
+    // The iOS app sends it in the query.
+    let token = visit.query("token").unwrap_or_else(|| visit.field("token"));
     match visit.service().change(move |plan| sync_login::collect(plan, &token)).await {
         Ok(Collected::Key(key)) => {
             let server = &visit.console.config.url;
@@ -78,14 +82,24 @@ async fn ask(visit: &Visit, text: String, error: Option<&ServiceError>) -> Page 
         return Ok((StatusCode::GONE, visit.page(title, None, html! { p { (advice) } })).into_response());
     };
     let mut response = match recently_signed_in(visit).await? {
-        Some(person) => visit.page(title, error, question(visit, &person, &request, &text)),
+        Some(person) => {
+            let caller = person.clone();
+            let groups =
+                visit.service().read(move |accounts| choices::group_mounts(accounts, &caller)).await?;
+            visit.page(title, error, question(visit, &person, (&request, &text), &groups))
+        }
         None => redirect(&format!("/sign-in?next={NEXT_SYNC}"), []),
     };
     response.headers_mut().extend(visit.set_cookie(Cookie::SyncLogin, &text));
     Ok(response)
 }
 
-fn question(visit: &Visit, person: &Principal, request: &LoginRequest, text: &str) -> Markup {
+fn question(
+    visit: &Visit,
+    person: &Principal,
+    (request, text): (&LoginRequest, &str),
+    groups: &[(String, String)],
+) -> Markup {
     html! {
         p { (visit.say(
             "A sync client asks to read and change all your files, including those that are shared with you.",
@@ -108,6 +122,15 @@ fn question(visit: &Visit, person: &Principal, request: &LoginRequest, text: &st
         }
         form method="post" action=(PAGE_PATH) {
             input type="hidden" name="request" value=(text);
+            @if !groups.is_empty() {
+                input type="hidden" name="groups" value=(Vec::from_iter(groups.iter().map(|(id, _)| &id[..])).join(" "));
+                fieldset {
+                    legend { (visit.say("Groups on this computer", "Groupes sur cet ordinateur", "此计算机上的组")) }
+                    @for (id, name) in groups {
+                        label { input type="checkbox" name=(id) value="on" checked; (name) }
+                    }
+                }
+            }
             button { (visit.say("Connect this computer", "Connecter cet ordinateur", "连接此计算机")) }
         }
         p.hint { (visit.say(
@@ -122,7 +145,12 @@ pub(crate) async fn approve(visit: &Visit) -> Page {
     let text = visit.field("request");
     let Some(person) = recently_signed_in(visit).await? else { return ask(visit, text, None).await };
     let (caller, signed) = (person.clone(), text.clone());
-    let approved = visit.service().change(move |plan| sync_login::approve(plan, &caller, &signed)).await;
+    let offered = visit.field("groups");
+    let unchecked =
+        offered.split_whitespace().take(choices::CHOICES_MAX).filter(|id| visit.field(id).is_empty());
+    let hidden = Vec::from_iter(unchecked.map(str::to_owned));
+    let approved =
+        visit.service().change(move |plan| sync_login::approve(plan, &caller, &signed, &hidden)).await;
     visit.note("ConnectSyncClient", Some(&person), None, approved.as_ref().err());
     if let Err(error) = approved {
         return ask(visit, text, Some(&error)).await;

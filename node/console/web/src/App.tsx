@@ -4,6 +4,7 @@ import { lazy, type ReactNode, Suspense, useEffect, useSyncExternalStore } from 
 import { Redirect } from "wouter";
 import { usePathname } from "wouter/use-browser-location";
 import { Account } from "./account/Account";
+import { ComputerNotices, Computers } from "./account/Computers";
 import { Connect } from "./account/Connect";
 import { Keys } from "./account/Keys";
 import { Folder } from "./files/Folder";
@@ -31,6 +32,7 @@ const OF_USERS: Record<string, () => ReactNode> = {
   "/sharing/received": ReceivedShares,
   "/sharing/given": GivenShares,
   "/account": Account,
+  "/account/computers": Computers,
   "/account/keys": Keys,
   "/account/storage": Storage,
 };
@@ -55,6 +57,7 @@ export function App(): ReactNode {
       <main id="view" tabIndex={-1}>
         {!path.startsWith("/operate") && <NewShares />}
         {!path.startsWith("/operate") && path !== "/sharing/given" && <SuspensionNotice />}
+        {!path.startsWith("/operate") && <ComputerNotices path={path} />}
         <Boundary key={path}>
           <Suspense fallback={<Loading />}>
             <View path={path} />

@@ -96,6 +96,7 @@ function UserItems({ path }: { path: string }): ReactNode {
           ["/trash", "trash", t("Deleted files")],
           isUser && ["/account/storage", "chart", t("Storage")],
           ["/account/connect", "computer", t("Connect a computer")],
+          isUser && ["/account/computers", "sites", t("Computers")],
           isUser && ["/account/keys", "key", t("Access keys")],
           isUser && ["/account", "settings", t("Account")],
         ]}

@@ -40,19 +40,19 @@ fn person(subject: &str) -> Person {
     }
 }
 
-fn enrol(site: &mut Site, subject: &str) -> Link {
+pub fn enrol(site: &mut Site, subject: &str) -> Link {
     match site.change(|plan| enrolment::admit(plan, &issuer(false), &person(subject), true)).unwrap() {
         Admission::Enrolled(link, _) | Admission::Known(link) => link,
         other => panic!("{other:?}"),
     }
 }
 
-fn sign_in_through_issuer(site: &mut Site, link: &Link) {
+pub fn sign_in_through_issuer(site: &mut Site, link: &Link) {
     let groups = enrolment::asserted(&site.accounts(), &issuer(false), &person("")).unwrap();
     site.change(|plan| identities::note_sign_in(plan, link, groups)).unwrap();
 }
 
-fn plain_key(site: &mut Site, link: &Link) -> CreatedKey {
+pub fn plain_key(site: &mut Site, link: &Link) -> CreatedKey {
     site.change(|plan| keys::create_for(plan, link.user, &KeyRequest::default())).unwrap()
 }
 
@@ -65,7 +65,7 @@ fn is_enabled(site: &Site, key: &CreatedKey) -> bool {
     user_by_key(&site.rows, &key.access_key).unwrap().is_some_and(|record| record.enabled)
 }
 
-fn clean(site: &mut Site, missing_before: &BTreeSet<mucura_types::UserId>) -> cleanup::Page {
+pub fn clean(site: &mut Site, missing_before: &BTreeSet<mucura_types::UserId>) -> cleanup::Page {
     site.change(|plan| cleanup::page(plan, None, missing_before)).unwrap()
 }
 

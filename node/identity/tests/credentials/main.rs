@@ -2,6 +2,7 @@
 #![allow(unreachable_pub, clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
 mod centres;
+mod computers;
 mod lifecycle;
 mod model;
 mod mounts;

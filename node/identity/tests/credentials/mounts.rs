@@ -4,8 +4,9 @@ use std::cell::RefCell;
 use std::ops::ControlFlow;
 
 use bytes::Bytes;
-use mucura_identity::{Accounts, mounts};
+use mucura_identity::{Accounts, computers};
 use mucura_metadata::{CountFolders, CreateBucket, Reply, View, ViewError};
+use mucura_s3_wire::dav::sync::ClientKind;
 
 use crate::site::Site;
 
@@ -40,7 +41,8 @@ fn a_poll_reads_one_folder_record_for_each_mount() {
     let ada = site.person(&link);
     let reads = |site: &Site| {
         let view = Tables(&site.rows, RefCell::default());
-        mounts::tree(&Accounts { view: &view, ..site.accounts() }, &ada, true).unwrap();
+        computers::tree(&Accounts { view: &view, ..site.accounts() }, &ada, ClientKind::Desktop, true)
+            .unwrap();
         let tables = view.1.take();
         [tables.iter().filter(|table| **table == FOLDER_TABLE).count(), tables.len()]
     };
@@ -67,7 +69,7 @@ fn the_etags_change_once_a_day_and_the_fingerprint_does_not() {
     let link = site.add_user("ada");
     let (ada, mut states) = (site.person(&link), Vec::new());
     for _ in 0..=48 {
-        let tree = mounts::tree(&site.accounts(), &ada, false).unwrap();
+        let tree = computers::tree(&site.accounts(), &ada, ClientKind::Desktop, false).unwrap();
         states.push((tree.personal.unwrap().epoch, tree.fingerprint));
         site.now_ms += 3_600_000;
     }

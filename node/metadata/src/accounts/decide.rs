@@ -22,6 +22,7 @@ use crate::site_clock::Stamps;
 use crate::{shares, stewards};
 
 const NAME_BYTES_MAX: usize = 1024;
+const MOUNT_ID_BYTES_MAX: usize = 64;
 /// Keeps every stored value under 32 KiB.
 const ENTRY_BYTES_MAX: usize = 30 << 10;
 
@@ -84,6 +85,15 @@ pub(crate) fn change(command: &ChangeAccounts, cx: &mut Execution<'_>) -> Decide
             }
             AccountStep::ReinstateShare { subject, name } => {
                 super::places::reinstate(*subject, name, cx.stamps, rows)?;
+            }
+            AccountStep::CountDeletions { user, access_key, mount, count } => {
+                if access_key.contains('\0')
+                    || access_key.len() > NAME_BYTES_MAX
+                    || mount.len() > MOUNT_ID_BYTES_MAX
+                {
+                    return Err(Rejection::Malformed(MalformedCommand::TextLength).into());
+                }
+                super::computer::count_deletions((*user, access_key), (mount, *count), cx.stamps, rows)?;
             }
             AccountStep::SetUpBucket { name, settings, lifecycle } => {
                 let bucket = query::bucket(rows, name)?.ok_or(Rejection::NoSuchBucket)?.id;

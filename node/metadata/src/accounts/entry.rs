@@ -123,6 +123,14 @@ kinds! {
     UsualHome = 41, Home, true;
     /// The subject has left, and the name is the id of a replicated bucket that was handed over.
     Heir = 42, AnySite, false;
+    /// Named by the access key.
+    Computer = 43, Local, false;
+    /// Named by the access key or by the code of a login, a space, and the id of the mount.
+    ComputerMount = 44, Local, false;
+    /// Named by the access key.
+    ComputerDeletions = 45, Local, false;
+    /// The user was warned that memberships will lapse.
+    LapseWarning = 46, Local, false;
 }
 
 impl Kind {

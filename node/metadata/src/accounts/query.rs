@@ -41,6 +41,11 @@ pub fn entries_of(view: &dyn View, subject: UserId, kind: Kind) -> Found<Vec<Ent
     live(view, all(&keys::of_kind(subject, kind)))
 }
 
+/// As [`entries_of`], for the names that begin with this text.
+pub fn entries_by_prefix(view: &dyn View, subject: UserId, kind: Kind, prefix: &str) -> Found<Vec<Entry>> {
+    live(view, all(&[&keys::of_kind(subject, kind), prefix.as_bytes()].concat()))
+}
+
 /// The entries that every request of a user depends on: account, ban, generations, sign-ins and group mark.
 pub fn standing_entries(view: &dyn View, user: UserId) -> Found<Vec<Entry>> {
     live(view, (keys::of_kind(user, Kind::Account), after(&keys::of_kind(user, Kind::Group))))

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use mucura_types::{BucketId, GroupRole, ScopePart, SiteId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
+use super::computer::{Computer, Deletions, OfferedMount};
 use super::entry::Kind;
 use crate::shares::Anchor;
 use crate::usage::{HomeQuota, Quota, Rate};
@@ -83,6 +84,11 @@ pub enum Value {
     BlockedKey,
     UsualHome(UsualHome),
     Heir(UserId),
+    Computer(Box<Computer>),
+    ComputerMount(Box<OfferedMount>),
+    ComputerDeletions(Box<Deletions>),
+    /// When the memberships lapse.
+    LapseWarning(Timestamp),
 }
 
 impl Value {
@@ -130,6 +136,10 @@ impl Value {
             Self::BlockedKey => Kind::BlockedKey,
             Self::UsualHome(_) => Kind::UsualHome,
             Self::Heir(_) => Kind::Heir,
+            Self::Computer(_) => Kind::Computer,
+            Self::ComputerMount(_) => Kind::ComputerMount,
+            Self::ComputerDeletions(_) => Kind::ComputerDeletions,
+            Self::LapseWarning(_) => Kind::LapseWarning,
         }
     }
 }

@@ -80,6 +80,13 @@ pub enum AccountStep {
         name: String,
         path: String,
     },
+    /// Counts files of other users that a computer is about to delete in one mount.
+    CountDeletions {
+        user: UserId,
+        access_key: String,
+        mount: String,
+        count: accounts::computer::DeletionCount,
+    },
 }
 
 impl AccountStep {
@@ -88,6 +95,7 @@ impl AccountStep {
             Self::Put(PutEntry { id, .. }) | Self::Drop(id) => id.kind.since(),
             Self::SetEmail { .. } => accounts::AREA_FORMAT_VERSION,
             Self::SetUpBucket { .. } => Kind::BucketSettings.since(),
+            Self::CountDeletions { .. } => Kind::ComputerDeletions.since(),
             Self::ResumeShare { .. } => Kind::ShareAnchor.since(),
             Self::ReinstateShare { .. } => Kind::SharePlace.since(),
             _ => accounts::FORMAT_VERSION,

@@ -66,6 +66,10 @@ commands! {
             number: 141, since: 15, reply: (),
             decide: |c, cx| Ok(folders::trim_empty(c, cx.stamps, cx.rows)?),
         }
+        HideFolder {
+            number: 150, since: 15, reply: (),
+            decide: |c, cx| Ok(folders::hide(c, cx.stamps, cx.rows)?),
+        }
     }
 }
 
@@ -232,4 +236,12 @@ pub struct TrimEmptyFolders {
     pub paths: Vec<Bytes>,
     /// By how much the bucket's estimate of its empty folders is too high.
     pub overcount: u64,
+}
+
+/// Stops showing the empty folders at and below a path to the computer that has removed them.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct HideFolder {
+    pub bucket: BucketId,
+    pub path: Bytes,
+    pub client: ClientId,
 }

@@ -26,7 +26,7 @@ commands! {
         }
         CompleteSave {
             number: 143, since: 15, reply: (),
-            decide: |c, cx| Ok(shares::complete_save(c, cx.stamps, cx.rows)?),
+            decide: |c, cx| Ok(shares::complete_save(c, cx)?),
         }
     }
 }

@@ -131,6 +131,7 @@ pub(super) fn raise_level(stamps: &mut Stamps, rows: &Overlay<'_>) -> Result<(),
             crate::usage::keep_settings_in_force(stamps, rows)?;
             crate::stewards::adopt_earlier_losses(stamps, rows)?;
             crate::sync::conflicts::begin_marks(stamps, rows)?;
+            crate::sync::begin_computers(stamps, rows);
         }
         rows.put(keys::SITE, &SiteRecord { level, ..site });
     }

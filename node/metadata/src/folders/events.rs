@@ -7,7 +7,7 @@ use bytes::Bytes;
 use mucura_types::Order;
 
 use super::ids::{move_ids, remove_empty};
-use super::subfolders::visible_folder;
+use super::subfolders::may_be_known;
 use crate::accounts::is_shared_path;
 use crate::command::TakeChanges;
 use crate::keys;
@@ -69,7 +69,7 @@ pub(crate) fn apply(
             _ if !paths.iter().all(|path| path.ends_with(b"/")) => {}
             [path] => drop(remove_empty(take.bucket, path, stamps, after)?),
             // A sync client may know the destination already, and would take the source for deleted.
-            [_, to] if visible_folder(before, take.bucket, to)?.is_some() => {}
+            [from, to] if may_be_known(before, take.bucket, [from, to])? => {}
             // This site has written into the folder meanwhile, so for its clients the folder has not moved.
             [from, _] if query::has_keys(after, take.bucket, from)? => {}
             // A share that has not followed yet would seem to have lost its subfolders.

@@ -10,6 +10,7 @@ use mucura_types::{BucketId, Timestamp};
 
 use super::count::has_folders;
 use super::record::{DEPTH_MAX, FolderRecord, ancestors, depth_of, folders_of, key_of, parse_key};
+use super::removals::{FORMAT_VERSION, carry, note_deletion, note_rename};
 use super::update::Update;
 use crate::codec::decode;
 use crate::keys::{FOLDER, after};
@@ -38,7 +39,8 @@ pub(crate) fn move_ids(
         return Ok(None);
     }
     let page = folders_of(rows, bucket, (from, last), (STEP, |_| true))?;
-    let mut update = Update::new(bucket, stamps, rows);
+    let (mut update, keeps_records) =
+        (Update::new(bucket, stamps, rows), rows.format_version() >= FORMAT_VERSION);
     for (path, old) in &page {
         let new_path = [to, path.get(from.len()..).unwrap_or_default()].concat();
         let has_moved = old.keys == 0 || rows.get(&key_of(bucket, &new_path))?.is_some();
@@ -46,26 +48,38 @@ pub(crate) fn move_ids(
             for above in ancestors(&new_path) {
                 update.touch(above, old.changed)?;
             }
-            let unused = std::mem::replace(&mut update.touch(&new_path, old.changed)?.id, old.id);
+            let new = update.touch(&new_path, old.changed)?;
+            let unused = std::mem::replace(&mut new.id, old.id);
+            if keeps_records {
+                new.changed = if new.keys == 0 { old.changed } else { new.changed };
+                carry(bucket, [from, to], [path, &new_path], rows)?;
+            }
             // Keys that stay behind make up a new folder.
             update.touch(path, old.changed)?.id = unused;
             update.touch_above(path)?;
         }
-        if old.keys == 0 {
+        if old.keys == 0 && !keeps_records {
             update.remove(path)?;
         }
+    }
+    if let Some((_, top)) = page.first().filter(|(path, _)| keeps_records && path == from) {
+        note_rename(bucket, [from, to], top, stamps, rows);
+        update.touch_above(from)?;
     }
     update.store()?;
     Ok(page.into_iter().nth(STEP - 1).map(|(path, _)| path))
 }
 
-/// Removes the records of the empty folders at and below a path that a person has deleted.
+/// Hides the empty folders at and below a path that a user has deleted. Earlier format versions remove their records.
 pub(crate) fn remove_empty(
     bucket: BucketId,
     path: &[u8],
     stamps: &mut Stamps,
     rows: &Overlay<'_>,
 ) -> Found<Completion> {
+    if rows.format_version() >= FORMAT_VERSION {
+        return note_deletion((bucket, path), None, stamps, rows).map(|()| Completion::Done);
+    }
     let page = folders_of(rows, bucket, (path, &[]), (STEP, |record| record.keys == 0))?;
     if !page.is_empty() {
         let mut update = Update::new(bucket, stamps, rows);

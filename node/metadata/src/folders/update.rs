@@ -7,6 +7,7 @@ use bytes::Bytes;
 use mucura_types::{BucketId, Order, Timestamp};
 
 use super::record::{FolderCount, FolderId, FolderRecord, ancestors, count_key, key_of, parse_key};
+use super::removals;
 use crate::codec::decode;
 use crate::execute::ExecuteError;
 use crate::keys::{CURRENT_VERSION, bucket_id, parse_version};
@@ -85,6 +86,9 @@ impl<'a> Update<'a> {
 
     pub(super) fn remove(&mut self, path: &[u8]) -> Found<()> {
         self.records.insert(key_of(self.bucket, path), None);
+        if self.rows.format_version() >= removals::FORMAT_VERSION {
+            self.rows.delete(removals::removal_key(self.bucket, path));
+        }
         self.touch_above(path)
     }
 

@@ -5,7 +5,7 @@ use mucura_types::PlacementTable;
 use super::*;
 use crate::accounts::{EntryCursor, StoredEntry};
 use crate::codec::{Record, Version};
-use crate::folders::{EmptiedFolders, FolderCount, FolderRecord};
+use crate::folders::{EmptiedFolders, FolderCount, FolderRecord, Removal};
 use crate::hold::{Hold, NewTrash};
 use crate::imports::{FormerUser, FormerVersion, ImportProblem, ImportProgress, ImportSource};
 use crate::placement::{
@@ -19,11 +19,11 @@ use crate::search::{Finding, FindingCounts, FoundUpload, LastRemoval, LastRename
 use crate::shares::{Check, DepartureCount, PathCursor, StoredDeparture};
 use crate::site_clock::SiteClock;
 use crate::stewards::{Statement, Stewardships};
-use crate::sync::StateLost;
 use crate::sync::chunked::ChunkedUpload;
 use crate::sync::conflicts::{Loser, UnmarkedThrough};
 use crate::sync::locks::DavLock;
-use crate::usage::{BucketUsage, PeriodUsage, SmallParts, TrashAge, UploadUsage, Usage};
+use crate::sync::{ComputersSince, StateLost};
+use crate::usage::{BucketUsage, PeriodUsage, Reservation, SmallParts, TrashAge, UploadUsage, Usage};
 
 /// Implements [`Record`] for each type, and tests all its versions against the recorded bytes.
 macro_rules! records {
@@ -70,6 +70,9 @@ records! {
     DamagedBody, "damaged body": [Version::current(1)];
     Gaps, "gaps of a peer": [Version::current(1)];
     UnmarkedThrough, "last unmarked change": [Version::current(1)];
+    ComputersSince, "start of computer entries": [Version::current(1)];
+    Removal, "folder removal": [Version::current(1)];
+    Reservation, "upload reservation": [Version::current(1)];
     Stewardships, "stewards": [Version::current(1)];
     Check, "share check": [Version::current(1)];
     DirectoryChange, "directory change": [Version::current(1)];

@@ -22,7 +22,7 @@ use crate::reply::{MalformedCommand, Rejection};
 use crate::reply_type::RenamedPage;
 use crate::shares::{self, ShareSet};
 use crate::view::View;
-use crate::{accounts, folders, sync};
+use crate::{OriginKind, accounts, folders, sync};
 
 /// The most keys that one command renames. A folder with no more keys than this moves atomically.
 pub const FOLDER_PAGE: usize = 1000;
@@ -126,17 +126,18 @@ pub(crate) fn begin(begin: &BeginFolderRename, cx: &mut Execution<'_>) -> Decide
         true => ShareSet::load(&bucket, rows)?.follow_folder(rename, begin.shares_follow, cx.stamps, rows)?,
         false => accounts::move_shares(&bucket, rename, begin.shares_follow, cx.stamps, rows)?,
     };
-    let is_listed = |path: &[u8]| {
-        Found::Ok(
-            rows.format_version() >= sync::FORMAT_VERSION
-                && folders::visible_folder(rows, bucket.id, path)?.is_some(),
-        )
+    let has_records = rows.format_version() >= sync::FORMAT_VERSION;
+    // Only a computer can still have a folder that was removed.
+    let source = match cx.origin.kind == OriginKind::Desktop || rows.format_version() < shares::FORMAT_VERSION
+    {
+        true => folders::existing_folder(rows, bucket.id, &rename.from)?,
+        false => folders::visible_folder(rows, bucket.id, &rename.from, None)?,
     };
-    if !has_keys && !has_shares && !is_listed(&rename.from)? {
+    if !has_keys && !has_shares && source.filter(|_| has_records).is_none() {
         return Err(Rejection::NoSuchKey.into());
     }
     // A sync client that knows the destination already would take the source for deleted, and discard its unsent work.
-    if is_listed(&rename.to)? {
+    if has_records && folders::may_be_known(rows, bucket.id, [&rename.from, &rename.to])? {
         rows.put_empty(keys::kept_source(bucket.id, &rename.from));
     }
     let intent = Intent { rename: rename.clone(), position: Position::Files(Bytes::new()), left: 0 };
@@ -197,6 +198,7 @@ fn advance(
     }
     if let Position::Folders(after) = &intent.position {
         if cx.rows.get(&keys::kept_source(bucket.id, &intent.rename.from))?.is_some() {
+            folders::note_kept_source(bucket.id, &intent.rename.from, cx.stamps, cx.rows)?;
             return finish(&intent.rename, intent.left, cx.rows);
         }
         let paths = [&intent.rename.from[..], &intent.rename.to];

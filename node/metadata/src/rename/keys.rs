@@ -3,7 +3,8 @@
 use mucura_types::BucketId;
 
 use crate::keys::{
-    BODY_OWNER, EMPTIED_FOLDERS, FOLDER, FOLDER_COUNT, KEPT_SOURCE, RENAME_INTENT, VERSION_OF_FILE, key,
+    BODY_OWNER, EMPTIED_FOLDERS, FOLDER, FOLDER_COUNT, FOLDER_REMOVAL, KEPT_SOURCE, RENAME_INTENT,
+    VERSION_OF_FILE, key,
 };
 use crate::merge::Dot;
 
@@ -29,8 +30,8 @@ fn bytes_of(dot: Dot) -> Vec<u8> {
 }
 
 /// The prefixes of all records of a bucket about renames and folders.
-pub(crate) fn prefixes_of(bucket: BucketId) -> [Vec<u8>; 6] {
-    [RENAME_INTENT, EMPTIED_FOLDERS, BODY_OWNER, FOLDER_COUNT, FOLDER, VERSION_OF_FILE]
+pub(crate) fn prefixes_of(bucket: BucketId) -> [Vec<u8>; 7] {
+    [RENAME_INTENT, EMPTIED_FOLDERS, BODY_OWNER, FOLDER_COUNT, FOLDER, FOLDER_REMOVAL, VERSION_OF_FILE]
         .map(|table| key(table, &[&bucket.0.to_be_bytes()]))
 }
 

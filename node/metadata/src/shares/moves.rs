@@ -98,7 +98,9 @@ impl ShareSet<'_> {
                 share.follow_file(file, stamps, rows)?;
             }
         }
-        if file.to.is_some_and(|to| is_kept_backup(to, file.from)) {
+        let begins_save =
+            || self.shares.iter().any(|share| share.save_by_deletion(stamps.timestamp()).is_some());
+        if file.to.map_or_else(begins_save, |to| is_kept_backup(to, file.from)) {
             self.index_saves(stamps.timestamp(), rows)?;
         }
         self.depart(dot, file.from, file.to, stamps, rows)

@@ -2,7 +2,7 @@
 //!
 //! An editor renames the file to a backup or deletes it, and its shares follow or end as usual. It then renames a new
 //! file to the name, or uploads one and deletes the backup. Some keep a backup named `NAME~`, so their upload is the
-//! last step.
+//! last step. A sync client ignores such a backup, and may send a deletion and then an upload.
 
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
@@ -13,11 +13,11 @@ use serde::{Deserialize, Serialize};
 use super::keys;
 use super::moves::FileDeparture;
 use super::set::{Position, ShareSet, Tracked};
-use crate::command::{ClientId, CompleteSave, Links};
+use crate::command::{ClientId, CompleteSave, Execution, Links};
 use crate::keys::{AWAITED_UPLOAD, all};
 use crate::overlay::Overlay;
 use crate::query::{self, Found, each};
-use crate::site_clock::Stamps;
+use crate::record::OriginKind;
 use crate::view::View;
 
 /// The steps by which an editor saves a file follow each other within this time.
@@ -46,7 +46,8 @@ pub fn awaits_upload(view: &dyn View, bucket: BucketId, client: ClientId, key: &
     Ok(is_awaited)
 }
 
-pub(crate) fn complete_save(upload: &CompleteSave, stamps: &mut Stamps, rows: &Overlay<'_>) -> Found<()> {
+pub(crate) fn complete_save(upload: &CompleteSave, cx: &mut Execution<'_>) -> Found<()> {
+    let (is_synced, stamps, rows) = (cx.origin.kind == OriginKind::Desktop, &mut *cx.stamps, cx.rows);
     let Some(bucket) = query::bucket_by_id(rows, upload.bucket)? else { return Ok(()) };
     let (mut shares, now) = (ShareSet::load(&bucket, rows)?, stamps.timestamp());
     let is_current = query::current_version(rows, bucket.id, &upload.key)?
@@ -55,7 +56,8 @@ pub(crate) fn complete_save(upload: &CompleteSave, stamps: &mut Stamps, rows: &O
         let is_completed = |save: &&Save| {
             is_current && save.client == upload.client && save.position.path.as_bytes() == upload.key
         };
-        if let Some(save) = share.save_with_kept_backup(now).filter(is_completed) {
+        let save = share.save_with_kept_backup(now).or(share.save_by_deletion(now).filter(|_| is_synced));
+        if let Some(save) = save.filter(is_completed) {
             share.put_at(save.position.clone(), stamps, rows)?;
         }
     }
@@ -65,7 +67,10 @@ pub(crate) fn complete_save(upload: &CompleteSave, stamps: &mut Stamps, rows: &O
 impl ShareSet<'_> {
     /// Records the uploads that would complete a save, and removes the records of saves that are over.
     pub(super) fn index_saves(&self, now: Timestamp, rows: &Overlay<'_>) -> Found<()> {
-        let saves = self.shares.iter().filter_map(|share| share.save_with_kept_backup(now));
+        let saves = self
+            .shares
+            .iter()
+            .filter_map(|share| share.save_with_kept_backup(now).or(share.save_by_deletion(now)));
         let mut missing =
             BTreeSet::from_iter(saves.map(|save| {
                 keys::awaited_upload(self.bucket.id, save.client, save.position.path.as_bytes())
@@ -93,6 +98,11 @@ impl Tracked<'_> {
     fn save_with_kept_backup(&self, now: Timestamp) -> Option<&Save> {
         self.open_save(now)
             .filter(|save| is_kept_backup(self.place.path.as_bytes(), save.position.path.as_bytes()))
+    }
+
+    pub(super) fn save_by_deletion(&self, now: Timestamp) -> Option<&Save> {
+        let was_deleted = self.place.end.is_some_and(|end| end.suspension.is_none());
+        self.open_save(now).filter(|save| was_deleted && self.place.path == save.position.path)
     }
 
     /// The share's earlier position, if this step ends a save: the new file gets the name, or the backup is deleted.

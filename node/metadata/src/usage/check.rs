@@ -234,7 +234,7 @@ pub fn check_copies(
     excess([view, view], own, (bucket.id, bucket.owner), Writer::Client(None), change)
 }
 
-fn replaced_bytes(view: &dyn View, bucket: &BucketRecord, key: &[u8]) -> Found<u64> {
+pub(super) fn replaced_bytes(view: &dyn View, bucket: &BucketRecord, key: &[u8]) -> Found<u64> {
     if bucket.versioning == Versioning::Enabled {
         return Ok(0);
     }

@@ -9,6 +9,7 @@ use mucura_types::{BucketId, PlantedBug, UserId, WriteId, is_planted};
 use super::keys::{self, BAD_KEY};
 use super::query::{bucket_usage, owner_usage};
 use super::record::{Amount, BucketUsage, Phase, SmallParts, UploadUsage, Usage};
+use super::reservation::Reservation;
 use super::{CEILINGS_FORMAT_VERSION, trash_age};
 use crate::codec::decode;
 use crate::hold;
@@ -136,21 +137,23 @@ impl Counters<'_> {
     /// An upload is counted if it has a record of its usage, wherever the cursor of its bucket is.
     fn upload(&mut self, write: &Write) -> Found<()> {
         let (after, bucket) = (self.after, BucketId(keys::split(&write.key)?.0));
-        let id = parse_upload(&write.key).ok_or(BAD_KEY)?.1;
+        let (name, id) = parse_upload(&write.key).ok_or(BAD_KEY)?;
         let (key, small_key) = (keys::upload(id), keys::small_parts(id));
         let Some(counter) = self.of(bucket)? else { return Ok(()) };
         let uploads = &mut counter.usage.uploads;
         if write.new.is_none() {
-            let small = get::<SmallParts>(after, &small_key)?;
+            let (small, reservation) = (get::<SmallParts>(after, &small_key)?, Reservation::of(after, id)?);
             if let Some(upload) = get::<UploadUsage>(after, &key)? {
-                *uploads = uploads.minus(SmallParts::amount(small, upload.bytes));
+                *uploads = uploads.minus(SmallParts::amount(small, reservation.counted(upload.bytes)));
             }
+            reservation.end(bucket, id, after);
             after.delete(key);
             if small.is_some() {
                 after.delete(small_key);
             }
-        } else if write.old.is_none() {
-            replace(uploads, [None, Some(0)]);
+        } else if let (None, Some(new)) = (&write.old, &write.new) {
+            let reservation = Reservation::begin((bucket, &name), (id, &decode(new)?), after)?;
+            replace(uploads, [None, Some(reservation.counted(0))]);
             after.put(key, &UploadUsage { bucket, bytes: 0 });
             if after.format_version() >= CEILINGS_FORMAT_VERSION {
                 after.put(small_key, &SmallParts(0));
@@ -172,9 +175,11 @@ impl Counters<'_> {
         if let Some(count) = small.filter(|_| small != small_before) {
             self.after.put(small_key, &count);
         }
+        let reservation = Reservation::of(self.after, id)?;
         if let Some(counter) = self.of(upload.bucket)? {
-            let others = counter.usage.uploads.minus(SmallParts::amount(small_before, upload.bytes));
-            counter.usage.uploads = others.plus(SmallParts::amount(small, bytes));
+            let [old, new] = [upload.bytes, bytes].map(|bytes| reservation.counted(bytes));
+            let others = counter.usage.uploads.minus(SmallParts::amount(small_before, old));
+            counter.usage.uploads = others.plus(SmallParts::amount(small, new));
         }
         Ok(())
     }

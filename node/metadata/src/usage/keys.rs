@@ -23,6 +23,15 @@ pub(super) fn small_parts(upload: WriteId) -> Vec<u8> {
     key(UPLOAD_USAGE, &[&upload.to_bytes(), &[1]])
 }
 
+pub(super) fn reservation(upload: WriteId) -> Vec<u8> {
+    key(UPLOAD_USAGE, &[&upload.to_bytes(), &[2]])
+}
+
+/// Exists while an upload in the bucket has a credit. It is shorter than the keys that begin with an upload's id.
+pub(super) fn credited_upload(bucket: BucketId) -> Vec<u8> {
+    of_bucket(UPLOAD_USAGE, bucket, &[])
+}
+
 /// `rest` is the key of the version in the trash, without its table and bucket.
 pub(super) fn trash_age(bucket: BucketId, removed: Timestamp, rest: &[u8]) -> Vec<u8> {
     key(TRASH_BY_AGE, &[&bucket.0.to_be_bytes(), &removed.0.to_be_bytes(), rest])

@@ -6,6 +6,7 @@ use mucura_types::{BucketId, UserId, WriteId};
 
 use super::keys::{self, BAD_KEY};
 use super::record::{Amount, BucketUsage, SmallParts, Usage};
+use super::reservation::Reservation;
 use crate::codec::decode;
 use crate::keys::{
     CURRENT_VERSION, OTHER_VERSION, OWNER_USAGE, TRASH, UPLOAD, after, all, parse_upload, parts_of,
@@ -56,7 +57,7 @@ fn upload_amount(view: &dyn View, upload: WriteId) -> Found<Amount> {
     let is_small = |value: &[u8]| Ok(u64::from(SmallParts::is_small(decode::<PartRecord>(value)?.size)));
     let count = || sum(view, &parts_of(upload), is_small).map(|small| SmallParts(small.bytes));
     let small = view.get(&keys::small_parts(upload))?.map(|_| count()).transpose()?;
-    Ok(SmallParts::amount(small, upload_size(view, upload)?))
+    Ok(SmallParts::amount(small, Reservation::of(view, upload)?.counted(upload_size(view, upload)?)))
 }
 
 pub(super) fn upload_size(view: &dyn View, upload: WriteId) -> Found<u64> {

@@ -39,7 +39,7 @@ pub struct Usage {
     pub current: Amount,
     /// Noncurrent versions, conflicts and delete markers.
     pub old: Amount,
-    /// Open multipart uploads, with the size of their parts. An upload with several small parts counts once for each.
+    /// Open multipart uploads, with the size of their parts or what they have reserved. An upload with several small parts counts once for each.
     pub uploads: Amount,
     pub trash: Amount,
 }

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use mucura_metadata::folders::{DEPTH_MAX, EMPTY_FOLDER_MS, expired_folders, folder, folders_of};
+use mucura_metadata::folders::{
+    DEPTH_MAX, EMPTY_FOLDER_MS, expired_folders, folder, folders_of, visible_folder,
+};
 use mucura_metadata::{
     Batch, ClockReading, CountFolders, Envelope, ForgetFolders, ListQuery, ListedObject, Reply, VacatePath,
     VersionRecord, bucket_by_id, execute, list_files,
@@ -122,7 +124,7 @@ fn a_write_touches_at_most_17_records_and_a_poll_reads_one() {
 }
 
 #[test]
-fn a_folder_that_was_emptied_stays_for_a_month_unless_a_person_deletes_it() {
+fn a_folder_that_was_emptied_stays_for_a_month_and_a_deleted_one_leaves_nothing_behind() {
     let (mut rows, bucket) = bucket_with(["jobs/out/1", "mine/1", "refilled/1"]);
     count_all(&mut rows, bucket);
     let id = |rows: &Rows, path: &str| folder(rows, bucket, path.as_bytes()).unwrap().map(|it| it.record.id);
@@ -131,14 +133,16 @@ fn a_folder_that_was_emptied_stays_for_a_month_unless_a_person_deletes_it() {
         rows.one(30, delete(bucket, key.as_bytes(), <_>::default())).unwrap();
     }
     rows.one(40, VacatePath { bucket, path: "mine/".into(), moved_to: None }).unwrap();
-    assert!(id(&rows, "mine/").is_none() && id(&rows, "jobs/out/").is_some());
+    let is_shown = |path: &str| visible_folder(&rows, bucket, path.as_bytes(), None).unwrap().is_some();
+    assert!(!is_shown("mine/") && is_shown("jobs/out/"));
 
     let expired = |rows: &Rows, now| expired_folders(rows, None, 100, Timestamp(now)).unwrap().0;
     assert_eq!(expired(&rows, EMPTY_FOLDER_MS), []);
     let later = EMPTY_FOLDER_MS + 1000;
     let folders = expired(&rows, later);
-    assert_eq!(folders.len(), 3);
+    assert_eq!(folders.len(), 4);
     rows.one(later, put(bucket, b"refilled/2", 1, <_>::default())).unwrap();
     rows.one(later, ForgetFolders { folders }).unwrap();
     assert_eq!(["jobs/", "jobs/out/", "refilled/"].map(|path| id(&rows, path)), [None, None, Some(refilled)]);
+    assert!(id(&rows, "mine/").is_none() && rows.keys().all(|key| key[0] != 0xaf));
 }

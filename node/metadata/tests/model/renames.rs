@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use mucura_metadata::folders::{folder, visible_folder};
+use mucura_metadata::folders::{existing_folder, folder, visible_folder};
 use mucura_metadata::merge::Dot;
 use mucura_metadata::rename::{FOLDER_PAGE, FolderRename, Intent, Position, earlier_versions, intents};
 use mucura_metadata::{
@@ -203,7 +203,10 @@ fn rename(site: &mut Site, bucket: BucketId, step: &Step) {
                     |rows, path: &str| folder(rows, bucket, path.as_bytes()).unwrap().map(|it| it.record.id);
                 if running(&site.rows, bucket).iter().all(|intent| intent.rename.from != *from) {
                     // An empty destination that sync clients still list keeps its own identity, and so does the source.
-                    let is_listed = visible_folder(&before, bucket, to.as_bytes()).unwrap().is_some();
+                    // A folder that returns to its last name takes its identity along.
+                    let is_listed = existing_folder(&before, bucket, to.as_bytes()).unwrap().is_some()
+                        && (visible_folder(&before, bucket, to.as_bytes(), None).unwrap().is_some()
+                            || id(&site.rows, to) != id(&before, from));
                     for (old, new) in if is_listed { vec![(from, from), (to, to)] } else { vec![(from, to)] }
                     {
                         assert_eq!(id(&site.rows, new), id(&before, old), "the folder keeps its identity");
@@ -271,7 +274,8 @@ fn a_thousand_keys_move_in_one_command_and_any_node_can_move_the_rest() {
         assert!(files(&rows, bucket).values().eq(files(&before, bucket).values()));
         for path in ["/", &last] {
             let [old, new] = ["old", "new"].map(|name| format!("{name}{path}").into_bytes());
-            assert_eq!((id(&rows, &old), id(&rows, &new)), (None, id(&before, &old)));
+            assert_eq!(id(&rows, &new), id(&before, &old));
+            assert_eq!(visible_folder(&rows, bucket, &old, None).unwrap(), None);
         }
         check_folders(&before, &rows, bucket);
     }

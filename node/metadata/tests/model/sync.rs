@@ -127,7 +127,7 @@ fn a_folder_keeps_its_id_at_another_site_and_an_older_site_keeps_the_old_folders
         // In small messages the files arrive first, so a client may have seen their folder with another id.
         assert_eq!(id(&world, if max_bytes == 1 { "k/sub/" } else { "z/sub/" }), before);
         for (site, expected) in world.sites[1..].iter().zip([&["k/", "z/"][..], &["k/", "m/", "z/"]]) {
-            let listed = subfolders(&site.rows, bucket, b"", 9).unwrap().unwrap();
+            let listed = subfolders(&site.rows, (bucket, b""), None, 9).unwrap().unwrap().visible;
             assert_eq!(Vec::from_iter(listed.into_iter().map(|(path, _)| path)), expected);
         }
     }

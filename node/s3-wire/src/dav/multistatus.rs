@@ -2,14 +2,13 @@
 
 use http::StatusCode;
 
-use super::elements::DAV;
+use super::elements::{DAV, escaped};
 use super::lock::SUPPORTED_LOCKS;
 use super::propfind::Propfind;
 use crate::time::{http_date, iso8601_seconds};
 use crate::uri::encode;
 use crate::xml::PROLOG;
 
-pub const MULTISTATUS_END: &str = "</D:multistatus>\n";
 const PROPERTIES: [&str; 9] = [
     "resourcetype",
     "getcontentlength",
@@ -27,17 +26,60 @@ pub const OWNCLOUD: &str = "http://owncloud.org/ns";
 pub const NEXTCLOUD: &str = "http://nextcloud.org/ns";
 const MUCURA: &str = "urn:x-mucura";
 
-pub fn multistatus_start() -> String {
-    format!("{PROLOG}<D:multistatus xmlns:D=\"DAV:\">\n")
+/// The prefixes of a response. Nextcloud's libraries look for elements by their literal names.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Dialect {
+    #[default]
+    Plain,
+    Nextcloud,
+}
+
+impl Dialect {
+    pub fn start(self) -> String {
+        match self {
+            Self::Plain => format!("{PROLOG}<D:multistatus xmlns:D=\"DAV:\">\n"),
+            // The XML of locks has the prefix D in both dialects.
+            Self::Nextcloud => format!(
+                "{PROLOG}<d:multistatus xmlns:d=\"DAV:\" xmlns:D=\"DAV:\" xmlns:oc=\"{OWNCLOUD}\" xmlns:nc=\"{NEXTCLOUD}\">\n"
+            ),
+        }
+    }
+
+    pub fn end(self) -> &'static str {
+        match self {
+            Self::Plain => "</D:multistatus>\n",
+            Self::Nextcloud => "</d:multistatus>\n",
+        }
+    }
+
+    fn dav_prefix(self) -> &'static str {
+        if self == Self::Plain { "D" } else { "d" }
+    }
+
+    fn property(self, (namespace, name): (&str, &str), value: &str) -> String {
+        let prefix = match (namespace, self) {
+            (DAV, _) => Some(self.dav_prefix()),
+            (OWNCLOUD, Self::Nextcloud) => Some("oc"),
+            (NEXTCLOUD, Self::Nextcloud) => Some("nc"),
+            _ => None,
+        };
+        match prefix {
+            Some(prefix) => format!("<{prefix}:{name}>{value}</{prefix}:{name}>"),
+            None => format!("<{name} xmlns=\"{namespace}\">{value}</{name}>"),
+        }
+    }
+
+    pub(super) fn propstat(self, properties: &str, status: StatusCode) -> String {
+        let d = self.dav_prefix();
+        format!(
+            "<{d}:propstat><{d}:prop>{properties}</{d}:prop><{d}:status>HTTP/1.1 {status}</{d}:status></{d}:propstat>"
+        )
+    }
 }
 
 /// Percent-encodes a path. The result needs no further escaping in XML or in a header.
 pub fn encode_path(path: &str) -> String {
     encode(path.as_bytes(), true)
-}
-
-pub(super) fn propstat(properties: &str, status: StatusCode) -> String {
-    format!("<D:propstat><D:prop>{properties}</D:prop><D:status>HTTP/1.1 {status}</D:status></D:propstat>")
 }
 
 /// A file or a folder.
@@ -63,6 +105,8 @@ pub struct Entry {
     pub others: Vec<(&'static str, &'static str, String)>,
     /// Whether to leave out the list of missing properties, which would triple the size of a sync client's listing.
     pub is_brief: bool,
+    pub dialect: Dialect,
+    pub content_type: Option<String>,
 }
 
 impl Entry {
@@ -73,7 +117,12 @@ impl Entry {
         }
         let number = |number: Option<u64>| number.map(|number| number.to_string());
         match (namespace, name) {
-            (DAV, "resourcetype") => Some(if self.is_file { "" } else { "<D:collection/>" }.to_owned()),
+            (DAV, "resourcetype") => Some(if self.is_file {
+                String::new()
+            } else {
+                format!("<{}:collection/>", self.dialect.dav_prefix())
+            }),
+            (DAV, "getcontenttype") => self.content_type.as_deref().map(escaped),
             (DAV, "getcontentlength") => number(self.bytes.filter(|_| self.is_file)),
             (DAV, "getetag") => self.etag.as_ref().map(|etag| format!("\"{etag}\"")),
             (DAV, "getlastmodified") => Some(http_date(self.modified_ms)),
@@ -97,24 +146,20 @@ impl Entry {
                 names.iter().map(|(space, name)| (space.as_str(), name.as_str())).collect()
             }
         };
-        let (mut found, mut missing) = (String::new(), String::new());
+        let (mut found, mut missing, d) = (String::new(), String::new(), self.dialect.dav_prefix());
         for (namespace, name) in names {
             match (self.value(namespace, name), request) {
-                (Some(_), Propfind::Names) => found.push_str(&format!("<D:{name}/>")),
-                (Some(value), _) if namespace == DAV => {
-                    found.push_str(&format!("<D:{name}>{value}</D:{name}>"))
-                }
-                (Some(value), _) => {
-                    found.push_str(&format!("<{name} xmlns=\"{namespace}\">{value}</{name}>"))
-                }
+                (Some(_), Propfind::Names) => found.push_str(&format!("<{d}:{name}/>")),
+                (Some(value), _) => found.push_str(&self.dialect.property((namespace, name), &value)),
                 (None, Propfind::Listed(_)) if !self.is_brief => {
                     missing.push_str(&format!("<{name} xmlns=\"{namespace}\"/>"))
                 }
                 (None, _) => {}
             }
         }
-        let missing = if missing.is_empty() { missing } else { propstat(&missing, StatusCode::NOT_FOUND) };
-        let (href, found) = (encode_path(&self.path), propstat(&found, StatusCode::OK));
-        format!("<D:response><D:href>{href}</D:href>{found}{missing}</D:response>\n")
+        let missing =
+            if missing.is_empty() { missing } else { self.dialect.propstat(&missing, StatusCode::NOT_FOUND) };
+        let (href, found) = (encode_path(&self.path), self.dialect.propstat(&found, StatusCode::OK));
+        format!("<{d}:response><{d}:href>{href}</{d}:href>{found}{missing}</{d}:response>\n")
     }
 }

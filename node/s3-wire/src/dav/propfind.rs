@@ -58,6 +58,11 @@ impl Propfind {
         Err(malformed())
     }
 
+    /// Whether the request names this property itself.
+    pub fn names(&self, name: &str) -> bool {
+        matches!(self, Self::Listed(_)) && self.asks_for(name)
+    }
+
     /// Whether the response may need a property of this name.
     pub fn asks_for(&self, name: &str) -> bool {
         !matches!(self, Self::Listed(names) if names.iter().all(|(_, listed)| listed != name))

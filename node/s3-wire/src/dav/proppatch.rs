@@ -3,7 +3,7 @@
 use http::StatusCode;
 
 use super::elements::{self, DAV, Element, children};
-use super::multistatus::{MULTISTATUS_END, OWNCLOUD, encode_path, multistatus_start, propstat};
+use super::multistatus::{Dialect, OWNCLOUD, encode_path};
 use super::propfind::push_name;
 use crate::error::S3Error;
 use crate::time::parse_http_date;
@@ -64,10 +64,10 @@ impl Proppatch {
         let of_others = if self.is_refused() { StatusCode::FAILED_DEPENDENCY } else { StatusCode::OK };
         let results = self.names.iter().zip(&self.changes).map(|((namespace, name), change)| {
             let status = if let Change::Refused(status) = change { *status } else { of_others };
-            propstat(&format!("<{name} xmlns=\"{namespace}\"/>"), status)
+            Dialect::Plain.propstat(&format!("<{name} xmlns=\"{namespace}\"/>"), status)
         });
-        let (start, href, results) = (multistatus_start(), encode_path(path), results.collect::<String>());
-        format!("{start}<D:response><D:href>{href}</D:href>{results}</D:response>\n{MULTISTATUS_END}")
+        let (start, href, results) = (Dialect::Plain.start(), encode_path(path), results.collect::<String>());
+        format!("{start}<D:response><D:href>{href}</D:href>{results}</D:response>\n{}", Dialect::Plain.end())
     }
 }
 

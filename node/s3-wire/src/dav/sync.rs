@@ -10,11 +10,46 @@ use crate::xml::PROLOG;
 
 const UPLOAD_NAME_BYTES_MAX: usize = 200;
 
+/// The kind of program that has sent a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ClientKind {
+    /// The desktop sync client, or `nextcloudcmd`.
+    Desktop,
+    /// A phone app, or the virtual files of macOS.
+    App,
+    /// A network drive, or any other WebDAV client.
+    Drive,
+}
+
+impl ClientKind {
+    pub fn of(headers: &HeaderMap) -> Self {
+        let is_app = || {
+            ["Nextcloud-android", "Nextcloud-iOS", "Nextcloud-macOS"]
+                .iter()
+                .any(|name| agent_has(headers, name))
+        };
+        match agent_has(headers, "mirall") {
+            true => Self::Desktop,
+            false if is_app() => Self::App,
+            false => Self::Drive,
+        }
+    }
+
+    /// Whether the client deletes its local files when a listing lacks them.
+    pub fn keeps_copies(self) -> bool {
+        self != Self::Drive
+    }
+}
+
+/// Whether the `User-Agent` contains this text.
+pub fn agent_has(headers: &HeaderMap, text: &str) -> bool {
+    let agent = headers.get(header::USER_AGENT).map(|agent| agent.as_bytes()).unwrap_or_default();
+    agent.windows(text.len().max(1)).any(|word| word == text.as_bytes())
+}
+
 /// Whether the request comes from the desktop sync client.
 pub fn is_sync_client(headers: &HeaderMap) -> bool {
-    headers
-        .get(header::USER_AGENT)
-        .is_some_and(|agent| agent.as_bytes().windows(6).any(|word| word == b"mirall"))
+    ClientKind::of(headers) == ClientKind::Desktop
 }
 
 /// What a URL of the sync endpoint names. The user in the URL is ignored, as each caller has only one tree.
@@ -61,10 +96,11 @@ impl SyncUrl {
     }
 }
 
-/// The client compares this text with its own, which has this spelling and no leading zeros. It computes no Adler-32 for
-/// an empty file.
-pub fn checksum_text(adler32: Adler32, size: u64) -> Option<String> {
-    (size > 0).then(|| format!("Adler32:{:x}", adler32.0))
+/// The client compares the strongest of these with its own, which has this spelling and no leading zeros. It computes no
+/// checksum for an empty file.
+pub fn checksum_text(md5: Option<[u8; 16]>, adler32: Adler32, size: u64) -> Option<String> {
+    let md5 = md5.map(|md5| format!("MD5:{} ", hex::encode(md5))).unwrap_or_default();
+    (size > 0).then(|| format!("{md5}Adler32:{:x}", adler32.0))
 }
 
 /// An error in the form whose message the clients show to the user.

@@ -5,7 +5,7 @@
 
 use bytes::Bytes;
 use mucura_identity::{links, shares};
-use mucura_metadata::folders::Folder;
+use mucura_metadata::folders::{Folder, LocalCopy};
 use mucura_metadata::{
     ListPage, ListQuery, ListedVersion, Rejection, UploadPage, UploadQuery, UploadRecord, VersionId,
     VersionPage, VersionQuery, VersionRecord,
@@ -76,19 +76,25 @@ impl Granted<Bucket> {
             .collect())
     }
 
-    /// The record of the granted folder, if sync clients see that folder.
-    pub(crate) async fn folder(&self, fresh: &Fresh, path: &str) -> Result<Option<Folder>, StoreError> {
-        fresh.visible_folder(self.record.id, path).await
+    /// The record of the granted folder, if the sync endpoint shows that folder to this client.
+    pub(crate) async fn folder(
+        &self,
+        fresh: &Fresh,
+        path: &str,
+        copy: Option<LocalCopy>,
+    ) -> Result<Option<Folder>, StoreError> {
+        fresh.visible_folder((self.record.id, path), copy).await
     }
 
-    /// The subfolders that sync clients see in the granted folder, unless there are more than `max`.
+    /// The subfolders that this client sees in the granted folder, unless there are more than `max`.
     pub(crate) async fn subfolders(
         &self,
         fresh: &Fresh,
         path: &str,
+        copy: Option<LocalCopy>,
         max: usize,
     ) -> Result<Subfolders, StoreError> {
-        let found = fresh.list_subfolders(self.record.id, path, max).await?;
+        let found = fresh.list_subfolders((self.record.id, path), copy, max).await?;
         self.confirm_shares(fresh, path.as_bytes()).await.map(|()| found)
     }
 

@@ -13,6 +13,7 @@ use super::invalid;
 use super::locks::{self, Change};
 use super::permits::TreePermit;
 use super::resource::{Path, Resource};
+use super::sync::is_spared;
 use crate::access::policy_facts::BodyFacts;
 use crate::answer::Answer;
 
@@ -25,6 +26,8 @@ use crate::request::step::Step;
 pub(crate) const TREE_OBJECTS_MAX: usize = 10_000;
 /// The same for a deletion at the sync endpoint, whose clients cannot divide the work.
 const SYNC_DELETIONS_MAX: usize = 1_000_000;
+/// A page has the whole records, with the contents of small files.
+pub(super) const PAGE_OBJECTS: usize = 1000;
 /// How many steps of one request run at once.
 const STEPS_AT_ONCE: usize = 8;
 
@@ -136,18 +139,16 @@ pub(super) async fn delete_tree(call: &Call<'_>, path: &Path) -> Result<(), Fail
     for is_checked in [false, true] {
         let (mut next, mut count) = (Some(Bytes::new()), 0);
         while let Some(after) = next.take() {
-            let query = ListQuery {
-                prefix: prefix.clone().into(),
-                after,
-                max: TREE_OBJECTS_MAX,
-                ..ListQuery::default()
-            };
-            let page = bucket.list(&call.fresh, query).await?;
+            let query =
+                ListQuery { prefix: prefix.clone().into(), after, max: PAGE_OBJECTS, ..ListQuery::default() };
+            let page = bucket.files(&call.fresh, query).await?;
             count += page.objects.len();
             if page.truncated && count >= max {
                 return Err(too_many_objects(max));
             }
-            let steps: Vec<Step<'_>> = page.objects.iter().map(|object| step(&text(&object.key))).collect();
+            let deleted =
+                page.objects.iter().filter(|object| !(call.incoming.is_sync && is_spared(path, object)));
+            let steps: Vec<Step<'_>> = deleted.map(|object| step(&text(&object.key))).collect();
             if is_checked {
                 perform_all(&steps).await?
             } else {

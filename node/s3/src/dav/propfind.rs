@@ -7,7 +7,7 @@ use futures_util::{Stream, StreamExt as _, TryStreamExt as _, stream};
 use http::{StatusCode, header};
 
 use mucura_metadata::{ListQuery, VersionRecord};
-use mucura_s3_wire::dav::{Depth, Entry, MULTISTATUS_END, Propfind, multistatus_start};
+use mucura_s3_wire::dav::{Depth, Dialect, Entry, Propfind};
 use mucura_s3_wire::request::{OperationName, bucket_of_host};
 use mucura_store::{Store, StoreError};
 
@@ -102,7 +102,7 @@ pub(super) fn streamed<E>(
     request: &Propfind,
     pages: impl Stream<Item = Result<String, E>> + Send + 'static,
 ) -> Answer {
-    let start = first.iter().fold(multistatus_start(), |xml, entry| xml + &entry.to_xml(request));
+    let start = first.iter().fold(dialect_of(first).start(), |xml, entry| xml + &entry.to_xml(request));
     let pages = pages.map_ok(Piece::Text).map_err(|_| Incomplete);
     let content = Content::Live(stream::iter([Ok(Piece::Text(start))]).chain(pages).boxed());
     Answer { content, ..Answer::bare(StatusCode::MULTI_STATUS) }.with(header::CONTENT_TYPE, XML)
@@ -145,9 +145,13 @@ pub(super) fn file(path: String, order: Order, version: &VersionRecord) -> Entry
     }
 }
 
+fn dialect_of(entries: &[Entry]) -> Dialect {
+    entries.first().map(|entry| entry.dialect).unwrap_or_default()
+}
+
 pub(super) fn whole(entries: &[Entry], request: &Propfind) -> Answer {
-    let entries: String = entries.iter().map(|entry| entry.to_xml(request)).collect();
-    let document = format!("{}{entries}{MULTISTATUS_END}", multistatus_start());
+    let (dialect, entries) = (dialect_of(entries), entries.iter().map(|entry| entry.to_xml(request)));
+    let document = dialect.start() + &entries.collect::<String>() + dialect.end();
     Answer { status: StatusCode::MULTI_STATUS, ..Answer::typed(XML, document) }
 }
 
@@ -194,7 +198,7 @@ impl Listing {
             folders.chain(files).map(|entry| with_locks(entry).to_xml(&self.request)).collect();
         match page.truncated {
             true => self.after = Some(page.last),
-            false => xml.push_str(MULTISTATUS_END),
+            false => xml.push_str(Dialect::Plain.end()),
         }
         Ok(Some((xml, self)))
     }

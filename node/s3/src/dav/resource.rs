@@ -7,6 +7,7 @@ use mucura_metadata::{ListPage, ListQuery};
 use mucura_s3_wire::request::{Address, OperationName};
 use mucura_s3_wire::{ErrorCode, S3Error};
 use mucura_store::ObjectInfo;
+use mucura_types::Timestamp;
 
 use crate::access::grant::{Granted, Key};
 use crate::bucket::Bucket;
@@ -23,6 +24,8 @@ pub(super) struct Path {
     pub(super) key: String,
     /// Set if the sync endpoint lists the path as a folder, which it may do even if no key has that prefix.
     pub(super) listed: Option<FolderFacts>,
+    /// Set if a sync client deletes this folder, and has none of the files that arrived after this time.
+    pub(super) known_through: Option<Timestamp>,
 }
 
 pub(super) enum Resource {
@@ -38,7 +41,7 @@ pub(super) struct Folder {
 
 impl Path {
     pub(super) fn new(bucket: &str, key: &str) -> Self {
-        Self { bucket: bucket.to_owned(), key: key.to_owned(), listed: None }
+        Self { bucket: bucket.to_owned(), key: key.to_owned(), listed: None, known_through: None }
     }
 
     pub(super) fn of(address: &Address) -> Option<Self> {

@@ -2,7 +2,10 @@
 //!
 //! Invariant: a listing is complete or visibly broken, because a sync client deletes the local files that it lacks.
 
+mod activity;
+mod chunk_sums;
 mod chunks;
+mod deletions;
 mod entries;
 mod listing;
 mod location;
@@ -11,7 +14,7 @@ mod writes;
 
 use std::sync::Arc;
 
-use http::Method;
+use http::{HeaderMap, Method};
 use mucura_s3_wire::dav::sync::SyncUrl;
 use mucura_s3_wire::dav::{DavMethod, DirectCredential};
 use mucura_s3_wire::request::OperationName;
@@ -27,6 +30,8 @@ use crate::request::incoming::Incoming;
 use crate::request::proof::{Proof, password_challenge};
 use crate::request::shared::Shared;
 use crate::service::note_operation;
+use activity::Activity;
+pub(super) use deletions::is_spared;
 use location::Location;
 pub(super) use location::path_of_url;
 pub(crate) use protocol::{SyncEndpoint, describe_download, refusal};
@@ -63,6 +68,20 @@ pub(crate) async fn serve(
     incoming: &Incoming<'_>,
     payload: &mut Payload,
     account: &mut Account,
+) -> Answer {
+    let mut activity = Activity::default();
+    let result = Box::pin(perform(shared, incoming, payload, account, &mut activity)).await;
+    let answer = incoming.answer(result, HeaderMap::new());
+    activity.note(incoming, answer.status).await;
+    answer
+}
+
+async fn perform(
+    shared: &Arc<Shared>,
+    incoming: &Incoming<'_>,
+    payload: &mut Payload,
+    account: &mut Account,
+    activity: &mut Activity,
 ) -> Result<Answer, Failure> {
     incoming.check_size()?;
     let verb = Verb::of(incoming).ok_or(ErrorCode::MethodNotAllowed)?;
@@ -70,8 +89,14 @@ pub(crate) async fn serve(
     if verb == Verb::Dav(DavMethod::Options) {
         return Ok(options());
     }
+    // The Android app learns from this request how to authenticate.
+    if incoming.head.method == Method::HEAD && incoming.head.uri.path().trim_matches('/') == "remote.php/dav"
+    {
+        return authenticate(incoming).await.map(|_| Answer::ok());
+    }
     let url = SyncUrl::parse(incoming.head.uri.path())?;
     let mut call = authenticate(incoming).await?;
+    activity.caller = call.signer.as_ref().map(|signer| signer.principal.clone());
     check_format_version(&call).await?;
     // A client would replace the files that are not found yet by its outdated copies.
     if call.fresh.is_searching().await? {
@@ -90,8 +115,10 @@ pub(crate) async fn serve(
     admit(&mut call, verb, location.path().ok().map(|path| (&*path.bucket, &*path.key)), payload, account)
         .await?;
     match verb {
-        Verb::Dav(DavMethod::Propfind) => Box::pin(listing::find(shared, &call, location, payload)).await,
-        _ => Box::pin(writes::perform(&call, verb, &location, payload)).await,
+        Verb::Dav(DavMethod::Propfind) => {
+            Box::pin(listing::find(shared, &call, location, payload, activity)).await
+        }
+        _ => Box::pin(writes::perform(&call, verb, location, payload)).await,
     }
 }
 

@@ -5,8 +5,9 @@ use mucura_access::{Intent, RequestFacts};
 use mucura_identity::Principal;
 use mucura_identity::buckets::acts_for;
 use mucura_metadata::merge::Dot;
-use mucura_metadata::{ClientId, CompleteSave};
+use mucura_metadata::{ClientId, CompleteSave, Origin};
 use mucura_s3_wire::auth::Verified;
+use mucura_s3_wire::dav::sync::is_sync_client;
 use mucura_s3_wire::request::{FILE_LEN_MAX, OBJECT_PART_LEN_MAX, Request, RequestBody, Route};
 use mucura_s3_wire::{ErrorCode, RequestHead, S3Error};
 use mucura_store::{
@@ -157,7 +158,9 @@ impl<'a> Call<'a> {
     pub(crate) async fn complete_save(&self, bucket: BucketId, key: String, version: Order) {
         let Some(client) = self.editor() else { return };
         let upload = CompleteSave { bucket, key: key.into(), version, client };
-        if let Err(error) = Box::pin(self.store().complete_save(upload, self.deadline())).await {
+        let is_synced = self.incoming.is_sync && is_sync_client(self.facts.head.headers);
+        let origin = if is_synced { self.origin() } else { Origin::default() };
+        if let Err(error) = Box::pin(self.store().complete_save(upload, origin, self.deadline())).await {
             tracing::debug!(%error, "the shares of a saved file may have stayed with its backup");
         }
     }

@@ -125,7 +125,10 @@ impl<'a> Incoming<'a> {
         let is_head = self.head.method == Method::HEAD;
         let (path, host_id) = (self.head.uri.path(), &config.host_id);
         let mut answer = match self.is_sync {
-            true => sync::refusal(&error, self.head.method),
+            true => {
+                self.sender.refusal.get_or_init(|| error.message.to_string());
+                sync::refusal(&error, self.head.method)
+            }
             false => Answer::refusal(&error, is_head, path, self.request_id, host_id),
         };
         if error.code == ErrorCode::QuotaExceeded && (self.is_sync || self.sender.is_webdav_client()) {

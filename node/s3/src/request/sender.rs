@@ -23,6 +23,8 @@ pub(crate) struct Sender {
     /// Set if the request has used a bucket for whose owner the sender does not act.
     is_guest: OnceLock<()>,
     is_webdav_client: OnceLock<()>,
+    /// The message with which the sync endpoint has refused the request.
+    pub(crate) refusal: OnceLock<String>,
     pacer: OnceLock<Option<Pacer>>,
 }
 

@@ -81,14 +81,15 @@ async fn folder_renames_deletions_dates_and_chunked_files_reach_the_other_site()
     .await;
     assert!(alice.client.get("/user-alice/final/big").await == data);
     there.sync("DELETE", "/final").await.expect(204);
-    wait_for("the deletion arrives", async || here.names("/").await == ["Shared/"]).await;
+    wait_for("the deletion arrives", async || here.drive_names("/").await == ["Shared/"]).await;
+    assert_eq!(here.names("/").await, ["Shared/", "final/"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_site_that_takes_no_writes_shows_the_bucket_read_only_and_a_lost_site_changes_the_fingerprint() {
     let ([lyon, mut beijing], _alice, [here, there]) = two_sites("home").await;
 
-    assert_eq!(there.entries("/").await, ["Shared/ G", "run/ G"]);
+    assert_eq!(there.entries("/").await, ["Shared/ GCK", "run/ GCK"]);
     assert_eq!(there.entries("/run").await, ["a.tex G"]);
     assert_eq!(here.entries("/run").await, ["a.tex GDNVW"]);
     assert!(there.sync("PUT", "/run/b").await.expect(403).text().contains("read-only at this site"));

@@ -27,8 +27,8 @@ async fn the_tree_has_shares_and_groups_with_the_permissions_that_requests_get()
     // A single file is no mount.
     alice.share("user-alice", "2026/diary", "bob", false).await;
 
-    assert_eq!(tree.entries("/").await, ["Shared/ G"]);
-    assert_eq!(tree.entries("/Shared").await, ["group-juno/ MGCK", "plots (alice)/ MG"]);
+    assert_eq!(tree.entries("/").await, ["Shared/ GCK"]);
+    assert_eq!(tree.entries("/Shared").await, ["group-juno/ MGCK", "plots (alice)/ MGCK"]);
     assert_eq!(tree.entries(PLOTS).await, ["mass MG", "secret MG"]);
     tree.sync("PUT", &format!("{PLOTS}/new")).await.expect(403);
     tree.sync("GET", &format!("{PLOTS}/%2E%2E/diary")).await.expect(400);
@@ -70,7 +70,7 @@ async fn a_mount_keeps_its_ids_through_a_rename_and_namesakes_are_told_apart() {
     bob.client.put("/user-bob/Shared/mine", "x").await;
     assert_eq!(tree.names("/").await, ["Shared/"]);
     let names = tree.names("/Shared").await;
-    assert!(names[0].starts_with("Final (alice) ") && names[2].starts_with("final (alice) "), "{names:?}");
+    assert!(names[0].starts_with("Final (alice) ") && names[2] == "final (alice)/", "{names:?}");
     assert_eq!(tree.names("/Shared/Shared%20(bob)").await, ["mine"]);
     assert!(tree.names(&format!("/Shared/{}", names[0].replace(' ', "%20"))).await.is_empty());
 }
@@ -99,7 +99,7 @@ async fn a_key_with_a_scope_sees_only_that_and_an_account_without_a_personal_buc
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_folder_that_s3_has_emptied_stays_until_a_person_renames_or_deletes_it() {
+async fn a_folder_that_s3_has_emptied_stays_until_the_computer_renames_or_deletes_it() {
     let site = Site::start().await;
     let (alice, tree) = person(&site, "alice").await;
     for key in ["run/sub/out", "log/out"] {
@@ -110,7 +110,9 @@ async fn a_folder_that_s3_has_emptied_stays_until_a_person_renames_or_deletes_it
     alice.client.delete("/user-alice/log/out").await;
     alice.client.put("/user-alice/log", "a file now").await;
 
-    assert_eq!(tree.names("/").await, ["Shared/", "log/", "run/"]);
+    assert_eq!(tree.names("/").await, ["(escaped file) log", "Shared/", "log/", "run/"]);
+    assert_eq!(tree.drive_names("/").await, ["Shared/", "log", "run/"]);
+    assert_eq!(tree.dav("GET", "/log").await.expect(200).text(), "a file now");
     tree.sync("DELETE", "/log").await.expect(204);
     tree.move_to("/run", "/old").await.expect(201);
     assert_eq!(tree.property("/old/sub", "oc:id").await, id);
@@ -120,7 +122,7 @@ async fn a_folder_that_s3_has_emptied_stays_until_a_person_renames_or_deletes_it
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_listing_has_each_usable_name_once_at_any_length_and_depth() {
+async fn a_listing_has_each_readable_file_once_at_any_length_and_depth() {
     let site = Site::start().await;
     let (alice, tree) = person(&site, "alice").await;
     let deep = "/d".repeat(18);
@@ -138,10 +140,19 @@ async fn a_listing_has_each_usable_name_once_at_any_length_and_depth() {
         .header("x-amz-server-side-encryption-customer-key-md5", "cLyPS3KoaSFGi/joRB3OUQ==");
     encrypted.await.expect(200);
 
-    assert_eq!(tree.names("/odd").await, ["both/"]);
+    let odd = ["(escaped file) both", "(escaped folder) %252E/", "(escaped folder)/", "both/"];
+    assert_eq!(tree.names("/odd").await, odd);
+    for path in ["(escaped%20file)%20both", "(escaped%20folder)%20%252E/x", "(escaped%20folder)/x"] {
+        tree.edit(&format!("/odd/{path}"), path).await;
+    }
+    assert_eq!(alice.client.get("/user-alice/odd//x").await, b"(escaped%20folder)/x");
+    assert_eq!(alice.client.get("/user-alice/odd/both").await, b"(escaped%20file)%20both");
     assert_eq!(tree.names("/odd/both").await, ["x"]);
     assert_eq!(tree.names(&deep).await, ["file", "sub/"]);
     assert_eq!(tree.names("/long").await.len(), 600);
+
+    tree.dav("DELETE", "/odd").await.expect(204);
+    assert_eq!(alice.client.s3("GET", "/user-alice?prefix=odd").await.elements("Key"), ["odd/customer"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -169,7 +180,7 @@ async fn a_rate_limit_gives_a_sync_client_unfinished_xml() {
         let mut listings = FuturesUnordered::from_iter((0..100).map(|_| tree.listing("/run")));
         while let Some(listing) = listings.next().await {
             if !listing.expect(207).text().contains("/run/out") {
-                assert!(!listing.text().contains("</D:multistatus>"));
+                assert!(!listing.text().contains("</d:multistatus>"));
                 return true;
             }
         }
@@ -233,4 +244,35 @@ async fn a_stored_page_cannot_run_at_the_address_of_the_console_whose_cookie_ope
     assert!(!download.headers.contains_key("content-encoding"));
     alice.browser("GET", "/remote.php/webdav/page.html").await.expect(401);
     tree.dav("DELETE", "/page.html").header("origin", "https://pages.test").await.expect(401);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_folder_that_differs_from_shared_only_in_case_is_escaped_and_sizes_include_the_mounts() {
+    let site = Site::start().await;
+    let ((alice, _), (bob, tree)) = (person(&site, "alice").await, person(&site, "bob").await);
+    alice.client.put("/user-alice/plots/mass", "12345").await;
+    alice.share("user-alice", "plots/", "bob", false).await;
+    bob.client.put("/user-bob/shared/a", "12").await;
+    tree.names(PLOTS).await;
+
+    assert_eq!(tree.names("/").await, ["(escaped folder) shared/", "Shared/"]);
+    assert_eq!(tree.names("/(escaped%20folder)%20shared").await, ["a"]);
+    assert_eq!(tree.drive_names("/").await, ["Shared/", "shared/"]);
+    assert_eq!([tree.property("/", "oc:size").await, tree.property("/Shared", "oc:size").await], ["7", "5"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_date_is_one_that_its_client_accepts() {
+    let site = Site::start().await;
+    let (_alice, tree) = person(&site, "alice").await;
+    for (seconds, of_drive, is_kept_for_desktop) in [
+        ("0", "Thu, 01 Jan 1970 00:00:00 GMT", false),
+        ("-86400.5", "Wed, 31 Dec 1969 00:00:00 GMT", false),
+        ("4294967295", "Sun, 07 Feb 2106 06:28:14 GMT", true),
+    ] {
+        tree.dav("PUT", "/a").header("x-oc-mtime", seconds).await.expect(201);
+        assert_eq!(tree.property("/a", "getlastmodified").await, of_drive);
+        let of_desktop = tree.sync("PROPFIND", "/a").await.elements("getlastmodified");
+        assert_eq!(of_desktop == [of_drive], is_kept_for_desktop);
+    }
 }

@@ -6,6 +6,8 @@ use crate::harness::{Request, Site, Tree, noise};
 use crate::sync_tree::person;
 
 const CHUNK_BYTES: usize = 20_000;
+const ENCRYPTION: &str = "<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256\
+    </SSEAlgorithm></ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>";
 
 /// Sends the chunks as version 3.7 of the client does, and returns the request that completes the upload.
 pub(crate) async fn send_chunks(tree: &Tree, name: &str, data: &[u8], to: &str) -> Request {
@@ -38,7 +40,7 @@ async fn an_upload_keeps_its_date_and_is_verified() {
     assert_eq!(stored.expect(201).header("oc-fileid"), tree.property("/a", "oc:id").await);
     assert_eq!(tree.sync("MKCOL", "/b").await.header("oc-fileid"), tree.property("/b", "oc:id").await);
     let download = tree.sync("GET", "/a").await;
-    assert_eq!(download.header("oc-checksum"), "Adler32:620062");
+    assert_eq!(download.header("oc-checksum"), "MD5:0cc175b9c0f1b6a831c399e269772661 Adler32:620062");
     assert_eq!(download.header("last-modified"), "Sun, 13 Sep 2020 12:26:40 GMT");
 }
 
@@ -69,9 +71,7 @@ async fn a_sync_client_never_replaces_a_file_that_it_has_not_seen() {
 async fn chunks_become_a_file_of_another_owner_with_its_encryption_and_quota() {
     let site = Site::start().await;
     let ((alice, _), (_bob, tree)) = (person(&site, "alice").await, person(&site, "bob").await);
-    let rule = "<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256\
-                </SSEAlgorithm></ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>";
-    alice.client.s3("PUT", "/user-alice?encryption").body(rule).checked().await.expect(200);
+    alice.client.s3("PUT", "/user-alice?encryption").body(ENCRYPTION).checked().await.expect(200);
     site.set_quota("user", Some("alice"), json!({ "bytes": 50_000 })).await;
     let (data, to) = (noise("run", 41_000), "/Shared/in%20(alice)/run");
     let unencrypted = send_chunks(&tree, "/0", &data, to).await;
@@ -147,4 +147,52 @@ async fn a_bucket_with_a_default_retention_takes_files_with_a_checksum_and_locks
     assert_eq!(alice.client.s3("HEAD", "/raw/parts").await.header("x-amz-object-lock-mode"), "GOVERNANCE");
     let patched = tree.dav("PROPPATCH", "/Shared/raw/whole").body(crate::network_drives::SET_TIME).await;
     assert_eq!(patched.elements("status"), ["HTTP/1.1 403 Forbidden"]);
+}
+
+fn announce(tree: &Tree, name: &str, to: &str, bytes: usize) -> Request {
+    let request = tree.upload("MKCOL", name).header("destination", &tree.url_of(to));
+    request.header("oc-total-length", &bytes.to_string())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_upload_reserves_its_size_and_one_in_a_bucket_may_count_on_the_file_that_it_replaces() {
+    let site = Site::start().await;
+    let (alice, tree) = person(&site, "alice").await;
+    site.set_quota("user", Some("alice"), json!({ "bytes": 10_000_000 })).await;
+    let used = async || tree.property("/", "quota-used-bytes").await;
+    announce(&tree, "/1", "/run", 6_000_000).await.expect(201);
+    announce(&tree, "/2", "/other", 6_000_000).await.expect(507);
+    tree.upload("MKCOL", "/2").header("oc-total-length", "6000000").await.expect(507);
+    tree.sync("PUT", "/other").body(vec![1; 4_000_001]).await.expect(507);
+    tree.upload("PUT", "/1/1").body(vec![1; 6_000_000]).await.expect(201);
+    assert_eq!(used().await, "6000000");
+    completion(&tree, "/1", "/run").await.expect(201);
+
+    announce(&tree, "/3", "/run", 5_000_000).await.expect(201);
+    announce(&tree, "/4", "/run", 5_000_000).await.expect(507);
+    tree.upload("PUT", "/3/1").body(vec![2; 5_000_000]).await.expect(201);
+    completion(&tree, "/3", "/elsewhere").await.expect(507);
+    let condition = format!("<{}> ([{}])", tree.url_of("/run"), tree.property("/run", "getetag").await);
+    completion(&tree, "/3", "/run").header("if", &condition).await.expect(201);
+    assert_eq!((used().await, alice.client.get("/user-alice/run").await[0]), ("5000000".to_owned(), 2));
+
+    announce(&tree, "/5", "/run", 9_000_000).await.expect(201);
+    tree.upload("DELETE", "/5").await.expect(204);
+    assert_eq!(used().await, "5000000");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_md5_of_chunks_is_verified_whether_or_not_they_are_encrypted() {
+    let site = Site::start().await;
+    let (alice, tree) = person(&site, "alice").await;
+    let (data, mut name) = (noise("run", 50_000), "/plain");
+    alice.client.put("/user-alice/whole", &data).await;
+    let md5 = format!("MD5:{}", tree.property("/whole", "getetag").await.trim_matches('"'));
+    for _ in 0..2 {
+        let other = send_chunks(&tree, "/1", &noise("other", 50_000), name).await;
+        assert!(other.header("oc-checksum", &md5).await.expect(400).text().contains("mismatch"));
+        send_chunks(&tree, "/1", &data, name).await.header("oc-checksum", &md5).await.expect(201);
+        alice.client.s3("PUT", "/user-alice?encryption").body(ENCRYPTION).checked().await.expect(200);
+        name = "/encrypted";
+    }
 }

@@ -8,7 +8,7 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::{self, StreamExt};
 use mucura_metadata as metadata;
 use mucura_metadata::{
-    Body, BucketRecord, EncryptionMethod, PartPlace, PartRecord, Replication, Seal, VersionRecord,
+    Body, BucketRecord, Encryption, EncryptionMethod, PartPlace, PartRecord, Replication, Seal, VersionRecord,
 };
 use mucura_types::{BucketId, WriteId};
 
@@ -67,6 +67,28 @@ impl Fresh {
             reader.replica = Some(taken_version(bucket.id, key, object));
         }
         Ok(reader)
+    }
+
+    /// Streams these parts of an open upload, which has no customer's key.
+    pub async fn read_parts(
+        &self,
+        (bucket, key): (BucketId, &str),
+        encryption: Option<&Encryption>,
+        parts: Vec<PartRecord>,
+    ) -> Result<ObjectStream, StoreError> {
+        let objects = self.store.objects().clone();
+        let data_key =
+            encryption.map(|it| objects.keys.data_key(it, bucket, key, None).map(Arc::new)).transpose()?;
+        join(parts.into_iter().map(move |PartRecord { body, seal, size, .. }| {
+            let (objects, data_key) = (objects.clone(), data_key.clone());
+            async move {
+                match data_key {
+                    Some(data_key) => open_body(&objects, body, seal, size, 0..size, &data_key).await,
+                    None => objects.open_body(body, 0..size, &Mutex::default()).await,
+                }
+            }
+        }))
+        .await
     }
 }
 

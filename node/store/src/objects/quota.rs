@@ -1,7 +1,7 @@
 //! Rejects large writes over a quota before their bodies are read, and reads what a bucket's users may know of usage.
 
 use mucura_metadata::imports::is_importing;
-use mucura_metadata::usage::{Allowance, Amount, check_copies, check_early};
+use mucura_metadata::usage::{Allowance, Amount, check_copies, check_early, unused_reservation};
 use mucura_metadata::{BucketRecord, Rejection, View, part};
 use mucura_types::{BucketId, UserId, WriteId};
 
@@ -27,13 +27,16 @@ impl Objects {
             if is_importing(view, bucket)? {
                 return Ok(Some(Rejection::Importing));
             }
-            let replaced = of_upload.map(|(upload, number)| part(view, upload, number)).transpose()?;
+            let counted = |(upload, number)| {
+                let old = part(view, upload, number)?.map_or(0, |old| old.size);
+                unused_reservation(view, upload).map(|unused| unused.saturating_add(old))
+            };
             let excess = check_early(
                 view,
                 site,
                 (bucket, key.as_bytes()),
                 bytes,
-                replaced.map(|old| old.map_or(0, |old| old.size)),
+                of_upload.map(counted).transpose()?,
             )?;
             Ok(excess.map(|excess| Rejection::QuotaExceeded(Box::new(excess))))
         };

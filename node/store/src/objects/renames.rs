@@ -107,10 +107,15 @@ impl Store {
     }
 
     /// Gives an uploaded file the shares of its backup, if the upload is the last step by which an editor saves it.
-    pub async fn complete_save(&self, upload: CompleteSave, deadline: Instant) -> Result<(), StoreError> {
+    pub async fn complete_save(
+        &self,
+        upload: CompleteSave,
+        origin: Origin,
+        deadline: Instant,
+    ) -> Result<(), StoreError> {
         let (bucket, client, key) = (upload.bucket, upload.client, upload.key.clone());
         if self.metadata().look_up(move |view| shares::awaits_upload(view, bucket, client, &key)).await? {
-            self.metadata().gateway.repeatable(upload, deadline).await?;
+            self.metadata().gateway.once_from(origin, upload, deadline).await?;
         }
         Ok(())
     }

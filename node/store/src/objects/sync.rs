@@ -1,18 +1,18 @@
 //! Reads and changes what sync clients and network drives need: folders, locks, modification times and chunked uploads.
 
-use bytes::Bytes;
-use mucura_metadata::folders::{Folder, subfolders, visible_folder};
+use mucura_metadata::folders::{self, Folder, LocalCopy, subfolders, visible_folder};
 use mucura_metadata::rename::intents;
 use mucura_metadata::sync::FORMAT_VERSION;
 use mucura_metadata::sync::chunked::{ChunkedUpload, chunked_upload};
 use mucura_metadata::sync::conflicts::MARKS_FORMAT_VERSION;
 use mucura_metadata::sync::locks::{DavLock, locks_around};
+use mucura_metadata::usage::{RESERVATIONS_FORMAT_VERSION, RESERVED_BYTES};
 use mucura_metadata::{
-    AbortChunks, Attributes, CompleteChunks, Encryption, ExecuteError, NameChunks, Origin, OriginKind,
-    PutDavLockV2, RemoveDavLocks, Returning, SetMtime, UploadRecord, View, format_version, is_searching,
-    shares,
+    AbortChunks, Attributes, CompleteChunks, Encryption, ExecuteError, HideFolder, NameChunks, Origin,
+    OriginKind, PutDavLockV2, RemoveDavLocks, Returning, SetMtime, UploadRecord, View, format_version,
+    is_searching, shares,
 };
-use mucura_types::{BucketId, Timestamp, UserId, WriteId};
+use mucura_types::{BucketId, Order, Timestamp, UserId, WriteId};
 use tokio::time::Instant;
 
 use crate::body::request_body::BodySize;
@@ -26,6 +26,7 @@ use crate::store::Store;
 const TOTAL_LENGTH: &str = "oc-total-length";
 
 pub(crate) fn take_total_length(attributes: &mut Attributes) -> Option<u64> {
+    attributes.headers.retain(|(name, _)| name != RESERVED_BYTES);
     attributes.headers.pop_if(|(name, _)| name == TOTAL_LENGTH)?.1.parse().ok()
 }
 
@@ -52,6 +53,10 @@ impl Store {
         self.metadata().gateway.once(remove, deadline).await
     }
 
+    pub async fn hide_folder(&self, hide: HideFolder, deadline: Instant) -> Result<(), StoreError> {
+        self.metadata().gateway.once(hide, deadline).await
+    }
+
     pub async fn set_mtime(
         &self,
         set: SetMtime,
@@ -61,7 +66,7 @@ impl Store {
         self.metadata().gateway.once_from(origin, set, deadline).await
     }
 
-    /// Begins a chunked upload with this name, unless the announced bytes would exceed a quota.
+    /// Begins a chunked upload with this name, and reserves the announced bytes unless they would exceed a quota.
     pub async fn begin_chunks(
         &self,
         mut new: NewUpload,
@@ -70,9 +75,12 @@ impl Store {
         deadline: Instant,
     ) -> Result<(), StoreError> {
         let (user, bucket, key) = (new.initiator, new.bucket, new.key.clone());
-        self.objects()
-            .check_quota((bucket, &key), Some((WriteId::default(), 1)), BodySize::Exact(bytes))
-            .await?;
+        if self.metadata().look_up(format_version).await? >= RESERVATIONS_FORMAT_VERSION {
+            new.attributes.headers.push((RESERVED_BYTES.to_owned(), bytes.to_string()));
+        } else {
+            let first_part = Some((WriteId::default(), 1));
+            self.objects().check_quota((bucket, &key), first_part, BodySize::Exact(bytes)).await?;
+        }
         if is_final_key && bytes > 0 {
             new.attributes.headers.push((TOTAL_LENGTH.to_owned(), bytes.to_string()));
         }
@@ -90,14 +98,18 @@ impl Store {
         &self,
         mut chunks: CompleteChunks,
         origin: Origin,
-    ) -> Result<(), StoreError> {
+    ) -> Result<Order, StoreError> {
         let (from, to) = (&chunks.upload, &chunks.complete);
         if let Some(encryption) = chunks.attributes.encryption.take() {
             let places = [(from.bucket, from.key.as_bytes()), (to.bucket, &to.key[..])];
             let wrapped_key = self.node_keys().wrap_between(&encryption, places)?;
             chunks.attributes.encryption = Some(Encryption { wrapped_key, ..encryption });
         }
-        self.metadata().gateway.once_from(origin, chunks, Instant::now() + COMPLETE_TIMEOUT).await.map(drop)
+        self.metadata()
+            .gateway
+            .once_from(origin, chunks, Instant::now() + COMPLETE_TIMEOUT)
+            .await
+            .map(|completed| completed.order)
     }
 
     pub async fn abort_chunks(&self, upload: ChunkedUpload, deadline: Instant) -> Result<(), StoreError> {
@@ -133,10 +145,14 @@ impl Fresh {
         self.read(move |view| chunked_upload(view, user, &name)).await
     }
 
-    /// The record of a folder, if sync clients see that folder.
-    pub async fn visible_folder(&self, bucket: BucketId, path: &str) -> Result<Option<Folder>, StoreError> {
+    /// The record of a folder, if the sync endpoint shows that folder to this client.
+    pub async fn visible_folder(
+        &self,
+        (bucket, path): (BucketId, &str),
+        copy: Option<LocalCopy>,
+    ) -> Result<Option<Folder>, StoreError> {
         let path = path.to_owned();
-        self.read(move |view| visible_folder(view, bucket, path.as_bytes())).await
+        self.read(move |view| visible_folder(view, bucket, path.as_bytes(), copy.as_ref())).await
     }
 
     /// Whether a folder rename is moving keys into or out of this folder's tree.
@@ -145,17 +161,17 @@ impl Fresh {
         self.read(move |view| is_renaming(view, bucket, &path)).await
     }
 
-    /// The subfolders that sync clients see, at one instant.
+    /// The subfolders that the sync endpoint shows to this client, at one instant.
     pub async fn list_subfolders(
         &self,
-        bucket: BucketId,
-        path: &str,
+        (bucket, path): (BucketId, &str),
+        copy: Option<LocalCopy>,
         max: usize,
     ) -> Result<Subfolders, StoreError> {
         let path = path.to_owned();
         let read = move |view: &dyn View| {
             Ok(Subfolders {
-                all: subfolders(view, bucket, path.as_bytes(), max)?,
+                all: subfolders(view, (bucket, path.as_bytes()), copy.as_ref(), max)?,
                 is_renaming: is_renaming(view, bucket, &path)?,
             })
         };
@@ -165,7 +181,7 @@ impl Fresh {
 
 pub struct Subfolders {
     /// `None` if there are too many.
-    pub all: Option<Vec<(Bytes, Folder)>>,
+    pub all: Option<folders::Subfolders>,
     pub is_renaming: bool,
 }
 

@@ -1,4 +1,4 @@
-// The steps that set up the synchronised folder and the network drive on Windows, macOS and Linux.
+// The steps that set up the synchronised folder and the network drive on Windows, macOS and Linux, and the phone apps.
 
 import type { ReactNode } from "react";
 import { t } from "../text/language";
@@ -46,7 +46,11 @@ function SynchronisedFolder({ system }: { system: System }): ReactNode {
           <li>{t("A browser page opens. Sign in there, and approve the computer.")}</li>
           <li>{t("Back in the client, choose the local folder.")}</li>
         </ol>
-        <p>{t("The computer gets a key of its own. To disconnect it, delete that key under “Access keys”.")}</p>
+        <p>
+          {t(
+            "The computer gets a key of its own. You can choose its groups and shares under “Computers”, or disconnect it there.",
+          )}
+        </p>
         <p className="quiet">
           {system === "linux"
             ? t("Tested on Linux with the graphical client and nextcloudcmd.")
@@ -113,6 +117,29 @@ function NetworkDrive({ system, newKey, keyButton }: KeyProps & { system: System
   );
 }
 
+function Phone(): ReactNode {
+  return (
+    <Card title={t("Phone or tablet")}>
+      <div className="guide">
+        <p>
+          {t(
+            "The app browses, downloads and uploads files, and can upload your photos. It has no search, previews, favourites or sharing here.",
+          )}
+        </p>
+        <ol>
+          <li>{t("Install the Nextcloud app for Android or iOS.")}</li>
+          <li>
+            {t("Start it, choose to log in, and enter this address.")}
+            <Copy label={t("Server address")} text={location.origin} />
+          </li>
+          <li>{t("A browser page opens. Sign in there, and approve the computer.")}</li>
+        </ol>
+        <p className="quiet">{t("No phone has been tried. The tests replay the requests of both apps.")}</p>
+      </div>
+    </Card>
+  );
+}
+
 export function Desktop(props: KeyProps): ReactNode {
   const [system, tabs] = useTab("system", SYSTEMS, visitorsSystem());
   return (
@@ -125,6 +152,7 @@ export function Desktop(props: KeyProps): ReactNode {
       </div>
       <SynchronisedFolder system={system} />
       <NetworkDrive system={system} {...props} />
+      <Phone />
     </>
   );
 }

@@ -311,10 +311,6 @@ export const forUsers = {
     "Testé seulement avec les clients Linux, pas sous {system}.",
     "仅使用 Linux 客户端测试过，未在 {system} 上测试。",
   ],
-  "The computer gets a key of its own. To disconnect it, delete that key under “Access keys”.": [
-    "L’ordinateur reçoit sa propre clé. Pour le déconnecter, supprimez cette clé dans « Clés d’accès ».",
-    "该计算机会获得一个专用密钥。如需断开连接，请在“访问密钥”中删除该密钥。",
-  ],
   "The destination is shared. These people will get access:": [
     "La destination est partagée. Ces personnes y auront accès :",
     "目标位置已共享。以下人员将获得访问权限：",

@@ -1,6 +1,7 @@
 // Translates the texts of the console. The English text is the key, so the type checker finds a missing translation.
 
 import { IntlMessageFormat } from "intl-messageformat";
+import { forComputers } from "./for-computers";
 import { forFiles } from "./for-files";
 import { forSharing } from "./for-sharing";
 import { forUsers } from "./for-users";
@@ -9,7 +10,7 @@ export const LANGUAGES = { en: "English", fr: "Français", zh: "中文" } as con
 export type Values = Record<string, string | number>;
 export type Language = keyof typeof LANGUAGES;
 
-export const MESSAGES = { ...forUsers, ...forFiles, ...forSharing };
+export const MESSAGES = { ...forUsers, ...forFiles, ...forSharing, ...forComputers };
 const formats = new Map<string, IntlMessageFormat>();
 
 /** The server has chosen it from a cookie or from the browser's languages. */

@@ -6,13 +6,14 @@ use mucura_metadata::sync::chunked::ChunkedUpload;
 use mucura_metadata::{
     BucketDocument, CompleteChunks, CompleteUpload, PartRecord, UploadRecord, bucket_name,
 };
+use mucura_s3_wire::ErrorCode;
 use mucura_s3_wire::conditions::WriteCondition;
-use mucura_s3_wire::dav::{DavMethod, Entry, KnownChecksums, Propfind, StatedChecksums, may_overwrite};
+use mucura_s3_wire::dav::{DavMethod, Dialect, Entry, Propfind, may_overwrite};
 use mucura_s3_wire::request::{Operation, OperationName, Route};
-use mucura_s3_wire::{ErrorCode, S3Error};
 use mucura_store::{NewUpload, PutPartRequest, SealWith, multipart_etag};
-use mucura_types::Adler32;
 
+use super::chunk_sums::{md5_if_stated, total_length, verify};
+use super::deletions::hide_removed;
 use super::location::{Location, denied, tree_of};
 use super::writes::with_id;
 use super::{Verb, admit};
@@ -74,15 +75,19 @@ impl ChunkRequest {
                 put(&call, (bucket, upload, record), number, payload).await
             }
             (Verb::Dav(DavMethod::Move), Some(".file")) => {
-                let destination = Location::of_destination(&call).await?;
+                let mut destination = Location::of_destination(&call).await?;
+                let replaced = destination.replace_emptied_folder();
                 let (mount, path) = destination.creatable(&call).await?;
                 // Another key of the same user may have sent the chunks, to a folder that this one cannot read.
                 if !may_read(&call, &bucket, &key).await? && may_read(&call, &path.bucket, &path.key).await? {
                     return Err(denied("the upload was begun in a folder that you may not read"));
                 }
                 account.note_target(self.verb.name(), &Some(path.bucket.clone()), &Some(path.key.clone()));
-                Ok(with_id(&call, mount, path, Box::pin(complete(&call, (upload, record), path)).await?)
-                    .await)
+                let answer = Box::pin(complete(&call, (upload, record), path)).await?;
+                if let Some(folder) = replaced {
+                    hide_removed(&call, &destination, mount, &folder).await;
+                }
+                Ok(with_id(&call, mount, path, answer).await)
             }
             (Verb::Dav(DavMethod::Propfind), None) => self.list(&call, &upload, payload).await,
             (Verb::Object(OperationName::DeleteObject), None) => {
@@ -101,13 +106,15 @@ impl ChunkRequest {
         payload: &mut Payload,
     ) -> Result<Answer, Failure> {
         let request = Propfind::parse(&read_body(call, payload).await?)?;
-        let mut entries = vec![Entry { path: self.folder.clone(), ..Entry::default() }];
+        let mut entries =
+            vec![Entry { path: self.folder.clone(), dialect: Dialect::Nextcloud, ..Entry::default() }];
         entries.extend(parts(call, upload).await?.into_iter().map(|(number, part)| Entry {
             path: format!("{}{:05}", self.folder, number.saturating_sub(1)),
             modified_ms: part.modified.0,
             is_file: true,
             bytes: Some(part.size),
             is_brief: true,
+            dialect: Dialect::Nextcloud,
             ..Entry::default()
         }));
         Ok(whole(&entries, &request))
@@ -140,14 +147,6 @@ async fn may_read(call: &Call<'_>, bucket: &str, key: &str) -> Result<bool, Fail
 
 async fn parts(call: &Call<'_>, upload: &ChunkedUpload) -> Result<Vec<(u16, PartRecord)>, Failure> {
     Ok(call.fresh.parts(upload.id, 0, usize::from(CHUNK_NUMBER_MAX) + 1).await?.parts)
-}
-
-fn total_length(call: &Call<'_>) -> Result<Option<u64>, Failure> {
-    let parse = |value: &http::HeaderValue| value.to_str().ok()?.trim().parse().ok();
-    let value = call.facts.head.headers.get("oc-total-length");
-    value
-        .map(|value| parse(value).ok_or_else(|| invalid("OC-Total-Length must be a number of bytes.")))
-        .transpose()
 }
 
 /// Authorises a PUT to the path, and describes the object that it would create.
@@ -236,27 +235,6 @@ async fn put(
     stored.map(|_| Answer::created()).map_err(|error| body.explain(error))
 }
 
-/// Fails unless the chunks have no gap, and have the length and the Adler-32 that the client has stated.
-fn verify(call: &Call<'_>, key: &Key, parts: &[(u16, PartRecord)]) -> Result<(), Failure> {
-    let size: u64 = parts.iter().map(|(_, part)| part.size).sum();
-    if parts.first().is_none_or(|(number, _)| *number > 2)
-        || !parts.is_sorted_by(|one, next| one.0 + 1 == next.0)
-        || total_length(call)?.is_some_and(|total| total != size)
-    {
-        return Err(
-            S3Error::with_message(ErrorCode::InvalidPart, "The chunks do not add up to the file.").into()
-        );
-    }
-    let computed =
-        parts.iter().fold(Adler32::default(), |sum, (_, part)| sum.followed_by(part.sums.adler32, part.size));
-    let known = KnownChecksums { adler32: Some(computed), ..KnownChecksums::default() };
-    let stated = StatedChecksums::of_request(call.facts.head.headers, &["oc-checksum"])?.among(&known);
-    if stated.is_empty() && key.bucket.record.lock.is_some_and(|lock| lock.default.is_some()) {
-        return Err(invalid("A file for a bucket with a default retention needs an Adler32 in OC-Checksum."));
-    }
-    Ok(stated.check(&known)?)
-}
-
 async fn complete(
     call: &Call<'_>,
     (upload, record): (ChunkedUpload, UploadRecord),
@@ -269,10 +247,11 @@ async fn complete(
     let tested = if may_overwrite(&call.facts.head)? { checked.at(path) } else { Some(&Tested::Missing) };
     let condition: WriteCondition = unchanged(tested).unwrap_or_default();
     let stored = parts(call, &upload).await?;
+    let md5 = Box::pin(md5_if_stated(call, &key, (&upload, &record), &stored)).await?;
     attributes.encryption = record.attributes.encryption;
     let usable = match seal.is_some() && attributes.encryption.is_none() {
         true => Err(invalid("The folder now encrypts its files. Upload the file again.")),
-        false => verify(call, &key, &stored),
+        false => verify(call, &key, &stored, md5),
     };
     if let Err(failure) = usable {
         // Otherwise the client would resume this upload for ever.
@@ -292,8 +271,8 @@ async fn complete(
         condition: conditions::of_write(call, &key, &condition),
         part_bytes_min: 0,
     };
-    call.store()
-        .complete_chunks(CompleteChunks { upload, complete, owner, attributes }, call.origin())
-        .await?;
+    let chunks = CompleteChunks { upload, complete, owner, attributes };
+    let version = call.store().complete_chunks(chunks, call.origin()).await?;
+    call.complete_save(key.bucket.record.id, key.name.clone(), version).await;
     Ok(accepting_mtime(call, Answer::created().with(header::ETAG, &quoted(etag))))
 }

@@ -3,13 +3,17 @@
 use md5::{Digest as _, Md5};
 use mucura_access::Reason;
 use mucura_access::policy::Action;
-use mucura_identity::mounts::{Mount, Tree};
+use mucura_identity::computers::{ClosedMount, Tree};
+use mucura_identity::mounts::Mount;
 use mucura_metadata::folders::Folder;
+use mucura_metadata::{MTIME_METADATA, VersionRecord};
 use mucura_s3_wire::S3Error;
-use mucura_s3_wire::dav::sync::{checksum_text, is_sync_client};
-use mucura_s3_wire::dav::{DAV, Entry, NEXTCLOUD, OWNCLOUD, Propfind};
+use mucura_s3_wire::dav::sync::is_sync_client;
+use mucura_s3_wire::dav::{DAV, Dialect, Entry, NEXTCLOUD, OWNCLOUD, Propfind};
+use mucura_s3_wire::time::http_date_of_seconds;
 use mucura_store::ObjectInfo;
 
+use super::protocol::{checksums_of, mtime_ms};
 use crate::bucket::Bucket;
 use crate::dav::locks::Locks;
 use crate::dav::propfind;
@@ -20,6 +24,48 @@ use crate::request::call::Call;
 
 /// What sync clients take for "no limit" in `quota-available-bytes`.
 const UNLIMITED: &str = "-3";
+/// Clients refuse the date 0.
+const EARLIEST_MS: u64 = 86_400_000;
+
+/// Adds what all entries of the tree have. The phone apps need an id that is a positive 64-bit number.
+fn finish(call: &Call<'_>, mut entry: Entry) -> Entry {
+    let hash = Md5::digest(entry.id.as_deref().unwrap_or_default());
+    let number = hash.first_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes) >> 1).max(1);
+    entry
+        .others
+        .extend([(OWNCLOUD, "fileid", number.to_string()), (NEXTCLOUD, "has-preview", "false".to_owned())]);
+    Entry { dialect: Dialect::Nextcloud, is_brief: is_sync_client(call.facts.head.headers), ..entry }
+}
+
+/// A client gets 403 below this entry, and then leaves its local copy alone.
+pub(super) fn closed_mount(call: &Call<'_>, mount: &ClosedMount, href: String) -> Entry {
+    let others =
+        vec![(OWNCLOUD, "permissions", "MGCK".to_owned()), (NEXTCLOUD, "is-mount-root", "true".to_owned())];
+    let (id, etag) = (Some(mount.id.clone()), Some(format!("closed{}", mount.id)));
+    finish(
+        call,
+        Entry { path: href, modified_ms: EARLIEST_MS, id, etag, bytes: Some(0), others, ..Entry::default() },
+    )
+}
+
+/// The size of those mounts in `Shared/` whose sums the caller may know.
+pub(super) async fn shared_bytes(call: &Call<'_>, tree: &Tree) -> Result<u64, Failure> {
+    let mut sum = 0_u64;
+    for mount in &tree.shared {
+        let bytes = folder_facts(call, mount, &mount.prefix, mount.folder).bytes.unwrap_or(0);
+        if mount.is_ready && bytes > 0 && grant_tree(call, &mount.bucket_name, &mount.prefix).await?.is_some()
+        {
+            sum = sum.saturating_add(bytes);
+        }
+    }
+    Ok(sum)
+}
+
+/// The stated date of a file if it is not after 1970. Only network drives accept such a date.
+fn early_date(version: &VersionRecord) -> Option<String> {
+    let (_, text) = version.attributes.user.iter().find(|(name, _)| name == MTIME_METADATA)?;
+    http_date_of_seconds(text.split('.').next()?.parse().ok().filter(|seconds| *seconds <= 0)?)
+}
 
 /// Shares may overlap, so one file can be in the tree twice, and needs an id for each place.
 pub(super) fn mounted_file_id(mount: &Mount, file: &ObjectInfo) -> String {
@@ -46,25 +92,33 @@ pub(super) fn folder_facts(
 
 /// The root or `Shared/`, as far as it follows from the mounts below it.
 pub(super) fn above_mounts(call: &Call<'_>, tree: &Tree, href: String, is_root: bool) -> Entry {
-    // Clients refuse the date 0.
-    let (mut etag, mut modified_ms) = (Md5::new_with_prefix(&tree.fingerprint), 86_400_000);
+    let (mut etag, mut modified_ms) = (Md5::new_with_prefix(&tree.fingerprint), EARLIEST_MS);
     for mount in tree.personal.iter().chain(&tree.shared) {
         modified_ms = mount.bucket.created.0.max(modified_ms);
         if is_root || !mount.name.is_empty() {
-            let facts = folder_facts(call, mount, &mount.prefix, mount.folder);
-            etag.update(format!("{}/{}", mount.name, facts.etag));
-            modified_ms = facts.modified_ms.max(modified_ms);
+            // Every poll comes here, so this hashes what the mount's ETag depends on without computing that.
+            let record = mount.folder.map(|folder| folder.record);
+            let numbers = record.map_or([0; 3], |it| [it.id.change, it.id.index.into(), it.stamp]);
+            for part in
+                [mount.name.as_bytes(), b"/", &mount.epoch, numbers.map(u64::to_be_bytes).as_flattened()]
+            {
+                etag.update(part);
+            }
+            modified_ms = record.map_or(0, |it| it.changed.0).max(modified_ms);
         }
     }
-    Entry {
+    tree.closed.iter().for_each(|mount| etag.update(format!("{}/closed", mount.name)));
+    // The client would make a read-only Shared read-only on the computer. Removing an entry would then empty it instead.
+    let permissions = if !is_root && is_sync_client(call.facts.head.headers) { "GCK" } else { "G" };
+    let entry = Entry {
         path: href,
         modified_ms,
         id: Some(if is_root { "root" } else { "shared" }.to_owned()),
         etag: Some(hex::encode(etag.finalize())),
-        others: vec![(OWNCLOUD, "permissions", "G".to_owned())],
-        is_brief: is_sync_client(call.facts.head.headers),
+        others: vec![(OWNCLOUD, "permissions", permissions.to_owned())],
         ..Entry::default()
-    }
+    };
+    finish(call, entry)
 }
 
 /// What the entries at and below one path have in common.
@@ -107,13 +161,19 @@ impl Describer {
         key: &str,
         file: &ObjectInfo,
     ) -> Result<Entry, S3Error> {
-        let mut entry =
-            self.complete(call, propfind::file(href, file.order, &file.record), key, Some(file))?;
-        entry.id = Some(mounted_file_id(&self.mount, file));
-        let checksum = checksum_text(file.record.summary.adler32, file.record.summary.size);
-        entry
-            .others
-            .extend(checksum.map(|text| (OWNCLOUD, "checksums", format!("<checksum>{text}</checksum>"))));
+        let content_type = file.record.attributes.headers.iter().find(|(name, _)| name == "content-type");
+        let entry = Entry {
+            id: Some(mounted_file_id(&self.mount, file)),
+            modified_ms: mtime_ms(&file.record),
+            content_type: Some(content_type.map_or("application/octet-stream", |(_, it)| it).to_owned()),
+            ..propfind::file(href, file.order, &file.record)
+        };
+        let mut entry = self.complete(call, entry, key, Some(file))?;
+        let checksums = checksums_of(&file.record).map(|text| format!("<oc:checksum>{text}</oc:checksum>"));
+        entry.others.extend(checksums.map(|xml| (OWNCLOUD, "checksums", xml)));
+        if self.mount.copy.is_none() {
+            entry.others.extend(early_date(&file.record).map(|date| (DAV, "getlastmodified", date)));
+        }
         Ok(entry)
     }
 
@@ -150,13 +210,16 @@ impl Describer {
         };
         let may_read = file.is_none() || may(Action::GetObject, file)?;
         let may_write = self.mount.is_writable && may(Action::PutObject, None)?;
-        let may_delete = self.mount.is_writable && !is_top && may(Action::DeleteObject, None)?;
+        let may_delete =
+            self.mount.is_writable && !self.mount.is_restoring && !is_top && may(Action::DeleteObject, None)?;
         let letters = [
             (is_mounted, "M"),
             (may_read, "G"),
             (may_delete, "D"),
             (may_read && may_write && may_delete, "NV"),
-            (may_write, if file.is_some() { "W" } else { "CK" }),
+            (may_write && file.is_some(), "W"),
+            // The client deletes what is moved into a folder without these, also unsent work. After a 403 it keeps that.
+            (file.is_none() && (may_write || is_sync_client(call.facts.head.headers)), "CK"),
         ];
         let others = vec![
             (
@@ -166,8 +229,6 @@ impl Describer {
             ),
             (NEXTCLOUD, "is-mount-root", (is_mounted && is_top).to_string()),
         ];
-        let (locks, is_brief) =
-            (self.locks.describe(key, &entry.path), is_sync_client(call.facts.head.headers));
-        Ok(Entry { locks, others, is_brief, ..entry })
+        Ok(finish(call, Entry { locks: self.locks.describe(key, &entry.path), others, ..entry }))
     }
 }

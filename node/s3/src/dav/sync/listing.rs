@@ -8,13 +8,15 @@ use futures_util::stream;
 use mucura_identity::mounts::SHARED;
 use mucura_metadata::ListQuery;
 use mucura_metadata::folders::Folder;
+use mucura_s3_wire::dav::names::{escape, needs_escape};
 use mucura_s3_wire::dav::sync::is_sync_client;
-use mucura_s3_wire::dav::{Depth, Entry, MULTISTATUS_END, OWNCLOUD, Propfind};
+use mucura_s3_wire::dav::{Depth, Dialect, Entry, OWNCLOUD, Propfind};
 use mucura_s3_wire::{ErrorCode, S3Error};
 use mucura_store::ObjectInfo;
 
-use super::entries::{Describer, above_mounts, folder_facts};
-use super::location::{Location, denied};
+use super::activity::{self, Activity};
+use super::entries::{Describer, above_mounts, closed_mount, folder_facts, shared_bytes};
+use super::location::{Location, clashes_with_shared, denied};
 use super::protocol::not_ready;
 use crate::access::grant::Granted;
 use crate::answer::Answer;
@@ -36,15 +38,26 @@ use crate::request::step::Step;
 
 /// The subfolders are read at one instant, so that a rename between two pages cannot hide one.
 const SUBFOLDERS_MAX: usize = 100_000;
+/// A node may not have seen that a run has ended, so it takes one for running only this long.
+const DISCOVERY_MS: u64 = 120_000;
 
 pub(super) async fn find(
     shared: &Arc<Shared>,
     call: &Call<'_>,
     location: Location,
     payload: &mut Payload,
+    activity: &mut Activity,
 ) -> Result<Answer, Failure> {
     let (depth, request) = (Depth::of(&call.facts.head)?, Propfind::parse(&read_body(call, payload).await?)?);
     let Location { tree, name, href, .. } = &location;
+    // The client asks for the fingerprint only at the top of its folder.
+    if depth == Depth::Children
+        && request.names("data-fingerprint")
+        && is_sync_client(call.facts.head.headers)
+    {
+        activity.begins_run = true;
+        activity::begin_run(call, tree).await;
+    }
     let Some((mount, path)) = &location.stored else {
         location.is_fixed().then_some(()).ok_or(ErrorCode::NoSuchKey)?;
         let itself = above_mounts(call, tree, href.clone(), name.is_empty());
@@ -69,13 +82,27 @@ pub(super) async fn find(
     if depth == Depth::Itself {
         return Ok(whole(&first, &request));
     }
-    let folders = grant(call, path).await?.subfolders(&call.fresh, &path.key, SUBFOLDERS_MAX).await?;
+    let folders = grant(call, path)
+        .await?
+        .subfolders(&call.fresh, &path.key, mount.copy.clone(), SUBFOLDERS_MAX)
+        .await?;
     // A sync client that saw a folder under both names would later take the old one for deleted, with its unsent work.
     if folders.is_renaming && is_sync_client(call.facts.head.headers) {
         return Ok(not_ready());
     }
     let too_many =
         || denied(&format!("a folder with more than {SUBFOLDERS_MAX} subfolders cannot be listed here"));
+    let folders = folders.all.ok_or_else(too_many)?;
+    // The run may have listed the new parent before the move, and would then find the folder in neither.
+    let run = activity::current_run(call, tree)
+        .filter(|run| call.shared.accounts.now().since_ms(run.begun) < DISCOVERY_MS);
+    if run.is_some_and(|run| folders.last_moved_out > Some(run.begun)) {
+        return Err(S3Error::with_message(
+            ErrorCode::ServiceUnavailable,
+            "A folder has just been moved. Try again.",
+        )
+        .into());
+    }
     let listing = Listing {
         caller: Caller::of(shared, call),
         describer,
@@ -83,7 +110,8 @@ pub(super) async fn find(
         href: href.clone(),
         is_root: name.is_empty(),
         request: request.clone(),
-        folders: folders.all.ok_or_else(too_many)?,
+        escapes_any_case: clashes_with_shared(call, tree, &SHARED.to_lowercase()),
+        folders: folders.visible,
     };
     let pages = stream::try_unfold((listing, Some(Position::Folder(0))), |(listing, position)| async move {
         let Some(position) = position else { return Ok::<_, S3Error>(None) };
@@ -101,11 +129,23 @@ async fn first_entries(
     depth: Depth,
     request: &Propfind,
 ) -> Result<Vec<Entry>, Failure> {
-    itself.others.push((OWNCLOUD, "data-fingerprint", tree.fingerprint.clone()));
+    let fingerprint = match is_sync_client(call.facts.head.headers) {
+        true => tree.fingerprint_at(call.shared.accounts.now()),
+        false => tree.fingerprint.clone(),
+    };
+    itself.others.push((OWNCLOUD, "data-fingerprint", fingerprint));
+    let is_above_mounts = name.is_empty() || name == SHARED;
+    let bytes =
+        if is_above_mounts && request.names("size") { Some(shared_bytes(call, tree).await?) } else { None };
+    itself.bytes = bytes.map(|shared| shared.saturating_add(itself.bytes.unwrap_or(0))).or(itself.bytes);
     let mut entries = vec![itself];
     match (depth, name.as_str()) {
-        (Depth::Children, "") => entries.push(above_mounts(call, tree, format!("{href}{SHARED}/"), false)),
+        (Depth::Children, "") => {
+            entries.push(Entry { bytes, ..above_mounts(call, tree, format!("{href}{SHARED}/"), false) });
+        }
         (Depth::Children, SHARED) => {
+            let closed = tree.closed.iter().filter(|mount| !mount.name.is_empty());
+            entries.extend(closed.map(|mount| closed_mount(call, mount, format!("{href}{}/", mount.name))));
             for mount in &tree.shared {
                 let describer =
                     Describer::new(call, mount, &Path::new(&mount.bucket_name, &mount.prefix), request)
@@ -165,6 +205,8 @@ struct Listing {
     path: Path,
     href: String,
     is_root: bool,
+    /// Whether all spellings of `Shared` are escaped in the root.
+    escapes_any_case: bool,
     request: Propfind,
     folders: Vec<(Bytes, Folder)>,
 }
@@ -192,9 +234,9 @@ impl Listing {
         for listed in page.objects {
             let (key, file) = (text(&listed.key), ObjectInfo { order: listed.order, record: listed.summary });
             let as_folder = format!("{key}/");
-            let is_hidden =
+            let has_namesake =
                 self.folders.binary_search_by_key(&as_folder.as_bytes(), |(path, _)| path).is_ok();
-            if let Some(href) = self.href_of(&key).filter(|_| !is_hidden && !has_customer_key(&file.record)) {
+            if let Some(href) = self.href_of(&key, has_namesake).filter(|_| !has_customer_key(&file.record)) {
                 xml += &self.describer.file(&call, href, &key, &file)?.to_xml(&self.request);
             }
         }
@@ -202,14 +244,14 @@ impl Listing {
             return Ok((xml, Some(Position::FileAfter(page.last))));
         }
         self.check_still_there(&call).await?;
-        Ok((xml + MULTISTATUS_END, None))
+        Ok((xml + Dialect::Nextcloud.end(), None))
     }
 
     fn folder_entries(&self, call: &Call<'_>, first: usize) -> Result<String, Failure> {
         let mut xml = String::new();
         for (key, folder) in self.folders.iter().skip(first).take(PAGE_ENTRIES) {
             let key = text(key);
-            if let Some(href) = self.href_of(&key) {
+            if let Some(href) = self.href_of(&key, false) {
                 let facts = folder_facts(call, &self.describer.mount, &key, Some(*folder));
                 xml += &self.describer.folder(call, href, &key, facts)?.to_xml(&self.request);
             }
@@ -222,7 +264,7 @@ impl Listing {
         let (mount, key) = (&self.describer.mount, &self.path.key);
         let is_renaming =
             is_sync_client(call.facts.head.headers) && call.fresh.is_renaming(mount.bucket.id, key).await?;
-        let found = grant(call, &self.path).await?.folder(&call.fresh, key).await?;
+        let found = grant(call, &self.path).await?.folder(&call.fresh, key, mount.copy.clone()).await?;
         let id = folder_facts(call, mount, key, found).id;
         // A mount keeps its id in any case.
         match !is_renaming
@@ -237,12 +279,16 @@ impl Listing {
         }
     }
 
-    /// Returns `None` for the folder's own marker, and for names that the tree cannot have.
-    fn href_of(&self, key: &str) -> Option<String> {
-        let entry = key.strip_prefix(&self.path.key)?;
-        let name = entry.trim_end_matches('/');
-        let is_left_out =
-            ["", ".", ".."].contains(&name) || name.contains('\0') || (self.is_root && name == SHARED);
-        (!is_left_out).then(|| format!("{}{entry}", self.href))
+    /// Returns `None` for the folder's own marker, and for the real folder `Shared`, which is a mount.
+    fn href_of(&self, key: &str, has_namesake: bool) -> Option<String> {
+        let entry = key.strip_prefix(&self.path.key).filter(|entry| !entry.is_empty())?;
+        let (name, end) = entry.strip_suffix('/').map_or((entry, ""), |name| (name, "/"));
+        let is_shared =
+            self.is_root && (name == SHARED || (self.escapes_any_case && name.eq_ignore_ascii_case(SHARED)));
+        match has_namesake || is_shared || needs_escape(name) {
+            _ if is_shared && name == SHARED && end == "/" => None,
+            true => Some(format!("{}{}{end}", self.href, escape(name, end == "/"))),
+            false => Some(format!("{}{entry}", self.href)),
+        }
     }
 }

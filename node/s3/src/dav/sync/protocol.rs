@@ -4,17 +4,21 @@ use axum::extract::Request;
 use axum::response::{IntoResponse as _, Response};
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use mucura_metadata::VersionRecord;
-use mucura_s3_wire::dav::multistatus_start;
+use mucura_s3_wire::dav::Dialect;
 use mucura_s3_wire::dav::sync::{SyncUrl, checksum_text, error_body, is_sync_client};
 use mucura_s3_wire::time::http_date;
 use mucura_s3_wire::{ErrorCode, S3Error};
 
 use crate::answer::{Answer, set};
 use crate::dav::XML;
+use crate::object::checksums;
 use crate::service::S3;
 
 /// Marks the response for a folder that cannot be listed yet.
 const NOT_READY: HeaderName = HeaderName::from_static("x-mucura-not-ready");
+
+const ERROR_TEXT: HeaderName = HeaderName::from_static("oc-errorstring");
+const ERROR_TEXT_CHARS_MAX: usize = 300;
 
 /// In the extensions of a request, says that it was sent to the sync endpoint.
 #[derive(Clone, Copy)]
@@ -38,7 +42,7 @@ impl S3 {
             let (mut parts, _) = response.into_parts();
             parts.status = StatusCode::MULTI_STATUS;
             set(&mut parts.headers, header::CONTENT_TYPE, XML);
-            return (parts, multistatus_start()).into_response();
+            return (parts, Dialect::Nextcloud.start()).into_response();
         }
         response
     }
@@ -72,7 +76,13 @@ pub(crate) fn refusal(error: &S3Error, method: &Method) -> Answer {
     };
     let answer =
         if method == Method::HEAD { Answer::bare(status) } else { Answer::typed(XML, error_body(error)) };
-    Answer { status, error: Some(error.code.as_str()), ..answer }
+    let answer = Answer { status, error: Some(error.code.as_str()), ..answer };
+    // The desktop client shows the body only for transfers.
+    if matches!(*method, Method::GET | Method::HEAD | Method::PUT) {
+        return answer;
+    }
+    let plain = |letter: char| if letter.is_ascii_graphic() { letter } else { ' ' };
+    answer.with(ERROR_TEXT, &error.message.chars().take(ERROR_TEXT_CHARS_MAX).map(plain).collect::<String>())
 }
 
 /// The client skips such a folder and goes on with the others. It comes back, as the folder's ETag changes when it is ready.
@@ -83,10 +93,19 @@ pub(super) fn not_ready() -> Answer {
         .with(NOT_READY, "true")
 }
 
+/// The modification time, within the range that the clients accept.
+pub(super) fn mtime_ms(version: &VersionRecord) -> u64 {
+    version.mtime().0.min(u64::from(u32::MAX - 1) * 1000)
+}
+
+pub(super) fn checksums_of(version: &VersionRecord) -> Option<String> {
+    checksum_text(checksums::known(&version.summary).md5, version.summary.adler32, version.summary.size)
+}
+
 /// Sets the headers from which a client takes the date of a downloaded file, and with which it verifies the data.
 pub(crate) fn describe_download(version: &VersionRecord, headers: &mut HeaderMap) {
-    set(headers, header::LAST_MODIFIED, &http_date(version.mtime().0));
-    if let Some(checksum) = checksum_text(version.summary.adler32, version.summary.size) {
+    set(headers, header::LAST_MODIFIED, &http_date(mtime_ms(version)));
+    if let Some(checksum) = checksums_of(version) {
         set(headers, HeaderName::from_static("oc-checksum"), &checksum);
     }
 }

@@ -1,15 +1,16 @@
 //! Hands the requests for single files and folders to the WebDAV handlers, after the checks that only the tree has.
 
 use http::{HeaderName, header};
-use mucura_identity::mounts::Mount;
+use mucura_identity::computers::{self, recovery};
+use mucura_identity::mounts::{Mount, SHARED};
 use mucura_metadata::sync::locks::is_within;
 use mucura_s3_wire::dav::DavMethod;
 use mucura_s3_wire::request::{OperationName, Route};
 use mucura_s3_wire::{ErrorCode, S3Error};
 
-use super::Verb;
 use super::entries::mounted_file_id;
-use super::location::{Location, denied, path_in};
+use super::location::{Location, denied, not_a_mount, path_in};
+use super::{Verb, activity, deletions};
 use crate::access::policy_facts::BodyFacts;
 use crate::answer::Answer;
 use crate::body::payload::Payload;
@@ -25,10 +26,12 @@ use crate::request::step::Step;
 pub(super) async fn perform(
     call: &Call<'_>,
     verb: Verb,
-    location: &Location,
+    mut location: Location,
     payload: &mut Payload,
 ) -> Result<Answer, Failure> {
     use OperationName::{DeleteObject, PutObject};
+    let replaced = (verb == Verb::Object(PutObject)).then(|| location.replace_emptied_folder()).flatten();
+    let location = &location;
     let is_folder = location.is_fixed() || location.path().is_ok_and(Path::is_folder);
     match verb {
         Verb::Object(PutObject) | Verb::Dav(DavMethod::Mkcol) if is_folder => {
@@ -41,13 +44,37 @@ pub(super) async fn perform(
                 ));
             }
             let (mount, path) = location.creatable(call).await?;
-            Ok(with_id(call, mount, path, on_object(call, PutObject, path, payload).await?).await)
+            let answer = on_object(call, PutObject, path, payload).await?;
+            if let Some(folder) = replaced {
+                deletions::hide_removed(call, location, mount, &folder).await;
+            }
+            Ok(with_id(call, mount, path, answer).await)
         }
-        Verb::Object(DeleteObject) => on_object(call, DeleteObject, location.changeable()?.1, payload).await,
+        Verb::Object(DeleteObject) => Box::pin(delete(call, location, payload)).await,
+        Verb::Dav(DavMethod::Mkcol) if let Some(name) = name_in_shared(location) => {
+            activity::change(call, move |plan, caller| recovery::keep_lost_mount(plan, caller, &name))
+                .await?;
+            Err(not_a_mount())
+        }
         Verb::Object(_) if is_folder => Ok(object::folder_answer(call)),
         Verb::Object(read) => on_object(call, read, location.path()?, payload).await,
         Verb::Dav(method) => Box::pin(on_resource(call, method, location, payload)).await,
     }
+}
+
+/// The name of an entry of `Shared/` that the tree does not have.
+fn name_in_shared(location: &Location) -> Option<String> {
+    let name = location.name.strip_prefix(SHARED)?.strip_prefix('/')?;
+    (location.stored.is_none() && !name.contains('/')).then(|| name.to_owned())
+}
+
+async fn delete(call: &Call<'_>, location: &Location, payload: &mut Payload) -> Result<Answer, Failure> {
+    let (mount, path) = location.changeable()?;
+    let path = deletions::as_known(call, location, path);
+    Box::pin(deletions::check(call, location, &path)).await?;
+    let answer = on_object(call, OperationName::DeleteObject, &path, payload).await?;
+    deletions::hide_removed(call, location, mount, &path).await;
+    Ok(answer)
 }
 
 async fn on_object(
@@ -82,17 +109,46 @@ async fn on_resource(
         DavMethod::Proppatch => {
             Box::pin(proppatch::patch(call, (path, &location.href), &checked, payload)).await
         }
-        _ => Box::pin(copy_or_move(call, path, method == DavMethod::Move, &checked)).await,
+        DavMethod::Move => Box::pin(move_entry(call, location, &checked)).await,
+        _ => {
+            Box::pin(copy_or_move(call, path, &Location::of_destination(call).await?, false, &checked)).await
+        }
     }
+}
+
+async fn move_entry(call: &Call<'_>, source: &Location, checked: &Checked) -> Result<Answer, Failure> {
+    let ((mount, from), destination) = (source.changeable()?, Location::of_destination(call).await?);
+    let (new_mount, to) = destination.creatable(call).await?;
+    if from.bucket != to.bucket {
+        Box::pin(deletions::check(call, source, from)).await?;
+    }
+    let answer = Box::pin(copy_or_move(call, from, &destination, true, checked)).await?;
+    deletions::hide_removed(call, source, mount, from).await;
+    if let Some(old) = from.listed.as_ref().filter(|_| mount.copy.is_some()) {
+        let compare = async {
+            let (call, bucket) = (call.refreshed(BodyFacts::None).await?, new_mount.bucket.id);
+            match path_in(&call, new_mount, &to.key).await?.listed.is_some_and(|new| new.id != old.id) {
+                true => {
+                    activity::change(&call, move |plan, caller| computers::note_new_ids(plan, caller, bucket))
+                        .await
+                }
+                false => Ok(()),
+            }
+        };
+        if let Err(failure) = Box::pin(compare).await {
+            tracing::debug!(?failure, "the new ids of a moved folder were not noted");
+        }
+    }
+    Ok(answer)
 }
 
 async fn copy_or_move(
     call: &Call<'_>,
     from: &Path,
+    destination: &Location,
     is_move: bool,
     checked: &Checked,
 ) -> Result<Answer, Failure> {
-    let destination = Location::of_destination(call).await?;
     let to = destination.creatable(call).await?.1;
     let name = Path::new(&to.bucket, to.name());
     if !(to.is_folder() || (from.is_folder() && to.find(call).await.is_ok())) {
@@ -112,6 +168,7 @@ async fn copy_or_move(
         locks::check(call, from, Change::Remove).await?;
     }
     locks::check(call, to, Change::Remove).await?;
+    Box::pin(deletions::check(call, destination, to)).await?;
     match to.is_folder() {
         true => change::delete_tree(call, to).await?,
         false => Step::new(call, OperationName::DeleteObject, &to.bucket, &to.key).perform().await?,

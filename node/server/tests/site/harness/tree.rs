@@ -49,10 +49,25 @@ impl Tree {
         self.sync("PROPFIND", path).header("depth", "1").body(PROPERTIES).await
     }
 
+    /// The listing with which the desktop client begins a run. Returns the fingerprint.
+    pub(crate) async fn begin_run(&self) -> String {
+        let body = PROPERTIES.replace("<getetag/>", "<oc:data-fingerprint/>");
+        let listing = self.sync("PROPFIND", "/").header("depth", "1").body(body).await;
+        listing.expect(207).elements("data-fingerprint").remove(0)
+    }
+
+    /// The names that a network drive sees in a folder, still encoded.
+    pub(crate) async fn drive_names(&self, path: &str) -> Vec<String> {
+        let hrefs = self.dav("PROPFIND", path).header("depth", "1").await.expect(207).elements("href");
+        let mut names = Vec::from_iter(hrefs.iter().skip(1).map(|href| href[hrefs[0].len()..].to_owned()));
+        names.sort();
+        names
+    }
+
     /// The entries of a folder as `NAME PERMISSIONS`, sorted.
     pub(crate) async fn entries(&self, path: &str) -> Vec<String> {
         let listing = self.listing(path).await;
-        assert!(listing.expect(207).text().ends_with("</D:multistatus>\n"));
+        assert!(listing.expect(207).text().ends_with("</d:multistatus>\n"));
         let hrefs = listing.elements("href");
         let entry = |(href, permissions): (&String, String)| {
             let name = href[hrefs[0].len()..].replace("%20", " ").replace("%28", "(").replace("%29", ")");

@@ -1,0 +1,125 @@
+//! Keeps a deletion from taking more than its user has meant: files that the computer never had, or most of a group's.
+
+use bytes::Bytes;
+use mucura_access::Intent;
+use mucura_identity::Principal;
+use mucura_identity::computers::deletions::{self, Verdict};
+use mucura_identity::mounts::Mount;
+use mucura_metadata::accounts::computer::DeletionCount;
+use mucura_metadata::{HideFolder, ListQuery, ListedObject, VersionRecord};
+use mucura_s3_wire::ErrorCode;
+use mucura_s3_wire::dav::sync::is_sync_client;
+use mucura_s3_wire::request::OperationName;
+use mucura_types::Timestamp;
+
+use super::activity;
+use super::location::{Location, denied, path_in};
+use crate::access::policy_facts::BodyFacts;
+use crate::dav::change::{PAGE_OBJECTS, TREE_OBJECTS_MAX};
+use crate::dav::resource::{Path, Resource};
+use crate::errors::Failure;
+use crate::object::writer;
+use crate::rename::copying::has_customer_key;
+use crate::request::call::Call;
+use crate::request::step::Step;
+
+fn is_marker(object: &ListedObject<VersionRecord>) -> bool {
+    object.key.ends_with(b"/") && object.summary.summary.size == 0
+}
+
+/// Whether the deletion of a folder leaves this object, because no listing shows it or the computer has not got it yet.
+pub(in crate::dav) fn is_spared(folder: &Path, object: &ListedObject<VersionRecord>) -> bool {
+    let (ListedObject { key, order, summary: version }, parent) = (object, folder.name().rfind('/'));
+    let is_unknown = |time: Timestamp| {
+        // A rename above the folder brings no new file into it.
+        let tail = key.get(parent.unwrap_or(0)..).unwrap_or_default();
+        let former = version.former_key_at(Timestamp(time.0.saturating_add(1)));
+        version.arrived().max(order.time.timestamp()) > time
+            && !former.is_some_and(|it| it.key.ends_with(tail))
+    };
+    !is_marker(object) && (has_customer_key(version) || folder.known_through.is_some_and(is_unknown))
+}
+
+/// The path of a DELETE, with what its computer can know of the files in it.
+pub(super) fn as_known(call: &Call<'_>, location: &Location, path: &Path) -> Path {
+    let of_run = activity::current_run(call, &location.tree).map(|run| run.known_through);
+    let is_desktop = is_sync_client(call.facts.head.headers);
+    let known_through =
+        of_run.unwrap_or_else(|| activity::last_transfer(&location.tree).filter(|_| is_desktop));
+    Path { known_through, ..path.clone() }
+}
+
+/// Fails if removing this path would be part of a mass deletion that the user has not allowed.
+pub(super) async fn check(call: &Call<'_>, location: &Location, path: &Path) -> Result<(), Failure> {
+    let mount = location.changeable()?.0;
+    if mount.bucket.owner == call.user || location.tree.computer.is_none() {
+        return Ok(());
+    }
+    Step::new(call, OperationName::DeleteObject, &path.bucket, &path.key).authorise().await?;
+    let files = files_of_others(call, path).await?;
+    if files == 0 {
+        return Ok(());
+    }
+    let count = DeletionCount { files, out_of: mount.folder.map_or(0, |folder| folder.record.files) };
+    let (id, caller) = (mount.id.clone(), call.principal().ok_or(ErrorCode::AccessDenied)?.clone());
+    let counted = id.clone();
+    activity::change(call, move |plan, caller| deletions::count(plan, caller, &counted, count)).await?;
+    let fresh = call.incoming.fresh().await?;
+    match fresh.read_accounts(move |accounts| deletions::verdict(accounts, &caller, &id)).await? {
+        Verdict::Proceed => Ok(()),
+        Verdict::Held => Err(denied(
+            "this computer is deleting many files of other users; allow or undo that on the page Computers of the console",
+        )),
+        Verdict::Declined => Err(denied("you have chosen in the console to keep the files of this folder")),
+    }
+}
+
+async fn files_of_others(call: &Call<'_>, path: &Path) -> Result<u64, Failure> {
+    match path.find(call).await {
+        Ok(Resource::Folder(_)) => {}
+        Ok(Resource::File(file)) => return Ok((writer::of(&file.record) != call.user).into()),
+        Err(failure) if failure.is_denial() => return Ok(1),
+        Err(failure) => return Err(failure),
+    }
+    let listing = Step::listing(call, &path.bucket, &path.prefix(), true)?.intending(Intent::Stat);
+    let (bucket, mut after) = (listing.authorise().await?.2.bucket()?, Bytes::new());
+    let (mut of_others, mut seen) = (0, 0);
+    for _ in 0..TREE_OBJECTS_MAX / PAGE_OBJECTS {
+        let query =
+            ListQuery { prefix: path.prefix().into(), after, max: PAGE_OBJECTS, ..ListQuery::default() };
+        let page = bucket.files(&call.fresh, query).await?;
+        for object in page.objects.iter().filter(|object| !is_marker(object)) {
+            seen += 1;
+            of_others += u64::from(writer::of(&object.summary) != call.user && !is_spared(path, object));
+        }
+        if !page.truncated {
+            return Ok(of_others);
+        }
+        after = page.last;
+    }
+    // The files that were not looked at may all be of others.
+    let all = path.listed.as_ref().and_then(|folder| folder.files).unwrap_or(2 * seen);
+    Ok(of_others + all.saturating_sub(seen))
+}
+
+/// Stops showing a folder to the computer that has just removed it. If a key may serve several computers, the others
+/// still need the folder, unless it had no files any more.
+pub(super) async fn hide_removed(call: &Call<'_>, location: &Location, mount: &Mount, path: &Path) {
+    let Some((copy, folder)) = mount.copy.as_ref().zip(path.listed.as_ref()) else { return };
+    let is_alone = call.principal().is_some_and(Principal::is_of_one_computer);
+    if location.tree.computer.is_none() || !(is_alone || folder.is_emptied) {
+        return;
+    }
+    let hide = async {
+        let call = call.refreshed(BodyFacts::None).await?;
+        if path_in(&call, mount, &path.key).await?.listed.is_some() {
+            let hide =
+                HideFolder { bucket: mount.bucket.id, path: path.key.clone().into(), client: copy.client };
+            call.store().hide_folder(hide, call.deadline()).await?;
+        }
+        Ok::<(), Failure>(())
+    };
+    if let Err(failure) = Box::pin(hide).await {
+        tracing::debug!(?failure, "a removed folder stays on its computer, empty");
+    }
+}
