@@ -53,6 +53,10 @@ impl Route {
     }
 }
 
+fn routes() -> impl Iterator<Item = &'static Route> {
+    [handlers::ROUTES, computers::ROUTES, storage::ROUTES].into_iter().flatten()
+}
+
 fn parse<C: Handler>(body: &[u8]) -> Result<C, AccountError> {
     serde_json::from_slice(if body.is_empty() { b"{}" } else { body })
         .map_err(|error| AccountError::Invalid(format!("{}: {error}", C::NAME)))
@@ -82,11 +86,7 @@ pub(crate) async fn serve(visit: &Visit, name: &str) -> Response {
     if name == "openapi.json" {
         return (JSON, self_service_openapi_text()).into_response();
     }
-    let found = handlers::ROUTES
-        .iter()
-        .chain(computers::ROUTES)
-        .chain(storage::ROUTES)
-        .find(|route| route.name == name && route.method == visit.parts.method);
+    let found = routes().find(|route| route.name == name && route.method == visit.parts.method);
     let Some(route) = found else {
         return failure(&AccountError::NotFound("there is no such call with this method".to_owned()).into());
     };
@@ -157,9 +157,12 @@ mod tests {
 
     #[test]
     fn every_declared_call_has_a_handler_and_a_role_of_users() {
-        let routes = || handlers::ROUTES.iter().chain(storage::ROUTES);
         let declared = mucura_admin_api::self_service::GROUPS.iter().flat_map(|(_, calls)| *calls);
-        assert!(declared.map(|call| call.name).eq(routes().map(|route| route.name)));
+        let mut declared = Vec::from_iter(declared.map(|call| call.name));
+        let mut routed = Vec::from_iter(routes().map(|route| route.name));
+        declared.sort_unstable();
+        routed.sort_unstable();
+        assert_eq!(declared, routed);
         assert!(routes().all(|route| [Role::User, Role::GroupManager].contains(&route.role)));
     }
 }
