@@ -166,13 +166,27 @@ def _transfer(actor, method, bucket, path, into, to):
                 response = actor.request("PUT", into, new, {"x-amz-copy-source": quote(f"/{bucket}/{old}")})
                 ensure(not response.code, response.code)
         actor.has_changed(into, *new_keys.values())
-        for key, size in sources.items():
-            for violation in judge_read(world, site, bucket, actor.credential, method, [key], size):
-                world.report(violation)
         if method == "MOVE":
+            _judge_sources(actor, method, bucket, sources)
             actor.has_changed(bucket, *sources)
             _depart(actor, changes[bucket], Departure(path, to if into is bucket else None))
+    if method == "COPY":
+        if is_folder(path) and route in ("webdav", "sync"):
+            # The copy of a folder has what its user sees in it, so the destination shows what was read.
+            arrived = into.files(site, to)
+            sources = {
+                key: size
+                for key, size in sources.items()
+                if new_keys[key] in arrived or must(site).reads(actor.credential, bucket, key, size)
+            }
+        _judge_sources(actor, method, bucket, sources)
     _expect_files(actor, into, {new_keys[key]: size for key, size in sources.items()})
+
+
+def _judge_sources(actor, method, bucket, sources):
+    for key, size in sources.items():
+        for violation in judge_read(actor.world, actor.site, bucket, actor.credential, method, [key], size):
+            actor.world.report(violation)
 
 
 def _depart(actor, change, departure):
