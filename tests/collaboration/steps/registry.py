@@ -39,13 +39,14 @@ class Kind:
         """Looks up what the arguments name. After shrinking, it may not exist."""
         values = {}
         for name in self.parameters:
+            site = values["laptop"].site if "laptop" in values else values.get("site")
             candidates = {
                 "site": world.running(),
                 "other": world.sites,
                 "user": world.present_users(),
                 "laptop": world.laptops.values(),
-                "bucket": world.buckets_at(values.get("site")),
-                "into": world.buckets_at(values.get("site")),
+                "bucket": world.buckets_at(site),
+                "into": world.buckets_at(site),
             }
             values[name] = find(candidates[name], arguments[name]) if name in candidates else arguments[name]
         return values
