@@ -13,14 +13,15 @@ REQUEST_LINE = re.compile(rb"^([A-Z]+) /remote\.php/")
 
 
 class Interrupter(ThreadingTCPServer):
-    """Stands at `url` for the plain HTTP server at `target`. `methods` lists the WebDAV requests so far."""
+    """Stands at `url` for the plain HTTP server at `target`. `methods` lists the WebDAV requests so far,
+    and `heads` has the request line and the headers of each."""
 
     daemon_threads = True
 
     def __init__(self, target):
         super().__init__(("127.0.0.1", 0), _Connection)
         self.target, self.url = host_and_port(target), f"http://127.0.0.1:{self.server_address[1]}"
-        self.methods, self._actions, self._lock = [], {}, threading.Lock()
+        self.methods, self.heads, self._actions, self._lock = [], [], {}, threading.Lock()
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
 
     def __exit__(self, *error):
@@ -37,11 +38,12 @@ class Interrupter(ThreadingTCPServer):
             waiting, self._actions = self._actions, {}
         return not waiting
 
-    def note(self, method):
+    def note(self, method, head):
         with self._lock:
             if action := self._actions.pop(len(self.methods), None):
                 action()
             self.methods.append(method)
+            self.heads.append(head)
 
 
 class _Connection(BaseRequestHandler):
@@ -57,5 +59,5 @@ class _Connection(BaseRequestHandler):
                     # The stable client would wait 40 ms between the head and the body of each request.
                     source.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 1)
                     if line := REQUEST_LINE.match(data):
-                        self.server.note(line[1].decode())
+                        self.server.note(line[1].decode(), data.partition(b"\r\n\r\n")[0].decode())
                     peers[source].sendall(data)
