@@ -94,8 +94,7 @@ struct Reader<'a> {
 impl Reader<'_> {
     fn shared(&mut self, personal: Option<&Mount>) -> Result<Vec<Mount>, AccountError> {
         let (view, caller, ids) = (self.accounts.view, self.caller, self.caller.ids());
-        let mut received = shares::received(self.accounts, &ids, None)?;
-        received.retain(|known| !known.is_file());
+        let received = shares::received_folders(self.accounts, &ids)?;
         for known in &received {
             let hash = self.shares.entry(known.bucket.id).or_default();
             *hash = short_hash(&format!("{hash} {} {}", known.id(), known.share.path));
@@ -122,15 +121,17 @@ impl Reader<'_> {
                 }
             }
         }
+        // Renames are brief, so one scan usually spares a scan for each share.
+        let has_renames = !received.is_empty() && !intents(view, None, 1)?.is_empty();
         for known in &received {
             if known.bucket.owner != caller.user && is_new(known.bucket.id, &known.share.path) {
-                mounts.push(self.share(known)?);
+                mounts.push(self.share(known, has_renames)?);
             }
         }
         Ok(mounts)
     }
 
-    fn share(&self, known: &KnownShare) -> Result<Mount, AccountError> {
+    fn share(&self, known: &KnownShare, has_renames: bool) -> Result<Mount, AccountError> {
         let (view, path) = (self.accounts.view, &known.share.path);
         let owner = user(view, known.bucket.owner)?.map(|owner| owner.name).unwrap_or_default();
         let folder = path.rsplit('/').find(|name| !name.is_empty()).unwrap_or(&known.bucket_name);
@@ -141,7 +142,8 @@ impl Reader<'_> {
         // A share follows a rename at once. Its files follow in steps, or from another site.
         let has_moved = matches!(known.entry.value(), Some(Value::Share(first)) if first.path != *path);
         let awaits_files = has_moved && mount.folder.is_none() && mount.bucket.replication.is_some();
-        let renames = intents(view, Some(mount.bucket.id), usize::MAX)?;
+        let renames =
+            if has_renames { intents(view, Some(mount.bucket.id), usize::MAX)? } else { Vec::new() };
         if known.is_waiting
             || awaits_files
             || renames.iter().any(|it| path.as_bytes().starts_with(&it.rename.to))

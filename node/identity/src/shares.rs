@@ -35,6 +35,8 @@ const ID_CHARS: usize = 12;
 /// Begins the name of the entry that shares a single file. Releases before 0.19.0 would take its key for a prefix, so
 /// they must not find it under its recipient.
 const OF_FILE: &str = "file ";
+const OF_FOLDER: &str = "";
+const ALL_KINDS: [&str; 2] = [OF_FOLDER, OF_FILE];
 
 /// A share or link that is neither revoked nor expired, and whose bucket is here and has not changed hands. A detached
 /// copy has none, because it no longer learns of changes to the bucket's policy or of its deletion.
@@ -154,10 +156,20 @@ pub fn received(
     recipients: &[UserId],
     bucket: Option<BucketId>,
 ) -> Result<Vec<KnownShare>, AccountError> {
-    let mut found = in_force(accounts, entries_for(accounts, recipients, bucket)?)?;
+    let mut found = in_force(accounts, entries_for(accounts, recipients, bucket, &ALL_KINDS)?)?;
     found.retain(|KnownShare { share, .. }| {
         is_for(share, recipients) && bucket.is_none_or(|bucket| bucket == share.bucket)
     });
+    Ok(found)
+}
+
+/// As [`received`] for all buckets, without the shares of single files.
+pub(crate) fn received_folders(
+    accounts: &Accounts<'_>,
+    recipients: &[UserId],
+) -> Result<Vec<KnownShare>, AccountError> {
+    let mut found = in_force(accounts, entries_for(accounts, recipients, None, &[OF_FOLDER])?)?;
+    found.retain(|known| is_for(&known.share, recipients) && !known.is_file());
     Ok(found)
 }
 
@@ -165,13 +177,15 @@ fn entries_for(
     accounts: &Accounts<'_>,
     recipients: &[UserId],
     bucket: Option<BucketId>,
+    kinds: &[&str],
 ) -> Result<Vec<Entry>, AccountError> {
     let mut entries = Vec::new();
     for recipient in recipients {
         let prefix =
             bucket.map_or_else(|| format!("{recipient} "), |bucket| format!("{recipient} {} ", bucket.0));
-        entries.extend(indexed_by_prefix(accounts.view, Kind::Share, &prefix)?);
-        entries.extend(indexed_by_prefix(accounts.view, Kind::Share, &format!("{OF_FILE}{prefix}"))?);
+        for kind in kinds {
+            entries.extend(indexed_by_prefix(accounts.view, Kind::Share, &format!("{kind}{prefix}"))?);
+        }
     }
     Ok(entries)
 }
@@ -196,7 +210,7 @@ pub fn received_elsewhere(
     recipients: &[UserId],
 ) -> Result<Vec<RemoteShare>, AccountError> {
     let mut found = Vec::new();
-    for entry in without_revoked(entries_for(accounts, recipients, None)?) {
+    for entry in without_revoked(entries_for(accounts, recipients, None, &ALL_KINDS)?) {
         if let Some(Value::Share(share)) = entry.value()
             && let Some(bucket) = remote_buckets::by_id(accounts.view, share.bucket)?
             && bucket.owner == entry.id.subject
@@ -295,7 +309,8 @@ pub fn create(plan: &mut Plan<'_>, caller: &Caller, new: &NewShare) -> Result<St
     let path = grant.path();
     let earlier = received(plan, &[recipient], Some(bucket.id))?;
     earlier.iter().filter(|known| known.share.path == path).for_each(|known| end(plan, known));
-    let (kind, id) = (if is_file { OF_FILE } else { "" }, hex::encode(plan.random::<{ ID_CHARS / 2 }>()?));
+    let (kind, id) =
+        (if is_file { OF_FILE } else { OF_FOLDER }, hex::encode(plan.random::<{ ID_CHARS / 2 }>()?));
     let name = format!("{kind}{recipient} {} {id}", bucket.id.0);
     let audience = Audience::Account { id: recipient, may_write: new.may_write };
     store(plan, &grant, (&name, None), audience, new.lifetime_s)

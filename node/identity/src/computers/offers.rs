@@ -51,6 +51,15 @@ fn with_suffix(mount: &Mount) -> String {
 ///
 /// No mount takes a name that a computer may have for another, because the local files would go with the name.
 pub(super) fn settle(mounts: &mut Vec<Mount>, mut offers: Offers, now: Timestamp) -> Offers {
+    // Nothing has changed for nearly all polls.
+    let offered_since = |mount: &Mount| {
+        let offer = offers.get(&mount.id)?;
+        (offer.name == mount.name && offer.place == Some(place_of(mount))).then_some(offer.since)
+    };
+    if let Some(times) = mounts.iter().map(offered_since).collect::<Option<Vec<_>>>() {
+        mounts.iter_mut().zip(times).for_each(|(mount, since)| mount.since = since);
+        return offers;
+    }
     let ids = BTreeSet::from_iter(offers.keys().cloned());
     let taken = BTreeSet::from_iter(offers.values().map(|offer| offer.name.to_lowercase()));
     let mut free = MOUNTS_MAX.saturating_sub(offers.len());

@@ -63,6 +63,11 @@ impl Propfind {
         matches!(self, Self::Listed(_)) && self.asks_for(name)
     }
 
+    /// Whether the request names this property and no other.
+    pub fn names_only(&self, name: &str) -> bool {
+        matches!(self, Self::Listed(names) if names.len() == 1) && self.asks_for(name)
+    }
+
     /// Whether the response may need a property of this name.
     pub fn asks_for(&self, name: &str) -> bool {
         !matches!(self, Self::Listed(names) if names.iter().all(|(_, listed)| listed != name))

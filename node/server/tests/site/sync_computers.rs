@@ -86,6 +86,9 @@ async fn a_user_chooses_the_mounts_of_each_computer_at_its_login_and_later() {
     change(&alice, json!({ "show": [folder_id(&alice, "group-atlas").await], "hide": [juno] })).await;
     assert_eq!(tree.names("/Shared").await, ["group-atlas/"]);
     assert_ne!(tree.property("/", "getetag").await, etag);
+    let only_etag = "<propfind xmlns='DAV:'><prop><getetag/></prop></propfind>";
+    let polled = tree.sync("PROPFIND", "/").header("depth", "0").body(only_etag).await;
+    assert_eq!(polled.expect(207).elements("getetag"), tree.listing("/").await.elements("getetag")[..1]);
 
     let request = json!({ "access_key": issued["loginName"], "show": [juno] });
     User::invite(&site, "bob").await.try_call("ChangeOwnComputer", request).await.expect(404);

@@ -66,7 +66,12 @@ pub(super) async fn find(
     if !mount.is_ready {
         return Ok(not_ready());
     }
-    let (resource, describer) = (path.find(call).await?, Describer::new(call, mount, path, &request).await?);
+    let resource = path.find(call).await?;
+    // The poll of a sync client needs no permissions, locks or sizes.
+    if name.is_empty() && depth == Depth::Itself && request.names_only("getetag") {
+        return Ok(whole(&[above_mounts(call, tree, href.clone(), true)], &request));
+    }
+    let describer = Describer::new(call, mount, path, &request).await?;
     let mut itself = match (resource, path.listed.clone()) {
         (Resource::File(file), _) => {
             return Ok(whole(&[describer.file(call, href.clone(), &path.key, &file)?], &request));
