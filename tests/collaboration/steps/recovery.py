@@ -1,5 +1,6 @@
 """Operators back up the metadata and rebuild it, as docs/operators/recover.md says."""
 
+import json
 import shutil
 import subprocess
 import time
@@ -22,8 +23,7 @@ class Backup(NamedTuple):
     facts: set
 
 
-def _mucura(site, *words):
-    machine = site.fleet.machines[0]
+def _mucura(site, machine, *words):
     command = [machine.program, "rebuild-metadata", "--kept", site.fleet.kept, *words]
     done = subprocess.run(command, env=machine.environment, capture_output=True, text=True, timeout=TIMEOUT_S)
     return done.returncode == 0, " ".join((done.stdout + done.stderr).split())[-300:]
@@ -49,7 +49,9 @@ def follow_site(world, site):
 
 def _verify(world, site, file):
     facts = {"backup of a rotten copy"} if site.rotten_copies else set()
-    is_usable, told = _mucura(site, "--verify", "--dir", site.fleet.root, "--copy", file)
+    is_usable, told = _mucura(
+        site, site.fleet.machines[0], "--verify", "--dir", site.fleet.root, "--copy", file
+    )
     if is_usable:
         site.backup = Backup(file, world.step, facts)
     else:
@@ -86,18 +88,18 @@ def rebuild(world, site, source):
     if not backup:
         require(site.rotten_copies != "all", "no copy is intact")
         _await_copies(site)
-    first, *others = site.fleet.machines
     for machine in site.fleet.machines:
         machine.lose_metadata()
+    first = site.fleet.machines[0] if backup else max(site.fleet.machines, key=_newest_copy)
     for drive in site.drives if backup else ():
         shutil.rmtree(drive / "metadata", ignore_errors=True)
     site.facts |= {"rebuilt from a backup", *backup.facts} if backup else {"rebuilt from the drives"}
     if not backup and site.rotten_copies:
         site.facts.add("rebuilt beside a rotten copy")
-    has_worked, told = _mucura(site, *first.options(), *(["--copy", backup.file] if backup else []))
+    has_worked, told = _mucura(site, first, *first.options(), *(["--copy", backup.file] if backup else []))
     world.expect(has_worked, site, f"the rebuild fails: {told}")
     first.start()
-    site.fleet.join(*others)
+    site.fleet.join(*(it for it in site.fleet.machines if it is not first))
     site.rotten_copies = None
     site.backup = None
     for job in ("sites", "site-bytes"):
@@ -108,6 +110,13 @@ def rebuild(world, site, source):
     rescued = collect_lost_and_found(world, site)
     if backup:
         _forget_since(world, site, backup, rescued)
+
+
+def _newest_copy(machine):
+    """The position in the log up to which the best copy on the machine's drives is intact."""
+    command = [machine.program, "metadata-copies", "--json", *machine.drives]
+    done = subprocess.run(command, env=machine.environment, capture_output=True, text=True, timeout=TIMEOUT_S)
+    return max(((it["term"], it["entry"]) for it in json.loads(done.stdout)["copies"]), default=(0, 0))
 
 
 def _has_searched(site):
