@@ -175,13 +175,15 @@ def show_on_laptop(world, laptop):
 )
 def delete_many_on_laptop(world, laptop, bucket, decision):
     """Deletes most of a group's files, which the site holds back until the user has decided."""
-    site, folder = laptop.site, f"Shared/{bucket}/many/"
-    require(site.is_up and site in bucket.sites and not laptop.sizes(folder), "the group is not here")
+    site, prefix = laptop.site, f"{bucket}/many{world.step}/"
+    folder = f"Shared/{prefix}"
+    require(site.is_up and site in bucket.sites, "the group is not here")
+    require(not any(key.startswith("many") for key in bucket.files(site)), "an earlier step's files are left")
     laptop.require_writable(folder)
     with changing_files(world, site, bucket):
         for number in range(10 + len(bucket.files(site))):
             data = bytes_of(world.new_content("inline"))
-            checked(site.client.s3(KEYS, "PUT", f"{bucket}/many/{number}", body=data))
+            checked(site.client.s3(KEYS, "PUT", f"{prefix}{number}", body=data))
     sync(world, laptop)
     sizes = _remove(laptop, folder)
     with suppress(Refused):
