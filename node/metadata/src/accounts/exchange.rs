@@ -298,7 +298,10 @@ fn is_believed(
             lost.iter().any(|(last, next)| *last < entry.record.change && entry.record.change < *next);
         return was_lost || (recovery.managed_by.contains(&from) && !recovery.only_revokes);
     }
+    // What a lost site has sent only to a third one is in force there, so its users must see it at their home site too.
+    let is_of_lost_site = sender.stewards.get(&id.author).is_some_and(|it| it.cause == Cause::Loss);
     home == from
+        || (home == own && is_of_lost_site && id.kind != Kind::TokenKey)
         || (id.author == from && (home == own || sender.linked.contains(&home)))
         || ((id.author == from || sender.stewards.contains_key(&id.author)) && is_revocation(entry))
 }
