@@ -1,7 +1,8 @@
 //! Marks the keys at which a replica is ahead of its position in a peer's feed, so that reads of them can wait.
 //!
 //! A peer sends each version as it is now. If it has replaced or removed a version since, and the page ends before that
-//! change, the key shows the effect of a write without the writes before it.
+//! change, the key shows the effect of a write without the writes before it. So does a key at which the page brings a
+//! version of a third site, before that site's own feed has.
 //!
 //! Invariant: the command that applies such a page marks the key. The mark goes with the page that has the later change.
 
@@ -13,7 +14,7 @@ use mucura_types::{BucketId, SiteId};
 
 use crate::command::SiteChanges;
 use crate::folders::events::is_event;
-use crate::keys::{KEY_AHEAD, after, all, key};
+use crate::keys::{KEY_AHEAD, after, all, key, peer};
 use crate::merge::{Dot, Taken};
 use crate::overlay::Overlay;
 use crate::query::{self, Found, ListPage, ListQuery, VersionPage, VersionQuery, each};
@@ -63,10 +64,19 @@ pub(crate) fn note_page(
     else {
         return Ok(());
     };
+    // An earlier page, or one of another peer, may have brought a version from beyond this page.
+    let has_caught_up = |key: &[u8]| -> Found<bool> {
+        let newest = query::newest_version(rows, bucket.id, key)?;
+        Ok(newest.is_none_or(|(order, _)| order.site != from || order.sequence <= changes.through))
+    };
     if changes.versions.is_empty() {
         // The peer has nothing more. What is still marked was removed by a third site, or came with a comparison.
-        let leftovers = first_rows(rows, all(&site_prefix(bucket.id, from)), CLEARED_MAX)?;
-        leftovers.into_iter().for_each(|row| rows.delete(row));
+        let key_start = epoch_prefix(bucket.id, from, 0).len();
+        for row in first_rows(rows, all(&site_prefix(bucket.id, from)), CLEARED_MAX)? {
+            if has_caught_up(row.get(key_start..).unwrap_or_default())? {
+                rows.delete(row);
+            }
+        }
         return Ok(());
     }
     let mut keys: BTreeMap<&Bytes, bool> = BTreeMap::new();
@@ -74,6 +84,14 @@ pub(crate) fn note_page(
         changes.versions.iter().filter(|sent| !is_event(sent))
     {
         let dot = Dot::of(*order);
+        let is_of_third_site = order.site != from && replication.includes(order.site);
+        if is_of_third_site
+            && version.is_some()
+            && !taken.knows(dot)
+            && rows.get(&peer(order.site))?.is_some()
+        {
+            rows.put_empty([&epoch_prefix(bucket.id, order.site, replication.epoch)[..], key].concat());
+        }
         let is_later = match version {
             Some(_) => order.sequence > changes.through,
             None => !ended.contains(&dot) && !taken.knows(dot),
@@ -86,12 +104,8 @@ pub(crate) fn note_page(
         let row = [&prefix[..], key].concat();
         if is_ahead {
             rows.put_empty(row);
-        } else if had_marks && rows.get(&row)?.is_some() {
-            // An earlier page may have brought a version from beyond this one.
-            let newest = query::newest_version(rows, bucket.id, key)?;
-            if newest.is_none_or(|(order, _)| order.site != from || order.sequence <= changes.through) {
-                rows.delete(row);
-            }
+        } else if had_marks && rows.get(&row)?.is_some() && has_caught_up(key)? {
+            rows.delete(row);
         }
     }
     Ok(())

@@ -140,3 +140,27 @@ fn the_mark_of_a_version_that_a_third_site_has_removed_goes_when_its_writer_has_
         assert_eq!(is_marked(&world, b"j"), expected);
     }
 }
+
+#[test]
+fn a_version_that_comes_through_another_site_waits_for_the_feed_of_its_writer() {
+    let mut world = two_sites(Versioning::Never);
+    world.share();
+    world.heal();
+    let outdated = world.exchange(1, 2, usize::MAX);
+    world.change(0, 9, What::Put);
+    take_page(&mut world, 2, 0, usize::MAX);
+    world.change(2, 8, What::Put);
+    world.change(2, 9, What::Put);
+    take_page(&mut world, 0, 2, usize::MAX);
+
+    take_page(&mut world, 1, 0, usize::MAX);
+    take_page(&mut world, 1, 0, usize::MAX);
+    outdated.into_iter().for_each(|command| world.deliver(1, command));
+    assert_eq!(files(&world, 1)[&b"j"[..]].site, world.sites[2].id);
+    for _ in 0..2 {
+        assert!(is_marked(&world, b"j"));
+        take_page(&mut world, 1, 2, 1);
+    }
+    assert!(!is_marked(&world, b"j"));
+    assert_eq!(files(&world, 1), files(&world, 2));
+}
