@@ -136,7 +136,10 @@ def delete_on_laptop(world, laptop, path):
 @step(3, path=lambda draw: draw.one_of(draw.laptop.mounts()))
 def drop_local_copy(world, laptop, path):
     """Removes an entry of Shared, which the manual says cannot be deleted at the site."""
-    laptop.unsent -= _remove(laptop, path)
+    require(path in laptop.mounts(), "the laptop has no such entry")
+    sizes = laptop.sizes(path)
+    laptop.remove_as_user(path)
+    laptop.unsent -= {size for name, size in sizes.items() if not os.path.exists(laptop.folder / name)}
     laptop.facts.add("dropped an entry of Shared")
 
 

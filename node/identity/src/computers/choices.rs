@@ -79,7 +79,10 @@ pub fn change(
     }
     update(plan, &holder, |computer| {
         computer.has_personal &= !drops_personal;
-        computer.recovery = computer.recovery.filter(|_| !choices.end_recovery);
+        if let Some(recovery) = computer.recovery.as_mut().filter(|_| choices.end_recovery) {
+            // The entry stays, because the computer has yet to see one more change of the fingerprint.
+            (recovery.begun, recovery.until) = Default::default();
+        }
     })
 }
 

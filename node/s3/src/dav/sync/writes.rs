@@ -5,6 +5,7 @@ use mucura_identity::computers::{self, recovery};
 use mucura_identity::mounts::{Mount, SHARED};
 use mucura_metadata::sync::locks::is_within;
 use mucura_s3_wire::dav::DavMethod;
+use mucura_s3_wire::dav::sync::is_sync_client;
 use mucura_s3_wire::request::{OperationName, Route};
 use mucura_s3_wire::{ErrorCode, S3Error};
 
@@ -34,6 +35,10 @@ pub(super) async fn perform(
     let location = &location;
     let is_folder = location.is_fixed() || location.path().is_ok_and(Path::is_folder);
     match verb {
+        Verb::Dav(DavMethod::Mkcol) if is_folder && may_lack_folder(call, location) => {
+            let message = "This folder exists at the site. The next synchronisation fetches it.";
+            Err(S3Error::with_message(ErrorCode::PreconditionFailed, message).into())
+        }
         Verb::Object(PutObject) | Verb::Dav(DavMethod::Mkcol) if is_folder => {
             Err(S3Error::with_message(ErrorCode::MethodNotAllowed, "A folder has this name.").into())
         }
@@ -60,6 +65,14 @@ pub(super) async fn perform(
         Verb::Object(read) => on_object(call, read, location.path()?, payload).await,
         Verb::Dav(method) => Box::pin(on_resource(call, method, location, payload)).await,
     }
+}
+
+/// If a desktop client restores an entry of `Shared/` in a run with a new fingerprint, it creates that entry's subfolders at
+/// the site instead of locally. After a 405 it would record them as synchronised, and delete them in its next run.
+fn may_lack_folder(call: &Call<'_>, location: &Location) -> bool {
+    is_sync_client(call.facts.head.headers)
+        && location.name.split('/').next() == Some(SHARED)
+        && location.tree.computer.as_ref().is_some_and(|computer| computer.recovery.is_some())
 }
 
 /// The name of an entry of `Shared/` that the tree does not have.
