@@ -1,7 +1,7 @@
 //! Makes a computer's mass deletion of other users' files wait until its user has decided.
 
 use mucura_metadata::AccountStep;
-use mucura_metadata::accounts::computer::{DeletionCount, DeletionDecision, Deletions, common_folder};
+use mucura_metadata::accounts::computer::{DeletionCount, DeletionDecision, Deletions};
 use mucura_metadata::accounts::{Kind, Value};
 use mucura_types::UserId;
 
@@ -61,7 +61,7 @@ pub(super) fn apply(
     Ok(())
 }
 
-/// Counts files that the caller is about to delete, apart from those that a permission covers. The [`verdict`] afterwards tells whether it may.
+/// Counts files that the caller is about to delete. The [`verdict`] afterwards tells whether it may.
 pub fn count(
     plan: &mut Plan<'_>,
     caller: &Principal,
@@ -70,31 +70,22 @@ pub fn count(
 ) -> Result<(), AccountError> {
     let Some(access_key) = caller.parent_key() else { return Ok(()) };
     let (user, deletions) = (caller.user, stored(plan, caller.user, access_key)?);
-    if let Some(decision) = deletions.decision_on(mount, plan.now) {
+    if deletions.decision_on(mount, plan.now).is_some() {
         in_use(plan, &deletions).into_iter().for_each(|value| plan.put(user, access_key, value));
-        if !decision.is_allowed {
-            return Ok(());
-        }
-    }
-    let is_elsewhere = deletions.counts.get(mount).is_some_and(|it| !count.folder.starts_with(&it.folder));
-    if count.files > 0 && (!deletions.is_held() || is_elsewhere) {
+    } else if !deletions.is_held() {
         let (access_key, mount) = (access_key.to_owned(), mount.to_owned());
         plan.step(AccountStep::CountDeletions { user, access_key, mount, count });
     }
     Ok(())
 }
 
-pub fn verdict(
-    accounts: &Accounts<'_>,
-    caller: &Principal,
-    mount: &str,
-    counted: u64,
-) -> Result<Verdict, AccountError> {
+pub fn verdict(accounts: &Accounts<'_>, caller: &Principal, mount: &str) -> Result<Verdict, AccountError> {
     let deletions = stored(accounts, caller.user, caller.parent_key().unwrap_or_default())?;
     Ok(match deletions.decision_on(mount, accounts.now) {
-        Some(decision) if !decision.is_allowed => Verdict::Declined,
-        _ if counted > 0 && deletions.is_held() => Verdict::Held,
-        _ => Verdict::Proceed,
+        Some(decision) if decision.is_allowed => Verdict::Proceed,
+        Some(_) => Verdict::Declined,
+        None if deletions.is_held() => Verdict::Held,
+        None => Verdict::Proceed,
     })
 }
 
@@ -108,12 +99,8 @@ pub(super) fn decide(
         return Err(AccountError::Conflict("no deletion of this computer waits for a decision".to_owned()));
     }
     let until = plan.after(if is_allowed { ALLOWED_MS } else { DECLINED_MS });
-    let folders = deletions.counts.iter().map(|(mount, count)| {
-        // A program that stops at each refusal would otherwise need a permission for every subfolder.
-        let earlier = deletions.decision_on(mount, plan.now).and_then(|it| it.folders.get(mount));
-        (mount.clone(), common_folder(earlier.unwrap_or(&count.folder), &count.folder))
-    });
-    let decision = Some(DeletionDecision { is_allowed, made: plan.now, folders: folders.collect(), until });
+    let decision =
+        Some(DeletionDecision { is_allowed, mounts: deletions.counts.into_keys().collect(), until });
     plan.put(
         user,
         access_key,

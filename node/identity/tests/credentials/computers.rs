@@ -11,7 +11,7 @@ use mucura_metadata::StartHold;
 use mucura_metadata::accounts::computer::DeletionCount;
 use mucura_metadata::accounts::{Kind, entries_from};
 use mucura_s3_wire::dav::sync::ClientKind;
-use mucura_types::{GroupRole, Timestamp};
+use mucura_types::GroupRole;
 
 use crate::lifecycle::{clean, enrol, issuer, plain_key, sign_in_through_issuer};
 use crate::site::Site;
@@ -119,11 +119,9 @@ fn a_count_of_deletions_ends_after_an_hour_unless_it_is_held_and_a_permission_en
     let caller = holder(&site, &key);
     let delete = |site: &mut Site, hours: u64, mount: &str, files: u64| {
         site.now_ms += hours * HOUR_MS + 1;
-        let stored = computers::tree(&site.accounts(), &caller, ClientKind::Drive, true).unwrap().deletions;
-        let files = stored.allowed_at(mount, "", Timestamp(site.now_ms)).map_or(files, |_| 0);
-        let count = DeletionCount { files, out_of: 1000, folder: String::new() };
-        site.change(|plan| deletions::count(plan, &caller, mount, count.clone())).unwrap();
-        deletions::verdict(&site.accounts(), &caller, mount, files).unwrap()
+        let count = DeletionCount { files, out_of: 1000 };
+        site.change(|plan| deletions::count(plan, &caller, mount, count)).unwrap();
+        deletions::verdict(&site.accounts(), &caller, mount).unwrap()
     };
     assert_eq!([delete(&mut site, 0, "a", 100), delete(&mut site, 1, "a", 60)], [Verdict::Proceed; 2]);
     assert_eq!([delete(&mut site, 0, "b", 41), delete(&mut site, 100, "a", 1)], [Verdict::Held; 2]);

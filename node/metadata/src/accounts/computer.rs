@@ -2,7 +2,7 @@
 //!
 //! A key may serve several computers, so these entries say what was offered, never what has arrived.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use mucura_types::{BucketId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
@@ -21,8 +21,6 @@ const COUNT_PERIOD_MS: u64 = 3_600_000;
 pub const DELETED_FILES_MAX: u64 = 100;
 /// From this many files on, a computer may delete at most half of a mount in one period.
 const PROTECTED_FILES_MIN: u64 = 10;
-/// Bounds the size of an entry. A longer prefix is replaced by that of a folder above it.
-const FOLDER_BYTES_MAX: usize = 100;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Computer {
@@ -92,22 +90,18 @@ pub struct Deletions {
     pub decision: Option<DeletionDecision>,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeletionCount {
     pub files: u64,
     /// The most files that the mount has had at any of these deletions.
     pub out_of: u64,
-    /// The prefix of a folder that contains all these files.
-    pub folder: String,
 }
 
 /// What the user has decided about a mass deletion.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeletionDecision {
     pub is_allowed: bool,
-    pub made: Timestamp,
-    /// The folder that the deletions were in, by the id of the mount.
-    pub folders: BTreeMap<String, String>,
+    pub mounts: BTreeSet<String>,
     pub until: Timestamp,
 }
 
@@ -121,27 +115,14 @@ impl Deletions {
 
     /// The decision that applies to a mount now.
     pub fn decision_on(&self, mount: &str, now: Timestamp) -> Option<&DeletionDecision> {
-        self.decision.as_ref().filter(|decision| now < decision.until && decision.folders.contains_key(mount))
+        self.decision.as_ref().filter(|decision| now < decision.until && decision.mounts.contains(mount))
     }
-
-    /// If the user has allowed deletions in this folder, returns when. Files that arrived later are not covered.
-    pub fn allowed_at(&self, mount: &str, folder: &str, now: Timestamp) -> Option<Timestamp> {
-        let decision = self.decision_on(mount, now).filter(|decision| decision.is_allowed)?;
-        folder.starts_with(decision.folders.get(mount)?).then_some(decision.made)
-    }
-}
-
-/// The prefix of the deepest folder that contains both prefixes and is short enough to be stored.
-pub fn common_folder(first: &str, second: &str) -> String {
-    let pairs = first.bytes().zip(second.bytes()).take(FOLDER_BYTES_MAX).take_while(|(a, b)| a == b);
-    let last_slash = pairs.enumerate().filter(|(_, (byte, _))| *byte == b'/').last();
-    last_slash.and_then(|(index, _)| first.get(..=index)).unwrap_or_default().to_owned()
 }
 
 /// Adds to the count in the state machine, so that parallel deletions do not have to retry.
 pub(super) fn count_deletions(
     (user, access_key): (UserId, &str),
-    (mount, added): (&str, &DeletionCount),
+    (mount, added): (&str, DeletionCount),
     stamps: &mut Stamps,
     rows: &Overlay<'_>,
 ) -> Found<()> {
@@ -151,19 +132,13 @@ pub(super) fn count_deletions(
         Some(Value::ComputerDeletions(deletions)) => *deletions,
         _ => Deletions::default(),
     };
-    let is_held = deletions.is_held();
-    if added.files == 0 || (is_held && !deletions.counts.contains_key(mount)) {
+    if deletions.is_held() || added.files == 0 {
         return Ok(());
     }
-    if !is_held && now.since_ms(deletions.since) > COUNT_PERIOD_MS {
+    if now.since_ms(deletions.since) > COUNT_PERIOD_MS {
         (deletions.since, deletions.counts) = (now, BTreeMap::new());
     }
     let count = deletions.counts.entry(mount.to_owned()).or_default();
-    count.folder = common_folder(if count.files == 0 { &added.folder } else { &count.folder }, &added.folder);
-    // A client repeats the deletions that are held, so these only widen the folder.
-    if !is_held {
-        count.files = count.files.saturating_add(added.files);
-        count.out_of = count.out_of.max(added.out_of);
-    }
+    (count.files, count.out_of) = (count.files.saturating_add(added.files), count.out_of.max(added.out_of));
     put_own(user, access_key, (Value::ComputerDeletions(Box::new(deletions)), now.0), stamps, rows)
 }

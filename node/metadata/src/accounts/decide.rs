@@ -93,7 +93,7 @@ pub(crate) fn change(command: &ChangeAccounts, cx: &mut Execution<'_>) -> Decide
                 {
                     return Err(Rejection::Malformed(MalformedCommand::TextLength).into());
                 }
-                super::computer::count_deletions((*user, access_key), (mount, count), cx.stamps, rows)?;
+                super::computer::count_deletions((*user, access_key), (mount, *count), cx.stamps, rows)?;
             }
             AccountStep::SetUpBucket { name, settings, lifecycle } => {
                 let bucket = query::bucket(rows, name)?.ok_or(Rejection::NoSuchBucket)?.id;
