@@ -3,10 +3,25 @@
 import shutil
 
 from harness.fleet import Fleet
+from harness.metrics import metric
 from harness.provoked import ROLLED_BACK
 from harness.raw import RawS3
 from harness.shard_files import not_whole
 from harness.waiting import wait_for
+
+POSITION_METHOD = "0x000a"
+
+
+def wait_until_position_is_reported(machine):
+    """The other nodes detect a rollback by what this one has reported to them, which it does once a second."""
+
+    def reports():
+        return metric(
+            f"http://{machine.addresses['health']}", "mucura_mesh_calls_total", method=POSITION_METHOD
+        )
+
+    before = reports()
+    wait_for(lambda: reports() >= before + 4, 30, "a whole round of reports to both other nodes has followed")
 
 
 def test_a_node_that_is_rolled_back_catches_up(folder):
@@ -24,6 +39,7 @@ def test_a_node_that_is_rolled_back_catches_up(folder):
         machine.start()
         bodies |= fleet.fill(20, "forgotten")
         fleet.wait_until_whole()
+        wait_until_position_is_reported(machine)
         machine.stop()
         fleet.log.announce(ROLLED_BACK)
         shutil.rmtree(disks)
