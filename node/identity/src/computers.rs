@@ -11,7 +11,7 @@ pub mod recovery;
 
 use std::collections::BTreeSet;
 
-use mucura_metadata::accounts::computer::{Computer, Deletions, OutdatedIds};
+use mucura_metadata::accounts::computer::{Computer, OutdatedIds, ScopedDeletions};
 use mucura_metadata::accounts::{Entry, Kind, Value, entries_by_prefix};
 use mucura_metadata::folders::{EMPTY_FOLDER_MS, LocalCopy};
 use mucura_metadata::format_version;
@@ -56,7 +56,7 @@ pub struct Tree {
     pub closed: Vec<ClosedMount>,
     /// `None` for the root key, and below [`FORMAT_VERSION`].
     pub computer: Option<Computer>,
-    pub deletions: Deletions,
+    pub deletions: ScopedDeletions,
     offers: Offers,
     /// The entries that differ from the stored ones, with their names.
     unsaved: Vec<(String, Value)>,

@@ -59,7 +59,8 @@ fn describe(
     folders.extend(tree.closed.iter().map(|mount| folder(&mount.id, &mount.name, true, false)));
     folders.sort_by_key(|folder| folder.name.to_lowercase());
     let name_of = |id: &str| folders.iter().find(|it| it.id == id).map_or(id, |it| &it.name).to_owned();
-    let counts = tree.deletions.counts.iter().filter(|_| tree.deletions.is_held());
+    let deletions = &tree.deletions.totals;
+    let counts = deletions.counts.iter().filter(|_| deletions.is_held());
     let held =
         counts.map(|(id, it)| HeldDeletion { folder: name_of(id), files: it.files, out_of: it.out_of });
     let stored = tree.computer.clone().unwrap_or_default();

@@ -1,7 +1,9 @@
 //! Makes a computer's mass deletion of other users' files wait until its user has decided.
 
 use mucura_metadata::AccountStep;
-use mucura_metadata::accounts::computer::{DeletionCount, DeletionDecision, Deletions};
+use mucura_metadata::accounts::computer::{
+    DeletionCount, DeletionDecision, Deletions, ScopedDeletions, common_folder,
+};
 use mucura_metadata::accounts::{Kind, Value};
 use mucura_types::UserId;
 
@@ -27,19 +29,15 @@ pub enum Verdict {
     Declined,
 }
 
-fn stored(accounts: &Accounts<'_>, user: UserId, access_key: &str) -> Result<Deletions, AccountError> {
-    Ok(match accounts.value(user, Kind::ComputerDeletions, access_key)? {
-        Some(Value::ComputerDeletions(deletions)) => *deletions,
-        _ => Deletions::default(),
-    })
+fn stored(accounts: &Accounts<'_>, user: UserId, access_key: &str) -> Result<ScopedDeletions, AccountError> {
+    Ok(ScopedDeletions::from_value(accounts.value(user, Kind::ComputerDeletions, access_key)?))
 }
 
 /// The entry after the computer has met its decision, if that changes it.
-fn in_use(accounts: &Accounts<'_>, deletions: &Deletions) -> Option<Value> {
-    let until = accounts.after(IN_USE_MS);
-    let decision = deletions.decision.clone().filter(|decision| decision.until > until)?;
-    let decision = Some(DeletionDecision { until, ..decision });
-    Some(Value::ComputerDeletions(Box::new(Deletions { decision, ..deletions.clone() })))
+fn in_use(accounts: &Accounts<'_>, deletions: &ScopedDeletions) -> Option<Value> {
+    let (mut changed, until) = (deletions.clone(), accounts.after(IN_USE_MS));
+    changed.totals.decision.as_mut().filter(|decision| decision.until > until)?.until = until;
+    Some(changed.into_value())
 }
 
 /// A client that is told that it may not delete a file fetches it again.
@@ -49,10 +47,9 @@ pub(super) fn apply(
     tree: &mut Tree,
 ) -> Result<(), AccountError> {
     tree.deletions = stored(accounts, user, access_key)?;
-    if tree.deletions.decision.as_ref().is_some_and(|decision| !decision.is_allowed) {
-        for mount in
-            tree.shared.iter_mut().filter(|it| tree.deletions.decision_on(&it.id, accounts.now).is_some())
-        {
+    let totals = &tree.deletions.totals;
+    if totals.decision.as_ref().is_some_and(|decision| !decision.is_allowed) {
+        for mount in tree.shared.iter_mut().filter(|it| totals.decision_on(&it.id, accounts.now).is_some()) {
             mount.is_restoring = true;
             mount.epoch = blake3::hash(&mount.epoch).into();
         }
@@ -61,31 +58,42 @@ pub(super) fn apply(
     Ok(())
 }
 
-/// Counts files that the caller is about to delete. The [`verdict`] afterwards tells whether it may.
+/// Counts files under the prefix `folder` that the caller is about to delete, apart from those that a permission covers.
+/// The [`verdict`] afterwards tells whether it may.
 pub fn count(
     plan: &mut Plan<'_>,
     caller: &Principal,
-    mount: &str,
+    (mount, folder): (&str, &str),
     count: DeletionCount,
 ) -> Result<(), AccountError> {
     let Some(access_key) = caller.parent_key() else { return Ok(()) };
     let (user, deletions) = (caller.user, stored(plan, caller.user, access_key)?);
-    if deletions.decision_on(mount, plan.now).is_some() {
+    if let Some(decision) = deletions.totals.decision_on(mount, plan.now) {
         in_use(plan, &deletions).into_iter().for_each(|value| plan.put(user, access_key, value));
-    } else if !deletions.is_held() {
-        let (access_key, mount) = (access_key.to_owned(), mount.to_owned());
-        plan.step(AccountStep::CountDeletions { user, access_key, mount, count });
+        if !decision.is_allowed {
+            return Ok(());
+        }
+    }
+    let is_elsewhere = deletions.counted_folder(mount).is_some_and(|counted| !folder.starts_with(counted));
+    if count.files > 0 && (!deletions.totals.is_held() || is_elsewhere) {
+        let (access_key, mount, folder) = (access_key.to_owned(), mount.to_owned(), folder.to_owned());
+        plan.step(AccountStep::CountDeletionsIn { user, access_key, mount, folder, count });
     }
     Ok(())
 }
 
-pub fn verdict(accounts: &Accounts<'_>, caller: &Principal, mount: &str) -> Result<Verdict, AccountError> {
-    let deletions = stored(accounts, caller.user, caller.parent_key().unwrap_or_default())?;
-    Ok(match deletions.decision_on(mount, accounts.now) {
-        Some(decision) if decision.is_allowed => Verdict::Proceed,
-        Some(_) => Verdict::Declined,
-        None if deletions.is_held() => Verdict::Held,
-        None => Verdict::Proceed,
+/// `counted` is the number of files that was passed to [`count`].
+pub fn verdict(
+    accounts: &Accounts<'_>,
+    caller: &Principal,
+    mount: &str,
+    counted: u64,
+) -> Result<Verdict, AccountError> {
+    let totals = stored(accounts, caller.user, caller.parent_key().unwrap_or_default())?.totals;
+    Ok(match totals.decision_on(mount, accounts.now) {
+        Some(decision) if !decision.is_allowed => Verdict::Declined,
+        _ if counted > 0 && totals.is_held() => Verdict::Held,
+        _ => Verdict::Proceed,
     })
 }
 
@@ -95,16 +103,22 @@ pub(super) fn decide(
     is_allowed: bool,
 ) -> Result<(), AccountError> {
     let deletions = stored(plan, user, access_key)?;
-    if !deletions.is_held() {
+    if !deletions.totals.is_held() {
         return Err(AccountError::Conflict("no deletion of this computer waits for a decision".to_owned()));
     }
+    let decided = deletions.counted.iter().map(|(mount, folder)| {
+        // A program that stops at each refusal would otherwise need a permission for every subfolder.
+        (mount.clone(), common_folder(deletions.allowed_folder(mount, plan.now).unwrap_or(folder), folder))
+    });
     let until = plan.after(if is_allowed { ALLOWED_MS } else { DECLINED_MS });
     let decision =
-        Some(DeletionDecision { is_allowed, mounts: deletions.counts.into_keys().collect(), until });
-    plan.put(
-        user,
-        access_key,
-        Value::ComputerDeletions(Box::new(Deletions { decision, ..Deletions::default() })),
-    );
+        DeletionDecision { is_allowed, mounts: deletions.totals.counts.keys().cloned().collect(), until };
+    let changed = ScopedDeletions {
+        totals: Deletions { decision: Some(decision), ..Deletions::default() },
+        decided: decided.collect(),
+        decided_at: Some(plan.now),
+        ..ScopedDeletions::default()
+    };
+    plan.put(user, access_key, changed.into_value());
     Ok(())
 }

@@ -7,11 +7,11 @@ use mucura_identity::computers::{self, Tree, choices, recovery};
 use mucura_identity::identities::Link;
 use mucura_identity::keys::{self, CreatedKey};
 use mucura_identity::{Principal, groups, lapses, users};
-use mucura_metadata::StartHold;
 use mucura_metadata::accounts::computer::DeletionCount;
 use mucura_metadata::accounts::{Kind, entries_from};
+use mucura_metadata::{AccountStep, ChangeAccounts, StartHold};
 use mucura_s3_wire::dav::sync::ClientKind;
-use mucura_types::GroupRole;
+use mucura_types::{GroupRole, Timestamp};
 
 use crate::lifecycle::{clean, enrol, issuer, plain_key, sign_in_through_issuer};
 use crate::site::Site;
@@ -119,9 +119,11 @@ fn a_count_of_deletions_ends_after_an_hour_unless_it_is_held_and_a_permission_en
     let caller = holder(&site, &key);
     let delete = |site: &mut Site, hours: u64, mount: &str, files: u64| {
         site.now_ms += hours * HOUR_MS + 1;
+        let stored = computers::tree(&site.accounts(), &caller, ClientKind::Drive, true).unwrap().deletions;
+        let files = stored.allowed_at(mount, "", Timestamp(site.now_ms)).map_or(files, |_| 0);
         let count = DeletionCount { files, out_of: 1000 };
-        site.change(|plan| deletions::count(plan, &caller, mount, count)).unwrap();
-        deletions::verdict(&site.accounts(), &caller, mount).unwrap()
+        site.change(|plan| deletions::count(plan, &caller, (mount, ""), count)).unwrap();
+        deletions::verdict(&site.accounts(), &caller, mount, files).unwrap()
     };
     assert_eq!([delete(&mut site, 0, "a", 100), delete(&mut site, 1, "a", 60)], [Verdict::Proceed; 2]);
     assert_eq!([delete(&mut site, 0, "b", 41), delete(&mut site, 100, "a", 1)], [Verdict::Held; 2]);
@@ -132,6 +134,24 @@ fn a_count_of_deletions_ends_after_an_hour_unless_it_is_held_and_a_permission_en
     site.change(|plan| choices::change(plan, &user, &key.access_key, &allow)).unwrap();
     assert_eq!([delete(&mut site, 20, "a", 900), delete(&mut site, 1, "b", 900)], [Verdict::Proceed; 2]);
     assert_eq!(delete(&mut site, 1, "b", 900), Verdict::Held);
+}
+
+#[test]
+fn deletions_that_were_counted_without_a_folder_stand_for_the_whole_mount() {
+    let mut site = Site::new(2);
+    let (marie, key) = member(&mut site);
+    let (caller, count) = (holder(&site, &key), DeletionCount { files: 101, out_of: 1000 });
+    let (user, access_key) = (caller.user, key.access_key.clone());
+    let step = AccountStep::CountDeletions { user, access_key, mount: "a".to_owned(), count };
+    site.run(ChangeAccounts { read_at: u64::MAX, unchanged: Vec::new(), steps: vec![step] }).unwrap();
+    site.change(|plan| deletions::count(plan, &caller, ("a", "runs/"), count)).unwrap();
+    assert_eq!(deletions::verdict(&site.accounts(), &caller, "a", 1).unwrap(), Verdict::Held);
+
+    let (user, allow) =
+        (site.person(&marie), choices::Choices { allow_deletions: Some(true), ..<_>::default() });
+    site.change(|plan| choices::change(plan, &user, &key.access_key, &allow)).unwrap();
+    let stored = computers::tree(&site.accounts(), &caller, ClientKind::Drive, true).unwrap().deletions;
+    assert_eq!(stored.allowed_folder("a", Timestamp(site.now_ms)), Some(""));
 }
 
 #[test]

@@ -21,6 +21,8 @@ const COUNT_PERIOD_MS: u64 = 3_600_000;
 pub const DELETED_FILES_MAX: u64 = 100;
 /// From this many files on, a computer may delete at most half of a mount in one period.
 const PROTECTED_FILES_MIN: u64 = 10;
+/// Bounds the size of an entry. A longer prefix is replaced by that of a folder above it.
+const FOLDER_BYTES_MAX: usize = 100;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Computer {
@@ -119,26 +121,90 @@ impl Deletions {
     }
 }
 
+/// [`Deletions`] with the folders that they were in. The maps go from the id of a mount to a prefix, and a mount that is
+/// missing from one stands for all of its folders.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ScopedDeletions {
+    pub totals: Deletions,
+    /// The folder that contains the counted files.
+    pub counted: BTreeMap<String, String>,
+    /// The folder that the decision is about.
+    pub decided: BTreeMap<String, String>,
+    /// `None` if the decision also covers files that arrived after it.
+    pub decided_at: Option<Timestamp>,
+}
+
+impl ScopedDeletions {
+    /// Reads an entry of the kind [`Kind::ComputerDeletions`], which has two forms.
+    pub fn from_value(value: Option<Value>) -> Self {
+        match value {
+            Some(Value::ScopedDeletions(deletions)) => *deletions,
+            Some(Value::ComputerDeletions(totals)) => Self { totals: *totals, ..Self::default() },
+            _ => Self::default(),
+        }
+    }
+
+    /// The shorter of the two forms that holds everything.
+    pub fn into_value(self) -> Value {
+        if self.counted.is_empty() && self.decided.is_empty() && self.decided_at.is_none() {
+            Value::ComputerDeletions(Box::new(self.totals))
+        } else {
+            Value::ScopedDeletions(Box::new(self))
+        }
+    }
+
+    /// The folder that contains the files counted in a mount, if there are any.
+    pub fn counted_folder(&self, mount: &str) -> Option<&str> {
+        self.totals.counts.contains_key(mount).then(|| self.counted.get(mount).map_or("", String::as_str))
+    }
+
+    /// The folder that the user's permission for a mount covers, if one is in force.
+    pub fn allowed_folder(&self, mount: &str, now: Timestamp) -> Option<&str> {
+        let is_allowed = self.totals.decision_on(mount, now)?.is_allowed;
+        is_allowed.then(|| self.decided.get(mount).map_or("", String::as_str))
+    }
+
+    /// If the user has allowed deletions in this folder, returns when. Files that arrived later are not covered.
+    pub fn allowed_at(&self, mount: &str, folder: &str, now: Timestamp) -> Option<Timestamp> {
+        folder.starts_with(self.allowed_folder(mount, now)?).then(|| self.decided_at.unwrap_or(now))
+    }
+}
+
+/// The prefix of the deepest folder that contains both prefixes and is short enough to be stored.
+pub fn common_folder(first: &str, second: &str) -> String {
+    let pairs = first.bytes().zip(second.bytes()).take(FOLDER_BYTES_MAX).take_while(|(a, b)| a == b);
+    let last_slash = pairs.enumerate().filter(|(_, (byte, _))| *byte == b'/').last();
+    last_slash.and_then(|(index, _)| first.get(..=index)).unwrap_or_default().to_owned()
+}
+
 /// Adds to the count in the state machine, so that parallel deletions do not have to retry.
 pub(super) fn count_deletions(
     (user, access_key): (UserId, &str),
-    (mount, added): (&str, DeletionCount),
+    (mount, folder, added): (&str, &str, DeletionCount),
     stamps: &mut Stamps,
     rows: &Overlay<'_>,
 ) -> Found<()> {
     let (id, now) =
         (EntryId::new(stamps.site(), user, Kind::ComputerDeletions, access_key), stamps.timestamp());
-    let mut deletions = match entry(rows, id)?.and_then(|entry| entry.record.value) {
-        Some(Value::ComputerDeletions(deletions)) => *deletions,
-        _ => Deletions::default(),
-    };
-    if deletions.is_held() || added.files == 0 {
+    let mut deletions = ScopedDeletions::from_value(entry(rows, id)?.and_then(|entry| entry.record.value));
+    let is_held = deletions.totals.is_held();
+    if added.files == 0
+        || (is_held && deletions.counted_folder(mount).is_none_or(|it| folder.starts_with(it)))
+    {
         return Ok(());
     }
-    if now.since_ms(deletions.since) > COUNT_PERIOD_MS {
-        (deletions.since, deletions.counts) = (now, BTreeMap::new());
+    if !is_held && now.since_ms(deletions.totals.since) > COUNT_PERIOD_MS {
+        (deletions.totals.since, deletions.totals.counts) = (now, BTreeMap::new());
+        deletions.counted.clear();
     }
-    let count = deletions.counts.entry(mount.to_owned()).or_default();
-    (count.files, count.out_of) = (count.files.saturating_add(added.files), count.out_of.max(added.out_of));
-    put_own(user, access_key, (Value::ComputerDeletions(Box::new(deletions)), now.0), stamps, rows)
+    let widened = common_folder(deletions.counted_folder(mount).unwrap_or(folder), folder);
+    deletions.counted.insert(mount.to_owned(), widened);
+    deletions.counted.retain(|_, prefix| !prefix.is_empty());
+    // A client repeats the deletions that are held, so these only widen the folder.
+    if !is_held {
+        let count = deletions.totals.counts.entry(mount.to_owned()).or_default();
+        count.files = count.files.saturating_add(added.files);
+        count.out_of = count.out_of.max(added.out_of);
+    }
+    put_own(user, access_key, (deletions.into_value(), now.0), stamps, rows)
 }

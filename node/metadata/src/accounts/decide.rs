@@ -86,14 +86,22 @@ pub(crate) fn change(command: &ChangeAccounts, cx: &mut Execution<'_>) -> Decide
             AccountStep::ReinstateShare { subject, name } => {
                 super::places::reinstate(*subject, name, cx.stamps, rows)?;
             }
-            AccountStep::CountDeletions { user, access_key, mount, count } => {
+            AccountStep::CountDeletions { user, access_key, mount, count }
+            | AccountStep::CountDeletionsIn { user, access_key, mount, count, .. } => {
                 if access_key.contains('\0')
                     || access_key.len() > NAME_BYTES_MAX
                     || mount.len() > MOUNT_ID_BYTES_MAX
                 {
                     return Err(Rejection::Malformed(MalformedCommand::TextLength).into());
                 }
-                super::computer::count_deletions((*user, access_key), (mount, *count), cx.stamps, rows)?;
+                let folder =
+                    if let AccountStep::CountDeletionsIn { folder, .. } = step { folder } else { "" };
+                super::computer::count_deletions(
+                    (*user, access_key),
+                    (mount, folder, *count),
+                    cx.stamps,
+                    rows,
+                )?;
             }
             AccountStep::SetUpBucket { name, settings, lifecycle } => {
                 let bucket = query::bucket(rows, name)?.ok_or(Rejection::NoSuchBucket)?.id;

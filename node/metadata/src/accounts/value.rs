@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use mucura_types::{BucketId, GroupRole, ScopePart, SiteId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
-use super::computer::{Computer, Deletions, OfferedMount};
+use super::computer::{Computer, Deletions, OfferedMount, ScopedDeletions};
 use super::entry::Kind;
 use crate::shares::Anchor;
 use crate::usage::{HomeQuota, Quota, Rate};
@@ -89,6 +89,7 @@ pub enum Value {
     ComputerDeletions(Box<Deletions>),
     /// When the memberships lapse.
     LapseWarning(Timestamp),
+    ScopedDeletions(Box<ScopedDeletions>),
 }
 
 impl Value {
@@ -138,7 +139,7 @@ impl Value {
             Self::Heir(_) => Kind::Heir,
             Self::Computer(_) => Kind::Computer,
             Self::ComputerMount(_) => Kind::ComputerMount,
-            Self::ComputerDeletions(_) => Kind::ComputerDeletions,
+            Self::ComputerDeletions(_) | Self::ScopedDeletions(_) => Kind::ComputerDeletions,
             Self::LapseWarning(_) => Kind::LapseWarning,
         }
     }

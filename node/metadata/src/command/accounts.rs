@@ -87,6 +87,14 @@ pub enum AccountStep {
         mount: String,
         count: accounts::computer::DeletionCount,
     },
+    /// Like [`Self::CountDeletions`], for files that lie under the prefix `folder`.
+    CountDeletionsIn {
+        user: UserId,
+        access_key: String,
+        mount: String,
+        folder: String,
+        count: accounts::computer::DeletionCount,
+    },
 }
 
 impl AccountStep {
@@ -95,7 +103,7 @@ impl AccountStep {
             Self::Put(PutEntry { id, .. }) | Self::Drop(id) => id.kind.since(),
             Self::SetEmail { .. } => accounts::AREA_FORMAT_VERSION,
             Self::SetUpBucket { .. } => Kind::BucketSettings.since(),
-            Self::CountDeletions { .. } => Kind::ComputerDeletions.since(),
+            Self::CountDeletions { .. } | Self::CountDeletionsIn { .. } => Kind::ComputerDeletions.since(),
             Self::ResumeShare { .. } => Kind::ShareAnchor.since(),
             Self::ReinstateShare { .. } => Kind::SharePlace.since(),
             _ => accounts::FORMAT_VERSION,

@@ -174,6 +174,34 @@ async fn parallel_deletions_stop_at_100_files_of_others_until_the_user_allows_th
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_permission_covers_only_the_files_that_were_in_the_affected_folder() {
+    let site = Site::start().await;
+    let folders = ["runs/1", "runs/2", "runs/3", "paper"];
+    let names = |folder: &'static str| (0..101).map(move |number| format!("{folder}/{number}"));
+    let [(alice, _), (bob, tree)] = shared(&site, folders.into_iter().flat_map(names)).await;
+    let delete = |folder: &str| tree.dav("DELETE", &format!("{PLOTS}/{folder}"));
+    let allow = || change(&bob, json!({ "allow_deletions": true }));
+
+    delete("runs/1").await.expect(403);
+    delete("runs/2").await.expect(403);
+    allow().await;
+    delete("runs/1").await.expect(204);
+    delete("paper").await.expect(403);
+    delete("runs/2").await.expect(204);
+
+    allow().await;
+    delete("runs/3").await.expect(204);
+    // The new files must fall into a later millisecond than the permission.
+    alice.client.put("/user-alice/large", vec![0; 1 << 20]).await;
+    join_all(
+        names("paper").map(async |name| alice.client.put(&format!("/user-alice/plots/{name}"), "y").await),
+    )
+    .await;
+    delete("paper").await.expect(403);
+    assert_eq!(tree.drive_names(&format!("{PLOTS}/paper")).await.len(), 101);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_recipient_does_not_learn_the_names_of_folders_that_were_removed_before_they_were_shared() {
     let site = Site::start().await;
     let [(alice, own), (_bob, tree)] = shared(&site, ["file".to_owned()]).await;

@@ -31,7 +31,7 @@ function HeldDeletion({ computer }: { computer: Computer }): ReactNode {
   const summary = t("This computer is deleting files of other people: {counts}.", { counts: list(counts) });
   const allow: Action = {
     label: t("Delete for everybody"),
-    description: `${summary} ${t("For two hours, it can delete any number of files there. They go to the trash.")}`,
+    description: `${summary} ${t("For two hours, it can delete all files that are now in the affected folder. They go to the trash.")}`,
     isDangerous: true,
     run: () => own("ChangeOwnComputer", { access_key, allow_deletions: true }),
   };

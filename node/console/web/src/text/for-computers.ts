@@ -13,9 +13,9 @@ export const forComputers = {
     "仅在客户端未报告错误时执行此操作。之后它会删除站点上没有的文件。",
   ],
   "End the recovery": ["Terminer la récupération", "结束恢复"],
-  "For two hours, it can delete any number of files there. They go to the trash.": [
-    "Pendant deux heures, il pourra y supprimer des fichiers sans limite. Ils iront dans la corbeille.",
-    "两小时内，它可以在其中删除任意数量的文件。这些文件会进入回收站。",
+  "For two hours, it can delete all files that are now in the affected folder. They go to the trash.": [
+    "Pendant deux heures, il pourra supprimer tous les fichiers actuels du dossier concerné. Ils iront dans la corbeille.",
+    "两小时内，它可以删除相关文件夹中现有的所有文件。这些文件会进入回收站。",
   ],
   "Groups and shares": ["Groupes et partages", "组和共享"],
   "Install the Nextcloud app for Android or iOS.": [

@@ -56,16 +56,19 @@ pub(super) async fn check(call: &Call<'_>, location: &Location, path: &Path) -> 
         return Ok(());
     }
     Step::new(call, OperationName::DeleteObject, &path.bucket, &path.key).authorise().await?;
-    let files = files_of_others(call, path).await?;
-    if files == 0 {
+    let (folder, now) = (path.prefix(), call.shared.accounts.now());
+    let allowed_at = location.tree.deletions.allowed_at(&mount.id, &folder, now);
+    let files = files_of_others(call, path, allowed_at).await?;
+    if files == 0 && allowed_at.is_none() {
         return Ok(());
     }
-    let count = DeletionCount { files, out_of: mount.folder.map_or(0, |folder| folder.record.files) };
+    let count = DeletionCount { files, out_of: mount.folder.map_or(0, |it| it.record.files) };
     let (id, caller) = (mount.id.clone(), call.principal().ok_or(ErrorCode::AccessDenied)?.clone());
     let counted = id.clone();
-    activity::change(call, move |plan, caller| deletions::count(plan, caller, &counted, count)).await?;
+    activity::change(call, move |plan, caller| deletions::count(plan, caller, (&counted, &folder), count))
+        .await?;
     let fresh = call.incoming.fresh().await?;
-    match fresh.read_accounts(move |accounts| deletions::verdict(accounts, &caller, &id)).await? {
+    match fresh.read_accounts(move |accounts| deletions::verdict(accounts, &caller, &id, files)).await? {
         Verdict::Proceed => Ok(()),
         Verdict::Held => Err(denied(
             "this computer is deleting many files of other users; allow or undo that on the page Computers of the console",
@@ -74,11 +77,19 @@ pub(super) async fn check(call: &Call<'_>, location: &Location, path: &Path) -> 
     }
 }
 
-async fn files_of_others(call: &Call<'_>, path: &Path) -> Result<u64, Failure> {
+/// Counts the files of other users that removing the path would take, without those that a permission covers.
+async fn files_of_others(
+    call: &Call<'_>,
+    path: &Path,
+    allowed_at: Option<Timestamp>,
+) -> Result<u64, Failure> {
+    let counts = |version: &VersionRecord| {
+        writer::of(version) != call.user && allowed_at.is_none_or(|time| version.arrived() > time)
+    };
     match path.find(call).await {
         Ok(Resource::Folder(_)) => {}
-        Ok(Resource::File(file)) => return Ok((writer::of(&file.record) != call.user).into()),
-        Err(failure) if failure.is_denial() => return Ok(1),
+        Ok(Resource::File(file)) => return Ok(counts(&file.record).into()),
+        Err(failure) if failure.is_denial() => return Ok(allowed_at.is_none().into()),
         Err(failure) => return Err(failure),
     }
     let listing = Step::listing(call, &path.bucket, &path.prefix(), true)?.intending(Intent::Stat);
@@ -90,7 +101,7 @@ async fn files_of_others(call: &Call<'_>, path: &Path) -> Result<u64, Failure> {
         let page = bucket.files(&call.fresh, query).await?;
         for object in page.objects.iter().filter(|object| !is_marker(object)) {
             seen += 1;
-            of_others += u64::from(writer::of(&object.summary) != call.user && !is_spared(path, object));
+            of_others += u64::from(counts(&object.summary) && !is_spared(path, object));
         }
         if !page.truncated {
             return Ok(of_others);
@@ -99,7 +110,7 @@ async fn files_of_others(call: &Call<'_>, path: &Path) -> Result<u64, Failure> {
     }
     // The files that were not looked at may all be of others.
     let all = path.listed.as_ref().and_then(|folder| folder.files).unwrap_or(2 * seen);
-    Ok(of_others + all.saturating_sub(seen))
+    Ok(of_others + if allowed_at.is_some() { 0 } else { all.saturating_sub(seen) })
 }
 
 /// Stops showing a folder to the computer that has just removed it. If a key may serve several computers, the others
