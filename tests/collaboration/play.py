@@ -1,5 +1,6 @@
 """Plays one history against new sites."""
 
+import gc
 import os
 import shutil
 import tempfile
@@ -49,6 +50,8 @@ def play(source, known, keep_in=None, until=None):
 
     After an alarm, the logs of the nodes and laptops are copied to the folder `keep_in`.
     """
+    # The worlds that this process has played before hold their ports until they are collected.
+    gc.collect()
     outcome, start = Outcome(History(source.sites, source.nodes, [])), time.monotonic()
 
     def on_violation(violation):

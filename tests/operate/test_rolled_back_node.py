@@ -13,7 +13,7 @@ POSITION_METHOD = "0x000a"
 
 
 def wait_until_position_is_reported(machine):
-    """The other nodes detect a rollback by what this one has reported to them, which it does once a second."""
+    """The other nodes detect a rollback by the position that this one reports once a second."""
 
     def reports():
         return metric(

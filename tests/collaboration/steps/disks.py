@@ -23,6 +23,10 @@ def damage(site, drive):
 
 
 def _shards(site, size):
+    return require(_find_shards(site, size), "the file has no shards")
+
+
+def _find_shards(site, size):
     """For each drive that has some of a content, its files and an offset in each."""
     found = {}
     for drive in site.drives:
@@ -33,7 +37,11 @@ def _shards(site, size):
                 continue
             if offset >= 0:
                 found.setdefault(drive, []).append((path, offset))
-    return require(found, "the file has no shards")
+    return found
+
+
+def _shard_files(site, size):
+    return {path for places in _find_shards(site, size).values() for path, _ in places}
 
 
 def _file_with_shards(draw):
@@ -54,11 +62,15 @@ def ruin_replica(world, site, bucket, path):
     is_replica = site is not holding.origin and {site, holding.origin} <= holding.stored_at.keys()
     require(is_replica and world.is_calm and not site.damaged_drive, "there is no second copy")
     require(sum(holding.size in it.holdings for it in world.buckets) == 1, "other buckets have that content")
-    for places in _shards(site, holding.size).values():
+    shards = _shards(site, holding.size).values()
+    intact = {path for places in shards for path, _ in places[1:]}
+    for places in shards:
         flip_byte(*places[0])
     holding.facts.add("ruined replica")
     site.facts.add("a replica was ruined")
     _scrub(world, site)
+    # The reports show the damage only after a moment. No new shard comes if the ruined ones were garbage.
+    eventually(lambda: _shard_files(site, holding.size) - intact)
 
     def is_repaired():
         listed = {(it["bucket"], it["key"]) for it in site.ctl("unreadable")["objects"]}
