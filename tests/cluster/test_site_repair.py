@@ -7,7 +7,7 @@ import pytest
 
 from harness import layout
 from harness.clients import boto3_client
-from harness.provoked import DRIVE_LOST, NODE_DOWN, SHARDS_DAMAGED
+from harness.provoked import CHANGES_HELD, DRIVE_LOST, NODE_DOWN, SHARDS_DAMAGED
 from harness.waiting import wait_for
 
 pytestmark = pytest.mark.full
@@ -91,3 +91,30 @@ def test_the_files_of_failed_drives_come_back_when_the_drives_are_replaced(sites
         drive.mkdir()
         lyon.ctl().run("drive", "replace", str(number))
     check_repair(lyon, beijing)
+
+
+def test_a_site_that_has_paused_a_bucket_gets_its_lost_data_from_the_trash_of_the_other_site(sites):
+    lyon, beijing = sites
+    bodies = {"a": b"x", "b": b"x", "c": b"x", "events": b"".join(PARTS)}
+    lyon.ctl().run("bucket", "replicate", "runs", "--deletions-max", "2")
+    lyon.ctl().run("config", "set", "replication.young_content_s", "0")
+    for key, body in bodies.items():
+        boto3_client(lyon.site()).put_object(Bucket="runs", Key=key, Body=body)
+    wait_for(lambda: is_safe(lyon) and is_safe(beijing), REPAIR_S, "the files are replicated")
+    lyon.log.announce(CHANGES_HELD)
+    for key in bodies:
+        boto3_client(beijing.site()).delete_object(Bucket="runs", Key=key)
+    wait_for(lambda: lyon.ctl().json("bucket", "list")["buckets"][0]["held"], REPAIR_S, "lyon pauses")
+    lyon.ctl().run("jobs", "pause", "move")
+
+    for shard in shards(lyon):
+        shard.unlink()
+
+    lyon.ctl().run("scrub")
+    wait_for(lambda: lyon.ctl().verdict("unreadable")["objects"], REPAIR_S, "lyon finds the loss")
+    assert read(lyon) == b"".join(PARTS)
+    lyon.ctl().run("jobs", "resume", "move")
+    wait_for(lambda: "lost data was fetched" in lyon.log_tail(1000), REPAIR_S, "the file is repaired")
+    lyon.log.announce(NODE_DOWN)
+    beijing.kill(0)
+    assert read(lyon) == b"".join(PARTS)

@@ -15,10 +15,10 @@ use mucura_metadata::hold::{Hold, HoldCause, hold};
 use mucura_metadata::placement::current_copy;
 use mucura_metadata::replicas::{DamagedBody, is_damaged};
 use mucura_metadata::{
-    Body, BucketRecord, COUNTED_CHANGES_MAX, Encryption, EncryptionMethod, Lag, Origin, PartRecord,
-    Rejection, Replication, Scope, Seal, SentItem, SentVersion, TakeBody, TakenPart, TypedCommand,
-    VersionRecord, View, exchange, is_incomplete, keys_ahead, lag, parts_of_upload, peers, recovery,
-    refusal_of_write, replication_document, scope, version_at,
+    Body, BucketRecord, COUNTED_CHANGES_MAX, Encryption, EncryptionMethod, ExecuteError, Lag, Origin,
+    PartRecord, Rejection, Replication, Scope, Seal, SentItem, SentVersion, TakeBody, TakenPart,
+    TypedCommand, VersionRecord, View, exchange, is_incomplete, keys_ahead, lag, parts_of_upload, peers,
+    recovery, refusal_of_write, replication_document, scope, trashed_at, version_at,
 };
 use mucura_types::{BucketId, Order, SiteId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
@@ -329,7 +329,8 @@ impl Store {
     ) -> BoxFuture<'_, Result<Option<ObjectStream>, StoreError>> {
         Box::pin(async move {
             let name = text(&key)?.to_owned();
-            let version = self.metadata().read(move |view| version_at(view, bucket, &key, order)).await?;
+            let version =
+                self.metadata().read(move |view| version_for_peer(view, bucket, &key, order)).await?;
             let Some(record) = version.filter(|version| Location::of(&version.body).is_held()) else {
                 return Ok(None);
             };
@@ -354,7 +355,7 @@ impl Store {
         after: u16,
     ) -> Result<Option<Vec<(SentBody, Body)>>, StoreError> {
         let read = move |view: &dyn View| {
-            let Some(version) = version_at(view, bucket, &key, order)? else { return Ok(None) };
+            let Some(version) = version_for_peer(view, bucket, &key, order)? else { return Ok(None) };
             let stored = |size, seal: Option<Seal>| seal.map_or(size, |seal| seal.stored);
             let body_of = version.body_of(order);
             let bodies: Option<Vec<(SentBody, Body)>> = match version.body {
@@ -454,6 +455,19 @@ impl Store {
             };
             self.objects().commit(stored, &Origin::default(), command).await
         })
+    }
+}
+
+/// Looks in the trash too, because a site that has paused the bucket still shows what this one has deleted.
+fn version_for_peer(
+    view: &dyn View,
+    bucket: BucketId,
+    key: &Bytes,
+    order: Order,
+) -> Result<Option<VersionRecord>, ExecuteError> {
+    match version_at(view, bucket, key, order)? {
+        None => Ok(trashed_at(view, bucket, key, order)?.map(|(_, trashed)| trashed.version)),
+        live => Ok(live),
     }
 }
 
