@@ -1,4 +1,4 @@
-"""MucuraScrubOverdue fires when the last complete scrub of a node is older than `storage.scrub_days`."""
+"""MucuraScrubOverdue fires when the last complete scrub of a drive is older than `storage.scrub_days`."""
 
 import json
 import subprocess
@@ -11,7 +11,7 @@ from harness.wire import get
 
 pytestmark = pytest.mark.full
 
-AGE = 'mucura_work_completed_age_seconds{work="scrub"}'
+AGE = 'mucura_drive_scrub_age_seconds{drive="1"}'
 PERIOD = "mucura_scrub_period_seconds"
 DAY_S = 24 * 3600
 
@@ -27,7 +27,7 @@ def test_the_alert_fires_an_hour_after_the_scrub_is_due(new_demo, folder):
         found = dict(line.rsplit(" ", 1) for line in lines if line.startswith((AGE, PERIOD)))
         return found if AGE in found else None
 
-    real = wait_for(series, 60, "the node reports the age of its last scrub")
+    real = wait_for(series, 60, "the node reports the age of the drive's last scrub")
     # The values of the real node, continued for three days in which no scrub ends.
     inputs = [
         {"series": AGE, "values": f"{real[AGE]}+60x{3 * DAY_S // 60}"},
