@@ -74,6 +74,21 @@ def test_a_lost_part_in_the_middle_of_a_file_comes_from_the_other_site(sites, en
     wait_for(lambda: said in lyon.ctl().run("where", "runs/events"), REPAIR_S, "lyon dates its answer")
 
 
+def test_a_remaining_shard_leads_to_the_damaged_file_without_a_scan(sites):
+    lyon, beijing = sites
+    boto3_client(lyon.site()).put_object(Bucket="runs", Key="events", Body=b"".join(PARTS))
+    wait_for(lambda: is_safe(lyon), REPAIR_S, "the file is replicated")
+    lyon.ctl().run("jobs", "pause", "move")
+
+    for drive in layout.drives(lyon.path(0))[1:]:
+        for shard in layout.shards(drive):
+            shard.unlink()
+
+    lyon.ctl().run("scrub")
+    wait_for(lambda: "shard header" in lyon.log_tail(1000), REPAIR_S, "the shard names the file")
+    check_repair(lyon, beijing)
+
+
 def test_the_files_of_failed_drives_come_back_when_the_drives_are_replaced(sites):
     lyon, beijing = sites
     boto3_client(lyon.site()).put_object(Bucket="runs", Key="events", Body=b"".join(PARTS))

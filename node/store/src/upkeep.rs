@@ -22,6 +22,7 @@ mod lost_versions;
 pub(crate) mod chunked_uploads;
 pub(crate) mod conflicts;
 pub(crate) mod folders;
+mod lost_chunks;
 pub(crate) mod move_scan;
 pub(crate) mod mover;
 pub(crate) mod pace;

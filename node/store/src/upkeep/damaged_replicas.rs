@@ -1,7 +1,8 @@
 //! The background job that finds the data of replicated buckets which the drives have lost, and has it fetched from a peer.
 //!
 //! It lists such bodies in the metadata, where peers learn of them, and queues their versions for the mover. No index
-//! leads from a chunk to its version, so it scans the replicated buckets, but only while some chunk is unreadable.
+//! leads from a chunk to its version. It first looks at the key that a remaining shard names, and then scans the replicated
+//! buckets, but only while some chunk is unreadable.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -18,6 +19,7 @@ use crate::shards::DriveServiceState;
 use crate::site::misplaced::{Collector, Rules};
 use crate::site::survey::Survey;
 use crate::site::unreadable::Damage;
+use crate::upkeep::lost_chunks::LostChunks;
 use crate::upkeep::move_scan::create_placement_record;
 use crate::work::walk::{self, Place};
 use crate::work::{Next, Pausing, RunsOn, StepFailed, Work, WorkKind, WorkRun};
@@ -38,6 +40,9 @@ pub(crate) struct RepairFromPeers {
     next_scan: Instant,
     /// The last damaged body that was checked again.
     checked: Option<DamagedBody>,
+    lost_chunks: LostChunks,
+    /// When a running scan is interrupted to look for new damage.
+    next_check: Instant,
 }
 
 struct Scan {
@@ -47,7 +52,16 @@ struct Scan {
 
 impl RepairFromPeers {
     pub(crate) fn new(survey: Arc<Survey>) -> Self {
-        Self { survey, scan: None, scanned: Arc::default(), next_scan: Instant::now(), checked: None }
+        let now = Instant::now();
+        Self {
+            survey,
+            scan: None,
+            scanned: Arc::default(),
+            next_scan: now,
+            checked: None,
+            lost_chunks: LostChunks::default(),
+            next_check: now,
+        }
     }
 
     /// The damage that will not go away by itself. A drive that is merely silent may return with its shards.
@@ -86,12 +100,24 @@ impl RepairFromPeers {
         Ok(())
     }
 
-    async fn begin_scan_if_due(&mut self, damage: Damage, is_requested: bool) -> Result<(), StoreError> {
-        let losses = self.lasting(&damage).await?;
+    /// Queues the files that the remaining shards of newly lost chunks name. A scan of a large site would take too long.
+    async fn queue_named_files(&mut self, losses: &Arc<Damage>, run: &WorkRun) -> Result<(), StoreError> {
+        for place in self.lost_chunks.next_places(&self.survey, losses).await? {
+            self.scan_page(place, losses.clone(), "shard header", run).await?;
+        }
+        Ok(())
+    }
+
+    async fn begin_scan_if_due(
+        &mut self,
+        damage: Damage,
+        losses: Arc<Damage>,
+        is_requested: bool,
+    ) -> Result<(), StoreError> {
         let has_grown =
             !losses.drives.is_subset(&self.scanned.drives) || !losses.shards.is_subset(&self.scanned.shards);
         if !has_grown && !is_requested && Instant::now() < self.next_scan {
-            self.scanned = Arc::new(losses);
+            self.scanned = losses;
             return Ok(());
         }
         let safety = self.survey.safety(damage).await?;
@@ -100,14 +126,20 @@ impl RepairFromPeers {
         } else if safety.is_outdated {
             return Ok(());
         }
-        (self.scanned, self.next_scan) = (Arc::new(losses), Instant::now() + RESCAN_INTERVAL);
+        (self.scanned, self.next_scan) = (losses, Instant::now() + RESCAN_INTERVAL);
         Ok(())
     }
 
     /// Lists and queues the lost bodies of one page of versions, and returns where the next page begins.
-    async fn scan_page(&self, place: Place, run: &WorkRun) -> Result<Option<Place>, StoreError> {
+    async fn scan_page(
+        &self,
+        place: Place,
+        losses: Arc<Damage>,
+        found_by: &str,
+        run: &WorkRun,
+    ) -> Result<Option<Place>, StoreError> {
         let metadata = &self.survey.metadata;
-        let (cache, losses) = (metadata.topology.clone(), self.scanned.clone());
+        let cache = metadata.topology.clone();
         let now = Timestamp(metadata.consensus.clock().now_ms());
         let read = move |view: &dyn View| {
             let (mut page, topology) = (Collector::of_replicated_buckets(), cache.of(view)?);
@@ -133,7 +165,7 @@ impl RepairFromPeers {
         let (found, items, next) = metadata.scan(read).await?;
         for (item, _) in &items {
             let key = String::from_utf8_lossy(&item.key);
-            tracing::warn!(bucket = %item.bucket, %key, "an object is unreadable; it will be fetched from another site");
+            tracing::warn!(bucket = %item.bucket, %key, found_by, "an object is unreadable; it will be fetched from another site");
             run.count("queue_repair");
         }
         for bodies in found.chunks(4 * PAGE) {
@@ -167,8 +199,11 @@ impl Work for RepairFromPeers {
 
     async fn step(&mut self, run: &WorkRun) -> Result<Next, StepFailed> {
         let (metadata, begun) = (self.survey.metadata.clone(), Instant::now());
-        if let Some(Scan { place, begun: scan_begun }) = &self.scan {
-            let (scan_begun, next) = (*scan_begun, self.scan_page(place.clone(), run).await?);
+        if let Some(Scan { place, begun: scan_begun }) = &self.scan
+            && begun < self.next_check
+        {
+            let (scan_begun, next) =
+                (*scan_begun, self.scan_page(place.clone(), self.scanned.clone(), "scan", run).await?);
             self.scan = next.map(|place| Scan { place, begun: scan_begun });
             self.next_scan = Instant::now() + RESCAN_INTERVAL.max(scan_begun.elapsed() * REST_FACTOR);
             return Ok(Next::More(Instant::now() + begun.elapsed() / 4));
@@ -182,11 +217,17 @@ impl Work for RepairFromPeers {
             return Ok(Next::after(POLL_INTERVAL));
         }
         let damage = self.survey.damage().await?;
+        let losses = Arc::new(self.lasting(&damage).await?);
+        self.queue_named_files(&losses, run).await?;
         self.check_listed(damage.clone()).await?;
-        self.begin_scan_if_due(damage, run.is_requested()).await?;
+        let rest = POLL_INTERVAL.max(begun.elapsed() * REST_FACTOR).min(RESCAN_INTERVAL);
+        if self.scan.is_none() {
+            self.begin_scan_if_due(damage, losses, run.is_requested()).await?;
+        }
+        self.next_check = Instant::now() + rest;
         if self.scan.is_some() {
             return Ok(Next::now());
         }
-        Ok(Next::after(POLL_INTERVAL.max(begun.elapsed() * REST_FACTOR).min(RESCAN_INTERVAL)))
+        Ok(Next::after(rest.max(begun.elapsed() * REST_FACTOR).min(RESCAN_INTERVAL)))
     }
 }
