@@ -13,15 +13,14 @@ from ..world import Violation
 def check_order(world, source, target, bucket):
     """Holds for every listing of a replica, also while it catches up."""
     listed = {version.size for version in bucket.seen[target]}
-    # A third site may have renamed the loser of a conflict, and its changes have an order of their own.
-    at_source = {(version.key, version.size) for version in bucket.seen[source]}
+    at_source = {version.size for version in bucket.seen[source]}
     writes = [it for it in bucket.holdings.values() if it.origin is source and not it.renamed_in]
     newest = max((it for it in writes if it.size in listed), key=lambda it: it.written_at, default=None)
     for earlier in writes if newest else ():
         is_due = earlier.written_at < newest.written_at and not earlier.is_removed
         if (
             is_due
-            and (earlier.key, earlier.size) in at_source
+            and earlier.size in at_source
             and earlier.size not in listed
             and earlier.stored_at
             and target not in earlier.stored_at

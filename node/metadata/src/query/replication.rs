@@ -374,6 +374,7 @@ pub fn changes_after(
         for TouchedKey { key, versions } in &keys {
             for (order, ended) in versions {
                 sent.add(view, bucket, key, (*order, ended.clone()), by_rule)?;
+                sent.add_renamed_elsewhere(view, bucket, key, *order)?;
             }
         }
         if let (Some(body_of), Some(source)) = (renamed, keys.first()) {
@@ -439,6 +440,26 @@ impl Sent {
         for (order, _) in source.versions.iter().filter(|_| !owners.is_empty()) {
             if let Some(sent) = self.versions.get_mut(&(source.key.clone(), std::cmp::Reverse(*order))) {
                 sent.by_rule = true;
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds the versions to which other sites have renamed one that is gone. Otherwise the peer would lack the file under both
+    /// names until their changes arrive.
+    fn add_renamed_elsewhere(
+        &mut self,
+        view: &dyn View,
+        bucket: BucketId,
+        key: &Bytes,
+        gone: Order,
+    ) -> Found<()> {
+        if self.versions.get(&(key.clone(), std::cmp::Reverse(gone))).is_some_and(|it| it.version.is_some()) {
+            return Ok(());
+        }
+        for VersionPlace { key, order } in rename::versions_with_body(view, bucket, Dot::of(gone))? {
+            if order.site != gone.site {
+                self.add(view, bucket, &key, (order, Vec::new()), true)?;
             }
         }
         Ok(())

@@ -8,6 +8,7 @@ use mucura_metadata::{ListQuery, Scope, TakeOver, Versioning, list_objects, scop
 use mucura_types::Order;
 use proptest::prelude::*;
 
+use crate::renames::rename_file;
 use crate::rows::{delete, put};
 use crate::sites::{What, World};
 
@@ -163,4 +164,24 @@ fn a_version_that_comes_through_another_site_waits_for_the_feed_of_its_writer() 
     }
     assert!(!is_marked(&world, b"j"));
     assert_eq!(files(&world, 1), files(&world, 2));
+}
+
+#[test]
+fn a_file_that_a_third_site_has_renamed_is_not_missing_under_both_names() {
+    let mut world = two_sites(Versioning::Never);
+    world.share();
+    world.heal();
+    world.change(0, 9, What::Put);
+    take_page(&mut world, 2, 0, usize::MAX);
+    let rename = rename_file(&world.sites[2].rows, world.bucket, b"j", b"renamed").unwrap();
+    world.sites[2].one(rename.into()).unwrap();
+    take_page(&mut world, 0, 2, usize::MAX);
+    world.change(0, 8, What::Put);
+
+    take_page(&mut world, 1, 0, usize::MAX);
+    take_page(&mut world, 1, 0, usize::MAX);
+
+    assert!(is_marked(&world, b"renamed"));
+    world.heal();
+    assert!(!is_marked(&world, b"renamed") && files(&world, 1).contains_key(&b"renamed"[..]));
 }
