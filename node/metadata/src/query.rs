@@ -41,7 +41,9 @@ pub(crate) use copies::{accepting_sites, incoming_bucket};
 pub use directory::{
     Recipient, directory_after, directory_of, directory_page, followed_directory, last_directory_change,
 };
-pub(crate) use directory::{account_item, accounts_from, directory_changed_since, items_from};
+pub(crate) use directory::{
+    account_item, accounts_and_tombstones, accounts_from, directory_changed_since, items_from,
+};
 pub use entries::{Entry, EntryKind, entries};
 pub use lag::{COUNTED_CHANGES_MAX, Lag, exchange, first_untaken, lag, missing_bytes, return_reports};
 pub use listing::{

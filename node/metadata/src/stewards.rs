@@ -9,6 +9,7 @@
 
 mod decide;
 mod merge;
+mod versions;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,11 +17,13 @@ use mucura_types::{BucketId, SiteId, Timestamp};
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::decide::{
-    adopt_earlier_losses, claim_from, give_back, hand_over, note_followed, note_rollback, note_trimmed,
-    take_statement, unlink,
+    adopt_earlier_losses, claim_from, give_back, hand_over, note_followed, note_rollback, take_statement,
+    unlink,
 };
 pub(crate) use self::merge::merge;
 pub use self::merge::{AccountCopy, copy_of};
+pub use self::versions::AccountVersion;
+pub(crate) use self::versions::{change_account, remove_version, sent_version, take_version, tombstones};
 use crate::keys::{STATEMENT, STEWARDS, key};
 use crate::query::{self, Found, get};
 use crate::view::View;
@@ -78,7 +81,7 @@ pub struct Stewardship {
     pub unmerged: BTreeSet<SiteId>,
     /// At the steward, the most recent copy that it has merged.
     copy: CopyRank,
-    /// The change of this site after which its feed lists what it has changed as the steward. `None` if that part was trimmed.
+    /// Not read. It is part of the stored form.
     changes_after: Option<u64>,
     since: Timestamp,
 }

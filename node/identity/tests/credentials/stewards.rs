@@ -9,9 +9,9 @@ use mucura_identity::{AccountError, Denial, cleanup, groups, users};
 use mucura_metadata::stewards::{copy_of, managing_site, moved, statement_for};
 use mucura_metadata::usage::{Holder, limits_of};
 use mucura_metadata::{
-    ClosePeer, EndRecovery, HandOverAccounts, LinkEnd, Loss, MergeAccounts, NoteSetBack, Recipient,
-    TakeDirectory, TakeOver, TakeStatement, bucket, directory_after, directory_page, followed_directory,
-    losses, peers, site_clock, user_by_key,
+    ClosePeer, CreateKey, EndRecovery, HandOverAccounts, LinkEnd, Loss, MergeAccounts, NewKey, NoteSetBack,
+    Recipient, TakeDirectory, TakeOver, TakeStatement, bucket, directory_after, directory_page,
+    followed_directory, losses, peers, site_clock, user_by_key,
 };
 use mucura_types::{GroupRole, SiteId, UserId};
 use proptest::prelude::*;
@@ -298,16 +298,53 @@ fn check_quota_after(failover: fn(&mut Sites, usize, usize)) {
     assert_eq!([BEIJING, PARIS].map(|site| limit(&sites.0[site])), [Some(5000), Some(at_third_site)]);
 }
 
+#[test]
+fn a_takeover_that_overlaps_two_other_moves_loses_no_change() {
+    let (mut sites, ada) = Sites::new(3);
+    let [deleted, disabled] = [(); 2].map(|()| new_key(&mut sites.0[LYON], ada).unwrap());
+    sites.settle();
+    let lyon = &mut sites.0[LYON];
+    let (bo, new) = (lyon.add_user("bo"), new_key(lyon, ada).unwrap());
+    lyon.change(|plan| keys::delete(plan, ada, &deleted)).unwrap();
+    lyon.change(|plan| keys::set_enabled(plan, ada, &disabled, false)).unwrap();
+    assert!(sites.hand_over(LYON, PARIS));
+    sites.take_over(LYON, PARIS);
+    sites.take_over(PARIS, LYON);
+    sites.settle();
+    for site in &sites.0 {
+        assert!(site.sign_in(&bo).is_ok() && works(site, &new), "at {}", site.id);
+        assert!(!works(site, &deleted) && !works(site, &disabled), "at {}", site.id);
+    }
+}
+
+#[test]
+fn a_stale_copy_neither_disables_a_key_again_nor_deletes_a_new_one_of_the_same_name() {
+    let (mut sites, ada) = Sites::new(3);
+    let [enabled, reused] = [(); 2].map(|()| new_key(&mut sites.0[LYON], ada).unwrap());
+    sites.0[LYON].change(|plan| keys::set_enabled(plan, ada, &enabled, false)).unwrap();
+    sites.0[LYON].change(|plan| keys::delete(plan, ada, &reused)).unwrap();
+    sites.settle();
+    sites.0[LYON].change(|plan| keys::set_enabled(plan, ada, &enabled, true)).unwrap();
+    let key = NewKey { access_key: reused.clone(), sealed_secret: reused.clone().into() };
+    sites.0[LYON].run(CreateKey { user: ada, key }).unwrap();
+    sites.settle_among(&[LYON, BEIJING]);
+    sites.take_over(BEIJING, LYON);
+    sites.settle_among(&[BEIJING, PARIS]);
+    for key in [enabled, reused] {
+        assert!(user_by_key(&sites.0[PARIS].rows, &key).unwrap().unwrap().enabled, "{key}");
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(200))]
 
     /// Each step is an action, a site, and another site or a key.
     #[test]
-    fn three_sites_agree_on_the_steward_and_the_keys_and_no_deleted_key_returns(
-        steps in prop::collection::vec((0..12, 0..3usize, 0..6usize), 0..40),
+    fn three_sites_agree_on_the_steward_lose_no_account_and_undo_no_removal(
+        steps in prop::collection::vec((0..16, 0..3usize, 0..6usize), 0..40),
     ) {
         let (mut sites, ada) = Sites::new(3);
-        let (mut made, mut deleted, mut moves) = (Vec::new(), BTreeSet::new(), 0);
+        let (mut made, mut removed, mut people) = (Vec::new(), BTreeSet::new(), Vec::new());
         made.extend([(); 2].map(|()| new_key(&mut sites.0[LYON], ada).unwrap()));
         sites.settle();
         for (action, site, other) in steps.iter().copied() {
@@ -315,25 +352,27 @@ proptest! {
             let other = (site + 1 + other % 2) % 3;
             match action {
                 0 | 1 => made.extend(new_key(&mut sites.0[site], ada)),
-                2 | 3 if sites.0[site].change(|plan| keys::delete(plan, ada, &key)).is_ok() => drop(deleted.insert(key)),
-                4 if sites.stewards()[site] == sites.0[other].id => {
-                    sites.take_over(site, other);
-                    moves += 1;
+                2 if sites.0[site].change(|plan| keys::delete(plan, ada, &key)).is_ok() => drop(removed.insert(key)),
+                3 if sites.0[site].change(|plan| keys::set_enabled(plan, ada, &key, false)).is_ok() => {
+                    removed.insert(key);
                 }
-                5 if sites.stewards()[site] == sites.0[site].id => moves += usize::from(sites.hand_over(site, other)),
-                6 | 7 => sites.pull_entries(site, other),
+                4 | 5 if sites.stewards()[site] == sites.0[other].id => sites.take_over(site, other),
+                6 if sites.stewards()[site] == sites.0[site].id => drop(sites.hand_over(site, other)),
+                7 if sites.stewards()[LYON] == sites.0[LYON].id => {
+                    people.push(sites.0[LYON].add_user(&format!("user{}", people.len())));
+                }
+                8 | 9 => sites.pull_entries(site, other),
                 _ => sites.pull_directory(site, other),
             }
             sites.0.iter_mut().for_each(|site| site.now_ms += 1000);
         }
         sites.settle();
         prop_assert_eq!(BTreeSet::from_iter(sites.stewards()).len(), 1);
-        for key in &made {
-            let accepted = BTreeSet::from_iter(sites.0.iter().map(|site| works(site, key)));
-            prop_assert_eq!(accepted.len(), 1, "the sites differ on {}", key);
-            prop_assert!(!(deleted.contains(key) && accepted.contains(&true)), "{} has returned", key);
-            // Moves that overlap may drop a key that only an earlier steward knew.
-            prop_assert!(moves > 1 || deleted.contains(key) || accepted.contains(&true), "{} is lost", key);
+        for site in &sites.0 {
+            for key in &made {
+                prop_assert_eq!(works(site, key), !removed.contains(key), "{} at {}", key, site.id);
+            }
+            prop_assert!(people.iter().all(|person| site.sign_in(person).is_ok()), "a user is lost at {}", site.id);
         }
     }
 }

@@ -63,6 +63,8 @@ pub(crate) fn take(take: &TakeDirectory, stamps: &mut Stamps, rows: &Overlay<'_>
     // Users come before what belongs to them, and go after it.
     let mut items: Vec<&SentItem> = changes.items.iter().collect();
     items.sort_by_cached_key(|item| item.item());
+    let (versions, items): (Vec<_>, Vec<_>) =
+        items.into_iter().partition(|item| matches!(item, SentItem::AccountVersion { .. }));
     let (new, gone): (Vec<_>, Vec<_>) = items.into_iter().partition(|item| item.exists());
     // A site that hands a bucket over tells its documents along with that, and does not decide over them afterwards.
     let is_document = |item: &&SentItem| matches!(item.item(), DirectoryItem::Document { .. });
@@ -70,7 +72,7 @@ pub(crate) fn take(take: &TakeDirectory, stamps: &mut Stamps, rows: &Overlay<'_>
     let mut gone: Vec<_> = gone.into_iter().rev().collect();
     gone.sort_by_key(|item| removal_rank(&item.item(), rows));
     let source = Source { site: *from, origins: stewards::followed_origins(rows, stamps.site(), *from)? };
-    for item in gone.into_iter().chain(documents).chain(new) {
+    for item in gone.into_iter().chain(documents).chain(new).chain(versions) {
         replace(item, &source, stamps, rows)?;
     }
     if let Some(range) = &changes.range {
@@ -132,7 +134,11 @@ pub(crate) fn forget_keys(site: SiteId, stamps: &Stamps, rows: &Overlay<'_>) -> 
             && let Some(record) = query::user_by_key(rows, &access_key)?
         {
             rows.remove_access_key(&access_key, record.user);
+            stewards::remove_version(&DirectoryItem::AccessKey(access_key), rows);
         }
+    }
+    for item in stewards::tombstones(rows, &[site].into(), None, usize::MAX)? {
+        stewards::remove_version(&item, rows);
     }
     // There may be too many for one row of the feed, and each site tells its own.
     changes::forget(stamps.site(), rows);
@@ -185,6 +191,9 @@ fn replace(item: &SentItem, source: &Source, stamps: &mut Stamps, rows: &Overlay
             }
             Ok(())
         }
+        SentItem::AccountVersion { item, version } => {
+            Ok(stewards::take_version(item, version, &source.origins, rows)?)
+        }
         SentItem::Bucket { bucket, record } => {
             let had_to_announce = must_announce(*bucket, stamps.site(), rows)?;
             replace_bucket(*bucket, record.as_ref(), from, stamps, rows)?;
@@ -227,6 +236,7 @@ pub(crate) fn replace_account(
     match item {
         SentItem::User { user, record } if origins.contains(&user.site()) => {
             replace_user(*user, record.as_ref(), stamps, rows)?;
+            stewards::remove_version(&item.item(), rows);
             Ok(Some(user.site()))
         }
         SentItem::AccessKey { access_key, record } => {
@@ -243,7 +253,11 @@ pub(crate) fn replace_account(
             {
                 rows.put_access_key(access_key, record);
             }
-            Ok(record.or(before.as_ref()).map(|key| key.user.site()))
+            let origin = record.or(before.as_ref()).map(|key| key.user.site());
+            if origin.is_some() {
+                stewards::remove_version(&item.item(), rows);
+            }
+            Ok(origin)
         }
         _ => Ok(None),
     }

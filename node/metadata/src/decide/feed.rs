@@ -70,9 +70,6 @@ pub(crate) fn trim_feed(scope: Scope, through: u64, rows: &Overlay<'_>) -> Decid
     if !trim_through(scope, &mut record, through, rows)? {
         return Ok(Completion::Done);
     }
-    if scope == Scope::Directory {
-        stewards::note_trimmed(through, rows)?;
-    }
     rows.put(keys::scope(scope), &record);
     Ok(if record.trimmed < through { Completion::More } else { Completion::Done })
 }

@@ -120,7 +120,7 @@ fn note_lost_changes(seen: u64, stamps: &mut Stamps, rows: &Overlay<'_>) -> Deci
     let mut directory = query::scope(rows, Scope::Directory)?;
     directory.trimmed = directory.trimmed.max(through);
     rows.put(keys::scope(Scope::Directory), &directory);
-    stewards::note_rollback(through, stamps, rows)?;
+    stewards::note_rollback(stamps, rows)?;
     let pending = query::peers(rows)?.into_keys().collect();
     let new = RecoveryRecord { last, through, pending, ..RecoveryRecord::default() };
     rows.put(keys::RECOVERY, &new);
@@ -222,7 +222,7 @@ fn revoke(item: &SentItem, stamps: &Stamps, rows: &Overlay<'_>) -> Result<(), Ex
         if here.enabled {
             note_revoked(access_key, rows)?;
         }
-        rows.put_access_key(access_key, &AccessKeyRecord { enabled: false, ..here });
+        users::put_key(access_key, &AccessKeyRecord { enabled: false, ..here }, stamps, rows)?;
     }
     Ok(())
 }
@@ -245,7 +245,12 @@ fn replace(
                 if !record.enabled && query::user_by_key(rows, access_key)?.is_some_and(|here| here.enabled) {
                     note_revoked(access_key, rows)?;
                 }
-                rows.put_access_key(access_key, record);
+                // A new version for an enabled key would override a steward that has disabled it meanwhile.
+                if record.enabled {
+                    rows.put_access_key(access_key, record);
+                } else {
+                    users::put_key(access_key, record, stamps, rows)?;
+                }
             }
             Ok(())
         }

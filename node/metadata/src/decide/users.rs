@@ -1,13 +1,14 @@
 //! Users and their access keys.
 
-use mucura_types::{SiteId, Timestamp, UserId};
+use mucura_types::{SiteId, UserId};
 
 use crate::accounts::{is_reserved_key, site_subject};
 use crate::command::{CreateUser, NewKey};
 use crate::decide::{Decided, Refused, TEXT_MAX, check_text};
 use crate::execute::ExecuteError;
 use crate::overlay::Overlay;
-use crate::record::{AccessKeyRecord, UserRecord};
+use crate::query::Found;
+use crate::record::{AccessKeyRecord, DirectoryItem, UserRecord};
 use crate::reply::{MalformedCommand, Rejection};
 use crate::site_clock::Stamps;
 use crate::usage::CEILINGS_FORMAT_VERSION;
@@ -43,8 +44,9 @@ pub(crate) fn create(create: &CreateUser, stamps: &Stamps, rows: &Overlay<'_>) -
     }
     check_home(create.id, stamps, rows)?;
     let created = stamps.timestamp();
-    rows.put_user(create.id, &UserRecord { name: create.name.clone(), email: create.email.clone(), created });
-    put_key(create.id, &create.key, created, rows);
+    let record = UserRecord { name: create.name.clone(), email: create.email.clone(), created };
+    put_user(create.id, &record, stamps, rows)?;
+    put_new_key(create.id, &create.key, stamps, rows)?;
     Ok(create.id)
 }
 
@@ -68,8 +70,14 @@ pub(crate) fn create_without_key(
     }
     check_home(id, stamps, rows)?;
     let record = UserRecord { name: name.to_owned(), email: email.to_owned(), created: stamps.timestamp() };
-    rows.put_user(id, &record);
-    Ok(())
+    Ok(put_user(id, &record, stamps, rows)?)
+}
+
+pub(crate) fn put_user(id: UserId, record: &UserRecord, stamps: &Stamps, rows: &Overlay<'_>) -> Found<()> {
+    stewards::change_account(DirectoryItem::User(id), stamps, rows, || {
+        rows.put_user(id, record);
+        Ok(())
+    })
 }
 
 pub(crate) fn rename(id: UserId, name: &str, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
@@ -78,11 +86,13 @@ pub(crate) fn rename(id: UserId, name: &str, stamps: &Stamps, rows: &Overlay<'_>
         return Err(Rejection::NoSuchUser.into());
     };
     check_home(id, stamps, rows)?;
-    match query::user_by_name(rows, name)? {
-        Some(holder) if holder != id => return Err(Rejection::UserExists.into()),
-        _ => rows.rename_user(id, &user, name.to_owned()),
+    if query::user_by_name(rows, name)?.is_some_and(|holder| holder != id) {
+        return Err(Rejection::UserExists.into());
     }
-    Ok(())
+    Ok(stewards::change_account(DirectoryItem::User(id), stamps, rows, || {
+        rows.rename_user(id, &user, name.to_owned());
+        Ok(())
+    })?)
 }
 
 pub(crate) fn set_email(id: UserId, email: &str, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
@@ -91,8 +101,7 @@ pub(crate) fn set_email(id: UserId, email: &str, stamps: &Stamps, rows: &Overlay
     }
     let user = query::user(rows, id)?.ok_or(Rejection::NoSuchUser)?;
     check_home(id, stamps, rows)?;
-    rows.put_user(id, &UserRecord { email: email.to_owned(), ..user });
-    Ok(())
+    Ok(put_user(id, &UserRecord { email: email.to_owned(), ..user }, stamps, rows)?)
 }
 
 pub(crate) fn delete(id: UserId, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
@@ -103,14 +112,14 @@ pub(crate) fn delete(id: UserId, stamps: &Stamps, rows: &Overlay<'_>) -> Decided
     if !query::buckets_of(rows, id, 1)?.is_empty() || !remote_buckets::of_owner(rows, id)?.is_empty() {
         return Err(Rejection::UserOwnsBuckets.into());
     }
-    remove(id, &user, rows)?;
-    Ok(())
+    Ok(stewards::change_account(DirectoryItem::User(id), stamps, rows, || remove(id, &user, rows))?)
 }
 
 /// Removes a user with all access keys. One who still owns buckets stays, but cannot sign any more.
 pub(super) fn remove(id: UserId, user: &UserRecord, rows: &Overlay<'_>) -> Result<(), ExecuteError> {
     for (access_key, _) in query::keys_of_user(rows, id)? {
         rows.remove_access_key(&access_key, id);
+        stewards::remove_version(&DirectoryItem::AccessKey(access_key), rows);
     }
     if query::buckets_of(rows, id, 1)?.is_empty() {
         rows.remove_user(id, user);
@@ -136,14 +145,24 @@ pub(crate) fn create_key(user: UserId, key: &NewKey, stamps: &Stamps, rows: &Ove
     if query::user_by_key(rows, &key.access_key)?.is_some() {
         return Err(Rejection::AccessKeyExists.into());
     }
-    put_key(user, key, stamps.timestamp(), rows);
-    Ok(())
+    Ok(put_new_key(user, key, stamps, rows)?)
 }
 
-fn put_key(user: UserId, key: &NewKey, now: Timestamp, rows: &Overlay<'_>) {
-    let record =
-        AccessKeyRecord { user, sealed_secret: key.sealed_secret.clone(), enabled: true, created: now };
-    rows.put_access_key(&key.access_key, &record);
+fn put_new_key(user: UserId, key: &NewKey, stamps: &Stamps, rows: &Overlay<'_>) -> Found<()> {
+    let (sealed_secret, created) = (key.sealed_secret.clone(), stamps.timestamp());
+    put_key(&key.access_key, &AccessKeyRecord { user, sealed_secret, enabled: true, created }, stamps, rows)
+}
+
+pub(crate) fn put_key(
+    access_key: &str,
+    record: &AccessKeyRecord,
+    stamps: &Stamps,
+    rows: &Overlay<'_>,
+) -> Found<()> {
+    stewards::change_account(DirectoryItem::AccessKey(access_key.to_owned()), stamps, rows, || {
+        rows.put_access_key(access_key, record);
+        Ok(())
+    })
 }
 
 pub(crate) fn delete_key(access_key: &str, stamps: &Stamps, rows: &Overlay<'_>) -> Decided {
@@ -151,8 +170,10 @@ pub(crate) fn delete_key(access_key: &str, stamps: &Stamps, rows: &Overlay<'_>) 
         return Err(Rejection::NoSuchAccessKey.into());
     };
     check_home(record.user, stamps, rows)?;
-    rows.remove_access_key(access_key, record.user);
-    Ok(())
+    Ok(stewards::change_account(DirectoryItem::AccessKey(access_key.to_owned()), stamps, rows, || {
+        rows.remove_access_key(access_key, record.user);
+        Ok(())
+    })?)
 }
 
 pub(crate) fn set_key_enabled(
@@ -165,6 +186,5 @@ pub(crate) fn set_key_enabled(
         return Err(Rejection::NoSuchAccessKey.into());
     };
     check_home(record.user, stamps, rows)?;
-    rows.put_access_key(access_key, &AccessKeyRecord { enabled, ..record });
-    Ok(())
+    Ok(put_key(access_key, &AccessKeyRecord { enabled, ..record }, stamps, rows)?)
 }

@@ -31,10 +31,8 @@ pub(crate) fn import_user(import: &ImportUser, stamps: &Stamps, rows: &Overlay<'
             None => {
                 let (sealed_secret, created) =
                     (key.key.sealed_secret.clone(), key.created.unwrap_or(stamps.timestamp()));
-                rows.put_access_key(
-                    &key.key.access_key,
-                    &AccessKeyRecord { user, sealed_secret, enabled: key.enabled, created },
-                );
+                let record = AccessKeyRecord { user, sealed_secret, enabled: key.enabled, created };
+                users::put_key(&key.key.access_key, &record, stamps, rows)?;
             }
         }
     }
@@ -60,10 +58,8 @@ fn find_or_create(import: &ImportUser, stamps: &Stamps, rows: &Overlay<'_>) -> D
     }
     users::create_without_key(import.id, &import.name, &import.email, stamps, rows)?;
     if let Some(created) = import.created {
-        rows.put_user(
-            import.id,
-            &UserRecord { name: import.name.clone(), email: import.email.clone(), created },
-        );
+        let record = UserRecord { name: import.name.clone(), email: import.email.clone(), created };
+        users::put_user(import.id, &record, stamps, rows)?;
     }
     Ok(import.id)
 }

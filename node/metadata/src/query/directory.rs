@@ -90,8 +90,7 @@ pub fn directory_after(
                     _ => None,
                 };
                 if user.is_none_or(|user| origins.contains(&user.site())) {
-                    bytes += encoded_len(&item);
-                    sent.push(item);
+                    bytes += push_with_version(view, item, peer, &origins, &mut sent)?;
                 }
             }
         }
@@ -102,6 +101,21 @@ pub fn directory_after(
         Ok(ControlFlow::Break(()))
     })?;
     Ok(Some(DirectoryChanges { after, through, items: sent, range: None }))
+}
+
+/// Appends an item, and its version if the peer can read that. Returns their size.
+fn push_with_version(
+    view: &dyn View,
+    item: SentItem,
+    peer: Recipient,
+    origins: &BTreeSet<SiteId>,
+    sent: &mut Vec<SentItem>,
+) -> Found<usize> {
+    let version = stewards::sent_version(view, &item, origins)?
+        .filter(|_| peer.format_version >= stewards::FORMAT_VERSION);
+    let bytes = encoded_len(&item) + version.as_ref().map_or(0, encoded_len);
+    sent.extend([item].into_iter().chain(version));
+    Ok(bytes)
 }
 
 /// The buckets of these documents that the peer no longer gets. It must learn that before it hears that the documents
@@ -139,8 +153,8 @@ pub fn directory_page(
     let known: BTreeSet<DirectoryItem> = page.items.iter().map(SentItem::item).collect();
     let home = super::site(view)?.map_or(SiteId(0), |site| site.site);
     let (mut bytes, mut end) = (0, None);
-    let mut items =
-        accounts_from(view, &stewards::sent_origins(view, home, peer.site)?, start.as_ref(), ITEMS_MAX)?;
+    let origins = stewards::sent_origins(view, home, peer.site)?;
+    let mut items = accounts_and_tombstones(view, &origins, start.as_ref(), ITEMS_MAX)?;
     if items.len() <= ITEMS_MAX {
         items.extend(buckets_from(view, home, true, start.as_ref(), ITEMS_MAX)?);
     }
@@ -150,9 +164,7 @@ pub fn directory_page(
             break;
         }
         if !known.contains(&item) {
-            let item = sent_item(view, item, peer)?;
-            bytes += encoded_len(&item);
-            page.items.push(item);
+            bytes += push_with_version(view, sent_item(view, item, peer)?, peer, &origins, &mut page.items)?;
         }
     }
     page.range = Some(DirectoryRange { start, end });
@@ -217,6 +229,18 @@ pub(crate) fn accounts_from(
     })?;
     drop(add);
     Ok(found)
+}
+
+/// As [`accounts_from`], with the deleted ones that have a version.
+pub(crate) fn accounts_and_tombstones(
+    view: &dyn View,
+    origins: &BTreeSet<SiteId>,
+    start: Option<&DirectoryItem>,
+    max: usize,
+) -> Found<Vec<DirectoryItem>> {
+    let mut names = BTreeSet::from_iter(accounts_from(view, origins, start, max)?);
+    names.extend(stewards::tombstones(view, origins, start, max)?);
+    Ok(names.into_iter().take(max + 1).collect())
 }
 
 fn buckets_from(

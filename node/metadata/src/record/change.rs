@@ -98,6 +98,11 @@ pub enum SentItem {
         name: String,
         owner: UserId,
     },
+    /// Accompanies a user or a plain key, also a deleted one. A site that cannot read this gets only the item.
+    AccountVersion {
+        item: DirectoryItem,
+        version: crate::stewards::AccountVersion,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -113,7 +118,7 @@ impl SentItem {
         let since = |item: &Self| match item {
             Self::User { .. } | Self::AccessKey { .. } | Self::Bucket { .. } | Self::Document { .. } => 1,
             Self::Notification { .. } => 2,
-            Self::RemoteBucket { .. } => crate::stewards::FORMAT_VERSION,
+            Self::RemoteBucket { .. } | Self::AccountVersion { .. } => crate::stewards::FORMAT_VERSION,
         };
         items.iter().map(since).max().unwrap_or(1)
     }
@@ -135,7 +140,7 @@ impl SentItem {
             Self::Bucket { record, .. } => record.is_some(),
             Self::Document { text, .. } => text.is_some(),
             Self::Notification { .. } => true,
-            Self::RemoteBucket { .. } => false,
+            Self::RemoteBucket { .. } | Self::AccountVersion { .. } => false,
         }
     }
 
@@ -147,6 +152,7 @@ impl SentItem {
             Self::Document { bucket, document, .. } => {
                 DirectoryItem::Document { bucket: *bucket, document: *document }
             }
+            Self::AccountVersion { item, .. } => item.clone(),
             Self::Notification { bucket, .. } => {
                 DirectoryItem::Document { bucket: *bucket, document: BucketDocument::Notification }
             }

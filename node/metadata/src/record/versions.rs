@@ -18,7 +18,7 @@ use crate::replicas::{DamagedBody, Gaps};
 use crate::search::{Finding, FindingCounts, FoundUpload, LastRemoval, LastRename, ReachedPeer};
 use crate::shares::{Check, DepartureCount, PathCursor, StoredDeparture};
 use crate::site_clock::SiteClock;
-use crate::stewards::{Statement, Stewardships};
+use crate::stewards::{AccountVersion, Statement, Stewardships};
 use crate::sync::chunked::ChunkedUpload;
 use crate::sync::conflicts::{Loser, UnmarkedThrough};
 use crate::sync::locks::DavLock;
@@ -45,6 +45,7 @@ records! {
     AccessKeyRecord, "access key": [Version::current(1)];
     StoredEntry, "account entry": [Version::current(1)];
     EntryCursor, "account cursor": [Version::current(1)];
+    AccountVersion, "account version": [Version::current(1)];
     Acknowledged, "acknowledgement": [Version::current(1)];
     BackendRecord, "back end": [Version::current(1)];
     BlobDamage, "blob damage": [Version::current(1)];

@@ -77,11 +77,10 @@ fn set(origin: SiteId, new: Option<Steward>, stamps: &Stamps, rows: &Overlay<'_>
     update(rows, |moved| match new {
         Some(steward) => {
             let merges = steward.site == own && steward.cause != Cause::Return;
-            let (unmerged, changes_after) =
-                (if merges { peers } else { BTreeSet::new() }, Some(stamps.clock().sequence));
+            let unmerged = if merges { peers } else { BTreeSet::new() };
             moved.insert(
                 origin,
-                Stewardship { steward, unmerged, copy, changes_after, since: stamps.timestamp() },
+                Stewardship { steward, unmerged, copy, changes_after: None, since: stamps.timestamp() },
             );
         }
         None => drop(moved.remove(&origin)),
@@ -263,21 +262,12 @@ pub(crate) fn note_followed(origins: &BTreeSet<SiteId>, through: u64, rows: &Ove
 }
 
 /// After a rollback, the peers' copies of the adopted accounts are more recent than this site's.
-pub(crate) fn note_rollback(lost_through: u64, stamps: &Stamps, rows: &Overlay<'_>) -> Found<()> {
+pub(crate) fn note_rollback(stamps: &Stamps, rows: &Overlay<'_>) -> Found<()> {
     let (own, peers) = (stamps.site(), BTreeSet::from_iter(query::peers(rows)?.into_keys()));
     update(rows, |moved| {
         for (_, it) in moved.iter_mut().filter(|(origin, it)| **origin != own && it.steward.site == own) {
-            (it.copy, it.changes_after) = (CopyRank::default(), Some(lost_through));
+            it.copy = CopyRank::default();
             it.unmerged.clone_from(&peers);
-        }
-    })
-}
-
-/// Notes that the directory's feed has lost the changes up to this one.
-pub(crate) fn note_trimmed(through: u64, rows: &Overlay<'_>) -> Found<()> {
-    update(rows, |moved| {
-        for it in moved.values_mut() {
-            it.changes_after = it.changes_after.filter(|after| *after >= through);
         }
     })
 }

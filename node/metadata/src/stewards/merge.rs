@@ -6,7 +6,8 @@ use mucura_types::{BucketId, SiteId};
 use serde::{Deserialize, Serialize};
 
 use super::decide::update;
-use super::{CopyRank, Stewardship, moved};
+use super::versions::{is_disabled, precedence, sent_version, take_version, version_of};
+use super::{AccountVersion, CopyRank, Stewardship, moved};
 use crate::changes;
 use crate::command::{DirectoryRange, MergeAccounts};
 use crate::decide::{Decided, directory, losses};
@@ -33,28 +34,23 @@ pub struct AccountCopy {
 }
 
 impl Stewardship {
-    /// The rank that a peer's copy must exceed to be worth a merge.
+    /// The rank of the most recent copy that the steward has merged.
     pub fn merged(&self) -> CopyRank {
         self.copy
     }
 }
 
-/// The page that begins at `start`, for a steward that has merged a copy of the rank `merged`. `None` if this site's copy is
-/// not more recent, and has no changes of its own.
+/// The page that begins at `start`, for a steward that has merged a copy of the rank `merged`. `None` if the accounts have
+/// never moved.
 pub fn copy_of(
     view: &dyn View,
     origin: SiteId,
     merged: CopyRank,
     start: Option<DirectoryItem>,
 ) -> Found<Option<AccountCopy>> {
-    let Some(rank) = moved(view)?
-        .get(&origin)
-        .map(|it| it.copy)
-        .filter(|rank| *rank > merged || (rank.through == u64::MAX && *rank != merged))
-    else {
-        return Ok(None);
-    };
-    let mut names = query::accounts_from(view, &[origin].into(), start.as_ref(), PAGE_ITEMS)?;
+    let Some(rank) = moved(view)?.get(&origin).map(|it| it.copy) else { return Ok(None) };
+    let origins = BTreeSet::from([origin]);
+    let mut names = query::accounts_and_tombstones(view, &origins, start.as_ref(), PAGE_ITEMS)?;
     let end = if names.len() > PAGE_ITEMS { names.pop() } else { None };
     let mut changed = None;
     if rank.through == u64::MAX {
@@ -68,7 +64,12 @@ pub fn copy_of(
         changed =
             Some(in_range.take(CHANGED_MAX).collect::<BTreeSet<_>>()).filter(|it| it.len() < CHANGED_MAX);
     }
-    let items = names.into_iter().map(|name| query::account_item(view, name)).collect::<Found<_>>()?;
+    let mut items = Vec::new();
+    for name in names {
+        let item = query::account_item(view, name)?;
+        let version = sent_version(view, &item, &origins)?;
+        items.extend([item].into_iter().chain(version));
+    }
     Ok(Some(AccountCopy { rank, range: DirectoryRange { start, end }, items, changed }))
 }
 
@@ -92,7 +93,7 @@ pub(crate) fn merge(command: &MergeAccounts, stamps: &mut Stamps, rows: &Overlay
     Ok(())
 }
 
-/// Whether a copy has all that this site has merged so far. That of a second steward of the same epoch has not.
+/// Whether a copy is more recent in the items without a version. That of a second steward of the same epoch is not.
 fn supersedes(copy: &AccountCopy, stewardship: &Stewardship) -> bool {
     stewardship.copy < copy.rank
         && copy.rank < CopyRank { epoch: stewardship.steward.epoch, through: u64::MAX }
@@ -106,42 +107,50 @@ fn merge_page(
     rows: &Overlay<'_>,
 ) -> Decided {
     let (origins, DirectoryRange { start, end }) = (BTreeSet::from([origin]), &copy.range);
-    let changes_after = stewardship.changes_after.filter(|_| supersedes(copy, stewardship));
-    let changed_here = changes_after.map(|after| query::directory_changed_since(rows, after)).transpose()?;
     let mut here = query::accounts_from(rows, &origins, start.as_ref(), usize::MAX)?;
     here.retain(|name| end.as_ref().is_none_or(|end| name < end));
     let mut theirs = BTreeMap::from_iter(here.into_iter().map(|name| (name.clone(), SentItem::gone(name))));
     let is_account = |item: &&SentItem| matches!(item, SentItem::User { .. } | SentItem::AccessKey { .. });
     theirs.extend(copy.items.iter().filter(is_account).map(|item| (item.item(), item.clone())));
+    let their_versions = versions_in(copy, origin);
     for (name, their) in theirs {
-        let mine = query::account_item(rows, name.clone())?;
-        if is_equal(&mine, &their) || lacks_user(&their, rows)? {
+        if lacks_user(&their, rows)? {
             continue;
         }
-        let is_changed_here = changed_here.as_ref().is_none_or(|changed| changed.contains(&name));
-        let is_listed = copy.changed.as_ref().is_some_and(|changed| changed.contains(&name));
-        let is_changed_there = is_listed || (copy.changed.is_none() && changed_here.is_some());
-        // A copy of another epoch may lack an item only because it never got it.
-        let had_it = changed_here.is_some() && copy.rank.epoch == stewardship.copy.epoch;
-        let theirs_wins = match (&mine, &their) {
-            _ if !is_changed_here => true,
-            (SentItem::AccessKey { record: Some(key), .. }, SentItem::AccessKey { record, .. }) => {
-                match record {
-                    Some(their_key) => is_changed_there && !their_key.enabled,
-                    None => is_listed || (had_it && key.created < stewardship.since),
+        let mine = query::account_item(rows, name.clone())?;
+        let (my_version, their_version) = (version_of(rows, &mine)?, their_versions.get(&name).copied());
+        let is_changed_there = copy.changed.as_ref().is_some_and(|changed| changed.contains(&name));
+        let theirs_wins = if my_version.is_some() || their_version.is_some() {
+            precedence(&their, their_version) > precedence(&mine, my_version)
+        } else {
+            let removes_access = mine.exists() && (!their.exists() || is_disabled(&their));
+            supersedes(copy, stewardship) || (is_changed_there && removes_access)
+        };
+        match (is_equal(&mine, &their), theirs_wins) {
+            (false, true) => {
+                directory::replace_account(&their, &origins, stamps, rows)?;
+                changes::announce(name.clone(), stamps, rows)?;
+                let is_changed_here = my_version.is_some_and(|it| it.number > stewardship.since.0);
+                if is_changed_here && matches!(their, SentItem::User { record: Some(_), .. }) {
+                    note_loss(from, &mine, stamps, rows)?;
                 }
             }
-            (SentItem::User { .. }, SentItem::User { record: None, .. }) => is_listed || had_it,
-            _ => false,
-        };
-        if theirs_wins {
-            directory::replace_account(&their, &origins, stamps, rows)?;
-            changes::announce(name, stamps, rows)?;
-        } else if is_changed_there {
-            note_loss(from, &their, stamps, rows)?;
+            (false, false) if is_changed_there => note_loss(from, &their, stamps, rows)?,
+            _ => {}
+        }
+        if let Some(version) = their_version.filter(|_| theirs_wins) {
+            take_version(&name, &version, &origins, rows)?;
         }
     }
     Ok(())
+}
+
+fn versions_in(copy: &AccountCopy, origin: SiteId) -> BTreeMap<&DirectoryItem, AccountVersion> {
+    let versions = copy.items.iter().filter_map(|sent| match sent {
+        SentItem::AccountVersion { item, version } if version.origin == origin => Some((item, *version)),
+        _ => None,
+    });
+    versions.collect()
 }
 
 /// Each site encrypts a secret with its own key, and a secret never changes.
