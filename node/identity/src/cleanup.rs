@@ -97,12 +97,11 @@ fn is_of_removed_bucket(plan: &Plan<'_>, entry: &Entry) -> Result<bool, AccountE
 /// The account, if the entry suggests that its keys may need a change.
 fn unsettled(plan: &Plan<'_>, entry: &Entry) -> Result<Option<Standing>, AccountError> {
     let is_account = entry.id.kind == Kind::Account;
-    if !is_account
-        && !matches!(
-            entry.value(),
-            Some(Value::Generation(_) | Value::KeyRevoked | Value::SuspendedKey | Value::BlockedKey)
-        )
-    {
+    let concerns_keys = |value: &Value| {
+        *value == Value::KeyRevoked
+            || matches!(value.kind(), Kind::Generation | Kind::SuspendedKey | Kind::BlockedKey)
+    };
+    if !is_account && !entry.value().is_some_and(concerns_keys) {
         return Ok(None);
     }
     let standing = Standing::of(plan, entry.id.subject)?;

@@ -248,7 +248,12 @@ pub fn set_enabled(
     if key.key.form == KeyForm::Plain {
         // The operator's word replaces what a suspension has noted.
         plan.check_home(id)?;
-        unmark_blocked(plan, id, access_key)?;
+        if enabled || !has_stewards(plan)? {
+            unmark_blocked(plan, id, access_key)?;
+        } else {
+            plan.delete_own(id, Kind::SuspendedKey, access_key)?;
+            plan.put(id, access_key, Value::DisabledPlainKey);
+        }
         plan.step(AccountStep::SetKeyEnabled(SetKeyEnabled { access_key: access_key.to_owned(), enabled }));
         return Ok(());
     }
@@ -287,7 +292,16 @@ pub fn note_use(
     Ok(())
 }
 
-/// Removes the note that a plain key is disabled only because its account is not active. Returns whether it had one.
+fn has_stewards(accounts: &Accounts<'_>) -> Result<bool, AccountError> {
+    Ok(mucura_metadata::format_version(accounts.view)? >= mucura_metadata::stewards::FORMAT_VERSION)
+}
+
+/// Whether an entry disables a plain key. A merge of two stewards' changes may have left its record enabled.
+fn is_marked_disabled(accounts: &Accounts<'_>, id: UserId, access_key: &str) -> Result<bool, AccountError> {
+    Ok(accounts.value(id, Kind::BlockedKey, access_key)? == Some(Value::DisabledPlainKey))
+}
+
+/// Removes the note that says why a plain key is disabled. Returns whether it had one.
 fn unmark_blocked(plan: &mut Plan<'_>, id: UserId, access_key: &str) -> Result<bool, AccountError> {
     Ok(plan.delete_own(id, Kind::SuspendedKey, access_key)?
         | plan.delete_own(id, Kind::BlockedKey, access_key)?)
@@ -298,9 +312,7 @@ fn unmark_blocked(plan: &mut Plan<'_>, id: UserId, access_key: &str) -> Result<b
 pub(crate) fn settle(plan: &mut Plan<'_>, standing: &Standing) -> Result<(), AccountError> {
     let (id, is_home, begun) = (standing.id, plan.is_home_of(standing.id)?, plan.len());
     let is_blocked = standing.denial_everywhere(plan.now).is_some();
-    let has_stewards =
-        mucura_metadata::format_version(plan.view)? >= mucura_metadata::stewards::FORMAT_VERSION;
-    let mark = if has_stewards { Value::BlockedKey } else { Value::SuspendedKey };
+    let mark = if has_stewards(plan)? { Value::BlockedKey } else { Value::SuspendedKey };
     let mut names: Vec<String> =
         entries_of(plan.view, id, Kind::Key)?.into_iter().map(|entry| entry.id.name).collect();
     names.extend(keys_of_user(plan.view, id)?.into_iter().map(|(name, _)| name));
@@ -316,6 +328,11 @@ pub(crate) fn settle(plan: &mut Plan<'_>, standing: &Standing) -> Result<(), Acc
             |enabled| AccountStep::SetKeyEnabled(SetKeyEnabled { access_key: name.clone(), enabled });
         if key.is_revoked {
             remove(plan, &key)?;
+        } else if is_plain && is_marked_disabled(plan, id, &name)? {
+            if key.key.enabled {
+                plan.depend_on(id, Kind::BlockedKey);
+                plan.step(set_enabled(false));
+            }
         } else if is_plain && is_blocked && key.denial(plan.now) != Some(Denial::KeyDisabled) {
             plan.put(id, &name, mark.clone());
             plan.step(set_enabled(false));

@@ -42,7 +42,7 @@ pub struct Steward {
     pub cause: Cause,
     /// The site to which a failback returns the accounts.
     pub usual: SiteId,
-    /// The site from which the accounts were last taken without its consent, and the last of its entries that had arrived.
+    /// Not read. It is part of the stored form.
     pub taken_from: Option<(SiteId, u64)>,
     /// It outlasts the link with a lost origin.
     pub origin_name: String,

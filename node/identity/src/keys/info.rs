@@ -9,7 +9,7 @@ use mucura_metadata::accounts::{
 use mucura_metadata::{AccessKeyRecord, keys_of_user, user_by_key};
 use mucura_types::{PlantedBug, SiteId, Timestamp, UserId, is_planted};
 
-use super::NamedScope;
+use super::{NamedScope, is_marked_disabled};
 use crate::accounts::{Accounts, to_text};
 use crate::error::{AccountError, Denial};
 use crate::standing::Standing;
@@ -94,7 +94,9 @@ impl KeyInfo {
             (None, Some(described)) => described,
             (None, None) => return Ok(None),
         };
-        disabled_by.extend((!key.enabled).then_some(author));
+        if !key.enabled || (key.form == KeyForm::Plain && is_marked_disabled(accounts, user, access_key)?) {
+            disabled_by.push(author);
+        }
         is_revoked |= standing.has_revoked(&key.generations);
         Ok(Some(Self {
             user,

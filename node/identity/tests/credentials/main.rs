@@ -15,6 +15,7 @@ mod sharing;
 mod site;
 mod stewards;
 mod tokens;
+mod two_stewards;
 mod upload_cost;
 
 #[test]

@@ -18,15 +18,15 @@ use proptest::prelude::*;
 
 use crate::site::Site;
 
-const LYON: usize = 0;
-const BEIJING: usize = 1;
-const PARIS: usize = 2;
+pub const LYON: usize = 0;
+pub const BEIJING: usize = 1;
+pub const PARIS: usize = 2;
 
-struct Sites(Vec<Site>);
+pub struct Sites(pub Vec<Site>);
 
 impl Sites {
     /// Linked sites that all know the user whom this returns, who belongs to Lyon.
-    fn new(count: u16) -> (Self, UserId) {
+    pub fn new(count: u16) -> (Self, UserId) {
         let mut sites = Self((2..2 + count).map(Site::new).collect());
         for one in 0..sites.0.len() {
             (0..one).for_each(|other| sites.link(one, other));
@@ -49,7 +49,7 @@ impl Sites {
     }
 
     /// One round of what the directory's follower does.
-    fn pull_directory(&mut self, to: usize, from: usize) {
+    pub fn pull_directory(&mut self, to: usize, from: usize) {
         let Some([to, from]) = self.pair(to, from) else { return };
         let mut awaited = moved(&to.rows).unwrap();
         awaited.retain(|_, it| it.unmerged.contains(&from.id));
@@ -79,13 +79,13 @@ impl Sites {
         to.run(TakeDirectory { from: from.id, changes, acknowledged }).ok();
     }
 
-    fn pull_entries(&mut self, to: usize, from: usize) {
+    pub fn pull_entries(&mut self, to: usize, from: usize) {
         if let Some([to, from]) = self.pair(to, from) {
             to.pull_entries(from);
         }
     }
 
-    fn settle_among(&mut self, sites: &[usize]) {
+    pub fn settle_among(&mut self, sites: &[usize]) {
         for _ in 0..6 {
             for (to, from) in sites.iter().flat_map(|to| sites.iter().map(move |from| (*to, *from))) {
                 self.pull_directory(to, from);
@@ -95,46 +95,46 @@ impl Sites {
         }
     }
 
-    fn settle(&mut self) {
+    pub fn settle(&mut self) {
         self.settle_among(&Vec::from_iter(0..self.0.len()));
     }
 
-    fn take_over(&mut self, site: usize, other: usize) {
+    pub fn take_over(&mut self, site: usize, other: usize) {
         let other = self.0[other].id;
         // Each command takes one bucket.
         (0..4).for_each(|_| drop(self.0[site].run(TakeOver { site: other }).unwrap()));
     }
 
-    fn declare_lost(&mut self, site: usize, other: usize) {
+    pub fn declare_lost(&mut self, site: usize, other: usize) {
         self.take_over(site, other);
         let other = self.0[other].id;
         self.0[site].run(ClosePeer { site: other, end: LinkEnd::Lost }).unwrap();
     }
 
-    fn hand_over(&mut self, site: usize, to: usize) -> bool {
+    pub fn hand_over(&mut self, site: usize, to: usize) -> bool {
         let (origin, to) = (self.0[LYON].id, self.0[to].id);
         self.0[site].run(HandOverAccounts { origin, to }).is_ok()
     }
 
-    fn stewards(&self) -> Vec<SiteId> {
+    pub fn stewards(&self) -> Vec<SiteId> {
         self.0.iter().map(|site| managing_site(&site.rows, site.id, self.0[LYON].id).unwrap()).collect()
     }
 }
 
-fn new_key(site: &mut Site, user: UserId) -> Result<String, AccountError> {
+pub fn new_key(site: &mut Site, user: UserId) -> Result<String, AccountError> {
     site.change(|plan| keys::create_for(plan, user, &KeyRequest::default())).map(|key| key.access_key)
 }
 
-fn works(site: &Site, access_key: &str) -> bool {
+pub fn works(site: &Site, access_key: &str) -> bool {
     mucura_identity::authenticate::signer(&site.accounts(), access_key, None)
         .is_ok_and(|it| it.verified().is_ok())
 }
 
-fn suspend(site: &mut Site, user: UserId, reason: Option<&str>) -> Result<(), AccountError> {
+pub fn suspend(site: &mut Site, user: UserId, reason: Option<&str>) -> Result<(), AccountError> {
     site.change(|plan| users::set_suspended(plan, &users::user(plan, user)?, reason))
 }
 
-fn denial(site: &Site, user: UserId) -> Option<Denial> {
+pub fn denial(site: &Site, user: UserId) -> Option<Denial> {
     users::user(&site.accounts(), user).unwrap().denial(site.accounts().now)
 }
 

@@ -6,9 +6,9 @@ use bytes::Bytes;
 use mucura_types::{SiteId, UserId};
 
 use super::entry::{EntryId, EntryRecord, Kind, StoredEntry, Writer, site_subject};
-use super::keys;
 use super::query::{entries_named, entries_of, indexed, stored};
 use super::value::Value;
+use super::{history, keys};
 use crate::codec::{decode, encoded_len};
 use crate::command::{AccountStep, BucketChange, ChangeAccounts, Execution, PutEntry};
 use crate::decide::{Decided, bucket, users};
@@ -171,7 +171,8 @@ fn put(put: &PutEntry, read_at: u64, position: u64, stamps: &Stamps, rows: &Over
             replaced.max(indexed(rows, id.kind, Some(&id.name))?.iter().map(|it| it.record.version).max());
     }
     let steward = if id.is_stewards() { stewards::steward(rows, id.subject.site())? } else { None };
-    let lowest = EntryRecord::version_at(steward.map_or(0, |steward| steward.epoch), stamps.timestamp());
+    let epoch = steward.map(|steward| steward.epoch);
+    let lowest = EntryRecord::version_at(epoch.unwrap_or(0), stamps.timestamp());
     let record = EntryRecord {
         version: replaced.map_or(0, |version| version.saturating_add(1)).max(lowest),
         change: position,
@@ -186,7 +187,9 @@ fn put(put: &PutEntry, read_at: u64, position: u64, stamps: &Stamps, rows: &Over
     if !is_well_formed(id, &record) {
         return Err(Rejection::Malformed(MalformedCommand::TextLength).into());
     }
-    write(id, old.as_ref(), &StoredEntry { record, position }, rows);
+    let new = StoredEntry { record, position };
+    history::extend(id, (before, &new), (stamps.site(), epoch.is_some()), rows)?;
+    write(id, old.as_ref(), &new, rows);
     Ok(())
 }
 

@@ -117,7 +117,7 @@ kinds! {
     PersonalBucket = 38, Home, false;
     /// Named like the user who was last given an admin role under this name.
     RoleHolder = 39, Local, false;
-    /// Replaces `SuspendedKey`, so that the next steward enables the key again.
+    /// Says why a plain key is disabled. It replaces `SuspendedKey`, which the next steward would not know.
     BlockedKey = 40, Home, false;
     /// The subject is the site that has moved a bucket's home, and the name is the id of the bucket.
     UsualHome = 41, Home, true;
@@ -131,6 +131,8 @@ kinds! {
     ComputerDeletions = 45, Local, false;
     /// The user was warned that memberships will lapse.
     LapseWarning = 46, Local, false;
+    /// The version vector of another entry, named by its kind and a hash of its name. It is sent only along with that entry.
+    History = 47, Local, false;
 }
 
 impl Kind {

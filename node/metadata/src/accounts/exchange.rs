@@ -10,9 +10,10 @@ use std::ops::ControlFlow;
 use mucura_types::{BucketId, SiteId};
 use serde::{Deserialize, Serialize};
 
-use super::conflicts::restated;
+use super::conflicts::{State, merge};
 use super::decide::{is_well_formed, write};
 use super::entry::{Entry, EntryRecord, Kind, StoredEntry, Writer};
+use super::history::{self, History, history_entry, history_id, history_of};
 use super::keys;
 use super::query::{BAD_KEY, entries_named, stored};
 use super::value::Value;
@@ -130,7 +131,7 @@ pub fn entries_after(view: &dyn View, peer: SiteId, cursor: u64, max_bytes: usiz
         (page.through, read) = (position, read + 1);
         let entry = Entry { record: stored(view, &id)?.ok_or(BAD_KEY)?.record, id };
         if is_sent(view, &entry, (own, peer), &stewards)? {
-            for entry in anchors_of(view, &entry)?.into_iter().chain([entry]) {
+            for entry in companions_of(view, &entry)?.into_iter().chain([entry]) {
                 bytes += encoded_len(&entry);
                 page.entries.push(entry);
             }
@@ -159,13 +160,13 @@ fn is_sent(
             && stewards::may_have(view, peer, origin)?))
 }
 
-/// The anchors that go into the same page as this entry. Without them, its share would be in force unchecked.
-fn anchors_of(view: &dyn View, entry: &Entry) -> Found<Vec<Entry>> {
+/// What goes into the same page as this entry: its history, or the anchors without which its share would be in force unchecked.
+fn companions_of(view: &dyn View, entry: &Entry) -> Found<Vec<Entry>> {
     match entry.value() {
         Some(Value::Share(_) | Value::SharePlace(_)) => {
             entries_named(view, entry.id.subject, Kind::ShareAnchor, &entry.id.name)
         }
-        _ => Ok(Vec::new()),
+        _ => Ok(Vec::from_iter(history_entry(view, &entry.id)?)),
     }
 }
 
@@ -214,36 +215,54 @@ pub(crate) fn take(take: &TakeEntries, stamps: &mut Stamps, rows: &Overlay<'_>) 
     let mut lost = query::number_gaps(rows)?;
     lost.retain(|(last, _)| *last < recovery.through);
     lost.push((recovery.last, recovery.through.saturating_add(1)));
-    let (mut anchored, stewards, moved) = (BTreeSet::new(), merging_stewards(rows)?, stewards::moved(rows)?);
+    let (mut anchored, stewards) = (BTreeSet::new(), merging_stewards(rows)?);
+    let is_history = |it: &&Entry| it.id.kind == Kind::History && is_well_formed(&it.id, &it.record);
+    let histories =
+        BTreeMap::from_iter(page.entries.iter().filter(is_history).map(|it| (&it.id, &it.record)));
     let linked = stewards::statement_of(rows, *from)?.map(|statement| statement.peers).unwrap_or_default();
     let sender = Sender { site: *from, linked, stewards };
     for entry in page.entries.iter().filter(|entry| is_believed(entry, &sender, own, &recovery, &lost)) {
-        let old = stored(rows, &entry.id)?;
-        let is_new = match &old {
-            Some(old) => entry.record.version > old.record.version,
-            None => entry.record.keep_until.is_none_or(|until| until > stamps.timestamp()),
-        };
-        if is_new {
-            if let Some(old) = old.as_ref().filter(|_| entry.id.author == own) {
-                report_revoked(entry, old, rows)?;
-            }
-            let restated = match moved.get(&entry.id.subject.site()).filter(|_| entry.id.is_stewards()) {
-                Some(it) => restated((*from, entry), old.as_ref(), &it.steward, stamps, rows)?,
-                None => None,
-            };
-            // Each entry gets a position of its own, so that a page can end after any of them.
-            let position = stamps.end_change();
-            let record =
-                restated.map_or_else(|| entry.record.clone(), |it| EntryRecord { change: position, ..it });
-            let new = StoredEntry { record, position };
-            write(&entry.id, old.as_ref(), &new, rows);
-            anchored.extend(anchored_bucket(&new.record));
-        }
+        let sent = history_id(&entry.id).and_then(|id| histories.get(&id).copied());
+        let history = sent.and_then(|sent| History::from_record(sent, entry.record.version));
+        let kept = take_entry(entry, history, stamps, rows)?;
+        anchored.extend(kept.as_ref().and_then(anchored_bucket));
     }
     anchored.into_iter().try_for_each(|bucket| crate::shares::review(bucket, stamps, rows))?;
     let cursor = EntryCursor { through: page.through, recovery: recovery.through };
     rows.put(keys::cursor(*from, rows.format_version()), &cursor);
     Ok(())
+}
+
+/// Stores a peer's entry if it is newer than this site's, and returns the stored record.
+fn take_entry(
+    entry: &Entry,
+    history: Option<History>,
+    stamps: &mut Stamps,
+    rows: &Overlay<'_>,
+) -> Found<Option<EntryRecord>> {
+    let (id, mut new) = (&entry.id, State { record: entry.record.clone(), history });
+    let old = stored(rows, id)?;
+    if let Some(old) = &old {
+        let mine = State { record: old.record.clone(), history: history_of(rows, id, &old.record)? };
+        if !new.is_newer_than(&mine) {
+            return Ok(None);
+        }
+        if id.author == stamps.site() {
+            report_revoked(entry, old, rows)?;
+        }
+        new = merge(id, (mine, new), stamps, rows)?;
+    } else if entry.record.keep_until.is_some_and(|until| until <= stamps.timestamp()) {
+        return Ok(None);
+    }
+    // Each entry gets a position of its own, so that a page can end after any of them.
+    let position = stamps.end_change();
+    let change = if new.record.version == entry.record.version { entry.record.change } else { position };
+    let kept = StoredEntry { record: EntryRecord { change, ..new.record }, position };
+    write(id, old.as_ref(), &kept, rows);
+    if let Some(history) = new.history {
+        history::store(id, history, &kept, rows);
+    }
+    Ok(Some(kept.record))
 }
 
 /// Reports a key or a share that the metadata copy had, if `entry` brings back this site's own revocation of it.

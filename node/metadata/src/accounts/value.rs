@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::computer::{Computer, Deletions, OfferedMount, ScopedDeletions};
 use super::entry::Kind;
+use super::history::History;
 use crate::shares::Anchor;
 use crate::usage::{HomeQuota, Quota, Rate};
 use crate::usual_homes::UsualHome;
@@ -81,6 +82,7 @@ pub enum Value {
     /// `None` if the user had no personal bucket before inheriting others.
     PersonalBucket(Option<BucketId>),
     RoleHolder(UserId),
+    /// The key is disabled only while its account is not active.
     BlockedKey,
     UsualHome(UsualHome),
     Heir(UserId),
@@ -90,6 +92,9 @@ pub enum Value {
     /// When the memberships lapse.
     LapseWarning(Timestamp),
     ScopedDeletions(Box<ScopedDeletions>),
+    /// Somebody has disabled the key itself, so it stays disabled when its account is resumed.
+    DisabledPlainKey,
+    History(History),
 }
 
 impl Value {
@@ -134,13 +139,14 @@ impl Value {
             Self::ShareNotice => Kind::ShareNotice,
             Self::PersonalBucket(_) => Kind::PersonalBucket,
             Self::RoleHolder(_) => Kind::RoleHolder,
-            Self::BlockedKey => Kind::BlockedKey,
+            Self::BlockedKey | Self::DisabledPlainKey => Kind::BlockedKey,
             Self::UsualHome(_) => Kind::UsualHome,
             Self::Heir(_) => Kind::Heir,
             Self::Computer(_) => Kind::Computer,
             Self::ComputerMount(_) => Kind::ComputerMount,
             Self::ComputerDeletions(_) | Self::ScopedDeletions(_) => Kind::ComputerDeletions,
             Self::LapseWarning(_) => Kind::LapseWarning,
+            Self::History(_) => Kind::History,
         }
     }
 }

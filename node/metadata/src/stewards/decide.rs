@@ -100,19 +100,11 @@ fn successor(origin: SiteId, site: SiteId, rows: &Overlay<'_>) -> Found<Steward>
     })
 }
 
-/// `arrived` is the last entry of the site `from` that this one has.
-fn claim(
-    origin: SiteId,
-    (from, arrived): (SiteId, u64),
-    is_lost: bool,
-    stamps: &Stamps,
-    rows: &Overlay<'_>,
-) -> Found<()> {
+fn claim(origin: SiteId, from: SiteId, is_lost: bool, stamps: &Stamps, rows: &Overlay<'_>) -> Found<()> {
     let own = stamps.site();
     let present = steward(rows, origin)?.filter(|old| old.site == own);
     let is_kept = present.is_some();
-    let mut new =
-        present.unwrap_or(Steward { taken_from: Some((from, arrived)), ..successor(origin, own, rows)? });
+    let mut new = present.unwrap_or(successor(origin, own, rows)?);
     if is_lost && (origin == from || new.usual == from) {
         (new.cause, new.usual) = (Cause::Loss, own);
     }
@@ -131,10 +123,9 @@ pub(crate) fn claim_from(peer: SiteId, stamps: &Stamps, rows: &Overlay<'_>) -> F
     if statement_of(rows, peer)?.is_none() {
         return Ok(());
     }
-    let from = (peer, accounts::followed_entries(rows, peer)?.unwrap_or(0));
     for origin in BTreeSet::from_iter(moved(rows)?.into_keys().chain([peer])) {
         if managing_site(rows, stamps.site(), origin)? == peer {
-            claim(origin, from, false, stamps, rows)?;
+            claim(origin, peer, false, stamps, rows)?;
         }
     }
     Ok(())
@@ -177,13 +168,12 @@ pub(crate) fn unlink(peer: SiteId, is_lost: bool, stamps: &mut Stamps, rows: &Ov
         return Ok(is_lost);
     }
     let (own, lost) = (stamps.site(), query::lost_sites(rows)?);
-    let from = (peer, accounts::followed_entries(rows, peer)?.unwrap_or(0));
     for origin in BTreeSet::from_iter(moved(rows)?.into_keys().chain([peer])) {
         let (manager, was_adopted) = (managing_site(rows, own, origin)?, has_adopted(rows, own, origin)?);
         if origin == peer && [own, peer].contains(&manager) {
-            if is_lost { claim(origin, from, true, stamps, rows)? } else { give_back(origin, stamps, rows)? }
+            if is_lost { claim(origin, peer, true, stamps, rows)? } else { give_back(origin, stamps, rows)? }
         } else if manager == peer && (is_lost || origin == own || lost.contains_key(&origin)) {
-            claim(origin, from, true, stamps, rows)?;
+            claim(origin, peer, true, stamps, rows)?;
         } else if manager == peer {
             release(origin, stamps, rows)?;
         }

@@ -30,7 +30,7 @@ pub struct AccountVersion {
     /// Tells apart two keys of one name, of which the first was deleted.
     created: Timestamp,
     is_deleted: bool,
-    /// At least the time of the change in milliseconds. Enabling a key only adds 1, and so loses to a concurrent change.
+    /// At least the time of the change in milliseconds.
     pub(super) number: u64,
 }
 
@@ -105,12 +105,12 @@ pub(crate) fn change_account(
     write()?;
     let after = query::account_item(rows, name)?;
     let Some((origin, created)) = identity(&after).or(identity(&before)) else { return Ok(()) };
-    if (old.is_none() && !query::has_peers(rows)?) || (after == before && !is_disabled(&after)) {
+    // An unchanged key gets a version too: resuming its user must override a suspension whose record has yet to arrive.
+    let is_same_user = after == before && matches!(after, SentItem::User { .. });
+    if (old.is_none() && !query::has_peers(rows)?) || is_same_user {
         return Ok(());
     }
-    let next = old.map_or(0, |old| old.number).saturating_add(1);
-    let is_enabling = is_disabled(&before) && after.exists() && !is_disabled(&after);
-    let number = if is_enabling { next } else { next.max(stamps.timestamp().0) };
+    let number = old.map_or(0, |old| old.number).saturating_add(1).max(stamps.timestamp().0);
     rows.put(row, &AccountVersion { origin, created, is_deleted: !after.exists(), number });
     Ok(())
 }
