@@ -87,8 +87,10 @@ class Holding:
 
 
 class Bucket:
-    def __init__(self, name, owner, home, sites, trash_days):
+    def __init__(self, name, owner, home, sites, trash_days, creation):
         self.name, self.home, self.sites = name, home, list(sites)
+        # The event by which other sites learn its name.
+        self.creation = creation
         # Where a failback returns it.
         self.usual_home = home
         self.owner, self.trash_days = Setting(owner), Setting(trash_days)

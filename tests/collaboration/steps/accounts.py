@@ -35,7 +35,7 @@ def _require_free(world, name):
 
 
 def _add_bucket(world, site, name, owner, sites, trash_days=DEFAULT_TRASH_DAYS):
-    world.buckets.append(Bucket(name, owner, site, sites, trash_days))
+    world.buckets.append(Bucket(name, owner, site, sites, trash_days, world.event(site)))
     return world.buckets[-1]
 
 

@@ -270,6 +270,9 @@ def _bury(world, site, lost):
 
 def _check_loss_report(world, site, lost, bucket, told):
     """The report names each lost file or its bucket, unless the file is newer than the time that it gives."""
+    if site not in bucket.sites and site not in bucket.creation.known_at:
+        # The two sites have not been connected since the bucket was created.
+        return
     report = site.ctl("site", "losses")
     told += site.ctl_text("site", "losses")
     times = [datetime.fromisoformat(it["in_step"]).timestamp() for it in report["sites"] if it["in_step"]]
