@@ -26,15 +26,20 @@ struct World {
     ada: UserId,
     key: String,
     group: UserId,
+    /// A fourth site. Like an earlier release, it follows only the origin and reads only the key's record.
+    old_peer: Site,
 }
 
 impl World {
     fn new() -> Self {
         let (mut sites, ada) = Sites::new(3);
+        let mut old_peer = Site::new(9);
+        old_peer.link(sites.0[LYON].id);
+        sites.0[LYON].link(old_peer.id);
         let key = new_key(&mut sites.0[LYON], ada).unwrap();
         let group = sites.0[LYON].change(|plan| groups::create(plan, "juno", Some(ada), false)).unwrap().id;
         sites.settle();
-        Self { sites, ada, key, group }
+        Self { sites, ada, key, group, old_peer }
     }
 
     /// Grants or removes access a second after the last change. Returns whether the site has accepted that.
@@ -63,6 +68,11 @@ impl World {
 
     fn at_all_sites(&self, access: Access) -> Vec<bool> {
         self.sites.0.iter().map(|site| self.has(site, access)).collect()
+    }
+
+    fn old_peer_accepts_key(&mut self) -> bool {
+        self.old_peer.pull_directory(&self.sites.0[LYON]);
+        user_by_key(&self.old_peer.rows, &self.key).unwrap().unwrap().enabled
     }
 
     fn steward(&self) -> usize {
@@ -94,13 +104,32 @@ fn a_key_that_one_steward_has_disabled_stays_so_whatever_the_other_has_disabled_
             let loss = Loss::Account { account: "ada".into(), setting: format!("access key {}", world.key) };
             assert_eq!((listed.site, listed.loss), (format!("site{}", world.sites.0[second].id), loss));
 
-            // Earlier releases read only this record.
+            assert!(!world.old_peer_accepts_key(), "{access:?} at {second}");
+
             world.settle();
             assert!(!user_by_key(&world.sites.0[PARIS].rows, &world.key).unwrap().unwrap().enabled);
             assert!(world.set(BEIJING, Access::Key, true));
             world.settle();
             assert_eq!(world.at_all_sites(Access::Key), [true; 3]);
         }
+    }
+}
+
+#[test]
+fn an_older_peer_accepts_a_key_again_once_its_record_and_its_entry_have_reached_the_origin() {
+    for steps in [[Sites::pull_directory, Sites::pull_entries], [Sites::pull_entries, Sites::pull_directory]]
+    {
+        let mut world = World::new();
+        assert!(world.set(LYON, Access::Key, false) && world.sites.hand_over(LYON, BEIJING));
+        world.settle();
+        assert!(world.set(BEIJING, Access::Key, true));
+
+        let accepts = steps.map(|pull| {
+            pull(&mut world.sites, LYON, BEIJING);
+            world.old_peer_accepts_key()
+        });
+
+        assert_eq!(accepts, [false, true]);
     }
 }
 
@@ -199,10 +228,14 @@ proptest! {
                 }
                 _ => world.sites.pull_directory(site, other),
             }
+            let accepts = world.old_peer_accepts_key();
+            let is_marked = !entries_of(&world.sites.0[LYON].rows, world.ada, Kind::BlockedKey).unwrap().is_empty();
+            prop_assert!(!(accepts && is_marked), "the older peer after step {}", step);
         }
         world.sites.settle();
         for (step, access) in &in_force {
             prop_assert_eq!(world.at_all_sites(*access), [false; 3], "the removal of step {}", step);
+            prop_assert!(*access != Access::Key || !world.old_peer_accepts_key(), "the older peer, step {}", step);
         }
         for access in ALL {
             prop_assert_eq!(BTreeSet::from_iter(world.at_all_sites(access)).len(), 1, "{:?}", access);
@@ -220,5 +253,6 @@ proptest! {
         for access in ALL {
             prop_assert_eq!(world.at_all_sites(access), [true; 3], "{:?} after granting everything", access);
         }
+        prop_assert!(world.old_peer_accepts_key());
     }
 }

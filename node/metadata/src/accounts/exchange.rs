@@ -24,7 +24,7 @@ use crate::decide::recovery::note_revoked;
 use crate::keys::after;
 use crate::overlay::Overlay;
 use crate::query::{self, Found, each, get};
-use crate::record::RecoveryRecord;
+use crate::record::{DirectoryItem, RecoveryRecord};
 use crate::reply::Rejection;
 use crate::search::{Fate, note_removed_again};
 use crate::site_clock::Stamps;
@@ -226,6 +226,10 @@ pub(crate) fn take(take: &TakeEntries, stamps: &mut Stamps, rows: &Overlay<'_>) 
         let history = sent.and_then(|sent| History::from_record(sent, entry.record.version));
         let kept = take_entry(entry, history, stamps, rows)?;
         anchored.extend(kept.as_ref().and_then(anchored_bucket));
+        // Peers of earlier releases learn of this entry from the key's record, which they get from its origin.
+        if kept.is_some() && entry.id.kind == Kind::BlockedKey && entry.id.subject.site() == own {
+            crate::changes::announce(DirectoryItem::AccessKey(entry.id.name.clone()), stamps, rows)?;
+        }
     }
     anchored.into_iter().try_for_each(|bucket| crate::shares::review(bucket, stamps, rows))?;
     let cursor = EntryCursor { through: page.through, recovery: recovery.through };

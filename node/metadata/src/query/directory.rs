@@ -8,7 +8,7 @@ use mucura_types::{BucketId, SiteId, UserId};
 use super::{
     Found, bucket_by_id, bucket_document, bucket_name, each, get, number, site_clock, user, user_by_key,
 };
-use crate::accounts::is_deleted;
+use crate::accounts::{Kind, entries_named, is_deleted};
 use crate::codec::{decode, encoded_len};
 use crate::command::{DirectoryChanges, DirectoryRange, Notification};
 use crate::execute::ExecuteError;
@@ -111,11 +111,21 @@ fn push_with_version(
     origins: &BTreeSet<SiteId>,
     sent: &mut Vec<SentItem>,
 ) -> Found<usize> {
-    let version = stewards::sent_version(view, &item, origins)?
-        .filter(|_| peer.format_version >= stewards::FORMAT_VERSION);
+    let (version, item) = match peer.format_version >= stewards::FORMAT_VERSION {
+        true => (stewards::sent_version(view, &item, origins)?, item),
+        false => (None, disabled_if_blocked(view, item)?),
+    };
     let bytes = encoded_len(&item) + version.as_ref().map_or(0, encoded_len);
     sent.extend([item].into_iter().chain(version));
     Ok(bytes)
+}
+
+/// Earlier releases read only the record of a plain key, which a merge of two stewards' changes may have left enabled.
+fn disabled_if_blocked(view: &dyn View, mut item: SentItem) -> Found<SentItem> {
+    if let SentItem::AccessKey { access_key, record: Some(key) } = &mut item {
+        key.enabled &= entries_named(view, key.user, Kind::BlockedKey, access_key)?.is_empty();
+    }
+    Ok(item)
 }
 
 /// The buckets of these documents that the peer no longer gets. It must learn that before it hears that the documents
@@ -339,7 +349,7 @@ pub fn directory_of(
         if bytes >= max_bytes || place == ITEMS_MAX {
             return Ok((found, Some(item)));
         }
-        let item = sent_item(view, item, peer.into())?;
+        let item = disabled_if_blocked(view, sent_item(view, item, peer.into())?)?;
         if item.exists() {
             bytes += encoded_len(&item);
             found.push(item);
