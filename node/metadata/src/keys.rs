@@ -152,6 +152,7 @@ pub(crate) const DAMAGED_BODY: u8 = 0xad;
 pub(crate) const DESKTOP_FILE: u8 = 0xae;
 pub(crate) const FOLDER_REMOVAL: u8 = 0xaf;
 pub(crate) const ACCOUNT_VERSION: u8 = 0xb0;
+pub(crate) const IDLE_RANGE: u8 = 0xb1;
 
 /// Whether a row is about the site itself, its nodes or its drives. There are few of these, however many objects there are.
 pub fn is_about_site(row: &[u8]) -> bool {

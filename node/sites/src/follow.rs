@@ -528,6 +528,9 @@ fn is_worth_a_command(view: &dyn View, take: &TakeChanges) -> Result<bool, Execu
     if metadata::keys_ahead::has_marks(view, take.bucket, take.from)? {
         return Ok(true);
     }
+    if metadata::shares::reveals_last_change(view, take)? {
+        return Ok(true);
+    }
     let Some(new) = &take.acknowledged else { return Ok(false) };
     let known = metadata::acknowledged(view, Scope::Bucket(take.bucket), take.from)?;
     Ok(new.whole > known.whole

@@ -7,13 +7,12 @@ use bytes::Bytes;
 use futures_util::StreamExt as _;
 use mucura_consensus::LogIndex;
 use mucura_mesh::{BoxFuture, BulkRecv, BulkSend, Refusal, Service};
-use mucura_metadata::shares::paths_after;
+use mucura_metadata::shares::{acknowledged_context, paths_after};
 use mucura_metadata::stewards::{self, Statement, statement_for};
 use mucura_metadata::{
-    Acknowledged, DirectoryChanges, ExecuteError, HoldsVersions, Recipient, Scope, ScopeRecord, View,
-    WithLineages, changes_after, copy_notes_for, directory_after, directory_page, exchange,
-    followed_directory, is_handed_over, is_searching, missing_body, missing_bytes, page, scope,
-    whole_through,
+    Acknowledged, DirectoryChanges, ExecuteError, HoldsVersions, Recipient, Scope, View, WithLineages,
+    changes_after, copy_notes_for, directory_after, directory_page, exchange, followed_directory,
+    is_handed_over, is_searching, missing_body, missing_bytes, page, peers, scope, whole_through,
 };
 use mucura_store::{ObjectStream, SentBody};
 use mucura_types::{BucketId, NodeId, SiteId};
@@ -121,13 +120,14 @@ impl ServeSites {
             Position::Beginning => 0,
         });
         self.0.check_whole(seen.collect()).await?;
-        let of_command = command_bytes(room);
+        let (of_command, own) = (command_bytes(room), self.0.inner().site);
         let read = move |view: &dyn View| {
+            let link = Link { own, peer, peer_count: peers(view)?.len() };
             let (mut news, mut paths, mut room) = (Vec::new(), PathPages::new(), ANSWER_BYTES);
             for (bucket, position) in &positions {
                 let (mut position, first) = (Some(position.clone()), news.len());
                 while let Some(from) = position.take().filter(|_| room > 0) {
-                    let Some(of_bucket) = news_of(view, peer, *bucket, &from, room.min(of_command))? else {
+                    let Some(of_bucket) = news_of(view, link, *bucket, &from, room.min(of_command))? else {
                         break;
                     };
                     position = of_bucket.goes_on_at();
@@ -156,7 +156,7 @@ impl ServeSites {
         };
         let (mut news, paths) =
             self.wait_for(read, |(news, paths)| !news.is_empty() || !paths.is_empty(), wait_ms).await?;
-        let (store, own) = (self.0.inner().store.clone(), self.0.inner().site);
+        let store = self.0.inner().store.clone();
         let opened = self.0.inner().runtime.blocking.run(move || {
             for (bucket, news) in &mut news {
                 if has_lineages && let BucketNews::Changes { changes, .. } = news {
@@ -284,30 +284,39 @@ impl ServeSites {
     }
 }
 
-/// What a peer that has come so far must know of a bucket; none if it is not to know anything of it.
 fn command_bytes(room: u32) -> usize {
     usize::try_from(room.min(ROOM_MAX)).unwrap_or(0)
 }
 
+/// This site, the peer that asks, and the number of all peers.
+#[derive(Clone, Copy)]
+struct Link {
+    own: SiteId,
+    peer: SiteId,
+    peer_count: usize,
+}
+
+/// What a peer that has come so far must know of a bucket; none if it is not to know anything of it.
 fn news_of(
     view: &dyn View,
-    peer: SiteId,
+    Link { own, peer, peer_count }: Link,
     bucket: BucketId,
     position: &Position,
     room: usize,
 ) -> Result<Option<BucketNews>, ExecuteError> {
     let next = match position {
         Position::Changes { after } => match changes_after(view, peer, bucket, *after, room)? {
+            Some(changes) if !changes.versions.is_empty() => {
+                return Ok(Some(BucketNews::Changes { changes, acknowledged: None }));
+            }
             Some(changes) => {
-                let ScopeRecord { context, comparison, lost_through, .. } =
-                    scope(view, Scope::Bucket(bucket))?;
-                let own = Acknowledged {
-                    context,
+                let record = scope(view, Scope::Bucket(bucket))?;
+                let acknowledged = Some(Acknowledged {
+                    context: acknowledged_context(view, (bucket, &record), own, peer_count)?,
                     whole: whole_through(view, bucket, peer)?,
                     missing: missing_bytes(view, bucket)?,
-                    is_comparing: comparison.is_some() || lost_through > 0,
-                };
-                let acknowledged = changes.versions.is_empty().then_some(own);
+                    is_comparing: record.comparison.is_some() || record.lost_through > 0,
+                });
                 return Ok(Some(BucketNews::Changes { changes, acknowledged }));
             }
             None => None,

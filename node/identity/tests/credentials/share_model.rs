@@ -119,6 +119,7 @@ impl World {
             ["trim"] => {
                 drop(sites.run(site, TrimFeed { scope: Scope::Bucket(bucket), through: u64::MAX }).unwrap())
             }
+            ["work"] => sites.work_elsewhere(site),
             ["directory", from] => sites.take_directory(site, other(from)),
             ["deny", key] => {
                 // A new policy replaces the earlier one.

@@ -9,8 +9,10 @@ use mucura_metadata::accounts::{Kind, entries_of};
 use mucura_metadata::merge::Dot;
 use mucura_metadata::rename::FolderRename;
 use mucura_metadata::shares::{
-    FolderMoves, buckets_to_review, has_learned_of_share, path_cursor, paths_after, renames_under_way,
+    FolderMoves, acknowledged_context, buckets_to_review, has_learned_of_share, path_cursor, paths_after,
+    renames_under_way, reveals_last_change,
 };
+use mucura_metadata::stewards::statement_for;
 use mucura_metadata::*;
 use mucura_types::{BucketId, Order, UserId};
 
@@ -49,6 +51,8 @@ impl Sites {
         sites.vacate(0, "z/");
         for (to, from) in pairs().chain(pairs()) {
             let [site, other] = sites.all.get_disjoint_mut([to, from]).unwrap();
+            let statement = Some(statement_for(&other.rows, site.id).unwrap());
+            site.run(TakeStatement { from: other.id, statement }).unwrap();
             site.pull_directory(other);
             site.pull_entries(other);
             sites.take_feed(to, from, usize::MAX);
@@ -88,6 +92,12 @@ impl Sites {
 
     pub fn upload(&self, key: &str) -> PutObject {
         upload(self.bucket, self.owner, key)
+    }
+
+    /// Makes a change that does not concern the bucket.
+    pub fn work_elsewhere(&mut self, site: usize) {
+        let name = format!("guest-{site}-{}", self.last_change(site).sequence);
+        self.all[site].add_user(&name);
     }
 
     pub fn empty(&mut self, site: usize, path: &str) {
@@ -224,19 +234,17 @@ impl Sites {
                         version.body = Body::Elsewhere;
                     }
                 }
-                let context = scope(rows, Scope::Bucket(bucket)).unwrap().context;
-                let stored = acknowledged(&self.all[to].rows, Scope::Bucket(bucket), from).unwrap().context;
-                let is_sent = changes.versions.is_empty()
-                    && has_learned_of_share(&self.all[to].rows, bucket, from, [&stored, &context]).unwrap();
-                let acknowledged = is_sent.then(|| Acknowledged { context, ..Acknowledged::default() });
-                TakeChangesV2(WithLineages(TakeChanges {
-                    bucket,
-                    from,
-                    changes,
-                    acknowledged,
-                    deletions_max,
-                }))
-                .into()
+                let (record, here) = (scope(rows, Scope::Bucket(bucket)).unwrap(), &self.all[to].rows);
+                let context = acknowledged_context(rows, (bucket, &record), from, SITES - 1).unwrap();
+                let stored = acknowledged(here, Scope::Bucket(bucket), from).unwrap().context;
+                let has_learned = has_learned_of_share(here, bucket, from, [&stored, &context]).unwrap();
+                let acknowledged =
+                    changes.versions.is_empty().then(|| Acknowledged { context, ..Acknowledged::default() });
+                let mut take = TakeChanges { bucket, from, changes, acknowledged, deletions_max };
+                if !has_learned && !reveals_last_change(here, &take).unwrap() {
+                    take.acknowledged = None;
+                }
+                TakeChangesV2(WithLineages(take)).into()
             }
             (running, _) => {
                 let read = |start, since| page(rows, asker, bucket, start, since, max_bytes).unwrap();

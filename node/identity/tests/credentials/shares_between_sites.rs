@@ -14,7 +14,7 @@ use proptest::test_runner::RngSeed;
 use crate::share_model::{HARD_HISTORIES, World, play};
 
 const SHARED: &str = "0 put a/x; 0 share a/; settle";
-const NETWORK: &str = "[012] (accounts|path|change|change|feed|feed) [012]";
+const NETWORK: &str = "[012] ((accounts|path|change|change|feed|feed) [012]|(change|feed|feed) [012]|work)";
 const KEEPING: &str =
     "(put [abc]/[xy]|put [ab]/[xy]|touch [ab]/[xy]|empty [ab]/|rename [abc]/ [abc]/|rename [ab]/ [ab]/)";
 
@@ -277,6 +277,26 @@ fn a_share_is_suspended_if_the_deletion_before_it_is_lost_with_its_site() {
 }
 
 #[test]
+fn a_share_waits_for_an_unreachable_third_site_only_if_that_has_changed_the_bucket() {
+    let cases = [
+        // Site 1 has only read.
+        ("1 work; 0 feed 1", false),
+        // Both others have its change, but have asked for it at different times.
+        ("1 put a/y; 2 feed 1; 1 work; 0 feed 1; 1 trim; 0 feed 1", false),
+        // Site 0 has got its position from a comparison.
+        ("1 put a/y; 2 feed 1; 1 trim; 1 work; 0 feed 1; 0 feed 1", false),
+        ("1 put a/y; 1 work; 0 feed 1; 1 trim; 0 feed 1", true),
+        ("1 empty a/; 1 work; 0 feed 1; 0 feed 1", true),
+    ];
+    for (history, waits) in cases {
+        let mut world = play(Versioning::Never, "0 put a/x").unwrap();
+        world.play(&format!("{history}; 0 share a/; 2 feed 0")).unwrap();
+        let share = world.sites.share(2);
+        assert_eq!((share.is_waiting, share.ended), (waits, None), "{history}");
+    }
+}
+
+#[test]
 fn a_departure_that_was_dropped_early_still_suspends_a_share_that_was_not_compared_with_it() {
     let mut world = play(Versioning::Never, "0 put a/x").unwrap();
     world.play("1 share a/").unwrap();
@@ -292,6 +312,7 @@ fn a_departure_that_was_dropped_early_still_suspends_a_share_that_was_not_compar
 fn a_departure_expires_only_after_all_peers_have_acknowledged_it() {
     let mut sites = World::new(Versioning::Never).sites;
     let bucket = sites.bucket;
+    sites.vacate(0, "y/");
     sites.all[0].now_ms += 8 * 86_400_000;
     for (peer, is_kept) in [(1, true), (2, false)] {
         let mut context = Context::default();

@@ -74,6 +74,9 @@ pub(crate) fn take_changes(
     if changes.through > taken || (changes.through == taken && changes.versions.is_empty()) {
         keys_ahead::note_page(&bucket, *from, changes, &merger.taken, rows)?;
     }
+    if changes.through >= taken && changes.versions.is_empty() {
+        shares::note_idle(&bucket, take, rows)?;
+    }
     if changes.through > taken {
         merger.take_and_advance(*from, changes, stamps, rows)?;
     }

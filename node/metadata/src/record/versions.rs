@@ -16,7 +16,7 @@ use crate::remote_buckets::RemoteBucket;
 use crate::rename::{BodyOwner, Intent};
 use crate::replicas::{DamagedBody, Gaps};
 use crate::search::{Finding, FindingCounts, FoundUpload, LastRemoval, LastRename, ReachedPeer};
-use crate::shares::{Check, DepartureCount, PathCursor, StoredDeparture};
+use crate::shares::{Check, DepartureCount, IdleRange, PathCursor, StoredDeparture};
 use crate::site_clock::SiteClock;
 use crate::stewards::{AccountVersion, Statement, Stewardships};
 use crate::sync::chunked::ChunkedUpload;
@@ -90,6 +90,7 @@ records! {
     FoundUpload, "found upload": [Version::current(1)];
     GarbageItem, "garbage": [Version::current(1)];
     Hold, "hold": [Version::current(1)];
+    IdleRange, "idle range": [Version::current(1)];
     ImportProblem, "import problem": [Version::current(1)];
     ImportProgress, "import progress": [Version::current(1)];
     ImportSource, "import source": [Version::current(1)];

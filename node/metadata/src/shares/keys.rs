@@ -4,7 +4,8 @@ use mucura_types::{BucketId, SiteId};
 
 use crate::command::ClientId;
 use crate::keys::{
-    AWAITED_UPLOAD, DEPARTURE, DEPARTURE_COUNT, PATH_CURSOR, PATH_LOG, SHARE_CHECK, SHARE_REVIEW, key,
+    AWAITED_UPLOAD, DEPARTURE, DEPARTURE_COUNT, IDLE_RANGE, PATH_CURSOR, PATH_LOG, SHARE_CHECK, SHARE_REVIEW,
+    key,
 };
 use crate::merge::Dot;
 
@@ -42,6 +43,10 @@ pub(super) fn cursor(bucket: BucketId, peer: SiteId) -> Vec<u8> {
     key(PATH_CURSOR, &[&bucket.0.to_be_bytes(), &peer.0.to_be_bytes()])
 }
 
+pub(super) fn idle_range(bucket: BucketId, peer: SiteId) -> Vec<u8> {
+    key(IDLE_RANGE, &[&bucket.0.to_be_bytes(), &peer.0.to_be_bytes()])
+}
+
 /// No UTF-8 text has the byte that ends the path.
 pub(super) fn departures_at(bucket: BucketId, path: &[u8]) -> Vec<u8> {
     key(DEPARTURE, &[&bucket.0.to_be_bytes(), path, &[0xff]])
@@ -58,6 +63,7 @@ pub(super) fn departure(bucket: BucketId, path: &[u8], dot: Dot) -> Vec<u8> {
 /// The prefixes of the records that are removed with a bucket. The log of anchors goes with the account entries.
 pub(crate) fn prefixes_of(bucket: BucketId) -> impl Iterator<Item = Vec<u8>> {
     let logs = [Log::Dropped, Log::Folders, Log::Files].map(|log| log.prefix(bucket));
-    let tables = [AWAITED_UPLOAD, SHARE_REVIEW, SHARE_CHECK, PATH_CURSOR, DEPARTURE_COUNT, DEPARTURE];
+    let tables =
+        [AWAITED_UPLOAD, SHARE_REVIEW, SHARE_CHECK, PATH_CURSOR, IDLE_RANGE, DEPARTURE_COUNT, DEPARTURE];
     logs.into_iter().chain(tables.map(|table| of_bucket(table, bucket)))
 }

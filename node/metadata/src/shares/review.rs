@@ -78,7 +78,7 @@ pub fn has_learned_of_share(
     peer: SiteId,
     [stored, new]: [&Context; 2],
 ) -> Found<bool> {
-    if stored.includes(new) {
+    if new.iter().all(|(site, last)| site == peer || last <= stored.last(site)) {
         return Ok(false);
     }
     let Some(bucket) = query::bucket_by_id(view, bucket)? else { return Ok(false) };

@@ -7,7 +7,7 @@ use mucura_types::{BucketId, Order, PlantedBug, UserId, is_planted};
 use super::anchor::{Anchor, End, Opening, Suspension};
 use super::place::{Check, Place, Progress};
 use super::saves::Save;
-use super::{FORMAT_VERSION, departures, keys};
+use super::{FORMAT_VERSION, departures, idle, keys};
 use crate::accounts::{self, Entry, EntryId, Kind, Share, SharePlace, Value, entries_named, entries_of};
 use crate::decide::Decided;
 use crate::folders::events;
@@ -70,6 +70,15 @@ pub(super) fn applied(view: &dyn View, bucket: BucketId, dot: Dot) -> Found<Cont
     let mut context = query::scope(view, Scope::Bucket(bucket))?.context;
     context.raise(dot.site, dot.sequence);
     Ok(context)
+}
+
+/// As [`applied`], but without the positions in which other sites have not changed the bucket.
+fn basis(view: &dyn View, bucket: BucketId, dot: Dot) -> Found<Context> {
+    let mut basis = Context::default();
+    for (site, position) in applied(view, bucket, dot)?.iter() {
+        basis.raise(site, idle::last_change(view, bucket, site, position)?);
+    }
+    Ok(basis)
 }
 
 fn share_among(entries: &[Entry]) -> Option<(&EntryId, &Share)> {
@@ -281,7 +290,7 @@ impl<'a> Tracked<'a> {
         let (Position { path, opening, birth }, bucket) = (position, self.bucket.id);
         // Peers must reach the change of an anchor that is in force.
         let dot = if end.is_none() { events::publish_empty(self.bucket, stamps, rows) } else { stamps.dot() };
-        let (replaces, basis) = (self.place.anchors.clone(), applied(rows, bucket, dot)?);
+        let (replaces, basis) = (self.place.anchors.clone(), basis(rows, bucket, dot)?);
         let anchor = Anchor { bucket, path: path.clone(), dot, replaces, basis, birth, opening, end };
         let place = &mut self.place;
         place.anchors.raise(dot.site, dot.sequence);

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::harness::{Client, User, wait_for};
+use crate::harness::{Client, Site, User, wait_for};
 use crate::share_bounds::{is_paused, two_sites};
 
 /// Writes more than one page of the feed holds.
@@ -70,6 +70,41 @@ async fn the_new_home_site_accepts_writes_when_the_move_returns() {
         let client = to.client_like(&alice.client);
         client.s3("PUT", &format!("/user-alice/{name}")).header("if-none-match", "*").await.expect(200);
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_share_works_at_the_second_site_while_the_third_is_down() {
+    let (lyon, mut beijing, alice) = two_sites().await;
+    let paris = Site::start_in(&lyon.world, "paris", 1, |_| {}).await;
+    lyon.link(&paris).await;
+    beijing.link(&paris).await;
+    lyon.admin("ReplicateBucket", json!({ "bucket": "user-alice", "to": ["beijing", "paris"] })).await;
+    let bob = paris.client_like(&User::invite(&lyon, "bob").await.client);
+    let in_beijing = beijing.client_like(&alice.client);
+    let wait_until_stored = async |client: &Client, name: &str, sites: &str| {
+        wait_for(&format!("{name} is at {sites}"), async || {
+            let response = client.s3("HEAD", &format!("/user-alice/plots/{name}")).await;
+            sites.split(", ").all(|site| response.header("x-mucura-stored-at").contains(site))
+        })
+        .await;
+    };
+    wait_until_stored(&in_beijing, "mass", "beijing, lyon, paris").await;
+    // Both sites get Beijing's last change of the bucket, but Lyon gets it after a change that does not concern the bucket.
+    lyon.pause("sites").await;
+    in_beijing.put("/user-alice/plots/width", "2.5").await;
+    wait_until_stored(&in_beijing, "width", "beijing, paris").await;
+    paris.pause("sites").await;
+    User::invite(&beijing, "chen").await;
+    lyon.admin("ResumeWork", json!({ "name": "sites" })).await;
+    wait_until_stored(&in_beijing, "width", "beijing, lyon, paris").await;
+    alice.client.put("/user-alice/plots/spin", "1").await;
+    wait_until_stored(&alice.client, "spin", "beijing, lyon").await;
+    beijing.stop_node(0).await;
+    paris.admin("ResumeWork", json!({ "name": "sites" })).await;
+
+    alice.share("user-alice", "plots/", "bob", false).await;
+
+    wait_for("the share works", async || bob.s3("GET", "/user-alice/plots/width").await.status == 200).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
