@@ -19,6 +19,10 @@ class Actor:
 
     def _key(self):
         keys = [it for it in self.user.credentials if it.keys and not it.scope]
+        if self.route == "sync":
+            # A laptop's key has its own tree, in which entries of Shared may be hidden, closed or renamed.
+            of_laptops = {laptop.credential for laptop in self.world.laptops.values()}
+            keys = [it for it in keys if it not in of_laptops]
         working = [it for it in keys if it.is_valid.at(self.site) == {True}]
         return require(working or keys, "the user has no key")[-1]
 
