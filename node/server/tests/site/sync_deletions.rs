@@ -121,6 +121,29 @@ async fn deleting_a_folder_spares_the_files_that_have_arrived_since_the_last_run
     assert_eq!(alice.client.keys("user-alice").await, ["large"]);
 }
 
+/// A node that crashes forgets the transfers of the last minute, which may be all that a new computer has made.
+#[tokio::test(flavor = "multi_thread")]
+async fn without_a_known_transfer_a_deletion_spares_the_files_that_are_newer_than_the_key() {
+    let site = Site::start().await;
+    let (alice, _) = person(&site, "alice").await;
+    for (folder, has_begun_run) in [("here", true), ("elsewhere", false)] {
+        alice.client.put(&format!("/user-alice/{folder}/known"), "x").await;
+        // The key must fall into another millisecond than either file.
+        alice.client.put("/user-alice/large", vec![0; 1 << 20]).await;
+        let tree =
+            Tree::of(&site, &site.client(&alice.call("CreateOwnKey", json!({ "name": folder })).await));
+        alice.client.put("/user-alice/large", vec![1; 1 << 20]).await;
+        alice.client.put(&format!("/user-alice/{folder}/new"), "x").await;
+        if has_begun_run {
+            tree.begin_run().await;
+        }
+
+        tree.sync("DELETE", &format!("/{folder}")).await.expect(204);
+    }
+
+    assert_eq!(alice.client.keys("user-alice").await, ["elsewhere/new", "here/new", "large"]);
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn more_than_half_of_a_share_waits_for_a_decision_whichever_way_it_is_removed() {
     let site = Site::start().await;

@@ -80,6 +80,7 @@ async fn folder_renames_deletions_dates_and_chunked_files_reach_the_other_site()
     })
     .await;
     assert!(alice.client.get("/user-alice/final/big").await == data);
+    there.begin_run().await;
     there.sync("DELETE", "/final").await.expect(204);
     wait_for("the deletion arrives", async || here.drive_names("/").await == ["Shared/"]).await;
     assert_eq!(here.names("/").await, ["Shared/", "final/"]);

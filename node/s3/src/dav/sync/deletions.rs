@@ -6,6 +6,7 @@ use mucura_identity::Principal;
 use mucura_identity::computers::deletions::{self, Verdict};
 use mucura_identity::mounts::Mount;
 use mucura_metadata::accounts::computer::DeletionCount;
+use mucura_metadata::sync::computers_since;
 use mucura_metadata::{HideFolder, ListQuery, ListedObject, VersionRecord};
 use mucura_s3_wire::ErrorCode;
 use mucura_s3_wire::dav::sync::is_sync_client;
@@ -41,12 +42,19 @@ pub(in crate::dav) fn is_spared(folder: &Path, object: &ListedObject<VersionReco
 }
 
 /// The path of a DELETE, with what its computer can know of the files in it.
-pub(super) fn as_known(call: &Call<'_>, location: &Location, path: &Path) -> Path {
-    let of_run = activity::current_run(call, &location.tree).map(|run| run.known_through);
-    let is_desktop = is_sync_client(call.facts.head.headers);
-    let known_through =
-        of_run.unwrap_or_else(|| activity::last_transfer(&location.tree).filter(|_| is_desktop));
-    Path { known_through, ..path.clone() }
+pub(super) async fn as_known(call: &Call<'_>, location: &Location) -> Result<Path, Failure> {
+    let ((mount, path), tree) = (location.changeable()?, &location.tree);
+    if !is_sync_client(call.facts.head.headers) {
+        return Ok(path.clone());
+    }
+    let mut known_through =
+        activity::current_run(call, tree).map_or(activity::last_transfer(tree), |run| run.known_through);
+    // A crash can lose all transfers of a new computer, and earlier releases did not store any.
+    if known_through.is_none() && tree.computer.is_some() {
+        let upgraded = call.fresh.read_accounts(|accounts| Ok(computers_since(accounts.view)?)).await?;
+        known_through = Some(mount.since.max(upgraded));
+    }
+    Ok(Path { known_through, ..path.clone() })
 }
 
 /// Fails if removing this path would be part of a mass deletion that the user has not allowed.

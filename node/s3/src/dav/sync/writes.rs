@@ -82,8 +82,7 @@ fn name_in_shared(location: &Location) -> Option<String> {
 }
 
 async fn delete(call: &Call<'_>, location: &Location, payload: &mut Payload) -> Result<Answer, Failure> {
-    let (mount, path) = location.changeable()?;
-    let path = deletions::as_known(call, location, path);
+    let (mount, path) = (location.changeable()?.0, deletions::as_known(call, location).await?);
     Box::pin(deletions::check(call, location, &path)).await?;
     let answer = on_object(call, OperationName::DeleteObject, &path, payload).await?;
     deletions::hide_removed(call, location, mount, &path).await;
