@@ -39,6 +39,7 @@ pub(crate) struct Plan {
     pub(crate) session_life: Duration,
     pub(crate) lifecycle_day: Duration,
     pub(crate) lifecycle_changes_per_s: u64,
+    pub(crate) gc_grace_s: u64,
     pub(crate) metadata_reserve_bytes: Option<u64>,
     pub(crate) part_bytes_max: u64,
 }
@@ -52,6 +53,7 @@ impl Default for Plan {
             session_life: Duration::from_secs(3600),
             lifecycle_day: Duration::from_secs(86_400),
             lifecycle_changes_per_s: 200,
+            gc_grace_s: 0,
             metadata_reserve_bytes: Some(0),
             part_bytes_max: 5 << 30,
         }
@@ -154,7 +156,7 @@ impl Site {
             part_bytes_max: self.plan.part_bytes_max,
             lifecycle_day: self.plan.lifecycle_day,
             settings: SiteSettings::default()
-                .with("storage.gc_grace_s", 0)
+                .with("storage.gc_grace_s", self.plan.gc_grace_s)
                 .with("lifecycle.changes_per_s", self.plan.lifecycle_changes_per_s),
         };
         let mut log = ConsensusConfig::new(id, dir.dir().meta());

@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use futures_util::StreamExt;
 use mucura_log_check::ExpectedError;
+use mucura_metadata::{EmptyTrash, all_trash};
 use mucura_store::{DriveServiceState, StoreError};
 use mucura_types::DriveId;
 
-use crate::harness::{Site, bytes, deadline, deletion, sibling, wait_for};
+use crate::harness::{Plan, Site, bytes, deadline, deletion, sibling, wait_for};
 use crate::{MIB, short_sessions};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -38,6 +39,39 @@ async fn a_shard_that_rots_or_vanishes_is_never_served_and_is_rebuilt() {
         site.shard_paths() == files && site.at_risk().await == 0
     })
     .await;
+    site.stop().await;
+}
+
+/// The leader collects garbage by its own clock, so a node cannot tell whether a missing shard of it was collected.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_missing_shard_counts_against_its_drive_only_if_it_is_not_garbage() {
+    let site = Site::start_as(Plan { gc_grace_s: 3600, ..Plan::default() }).await;
+    let bucket = site.bucket("data").await;
+    for key in ["deleted", "kept"] {
+        let before = site.shard_paths();
+        site.put(0, bucket, key, &bytes(1, 6 * MIB)).await.unwrap();
+        let shard = site.shard_paths().into_iter().find(|path| !before.contains(path)).unwrap();
+        std::fs::remove_file(shard).unwrap();
+    }
+    let left = site.shard_files();
+    site.store(0).delete_object(deletion(bucket, "deleted"), Default::default(), deadline()).await.unwrap();
+    let trash = site.store(0).read_accounts(|it| all_trash(it.view, None, 1).unwrap()).await.unwrap();
+    site.propose(0, EmptyTrash { bucket, places: vec![trash[0].1.clone()] }).await;
+    for node in 0..3 {
+        site.fresh(node).await;
+    }
+
+    site.scrub().await;
+
+    wait_for("both are rebuilt", Duration::from_secs(30), || async { site.shard_files() == left + 2 }).await;
+    wait_for("the scrub has ended", Duration::from_secs(30), || async {
+        let scrubs = site.store(0).drive_scrubs(None).await.unwrap();
+        scrubs.len() == site.store(0).status().await.unwrap().drives.len()
+            && scrubs.values().all(|it| it.completed_ms.is_some())
+    })
+    .await;
+    let scrubs = site.store(0).drive_scrubs(None).await.unwrap();
+    assert_eq!(scrubs.values().map(|it| it.corrupt_shards).sum::<u64>(), 1);
     site.stop().await;
 }
 

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use mucura_chunks::{ChunkError, Drive, DriveState, ShardName};
-use mucura_metadata::{Record, Version};
+use mucura_metadata::{Record, Version, garbage_of_write};
 use mucura_types::DriveId;
 use serde::{Deserialize, Serialize};
 use tokio::task::JoinSet;
@@ -349,6 +349,8 @@ impl Scrubber {
     async fn scrub_shard(&self, drive: &Drive, shard: ShardName) -> Result<(), Interrupted> {
         let Err(error) = drive.verify(shard).await else { return Ok(()) };
         let id = drive.identity().drive;
+        // This is read first, because the collector removes the garbage entry together with the chunk's record.
+        let garbage = self.metadata.read(move |view| garbage_of_write(view, shard.chunk.write)).await;
         let is_wanted = self.metadata.wanted_chunk(shard.chunk).await.map(|found| {
             found.is_some_and(|(topology, record)| {
                 expected_on(&topology, shard.chunk, &record, id).contains(&shard.into())
@@ -357,16 +359,24 @@ impl Scrubber {
         match error {
             // The shard was collected as garbage, or has moved, since the drive listed it.
             ChunkError::NotFound { .. } if matches!(is_wanted, Ok(false)) => {}
+            // The leader may have collected it, so the drive is not blamed. The repair asks the metadata again.
+            ChunkError::NotFound { .. } if is_wanted.is_err() || !matches!(garbage, Ok(None)) => {
+                self.request_repair(id, shard);
+            }
             ChunkError::Corrupt { .. } | ChunkError::NotFound { .. } => {
                 tracing::warn!(drive = %id, %error, "scrub found a corrupt shard; it will be rebuilt");
-                self.keeper.with_audit(id, |audit| audit.missing.insert(ShardRef::from(shard)));
-                self.keeper.found_damage.ring();
+                self.request_repair(id, shard);
                 self.record(reference_to(drive), |scrub| scrub.corrupt_shards += 1).await;
             }
             ChunkError::Failed { .. } => return Err(Interrupted(id)),
             other => tracing::info!(drive = %id, error = %other, "scrub a shard"),
         }
         Ok(())
+    }
+
+    fn request_repair(&self, drive: DriveId, shard: ShardName) {
+        self.keeper.with_audit(drive, |audit| audit.missing.insert(ShardRef::from(shard)));
+        self.keeper.found_damage.ring();
     }
 }
 
