@@ -7,11 +7,22 @@ from types import SimpleNamespace
 import pytest
 
 from harness.desk import UNTOUCHED, Desk, synchronise
+from harness.interrupter import Interrupter
 from harness.sync_client import STABLE
 
 pytestmark = pytest.mark.full
 
 PAPER = {"paper/main.tex": b"main", "paper/figures/mass.py": b"plot"}
+
+
+class LineWithoutDownloads(Interrupter):
+    """While it is broken, it closes the connection of each download."""
+
+    is_broken = False
+
+    def note(self, method, head):
+        if self.is_broken and method == "GET":
+            raise ConnectionResetError
 
 
 @pytest.fixture
@@ -133,6 +144,27 @@ def test_deleting_a_folder_spares_what_a_job_has_added_since_the_last_run(ada, v
     ada.put({"run/new": b"new"})
     synchronise(laptop, laptop)
     assert laptop.files() == ada.files() == {"run/new": b"new"} | UNTOUCHED
+
+
+@pytest.mark.parametrize("new", ["run/new", "run/sub/new", "run/other/new", "run/sub/old"])
+def test_deleting_a_folder_spares_what_an_interrupted_run_has_not_fetched(ada, version, new):
+    with LineWithoutDownloads(ada.demo.described["sync_url"]) as line:
+        ada.put({"run/plot": b"plot", "run/sub/old": b"old"})
+        synchronise(laptop := ada.computer(version, line.url))
+        ada.put({new: b"new"})
+        line.is_broken = True
+        laptop.sync()
+        line.is_broken = False
+        assert b"new" not in laptop.files().values()
+
+        laptop.remove("run")
+        # This run can fail, because the client also tries to download into the folder that it deletes.
+        laptop.sync()
+        synchronise(laptop)
+        assert laptop.files() == ada.files() == {new: b"new"} | UNTOUCHED
+        laptop.remove("run")
+        synchronise(laptop)
+        assert ada.files() == UNTOUCHED
 
 
 def test_a_conflicted_copy_is_uploaded_and_an_equal_adler32_hides_no_change(ada, version):

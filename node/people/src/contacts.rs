@@ -10,6 +10,8 @@ use mucura_types::Timestamp;
 const CONTACTS_MAX: usize = 100_000;
 /// The activity of a computer is stored at most once in this time, and so is each kind of refusal.
 const WRITE_INTERVAL_MS: u64 = 60_000;
+/// A run that finds this many unfinished folders counts all folders as unfinished.
+const UNFINISHED_MAX: usize = 32;
 
 /// The last run of a desktop client that has begun at this node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,6 +26,11 @@ struct Contact {
     last: Timestamp,
     last_transfer: Option<Timestamp>,
     run: Option<SyncRun>,
+    /// The last run before `run` that has made a transfer. If that run found unfinished folders, it has the
+    /// `known_through` of the run that left them.
+    previous_run: Option<SyncRun>,
+    /// The paths of the deepest folders that `run` has listed although they have not changed since `previous_run`.
+    unfinished: Vec<String>,
     stored: Option<Timestamp>,
     /// When a refusal was last stored, for other requests and for uploads.
     refusals: [Timestamp; 2],
@@ -41,6 +48,10 @@ pub struct Contacts(Mutex<State>);
 
 /// A computer whose activity is to be stored, with its last transfer.
 pub(crate) type Activity = (Arc<Principal>, Option<Timestamp>);
+
+fn is_unfinished(unfinished: &[String], folder: &str) -> bool {
+    unfinished.len() >= UNFINISHED_MAX || unfinished.iter().any(|other| other.starts_with(folder))
+}
 
 impl State {
     fn touch(&mut self, access_key: &str, now: Timestamp) -> &mut Contact {
@@ -76,7 +87,34 @@ impl Contacts {
     pub fn begin_run(&self, access_key: &str, now: Timestamp, stored_transfer: Option<Timestamp>) {
         let mut state = self.lock();
         let contact = state.touch(access_key, now);
+        if let Some(run) = contact.run.filter(|run| contact.last_transfer >= Some(run.begun)) {
+            let interrupted = contact.previous_run.filter(|_| !contact.unfinished.is_empty());
+            contact.previous_run = Some(SyncRun { begun: run.begun, ..interrupted.unwrap_or(run) });
+        }
+        contact.unfinished = Vec::new();
         contact.run = Some(SyncRun { begun: now, known_through: contact.last_transfer.max(stored_transfer) });
+    }
+
+    /// Notes that the current run has listed a subfolder. The client skips each unchanged folder that it has
+    /// synchronised completely, so listing one shows that an earlier run has not finished it.
+    pub fn note_listing(&self, access_key: &str, folder: String, changed: Timestamp) {
+        let mut state = self.lock();
+        let Some(Contact { previous_run: Some(previous), unfinished, .. }) =
+            state.contacts.get_mut(access_key)
+        else {
+            return;
+        };
+        if changed < previous.begun && !is_unfinished(unfinished, &folder) {
+            unfinished.retain(|other| !folder.starts_with(other));
+            unfinished.push(folder);
+        }
+    }
+
+    /// The earlier run that has not finished this folder or one below it, if the current run has shown that.
+    pub fn interrupted_run(&self, access_key: &str, folder: &str) -> Option<SyncRun> {
+        let state = self.lock();
+        let contact = state.contacts.get(access_key)?;
+        contact.previous_run.filter(|_| is_unfinished(&contact.unfinished, folder))
     }
 
     /// The current run; `None` if another node has served the computer since its last run here.

@@ -121,6 +121,50 @@ async fn deleting_a_folder_spares_the_files_that_have_arrived_since_the_last_run
     assert_eq!(alice.client.keys("user-alice").await, ["large"]);
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_deletion_spares_the_new_files_of_a_folder_that_earlier_runs_have_not_finished() {
+    let site = Site::start().await;
+    let (alice, tree) = person(&site, "alice").await;
+    let put = async |keys: &[&str]| {
+        // The files must fall into another millisecond than the runs before and after them.
+        alice.client.put("/user-alice/large", vec![0; 1 << 20]).await;
+        join_all(keys.iter().map(async |key| alice.client.put(&format!("/user-alice/{key}"), "x").await))
+            .await;
+        alice.client.put("/user-alice/large", vec![1; 1 << 20]).await;
+    };
+    let run = async |listed: &[&str]| {
+        tree.begin_run().await;
+        join_all(listed.iter().map(|folder| tree.names(folder))).await;
+    };
+    put(&["first/new", "stuck/sub/old", "stuck-not/old"]).await;
+    run(&["/first", "/stuck", "/stuck/sub", "/stuck-not"]).await;
+    run(&["/first"]).await;
+    tree.sync("DELETE", "/first").await.expect(204);
+    run(&["/first"]).await;
+    put(&["other"]).await;
+    tree.begin_run().await;
+    tree.sync("GET", "/other").await.expect(200);
+
+    put(&["stuck/sub/new", "stuck-not/new"]).await;
+    run(&["/stuck", "/stuck/sub", "/stuck-not"]).await;
+    run(&["/stuck", "/stuck/sub"]).await;
+    run(&[]).await;
+    put(&["stuck/latest"]).await;
+    run(&["/stuck", "/stuck/sub"]).await;
+    for folder in ["/stuck", "/stuck-not"] {
+        tree.sync("DELETE", folder).await.expect(204);
+    }
+
+    let kept = ["first/new", "large", "other", "stuck/latest", "stuck/sub/new"];
+    assert_eq!(alice.client.keys("user-alice").await, kept);
+    run(&["/stuck", "/stuck/sub"]).await;
+    run(&[]).await;
+    for folder in ["/first", "/stuck"] {
+        tree.sync("DELETE", folder).await.expect(204);
+    }
+    assert_eq!(alice.client.keys("user-alice").await, ["large", "other"]);
+}
+
 /// A node that crashes forgets the transfers of the last minute, which may be all that a new computer has made.
 #[tokio::test(flavor = "multi_thread")]
 async fn without_a_known_transfer_a_deletion_spares_the_files_that_are_newer_than_the_key() {

@@ -12,6 +12,7 @@ use mucura_s3_wire::{ErrorCode, RequestHead};
 use mucura_types::Timestamp;
 
 use super::location::CLOSED;
+use crate::dav::resource::Path;
 use crate::errors::Failure;
 use crate::request::call::Call;
 use crate::request::incoming::Incoming;
@@ -54,6 +55,22 @@ pub(super) fn last_transfer(tree: &Tree) -> Option<Timestamp> {
 pub(super) fn current_run(call: &Call<'_>, tree: &Tree) -> Option<SyncRun> {
     let access_key = call.principal()?.parent_key().filter(|_| is_sync_client(call.facts.head.headers))?;
     call.shared.accounts.contacts().run(access_key, last_transfer(tree))
+}
+
+/// Notes that the current run has listed a subfolder that was last changed at this time.
+pub(super) fn note_listing(call: &Call<'_>, folder: &Path, changed: Timestamp) {
+    if let Some(access_key) = call.principal().and_then(Principal::parent_key) {
+        call.shared.accounts.contacts().note_listing(access_key, full_path(folder), changed);
+    }
+}
+
+/// The earlier run that has not finished this folder, as far as the listings of the current run show.
+pub(super) fn interrupted_run(call: &Call<'_>, folder: &Path) -> Option<SyncRun> {
+    call.shared.accounts.contacts().interrupted_run(call.principal()?.parent_key()?, &full_path(folder))
+}
+
+fn full_path(folder: &Path) -> String {
+    format!("{}/{}", folder.bucket, folder.prefix())
 }
 
 /// Changes the entries of the caller's computer.

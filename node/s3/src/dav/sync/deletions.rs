@@ -47,8 +47,13 @@ pub(super) async fn as_known(call: &Call<'_>, location: &Location) -> Result<Pat
     if !is_sync_client(call.facts.head.headers) {
         return Ok(path.clone());
     }
-    let mut known_through =
-        activity::current_run(call, tree).map_or(activity::last_transfer(tree), |run| run.known_through);
+    let run = activity::current_run(call, tree);
+    let mut known_through = run.map_or(activity::last_transfer(tree), |run| run.known_through);
+    if let Some(interrupted) = run.and_then(|_| activity::interrupted_run(call, path)) {
+        // Before its first run with this mount, the computer had none of the files.
+        known_through =
+            Some(interrupted.known_through.filter(|time| *time >= mount.since).unwrap_or_default());
+    }
     // A crash can lose all transfers of a new computer, and earlier releases did not store any.
     if known_through.is_none() && tree.computer.is_some() {
         let upgraded = call.fresh.read_accounts(|accounts| Ok(computers_since(accounts.view)?)).await?;

@@ -13,6 +13,7 @@ use mucura_s3_wire::dav::sync::is_sync_client;
 use mucura_s3_wire::dav::{Depth, Dialect, Entry, OWNCLOUD, Propfind};
 use mucura_s3_wire::{ErrorCode, S3Error};
 use mucura_store::ObjectInfo;
+use mucura_types::Timestamp;
 
 use super::activity::{self, Activity};
 use super::entries::{Describer, above_mounts, closed_mount, folder_facts, shared_bytes};
@@ -98,9 +99,12 @@ pub(super) async fn find(
     let too_many =
         || denied(&format!("a folder with more than {SUBFOLDERS_MAX} subfolders cannot be listed here"));
     let folders = folders.all.ok_or_else(too_many)?;
+    let run = activity::current_run(call, tree);
+    if let Some(folder) = path.listed.as_ref().filter(|_| run.is_some() && !activity.begins_run) {
+        activity::note_listing(call, path, Timestamp(folder.modified_ms));
+    }
     // The run may have listed the new parent before the move, and would then find the folder in neither.
-    let run = activity::current_run(call, tree)
-        .filter(|run| call.shared.accounts.now().since_ms(run.begun) < DISCOVERY_MS);
+    let run = run.filter(|run| call.shared.accounts.now().since_ms(run.begun) < DISCOVERY_MS);
     if run.is_some_and(|run| folders.last_moved_out > Some(run.begun)) {
         return Err(S3Error::with_message(
             ErrorCode::ServiceUnavailable,
