@@ -1,5 +1,6 @@
 """Previews show what is in a file, and read only what they need."""
 
+import base64
 import io
 import json
 import math
@@ -7,6 +8,7 @@ import math
 import awkward
 import numpy
 import pyarrow.parquet
+import pytest
 import uproot
 from playwright.sync_api import expect
 
@@ -33,6 +35,9 @@ def test_tables_texts_and_documents_are_shown_as_they_were_saved(ada):
         "china.csv": ("探测器,能量(MeV)\r\n中心探测器,12.5\r\n".encode("gbk"), "th:text-is('探测器')"),
         "france.csv": (b"1,5;0,25\r\n2,5;0,31\r\n", "td:text-is('0,25')"),
         "titled.csv": (b"Gains, run 7, 2026\n1,5;0,25\n2,5;0,31\n", "td:text-is('0,31')"),
+        "comment.csv": (b"# run 7, calibrated, v2\n" * 30 + b"gain;x\n1,5;2\n", "th:text-is('gain')"),
+        "title.csv": (b"Gains\ngain,x\n1,2\n", "pre:text-is('Gains') + table th:text-is('x')"),
+        "numpy.csv": (b"# made by fit.py\n# run,mass\n1,91\n", "th:text-is('mass')"),
         "wide.csv": (b"a," * 119 + b"a", ":text('The first 100 of 120 columns')"),
         "joined.csv": (b"a,b\r\n1,2\r\n \r\n3,4\n5,6\r\n", "tbody tr:nth-child(3) td:text-is('5')"),
         "job.log": (LOG.encode(), "pre:has-text('segfault à la fin')"),
@@ -113,3 +118,57 @@ def test_the_fields_of_an_rntuple_and_the_last_branch_of_a_wide_tree_are_drawn(a
     expect(frame.get_by_text("1 of 400")).to_be_visible()
     frame.get_by_role("button", name="branch_399").click()
     expect(frame.locator(".canvas text", has_text="560").first).to_be_attached()
+
+
+@pytest.mark.full
+def test_a_histogram_covers_every_value_that_it_claims_or_counts_the_others(ada, folder):
+    random = numpy.random.default_rng(1)
+    columns = {
+        "mass": numpy.concatenate([random.normal(mass, 2, 5000) for mass in (91, 125)]),
+        "first": numpy.concatenate([[1000.5], random.normal(91, 2, 9999)]),
+        "gaps": numpy.concatenate([[math.nan, math.inf], random.normal(91, 2, 9998)]),
+        "none": numpy.full(10_000, math.nan),
+    }
+    with uproot.recreate(folder / "z.root") as file:
+        tree = file.mktree("tree", dict.fromkeys(columns, "float64"))
+        for half in (slice(5000), slice(5000, None)):
+            tree.extend({name: values[half] for name, values in columns.items()})
+        file.mkrntuple("tuple", columns)
+    store(ada, {"z.root": (folder / "z.root").read_bytes()})
+    frame = preview(ada, "z.root")
+    for source in ("tuple", "tree"):
+        frame.get_by_role("button", name=source).click()
+        expect(frame.locator(".note")).to_contain_text("entries" if source == "tree" else "stored values")
+        for name, label in (("mass", "125"), ("first", "900")):
+            frame.get_by_role("button", name=name).click()
+            expect(frame.locator(".xaxis_container text", has_text=label).first).to_be_attached()
+            expect(frame.locator(".note")).not_to_contain_text("outside")
+        frame.get_by_role("button", name="gaps").click()
+        expect(frame.locator(".note")).to_contain_text("2 values are outside the axis or not a number")
+        frame.get_by_role("button", name="none").click()
+        expect(frame.get_by_text("It has no numbers to draw")).to_be_visible()
+
+
+@pytest.mark.full
+def test_a_notebook_marks_each_plot_and_picture_that_it_leaves_out(ada):
+    outputs = [
+        {"text/html": '<div id="plot"></div><script>draw()</script>', "text/plain": "a plot"},
+        {"application/javascript": "draw()"},
+        {"application/vnd.plotly.v1+json": {}, "text/plain": "Figure()"},
+        {"text/html": "<table><tr><td>&lt;script&gt;</td></tr></table>"},
+        {"text/latex": "$m$", "text/plain": "m"},
+    ]
+    attachments = {"a.png": {"image/png": base64.b64encode(PNG).decode()}}
+    cells = [
+        {"cell_type": "code", "outputs": [{"data": data} for data in outputs]},
+        {
+            "cell_type": "markdown",
+            "source": "![](attachment:a.png) ![](fig/b.png)",
+            "attachments": attachments,
+        },
+    ]
+    store(ada, {"fit.ipynb": json.dumps({"cells": cells})})
+    frame = preview(ada, "fit.ipynb")
+    expect(frame.locator(".omission")).to_contain_text(["Interactive"] * 3 + ["“fig/b.png” is not shown"])
+    expect(frame.locator(".omission")).to_have_count(4)
+    expect(frame.locator("img")).to_have_js_property("naturalWidth", 1)

@@ -37,6 +37,10 @@ export const forFiles = {
   Folders: ["Dossiers", "文件夹"],
   "Free up space": ["Libérer de l’espace", "释放空间"],
   "In the trash": ["Dans la corbeille", "在回收站中"],
+  "Interactive or embedded content is not shown here.": [
+    "Le contenu interactif ou intégré n’est pas affiché ici.",
+    "此处不显示交互式或嵌入的内容。",
+  ],
   "Into a new folder there": ["Dans un nouveau dossier à cet endroit", "放入该位置的新文件夹"],
   "It has no numbers to draw.": ["Il n’y a aucun nombre à tracer.", "没有可绘制的数值。"],
   "Keep none": ["N’en garder aucune", "不保留"],
@@ -113,6 +117,10 @@ export const forFiles = {
     "Le propriétaire a peut-être des versions antérieures.",
     "所有者可能有更早的版本。",
   ],
+  "The picture “{name}” is not shown, because it is in another file.": [
+    "L’image « {name} » n’est pas affichée, car elle se trouve dans un autre fichier.",
+    "图片“{name}”位于另一个文件中，因此未显示。",
+  ],
   "The sites were last in sync on {time}.": [
     "Dernière synchronisation des sites : {time}.",
     "各站点上次同步于 {time}。",
@@ -178,6 +186,10 @@ export const forFiles = {
       "可以从“已删除的文件”中恢复。在“存储空间”中删除旧版本之前，它们仍计入配额。",
     ],
   "Your quota": ["Votre quota", "您的配额"],
+  "{count, plural, one {# value is} other {# values are}} outside the axis or not a number": [
+    "{count, plural, one {# valeur est hors de l’axe ou n’est pas un nombre} other {# valeurs sont hors de l’axe ou ne sont pas des nombres}}",
+    "{count, number} 个值超出坐标轴范围或不是数字",
+  ],
   "“{name}” is in another space. Everybody who can open it will get access.": [
     "« {name} » se trouve dans un autre espace. Toute personne qui peut l’ouvrir y aura accès.",
     "“{name}”位于另一个空间，能打开它的人都将获得访问权限。",

@@ -14,6 +14,10 @@ const MARKDOWN_BYTES_MAX = 1_000_000;
 /** `$$…$$`, or `$…$` without a space inside the signs and a digit after them, so that prices stay text. */
 const FORMULA = /^\$\$([^$]+)\$\$|^\$(?!\s)([^$\n]+)(?<!\s)\$(?!\d)/;
 
+/** The elements that cannot work in the frame, because they need a script or another file. */
+const INTERACTIVE = /<(script|iframe|object|embed|canvas|video|audio)\b/i;
+const RASTER_TYPES = ["image/png", "image/jpeg", "image/gif"];
+
 marked.use({
   extensions: [
     {
@@ -41,6 +45,16 @@ interface Cell {
   cell_type: string;
   source?: Lines;
   outputs?: Output[];
+  /** The pictures of a Markdown cell, by their names and then by their types. */
+  attachments?: Record<string, Record<string, Lines>>;
+}
+
+function omission(text: string): HTMLElement {
+  return element("span", "omission", text);
+}
+
+function omittedInteractive(): HTMLElement {
+  return omission(t("Interactive or embedded content is not shown here."));
 }
 
 function fromHtml(html: string): HTMLElement {
@@ -55,6 +69,11 @@ function fromHtml(html: string): HTMLElement {
     link.title = link.getAttribute("href") ?? "";
     link.removeAttribute("href");
   }
+  for (const picture of content.querySelectorAll("img:not([src^='data:'])")) {
+    const name = picture.getAttribute("src") ?? picture.getAttribute("alt") ?? "";
+    picture.replaceWith(omission(t("The picture “{name}” is not shown, because it is in another file.", { name })));
+  }
+  if (INTERACTIVE.test(html)) content.append(omittedInteractive());
   return content;
 }
 
@@ -87,14 +106,28 @@ function join(lines: Lines): string {
   return Array.isArray(lines) ? lines.join("") : (lines ?? "");
 }
 
+function rasterUrl(data: Record<string, Lines> = {}): string | undefined {
+  const type = RASTER_TYPES.find((known) => data[known]);
+  return type && `data:${type};base64,${join(data[type]).replace(/\s/g, "")}`;
+}
+
+function withAttachments({ source, attachments }: Cell): string {
+  return join(source).replace(
+    /attachment:([^)"'\s]+)/g,
+    (reference, name: string) => rasterUrl(attachments?.[name.replaceAll("%20", " ")]) ?? reference,
+  );
+}
+
 function showOutput({ text, traceback, data = {} }: Output): HTMLElement {
-  const [raster, plain] = [["image/png", "image/jpeg"].find((type) => data[type]), join(data["text/plain"])];
-  if (raster) return image(`data:${raster};base64,${join(data[raster])}`, plain);
+  const [raster, plain] = [rasterUrl(data), join(data["text/plain"])];
+  if (raster) return image(raster, plain);
   if (data["image/svg+xml"]) return image(svgUrl(join(data["image/svg+xml"])), plain);
   if (data["text/html"]) return fromHtml(join(data["text/html"]));
   if (data["text/markdown"]) return fromMarkdown(join(data["text/markdown"]));
   // biome-ignore lint/suspicious/noControlCharactersInRegex: these are the colour codes of terminals
-  return element("pre", "", (traceback?.join("\n") ?? (join(text) || plain)).replace(/\x1b\[[\d;]*m/g, ""));
+  const shown = element("pre", "", (traceback?.join("\n") ?? (join(text) || plain)).replace(/\x1b\[[\d;]*m/g, ""));
+  const isText = Object.keys(data).every((type) => type.startsWith("text/") || type === "application/json");
+  return isText ? shown : element("div", "", shown, omittedInteractive());
 }
 
 /** Python writes `NaN` and `Infinity` into the outputs of a notebook, which JSON does not allow. */
@@ -107,7 +140,7 @@ export async function showNotebook(source: Source, view: HTMLElement): Promise<v
   const { cells }: { cells?: Cell[] } = JSON.parse(withoutSpecialNumbers(json));
   if (!Array.isArray(cells)) throw new Error(t("The file is damaged."));
   for (const cell of cells) {
-    if (cell.cell_type === "markdown") view.append(fromMarkdown(join(cell.source)));
+    if (cell.cell_type === "markdown") view.append(fromMarkdown(withAttachments(cell)));
     else view.append(element("pre", "code", join(cell.source)), ...(cell.outputs ?? []).map(showOutput));
   }
 }

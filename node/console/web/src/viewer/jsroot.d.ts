@@ -43,7 +43,26 @@ declare module "jsroot/tree" {
     fEntries: number;
     fBranches: { arr: Branch[] };
   }
-  export function treeDraw(tree: Tree, options: { expr: string; branch: Branch; numentries: number }): Promise<object>;
+  export interface Histogram {
+    fArray: Iterable<number>;
+  }
+  export class TDrawSelector {
+    /** How many values are collected before the axis is chosen. */
+    arr_limit: number;
+    vars: Array<{ buf: ArrayLike<unknown> & Iterable<unknown> }>;
+    getMinMaxBins(axis: number, bins: number): unknown;
+  }
+  export type ProcessFunction = (source: object, selector: TDrawSelector, options: object) => Promise<TDrawSelector>;
+  export function treeDraw(
+    source: object,
+    options: {
+      expr: string;
+      branch: object;
+      numentries: number;
+      SelectorClass: typeof TDrawSelector;
+      processFunction?: ProcessFunction;
+    },
+  ): Promise<Histogram | null>;
 }
 
 declare module "jsroot/rntuple" {
@@ -65,8 +84,5 @@ declare module "jsroot/rntuple" {
     pageLocations: Array<Array<{ pages: Array<{ numElements: number | bigint }> }>>;
   }
   export function readHeaderFooter(tuple: object): Promise<Layout | null>;
-  export function rntupleDraw(
-    tuple: object,
-    options: { expr: string; branch: Field; numentries: number },
-  ): Promise<object>;
+  export const rntupleProcess: import("jsroot/tree").ProcessFunction;
 }

@@ -4,18 +4,13 @@
 // histogram needs only the innermost column, so each one is given to JSROOT as if it were a tuple with one plain field.
 
 import { addUserStreamer } from "jsroot/io";
-import { type Field, type Layout, type PhysicalColumn, readHeaderFooter, rntupleDraw } from "jsroot/rntuple";
+import { type Field, type Layout, type PhysicalColumn, readHeaderFooter, rntupleProcess } from "jsroot/rntuple";
 import { t } from "../text/language";
+import { type Column, drawHistogram } from "./histogram";
 
 export const RNTUPLE = "ROOT::RNTuple";
 const NUMERIC = /^(bool|char|float|double|std::u?int\d+_t)$/;
 const DEPTH_MAX = 32;
-
-/** A branch of a tree, or a field of an RNTuple. The note says how much of it the histogram has. */
-export interface Column {
-  name: string;
-  draw: () => Promise<{ histogram: object | null; note: string }>;
-}
 
 // The files of uproot do not describe this class. The format fixes its layout.
 addUserStreamer(RNTUPLE, (buffer, anchor) => {
@@ -34,7 +29,7 @@ function pathOf(fields: Field[], field: Field, depth: number = 0): string {
   return pathOf(fields, parent, depth + 1) + (field.fieldName === "_0" ? "" : `.${field.fieldName}`);
 }
 
-async function drawColumn(
+function drawColumn(
   tuple: object,
   layout: Layout,
   field: Field,
@@ -58,10 +53,8 @@ async function drawColumn(
     count < stored || layout.clusterGroups.length > 1
       ? t("The first {count, number} values", { count })
       : t("All {count, number} stored values", { count });
-  return {
-    histogram: count > 0 ? await rntupleDraw({ ...tuple, builder }, { expr: "", branch, numentries: count }) : null,
-    note: `${note} · ${t("Only numeric fields are listed")}`,
-  };
+  const caption = `${note} · ${t("Only numeric fields are listed")}`;
+  return drawHistogram({ ...tuple, builder }, branch, count, caption, rntupleProcess);
 }
 
 export async function columnsOfTuple(tuple: object, valuesMax: number): Promise<Column[]> {

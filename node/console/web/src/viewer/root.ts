@@ -3,11 +3,12 @@
 import { gStyle, settings } from "jsroot/core";
 import { cleanup, draw } from "jsroot/draw";
 import { FileProxy, openFile, type RootDirectory, type RootFile } from "jsroot/io";
-import { type Branch, type Tree, treeDraw } from "jsroot/tree";
+import type { Branch, Tree } from "jsroot/tree";
 import { t } from "../text/language";
 import { choices, element } from "./elements";
+import { type Column, drawHistogram } from "./histogram";
 import type { Source } from "./protocol";
-import { type Column, columnsOfTuple, RNTUPLE } from "./rntuple";
+import { columnsOfTuple, RNTUPLE } from "./rntuple";
 
 const DIRECTORIES_MAX = 200;
 const ENTRIES_DRAWN = 100_000;
@@ -70,7 +71,7 @@ function columnsOfTree(tree: Tree): Column[] {
       : t("All {count, number} entries", { count });
   return leaves(tree.fBranches.arr).map((branch) => ({
     name: branch.fName,
-    draw: async () => ({ histogram: await treeDraw(tree, { expr: "", branch, numentries: count }), note }),
+    draw: () => drawHistogram(tree, branch, count, note),
   }));
 }
 
@@ -97,7 +98,6 @@ export async function showRoot(source: Source, view: HTMLElement): Promise<void>
       async (column) => {
         caption.textContent = "";
         const { histogram, note } = await column.draw();
-        if (!histogram) throw new Error(t("It has no numbers to draw."));
         caption.textContent = note;
         await paint(Object.assign(histogram, { fTitle: column.name }), "hist");
       },
