@@ -9,6 +9,7 @@ from playwright.sync_api import expect
 from harness.console import (
     accessibility_violations,
     choose,
+    confirm,
     copied,
     download,
     download_zip,
@@ -207,3 +208,34 @@ def test_an_owner_learns_why_a_share_is_suspended_and_resumes_it(ada, new_user):
     expect(page.get_by_role("dialog").get_by_text("mass.txt")).to_be_visible()
     submit(page)
     assert bob.s3().get_object(Bucket=ada.bucket, Key="plots/mass.txt")["Body"].read() == b"91"
+
+
+@pytest.mark.full
+def test_the_last_manager_is_warned_before_she_leaves_or_takes_another_role(ada, new_user):
+    page, bob, group = ada.page, new_user("bob"), unique("juno")
+    ada.demo.ctl().run("group", "create", group, "--manager", ada.name)
+    page.goto(f"{ada.console}/account")
+    dialog, warning = page.get_by_role("dialog"), "The group will have no manager"
+    leave = page.get_by_role("row").filter(has_text=ada.name).get_by_role("button", name="Remove")
+    leave.click()
+    expect(dialog).to_contain_text(warning)
+    confirm(page, "Cancel")
+    press(page, "Add a member")
+    fill_dialog(page, {"User name": ada.name, "Role": "Reader"})
+    press(dialog, "Add a member")
+    expect(dialog).to_contain_text(warning)
+    confirm(page, "Cancel")
+
+    perform(page, "Add a member", {"User name": bob.name, "Role": "Manager"})
+    expect(page.get_by_role("row").filter(has_text=bob.name)).to_be_visible()
+    leave.click()
+    expect(dialog).to_contain_text("stop working")
+    expect(dialog).not_to_contain_text(warning)
+
+
+@pytest.mark.full
+def test_a_tab_notices_that_somebody_else_has_signed_in(ada, new_user):
+    bob = new_user("bob")
+    ada.page.context.add_cookies(bob.page.context.cookies())
+    ada.page.evaluate("dispatchEvent(new Event('focus'))")
+    expect(ada.page).to_have_url(f"{ada.console}/files/{bob.bucket}/")

@@ -5,7 +5,7 @@ import { createRoot } from "react-dom/client";
 import { App } from "./App";
 import { statusOf } from "./api/errors";
 import { queries } from "./api/queries";
-import { loadSession, session, signIn, takeReturnPath } from "./session";
+import { loadSession, reloadWhenUserChanges, session, signIn, takeReturnPath } from "./session";
 import { Failure } from "./ui/States";
 import { uploads } from "./uploads/queue";
 
@@ -20,6 +20,7 @@ async function start(element: HTMLElement): Promise<void> {
     return statusOf(error) === 401 ? signIn() : root.render(<Failure error={error} retry={() => location.reload()} />);
   }
   history.replaceState(null, "", takeReturnPath());
+  reloadWhenUserChanges();
   uploads.restore(session.user ?? "root");
   root.render(
     <QueryClientProvider client={queries}>

@@ -26,6 +26,14 @@ export async function loadSession(): Promise<void> {
   session = await fetchJson<Session>("/api/session");
 }
 
+/** All tabs share one session, so signing in as somebody else in one of them changes whom the others act for. */
+export function reloadWhenUserChanges(): void {
+  addEventListener("focus", async () => {
+    const current = await fetchJson<Session>("/api/session").catch(() => session);
+    if (current.user !== session.user) location.assign(location.pathname.startsWith("/operate") ? location.href : "/");
+  });
+}
+
 /** Whether the files are shown as root sees them, because no user is signed in. */
 export function isRoot(): boolean {
   return session.user === null && session.operator?.role === "root";

@@ -101,8 +101,15 @@ function Managed(): ReactNode {
 }
 
 function ManagedGroup({ group: { name: group, members } }: { group: Group }): ReactNode {
+  const managers = members.filter(({ role }) => role === "manager").map(({ user }) => user);
+  const warningFor = (user: string): ReactNode =>
+    managers.length === 1 &&
+    managers[0] === user && (
+      <p>{t("The group will have no manager. Only an operator can then add members or name a new manager.")}</p>
+    );
   const add: Action = {
     label: t("Add a member"),
+    question: async (values) => values("role") !== "manager" && warningFor(values("user")),
     fields: [{ name: "user", label: t("User name") }, groupRoleField()],
     run: (values) => own("SetManagedMember", { group, user: values("user"), role: values("role") as GroupRole }),
   };
@@ -114,7 +121,15 @@ function ManagedGroup({ group: { name: group, members } }: { group: Group }): Re
   const remove = (user: string): Action => ({
     label: t("Remove"),
     isDangerous: true,
-    description: t("This ends the access of: {name}", { name: user }),
+    description: (
+      <>
+        <p>{t("This ends the access of: {name}", { name: user })}</p>
+        {managers.includes(user) && (
+          <p>{t("The links that this person has made in the group’s spaces stop working.")}</p>
+        )}
+        {warningFor(user)}
+      </>
+    ),
     run: () => own("SetManagedMember", { group, user, role: null }),
   });
   const tools = (

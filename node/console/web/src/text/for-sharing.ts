@@ -32,6 +32,14 @@ export const forSharing = {
       "L’adresse reste la même. Après un changement de mot de passe, les personnes qui l’ont déjà ouverte gardent leur accès jusqu’à douze heures.",
       "链接地址不变。修改密码后，已打开链接的人最多还能访问十二小时。",
     ],
+  "The group will have no manager. Only an operator can then add members or name a new manager.": [
+    "Le groupe n’aura plus de responsable. Seul un opérateur pourra alors ajouter des membres ou nommer un responsable.",
+    "该组将没有组管理员。此后只有运维人员可以添加成员或指定新的组管理员。",
+  ],
+  "The links that this person has made in the group’s spaces stop working.": [
+    "Les liens que cette personne a créés dans les espaces du groupe cessent de fonctionner.",
+    "此人在该组空间中创建的链接将失效。",
+  ],
   "There are no files here. If you expected some, ask {name}.": [
     "Il n’y a aucun fichier ici. Si vous en attendiez, contactez {name}.",
     "这里没有文件。如有疑问，请联系 {name}。",
