@@ -2,6 +2,7 @@
 
 import unicodedata
 
+import pytest
 from playwright.sync_api import expect
 
 from harness.console import (
@@ -12,6 +13,7 @@ from harness.console import (
     from_menu,
     line_of,
     open_folder,
+    perform,
     press,
     show_plan,
     store,
@@ -97,3 +99,22 @@ def test_on_a_phone_an_undo_brings_back_only_what_was_just_moved_or_deleted(ada)
     assert stored(ada) == {"top/": b"", "top/run/a": b"a"}
     page.goto(f"{ada.console}/trash")
     expect(page.get_by_role("button", name="Restore", exact=True)).to_be_in_viewport(ratio=1)
+
+
+@pytest.mark.full
+def test_the_list_keeps_its_order_and_position_and_the_panel_follows_a_rename(ada):
+    page, grid = ada.page, ada.page.get_by_role("grid")
+    store(ada, {f"run{number}/a.txt": b"a" for number in range(80)})
+    open_folder(ada)
+    press(grid, "Name")
+    grid.evaluate("grid => grid.scrollTop = grid.scrollHeight / 2 - 200")
+    grid.get_by_role("link", name="run40", exact=True).click()
+    grid.get_by_role("link", name="a.txt").click()
+    perform(page, "Rename", {"New name": "b.txt"}, on="a.txt")
+    expect(page.get_by_role("complementary", name="b.txt")).to_contain_text("1\xa0B")
+
+    page.go_back()
+    page.go_back()
+    expect(grid.locator("[aria-sort=descending]")).to_contain_text("Name")
+    expect(grid.get_by_role("link", name="run40", exact=True)).to_be_in_viewport()
+    expect(grid.locator(".cursor")).to_contain_text("run40")

@@ -6,7 +6,7 @@ import pytest
 from playwright.sync_api import expect
 
 from harness import layout
-from harness.console import confirm, copied, press
+from harness.console import confirm, copied, press, upload
 from harness.console_operator import Operator
 from harness.provoked import CHANGES_HELD, LINK_ENDED, SHARDS_DAMAGED, TAKEN_OVER
 from harness.replicated import ReplicatedBucket
@@ -46,6 +46,28 @@ def test_a_file_is_on_its_way_then_in_conflict_and_then_at_both_sites(linked_dem
     confirm(page, "Keep this one")
     expect(line).to_contain_text("lyon, beijing", timeout=60_000)
     assert there.get_object(Bucket="runs", Key="fit.txt")["Body"].read() == b"lyon"
+
+
+@pytest.mark.full
+def test_away_from_the_home_site_a_waiting_upload_checks_the_name_again(linked_demos, new_page, folder):
+    lyon, beijing = linked_demos
+    here, there = (client("s3", demo, demo.described) for demo in linked_demos)
+    here.create_bucket(Bucket="fits")
+    lyon.ctl().run("bucket", "replicate", "fits", "--to", "beijing")
+    wait_for(lambda: there.put_object(Bucket="fits", Key="first", Body=b""), 60, "beijing has the bucket")
+    (folder / "fit.txt").write_bytes(b"mine")
+    page = new_page()
+    page.goto(beijing.described["console_url"])
+    page.get_by_role("main").get_by_role("link", name="fits").click()
+    page.route("**/s3/fits/fit.txt", lambda route: route.abort())
+    upload(page, folder / "fit.txt")
+    expect(page.get_by_text("The connection is lost")).to_be_visible()
+    there.put_object(Bucket="fits", Key="fit.txt", Body=b"theirs")
+    expect(page.get_by_text("Another file of this name was stored meanwhile")).to_be_visible()
+    page.unroute_all()
+    press(page, "Replace it")
+    expect(page.get_by_text("1 file has arrived")).to_be_visible()
+    assert there.get_object(Bucket="fits", Key="fit.txt")["Body"].read() == b"mine"
 
 
 @pytest.mark.full

@@ -11,12 +11,14 @@ from harness.console import (
     choose,
     confirm,
     copied,
+    drop,
     perform,
     press,
     store,
     stored,
     upload,
 )
+from harness.waiting import wait_for
 
 
 @pytest.fixture
@@ -44,10 +46,7 @@ def test_a_dropped_folder_asks_before_it_replaces_a_file(ada, folder):
     for name in ("old", "new"):
         (folder / "data" / name).write_text("dropped")
     store(ada, {"data/old": b"kept"})
-    browser = page.context.new_cdp_session(page)
-    data = {"items": [], "files": [str(folder / "data")], "dragOperationsMask": 1}
-    for event in ("dragEnter", "dragOver", "drop"):
-        browser.send("Input.dispatchDragEvent", {"type": event, "x": 700, "y": 500, "data": data})
+    drop(page, folder / "data")
     expect(page.get_by_role("dialog")).to_contain_text("1 file exists already: data/old")
     assert accessibility_violations(page) == []
     confirm(page, "Upload")
@@ -67,6 +66,55 @@ def test_after_a_reload_only_the_missing_and_the_changed_parts_are_sent(ada, thr
     expect(page.get_by_text("1 file has arrived")).to_be_visible()
     assert stored(ada)["big.bin"] == three_parts.read_bytes()
     assert sorted(sent) == ["1", "3"]
+
+
+@pytest.mark.full
+def test_an_interrupted_upload_continues_only_with_its_file_and_only_once_its_tab_is_gone(ada, three_parts):
+    first = ada.page
+    upload_two_parts(first, three_parts)
+    page = first.context.new_page()
+    page.goto(first.url)
+    expect(page.get_by_text("This folder is empty")).to_be_visible()
+    wait_for(lambda: page.evaluate("navigator.locks.query()")["pending"], 30, "the second tab waits")
+    expect(page.get_by_role("region", name="Uploads")).to_have_count(0)
+    first.close()
+
+    content = three_parts.read_bytes()
+    (three_parts.parent / "other").mkdir()
+    for name, other in (("other/big.bin", content + b"more"), ("run2.bin", content)):
+        page.reload()
+        (three_parts.parent / name).write_bytes(other)
+        choose(page, lambda: press(page, "Choose the file to continue"), three_parts.parent / name)
+        expect(page.get_by_text("This is another file. Choose “big.bin” of 35\xa0MB")).to_be_visible()
+    assert stored(ada) == {}
+    choose(page, lambda: press(page, "Choose the file to continue"), three_parts)
+    expect(page.get_by_text("1 file has arrived")).to_be_visible()
+    assert stored(ada) == {"big.bin": content}
+
+
+def test_a_folder_is_reported_as_incomplete_until_it_is_dropped_again(ada, folder):
+    page, thesis, questions = ada.page, folder / "thesis", []
+    thesis.mkdir()
+    for name in ("early", "late1", "late2"):
+        (thesis / name).write_text(name)
+    page.get_by_role("searchbox").click()
+    page.on("dialog", lambda dialog: questions.append(dialog.type))
+    page.route(re.compile(r"late\d$"), lambda route: route.fulfill(status=401))
+    drop(page, thesis)
+    expect(page.get_by_role("region", name="Uploads")).to_contain_text("1 of 3 files 2 failed")
+    page.unroute_all()
+
+    notice = page.get_by_text("The upload to “My files / thesis” is incomplete. 2 files were not sent")
+    for _ in range(2):
+        page.reload()
+        expect(notice).to_be_visible()
+    assert (questions, accessibility_violations(page)) == (["beforeunload"], [])
+    expect(page.get_by_role("link", name="thesis")).to_be_visible()
+    drop(page, thesis)
+    confirm(page, "Upload")
+    expect(page.get_by_text("2 files have arrived")).to_be_visible()
+    expect(notice).to_have_count(0)
+    assert (len(stored(ada)), page.evaluate("localStorage.length")) == (3, 0)
 
 
 @pytest.mark.full

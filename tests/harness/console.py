@@ -154,6 +154,14 @@ def upload(page, files, item="Choose files"):
     choose(page, page.get_by_role("menuitem", name=item).click, files)
 
 
+def drop(page, *paths):
+    """Drags files or folders from the desktop onto the page."""
+    browser = page.context.new_cdp_session(page)
+    data = {"items": [], "files": [str(path) for path in paths], "dragOperationsMask": 1}
+    for event in ("dragEnter", "dragOver", "drop"):
+        browser.send("Input.dispatchDragEvent", {"type": event, "x": 700, "y": 500, "data": data})
+
+
 def store(person, objects, **options):
     for key, body in objects.items():
         person.client.put_object(Bucket=person.bucket, Key=key, Body=body, **options)

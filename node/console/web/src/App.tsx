@@ -24,7 +24,7 @@ import { ActionDialog } from "./ui/ActionDialog";
 import { isMenuOpen, Page } from "./ui/Page";
 import { Boundary, Empty, Loading, Notice } from "./ui/States";
 import { Toast } from "./ui/Toast";
-import { Tray } from "./uploads/Tray";
+import { Tray, UnsentNotices } from "./uploads/Tray";
 
 const Operate = lazy(() => import("./operate/Operate"));
 
@@ -58,6 +58,7 @@ export function App(): ReactNode {
         {!path.startsWith("/operate") && <NewShares />}
         {!path.startsWith("/operate") && path !== "/sharing/given" && <SuspensionNotice />}
         {!path.startsWith("/operate") && <ComputerNotices path={path} />}
+        {!path.startsWith("/operate") && <UnsentNotices />}
         <Boundary key={path}>
           <Suspense fallback={<Loading />}>
             <View path={path} />

@@ -36,8 +36,8 @@ async function describe(place: Place): Promise<FolderPage & { file: ListedFile }
   return { ...page, file, files: [] };
 }
 
-function replacing(place: Place): MenuEntry {
-  const onPress = (): void => chooseFiles("file", ([chosen]) => chosen && uploads.add(place, chosen.file));
+function replacing(place: Place, { etag }: ListedFile): MenuEntry {
+  const onPress = (): void => chooseFiles("file", ([chosen]) => chosen && uploads.add(place, chosen.file, etag));
   return { label: t("Upload a new version"), onPress };
 }
 
@@ -74,7 +74,7 @@ export function Details({ place, actions }: { place: Place; actions: MenuEntry[]
                 <Icon name="download" />
                 {t("Download")}
               </a>
-              <ActionMenu name={name} actions={[permissions.mayWrite && replacing(place), ...actions]} />
+              <ActionMenu name={name} actions={[permissions.mayWrite && replacing(place, file), ...actions]} />
             </div>
             {file.copies?.has_conflict && (
               <Notice>

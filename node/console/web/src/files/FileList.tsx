@@ -9,14 +9,16 @@ import type { FolderFacts, ListedFile } from "../api/listing";
 import { queries } from "../api/queries";
 import type { Place } from "../api/s3";
 import { useKnownShares } from "../sharing/affected";
+import { Store, useStore } from "../store";
 import { nameOrder } from "../text/format";
 import { t } from "../text/language";
 import type { Selection } from "./actions";
 import { Cells, nameOfEntry, placeOfEntry, totalsQuery } from "./Cells";
 import { dragSource, dragTarget } from "./drag";
-import { isFolder } from "./paths";
+import { isFolder, pathOf } from "./paths";
 
 const LINE_PX = 34;
+const POSITIONS_MAX = 100;
 
 /** Whether the page has shown a list before. */
 let hasNavigated = false;
@@ -50,6 +52,26 @@ interface Props {
 
 type Order = { by: "key" | "size" | "mtime_ms"; sign: 1 | -1 };
 
+/** The order of all folders. */
+const chosenOrder = new Store<Order>({ by: "key", sign: 1 });
+
+/** How far a list is scrolled, and the line of its cursor. */
+type Position = { offset: number; index: number };
+
+/** The positions in the last folders that were shown, by their paths. The oldest comes first. */
+const positions = new Map<string, Position>();
+
+/** The list updates the result in place. */
+function positionIn(folder: Place): Position {
+  const path = pathOf(folder);
+  const position = positions.get(path) ?? { offset: 0, index: 0 };
+  positions.delete(path);
+  positions.set(path, position);
+  const [oldest = ""] = positions.keys();
+  if (positions.size > POSITIONS_MAX) positions.delete(oldest);
+  return position;
+}
+
 /** Folders come first. In a search, the matches in other places come last. */
 function sorted(entries: Entry[], { by, sign }: Order, folder: Place, isSearch: boolean): Entry[] {
   const byName = nameOrder();
@@ -66,8 +88,10 @@ function sorted(entries: Entry[], { by, sign }: Order, folder: Place, isSearch: 
 export function FileList(props: Props): ReactNode {
   const { folder, selected, onSelect, otherSites, isSearch, dragged } = props;
   const [{ bucket, key: prefix }, shares] = [folder, useKnownShares()];
-  const [order, setOrder] = useState<Order>({ by: "key", sign: 1 });
-  const [cursor, setCursor] = useState({ index: 0, anchor: 0 });
+  const order = useStore(chosenOrder);
+  const position = isSearch ? { offset: 0, index: 0 } : positionIn(folder);
+  const firstIndex = Math.min(position.index, props.entries.length - 1);
+  const [cursor, setCursor] = useState({ index: firstIndex, anchor: firstIndex });
   const entries = useMemo(
     () => sorted(props.entries, order, { bucket, key: prefix }, isSearch),
     [props.entries, order, bucket, prefix, isSearch],
@@ -80,6 +104,7 @@ export function FileList(props: Props): ReactNode {
     paddingStart: LINE_PX,
     scrollPaddingStart: LINE_PX,
     overscan: 8,
+    initialOffset: position.offset,
   });
 
   // The list of the last folder is gone, and the focus with it. The keyboard goes on in this one.
@@ -93,6 +118,7 @@ export function FileList(props: Props): ReactNode {
     const range = entries.slice(Math.min(index, cursor.anchor), Math.max(index, cursor.anchor) + 1);
     if (isExtending) onSelect(new Set(range.map(({ key }) => key)));
     setCursor({ index, anchor: isExtending ? cursor.anchor : index });
+    position.index = index;
     lines.scrollToIndex(index);
   };
   const toggle = ({ key }: Entry): void =>
@@ -159,7 +185,7 @@ export function FileList(props: Props): ReactNode {
       <button
         type="button"
         className="bare"
-        onClick={() => setOrder({ by, sign: order.by === by && order.sign > 0 ? -1 : 1 })}
+        onClick={() => chosenOrder.set({ by, sign: order.by === by && order.sign > 0 ? -1 : 1 })}
       >
         {title} {order.by === by && <span aria-hidden="true">{order.sign > 0 ? "↑" : "↓"}</span>}
       </button>
@@ -179,6 +205,9 @@ export function FileList(props: Props): ReactNode {
       aria-rowcount={entries.length + 1}
       aria-activedescendant={items.some(({ index }) => index === cursor.index) ? `entry-${cursor.index}` : undefined}
       onKeyDown={onKeyDown}
+      onScroll={({ currentTarget }) => {
+        position.offset = currentTarget.scrollTop;
+      }}
     >
       <div role="rowgroup" style={{ height: lines.getTotalSize() }}>
         <div role="row" className="line heading" aria-rowindex={1}>

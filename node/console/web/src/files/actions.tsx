@@ -1,21 +1,18 @@
-// What a person can do with the entries of a folder: upload, create and delete.
+// What a person can do with the entries of a folder: create and delete.
 
-import { describeError } from "../api/errors";
-import { collectFiles, type ListedFile, listPage } from "../api/listing";
+import { collectFiles, type ListedFile } from "../api/listing";
 import { type Place, s3 } from "../api/s3";
 import { forEachAtOnce } from "../concurrency";
 import { restoreFiles } from "../history/restore";
 import { isWithin, ownShares, ShareList } from "../sharing/affected";
 import { size, visible } from "../text/format";
 import { t } from "../text/language";
-import { type Action, openAction } from "../ui/actions";
+import type { Action } from "../ui/actions";
 import { lastChange } from "../ui/Toast";
-import type { Chosen } from "../uploads/choose";
-import { uploads } from "../uploads/queue";
 import { forEachFile, REQUESTS_AT_ONCE } from "./batch";
 import { deleteUnchanged } from "./copy";
 import type { Entry } from "./FileList";
-import { placeName } from "./names";
+import { occupantOf } from "./occupant";
 import { baseName, isFolder, parentOf } from "./paths";
 import type { Space } from "./Spaces";
 import { versioningOf } from "./settings";
@@ -60,10 +57,9 @@ export function vacate(bucket: string, entries: Entry[]): Promise<void> {
   });
 }
 
-/** Resolves to false if the folder exists. */
+/** Resolves to false if a file or folder has this name. */
 async function createFolder(place: Place): Promise<boolean> {
-  const { files, folders } = await listPage(place, "folder", {});
-  if (files.length + folders.length > 0) return false;
+  if (await occupantOf(place)) return false;
   await s3("PUT", place, { headers: { "content-md5": EMPTY_MD5 } });
   return true;
 }
@@ -148,49 +144,4 @@ export function deletion(selection: Selection, space?: Space): Action {
       }
     },
   };
-}
-
-/** The chosen files that would replace one in the folder. */
-async function existing(folder: Place, chosen: Chosen[]): Promise<Set<string>> {
-  const tops = new Set(chosen.map(({ path }) => path.replace(/\/.*/s, "/")));
-  const [inner, loose] = [[...tops].filter(isFolder), [...tops].filter((top) => !isFolder(top))];
-  const files: ListedFile[] = [];
-  // A few files are looked up by their names, so that a huge folder need not be listed.
-  for (const name of loose.length > 10 ? [""] : loose)
-    await collectFiles(files, { ...folder, key: folder.key + name }, "folder");
-  for (const name of inner) await collectFiles(files, { ...folder, key: folder.key + name }, "tree");
-  const stored = new Set(files.map(({ key }) => key.slice(folder.key.length)));
-  return new Set(chosen.map(({ path }) => path).filter((path) => stored.has(path) && !isFolder(path)));
-}
-
-/** Starts the uploads, and asks first if that would replace files. */
-export async function upload(folder: Place, chosen: Chosen[]): Promise<void> {
-  const start = (some: Chosen[]): void => {
-    for (const { path, file } of some) uploads.add({ ...folder, key: folder.key + path }, file);
-  };
-  const ask = (description: string, taken?: Set<string>): void => {
-    const skip: Array<[string, string]> = taken ? [["skip", t("Keep them, and upload only the others")]] : [];
-    openAction.set({
-      label: t("Upload"),
-      title: t("Upload to {name}", { name: placeName(folder) }),
-      description,
-      fields: [
-        { name: "existing", label: t("Files that exist already"), options: [...skip, ["replace", t("Replace them")]] },
-      ],
-      run: async (values) => start(chosen.filter(({ path }) => values("existing") === "replace" || !taken?.has(path))),
-    });
-  };
-  try {
-    const taken = await existing(folder, chosen);
-    if (taken.size === 0) return start(chosen);
-    ask(
-      t("{count, plural, one {# file exists already:} other {# files exist already, such as}} {name}", {
-        count: taken.size,
-        name: visible([...taken][0] ?? ""),
-      }),
-      taken,
-    );
-  } catch (error) {
-    ask(`${t("It is not known which of the files exist already.")} ${describeError(error)}`);
-  }
 }

@@ -10,22 +10,9 @@ import { nameOf, type Selection } from "./actions";
 import { forEachFile } from "./batch";
 import { copy } from "./copy";
 import { destinationFields, destinationOf } from "./FolderPicker";
-import { eachFileOf, inside, type Move, occupantOf, sharesOpenedBy } from "./moves";
+import { eachFileOf, inside, type Move, sharesOpenedBy } from "./moves";
 import { placeName } from "./names";
-
-const NUMBERS_MAX = 100;
-
-/** The first of `fit.py`, `fit (2).py` and so on that is neither stored nor among `taken`. */
-async function freePlace(wanted: Place, taken: Set<string>, signal: AbortSignal): Promise<Place> {
-  for (let number = 1; number <= NUMBERS_MAX; number++) {
-    const key = number === 1 ? wanted.key : wanted.key.replace(/\/$|(?<=[^/])(\.tar)?\.[^./]+$|$/, ` (${number})$&`);
-    if (!taken.has(key) && !(await occupantOf({ ...wanted, key }, signal))) {
-      taken.add(key);
-      return { ...wanted, key };
-    }
-  }
-  throw new Error(t("“{name}” exists already.", { name: placeName(wanted) }));
-}
+import { freePlace } from "./occupant";
 
 export function copying(selection: Selection, start: Place): Action {
   const { bucket, entries } = selection;

@@ -1,14 +1,16 @@
 // Renames and moves the entries of a folder. Within a space the site renames them; between spaces they are copied.
 
 import type { ReactNode } from "react";
+import { navigate } from "wouter/use-browser-location";
 import { RequestError } from "../api/errors";
 import type { Share } from "../api/generated";
-import { isHomeOf, type ListedFile, listPage } from "../api/listing";
+import { isHomeOf, type ListedFile } from "../api/listing";
 import { LONG_TIMEOUT_MS, type Place, s3 } from "../api/s3";
 import { covers, isWithin, offerBack, ownShares, ShareList } from "../sharing/affected";
 import { visible } from "../text/format";
 import { t } from "../text/language";
 import type { Action, Progress, Values } from "../ui/actions";
+import { withParameters } from "../ui/Page";
 import { lastChange } from "../ui/Toast";
 import { checkName, filesOf, keepFolders, nameOf, type Selection, vacate } from "./actions";
 import { forEachFile } from "./batch";
@@ -16,7 +18,8 @@ import { move } from "./copy";
 import type { Entry } from "./FileList";
 import { destinationFields, destinationOf } from "./FolderPicker";
 import { placeName } from "./names";
-import { baseName, isFolder, parentOf } from "./paths";
+import { occupantOf } from "./occupant";
+import { baseName, isFolder, parentOf, parsePath } from "./paths";
 
 /** An entry with its new place. */
 export interface Move {
@@ -110,17 +113,6 @@ async function replacedBy(moves: Move[], signal: AbortSignal): Promise<Set<strin
   return replaced;
 }
 
-/** What has the name of this file or folder. */
-export async function occupantOf(place: Place, signal: AbortSignal): Promise<"file" | "folder" | null> {
-  const name = place.key.replace(/\/$/, "");
-  const [{ files }, inside] = await Promise.all([
-    listPage({ ...place, key: name }, "folder", { signal }),
-    listPage({ ...place, key: `${name}/` }, "folder", { signal }),
-  ]);
-  if (inside.files.length + inside.folders.length > 0) return "folder";
-  return files[0]?.key === name ? "file" : null;
-}
-
 /** The shares that reach the entries at their new places, and did not reach them before. */
 export function sharesOpenedBy(bucket: string, moves: Move[], shares: Share[]): Share[] {
   const opens = (share: Share, { entry, to }: Move): boolean =>
@@ -134,16 +126,29 @@ export function inside(folder: Place, { key }: Entry): Place {
 }
 
 /** Carries out moves into one bucket, and adds to `back` the moves that undo them. */
-function moveAll(
+async function moveAll(
   bucket: string,
   moves: Move[],
   replaced: Set<string>,
   progress: Progress,
   back: Move[],
 ): Promise<ReactNode> {
-  return moves[0]?.to.bucket === bucket
-    ? renameAll(bucket, moves, replaced, progress, back)
-    : copyAll(bucket, moves, progress, back);
+  try {
+    return await (moves[0]?.to.bucket === bucket
+      ? renameAll(bucket, moves, replaced, progress, back)
+      : copyAll(bucket, moves, progress, back));
+  } finally {
+    followOpenFile(moves[0]?.to.bucket ?? bucket, back);
+  }
+}
+
+/** Keeps the panel of a file open under its new name, or closes it if the file has left the folder. */
+function followOpenFile(newBucket: string, back: Move[]): void {
+  const [[, folder], name] = [parsePath(location.pathname), new URLSearchParams(location.search).get("file")];
+  const key = name && back.find(({ to }) => to.bucket === folder.bucket && to.key === folder.key + name)?.entry.key;
+  if (!key) return;
+  const isInFolder = newBucket === folder.bucket && parentOf(key) === folder.key;
+  navigate(withParameters({ file: isInFolder ? baseName(key) : "" }), { replace: true });
 }
 
 function undoing(bucket: string, back: Move[]): Action["run"] {

@@ -4,13 +4,14 @@ import { IntlMessageFormat } from "intl-messageformat";
 import { forComputers } from "./for-computers";
 import { forFiles } from "./for-files";
 import { forSharing } from "./for-sharing";
+import { forUploads } from "./for-uploads";
 import { forUsers } from "./for-users";
 
 export const LANGUAGES = { en: "English", fr: "Français", zh: "中文" } as const;
 export type Values = Record<string, string | number>;
 export type Language = keyof typeof LANGUAGES;
 
-export const MESSAGES = { ...forUsers, ...forFiles, ...forSharing, ...forComputers };
+export const MESSAGES = { ...forUsers, ...forFiles, ...forSharing, ...forComputers, ...forUploads };
 const formats = new Map<string, IntlMessageFormat>();
 
 /** The server has chosen it from a cookie or from the browser's languages. */

@@ -2,6 +2,7 @@
 
 import type { ReactNode } from "react";
 import { describeError } from "../api/errors";
+import { placePath } from "../files/names";
 import { baseName } from "../files/paths";
 import { useStore } from "../store";
 import { duration, size, visible } from "../text/format";
@@ -9,11 +10,31 @@ import { t } from "../text/language";
 import { Bar } from "../ui/Charts";
 import { Icon, Status } from "../ui/Icon";
 import { chooseFiles } from "./choose";
+import { Conflict } from "./condition";
 import { idOf, isActive, type Upload, uploads } from "./queue";
 
 const SHOWN_MAX = 20;
+const NOTICES_MAX = 3;
 
 type Explain = (error: unknown) => string;
+
+/** Reports the files that a closed page has not sent. */
+export function UnsentNotices(): ReactNode {
+  return [...useStore(uploads.unsent)].slice(0, NOTICES_MAX).map(([id, { folder, count, example }]) => (
+    <div key={id} className="row news" role="status">
+      <Icon name="upload" tone="accent" />
+      <span className="grow">
+        {t(
+          "The upload to “{folder}” is incomplete. {count, plural, one {# file was not sent:} other {# files were not sent, such as}} “{name}”. Drop the files or the folder again.",
+          { folder: placePath(folder), count, name: visible(example.slice(folder.key.length)) },
+        )}
+      </span>
+      <button type="button" className="bare square" aria-label={t("Dismiss")} onClick={() => uploads.dismissUnsent(id)}>
+        <Icon name="close" />
+      </button>
+    </div>
+  ));
+}
 
 export function Tray({ explain = describeError }: { explain?: Explain }): ReactNode {
   const all = useStore(uploads.shown);
@@ -66,7 +87,9 @@ export function Tray({ explain = describeError }: { explain?: Explain }): ReactN
 
 function Entry({ upload, explain }: { upload: Upload; explain: Explain }): ReactNode {
   const name = visible(baseName(upload.place.key));
-  const chooseAgain = (): void => chooseFiles("file", ([chosen]) => chosen && uploads.add(upload.place, chosen.file));
+  const chooseAgain = (): void =>
+    chooseFiles("file", ([chosen]) => chosen && uploads.continueWith(upload, chosen.file));
+  const { error } = upload;
   const [label, act] = isActive(upload)
     ? [t("Pause"), () => uploads.pause(upload)]
     : upload.file
@@ -84,9 +107,20 @@ function Entry({ upload, explain }: { upload: Upload; explain: Explain }): React
         tone={upload.state === "running" ? "busy" : undefined}
       />
       <span className="quiet">{describe(upload, explain)}</span>
-      <button type="button" className="small" onClick={act}>
-        {label}
-      </button>
+      {error instanceof Conflict ? (
+        <span className="row">
+          <button type="button" className="small" onClick={() => void uploads.keepBoth(upload)}>
+            {t("Keep both")}
+          </button>
+          <button type="button" className="small" onClick={() => uploads.replace(upload, error)}>
+            {t("Replace it")}
+          </button>
+        </span>
+      ) : (
+        <button type="button" className="small" onClick={act}>
+          {label}
+        </button>
+      )}
       <button
         type="button"
         className="small square"

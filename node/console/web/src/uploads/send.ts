@@ -3,6 +3,8 @@
 import { RequestError } from "../api/errors";
 import { children, field, LONG_TIMEOUT_MS, type Place, partList, s3Url, s3Xml } from "../api/s3";
 import { forEachAtOnce, Slots } from "../concurrency";
+import { isFolder } from "../files/paths";
+import { type Replaceable, writeIfUnchanged } from "./condition";
 import { md5 } from "./md5";
 import { put, retrying } from "./transport";
 
@@ -18,6 +20,8 @@ export interface Transfer {
   place: Place;
   file: File;
   signal: AbortSignal;
+  /** Without it, the upload replaces any file. */
+  replaceable?: Replaceable;
   /** The multipart upload that an earlier attempt began. */
   uploadId?: string;
   onBegin: (uploadId: string) => void;
@@ -32,15 +36,27 @@ interface StoredPart {
 }
 
 export async function send(transfer: Transfer): Promise<void> {
-  const { place, file, signal } = transfer;
+  const { place, file, signal, replaceable } = transfer;
   const retry = <T>(attempt: () => Promise<T>): Promise<T> => retrying(signal, transfer.onWait, attempt);
   const headers = {
     "content-type": file.type || "application/octet-stream",
     "x-amz-meta-mtime": String(file.lastModified / 1000),
   };
   const sendPiece = pieceSender(transfer);
+  const finish = (
+    ownEtag: () => Promise<string>,
+    write: (condition: Record<string, string>) => Promise<unknown>,
+  ): Promise<unknown> =>
+    retry(() =>
+      replaceable === undefined || isFolder(place.key)
+        ? write({})
+        : writeIfUnchanged(place, replaceable, ownEtag, write),
+    );
   if (file.size <= PART_BYTES_MIN) {
-    await retry(() => sendPiece(0, file, s3Url(place), headers));
+    await finish(
+      async () => (await md5(file)).hex,
+      (condition) => sendPiece(0, file, s3Url(place), { ...headers, ...condition }),
+    );
     return;
   }
   const earlier = transfer.uploadId;
@@ -57,7 +73,17 @@ export async function send(transfer: Transfer): Promise<void> {
     const url = s3Url(place, { partNumber: String(index + 1), uploadId });
     etags[index] = await retry(() => sendPiece(index, part, url, {}, stored?.get(index + 1)));
   });
-  await retry(() => s3Xml("POST", place, { query: { uploadId }, body: partList(etags), timeoutMs: LONG_TIMEOUT_MS }));
+  const completion = { query: { uploadId }, body: partList(etags), timeoutMs: LONG_TIMEOUT_MS };
+  await finish(
+    () => etagOfParts(etags),
+    (condition) => s3Xml("POST", place, { ...completion, headers: condition }),
+  );
+}
+
+/** The ETag of an object that consists of parts with these ETags. */
+async function etagOfParts(etags: string[]): Promise<string> {
+  const bytes = Uint8Array.from(etags.join("").match(/[\da-f]{2}/g) ?? [], (pair) => Number.parseInt(pair, 16));
+  return `${(await md5(new Blob([bytes]))).hex}-${etags.length}`;
 }
 
 type PieceSender = (
