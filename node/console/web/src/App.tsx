@@ -1,17 +1,14 @@
 // The frame of the console, and which view each path shows.
 
-import { lazy, type ReactNode, Suspense, useEffect, useSyncExternalStore } from "react";
+import { type ComponentType, lazy, type ReactNode, Suspense, useEffect, useSyncExternalStore } from "react";
 import { Redirect } from "wouter";
 import { usePathname } from "wouter/use-browser-location";
-import { Account } from "./account/Account";
 import { ComputerNotices, Computers } from "./account/Computers";
-import { Connect } from "./account/Connect";
 import { Keys } from "./account/Keys";
 import { Folder } from "./files/Folder";
 import { parsePath } from "./files/paths";
 import { Spaces } from "./files/Spaces";
 import { Storage } from "./history/Storage";
-import { Trash } from "./history/Trash";
 import { Navigation } from "./Navigation";
 import { languageChanges } from "./preferences";
 import { isRoot, session, signIn } from "./session";
@@ -26,9 +23,12 @@ import { Boundary, Empty, Loading, Notice } from "./ui/States";
 import { Toast } from "./ui/Toast";
 import { Tray, UnsentNotices } from "./uploads/Tray";
 
+const Account = lazy(async () => ({ default: (await import("./lazyViews")).Account }));
+const Connect = lazy(async () => ({ default: (await import("./lazyViews")).Connect }));
+const Trash = lazy(async () => ({ default: (await import("./lazyViews")).Trash }));
 const Operate = lazy(() => import("./operate/Operate"));
 
-const OF_USERS: Record<string, () => ReactNode> = {
+const OF_USERS: Record<string, ComponentType> = {
   "/sharing/received": ReceivedShares,
   "/sharing/given": GivenShares,
   "/account": Account,

@@ -1,0 +1,5 @@
+// The users' views that are not part of the first page. They are one chunk, because small chunks compress badly.
+
+export { Account } from "./account/Account";
+export { Connect } from "./account/Connect";
+export { Trash } from "./history/Trash";
