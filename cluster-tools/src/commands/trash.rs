@@ -77,12 +77,12 @@ impl RestoreArguments {
             let mut done = page(is_dry_run, None).await?;
             while done.place.is_some() {
                 let next = page(is_dry_run, done.place).await?;
-                let denied = done.denied.into_iter().chain(next.denied).reduce(u64::saturating_add);
-                let withheld = done.withheld.into_iter().chain(next.withheld).reduce(u64::saturating_add);
+                let sum = |a: Option<u64>, b| a.into_iter().chain(b).reduce(u64::saturating_add);
                 done = Undeleted {
                     restored: done.restored + next.restored,
-                    denied,
-                    withheld,
+                    denied: sum(done.denied, next.denied),
+                    withheld: sum(done.withheld, next.withheld),
+                    unreadable: sum(done.unreadable, next.unreadable),
                     place: next.place,
                 };
             }
@@ -93,7 +93,7 @@ impl RestoreArguments {
             let plan = format!("{} would be restored in {bucket}.", counted(found.restored, "object"));
             if self.dry_run {
                 out.print(&found, |_| plan + "\n")?;
-                return check_none_denied(&found);
+                return check_none_skipped(&found);
             }
             if found.restored > 0 {
                 confirm(
@@ -104,20 +104,26 @@ impl RestoreArguments {
         }
         let done = all(false).await?;
         out.print(&done, |all| match all.restored {
-0 if all.denied.or(all.withheld).is_some() => "Restored 0 objects.\n".to_owned(),
+0 if all.denied.or(all.withheld).or(all.unreadable).is_some() => "Restored 0 objects.\n".to_owned(),
             0 if self.replaced => "Restored 0 objects: no version was removed within that time.\n".to_owned(),
             0 => "Restored 0 objects: no deleted key was found. To undo overwrites, add --replaced and --within.\n"
                 .to_owned(),
             count => format!("Restored {}.\n", counted(count, "object")),
 })?;
-        check_none_denied(&done)
+        check_none_skipped(&done)
     }
 }
 
-fn check_none_denied(done: &Undeleted) -> anyhow::Result<()> {
+fn check_none_skipped(done: &Undeleted) -> anyhow::Result<()> {
     if let Some(count) = done.withheld {
         anyhow::bail!(
             "skipped {}, which a share, link or policy would open to new readers; to confirm that, add --allow-new-readers",
+            counted(count, "object")
+        );
+    }
+    if let Some(count) = done.unreadable {
+        anyhow::bail!(
+            "skipped {} whose data this site cannot read; if drives or a back end are down, try again when they are back",
             counted(count, "object")
         );
     }

@@ -4,6 +4,7 @@ pub(crate) mod client_stream;
 pub(crate) mod digest;
 pub(crate) mod moving;
 pub(crate) mod note;
+pub(crate) mod presence;
 pub(crate) mod read;
 pub(crate) mod reader;
 pub(crate) mod remote;

@@ -152,6 +152,8 @@ object! {
         pub denied: Option<u64>,
         /// The number of objects that were skipped for lack of `allow_new_readers`; `null` if there are none.
         pub withheld: Option<u64>,
+        /// The number of objects that were skipped because their data cannot be read; `null` if there are none.
+        pub unreadable: Option<u64>,
         /// The continuation token for the next call; `null` if there is nothing more.
         pub place: Option<String>,
     }
@@ -179,6 +181,7 @@ impl Call for Undelete {
                 restored: 212,
                 denied: None,
                 withheld: None,
+                unreadable: None,
                 place: Some("removed:2026/run-0911.h5".to_owned()),
             },
         )

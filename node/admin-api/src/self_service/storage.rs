@@ -110,7 +110,7 @@ call!(RestoreOwnObjects => Undeleted, POST, User, {
     let (bucket, prefix) = ("user-alice".to_owned(), Some("thesis/".to_owned()));
     let (since_ms, allow_new_readers) = (Some(1_803_902_400_000), true);
     let request = Self { bucket, prefix, since_ms, replaced: true, dry_run: false, allow_new_readers, place: None };
-    (request, Undeleted { restored: 12, denied: Some(1), withheld: None, place: None })
+    (request, Undeleted { restored: 12, denied: Some(1), withheld: None, unreadable: None, place: None })
 });
 
 object! {
@@ -137,7 +137,7 @@ call!(RestoreOwnVersion => Undeleted, POST, User, {
     let TrashedVersion { key, id, .. } = TrashedVersion::example();
     let bucket = "user-alice".to_owned();
     let request = Self { bucket, key, id, only_if_deleted: true, allow_new_readers: true };
-    (request, Undeleted { restored: 1, denied: None, withheld: None, place: None })
+    (request, Undeleted { restored: 1, denied: None, withheld: None, unreadable: None, place: None })
 });
 
 object! {

@@ -146,7 +146,7 @@ impl Handler for RestoreOwnVersion {
             .store()
             .restore_version(grant, place, options, Instant::now() + RESTORE_TIMEOUT)
             .await??;
-        Ok(Undeleted { restored: 1, denied: None, withheld: None, place: None })
+        Ok(Undeleted { restored: 1, denied: None, withheld: None, unreadable: None, place: None })
     }
 }
 

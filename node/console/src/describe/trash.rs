@@ -121,11 +121,13 @@ pub fn restore_place(token: Option<&str>) -> Result<UndeletePlace, AccountError>
 }
 
 pub async fn restore(store: &Store, wanted: &Undelete, deadline: Instant) -> Result<Undeleted, ServiceError> {
-    let UndeletedPage { restored, denied, withheld, next } = store.undelete(wanted, deadline).await?;
+    let UndeletedPage { restored, denied, withheld, unreadable, next } =
+        store.undelete(wanted, deadline).await?;
     Ok(Undeleted {
         restored,
         denied: (denied > 0).then_some(denied),
         withheld: (withheld > 0).then_some(withheld),
+        unreadable: (unreadable > 0).then_some(unreadable),
         place: next.as_ref().map(UndeletePlace::to_token),
     })
 }

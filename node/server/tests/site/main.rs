@@ -28,6 +28,7 @@ mod replica_status;
 mod replicas;
 mod request_cost;
 mod request_limits;
+mod restored_data;
 mod restored_names;
 mod routes;
 mod s3;

@@ -31,7 +31,7 @@ pub type ObjectStream = Pin<Box<dyn Stream<Item = Result<Bytes, StoreError>> + S
 
 /// A run of consecutive bytes of a body, and where they are stored.
 #[derive(Clone, Debug)]
-enum Extent {
+pub(super) enum Extent {
     /// The bytes are in the metadata, encrypted with the site key.
     Inline { sealed: Bytes, range: Range<u64> },
     /// The bytes are in a chunk, on drives.
@@ -40,6 +40,18 @@ enum Extent {
     Blob { place: BlobPlace, range: Range<u64> },
     /// The bytes are at another site.
     Remote { body: Arc<dyn RemoteBody>, range: Range<u64> },
+}
+
+impl Extent {
+    pub(super) fn copy(&self) -> Option<BodyCopy> {
+        match self {
+            Self::Chunk { place, .. } => Some(BodyCopy { write: place.chunk.write, backend: None }),
+            Self::Blob { place, .. } => {
+                Some(BodyCopy { write: place.id.write, backend: Some(place.backend) })
+            }
+            Self::Inline { .. } | Self::Remote { .. } => None,
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -169,10 +181,22 @@ pub(crate) fn copies_read(
     topology: &Topology,
     version: &VersionRecord,
 ) -> Result<Option<Vec<BodyCopy>>, ExecuteError> {
+    let whole = stored_extents(view, topology, version, usize::MAX)?
+        .filter(|(_, size)| *size == version.summary.size);
+    Ok(whole.map(|(extents, _)| extents.iter().filter_map(Extent::copy).collect()))
+}
+
+/// The extents of a version's first `parts_max` parts, and the size of those parts. `None` if a record is missing.
+pub(super) fn stored_extents(
+    view: &dyn View,
+    topology: &Topology,
+    version: &VersionRecord,
+    parts_max: usize,
+) -> Result<Option<(Vec<Extent>, u64)>, ExecuteError> {
     let stored = |size: u64, seal: Option<Seal>| seal.map_or(size, |seal| seal.stored);
     let bodies = match version.body {
         Body::Parts(upload) => Vec::from_iter(
-            parts_of_upload(view, upload, 0, usize::MAX)?
+            parts_of_upload(view, upload, 0, parts_max)?
                 .into_iter()
                 .map(|(_, part)| (part.body, part.size, part.seal)),
         ),
@@ -186,12 +210,7 @@ pub(crate) fn copies_read(
             Err(LayoutFault::Damage(_)) => return Ok(None),
         }
     }
-    let copy = |extent: &Extent| match extent {
-        Extent::Chunk { place, .. } => Some(BodyCopy { write: place.chunk.write, backend: None }),
-        Extent::Blob { place, .. } => Some(BodyCopy { write: place.id.write, backend: Some(place.backend) }),
-        Extent::Inline { .. } | Extent::Remote { .. } => None,
-    };
-    Ok((total == version.summary.size).then(|| extents.iter().filter_map(copy).collect()))
+    Ok(Some((extents, total)))
 }
 
 /// Finds where the bytes `range` of a body are stored. All rows are read as of one log index, so they agree.

@@ -27,7 +27,7 @@ const SEARCHED_PAGE: usize = 10_000;
 
 /// What a restore does about one version.
 pub(super) enum Step {
-    Send(Box<Command>),
+    Send(Box<Change>),
     Denied(AccountError),
     /// It would get new readers at this key.
     Withheld(Bytes),
@@ -35,9 +35,17 @@ pub(super) enum Step {
     Failed(StoreError),
 }
 
+/// A command of a restore, with what decides whether it is safe to send.
+pub(super) struct Change {
+    pub(super) command: Command,
+    /// The version that it takes out of the trash or moves to another key.
+    pub(super) version: Option<VersionRecord>,
+    pub(super) replaces_file: bool,
+}
+
 impl Step {
-    fn send(command: impl Into<Command>) -> Self {
-        Self::Send(Box::new(command.into()))
+    fn send(command: impl Into<Command>, version: Option<&VersionRecord>, replaces_file: bool) -> Self {
+        Self::Send(Box::new(Change { command: command.into(), version: version.cloned(), replaces_file }))
     }
 }
 
@@ -127,14 +135,15 @@ impl RestorePlan {
     ) -> Step {
         let (bucket, needs_consent) =
             (self.grant.bucket(), self.grant.trashed_needs_consent((&place, found), &to));
+        let send = |command: Command| Step::send(command, Some(&found.version), current.is_some());
         match self.objection([&place.key, &to], &found.version, current.is_some(), needs_consent) {
             Some(objection) => objection,
             None if to != place.key => match self.wrap(&found.version, [&place.key, &to]) {
-                Ok(wrapped_key) => Step::send(RestoreTo { bucket, place, to, current, wrapped_key }),
+                Ok(wrapped_key) => send(RestoreTo { bucket, place, to, current, wrapped_key }.into()),
                 Err(error) => Step::Failed(error),
             },
-            None if current.is_none() => Step::send(RestoreVersion { bucket, place }),
-            None => Step::send(RestoreOver { bucket, place, current }),
+            None if current.is_none() => send(RestoreVersion { bucket, place }.into()),
+            None => send(RestoreOver { bucket, place, current }.into()),
         }
     }
 
@@ -175,8 +184,11 @@ impl RestorePlan {
             let HiddenVersion { key, markers, version, .. } = file;
             match self.objection([&key; 2], &version, false, needs_consent) {
                 Some(objection) => steps.push(objection),
-                None => steps
-                    .extend(markers.into_iter().map(|id| Step::send(remove_marker(bucket, key.clone(), id)))),
+                None => steps.extend(
+                    markers
+                        .into_iter()
+                        .map(|id| Step::send(remove_marker(bucket, key.clone(), id), None, false)),
+                ),
             }
         }
         Ok((steps, last))
@@ -245,7 +257,8 @@ impl RestorePlan {
         let objection = self.objection([from, to], version, current.is_some(), needs_consent);
         Ok(objection.unwrap_or_else(|| match self.wrap(version, [from, to]) {
             Ok(wrapped_key) => {
-                Step::send(UndoRename { bucket, source, to: to.clone(), since: *since, wrapped_key })
+                let command = UndoRename { bucket, source, to: to.clone(), since: *since, wrapped_key };
+                Step::send(command, Some(version), current.is_some())
             }
             Err(error) => Step::Failed(error),
         }))

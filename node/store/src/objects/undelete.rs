@@ -2,14 +2,15 @@
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use futures_util::stream::{self, StreamExt as _};
+use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use mucura_identity::AccountError;
 use mucura_identity::trash::TrashGrant;
-use mucura_metadata::{self as metadata, Rejection, TrashPlace, Versioning};
+use mucura_metadata::{self as metadata, Command, Rejection, TrashPlace, Versioning};
 use mucura_types::Timestamp;
 use tokio::time::Instant;
 
-use super::restore_plan::{RestorePlan, Step};
+use super::restore_plan::{Change, RestorePlan, Step};
+use crate::body::presence::Presence;
 use crate::error::StoreError;
 use crate::store::Store;
 
@@ -50,6 +51,8 @@ pub struct UndeletedPage {
     pub denied: u64,
     /// The objects that were skipped because they would get new readers.
     pub withheld: u64,
+    /// The objects that were skipped because their data cannot be read.
+    pub unreadable: u64,
     /// Where to go on; `None` at the end.
     pub next: Option<UndeletePlace>,
 }
@@ -93,6 +96,20 @@ impl UndeletePlace {
 }
 
 impl Store {
+    /// Returns the command of a change, or why it must not be sent. A version that is out of reach may return to a free
+    /// key, because it could otherwise expire before its drives are back.
+    async fn check_data(&self, change: Change) -> Result<Result<Command, &'static str>, StoreError> {
+        let Change { command, version, replaces_file } = change;
+        let Some(version) = version else { return Ok(Ok(command)) };
+        Ok(match self.objects().presence(version).await? {
+            Presence::Lost => Err("this site cannot find the data of this version, so it is not restored"),
+            Presence::OutOfReach if replaces_file => Err(
+                "the data of this version cannot be read now, so it does not replace the current file; try again later",
+            ),
+            Presence::OutOfReach | Presence::Present => Ok(command),
+        })
+    }
+
     /// Makes one version in the trash the current one of its key. Without versioning, the version that is current now
     /// goes to the trash. The inner error says why the caller may not do that.
     pub async fn restore_version(
@@ -112,7 +129,10 @@ impl Store {
         let conflict = |text: String| Ok(Err(AccountError::Conflict(text)));
         match self.metadata().scan(move |view| plan.one_version(view, place, options.only_if_deleted)).await?
         {
-            Step::Send(command) => self.metadata().gateway.once(*command, deadline).await.map(|_| Ok(())),
+            Step::Send(change) => match self.check_data(*change).await? {
+                Ok(command) => self.metadata().gateway.once(command, deadline).await.map(|_| Ok(())),
+                Err(reason) => conflict(reason.to_owned()),
+            },
             Step::Denied(denial) => Ok(Err(denial)),
             Step::Failed(error) => Err(error),
             Step::Occupied => conflict("another file has this name now".to_owned()),
@@ -152,18 +172,28 @@ impl Store {
                 has_consent: wanted.has_consent,
             };
             let (steps, next) = self.metadata().scan(move |view| plan.page(view, place, replaced)).await?;
-            let (mut commands, mut denied, mut withheld) = (Vec::new(), 0, 0);
+            let (mut changes, mut denied, mut withheld) = (Vec::new(), 0, 0);
             for step in steps {
                 match step {
-                    Step::Send(command) => commands.push(*command),
+                    Step::Send(change) => changes.push(*change),
                     Step::Denied(_) => denied += 1,
                     Step::Withheld(_) => withheld += 1,
                     Step::Occupied => {}
                     Step::Failed(error) => return Err(error),
                 }
             }
+            let checks = stream::iter(changes).map(|change| self.check_data(change)).buffered(AT_ONCE);
+            let checked: Vec<_> = checks.try_collect().await?;
+            let unreadable = checked.iter().filter(|result| result.is_err()).count() as u64;
+            let commands = Vec::from_iter(checked.into_iter().flatten());
             if wanted.is_dry_run {
-                return Ok(UndeletedPage { restored: commands.len() as u64, denied, withheld, next });
+                return Ok(UndeletedPage {
+                    restored: commands.len() as u64,
+                    denied,
+                    withheld,
+                    unreadable,
+                    next,
+                });
             }
             let mut done = stream::iter(commands)
                 .map(|command| self.metadata().gateway.repeatable(command, deadline))
@@ -177,7 +207,7 @@ impl Store {
                     Err(error) => return Err(error),
                 }
             }
-            Ok(UndeletedPage { restored: count, denied, withheld, next })
+            Ok(UndeletedPage { restored: count, denied, withheld, unreadable, next })
         })
     }
 }

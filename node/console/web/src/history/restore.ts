@@ -86,6 +86,7 @@ export function restoreMany({ bucket, key: prefix }: Place): Action {
   let sinceMs = 0;
   let denied = 0;
   let withheld = 0;
+  let unreadable = 0;
   const restore = async (
     values: Values,
     isDryRun: boolean,
@@ -104,12 +105,14 @@ export function restoreMany({ bucket, key: prefix }: Place): Action {
     let total = 0;
     withheld = 0;
     denied = 0;
+    unreadable = 0;
     await allPages(async (place) => {
       signal.throwIfAborted();
       const page = await own("RestoreOwnObjects", { ...wanted, place });
       total += page.restored + (page.withheld ?? 0);
       withheld += page.withheld ?? 0;
       denied += page.denied ?? 0;
+      unreadable += page.unreadable ?? 0;
       report?.(total);
       return page;
     }, RESTORED_PAGES_MAX);
@@ -136,15 +139,16 @@ export function restoreMany({ bucket, key: prefix }: Place): Action {
       sinceMs = Date.now() - Number(values("within")) * 1000;
       planned = await restore(values, true, signal);
       const total = t("This restores {count, plural, one {# file} other {# files}}.", { count: planned });
-      const restores = withheld > 0 ? `${total} ${newReaders(withheld)}` : total;
-      if (denied === 0) return restores;
       const skips = t(
         "The access rules do not let you restore {count, plural, one {# other file} other {# other files}}.",
         {
           count: denied,
         },
       );
-      return `${restores} ${skips}`;
+      const lacks = t("{count, plural, one {# other file} other {# other files}} cannot be read.", {
+        count: unreadable,
+      });
+      return [total, withheld && newReaders(withheld), denied && skips, unreadable && lacks].filter(Boolean).join(" ");
     },
     run: async (values, { signal, report }) => {
       await restore(values, false, signal, (done) => report(done, planned));
