@@ -278,7 +278,7 @@ cargo_build() {
 # Builds the programs, so that the tests which only need these can start while the Rust tests are compiled.
 # With one test among its targets, Cargo gives the libraries the same features as in `build_tests`.
 build() {
-    once build cargo_build --bins --test tidy
+    once build cargo_build --bins --examples --test tidy
 }
 
 # Cargo's messages name the test programs, which `unit` runs.
