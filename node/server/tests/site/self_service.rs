@@ -1,5 +1,6 @@
 //! What researchers do in the console: keys, shares, links, the trash, and files in the browser.
 
+use mucura_runtime::{Clock as _, SystemClock};
 use serde_json::json;
 
 use crate::harness::{Site, User, noise, wait_for};
@@ -99,6 +100,9 @@ async fn a_version_that_lost_a_conflict_is_restored_from_the_trash_after_the_nex
 
     beijing.pause("sites").await;
     alice.client.put("/user-alice/k", "loser").await;
+    // Within one millisecond, the numbers of the sites would decide which version wins.
+    let written_ms = SystemClock.now_ms();
+    wait_for("the clock advances", async || SystemClock.now_ms() > written_ms + 1).await;
     there.put("/user-alice/k", "winner").await;
     beijing.admin("ResumeWork", json!({ "name": "sites" })).await;
     let sizes = async || alice.client.s3("GET", "/user-alice?versions&prefix=k").await.elements("Size");
@@ -113,8 +117,6 @@ async fn a_version_that_lost_a_conflict_is_restored_from_the_trash_after_the_nex
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_console_with_a_public_address_refuses_the_sign_in_link_of_a_demo() {
-    use mucura_runtime::{Clock as _, SystemClock};
-
     let site = Site::start().await;
     User::invite(&site, "alice").await;
     let until = mucura_types::Timestamp(SystemClock.now_ms() + 3_600_000);
