@@ -46,7 +46,7 @@ struct Recorded {
 impl Objects {
     /// A healthy site answers from its metadata alone.
     pub(crate) async fn presence(&self, version: VersionRecord) -> Result<Presence, StoreError> {
-        if version.summary.delete_marker || matches!(version.body, Body::Inline(_) | Body::Elsewhere) {
+        if version.summary.delete_marker || matches!(version.body, Body::Inline(_)) {
             return Ok(Presence::Present);
         }
         let cache = self.metadata.topology.clone();
