@@ -107,3 +107,34 @@ async fn a_version_that_is_out_of_reach_returns_to_a_free_name_and_replaces_a_fi
         assert!(alice.client.get(path).await == body(path));
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn data_that_has_vanished_unnoticed_does_not_replace_a_file() {
+    for store in [None, Some(OtherStore::default())] {
+        let site = Site::start().await;
+        let alice = store_files(&site, store.as_ref()).await;
+        remove_files(&alice).await;
+        match &store {
+            Some(store) => store.contents().keys.retain(|name, _| !is_blob(name)),
+            None => site.remove_shard_files(),
+        }
+
+        let refused = alice.restore("user-alice", "overwritten").await;
+        assert!(refused.status == 409 && refused.text().contains("cannot find the data"), "{refused:?}");
+        assert_eq!(alice.client.get(PATHS[0]).await, b"current");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn during_the_hold_of_a_rebuild_a_version_that_is_out_of_reach_stays_in_the_trash() {
+    let (mut site, store) = (Site::start().await, OtherStore::default());
+    remove_files(&store_files(&site, Some(&store)).await).await;
+    let backup = site.back_up().await;
+    site.rebuild(&backup).await;
+    site.findings().await;
+    site.world.remove_host("store.test");
+    assert_eq!(go_back(&site, false).await, [0, 2]);
+
+    store.serve(&site.world, "store.test");
+    wait_for("the back end answers", async || go_back(&site, true).await == [2, 0]).await;
+}

@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use mucura_metadata::placement::BodyCopy;
-use mucura_metadata::{Body, ExecuteError, VersionRecord, View, unended_rebuild};
+use mucura_metadata::{Body, ExecuteError, VersionRecord, View};
 use mucura_types::Timestamp;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, timeout_at};
 
 use super::read::{BlobPlace, Extent, stored_extents};
 use crate::backends::blob_name::BlobName;
@@ -35,17 +35,23 @@ pub(crate) enum Presence {
     Lost,
 }
 
-/// What the metadata says about the data of a version.
-struct Recorded {
-    /// `None` if it is known to be lost.
-    extents: Option<Vec<Extent>>,
-    /// Whether the metadata may be older than the back ends.
-    is_rebuilt: bool,
+/// Which chunks are looked for on their drives. A back end is always asked, because it can lose data unnoticed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Probe {
+    /// Those with too few shards on drives that are known to be complete.
+    DoubtfulChunks,
+    /// These, or else the first chunk.
+    AtLeastOneChunk,
 }
 
 impl Objects {
-    /// A healthy site answers from its metadata alone.
-    pub(crate) async fn presence(&self, version: VersionRecord) -> Result<Presence, StoreError> {
+    /// Data whose probe has no answer by the deadline counts as out of reach.
+    pub(crate) async fn presence(
+        &self,
+        version: VersionRecord,
+        probe: Probe,
+        deadline: Instant,
+    ) -> Result<Presence, StoreError> {
         if version.summary.delete_marker || matches!(version.body, Body::Inline(_)) {
             return Ok(Presence::Present);
         }
@@ -53,23 +59,23 @@ impl Objects {
         let read = move |view: &dyn View| {
             let topology = cache.of(view)?;
             let rules = Rules { view, topology: &topology, now: Timestamp(0) };
-            Recorded::read(rules, &version)
+            recorded_extents(rules, &version)
         };
-        let Recorded { extents, is_rebuilt } = self.metadata.scan(read).await?;
-        Ok(match extents {
-            Some(extents) => self.probe_extents(extents, is_rebuilt).await,
+        Ok(match self.metadata.scan(read).await? {
+            Some(extents) => self.probe_extents(extents, probe, deadline.min(Instant::now() + PROBE_TIMEOUT)).await,
             None => Presence::Lost,
         })
     }
 
-    async fn probe_extents(&self, extents: Vec<Extent>, is_rebuilt: bool) -> Presence {
+    async fn probe_extents(&self, extents: Vec<Extent>, probe: Probe, deadline: Instant) -> Presence {
         let (mut chunks, mut first_blob) = (Vec::<(usize, Arc<ChunkPlace>)>::new(), None);
         for extent in extents {
             match extent {
                 Extent::Chunk { place, .. } => {
                     let on_whole_drives =
                         place.targets.iter().flatten().filter(|it| self.chunks.health.is_whole(**it)).count();
-                    if on_whole_drives < place.layout.profile().data() {
+                    let is_doubtful = on_whole_drives < place.layout.profile().data();
+                    if is_doubtful || (probe == Probe::AtLeastOneChunk && chunks.is_empty()) {
                         chunks.push((on_whole_drives, place));
                     }
                 }
@@ -78,16 +84,15 @@ impl Objects {
             }
         }
         chunks.sort_by_key(|(on_whole_drives, _)| *on_whole_drives);
-        let probes = chunks.iter().take(PROBED_CHUNKS_MAX).map(|(_, place)| self.probe_chunk(place));
+        let probes = chunks.iter().take(PROBED_CHUNKS_MAX).map(|(_, place)| self.probe_chunk(place, deadline));
         let mut results = join_all(probes).await;
         if let Some(place) = first_blob {
-            results.push(self.probe_blob(place, is_rebuilt).await);
+            results.push(self.probe_blob(place, deadline).await);
         }
         results.into_iter().max().unwrap_or(Presence::Present)
     }
 
-    async fn probe_chunk(&self, place: &ChunkPlace) -> Presence {
-        let deadline = Instant::now() + PROBE_TIMEOUT;
+    async fn probe_chunk(&self, place: &ChunkPlace, deadline: Instant) -> Presence {
         let probes = (0u8..).zip(place.targets.clone()).map(|(position, target)| async move {
             let Some(target) = target else { return Presence::Lost };
             if !self.chunks.health.readable(target) && self.chunks.health.health(target).is_some() {
@@ -95,7 +100,7 @@ impl Objects {
             }
             let header =
                 self.chunks.shards.header(target, ShardRef { chunk: place.chunk, position }, deadline);
-            match timeout(PROBE_TIMEOUT, header).await {
+            match timeout_at(deadline, header).await {
                 Ok(Ok(_)) => Presence::Present,
                 Ok(Err(ShardFault::NotFound)) => Presence::Lost,
                 Ok(Err(_)) | Err(_) => Presence::OutOfReach,
@@ -104,14 +109,11 @@ impl Objects {
         of_chunk(join_all(probes).await, place.layout.profile().data())
     }
 
-    async fn probe_blob(&self, BlobPlace { backend, id, record }: BlobPlace, is_rebuilt: bool) -> Presence {
+    async fn probe_blob(&self, BlobPlace { backend, id, record }: BlobPlace, deadline: Instant) -> Presence {
         let Some(handle) = self.backends.get(backend).ok().filter(|it| !it.state().is_unreadable()) else {
             return Presence::OutOfReach;
         };
-        if !is_rebuilt {
-            return Presence::Present;
-        }
-        match timeout(PROBE_TIMEOUT, handle.read_header(BlobName::of(id, &record))).await {
+        match timeout_at(deadline, handle.read_header(BlobName::of(id, &record))).await {
             Ok(Ok(Some(_))) => Presence::Present,
             Ok(Ok(None)) => Presence::Lost,
             Ok(Err(_)) | Err(_) => Presence::OutOfReach,
@@ -119,20 +121,18 @@ impl Objects {
     }
 }
 
-impl Recorded {
-    fn read(rules: Rules<'_>, version: &VersionRecord) -> Result<Self, ExecuteError> {
-        let view = rules.view;
-        let mut extents = stored_extents(view, rules.topology, version, EXAMINED_PARTS_MAX)?.map(|it| it.0);
-        let copies = BTreeSet::from_iter(
-            extents.iter().flatten().filter_map(Extent::copy).map(|it| (it.write, it.backend)),
-        );
-        for (write, backend) in copies {
-            if rules.is_lost_by_backend(BodyCopy { write, backend })? {
-                extents = None;
-            }
+/// Returns `None` if the metadata knows that the data is lost.
+fn recorded_extents(rules: Rules<'_>, version: &VersionRecord) -> Result<Option<Vec<Extent>>, ExecuteError> {
+    let Some((extents, _)) = stored_extents(rules.view, rules.topology, version, EXAMINED_PARTS_MAX)? else {
+        return Ok(None);
+    };
+    let copies = BTreeSet::from_iter(extents.iter().filter_map(Extent::copy).map(|it| (it.write, it.backend)));
+    for (write, backend) in copies {
+        if rules.is_lost_by_backend(BodyCopy { write, backend })? {
+            return Ok(None);
         }
-        Ok(Self { extents, is_rebuilt: unended_rebuild(view)?.is_some() })
     }
+    Ok(Some(extents))
 }
 
 /// A chunk is as good as the worst of the `needed` best shards.

@@ -10,7 +10,7 @@ use mucura_types::Timestamp;
 use tokio::time::Instant;
 
 use super::restore_plan::{Change, RestorePlan, Step};
-use crate::body::presence::Presence;
+use crate::body::presence::{Presence, Probe};
 use crate::error::StoreError;
 use crate::store::Store;
 
@@ -95,17 +95,31 @@ impl UndeletePlace {
     }
 }
 
+/// Probes may take half of a request's time, so that the rest remains for its commands.
+fn halfway_to(deadline: Instant) -> Instant {
+    let now = Instant::now();
+    now + deadline.saturating_duration_since(now) / 2
+}
+
 impl Store {
     /// Returns the command of a change, or why it must not be sent. A version that is out of reach may return to a free
-    /// key, because it could otherwise expire before its drives are back.
-    async fn check_data(&self, change: Change) -> Result<Result<Command, &'static str>, StoreError> {
+    /// key, because it could otherwise expire before its drives are back. Nothing expires during the hold after a rebuild.
+    async fn check_data(
+        &self,
+        change: Change,
+        deadline: Instant,
+    ) -> Result<Result<Command, &'static str>, StoreError> {
         let Change { command, version, replaces_file } = change;
         let Some(version) = version else { return Ok(Ok(command)) };
-        Ok(match self.objects().presence(version).await? {
+        let probe = if replaces_file { Probe::AtLeastOneChunk } else { Probe::DoubtfulChunks };
+        Ok(match self.objects().presence(version, probe, deadline).await? {
             Presence::Lost => Err("this site cannot find the data of this version, so it is not restored"),
             Presence::OutOfReach if replaces_file => Err(
                 "the data of this version cannot be read now, so it does not replace the current file; try again later",
             ),
+            Presence::OutOfReach if self.metadata().read(metadata::unended_rebuild).await?.is_some() => {
+                Err("the data of this version has not been found since the site was rebuilt; try again later")
+            }
             Presence::OutOfReach | Presence::Present => Ok(command),
         })
     }
@@ -129,7 +143,7 @@ impl Store {
         let conflict = |text: String| Ok(Err(AccountError::Conflict(text)));
         match self.metadata().scan(move |view| plan.one_version(view, place, options.only_if_deleted)).await?
         {
-            Step::Send(change) => match self.check_data(*change).await? {
+            Step::Send(change) => match self.check_data(*change, halfway_to(deadline)).await? {
                 Ok(command) => self.metadata().gateway.once(command, deadline).await.map(|_| Ok(())),
                 Err(reason) => conflict(reason.to_owned()),
             },
@@ -182,7 +196,8 @@ impl Store {
                     Step::Failed(error) => return Err(error),
                 }
             }
-            let checks = stream::iter(changes).map(|change| self.check_data(change)).buffered(AT_ONCE);
+            let checks_end = halfway_to(deadline);
+            let checks = stream::iter(changes).map(|change| self.check_data(change, checks_end)).buffered(AT_ONCE);
             let checked: Vec<_> = checks.try_collect().await?;
             let unreadable = checked.iter().filter(|result| result.is_err()).count() as u64;
             let commands = Vec::from_iter(checked.into_iter().flatten());

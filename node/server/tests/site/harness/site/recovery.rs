@@ -27,10 +27,18 @@ impl Site {
     }
 
     /// The files on the drives that hold one shard each.
-    pub(crate) fn shard_files(&self) -> usize {
+    fn paths_of_shards(&self) -> impl Iterator<Item = PathBuf> {
         let drives = self.settings[0].storage.drives.iter();
         let files = drives.flat_map(|drive| files_below(&drive.join("shards")));
-        files.filter(|file| file.metadata().is_ok_and(|it| it.len() > 100_000) && !is_segment(file)).count()
+        files.filter(|file| file.metadata().is_ok_and(|it| it.len() > 100_000) && !is_segment(file))
+    }
+
+    pub(crate) fn shard_files(&self) -> usize {
+        self.paths_of_shards().count()
+    }
+
+    pub(crate) fn remove_shard_files(&self) {
+        assert!(self.paths_of_shards().map(|file| fs::remove_file(file).unwrap()).count() > 0);
     }
 
     /// Overwrites the shards that contain the first of these bytes with zeros.
