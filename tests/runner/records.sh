@@ -14,7 +14,7 @@ declare -A inputs=()
 inputs_of() {
     local build=(Cargo.toml Cargo.lock .cargo tests/run tests/runner/{results,suites}.sh 'tests/runner/*-wrapper' ':!*.md')
     local crates=(node cluster-tools chaos) without_tests=':(exclude,glob)node/*/tests/**'
-    local simulation=(node ':!node/'{admin-api,console,import,manual,s3,server,server-http} tests/{sim,regressions})
+    local simulation=(node ':!node/'{admin-api,console,dav,files,import,manual,s3,server,server-http} tests/{sim,regressions})
     case $1 in
         repo) set -- . ;;
         lint) set -- . ':!docs' ':!*.md' ;;

@@ -14,7 +14,7 @@ RULES = gate.SETTINGS["rules"].values()
     ("path", "selected", "not_selected"),
     [
         ("node/chunks/src/volume.rs", "power_cut/test_power_cut.py", "desk/test_drives.py"),
-        ("node/s3/src/dav/copy.rs", "desk/test_drives.py", "power_cut/test_power_cut.py"),
+        ("node/files/src/copy.rs", "desk/test_drives.py", "power_cut/test_power_cut.py"),
         ("deploy/prometheus/alerts.yml", "cluster/test_alerts.py", "cluster/test_ansible.py"),
         ("tests/cluster/test_rotate.py", "cluster/test_rotate.py", "cluster/test_alerts.py"),
     ],

@@ -9,8 +9,8 @@ use bytes::Bytes;
 use http::{HeaderName, HeaderValue, StatusCode, header};
 use mucura_access::policy::Network;
 use mucura_admin_api::self_service::{DEVICE_PATH, PATH_PREFIX, TOKEN_PATH};
+use mucura_dav::Dav;
 use mucura_people::{AccountService, CALLBACK_PATH, CERTIFICATE_PATH};
-use mucura_s3::S3;
 use mucura_telemetry::AuditLog;
 use mucura_types::{NodeId, SiteId};
 use tokio::sync::Semaphore;
@@ -54,7 +54,7 @@ pub struct ConsoleConfig {
 pub struct Console {
     pub(crate) config: ConsoleConfig,
     pub(crate) service: AccountService,
-    pub(crate) s3: S3,
+    pub(crate) dav: Dav,
     pub(crate) admin: Arc<dyn AdminApi>,
     /// One permit for each byte that the directories of zip archives may take.
     pub(crate) zip_memory: Arc<Semaphore>,
@@ -64,11 +64,11 @@ impl Console {
     pub fn router(
         config: ConsoleConfig,
         service: AccountService,
-        s3: S3,
+        dav: Dav,
         admin: Arc<dyn AdminApi>,
     ) -> Router {
         let zip_memory = Arc::new(Semaphore::new(zip::DIRECTORY_BYTES_MAX));
-        Router::new().fallback(serve).with_state(Arc::new(Self { config, service, s3, admin, zip_memory }))
+        Router::new().fallback(serve).with_state(Arc::new(Self { config, service, dav, admin, zip_memory }))
     }
 
     /// Adds the console's page for certificates, its style sheet and the storage resource report to the router of the grid port.

@@ -8,13 +8,15 @@ use axum::body::{Body, to_bytes};
 use axum::extract::Request;
 use axum::response::Response;
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Uri, header};
+use mucura_files::FolderPage;
 use mucura_identity::{AccountError, Principal, authenticate};
 use mucura_people::ServiceError;
-use mucura_s3::{BROWSE_PARAMETER, BrowserUser, Connection, FolderPage};
+use mucura_s3::{BrowserUser, Connection};
 use mucura_s3_wire::Query;
 use mucura_s3_wire::dav::encode_path;
 
 use crate::api::failure;
+use crate::files::{BROWSE_PARAMETER, BrowserFiles};
 use crate::visit::Visit;
 use crate::zip;
 
@@ -142,7 +144,8 @@ impl Gateway {
         if let Some(connection) = self.visit.parts.extensions.get::<Connection>() {
             request.extensions_mut().insert(*connection);
         }
-        Ok(self.visit.console.s3.serve(request).await)
+        let files = self.visit.console.dav.files();
+        Ok(files.s3().serve(request, Arc::new(BrowserFiles(files.clone()))).await)
     }
 }
 

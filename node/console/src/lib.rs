@@ -20,6 +20,7 @@ pub mod describe;
 mod device;
 mod error;
 mod explain;
+mod files;
 mod gateway;
 mod language;
 mod layout;

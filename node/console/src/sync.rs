@@ -36,7 +36,7 @@ pub(crate) fn is_webdav(visit: &Visit) -> bool {
 pub(crate) async fn serve_webdav(Visit { console, parts, .. }: Visit, body: Body) -> Response {
     let is_download = matches!(parts.method, Method::GET | Method::HEAD);
     let name = gateway::decode(parts.uri.path().rsplit('/').next().unwrap_or_default());
-    let mut response = console.s3.serve_sync(Request::from_parts(parts, body)).await;
+    let mut response = console.dav.serve_sync(Request::from_parts(parts, body)).await;
     // A stored page must not run as a script of the console.
     if is_download && response.status().is_success() {
         gateway::protect(&mut response, &name, None);

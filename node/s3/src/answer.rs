@@ -11,32 +11,32 @@ use http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use mucura_s3_wire::S3Error;
 
 use crate::answer::answer_body::AnswerBody;
-pub(crate) use crate::answer::answer_body::Content;
+pub use crate::answer::answer_body::Content;
 use crate::body::payload::Payload;
 use crate::request::account::Account;
 use crate::request::tasks::Tasks;
 
 /// The answer of a handler. Headers that all answers have are added later.
-pub(crate) struct Answer {
-    pub(crate) status: StatusCode,
-    pub(crate) headers: HeaderMap,
-    pub(crate) content: Content,
+pub struct Answer {
+    pub status: StatusCode,
+    pub headers: HeaderMap,
+    pub content: Content,
     /// The code of the error, if this is one, or if one of several objects was refused.
-    pub(crate) error: Option<&'static str>,
+    pub error: Option<&'static str>,
 }
 
 impl Answer {
     /// 200 without a body.
-    pub(crate) fn ok() -> Self {
+    pub fn ok() -> Self {
         Self { content: Content::Whole(Bytes::new()), ..Self::bare(StatusCode::OK) }
     }
 
-    pub(crate) fn no_content() -> Self {
+    pub fn no_content() -> Self {
         Self::bare(StatusCode::NO_CONTENT)
     }
 
     /// A status without any body.
-    pub(crate) fn bare(status: StatusCode) -> Self {
+    pub fn bare(status: StatusCode) -> Self {
         Self { status, headers: HeaderMap::new(), content: Content::Nothing, error: None }
     }
 
@@ -54,12 +54,12 @@ impl Answer {
     }
 
     /// 200 with a body of this media type.
-    pub(crate) fn typed(content_type: &str, body: impl Into<Bytes>) -> Self {
+    pub fn typed(content_type: &str, body: impl Into<Bytes>) -> Self {
         Self::document(body.into()).with(header::CONTENT_TYPE, content_type)
     }
 
     /// 201 without a body.
-    pub(crate) fn created() -> Self {
+    pub fn created() -> Self {
         Self { status: StatusCode::CREATED, ..Self::ok() }
     }
 
@@ -97,21 +97,21 @@ impl Answer {
 
     /// Adds a header whose value is text; one that does not fit is left out.
     #[must_use]
-    pub(crate) fn with(mut self, name: HeaderName, value: &str) -> Self {
+    pub fn with(mut self, name: HeaderName, value: &str) -> Self {
         set(&mut self.headers, name, value);
         self
     }
 }
 
 /// Sets a header, unless the value cannot stand in one.
-pub(crate) fn set(headers: &mut HeaderMap, name: HeaderName, value: &str) {
+pub fn set(headers: &mut HeaderMap, name: HeaderName, value: &str) {
     if let Ok(value) = HeaderValue::from_bytes(value.as_bytes()) {
         headers.insert(name, value);
     }
 }
 
 /// The value of an `ETag` header.
-pub(crate) fn quoted(etag: impl std::fmt::Display) -> String {
+pub fn quoted(etag: impl std::fmt::Display) -> String {
     format!("\"{etag}\"")
 }
 

@@ -3,4 +3,4 @@
 pub(crate) mod document;
 pub(crate) mod form_file;
 pub(crate) mod payload;
-pub(crate) mod upload_body;
+pub mod upload_body;

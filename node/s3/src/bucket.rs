@@ -4,7 +4,7 @@ pub(crate) mod absent_settings;
 pub(crate) mod acl;
 pub(crate) mod bucket_setting_list;
 pub(crate) mod bucket_settings;
-pub(crate) mod buckets;
+pub mod buckets;
 pub(crate) mod cors;
 pub(crate) mod lifecycle;
 pub(crate) mod listing;
@@ -37,19 +37,19 @@ use crate::request::call::Call;
 use mucura_access::policy::for_bucket;
 
 #[derive(Clone)]
-pub(crate) struct Bucket {
-    pub(crate) name: String,
-    pub(crate) record: BucketRecord,
+pub struct Bucket {
+    pub name: String,
+    pub record: BucketRecord,
     pub(crate) acl: Acl,
-    pub(crate) policy: Option<Arc<Policy>>,
+    pub policy: Option<Arc<Policy>>,
     /// The folders that are shared with the caller.
-    pub(crate) shares: Vec<SharedFolder>,
+    pub shares: Vec<SharedFolder>,
     /// For each of these shares, since when it has its path.
     pub(crate) openings: Vec<Opening>,
     /// The caller, if it has shares here or visits a link.
     pub(crate) recipient: Option<Arc<Principal>>,
     /// Set if the caller may list only these folders, and those that lead to them.
-    pub(crate) only_folders: Option<Vec<String>>,
+    pub only_folders: Option<Vec<String>>,
 }
 
 /// A site with a later release can replicate a policy that this one cannot evaluate.
@@ -82,11 +82,7 @@ async fn location(call: &Call<'_>, name: &str) -> Result<Option<String>, StoreEr
 impl Bucket {
     /// Finds a bucket. `expected_owner` is whose it must be, if the client
     /// insists on one.
-    pub(crate) async fn find(
-        call: &Call<'_>,
-        name: &str,
-        expected_owner: Option<&str>,
-    ) -> Result<Self, Failure> {
+    pub async fn find(call: &Call<'_>, name: &str, expected_owner: Option<&str>) -> Result<Self, Failure> {
         let Some(record) = call.fresh.bucket(name).await? else {
             let mut error = S3Error::new(ErrorCode::NoSuchBucket).field("BucketName", name);
             if let Some(location) = location(call, name).await? {
@@ -135,13 +131,13 @@ impl Bucket {
     }
 
     /// Whether the key is the name of a shared folder, or of a folder above one.
-    pub(crate) fn leads_to_share(&self, key: &str) -> bool {
+    pub fn leads_to_share(&self, key: &str) -> bool {
         let folder = format!("{}/", key.strip_suffix('/').unwrap_or(key));
         self.shares.iter().any(|share| share.prefix.starts_with(&folder))
     }
 
     /// Fails if the rename of a folder or shared file would take keys out of a `Deny`.
-    pub(crate) fn check_keeps_denials(&self, [from, to]: [&str; 2]) -> Result<(), S3Error> {
+    pub fn check_keeps_denials(&self, [from, to]: [&str; 2]) -> Result<(), S3Error> {
         let lifted =
             self.policy.as_ref().and_then(|policy| policy.deny_lifted_by_rename(&self.name, [from, to]));
         let Some(number) = lifted else { return Ok(()) };
@@ -153,7 +149,7 @@ impl Bucket {
     }
 
     /// What the decision about access looks at.
-    pub(crate) fn facts(&self) -> BucketFacts<'_> {
+    pub fn facts(&self) -> BucketFacts<'_> {
         BucketFacts {
             id: self.record.id,
             owner: self.record.owner,
@@ -183,7 +179,7 @@ impl Bucket {
     }
 
     /// Whether clients see the ids of its versions.
-    pub(crate) fn keeps_versions(&self) -> bool {
+    pub fn keeps_versions(&self) -> bool {
         self.record.versioning != Versioning::Never
     }
 

@@ -1,10 +1,8 @@
 //! How the S3 front end is configured.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use crate::request::audit::RequestAudit;
-use crate::transfer::remote::Remote;
 
 /// Where Signature Version 2 is taken. It never covers the body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,8 +21,6 @@ pub struct S3Config {
     pub region: String,
     /// The URL at which clients reach the S3 endpoint.
     pub url: String,
-    /// The client for third-party copies; without one they are refused.
-    pub remote: Option<Arc<dyn Remote>>,
     pub signature_v2: OldSignatures,
     /// Whether users learn the names of others, and may grant them access by e-mail address.
     pub user_directory: bool,
@@ -58,7 +54,6 @@ impl S3Config {
         Self {
             region: region.into(),
             url: String::new(),
-            remote: None,
             signature_v2: OldSignatures::Nowhere,
             user_directory: false,
             sandbox: false,

@@ -22,7 +22,7 @@ pub(crate) fn no_object_lock() -> S3Error {
 
 /// Why a request fails.
 #[derive(Debug)]
-pub(crate) enum Failure {
+pub enum Failure {
     /// An error of S3, which the client is answered with.
     S3(S3Error),
     /// An error of S3 because a delete marker is in the object's place.
@@ -60,7 +60,7 @@ impl From<StoreError> for Failure {
 
 impl Failure {
     /// Whether there is no such object, which the caller may know.
-    pub(crate) fn is_missing(&self) -> bool {
+    pub fn is_missing(&self) -> bool {
         match self {
             Self::S3(error) | Self::DeleteMarker { error, .. } | Self::MissingHere { error, .. } => {
                 error.code == ErrorCode::NoSuchKey
@@ -69,11 +69,11 @@ impl Failure {
         }
     }
 
-    pub(crate) fn is_denial(&self) -> bool {
+    pub fn is_denial(&self) -> bool {
         matches!(self, Self::S3(error) if error.code == ErrorCode::AccessDenied)
     }
 
-    pub(crate) fn is_failed_condition(&self) -> bool {
+    pub fn is_failed_condition(&self) -> bool {
         matches!(self, Self::S3(error) if error.code == ErrorCode::PreconditionFailed)
             || matches!(self, Self::Store(StoreError::Rejected(Rejection::PreconditionFailed)))
     }
@@ -117,7 +117,7 @@ impl Failure {
 
     /// The error that the client is answered with. Causes within the site are
     /// logged here, in the span of the request.
-    pub(crate) fn into_s3(self) -> S3Error {
+    pub fn into_s3(self) -> S3Error {
         match self {
             Self::S3(error) if error.code == ErrorCode::InternalError => {
                 tracing::error!(%error, "a request failed with an internal error");
@@ -163,7 +163,7 @@ fn is_elsewhere(error: &StoreError) -> bool {
 }
 
 /// The error of S3 that a client is answered with.
-pub(crate) fn s3_error(error: &StoreError) -> S3Error {
+pub fn s3_error(error: &StoreError) -> S3Error {
     match error {
         StoreError::Rejected(rejection) => rejected(rejection),
         StoreError::Unavailable { .. }

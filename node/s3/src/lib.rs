@@ -1,6 +1,6 @@
 //! The S3 front end: takes HTTP requests, calls the store, answers.
 //!
-//! [`S3`] is a service behind an axum router; the owner of the listener serves it.
+//! [`S3`] serves each request for a [`front_end::FrontEnd`], which can add its own protocol.
 //! A request gets an id. Its signature is parsed, one linearizable read begun, and
 //! the signature verified with the secret of that read. Then the parameters are
 //! parsed, and the bucket and the object found and the right to them checked. Only
@@ -17,7 +17,7 @@
 //!   body that looks whole.
 //! - The text of an error is fixed by its code; the cause goes to the log, with the
 //!   request id.
-//! - WebDAV and third-party copies are authorised as the S3 operations that they consist of.
+//! - The work of other front ends is authorised as the S3 operations that it consists of.
 //! - Requests to the host of a web site are anonymous and only read.
 //! - A request that changes something runs to its end even if its client goes
 //!   away: none is cut off between storing and committing.
@@ -27,12 +27,10 @@
 mod access;
 mod answer;
 mod body;
-mod browse;
 mod bucket;
 mod config;
-mod dav;
 mod errors;
-mod folders;
+pub mod front_end;
 pub mod imported;
 mod object;
 mod operations;
@@ -40,17 +38,13 @@ mod rename;
 mod request;
 mod service;
 mod sts;
-mod transfer;
 mod upload;
 mod website;
 
 pub use access::explain::{AccessAnswer, AccessQuestion, ExplainError, ObjectPart};
-pub use browse::{BROWSE_PARAMETER, FolderPage, ListedFile, Totals};
 pub use config::{OldSignatures, S3Config};
-pub use folders::FolderFacts;
 pub use operations::operation_names;
 pub use request::audit::RequestAudit;
 pub use request::connection::{BrowserUser, ClientChain, Connection};
 pub use request::proof::BASIC_CHALLENGE;
 pub use service::S3;
-pub use transfer::remote::{Remote, RemoteResponse};

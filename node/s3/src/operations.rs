@@ -1,6 +1,6 @@
 //! Which handler serves each operation.
 
-use mucura_s3_wire::dav::DavMethod;
+use futures_util::future::BoxFuture;
 use mucura_s3_wire::request::{Operation, OperationName, Request};
 use mucura_s3_wire::{ErrorCode, sts};
 
@@ -12,7 +12,6 @@ use crate::errors::Failure;
 use crate::object::{copy, delete, get_object, object_attributes, object_settings, put_object, torrent};
 use crate::rename::operation::rename_object;
 use crate::request::call::Call;
-use crate::transfer;
 use crate::upload::{complete, uploads};
 use crate::website::VISIT;
 
@@ -20,12 +19,20 @@ use crate::website::VISIT;
 /// [`mucura_telemetry::Metrics::new`].
 pub fn operation_names() -> Vec<&'static str> {
     let served = OperationName::ALL.iter().filter(|name| name.is_served()).map(|name| name.as_str());
-    let of_dav = DavMethod::ALL.map(DavMethod::as_str).into_iter().chain([transfer::PULL, transfer::PUSH]);
-    served.chain([VISIT]).chain(sts::Action::ALL.map(sts::Action::as_str)).chain(of_dav).collect()
+    served.chain([VISIT]).chain(sts::Action::ALL.map(sts::Action::as_str)).collect()
 }
 
 /// Finds what the request names, checks the right to it, and performs the operation.
-pub(crate) async fn perform(
+pub fn perform<'a>(
+    call: &'a Call<'_>,
+    request: Request,
+    target: Target,
+    payload: &'a mut Payload,
+) -> BoxFuture<'a, Result<Answer, Failure>> {
+    Box::pin(dispatch(call, request, target, payload))
+}
+
+async fn dispatch(
     call: &Call<'_>,
     request: Request,
     target: Target,

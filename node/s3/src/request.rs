@@ -7,6 +7,7 @@ pub(crate) mod connection;
 pub(crate) mod fair_use;
 pub(crate) mod ids;
 pub(crate) mod incoming;
+pub(crate) mod plain_head;
 pub(crate) mod proof;
 pub(crate) mod request_id;
 pub(crate) mod sender;

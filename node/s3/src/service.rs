@@ -2,14 +2,13 @@
 
 use std::sync::Arc;
 
-use axum::Router;
-use axum::extract::{Request, State};
+use axum::extract::Request;
 use axum::response::Response;
 use futures_util::future::BoxFuture;
 use http::{HeaderMap, HeaderValue, Method, header};
 use mucura_people::AccountService;
 use mucura_runtime::Runtime;
-use mucura_s3_wire::dav::{DavMethod, DirectCredential, is_dav_agent};
+use mucura_s3_wire::dav::DirectCredential;
 use mucura_s3_wire::request::{OperationName, Route, WebsiteHost, route, with_hoisted};
 use mucura_s3_wire::{ErrorCode, RequestHead, without_empty_headers};
 use mucura_store::Store;
@@ -22,13 +21,11 @@ use crate::access::grant::Target;
 use crate::answer::headers::VERSION_ID;
 use crate::answer::{Answer, set};
 use crate::body::payload::Payload;
-use crate::browse::{Browse, asks_to_vacate};
 use crate::bucket::cors;
 use crate::config::S3Config;
 use crate::errors::Failure;
+use crate::front_end::FrontEnd;
 use crate::object::post_object;
-use crate::operations::perform;
-use crate::rename::requester::Authority;
 use crate::request::account::Account;
 use crate::request::audit::AuditNote;
 use crate::request::call::Call;
@@ -38,7 +35,7 @@ use crate::request::incoming::Incoming;
 use crate::request::proof::{Authenticated, Proof};
 use crate::request::sender::Sender;
 use crate::request::shared::Shared;
-use crate::{dav, sts, website};
+use crate::{sts, website};
 
 /// The S3 front end of a node. Clones share everything.
 #[derive(Clone)]
@@ -56,27 +53,19 @@ impl S3 {
         runtime: Runtime,
         metrics: Arc<Metrics>,
     ) -> std::io::Result<Self> {
-        let shared = Arc::new(Shared::new(config, store, accounts, runtime, metrics)?);
-        shared.store.resume_renames(Arc::new(Authority(shared.clone())));
-        Ok(Self(shared))
+        Ok(Self(Arc::new(Shared::new(config, store, accounts, runtime, metrics)?)))
     }
 
-    /// A router that answers every request with S3. Paths must reach it as they
-    /// were received: signatures cover them, and keys may contain `//` and `..`.
-    pub fn router(&self) -> Router {
-        Router::new().fallback(take).with_state(self.clone())
-    }
-
-    /// Serves one request that the console makes for a browser.
-    pub async fn serve(&self, request: Request) -> Response {
-        take(State(self.clone()), request).await
+    /// Serves one request. Its path must be as it was received: signatures cover it, and keys may contain `//` and `..`.
+    pub fn serve(&self, request: Request, front_end: Arc<dyn FrontEnd>) -> BoxFuture<'static, Response> {
+        Box::pin(take(self.0.clone(), request, front_end))
     }
 
     pub fn config(&self) -> &S3Config {
         &self.0.config
     }
 
-    pub(crate) fn shared(&self) -> &Shared {
+    pub fn shared(&self) -> &Shared {
         &self.0
     }
 
@@ -87,8 +76,7 @@ impl S3 {
     }
 }
 
-async fn take(State(s3): State<S3>, request: Request) -> Response {
-    let shared = s3.0;
+async fn take(shared: Arc<Shared>, request: Request, front_end: Arc<dyn FrontEnd>) -> Response {
     let id = shared.ids.next().to_string();
     let span = tracing::info_span!("s3", request_id = %id, operation = Empty, bucket = Empty);
     let mut account = Account::begin(shared.metrics.clone(), span.clone());
@@ -114,7 +102,7 @@ async fn take(State(s3): State<S3>, request: Request) -> Response {
     });
     let reads = matches!(*request.method(), Method::GET | Method::HEAD);
     let serving: BoxFuture<'static, Response> =
-        Box::pin(serve(shared.clone(), request, id.clone(), sender, account).instrument(span));
+        Box::pin(serve(shared.clone(), request, front_end, id.clone(), sender, account).instrument(span));
     if reads {
         return serving.await;
     }
@@ -136,38 +124,38 @@ async fn take(State(s3): State<S3>, request: Request) -> Response {
 async fn serve(
     shared: Arc<Shared>,
     request: Request,
+    front_end: Arc<dyn FrontEnd>,
     id: String,
     sender: Arc<Sender>,
     mut account: Account,
 ) -> Response {
-    let (mut parts, body) = request.into_parts();
-    dav::trim_leading_slashes(&mut parts, &shared.config.domains);
+    let (parts, body) = request.into_parts();
     let mut payload = Payload::new(body, &parts.headers);
     let incoming = Incoming::new(&shared, &id, RequestHead::from(&parts), parts.extensions.get(), &sender);
-    let is_sync = parts.extensions.get::<dav::sync::SyncEndpoint>().is_some();
+    let options = front_end.options(&incoming.head);
     let incoming =
-        Incoming { chain: parts.extensions.get(), browser: parts.extensions.get(), is_sync, ..incoming };
+        Incoming { chain: parts.extensions.get(), user: parts.extensions.get(), options, ..incoming };
     let config = &shared.config;
-    let mut answer = match WebsiteHost::of(&incoming.head, &config.domains, &config.website_domains) {
-        _ if is_sync => Box::pin(dav::sync::serve(&shared, &incoming, &mut payload, &mut account)).await,
-        Some(site) => Box::pin(website::answer(&incoming, &site, &mut account)).await,
-        None => {
-            let result = Box::pin(answer(&incoming, &mut payload, &mut account)).await;
-            let cors = match &result {
-                // Nothing could be read of the site.
-                Ok(_) | Err(Failure::Store(_)) => HeaderMap::new(),
-                // These headers would allow a browser the request that was refused to its preflight.
-                Err(_) if incoming.head.method == Method::OPTIONS => HeaderMap::new(),
-                Err(_) => cors_of_refusal(&incoming).await,
-            };
-            let mut answer = incoming.answer(result, cors);
-            // In path style all buckets share one origin, so an upload must not become a script of that origin.
-            answer.headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
-            if config.sandbox || has_remembered_credential(&incoming) || shares_cookies(&incoming, &answer) {
-                answer.headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static("sandbox"));
-            }
-            answer
+    let mut answer = if let Some(own) = front_end.serve_instead(&incoming, &mut payload, &mut account) {
+        own.await
+    } else if let Some(site) = WebsiteHost::of(&incoming.head, &config.domains, &config.website_domains) {
+        Box::pin(website::answer(&incoming, &site, &mut account)).await
+    } else {
+        let result = Box::pin(answer(&incoming, &*front_end, &mut payload, &mut account)).await;
+        let cors = match &result {
+            // Nothing could be read of the site.
+            Ok(_) | Err(Failure::Store(_)) => HeaderMap::new(),
+            // These headers would allow a browser the request that was refused to its preflight.
+            Err(_) if incoming.head.method == Method::OPTIONS => HeaderMap::new(),
+            Err(_) => cors_of_refusal(&incoming).await,
+        };
+        let mut answer = incoming.answer(result, cors);
+        // In path style all buckets share one origin, so an upload must not become a script of that origin.
+        answer.headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+        if config.sandbox || has_remembered_credential(&incoming) || shares_cookies(&incoming, &answer) {
+            answer.headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static("sandbox"));
         }
+        answer
     };
     shared.set_common_headers(&mut answer.headers, &id);
     answer.send(payload, account, &shared.tasks)
@@ -202,16 +190,17 @@ async fn cors_of_refusal(incoming: &Incoming<'_>) -> HeaderMap {
 
 async fn answer(
     incoming: &Incoming<'_>,
+    front_end: &dyn FrontEnd,
     payload: &mut Payload,
     account: &mut Account,
 ) -> Result<Answer, Failure> {
     let (shared, head) = (incoming.shared, incoming.head);
     incoming.check_size()?;
-    // These three protocols authenticate a request in their own ways, which the console does not offer.
-    let is_direct = incoming.browser.is_none();
-    if is_direct && let Some(method) = DavMethod::of(&head, incoming.chain.is_some()) {
-        return Box::pin(dav::serve(incoming, method, payload, account)).await;
+    if let Some(own) = front_end.serve_other_method(incoming, payload, account) {
+        return own.await;
     }
+    // STS and forms authenticate a request in their own ways, so they are not for one whose user is known already.
+    let is_direct = incoming.user.is_none();
     let routed = route(&head, &shared.config.domains);
     // FTS asks here whether the storage has tapes.
     if routed.is_err() && head.uri.path() == "/.well-known/wlcg-tape-rest-api" {
@@ -271,26 +260,8 @@ async fn answer(
         version: request.version.take(),
         upload_id: request.upload_id.take(),
     };
-    if !is_direct
-        && request.name == OperationName::ListObjects
-        && let Some(browse) = Browse::of(&head)?
-    {
-        return Box::pin(browse.serve(&call, &target.bucket)).await;
-    }
-    if !is_direct && request.name == OperationName::DeleteObject && asks_to_vacate(&head)? {
-        return Box::pin(dav::vacate(&call, &target.bucket, &target.key, None))
-            .await
-            .map(|()| Answer::no_content());
-    }
     let former_id = call.translate_version(&target.bucket, &target.key, &mut target.version).await?;
-    let result = match call.is_dav_client() {
-        true => Box::pin(dav::perform(&call, request, target, payload)).await,
-        false => perform(&call, request, target, payload).await,
-    };
-    // An S3 client expects 403.
-    let result = result
-        .map_err(|failure| if is_dav_agent(&head) { dav::challenging(&call, failure) } else { failure });
-    let mut answer = incoming.answer(result, cors);
+    let mut answer = incoming.answer(front_end.perform(&call, request, target, payload).await, cors);
     if let Some(id) = former_id.filter(|_| answer.headers.contains_key(VERSION_ID)) {
         set(&mut answer.headers, VERSION_ID, &id);
     }
@@ -298,7 +269,7 @@ async fn answer(
 }
 
 /// Notes in metrics and log which operation is served.
-pub(crate) fn note_operation(account: &mut Account, name: &'static str, bucket: Option<&str>) {
+pub fn note_operation(account: &mut Account, name: &'static str, bucket: Option<&str>) {
     account.operation(name);
     let span = tracing::Span::current();
     span.record("operation", name);

@@ -16,6 +16,8 @@ use tracing_subscriber::{Layer as _, fmt, registry};
 
 /// How the names of the crates that write to the log begin.
 const LOGGING_CRATES: [&str; 7] = ["mucura", "openraft", "quinn", "rustls", "hyper", "axum", "sled"];
+/// Filters that were written for earlier releases expect the lines of these crates under `mucura_s3`.
+const BUILT_ON_S3: [&str; 2] = ["mucura_dav", "mucura_files"];
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum LogFormat {
@@ -79,7 +81,12 @@ fn parse(filter: &str) -> Result<Targets, LoggingError> {
                 ))),
             }
         });
-    directives.collect::<Result<Vec<_>, _>>()?.join(",").parse().map_err(|e| error(format!("{e}")))
+    let named: Targets =
+        directives.collect::<Result<Vec<_>, _>>()?.join(",").parse().map_err(|e| error(format!("{e}")))?;
+    let of_s3 = named.iter().filter(|(target, _)| *target == "mucura_s3");
+    let implied: Vec<_> = of_s3.flat_map(|(_, level)| BUILT_ON_S3.map(|target| (target, level))).collect();
+    let is_unnamed = |(implied, _): &(&str, _)| named.iter().all(|(target, _)| target != *implied);
+    Ok(named.clone().with_targets(implied.into_iter().filter(is_unnamed)))
 }
 
 /// The level of this name, which may also be the one that syslog or Python uses.
@@ -228,6 +235,13 @@ mod tests {
         for filter in ["verbose", "inf", "info,warnings"] {
             assert!(check_filter(filter).unwrap_err().to_string().contains("is not a log level"), "{filter}");
         }
+    }
+
+    #[test]
+    fn the_level_of_s3_applies_to_the_crates_built_on_it_unless_they_have_their_own() {
+        let filter = parse("warn,mucura_files=info,mucura_s3=debug").unwrap();
+        let targets = ["mucura_dav::sync", "mucura_files::copy", "mucura_store"];
+        assert_eq!(targets.map(|it| filter.would_enable(it, &Level::DEBUG)), [true, false, false]);
     }
 
     #[test]

@@ -5,7 +5,8 @@ use crate::tree::Tree;
 use crate::{holds, repository};
 
 /// The crates that serve users, and the one folder of them in which grants are made and used for reading.
-const FRONT_ENDS: [&str; 3] = ["node/s3/src", "node/console/src", "node/people/src"];
+const FRONT_ENDS: [&str; 5] =
+    ["node/s3/src", "node/files/src", "node/dav/src", "node/console/src", "node/people/src"];
 const GRANTS: &str = "node/s3/src/access/";
 
 /// The functions of `mucura-metadata` and `Fresh` that list or look up objects without a decision.
@@ -60,9 +61,10 @@ fn front_ends_read_buckets_only_through_grants() {
 }
 
 #[test]
-fn a_raw_query_in_the_console_or_in_webdav_is_reported() {
+fn a_raw_query_in_a_front_end_or_the_file_layer_is_reported() {
     let mut tree = repository().clone();
     tree.put("node/console/src/zip.rs", "fn f() { mucura_metadata::list_objects(view, id, &query); }");
-    tree.put("node/s3/src/dav/copy.rs", "fn f() { call\n.fresh\n.object(id, key, None); }");
-    assert_eq!(raw_queries(&tree).len(), 2);
+    tree.put("node/files/src/copy.rs", "fn f() { call\n.fresh\n.object(id, key, None); }");
+    tree.put("node/dav/src/propfind.rs", "fn f() { fresh.list_files(id, None, query); }");
+    assert_eq!(raw_queries(&tree).len(), 3);
 }

@@ -3,7 +3,7 @@
 use crate::tree::Tree;
 
 /// Our crates by layer, lowest first.
-const LAYERS: [&[&str]; 9] = [
+const LAYERS: [&[&str]; 11] = [
     &[
         "mucura-types",
         "mucura-line",
@@ -26,6 +26,8 @@ const LAYERS: [&[&str]; 9] = [
     &["mucura-store"],
     &["mucura-sites", "mucura-people"],
     &["mucura-s3", "mucura-member"],
+    &["mucura-files"],
+    &["mucura-dav"],
     &["mucura-server-http", "mucura-console", "mucura-import"],
     &["mucura-server"],
 ];

@@ -18,7 +18,7 @@ const CRATES: [Restricted; 9] = [
     Restricted { name: "openraft", owners: &["consensus"] },
     Restricted { name: "sled", owners: &["consensus"] },
     Restricted { name: "fjall", owners: &["consensus"] },
-    Restricted { name: "axum", owners: &["s3", "server-http", "console", "server"] },
+    Restricted { name: "axum", owners: &["s3", "dav", "server-http", "console", "server"] },
     Restricted { name: "anyhow", owners: &["server-http", "server", "cluster-tools", "chaos"] },
     Restricted { name: "getrandom", owners: &["runtime"] },
 ];

@@ -67,8 +67,9 @@ fn held_handles(tree: &Tree) -> Vec<String> {
 }
 
 fn remote_variants(tree: &Tree) -> Vec<String> {
-    let files =
-        ["node/store", "node/sites", "node/s3"].into_iter().flat_map(|folder| production_files(tree, folder));
+    let files = ["node/store", "node/sites", "node/s3", "node/files", "node/dav"]
+        .into_iter()
+        .flat_map(|folder| production_files(tree, folder));
     files
         .filter(|(path, text)| path != "node/store/src/body/remote.rs" && text.contains("Body::Elsewhere"))
         .map(|(path, _)| {

@@ -3,10 +3,10 @@
 use axum::response::Response;
 use http::{StatusCode, header};
 use maud::{Markup, html};
+use mucura_files::{FolderPage, ListedFile};
 use mucura_identity::AccountError;
 use mucura_identity::links::Link;
 use mucura_people::ServiceError;
-use mucura_s3::{FolderPage, ListedFile};
 use mucura_s3_wire::dav::encode_path;
 use mucura_s3_wire::sigv4::sign_form;
 use mucura_s3_wire::time::parse_http_date;

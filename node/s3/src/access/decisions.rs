@@ -43,7 +43,7 @@ impl Call<'_> {
         self.principal().map_or(Requester::Anonymous, Principal::requester)
     }
 
-    pub(crate) fn limits(&self) -> &Limits {
+    pub fn limits(&self) -> &Limits {
         self.principal().map_or(Limits::NONE, |principal| &principal.limits)
     }
 
@@ -69,7 +69,7 @@ impl Call<'_> {
 
     /// Decides about a key, or about `object`, which is there under it.
     /// `version` is the one that the request names by its id.
-    pub(crate) fn decide_on_key(
+    pub fn decide_on_key(
         &self,
         bucket: &Bucket,
         action: Action,
@@ -193,7 +193,7 @@ impl Call<'_> {
     }
 
     /// Fails if the folder is one of the caller's shares or contains one, and nothing else lets the caller move it.
-    pub(crate) fn refuse_moving_share(&self, bucket: &Bucket, folder: &str) -> Result<(), Failure> {
+    pub fn refuse_moving_share(&self, bucket: &Bucket, folder: &str) -> Result<(), Failure> {
         let context = self.context_of(bucket, None, None)?;
         let question = self.question(bucket, Action::DeleteObject, Some(folder), None, &context);
         let decision = decide(&Question { intent: Intent::Vacate, limits: Limits::NONE, ..question });

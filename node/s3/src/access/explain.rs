@@ -18,6 +18,7 @@ use tokio::time::Instant;
 use crate::access::rights::ignores_object;
 use crate::bucket::Bucket;
 use crate::errors::Failure;
+use crate::front_end::Options;
 use crate::request::call::Call;
 use crate::request::incoming::Incoming;
 use crate::request::sender::Sender;
@@ -139,8 +140,8 @@ impl S3 {
             source_ip,
             secure,
             chain: None,
-            browser: None,
-            is_sync: false,
+            user: None,
+            options: Options::default(),
             sender: &sender,
         };
         let call = Call::new(incoming, fresh, signer, head);

@@ -5,6 +5,7 @@
 use std::ops::Deref;
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
 use mucura_access::policy::Action;
 use mucura_access::{Decision, Reason};
 use mucura_metadata::{UploadRecord, VersionId};
@@ -21,10 +22,10 @@ use crate::request::call::Call;
 use crate::request::ids::{parse_upload_id, parse_version};
 
 /// Something that the caller may do with what the operation does.
-pub(crate) struct Granted<T>(T);
+pub struct Granted<T>(T);
 
 impl<T> Granted<T> {
-    pub(crate) fn into_inner(self) -> T {
+    pub fn into_inner(self) -> T {
         self.0
     }
 }
@@ -38,29 +39,29 @@ impl<T> Deref for Granted<T> {
 }
 
 /// The user who signed the request.
-pub(crate) struct Caller {
-    pub(crate) user: UserId,
+pub struct Caller {
+    pub user: UserId,
 }
 
 /// A key in a bucket, whatever object is there, if any.
-pub(crate) struct Key {
-    pub(crate) bucket: Arc<Bucket>,
-    pub(crate) name: String,
+pub struct Key {
+    pub bucket: Arc<Bucket>,
+    pub name: String,
     /// The version that the request names by its id.
     pub(crate) version: Option<VersionId>,
 }
 
 /// An object that exists.
-pub(crate) struct Object {
-    pub(crate) bucket: Arc<Bucket>,
+pub struct Object {
+    pub bucket: Arc<Bucket>,
     pub(crate) key: String,
     /// The version, if the request names it by its id.
     pub(crate) version: Option<VersionId>,
-    pub(crate) info: ObjectInfo,
+    pub info: ObjectInfo,
 }
 
 /// A multipart upload. It may be over: then nothing is known of it.
-pub(crate) struct Upload {
+pub struct Upload {
     pub(crate) bucket: Arc<Bucket>,
     pub(crate) key: String,
     pub(crate) id: WriteId,
@@ -69,7 +70,7 @@ pub(crate) struct Upload {
 
 /// An object that the handler finds and checks itself, each time it tries to
 /// change it.
-pub(crate) struct ObjectToChange {
+pub struct ObjectToChange {
     actions: Actions,
     bucket: String,
     key: String,
@@ -77,21 +78,21 @@ pub(crate) struct ObjectToChange {
 }
 
 /// What a request names: empty where it names nothing.
-pub(crate) struct Target {
-    pub(crate) bucket: String,
-    pub(crate) key: String,
+pub struct Target {
+    pub bucket: String,
+    pub key: String,
     pub(crate) version: Option<String>,
     pub(crate) upload_id: Option<String>,
 }
 
 impl Target {
-    pub(crate) fn key(bucket: &str, key: &str) -> Self {
+    pub fn key(bucket: &str, key: &str) -> Self {
         Self { bucket: bucket.to_owned(), key: key.to_owned(), version: None, upload_id: None }
     }
 }
 
 /// What an operation works on, as its [`Right`] has it.
-pub(crate) enum Subject {
+pub enum Subject {
     Caller(Granted<Caller>),
     Bucket(Granted<Bucket>),
     Key(Granted<Key>),
@@ -103,6 +104,15 @@ pub(crate) enum Subject {
 }
 
 impl Call<'_> {
+    /// [`Call::grant`] for other crates, which would each compile an unboxed future again.
+    pub fn authorise(
+        &self,
+        operation: OperationName,
+        target: Target,
+    ) -> BoxFuture<'_, Result<Subject, Failure>> {
+        Box::pin(self.grant(operation, target))
+    }
+
     /// Finds what the request names and checks the right that its operation
     /// needs. `NotImplemented` for an operation that is not served.
     pub(crate) async fn grant(&self, operation: OperationName, target: Target) -> Result<Subject, Failure> {
@@ -269,7 +279,7 @@ impl Call<'_> {
 }
 
 /// The bucket of an operation that names its keys in the body.
-pub(crate) struct KeysToCheck {
+pub struct KeysToCheck {
     bucket: Arc<Bucket>,
     actions: Actions,
 }
@@ -312,15 +322,15 @@ impl ObjectToChange {
 }
 
 impl Subject {
-    pub(crate) fn caller(self) -> Result<Granted<Caller>, Failure> {
+    pub fn caller(self) -> Result<Granted<Caller>, Failure> {
         if let Self::Caller(caller) = self { Ok(caller) } else { Err(wrong_subject()) }
     }
 
-    pub(crate) fn bucket(self) -> Result<Granted<Bucket>, Failure> {
+    pub fn bucket(self) -> Result<Granted<Bucket>, Failure> {
         if let Self::Bucket(bucket) = self { Ok(bucket) } else { Err(wrong_subject()) }
     }
 
-    pub(crate) fn key(self) -> Result<Granted<Key>, Failure> {
+    pub fn key(self) -> Result<Granted<Key>, Failure> {
         if let Self::Key(key) = self { Ok(key) } else { Err(wrong_subject()) }
     }
 
@@ -328,7 +338,7 @@ impl Subject {
         if let Self::Keys(keys) = self { Ok(keys) } else { Err(wrong_subject()) }
     }
 
-    pub(crate) fn object(self) -> Result<Granted<Object>, Failure> {
+    pub fn object(self) -> Result<Granted<Object>, Failure> {
         if let Self::Object(object) = self { Ok(*object) } else { Err(wrong_subject()) }
     }
 

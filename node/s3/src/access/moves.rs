@@ -43,7 +43,7 @@ impl Call<'_> {
 
     /// The current version at the destination of a move, to recognise what an earlier attempt has put there. Nothing of
     /// it may be shown to the caller.
-    pub(crate) async fn destination_of_move(
+    pub async fn destination_of_move(
         &self,
         bucket: &Bucket,
         key: &str,
@@ -52,13 +52,13 @@ impl Call<'_> {
     }
 
     /// What a new object at this key would hide. The caller must be allowed to write the key.
-    pub(crate) async fn name_clash(&self, bucket: &Bucket, key: &str) -> Result<Option<NameClash>, Failure> {
+    pub async fn name_clash(&self, bucket: &Bucket, key: &str) -> Result<Option<NameClash>, Failure> {
         Ok(self.fresh.name_clash(bucket.record.id, key).await?)
     }
 
     /// How the caller may move one object. What a copy would drop or keep in the history needs more permissions to be
     /// renamed; without them the object is copied.
-    pub(crate) fn decide_on_move(
+    pub fn decide_on_move(
         &self,
         bucket: &Bucket,
         (from, object): (&str, &ObjectInfo),
@@ -97,7 +97,7 @@ impl Call<'_> {
     }
 
     /// Whether the caller may do this with the key, whatever is there, as a step of a move to `to`.
-    pub(crate) fn may_for_move(
+    pub fn may_for_move(
         &self,
         bucket: &Bucket,
         action: Action,

@@ -26,16 +26,12 @@ impl Call<'_> {
     }
 
     /// Whether nothing but a share allows this listing of versions.
-    pub(crate) fn lists_versions_by_share(&self, bucket: &Bucket) -> Result<bool, Failure> {
+    pub fn lists_versions_by_share(&self, bucket: &Bucket) -> Result<bool, Failure> {
         Ok(matches!(self.decide_on_bucket(bucket, Action::ListBucketVersions)?.reason, Reason::Shared { .. }))
     }
 
     /// For each version, whether one of the caller's shares opens it.
-    pub(crate) async fn are_shared(
-        &self,
-        bucket: &Bucket,
-        places: Vec<VersionPlace>,
-    ) -> Result<Vec<bool>, Failure> {
+    pub async fn are_shared(&self, bucket: &Bucket, places: Vec<VersionPlace>) -> Result<Vec<bool>, Failure> {
         let verdicts =
             self.fresh.opened_versions(bucket.record.id, places.clone(), bucket.openings.clone()).await?;
         let is_shared = |(place, opens): (&VersionPlace, Vec<bool>)| {

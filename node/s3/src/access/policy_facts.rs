@@ -9,7 +9,7 @@ use mucura_types::{LegalHold, Retention};
 
 /// What the body of a request says that conditions may ask about.
 #[derive(Clone)]
-pub(crate) enum BodyFacts {
+pub enum BodyFacts {
     /// Nothing of the kind, or the body has not been read.
     None,
     Tags(TagSet),
@@ -18,10 +18,10 @@ pub(crate) enum BodyFacts {
 }
 
 /// Gathered only when a condition asks: most buckets have no policy.
-pub(crate) struct PolicyFacts<'a> {
+pub struct PolicyFacts<'a> {
     /// The head with the headers that the query or the form carries.
-    pub(crate) head: RequestHead<'a>,
-    pub(crate) request: RequestFacts,
+    pub head: RequestHead<'a>,
+    pub request: RequestFacts,
     pub(crate) body: BodyFacts,
     context: OnceLock<Context>,
     /// For buckets without a policy.

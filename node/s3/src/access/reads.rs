@@ -15,7 +15,6 @@ use mucura_types::WriteId;
 
 use crate::access::grant::{Granted, Key};
 use crate::bucket::Bucket;
-use crate::folders::FolderFacts;
 
 impl Bucket {
     /// Fails if one of the caller's shares at, above or below `name` has changed since the bucket was looked up. Shares
@@ -40,7 +39,7 @@ impl Bucket {
 
 impl Granted<Bucket> {
     /// Lists a page of the objects that the caller may see.
-    pub(crate) async fn list(&self, fresh: &Fresh, query: ListQuery) -> Result<ListPage, StoreError> {
+    pub async fn list(&self, fresh: &Fresh, query: ListQuery) -> Result<ListPage, StoreError> {
         fresh.check_is_complete(&self.record).await?;
         let prefix = query.prefix.clone();
         let page = match &self.only_folders {
@@ -51,7 +50,7 @@ impl Granted<Bucket> {
     }
 
     /// As [`Self::list`], with the whole record of each object.
-    pub(crate) async fn files(
+    pub async fn files(
         &self,
         fresh: &Fresh,
         query: ListQuery,
@@ -63,21 +62,12 @@ impl Granted<Bucket> {
     }
 
     /// The records of these folders, as far as the bucket has them. The grant must cover their whole trees.
-    pub(crate) async fn folder_facts(
-        &self,
-        fresh: &Fresh,
-        paths: Vec<Bytes>,
-    ) -> Result<Vec<Option<FolderFacts>>, StoreError> {
-        let records = fresh.folder_records(self.record.id, paths.clone()).await?;
-        Ok(paths
-            .iter()
-            .zip(records)
-            .map(|(path, folder)| Some(FolderFacts::new(fresh.site(), path, folder?)))
-            .collect())
+    pub async fn folders(&self, fresh: &Fresh, paths: Vec<Bytes>) -> Result<Vec<Option<Folder>>, StoreError> {
+        fresh.folder_records(self.record.id, paths).await
     }
 
     /// The record of the granted folder, if the sync endpoint shows that folder to this client.
-    pub(crate) async fn folder(
+    pub async fn folder(
         &self,
         fresh: &Fresh,
         path: &str,
@@ -87,7 +77,7 @@ impl Granted<Bucket> {
     }
 
     /// The subfolders that this client sees in the granted folder, unless there are more than `max`.
-    pub(crate) async fn subfolders(
+    pub async fn subfolders(
         &self,
         fresh: &Fresh,
         path: &str,
@@ -99,7 +89,7 @@ impl Granted<Bucket> {
     }
 
     /// The versions under the earlier names of the file at a key. Each name needs a grant of its own before it is shown.
-    pub(crate) async fn history(
+    pub async fn history(
         &self,
         fresh: &Fresh,
         key: &str,
@@ -126,7 +116,7 @@ impl Granted<Bucket> {
 impl Granted<Key> {
     /// A version of the key, or its current one; `None` also for a delete marker. The grant is one to write or delete,
     /// so the handler must ask for the right to read before it reveals more than that the object exists.
-    pub(crate) async fn find(
+    pub async fn find(
         &self,
         fresh: &Fresh,
         version: Option<VersionId>,

@@ -12,7 +12,7 @@ use mucura_store::{ObjectStream, Pacer};
 use crate::request::account::{Account, End};
 
 /// The body of an answer as a handler gives it.
-pub(crate) enum Content {
+pub enum Content {
     /// No body, and no `Content-Length` unless a header sets it.
     Nothing,
     Whole(Bytes),
@@ -23,7 +23,7 @@ pub(crate) enum Content {
 }
 
 /// A part of a [`Content::Live`].
-pub(crate) enum Piece {
+pub enum Piece {
     Text(String),
     /// A third-party copy has ended. This is counted, and not sent.
     Copied {
@@ -36,7 +36,7 @@ pub(crate) enum Piece {
 /// Why the connection of an answer is ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the response cannot be completed")]
-pub(crate) struct Incomplete;
+pub struct Incomplete;
 
 /// The body of an answer on its way: exactly the bytes that were announced,
 /// or an error, on which the connection is ended.
@@ -55,7 +55,7 @@ enum Source {
 }
 
 /// Holds the bytes of an object to a limit on bandwidth.
-pub(crate) fn paced(stream: ObjectStream, pacer: Option<Pacer>) -> ObjectStream {
+pub fn paced(stream: ObjectStream, pacer: Option<Pacer>) -> ObjectStream {
     let Some(pacer) = pacer else { return stream };
     Box::pin(stream.and_then(move |piece| {
         let pacer = pacer.clone();

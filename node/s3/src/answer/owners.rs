@@ -53,7 +53,7 @@ impl Call<'_> {
     }
 
     /// The owner with the name, whoever asks.
-    pub(crate) async fn named_owner(&self, user: UserId) -> Result<Owner, Failure> {
+    pub async fn named_owner(&self, user: UserId) -> Result<Owner, Failure> {
         Ok(Owner { id: self.canonical(user).to_string(), ..owner_by_name(&self.fresh, user).await? })
     }
 

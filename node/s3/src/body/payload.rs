@@ -24,7 +24,7 @@ const PACE_BYTES_MIN: u64 = 1 << 10;
 
 /// Why no more of a body comes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum PayloadFault {
+pub enum PayloadFault {
     /// The client sent nothing for too long, or next to nothing.
     Stalled,
     /// The connection ended, or what came is no HTTP.
@@ -32,7 +32,7 @@ pub(crate) enum PayloadFault {
 }
 
 /// The body of a request as it comes from the connection.
-pub(crate) struct Payload {
+pub struct Payload {
     body: Body,
     received: u64,
     /// How long the client was waited for in this window, and what had come
@@ -50,7 +50,7 @@ pub(crate) struct Payload {
 }
 
 impl Payload {
-    pub(crate) fn new(body: Body, headers: &HeaderMap) -> Self {
+    pub fn new(body: Body, headers: &HeaderMap) -> Self {
         let expected = headers.get(header::EXPECT);
         let held_back = expected.is_some_and(|value| value.as_bytes().eq_ignore_ascii_case(b"100-continue"));
         let over = body.is_end_stream();
@@ -67,7 +67,7 @@ impl Payload {
     }
 
     /// Holds the rest of the body to a limit on bandwidth.
-    pub(crate) fn pace(&mut self, pacer: Option<Pacer>) {
+    pub fn pace(&mut self, pacer: Option<Pacer>) {
         self.pacer = pacer;
     }
 
@@ -84,7 +84,7 @@ impl Payload {
     }
 
     /// The next bytes, never empty; none at the end.
-    pub(crate) async fn next(&mut self, idle: Duration) -> Result<Option<Bytes>, PayloadFault> {
+    pub async fn next(&mut self, idle: Duration) -> Result<Option<Bytes>, PayloadFault> {
         self.held_back &= self.over;
         while !self.over {
             if self.waited >= PACE_WINDOW {
@@ -124,7 +124,7 @@ impl Payload {
     }
 
     /// Reads a small body that must arrive at once, within `limit`. Returns `None` if it has more than `bytes_max`.
-    pub(crate) async fn read_small(
+    pub async fn read_small(
         &mut self,
         bytes_max: usize,
         limit: Duration,

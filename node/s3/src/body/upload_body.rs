@@ -21,7 +21,7 @@ use crate::errors::Failure;
 
 /// The bytes of an upload without their framing. Their number and their digests
 /// must be those that the client announced.
-pub(crate) struct UploadBody<'a> {
+pub struct UploadBody<'a> {
     payload: &'a mut Payload,
     idle: Duration,
     announced: RequestBody,
@@ -37,7 +37,7 @@ pub(crate) struct UploadBody<'a> {
 }
 
 /// The size of a body, for the store.
-pub(crate) fn size_of(announced: &RequestBody) -> BodySize {
+pub fn size_of(announced: &RequestBody) -> BodySize {
     match announced.len {
         BodyLen::Exactly(len) => BodySize::Exact(len),
         BodyLen::UpTo(len) => BodySize::AtMost(len),
@@ -120,7 +120,7 @@ impl<'a> UploadBody<'a> {
     }
 
     /// The answer to an error of the store, which was reading this body.
-    pub(crate) fn explain(self, error: StoreError) -> Failure {
+    pub fn explain(self, error: StoreError) -> Failure {
         match (error, self.failure) {
             (StoreError::Body, Some(failure)) => failure.into(),
             (StoreError::Body, None) => ErrorCode::IncompleteBody.into(),

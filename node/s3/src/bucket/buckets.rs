@@ -50,7 +50,7 @@ pub(crate) async fn list(
 }
 
 /// The buckets of the caller and of the caller's groups, and those shared with them, that the credential can reach.
-pub(crate) async fn visible(
+pub async fn visible(
     call: &Call<'_>,
     caller: &Granted<Caller>,
 ) -> Result<Vec<(String, BucketRecord)>, Failure> {

@@ -79,6 +79,6 @@ fn page(found: metadata::ListPage, next: Option<String>, owners: Option<&Owners>
 
 /// Keys are UTF-8; a common prefix may end within a character only if the
 /// delimiter does, which it cannot.
-pub(crate) fn text(key: &Bytes) -> String {
+pub fn text(key: &Bytes) -> String {
     String::from_utf8_lossy(key).into_owned()
 }

@@ -1,9 +1,7 @@
 //! Notifications: the rules of a bucket, and where a change comes from.
 
 use bytes::Bytes;
-use mucura_metadata::{
-    BucketChange, EventTarget, Notification, NotificationRule, Origin, OriginKind, RequestIds,
-};
+use mucura_metadata::{BucketChange, EventTarget, Notification, NotificationRule, Origin, RequestIds};
 use mucura_s3_wire::config::notification::{
     NotificationConfiguration, NotificationRule as Rule, Target, TargetKind,
 };
@@ -18,9 +16,9 @@ const TEXT_BYTES_MAX: usize = 200 << 10;
 
 impl Call<'_> {
     /// Where the commands of this request come from.
-    pub(crate) fn origin(&self) -> Origin {
+    pub fn origin(&self) -> Origin {
         Origin {
-            kind: if self.incoming.is_sync { self.store().desktop_origin() } else { OriginKind::Plain },
+            kind: self.incoming.options.origin,
             user: Some(self.user),
             source: self.incoming.source_ip,
             request: RequestIds {

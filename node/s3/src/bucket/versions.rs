@@ -31,8 +31,7 @@ pub(crate) async fn list(
         true => shared_versions(call, &bucket, query, call.deadline()).await?,
         false => bucket.versions(&call.fresh, query).await?,
     };
-    // The console must not offer a renamed file among the deleted ones.
-    if call.incoming.browser.is_some() {
+    if call.incoming.options.hides_rename_markers {
         let markers = found.versions.iter().filter(|listed| listed.version.delete_marker);
         let places =
             markers.map(|listed| metadata::VersionPlace { key: listed.key.clone(), order: listed.order });

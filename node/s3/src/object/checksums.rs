@@ -19,7 +19,7 @@ pub(crate) fn to_wire(record: &ChecksumRecord) -> Option<ObjectChecksum> {
 }
 
 /// The checksums of all bytes of a version. A multipart object has no MD5.
-pub(crate) fn known(summary: &VersionSummary) -> KnownChecksums {
+pub fn known(summary: &VersionSummary) -> KnownChecksums {
     let whole = summary.checksum.as_ref().filter(|record| record.kind == ChecksumKind::FullObject);
     KnownChecksums {
         adler32: Some(summary.adler32),
@@ -40,7 +40,7 @@ pub(crate) fn kind_of(record: &ChecksumRecord) -> (ChecksumAlgorithm, ChecksumTy
 
 /// The checksum of an object made of `parts`, of the kind that its upload was begun with: without one, CRC64NVME
 /// as on AWS. None if a part has no checksum of that algorithm.
-pub(crate) fn of_parts(
+pub fn of_parts(
     kind: Option<(ChecksumAlgorithm, ChecksumType)>,
     parts: &[PartRecord],
 ) -> Option<ChecksumRecord> {

@@ -13,7 +13,7 @@ use crate::request::call::Call;
 const NO_TAG: ETag = ETag { md5: [0; 16], parts: Some(0) };
 
 /// The condition of an upload, a copy or a Complete. If the caller may only create objects, the key must be free.
-pub(crate) fn of_write(call: &Call<'_>, key: &Key, condition: &WireCondition) -> WriteCondition {
+pub fn of_write(call: &Call<'_>, key: &Key, condition: &WireCondition) -> WriteCondition {
     let requested = requested(condition);
     match call.limits().allows_overwriting(key.bucket.record.id, &key.name) {
         true => requested,

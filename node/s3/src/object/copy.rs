@@ -57,7 +57,7 @@ pub(crate) async fn copy_object(
         attributes.tags.clone_from(&record.attributes.tags);
     }
     let lifecycle = Lifecycle::of(call, bucket).await?;
-    let size = check_len(span, call.object_len_max())?;
+    let size = check_len(span, call.object_len_max)?;
     let put = PutObjectRequest {
         bucket: bucket.record.id,
         key: key.name.clone(),

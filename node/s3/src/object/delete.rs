@@ -33,7 +33,7 @@ pub(crate) async fn delete(
 }
 
 /// Also returns whether there was something to delete.
-pub(crate) async fn delete_and_report(
+pub async fn delete_and_report(
     call: &Call<'_>,
     key: Granted<Key>,
     request: DeleteObject,

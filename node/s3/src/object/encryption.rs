@@ -97,7 +97,7 @@ fn holder(encryption: Option<&Encryption>) -> KeyHolder {
 }
 
 /// The customer's key of a read, checked against what the object needs.
-pub(crate) fn of_read(
+pub fn of_read(
     head: &RequestHead<'_>,
     encryption: Option<&Encryption>,
 ) -> Result<Option<CustomerKey>, Failure> {

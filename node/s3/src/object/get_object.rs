@@ -13,7 +13,6 @@ use crate::access::grant::{Granted, Object};
 use crate::answer::headers::CHECKSUM_TYPE;
 use crate::answer::{Answer, Content, quoted, set};
 use crate::bucket::lifecycle::{Current, Lifecycle};
-use crate::dav::sync::describe_download;
 use crate::errors::Failure;
 use crate::object::byte_ranges::ByteRanges;
 use crate::object::part_span::part_span;
@@ -41,19 +40,11 @@ pub(crate) fn check_overrides(call: &Call<'_>, request: &GetObject) -> Result<()
     ))
 }
 
-pub(crate) async fn get(
-    call: &Call<'_>,
-    object: Granted<Object>,
-    request: GetObject,
-) -> Result<Answer, Failure> {
+pub async fn get(call: &Call<'_>, object: Granted<Object>, request: GetObject) -> Result<Answer, Failure> {
     show(call, &object, &request).await?.with_bytes().await
 }
 
-pub(crate) async fn head(
-    call: &Call<'_>,
-    object: Granted<Object>,
-    request: GetObject,
-) -> Result<Answer, Failure> {
+pub async fn head(call: &Call<'_>, object: Granted<Object>, request: GetObject) -> Result<Answer, Failure> {
     Ok(show(call, &object, &request).await?.answer)
 }
 
@@ -105,9 +96,6 @@ pub(crate) async fn show(
     let summary = &object.record.summary;
     let whole = ByteSpan { start: 0, end: summary.size };
     let mut headers = identity(object);
-    if call.incoming.is_sync {
-        describe_download(&object.record, &mut headers);
-    }
     encryption::show(encryption, &mut headers);
     bucket.show_version(object.version_id(), &mut headers);
     if let Err(error) = request.conditions.check(&summary.etag.to_string(), summary.modified.0) {

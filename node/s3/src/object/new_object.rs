@@ -19,18 +19,18 @@ use crate::request::call::Call;
 /// The name under which an object's redirect of a website is stored.
 pub(crate) const REDIRECT: &str = "x-amz-website-redirect-location";
 
-pub(crate) struct NewObject {
-    pub(crate) owner: UserId,
-    pub(crate) attributes: Attributes,
+pub struct NewObject {
+    pub owner: UserId,
+    pub attributes: Attributes,
     /// The key that encrypts it; none: it is stored in the clear.
-    pub(crate) seal: Option<SealWith>,
+    pub seal: Option<SealWith>,
 }
 
 impl NewObject {
     /// What an upload to `key` asks for. To bring an access control list, tags or
     /// a lock needs the right to set each (`PutObject` of the S3 API reference).
     /// `attributes` are none for a copy that takes those of its source.
-    pub(crate) async fn prepare(
+    pub async fn prepare(
         call: &Call<'_>,
         key: &Granted<Key>,
         attributes: Option<&ObjectAttributes>,

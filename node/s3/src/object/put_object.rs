@@ -21,7 +21,7 @@ use crate::object::{checksums, conditions, encryption};
 use crate::request::call::Call;
 
 /// `stated` has the checksums of a WebDAV client.
-pub(crate) async fn put(
+pub async fn put(
     call: &Call<'_>,
     key: Granted<Key>,
     (request, stated): (PutObject, StatedChecksums),
@@ -29,7 +29,7 @@ pub(crate) async fn put(
 ) -> Result<Answer, Failure> {
     let bucket = &key.bucket;
     let is_locked = request.settings.lock != LockHeaders::default();
-    if stated.is_empty() && !(call.incoming.is_sync && request.body.len.most() == 0) {
+    if stated.is_empty() {
         check_digest(bucket, is_locked, &request.body, "Put Object")?;
     }
     let put = prepare(call, &key, &request).await?;
@@ -52,7 +52,7 @@ pub(crate) async fn put(
 }
 
 /// Checks all that the head of an upload asks for, and describes the object to the store.
-pub(crate) async fn prepare(
+pub async fn prepare(
     call: &Call<'_>,
     key: &Granted<Key>,
     request: &PutObject,
@@ -73,7 +73,7 @@ pub(crate) async fn prepare(
 
 /// Answers a condition that does not hold now before the body is read. One
 /// that holds is decided again with the write.
-pub(crate) async fn check_early(
+pub async fn check_early(
     call: &Call<'_>,
     key: &Granted<Key>,
     condition: &WriteCondition,
@@ -81,7 +81,7 @@ pub(crate) async fn check_early(
     if *condition == WriteCondition::default() {
         return Ok(());
     }
-    call.fresh.check_write(&key.bucket.record, !call.incoming.is_sync).await?;
+    call.fresh.check_write(&key.bucket.record, !call.incoming.options.decides_locally).await?;
     let object = key.find(&call.fresh, None).await?;
     if condition.asks_for_tag() {
         call.require_read(key, object.as_ref())?;

@@ -19,7 +19,7 @@ pub(crate) fn note(attributes: &mut Attributes, writer: UserId, owner: UserId) {
 }
 
 /// The user who has written a version, or else its owner.
-pub(crate) fn of(version: &VersionRecord) -> UserId {
+pub fn of(version: &VersionRecord) -> UserId {
     let noted = version.attributes.headers.iter().find(|(name, _)| name == NAME);
     noted.and_then(|(_, id)| u64::from_str_radix(id, 16).ok()).map_or(version.summary.owner, UserId)
 }

@@ -32,7 +32,7 @@ const CUSTOMER_KEY: [(&str, &str); 3] = [
 ];
 
 /// One object with its present and its new key.
-pub(crate) struct Item {
+pub struct Item {
     from: String,
     to: String,
     summary: VersionSummary,
@@ -42,12 +42,12 @@ pub(crate) struct Item {
     has_customer_key: bool,
 }
 
-pub(crate) fn intent(is_move: bool, to: &str) -> Intent<'_> {
+pub fn intent(is_move: bool, to: &str) -> Intent<'_> {
     if is_move { Intent::Move { to } } else { Intent::Plain }
 }
 
 /// Whether the request names a storage class or an encryption for the destination, which a rename cannot change.
-pub(crate) fn asks_for_copy(call: &Call<'_>) -> bool {
+pub fn asks_for_copy(call: &Call<'_>) -> bool {
     let headers = call.facts.head.headers;
     headers.contains_key(STORAGE_CLASS) || headers.contains_key(ENCRYPTION) || brings_customer_key(call)
 }
@@ -56,13 +56,13 @@ fn brings_customer_key(call: &Call<'_>) -> bool {
     CUSTOMER_KEY.iter().any(|(name, _)| call.facts.head.headers.contains_key(*name))
 }
 
-pub(crate) fn has_customer_key(version: &VersionRecord) -> bool {
+pub fn has_customer_key(version: &VersionRecord) -> bool {
     let encryption = version.attributes.encryption.as_ref();
     encryption.is_some_and(|encryption| matches!(encryption.method, EncryptionMethod::SseC { .. }))
 }
 
 /// Fails if the version can be copied only with a customer's key, which a rename does not have.
-pub(super) fn refuse_customer_key(key: &str, version: &VersionRecord) -> Result<(), S3Error> {
+pub fn refuse_customer_key(key: &str, version: &VersionRecord) -> Result<(), S3Error> {
     if !has_customer_key(version) {
         return Ok(());
     }
@@ -74,7 +74,7 @@ pub(super) fn refuse_customer_key(key: &str, version: &VersionRecord) -> Result<
 
 impl Item {
     /// Keeps only the summary, because the record of a small object includes its data.
-    pub(crate) fn new(from: String, to: String, ObjectInfo { order, record }: &ObjectInfo) -> Self {
+    pub fn new(from: String, to: String, ObjectInfo { order, record }: &ObjectInfo) -> Self {
         let is_encrypted = record.attributes.encryption.is_some();
         Self {
             from,
@@ -87,13 +87,13 @@ impl Item {
         }
     }
 
-    pub(crate) fn size(&self) -> u64 {
+    pub fn size(&self) -> u64 {
         self.summary.size
     }
 
     /// Unlike a plain CopyObject, this keeps the storage class and the encryption, and a move keeps the file's identity.
     /// A customer's key in the request encrypts the copy, and decrypts a source that needs one.
-    pub(crate) fn copy<'a>(&'a self, call: &'a Call<'a>, [from, to]: [&str; 2], is_move: bool) -> Step<'a> {
+    pub fn copy<'a>(&'a self, call: &'a Call<'a>, [from, to]: [&str; 2], is_move: bool) -> Step<'a> {
         let mut step = Step::new(call, OperationName::CopyObject, to, &self.to)
             .intending(intent(is_move, &self.to))
             .moving_file(is_move.then_some(self.file))
@@ -113,14 +113,14 @@ impl Item {
     }
 
     /// Fails if the source was replaced while it was copied, as deleting it would lose that write.
-    pub(crate) fn deletion<'a>(&'a self, call: &'a Call<'a>, bucket: &str) -> Step<'a> {
+    pub fn deletion<'a>(&'a self, call: &'a Call<'a>, bucket: &str) -> Step<'a> {
         Step::new(call, OperationName::DeleteObject, bucket, &self.from)
             .intending(intent(true, &self.to))
             .only_of_version(self.order)
     }
 
     /// Whether this version is the copy that an interrupted move has made.
-    pub(crate) fn is_copied_as(&self, ObjectInfo { order, record }: &ObjectInfo) -> bool {
+    pub fn is_copied_as(&self, ObjectInfo { order, record }: &ObjectInfo) -> bool {
         let (own, other) = (&self.summary, &record.summary);
         record.file(*order) == self.file && (other.size, other.adler32) == (own.size, own.adler32)
     }

@@ -12,38 +12,41 @@ use mucura_store::{ObjectInfo, StoreError};
 
 use super::check_destination;
 use super::copying::{Item, refuse_customer_key};
-use super::requester::PlainHead;
 use crate::access::moves::GrantedMove;
 use crate::answer::quoted;
 use crate::bucket::Bucket;
 use crate::errors::Failure;
 use crate::object::conditions::may_not_overwrite;
 use crate::request::call::Call;
+use crate::request::plain_head::PlainHead;
 
 /// How often a rename is tried while other clients change its source or destination.
 const ATTEMPTS_MAX: u32 = 8;
 
 /// Evaluates a client's conditions for the source, and for the destination if it exists.
-pub(crate) type Conditions<'a> = &'a (dyn Fn(&ObjectInfo, Option<&ObjectInfo>) -> Result<(), S3Error> + Sync);
+pub type Conditions<'a> = &'a (dyn Fn(&ObjectInfo, Option<&ObjectInfo>) -> Result<(), S3Error> + Sync);
 
-pub(crate) struct FileMove<'a> {
-    pub(crate) bucket: &'a str,
-    pub(crate) from: &'a str,
-    pub(crate) to: &'a str,
-    pub(crate) may_overwrite: bool,
-    pub(crate) conditions: Option<Conditions<'a>>,
+pub struct FileMove<'a> {
+    pub bucket: &'a str,
+    pub from: &'a str,
+    pub to: &'a str,
+    pub may_overwrite: bool,
+    pub conditions: Option<Conditions<'a>>,
     /// Whether the conditions tell the caller more about the destination than that it exists.
-    pub(crate) reveals_destination: bool,
+    pub reveals_destination: bool,
     /// Whether the caller sees folders, so that the new name must not hide one, or lie below a file.
-    pub(crate) sees_folders: bool,
+    pub sees_folders: bool,
+    /// Whether this site decides the conditions even if it is not the bucket's home. What another site writes meanwhile
+    /// then stays as a conflict.
+    pub decides_locally: bool,
     /// The first half identifies the client's token, and the second the rest of its request.
-    pub(crate) token: Option<[u8; 16]>,
+    pub token: Option<[u8; 16]>,
 }
 
 impl FileMove<'_> {
     /// Returns whether a file was replaced. The conditions are evaluated for the versions that the command then names,
     /// so they hold at the moment of the change.
-    pub(crate) async fn perform(&self, outer: &Call<'_>) -> Result<bool, Failure> {
+    pub async fn perform(&self, outer: &Call<'_>) -> Result<bool, Failure> {
         check_new_key(self.to)?;
         let head = PlainHead::of(&outer.incoming.head);
         for attempt in 0..ATTEMPTS_MAX {
@@ -71,7 +74,7 @@ impl FileMove<'_> {
         let (replaces, is_conditional) = self.check(call, bucket, &granted).await?;
         let links = match call.may_for_move(bucket, Action::GetObject, self.to, self.to)? {
             false => Links::End,
-            true if call.incoming.browser.is_some() => Links::Follow,
+            true if !call.incoming.options.may_be_editor => Links::Follow,
             true if call.fresh.knows_clients().await? => call.editor().map_or(Links::Follow, Links::ByClient),
             true => Links::FollowUnlessSaved,
         };
@@ -156,8 +159,7 @@ impl FileMove<'_> {
         if self.may_overwrite && !is_create_only && self.conditions.is_none() {
             return Ok((Replaces::Anything, false));
         }
-        // The console and the sync endpoint decide at their own site. What another site writes meanwhile stays as a conflict.
-        let is_conditional = call.incoming.browser.is_none() && !call.incoming.is_sync;
+        let is_conditional = !self.decides_locally;
         call.fresh.check_write(&bucket.record, is_conditional).await?;
         Ok((replaced.map_or(Replaces::Nothing, |replaced| Replaces::Version(replaced.order)), is_conditional))
     }
@@ -171,8 +173,9 @@ impl FileMove<'_> {
         refuse_customer_key(self.from, &granted.source.record)?;
         let item = Item::new(self.from.to_owned(), self.to.to_owned(), &granted.source);
         let copy = item.copy(call, [self.bucket; 2], true);
+        let condition_needs_home = self.decides_locally && !call.incoming.options.decides_locally;
         let copy = match &granted.replaced {
-            _ if replaces == Replaces::Anything || call.incoming.browser.is_some() => copy,
+            _ if replaces == Replaces::Anything || condition_needs_home => copy,
             Some(replaced) => copy.with(header::IF_MATCH, &quoted(replaced.record.summary.etag)),
             None => copy.overwriting(false),
         };

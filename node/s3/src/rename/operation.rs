@@ -1,4 +1,4 @@
-//! The operation RenameObject. The console also renames folders with it, by keys that end with a slash.
+//! The operation RenameObject.
 
 use md5::{Digest as _, Md5};
 use mucura_s3_wire::conditions::ReadConditions;
@@ -7,7 +7,6 @@ use mucura_s3_wire::{ErrorCode, S3Error};
 use mucura_store::ObjectInfo;
 
 use super::file::{Conditions, FileMove};
-use super::folder::FolderMove;
 use crate::answer::Answer;
 use crate::errors::Failure;
 use crate::request::call::Call;
@@ -17,18 +16,25 @@ fn invalid(message: &'static str) -> Failure {
     S3Error::with_message(ErrorCode::InvalidRequest, message).into()
 }
 
+/// Where a rename differs from that of an S3 client. The fields are those of [`FileMove`].
+#[derive(Clone, Copy, Default)]
+pub struct RenameOptions {
+    pub sees_folders: bool,
+    pub decides_locally: bool,
+}
+
 pub(crate) async fn rename_object(call: &Call<'_>, request: RenameObject) -> Result<Answer, Failure> {
-    let (bucket, to, is_console) = (&request.bucket, &request.key, call.incoming.browser.is_some());
-    let from = source_of(call, &request).await?;
-    if is_console && from.ends_with('/') && to.ends_with('/') {
-        if !call.fresh.can_rename().await? {
-            return Err(
-                S3Error::with_message(ErrorCode::NotImplemented, "Some nodes cannot rename yet.").into()
-            );
-        }
-        FolderMove { bucket, from, to, is_conditional: false, stamp: None }.perform(call).await?;
-        return Ok(Answer::ok());
-    }
+    rename_file(call, &request, source_of(call, &request).await?, RenameOptions::default()).await
+}
+
+/// `from` is the result of [`source_of`].
+pub async fn rename_file(
+    call: &Call<'_>,
+    request: &RenameObject,
+    from: &str,
+    RenameOptions { sees_folders, decides_locally }: RenameOptions,
+) -> Result<Answer, Failure> {
+    let (bucket, to) = (&request.bucket, &request.key);
     if from.ends_with('/') || to.ends_with('/') {
         return Err(invalid("RenameObject does not accept keys that end with a slash."));
     }
@@ -49,14 +55,15 @@ pub(crate) async fn rename_object(call: &Call<'_>, request: RenameObject) -> Res
         may_overwrite: !request.is_create_only(),
         conditions: has_conditions.then_some(&check as Conditions<'_>),
         reveals_destination,
-        sees_folders: is_console,
-        token: token_of(call, &request),
+        sees_folders,
+        decides_locally,
+        token: token_of(call, request),
     };
     file.perform(call).await.map(|_| Answer::ok())
 }
 
 /// The key of the source. A header that begins with the bucket's name can mean two keys, of which only one may exist.
-async fn source_of<'r>(call: &Call<'_>, request: &'r RenameObject) -> Result<&'r str, Failure> {
+pub async fn source_of<'r>(call: &Call<'_>, request: &'r RenameObject) -> Result<&'r str, Failure> {
     let Some(whole) = &request.other_reading else { return Ok(&request.source) };
     let exists = async |key: &str| match Step::new(call, OperationName::HeadObject, &request.bucket, key)
         .authorise()

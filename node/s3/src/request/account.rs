@@ -17,7 +17,7 @@ const CLIENT_GONE: u16 = 499;
 
 /// One request from its head to the last byte of its answer. However it ends,
 /// dropping this counts it and writes its line in the access log.
-pub(crate) struct Account {
+pub struct Account {
     metrics: Arc<Metrics>,
     span: Span,
     began: Instant,
@@ -79,16 +79,11 @@ impl Account {
     }
 
     /// Like [`Account::asks_for`], for a request of WebDAV.
-    pub(crate) fn asks_at(&mut self, operation: &'static str, address: &Address) {
+    pub fn asks_at(&mut self, operation: &'static str, address: &Address) {
         self.note_target(operation, &address.bucket, &address.key);
     }
 
-    pub(crate) fn note_target(
-        &mut self,
-        operation: &'static str,
-        bucket: &Option<String>,
-        key: &Option<String>,
-    ) {
+    pub fn note_target(&mut self, operation: &'static str, bucket: &Option<String>, key: &Option<String>) {
         if let Some(note) = &mut self.audit {
             note.operation = Some(operation);
             note.bucket.clone_from(bucket);

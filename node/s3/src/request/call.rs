@@ -7,8 +7,7 @@ use mucura_identity::buckets::acts_for;
 use mucura_metadata::merge::Dot;
 use mucura_metadata::{ClientId, CompleteSave, Origin};
 use mucura_s3_wire::auth::Verified;
-use mucura_s3_wire::dav::sync::is_sync_client;
-use mucura_s3_wire::request::{FILE_LEN_MAX, OBJECT_PART_LEN_MAX, Request, RequestBody, Route};
+use mucura_s3_wire::request::{OBJECT_PART_LEN_MAX, Request, RequestBody, Route};
 use mucura_s3_wire::{ErrorCode, RequestHead, S3Error};
 use mucura_store::{
     ANONYMOUS_USER, Body, FileOptions, Fresh, PartInfo, PutObjectRequest, PutPartRequest, ROOT_USER, Store,
@@ -25,15 +24,15 @@ use crate::request::incoming::Incoming;
 use crate::request::shared::Shared;
 use crate::request::signer::Signer;
 
-pub(crate) struct Call<'a> {
-    pub(crate) shared: &'a Shared,
-    pub(crate) incoming: Incoming<'a>,
+pub struct Call<'a> {
+    pub shared: &'a Shared,
+    pub incoming: Incoming<'a>,
     /// The metadata as of a moment after the request arrived.
-    pub(crate) fresh: Fresh,
+    pub fresh: Fresh,
     /// Who signed the request; none: nobody did.
-    pub(crate) signer: Option<Signer>,
+    pub signer: Option<Signer>,
     /// The user who signed; [`ANONYMOUS_USER`] if nobody did, or the visitor of a link.
-    pub(crate) user: UserId,
+    pub user: UserId,
     /// What the signature covers of the body; none if nothing.
     pub(crate) verified: Option<Verified>,
     /// The account that must own the bucket, if the client insists on one.
@@ -43,20 +42,15 @@ pub(crate) struct Call<'a> {
     pub(crate) only_version: Option<Order>,
     /// Set if a copy is a step of moving this file, and keeps its identity.
     pub(crate) moved_file: Option<Dot>,
-    /// Whether this is one step of a WebDAV request or a rename.
-    pub(crate) is_step: bool,
-    pub(crate) facts: PolicyFacts<'a>,
+    /// The largest object that this call may upload or copy.
+    pub(crate) object_len_max: u64,
+    pub facts: PolicyFacts<'a>,
 }
 
 impl<'a> Call<'a> {
     /// `head` has the headers that the query or the form carries besides those
     /// of the request itself.
-    pub(crate) fn new(
-        incoming: Incoming<'a>,
-        fresh: Fresh,
-        signer: Option<Signer>,
-        head: RequestHead<'a>,
-    ) -> Self {
+    pub fn new(incoming: Incoming<'a>, fresh: Fresh, signer: Option<Signer>, head: RequestHead<'a>) -> Self {
         if let Some(signer) = &signer {
             incoming.sender.is(&signer.principal);
         }
@@ -65,6 +59,10 @@ impl<'a> Call<'a> {
             secure: incoming.secure,
             signed: signer.as_ref().and_then(|signer| signer.form),
             now_ms: incoming.shared.runtime.clock.now_ms(),
+        };
+        let object_len_max = match &signer {
+            Some(Signer { form: None, .. }) => incoming.options.unsigned_len_max,
+            _ => OBJECT_PART_LEN_MAX,
         };
         Self {
             shared: incoming.shared,
@@ -75,7 +73,7 @@ impl<'a> Call<'a> {
             expected_owner: None,
             only_version: None,
             moved_file: None,
-            is_step: false,
+            object_len_max,
             intent: if head.method == Method::HEAD { Intent::Stat } else { Intent::Plain },
             facts: PolicyFacts::new(head, request),
             incoming,
@@ -84,7 +82,7 @@ impl<'a> Call<'a> {
 
     /// The same request with a read of the metadata as of now, after its body
     /// was read.
-    pub(crate) async fn refreshed(&self, body: BodyFacts) -> Result<Call<'a>, Failure> {
+    pub async fn refreshed(&self, body: BodyFacts) -> Result<Call<'a>, Failure> {
         let fresh = self.incoming.fresh().await?;
         let mut call = Call::new(self.incoming, fresh, self.signer.clone(), self.facts.head);
         call.expected_owner.clone_from(&self.expected_owner);
@@ -93,46 +91,36 @@ impl<'a> Call<'a> {
     }
 
     /// The authenticated caller; `None` for an anonymous request.
-    pub(crate) fn principal(&self) -> Option<&Principal> {
+    pub fn principal(&self) -> Option<&Principal> {
         self.signer.as_ref().map(|signer| &*signer.principal)
     }
 
-    /// Identifies a client that may be an editor, which the console never is.
-    pub(crate) fn editor(&self) -> Option<ClientId> {
-        self.principal().filter(|_| self.incoming.browser.is_none()).map(Principal::client_id)
+    /// Identifies the client if it may be an editor.
+    pub fn editor(&self) -> Option<ClientId> {
+        self.principal().filter(|_| self.incoming.options.may_be_editor).map(Principal::client_id)
     }
 
-    pub(crate) fn is_link_visitor(&self) -> bool {
+    pub fn is_link_visitor(&self) -> bool {
         self.limits().link.is_some()
     }
 
     /// Whether the caller is root, this user, or a member of this group. Only those may learn its quota and usage.
-    pub(crate) fn acts_for(&self, owner: UserId) -> bool {
+    pub fn acts_for(&self, owner: UserId) -> bool {
         self.user == ROOT_USER
             || self.principal().is_some_and(|caller| acts_for(caller, owner, GroupRole::Reader))
     }
 
-    /// Whether the caller has proved its identity as WebDAV clients do, without a signature.
-    pub(crate) fn is_dav_client(&self) -> bool {
-        self.incoming.browser.is_none() && self.signer.as_ref().is_some_and(|signer| signer.form.is_none())
-    }
-
-    /// The largest object that this call may upload or copy. S3 clients must use multipart uploads for large ones.
-    pub(crate) fn object_len_max(&self) -> u64 {
-        if self.is_step || self.is_dav_client() { FILE_LEN_MAX } else { OBJECT_PART_LEN_MAX }
-    }
-
     /// Reads the parameters of the operation.
-    pub(crate) fn parse(&self, route: Route) -> Result<Request, S3Error> {
-        route.parse_up_to(&self.facts.head, self.shared.runtime.clock.now_ms(), self.object_len_max())
+    pub fn parse(&self, route: Route) -> Result<Request, S3Error> {
+        route.parse_up_to(&self.facts.head, self.shared.runtime.clock.now_ms(), self.object_len_max)
     }
 
-    pub(crate) fn store(&self) -> &Store {
+    pub fn store(&self) -> &Store {
         &self.shared.store
     }
 
     /// When reads and changes of metadata that begin now must be over.
-    pub(crate) fn deadline(&self) -> Instant {
+    pub fn deadline(&self) -> Instant {
         self.incoming.metadata_deadline()
     }
 
@@ -147,7 +135,7 @@ impl<'a> Call<'a> {
             _ => None,
         };
         let (bucket, key) = (put.bucket, put.key.clone());
-        let options = FileOptions { moved_file, decides_locally: self.incoming.is_sync };
+        let options = FileOptions { moved_file, decides_locally: self.incoming.options.decides_locally };
         let stored = self.store().put_file(put, options, body).await?;
         self.complete_save(bucket, key, stored.order).await;
         Ok(stored)
@@ -155,18 +143,17 @@ impl<'a> Call<'a> {
 
     /// Returns the shares of a file from its backup after an editor's upload. If that fails, they stay with the backup,
     /// and the upload still counts.
-    pub(crate) async fn complete_save(&self, bucket: BucketId, key: String, version: Order) {
+    pub async fn complete_save(&self, bucket: BucketId, key: String, version: Order) {
         let Some(client) = self.editor() else { return };
         let upload = CompleteSave { bucket, key: key.into(), version, client };
-        let is_synced = self.incoming.is_sync && is_sync_client(self.facts.head.headers);
-        let origin = if is_synced { self.origin() } else { Origin::default() };
+        let origin = if self.incoming.options.saves_have_origin { self.origin() } else { Origin::default() };
         if let Err(error) = Box::pin(self.store().complete_save(upload, origin, self.deadline())).await {
             tracing::debug!(%error, "the shares of a saved file may have stayed with its backup");
         }
     }
 
     /// Stores a part. Boxed, because the future is large.
-    pub(crate) async fn store_part(
+    pub async fn store_part(
         &self,
         part: PutPartRequest,
         body: &mut dyn Body,
@@ -175,7 +162,7 @@ impl<'a> Call<'a> {
     }
 
     /// The body of an upload, as the head announced it.
-    pub(crate) fn upload<'p>(
+    pub fn upload<'p>(
         &self,
         announced: RequestBody,
         payload: &'p mut Payload,

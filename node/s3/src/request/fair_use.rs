@@ -16,7 +16,7 @@ use crate::request::shared::Shared;
 
 impl Call<'_> {
     /// Waits until the limits on traffic allow the request. It is charged only now that its sender is verified.
-    pub(crate) async fn admit(&mut self, bucket: Option<&str>) -> Result<(), Failure> {
+    pub async fn admit(&mut self, bucket: Option<&str>) -> Result<(), Failure> {
         let Some(admitted) = self.charge(bucket).await? else { return Ok(()) };
         if admitted.was_delayed {
             self.fresh = self.incoming.fresh().await?;

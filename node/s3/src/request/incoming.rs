@@ -10,8 +10,8 @@ use tokio::time::Instant;
 
 use crate::answer::headers::BUCKET_REGION;
 use crate::answer::{Answer, set};
-use crate::dav::sync;
 use crate::errors::Failure;
+use crate::front_end::Options;
 use crate::request::connection::{BrowserUser, ClientChain, Connection};
 use crate::request::sender::Sender;
 use crate::request::shared::Shared;
@@ -22,22 +22,22 @@ const HEADERS_BYTES_MAX: usize = 8 << 10;
 const QUERY_BYTES_MAX: usize = 16 << 10;
 
 #[derive(Clone, Copy)]
-pub(crate) struct Incoming<'a> {
-    pub(crate) shared: &'a Shared,
-    pub(crate) request_id: &'a str,
-    pub(crate) head: RequestHead<'a>,
-    pub(crate) source_ip: Option<IpAddr>,
+pub struct Incoming<'a> {
+    pub shared: &'a Shared,
+    pub request_id: &'a str,
+    pub head: RequestHead<'a>,
+    pub source_ip: Option<IpAddr>,
     /// Whether it came over TLS.
-    pub(crate) secure: bool,
-    pub(crate) chain: Option<&'a ClientChain>,
-    pub(crate) browser: Option<&'a BrowserUser>,
-    /// Whether it came to the sync endpoint.
-    pub(crate) is_sync: bool,
-    pub(crate) sender: &'a Sender,
+    pub secure: bool,
+    pub chain: Option<&'a ClientChain>,
+    /// Set if the caller has authenticated the request already.
+    pub user: Option<&'a BrowserUser>,
+    pub options: Options,
+    pub sender: &'a Sender,
 }
 
 impl<'a> Incoming<'a> {
-    pub(crate) fn new(
+    pub fn new(
         shared: &'a Shared,
         request_id: &'a str,
         head: RequestHead<'a>,
@@ -53,19 +53,19 @@ impl<'a> Incoming<'a> {
             source_ip,
             secure,
             chain: None,
-            browser: None,
-            is_sync: false,
+            user: None,
+            options: Options::default(),
             sender,
         }
     }
 
-    /// Whether passwords and bearer tokens are accepted. The sync endpoint of a demo has no TLS.
-    pub(crate) fn accepts_passwords(&self) -> bool {
-        self.secure || (self.is_sync && self.source_ip.is_some_and(|ip| ip.is_loopback()))
+    /// Whether passwords and bearer tokens are accepted.
+    pub fn accepts_passwords(&self) -> bool {
+        self.secure || (self.options.trusts_loopback && self.source_ip.is_some_and(|ip| ip.is_loopback()))
     }
 
     /// `RequestHeaderSectionTooLarge` for a head that is longer than S3 takes.
-    pub(crate) fn check_size(&self) -> Result<(), S3Error> {
+    pub fn check_size(&self) -> Result<(), S3Error> {
         let headers = self.head.headers.iter();
         let headers: usize = headers.map(|(name, value)| name.as_str().len() + value.len()).sum();
         let query = self.head.uri.query().map_or(0, str::len);
@@ -94,7 +94,7 @@ impl<'a> Incoming<'a> {
     }
 
     /// Begins a read that sees everything committed before now.
-    pub(crate) async fn fresh(&self) -> Result<Fresh, StoreError> {
+    pub async fn fresh(&self) -> Result<Fresh, StoreError> {
         self.shared.store.fresh(self.metadata_deadline()).await
     }
 
@@ -106,7 +106,8 @@ impl<'a> Incoming<'a> {
         answer
     }
 
-    fn refuse(&self, failure: Failure) -> Answer {
+    /// The error as its sender may see it, and the headers that go with it.
+    pub fn describe(&self, failure: Failure) -> (S3Error, HeaderMap) {
         let mut headers = failure.headers();
         let config = &self.shared.config;
         let mut error = with_request_fields(failure.into_s3(), &self.head, &config.domains);
@@ -122,17 +123,15 @@ impl<'a> Incoming<'a> {
             set(&mut headers, BUCKET_REGION, &config.region);
         }
         tracing::debug!(code = error.code.as_str(), message = %error.message, "refuse");
-        let is_head = self.head.method == Method::HEAD;
-        let (path, host_id) = (self.head.uri.path(), &config.host_id);
-        let mut answer = match self.is_sync {
-            true => {
-                self.sender.refusal.get_or_init(|| error.message.to_string());
-                sync::refusal(&error, self.head.method)
-            }
-            false => Answer::refusal(&error, is_head, path, self.request_id, host_id),
-        };
-        if error.code == ErrorCode::QuotaExceeded && (self.is_sync || self.sender.is_webdav_client()) {
-            answer.status = http::StatusCode::INSUFFICIENT_STORAGE;
+        (error, headers)
+    }
+
+    fn refuse(&self, failure: Failure) -> Answer {
+        let ((error, headers), is_head) = (self.describe(failure), self.head.method == Method::HEAD);
+        let (path, host_id) = (self.head.uri.path(), &self.shared.config.host_id);
+        let mut answer = Answer::refusal(&error, is_head, path, self.request_id, host_id);
+        if let Some(status) = self.sender.quota_status().filter(|_| error.code == ErrorCode::QuotaExceeded) {
+            answer.status = status;
         }
         answer.headers.extend(headers);
         answer

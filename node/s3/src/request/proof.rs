@@ -20,12 +20,12 @@ use crate::request::signer::{Signer, verify};
 pub const BASIC_CHALLENGE: &str = "Basic realm=\"Mucura\", charset=\"UTF-8\"";
 const BEARER_CHALLENGE: &str = "Bearer realm=\"Mucura\", error=\"invalid_token\"";
 
-pub(crate) fn password_challenge() -> Failure {
+pub fn password_challenge() -> Failure {
     Failure::Challenge { error: ErrorCode::Unauthorized.into(), challenge: BASIC_CHALLENGE }
 }
 
 /// What a request offers to prove who sent it. Nothing has been verified yet.
-pub(crate) enum Proof {
+pub enum Proof {
     Nothing,
     Signature(Box<Claim>),
     Direct(DirectCredential),
@@ -36,16 +36,16 @@ pub(crate) enum Proof {
 
 /// The sender of a request, once the proof has been verified.
 #[derive(Default)]
-pub(crate) struct Authenticated {
+pub struct Authenticated {
     /// `None` for an anonymous request.
-    pub(crate) signer: Option<Signer>,
+    pub signer: Option<Signer>,
     /// What the signature covers, if there is one.
     pub(crate) verified: Option<Verified>,
 }
 
 impl Authenticated {
     /// The URI with spaces, if the signature shows that the client meant a `+` in the path as one.
-    pub(crate) fn respaced(&self, uri: &Uri) -> Option<Uri> {
+    pub fn respaced(&self, uri: &Uri) -> Option<Uri> {
         self.verified
             .as_ref()
             .filter(|verified| verified.plus == Plus::Space)
@@ -55,9 +55,9 @@ impl Authenticated {
 
 impl Proof {
     /// A header or a signature counts before a certificate, which gfal2 sends in any case.
-    pub(crate) fn of(incoming: &Incoming<'_>) -> Result<Self, S3Error> {
+    pub fn of(incoming: &Incoming<'_>) -> Result<Self, S3Error> {
         let (shared, head) = (incoming.shared, &incoming.head);
-        if let Some(user) = incoming.browser {
+        if let Some(user) = incoming.user {
             return Ok(Self::Browser(user.clone()));
         }
         // Browsers do not sign the preflight of a signed request.
@@ -90,7 +90,7 @@ impl Proof {
 
     /// Verifies the proof. The same read looks up the bucket and the object that the request names, so that
     /// they need no read of their own later.
-    pub(crate) async fn authenticate(
+    pub async fn authenticate(
         self,
         incoming: &Incoming<'_>,
         fresh: &mut Fresh,
@@ -183,7 +183,7 @@ async fn certificate(
 }
 
 /// With a `challenge`, a credential that is not valid gets 401. One of an account that is blocked always gets 403.
-pub(crate) fn to_failure(error: ServiceError, challenge: Option<&'static str>) -> Failure {
+pub fn to_failure(error: ServiceError, challenge: Option<&'static str>) -> Failure {
     let code = match error {
         ServiceError::Store(error) => return error.into(),
         ServiceError::Account(AccountError::Internal(_) | AccountError::Metadata(_)) => {

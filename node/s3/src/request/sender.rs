@@ -2,13 +2,14 @@
 
 use std::sync::OnceLock;
 
+use http::StatusCode;
 use mucura_identity::Principal;
 use mucura_store::Pacer;
 use mucura_types::{BucketId, UserId};
 
 /// Filled in while the request is served, and read when it has ended.
 #[derive(Default)]
-pub(crate) struct Sender {
+pub struct Sender {
     /// The access key that the request names, whether its signature is right or not.
     access_key: OnceLock<String>,
     /// The user whose signature was verified.
@@ -22,9 +23,7 @@ pub(crate) struct Sender {
     bucket: OnceLock<BucketId>,
     /// Set if the request has used a bucket for whose owner the sender does not act.
     is_guest: OnceLock<()>,
-    is_webdav_client: OnceLock<()>,
-    /// The message with which the sync endpoint has refused the request.
-    pub(crate) refusal: OnceLock<String>,
+    quota_status: OnceLock<StatusCode>,
     pacer: OnceLock<Option<Pacer>>,
 }
 
@@ -44,7 +43,7 @@ impl Sender {
     }
 
     /// Whether the sender is anonymous or has opened a link, and so may learn nothing about the bucket's owner.
-    pub(crate) fn is_visitor(&self) -> bool {
+    pub fn is_visitor(&self) -> bool {
         self.is_visitor.get() != Some(&false)
     }
 
@@ -60,12 +59,13 @@ impl Sender {
         self.is_guest.get().is_some()
     }
 
-    pub(crate) fn uses_webdav(&self) {
-        self.is_webdav_client.get_or_init(|| ());
+    /// Has a full quota reported with this status instead of that of S3.
+    pub fn set_quota_status(&self, status: StatusCode) {
+        self.quota_status.get_or_init(|| status);
     }
 
-    pub(crate) fn is_webdav_client(&self) -> bool {
-        self.is_webdav_client.get().is_some()
+    pub(crate) fn quota_status(&self) -> Option<StatusCode> {
+        self.quota_status.get().copied()
     }
 
     pub(crate) fn bucket(&self) -> Option<BucketId> {
@@ -77,7 +77,7 @@ impl Sender {
     }
 
     /// What limits the bandwidth of the request, once it has been admitted.
-    pub(crate) fn pacer(&self) -> Option<Pacer> {
+    pub fn pacer(&self) -> Option<Pacer> {
         self.pacer.get()?.clone()
     }
 
@@ -85,7 +85,7 @@ impl Sender {
         self.why_anonymous.get_or_init(|| why);
     }
 
-    pub(crate) fn why_anonymous(&self) -> Option<&str> {
+    pub fn why_anonymous(&self) -> Option<&str> {
         self.why_anonymous.get().map(String::as_str)
     }
 

@@ -19,30 +19,25 @@ use crate::answer::set;
 use crate::body::document::DocumentMemory;
 use crate::bucket::parsed::Parsed;
 use crate::config::{OldSignatures, S3Config};
-use crate::dav::TreePermits;
 use crate::errors::Failure;
 use crate::object::torrent::PieceCache;
 use crate::request::request_id::RequestIds;
 use crate::request::tasks::Tasks;
-use crate::transfer::slots::Slots;
 
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-amz-request-id");
 const HOST_ID: HeaderName = HeaderName::from_static("x-amz-id-2");
 
-pub(crate) struct Shared {
-    pub(crate) config: S3Config,
-    pub(crate) store: Store,
-    pub(crate) accounts: AccountService,
-    pub(crate) runtime: Runtime,
+pub struct Shared {
+    pub config: S3Config,
+    pub store: Store,
+    pub accounts: AccountService,
+    pub runtime: Runtime,
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) ids: RequestIds,
     pub(crate) documents: DocumentMemory,
     pub(crate) policies: Parsed<Policy>,
     pub(crate) lifecycles: Parsed<LifecycleConfiguration>,
-    pub(crate) tasks: Tasks,
-    pub(crate) transfers: Slots,
-    /// One permit for each WebDAV request that may work on a whole folder.
-    pub(crate) trees: TreePermits,
+    pub tasks: Tasks,
     pub(crate) pieces: PieceCache,
 }
 
@@ -62,8 +57,6 @@ impl Shared {
             policies: Parsed::default(),
             lifecycles: Parsed::default(),
             tasks: Tasks::default(),
-            transfers: Slots::default(),
-            trees: TreePermits::default(),
             pieces: PieceCache::default(),
             config,
             store,
@@ -89,7 +82,7 @@ impl Shared {
 
     /// Runs work on a worker thread that may take the processor longer than a
     /// request should.
-    pub(crate) async fn compute<T: Send + 'static>(
+    pub async fn compute<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Failure> {

@@ -10,10 +10,10 @@ use mucura_s3_wire::auth::SignatureForm;
 use crate::request::incoming::Incoming;
 
 #[derive(Clone)]
-pub(crate) struct Signer {
-    pub(crate) principal: Arc<Principal>,
+pub struct Signer {
+    pub principal: Arc<Principal>,
     /// `None` if the request has a token, a password, a certificate or a browser session instead of a signature.
-    pub(crate) form: Option<SignatureForm>,
+    pub form: Option<SignatureForm>,
 }
 
 /// Verifies a signature with the secret of the candidate that was found for the access key. Why a credential

@@ -1,4 +1,4 @@
-//! One S3 operation on behalf of a WebDAV request.
+//! One S3 operation on behalf of a request to another front end.
 //!
 //! A step has a head like the one that an S3 client would send. So it passes through the same parser and the
 //! same authorisation, and the conditions of bucket policies see the same values.
@@ -8,7 +8,7 @@ use http::{HeaderMap, HeaderName, Method, Uri, header};
 use mucura_access::Intent;
 use mucura_metadata::merge::Dot;
 use mucura_s3_wire::dav::encode_path;
-use mucura_s3_wire::request::{OperationName, Request, Route};
+use mucura_s3_wire::request::{FILE_LEN_MAX, OperationName, Request, Route};
 use mucura_s3_wire::{ErrorCode, RequestHead};
 use mucura_types::Order;
 
@@ -19,7 +19,7 @@ use crate::errors::Failure;
 use crate::operations;
 use crate::request::call::Call;
 
-pub(crate) struct Step<'a> {
+pub struct Step<'a> {
     outer: &'a Call<'a>,
     route: Route,
     method: Method,
@@ -32,7 +32,7 @@ pub(crate) struct Step<'a> {
 
 impl<'a> Step<'a> {
     /// An operation on an object. It inherits the headers of the request that policies or encryption depend on.
-    pub(crate) fn new(outer: &'a Call<'a>, name: OperationName, bucket: &str, key: &str) -> Self {
+    pub fn new(outer: &'a Call<'a>, name: OperationName, bucket: &str, key: &str) -> Self {
         let method = match name {
             OperationName::PutObject | OperationName::CopyObject => Method::PUT,
             OperationName::DeleteObject => Method::DELETE,
@@ -60,26 +60,21 @@ impl<'a> Step<'a> {
     }
 
     /// A listing of the keys with this prefix: of one folder, or with `is_deep` of its whole tree.
-    pub(crate) fn listing(
-        outer: &'a Call<'a>,
-        bucket: &str,
-        prefix: &str,
-        is_deep: bool,
-    ) -> Result<Self, Failure> {
+    pub fn listing(outer: &'a Call<'a>, bucket: &str, prefix: &str, is_deep: bool) -> Result<Self, Failure> {
         let query = format!("/?prefix={}{}", encode_path(prefix), if is_deep { "" } else { "&delimiter=/" });
         let uri = query.parse().map_err(|_| ErrorCode::InvalidUri)?;
         Ok(Self { uri, ..Self::new(outer, OperationName::ListObjects, bucket, "") })
     }
 
     #[must_use]
-    pub(crate) fn with(mut self, name: HeaderName, value: &str) -> Self {
+    pub fn with(mut self, name: HeaderName, value: &str) -> Self {
         set(&mut self.headers, name, value);
         self
     }
 
     /// Drops the customer's key that the step has inherited.
     #[must_use]
-    pub(crate) fn without_customer_key(mut self) -> Self {
+    pub fn without_customer_key(mut self) -> Self {
         for name in ["algorithm", "key", "key-md5"] {
             self.headers.remove(format!("x-amz-server-side-encryption-customer-{name}"));
         }
@@ -88,18 +83,18 @@ impl<'a> Step<'a> {
 
     /// Adds the condition that no object has the key, unless it may be overwritten.
     #[must_use]
-    pub(crate) fn overwriting(self, may_overwrite: bool) -> Self {
+    pub fn overwriting(self, may_overwrite: bool) -> Self {
         if may_overwrite { self } else { self.with(header::IF_NONE_MATCH, "*") }
     }
 
     #[must_use]
-    pub(crate) fn intending(self, intent: Intent<'a>) -> Self {
+    pub fn intending(self, intent: Intent<'a>) -> Self {
         Self { intent, ..self }
     }
 
     /// Makes a deletion fail if the key has been written since this version. Unlike `If-Match`, every site decides this.
     #[must_use]
-    pub(crate) fn only_of_version(self, order: Order) -> Self {
+    pub fn only_of_version(self, order: Order) -> Self {
         Self { only_version: Some(order), ..self }
     }
 
@@ -111,13 +106,13 @@ impl<'a> Step<'a> {
 
     /// Makes a listing one of versions.
     #[must_use]
-    pub(crate) fn of_versions(mut self) -> Self {
+    pub fn of_versions(mut self) -> Self {
         self.route.name = OperationName::ListObjectVersions;
         self
     }
 
     /// Waits until the rate limits allow this step, as they would a request.
-    pub(crate) async fn await_turn(&self) -> Result<(), Failure> {
+    pub async fn await_turn(&self) -> Result<(), Failure> {
         self.begin()?.0.charge(self.route.bucket.as_deref()).await.map(drop)
     }
 
@@ -127,23 +122,23 @@ impl<'a> Step<'a> {
         let request = route.clone().parse(&head, outer.shared.runtime.clock.now_ms())?;
         let mut call =
             Call::new(outer.incoming, outer.fresh.fork(outer.deadline()), outer.signer.clone(), head);
-        call.is_step = true;
+        call.object_len_max = FILE_LEN_MAX;
         (call.intent, call.only_version, call.moved_file) = (self.intent, self.only_version, self.moved_file);
         let [bucket, key] = [&route.bucket, &route.key].map(|name| name.as_deref().unwrap_or_default());
         Ok((call, request, Target::key(bucket, key)))
     }
 
     /// Checks the permission for the step, and returns what it works on.
-    pub(crate) async fn authorise(&self) -> Result<(Call<'_>, Request, Subject), Failure> {
+    pub async fn authorise(&self) -> Result<(Call<'_>, Request, Subject), Failure> {
         let (call, request, target) = self.begin()?;
-        let subject = Box::pin(call.grant(request.name, target)).await?;
+        let subject = call.authorise(request.name, target).await?;
         Ok((call, request, subject))
     }
 
     /// Authorises and performs the step, with an empty body.
-    pub(crate) async fn perform(&self) -> Result<(), Failure> {
+    pub async fn perform(&self) -> Result<(), Failure> {
         let (call, request, target) = self.begin()?;
         let mut payload = Payload::new(Body::empty(), &self.headers);
-        Box::pin(operations::perform(&call, request, target, &mut payload)).await.map(drop)
+        operations::perform(&call, request, target, &mut payload).await.map(drop)
     }
 }

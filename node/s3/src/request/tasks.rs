@@ -12,7 +12,7 @@ use tokio_util::task::TaskTracker;
 /// Tasks that no disconnecting client cancels: requests that change something, and
 /// the reading of bodies that nobody wants.
 #[derive(Clone)]
-pub(crate) struct Tasks {
+pub struct Tasks {
     tracker: TaskTracker,
     cancel: CancellationToken,
     /// One permit for each task that may still begin.
@@ -36,10 +36,7 @@ impl Default for Tasks {
 impl Tasks {
     /// Runs a task to its end, which is `None` if [`Tasks::end`] cancelled it. Returns
     /// `None` if too many tasks run.
-    pub(crate) fn spawn<T: Send + 'static>(
-        &self,
-        task: BoxFuture<'static, T>,
-    ) -> Option<JoinHandle<Option<T>>> {
+    pub fn spawn<T: Send + 'static>(&self, task: BoxFuture<'static, T>) -> Option<JoinHandle<Option<T>>> {
         let permit = self.free.clone().try_acquire_owned().ok()?;
         let task = self.cancel.clone().run_until_cancelled_owned(task);
         Some(self.tracker.spawn(async move {

@@ -35,7 +35,7 @@ impl EmbeddedNode {
         let node = super::start_node(settings, runtime, network, loaded).await?;
         let running = RunningNode::new(node.clone().into());
         Ok(Self {
-            s3: node.s3.router(),
+            s3: node.dav.router(),
             console: node.console(settings),
             admin: admin::router(running.clone()),
             health: health::router(running),

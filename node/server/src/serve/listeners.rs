@@ -109,11 +109,11 @@ impl Listeners {
         }
         if let Some((_, gate)) = &self.grid {
             gate.open(match self.console {
-                Some(_) => Console::on_grid_port(node.console(settings), node.s3.router()),
-                None => node.s3.router(),
+                Some(_) => Console::on_grid_port(node.console(settings), node.dav.router()),
+                None => node.dav.router(),
             });
         }
-        self.gate.open(node.s3.router());
+        self.gate.open(node.dav.router());
         // `open` is called once, so no node can be set already.
         self.running_node.set(node.clone()).ok();
     }

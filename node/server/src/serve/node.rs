@@ -10,12 +10,14 @@ use mucura_access::policy;
 use mucura_backends::{Drivers, Outbound};
 use mucura_consensus::Consensus;
 use mucura_console::{Console, ConsoleConfig};
+use mucura_dav::{Dav, operation_names};
+use mucura_files::Files;
 use mucura_import::Importer;
 use mucura_member::{LockedDir, Member, MemberConfig, Membership};
 use mucura_mesh::identity::Validity;
 use mucura_people::{AccountService, GridConfig};
 use mucura_runtime::{Runtime, Timings};
-use mucura_s3::{OldSignatures, S3, S3Config, operation_names};
+use mucura_s3::{OldSignatures, S3, S3Config};
 use mucura_server_http::TransferClient;
 use mucura_server_http::notify::{HttpCourier, trusted_authorities};
 use mucura_store::{Store, Work};
@@ -60,6 +62,7 @@ pub(crate) struct Node {
     pub(crate) extra_authorities: Vec<Validity>,
     pub(crate) importer: Importer,
     pub(crate) s3: S3,
+    pub(crate) dav: Dav,
     pub(crate) dumps: OpenDumps,
     pub(crate) metrics: Arc<Metrics>,
     /// None if the operator wants no audit log.
@@ -123,8 +126,7 @@ impl Node {
         let allowed =
             settings.grid.allowed_networks.iter().filter_map(|text| policy::Network::parse(text)).collect();
         let remote = Arc::new(TransferClient::new(allowed, authorities, grid.trust.clone()));
-        let s3_config =
-            S3Config { audit: requests, remote: Some(remote), ..s3_config(settings, &membership) };
+        let s3_config = S3Config { audit: requests, ..s3_config(settings, &membership) };
         let accounts =
             accounts::start(settings, &membership.site_name, (outbound, mailer, grid), &store, &runtime)?;
         let s3 = S3::new(s3_config, store.clone(), accounts.clone(), runtime.clone(), metrics.clone())
@@ -144,6 +146,7 @@ impl Node {
             store,
             importer,
             accounts,
+            dav: Dav::new(Files::start(s3.clone()), remote),
             s3,
             metrics,
             audit,
@@ -182,7 +185,7 @@ impl Node {
                 .collect(),
             audit: self.audit.as_ref().map(|audit| audit.requests.log.clone()),
         };
-        Console::router(config, self.accounts.clone(), self.s3.clone(), Arc::new(ConsoleCalls(self.clone())))
+        Console::router(config, self.accounts.clone(), self.dav.clone(), Arc::new(ConsoleCalls(self.clone())))
     }
 
     pub(crate) fn audit_lines_lost(&self) -> u64 {

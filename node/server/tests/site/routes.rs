@@ -41,7 +41,7 @@ fn every_route_has_a_row() {
     let before_visit = CONSOLE_ROUTER.split("(visit").filter_map(|text| text.rsplit([' ', '(']).next());
     let handlers = before_visit.filter(|name| name.contains("::") && *name != "pages::failure");
     let calls = self_service::GROUPS.iter().flat_map(|(_, calls)| *calls).map(|call| call.name);
-    let routes = BTreeSet::from_iter(mucura_s3::operation_names().into_iter().chain(calls).chain(handlers));
+    let routes = BTreeSet::from_iter(mucura_dav::operation_names().into_iter().chain(calls).chain(handlers));
 
     let rows = BTreeSet::from_iter(table().iter().map(|row| row.route));
 

@@ -62,7 +62,9 @@ impl Objects {
             recorded_extents(rules, &version)
         };
         Ok(match self.metadata.scan(read).await? {
-            Some(extents) => self.probe_extents(extents, probe, deadline.min(Instant::now() + PROBE_TIMEOUT)).await,
+            Some(extents) => {
+                self.probe_extents(extents, probe, deadline.min(Instant::now() + PROBE_TIMEOUT)).await
+            }
             None => Presence::Lost,
         })
     }
@@ -84,7 +86,8 @@ impl Objects {
             }
         }
         chunks.sort_by_key(|(on_whole_drives, _)| *on_whole_drives);
-        let probes = chunks.iter().take(PROBED_CHUNKS_MAX).map(|(_, place)| self.probe_chunk(place, deadline));
+        let probes =
+            chunks.iter().take(PROBED_CHUNKS_MAX).map(|(_, place)| self.probe_chunk(place, deadline));
         let mut results = join_all(probes).await;
         if let Some(place) = first_blob {
             results.push(self.probe_blob(place, deadline).await);
@@ -126,7 +129,8 @@ fn recorded_extents(rules: Rules<'_>, version: &VersionRecord) -> Result<Option<
     let Some((extents, _)) = stored_extents(rules.view, rules.topology, version, EXAMINED_PARTS_MAX)? else {
         return Ok(None);
     };
-    let copies = BTreeSet::from_iter(extents.iter().filter_map(Extent::copy).map(|it| (it.write, it.backend)));
+    let copies =
+        BTreeSet::from_iter(extents.iter().filter_map(Extent::copy).map(|it| (it.write, it.backend)));
     for (write, backend) in copies {
         if rules.is_lost_by_backend(BodyCopy { write, backend })? {
             return Ok(None);

@@ -197,7 +197,8 @@ impl Store {
                 }
             }
             let checks_end = halfway_to(deadline);
-            let checks = stream::iter(changes).map(|change| self.check_data(change, checks_end)).buffered(AT_ONCE);
+            let checks =
+                stream::iter(changes).map(|change| self.check_data(change, checks_end)).buffered(AT_ONCE);
             let checked: Vec<_> = checks.try_collect().await?;
             let unreadable = checked.iter().filter(|result| result.is_err()).count() as u64;
             let commands = Vec::from_iter(checked.into_iter().flatten());

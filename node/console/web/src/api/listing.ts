@@ -42,7 +42,7 @@ export interface FolderFacts {
   bytes: number | null;
 }
 
-/** The JSON of `FolderPage` in node/s3. */
+/** The JSON of `FolderPage` in node/files. */
 export interface FolderPage {
   folders: string[];
   folder_facts: Record<string, FolderFacts | undefined>;

@@ -1,0 +1,35 @@
+//! The rules of files and folders, for network drives, the sync endpoint and the console.
+//!
+//! A folder is a prefix of keys. This crate looks up paths, lists, creates, copies, moves and deletes them, and decides
+//! about names, locks and limits.
+//!
+//! Invariants:
+//! - Objects are reached only through the steps and grants of `mucura-s3`, so each is authorised as an S3 operation.
+//! - An operation on a folder checks the permission for all its files before it changes one.
+//!
+//! It knows nothing of the headers and documents of WebDAV, nor of which front end is calling.
+
+mod copy;
+mod delete;
+mod facts;
+mod files;
+mod folders;
+mod listing;
+pub mod locks;
+mod path;
+mod permits;
+mod rename;
+mod requester;
+mod tested;
+mod tree;
+
+pub use copy::Transfer;
+pub use delete::{TreeDeletion, is_marker, is_spared, vacate};
+pub use facts::{FolderFacts, file_id, folder_facts, grant_tree};
+pub use files::Files;
+pub use folders::{empty_object, keep_parent, make_folder};
+pub use listing::{EarlierVersion, FolderPage, ListedFile, Listing, ListingMode, Totals, history};
+pub use path::{Folder, Path, Resource, invalid};
+pub use rename::folder::FolderMove;
+pub use tested::{Checked, Tested, failed_condition};
+pub use tree::{PAGE_OBJECTS, TREE_OBJECTS_MAX};

@@ -1,0 +1,214 @@
+//! Acts for the caller of a folder rename. The gateway and the background job both rebuild the caller from the intent,
+//! so each page is authorised with the permissions of that moment.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use mucura_access::Action;
+use mucura_identity::deferred::DeferredCredential;
+use mucura_metadata::rename::FolderRename;
+use mucura_metadata::{Origin, Record, Version, decode, encode_single_version};
+use mucura_s3::S3;
+use mucura_s3::front_end::{
+    Bucket, Call, Failure, Incoming, Item, PlainHead, Sender, Shared, Signer, client_headers, s3_error, text,
+};
+use mucura_s3_wire::auth::SignatureForm;
+use mucura_s3_wire::request::check_new_key;
+use mucura_store::{FolderFile, RenameAuthority, StoreError, Verdict};
+use mucura_types::BucketId;
+use serde::{Deserialize, Serialize};
+
+/// All that decisions about access know of a request.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct StoredRequester {
+    /// `None` for an anonymous caller.
+    credential: Option<DeferredCredential>,
+    /// The version of the request's signature, if it had one.
+    signature: Option<String>,
+    source_ip: Option<IpAddr>,
+    is_secure: bool,
+    user_agent: Option<String>,
+    referer: Option<String>,
+    request_id: String,
+}
+
+impl Record for StoredRequester {
+    const NAME: &str = "requester of a rename";
+    const VERSIONS: &[Version<Self>] = &[Version::current(1)];
+}
+
+impl StoredRequester {
+    pub(crate) fn of(call: &Call<'_>) -> Self {
+        let (incoming, [user_agent, referer]) = (&call.incoming, client_headers(&call.facts.head));
+        Self {
+            credential: call.principal().map(DeferredCredential::of),
+            signature: call.facts.request.signed.map(|form| form.version.to_owned()),
+            source_ip: incoming.source_ip,
+            is_secure: incoming.secure,
+            user_agent,
+            referer,
+            request_id: incoming.request_id.to_owned(),
+        }
+    }
+
+    pub(crate) fn encode(&self) -> Bytes {
+        encode_single_version(self).into()
+    }
+}
+
+/// What a rebuilt call borrows.
+struct Resumed {
+    requester: StoredRequester,
+    head: PlainHead,
+    sender: Sender,
+}
+
+impl Resumed {
+    fn of(requester: &[u8]) -> Result<Self, StoreError> {
+        let requester: StoredRequester =
+            decode(requester).map_err(|error| StoreError::Internal { detail: error.to_string() })?;
+        let head = PlainHead::new(requester.user_agent.as_deref(), requester.referer.as_deref());
+        Ok(Self { requester, head, sender: Sender::default() })
+    }
+
+    /// The call and its bucket; `None` if the credential was revoked or the bucket is gone.
+    async fn call<'a>(
+        &'a self,
+        shared: &'a Shared,
+        id: BucketId,
+    ) -> Result<Option<(Call<'a>, Bucket)>, Failure> {
+        let (requester, head) = (&self.requester, self.head.borrow());
+        let incoming = Incoming::new(shared, &requester.request_id, head, None, &self.sender);
+        let incoming = Incoming { source_ip: requester.source_ip, secure: requester.is_secure, ..incoming };
+        let (fresh, credential) = (incoming.fresh().await?, requester.credential.clone());
+        let found = fresh.read_accounts(move |accounts| {
+            let principal = credential.map(|credential| credential.principal(accounts)).transpose()?;
+            Ok((principal, mucura_metadata::bucket_name(accounts.view, id)?))
+        });
+        let (principal, name) = match found.await? {
+            (Some(None), _) | (_, None) => return Ok(None),
+            (principal, Some(name)) => (principal.flatten(), name),
+        };
+        let now_ms = shared.runtime.clock.now_ms();
+        let form = requester.signature.as_deref().map(|version| SignatureForm::in_header(version, now_ms));
+        let signer = principal.map(|principal| Signer { principal: Arc::new(principal), form });
+        let call = Call::new(incoming, fresh, signer, head);
+        let bucket = Bucket::find(&call, &name, None).await?;
+        Ok(Some((call, bucket)))
+    }
+}
+
+/// Whether a stored requester may now write one of these keys.
+pub(crate) async fn may_write(
+    shared: &Shared,
+    requester: &[u8],
+    bucket: BucketId,
+    keys: &[String],
+) -> Result<bool, Failure> {
+    let resumed = Resumed::of(requester)?;
+    let Some((call, bucket)) = resumed.call(shared, bucket).await? else { return Ok(false) };
+    for key in keys {
+        if call.decide_on_key(&bucket, Action::PutObject, key, None, None)?.allowed {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// The file layer as the store's authority for renames.
+pub(crate) struct Authority(pub(crate) S3);
+
+impl RenameAuthority for Authority {
+    fn judge<'a>(
+        &'a self,
+        rename: &'a FolderRename,
+        files: &'a [FolderFile],
+    ) -> BoxFuture<'a, Result<(Vec<Verdict>, Origin), StoreError>> {
+        let all_denied = || (vec![Verdict::Denied; files.len()], Origin::default());
+        let judged = judge(self.0.shared(), rename, files);
+        Box::pin(async move { Ok(unless_final(judged.await)?.flatten().unwrap_or_else(all_denied)) })
+    }
+
+    fn copy<'a>(
+        &'a self,
+        rename: &'a FolderRename,
+        file: &'a FolderFile,
+    ) -> BoxFuture<'a, Result<(), StoreError>> {
+        let copied = copy(self.0.shared(), rename, file);
+        Box::pin(async move { unless_final(copied.await).map(drop) })
+    }
+}
+
+/// Keeps only the failures after which another attempt may succeed.
+fn unless_final<T>(result: Result<T, Failure>) -> Result<Option<T>, StoreError> {
+    match result {
+        Ok(value) => Ok(Some(value)),
+        // Waiting for data that another site may never send would keep the folder reserved.
+        Err(Failure::Store(error))
+            if s3_error(&error).status().as_u16() == 503
+                && !matches!(
+                    error,
+                    StoreError::Elsewhere | StoreError::NotEnoughShards { .. } | StoreError::Rejected(_)
+                ) =>
+        {
+            Err(error)
+        }
+        Err(failure) => {
+            tracing::info!(?failure, "files of a renamed folder keep their old names");
+            Ok(None)
+        }
+    }
+}
+
+async fn judge(
+    shared: &Shared,
+    rename: &FolderRename,
+    files: &[FolderFile],
+) -> Result<Option<(Vec<Verdict>, Origin)>, Failure> {
+    let resumed = Resumed::of(&rename.requester)?;
+    let Some((call, bucket)) = resumed.call(shared, rename.bucket).await? else { return Ok(None) };
+    let mut verdicts = Vec::with_capacity(files.len());
+    for FolderFile { key, info } in files {
+        let new_key = text(&rename.new_key(key.as_bytes()));
+        verdicts.push(match check_new_key(&new_key) {
+            Ok(()) => call.decide_on_move(&bucket, (key, info), &new_key)?,
+            Err(_) => Verdict::Denied,
+        });
+    }
+    Ok(Some((verdicts, call.origin())))
+}
+
+async fn copy(shared: &Shared, rename: &FolderRename, file: &FolderFile) -> Result<(), Failure> {
+    let resumed = Resumed::of(&rename.requester)?;
+    let Some((call, bucket)) = resumed.call(shared, rename.bucket).await? else { return Ok(()) };
+    let new_key = text(&rename.new_key(file.key.as_bytes()));
+    let item = Item::new(file.key.clone(), new_key.clone(), &file.info);
+    match call.destination_of_move(&bucket, &new_key).await? {
+        Some(existing) if item.is_copied_as(&existing) => {}
+        Some(_) => return Ok(()),
+        None => {
+            // Only the home site can promise that nothing is replaced.
+            let is_home = call.fresh.check_write(&bucket.record, true).await.is_ok();
+            item.copy(&call, [&bucket.name; 2], true).overwriting(!is_home).perform().await?;
+        }
+    }
+    item.deletion(&call, &bucket.name).perform().await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stored_requester_keeps_its_bytes() {
+        let write = |requester: &StoredRequester| requester.encode().to_vec();
+        mucura_recorded::replay_with(
+            "records",
+            "requester of a rename, version 1",
+            &|bytes| decode(bytes).ok(),
+            &write,
+        );
+    }
+}
