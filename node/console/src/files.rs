@@ -1,7 +1,7 @@
 //! Passes those requests of a browser to the file layer that mean more than their S3 operations.
 
 use futures_util::future::BoxFuture;
-use mucura_files::{Files, FolderMove, Listing, ListingMode, history, vacate};
+use mucura_files::{Files, FolderMove, Listing, ListingMode, Path, history, vacate};
 use mucura_s3::front_end::{
     Answer, Call, Failure, FrontEnd, Options, Payload, RenameOptions, Target, perform, rename_file, source_of,
 };
@@ -43,6 +43,17 @@ impl FrontEnd for BrowserFiles {
                 Operation::RenameObject(wanted) => {
                     call.authorise(request.name, target).await?;
                     Box::pin(rename(&self.0, call, wanted)).await
+                }
+                Operation::PutObject(_)
+                | Operation::CopyObject(_)
+                | Operation::CreateMultipartUpload(_)
+                | Operation::CompleteMultipartUpload(_)
+                    // A visitor must not learn which names exist.
+                    if !call.is_link_visitor() =>
+                {
+                    let key = call.authorise(request.name, Target::key(&target.bucket, &target.key)).await?.key()?;
+                    Box::pin(Path::new(&target.bucket, &target.key).check_new(call, &key)).await?;
+                    perform(call, request, target, payload).await
                 }
                 _ => perform(call, request, target, payload).await,
             }

@@ -18,30 +18,36 @@ pub(crate) async fn make_folder(call: &Call<'_>, path: &Path) -> Result<Answer, 
     mucura_files::make_folder(call, path, &locks::held(call)?).await.map(|()| Answer::created())
 }
 
-/// `to` has no slash at its end.
-pub(crate) async fn copy_or_move(
-    files: &Files,
+/// The file layer's form of a COPY or a MOVE. `to` has no slash at its end.
+pub(crate) fn transfer<'a>(
     call: &Call<'_>,
-    [from, to]: [&Path; 2],
+    [from, to]: [&'a Path; 2],
     is_move: bool,
-    checked: &Checked,
-) -> Result<Answer, Failure> {
+    checked: &'a Checked,
+) -> Result<Transfer<'a>, Failure> {
     let head = &call.facts.head;
-    let check_file = |file: &ObjectInfo| {
-        StatedChecksums::of_request(head.headers, &StatedChecksums::OF_FILE)?
-            .check(&checksums::known(&file.record.summary))
+    let stated = StatedChecksums::of_request(head.headers, &StatedChecksums::OF_FILE);
+    let check_file = move |file: &ObjectInfo| {
+        stated.as_ref().map_err(S3Error::clone)?.check(&checksums::known(&file.record.summary))
     };
-    let transfer = Transfer {
+    Ok(Transfer {
         from,
         to,
         is_move,
         may_overwrite: may_overwrite(head)?,
         is_shallow: head.headers.get("depth").is_some_and(|depth| depth == "0"),
         checked,
-        held: &locks::held(call)?,
-        check_file: &check_file,
-    };
-    let is_replaced = Box::pin(files.transfer(call, &transfer)).await?;
+        held: locks::held(call)?,
+        check_file: Box::new(check_file),
+    })
+}
+
+pub(crate) async fn copy_or_move(
+    files: &Files,
+    call: &Call<'_>,
+    transfer: &Transfer<'_>,
+) -> Result<Answer, Failure> {
+    let is_replaced = Box::pin(files.transfer(call, transfer)).await?;
     Ok(if is_replaced { Answer::no_content() } else { Answer::created() })
 }
 

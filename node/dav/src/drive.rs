@@ -138,14 +138,8 @@ async fn dispatch(
         _ => match CopyRequest::parse(&call.facts.head, &call.shared.config.domains)? {
             CopyRequest::Local(to) => {
                 let to = Box::pin(change::destination(call, &to)).await?;
-                Box::pin(change::copy_or_move(
-                    &drive.files,
-                    call,
-                    [&path, &to],
-                    method == DavMethod::Move,
-                    &checked,
-                ))
-                .await
+                let transfer = change::transfer(call, [&path, &to], method == DavMethod::Move, &checked)?;
+                change::copy_or_move(&drive.files, call, &transfer).await
             }
             CopyRequest::ThirdParty(_) if method == DavMethod::Move => {
                 Err(invalid("The Destination of a MOVE must be on the same endpoint."))

@@ -13,15 +13,20 @@ use mucura_s3_wire::request::{OBJECT_PART_LEN_MAX, OperationName, check_key};
 use mucura_store::ObjectInfo;
 
 use crate::delete::vacate;
+use crate::facts::facts_of;
 use crate::files::Files;
 use crate::folders::{keep_parent, marker};
 use crate::locks::{self, Change, HeldLocks};
 use crate::path::{Path, Resource, denied, invalid};
+use crate::permits::TreePermit;
 use crate::rename::is_rename;
 use crate::tested::{Checked, Tested, failed_condition};
 use crate::tree::{authorise_all, perform_all};
 
 const ATTEMPTS_MAX: u32 = 8;
+
+/// Checks a single file before it is copied.
+pub type FileCheck = Box<dyn Fn(&ObjectInfo) -> Result<(), S3Error> + Send + Sync>;
 
 /// What a copy or a move is to do.
 pub struct Transfer<'a> {
@@ -33,15 +38,14 @@ pub struct Transfer<'a> {
     /// Whether a folder is copied without its contents.
     pub is_shallow: bool,
     pub checked: &'a Checked,
-    pub held: &'a HeldLocks,
-    /// Checks a single file before it is copied.
-    pub check_file: &'a (dyn Fn(&ObjectInfo) -> Result<(), S3Error> + Sync),
+    pub held: HeldLocks,
+    pub check_file: FileCheck,
 }
 
 impl Files {
     /// Copies or moves a file or folder. Returns whether a file was replaced.
     pub async fn transfer(&self, call: &Call<'_>, transfer: &Transfer<'_>) -> Result<bool, Failure> {
-        let Transfer { from, to, held, .. } = *transfer;
+        let Transfer { from, to, ref held, .. } = *transfer;
         check_paths(from, to)?;
         locks::check(call, to, Change::Write, held).await?;
         if !transfer.is_move {
@@ -54,6 +58,32 @@ impl Files {
         };
         locks::release(call, from).await?;
         Ok(is_replaced)
+    }
+
+    /// Fails if a transfer would be refused once the caller has deleted the file or folder at its destination.
+    pub async fn check_replacement(&self, call: &Call<'_>, transfer: &Transfer<'_>) -> Result<(), Failure> {
+        let Transfer { from, to, is_move, .. } = *transfer;
+        check_paths(from, to)?;
+        let (source, bucket) = (from.find(call).await?, Bucket::find(call, &to.bucket, None).await?);
+        if is_move && from.bucket == to.bucket && matches!(source, Resource::Folder(_)) {
+            bucket.check_keeps_denials([&from.prefix(), &to.prefix()])?;
+        }
+        if is_move && is_rename(call, from, to).await? {
+            return Ok(());
+        }
+        let (items, _permit) = self.items_of(call, transfer).await?;
+        for item in &items {
+            item.copy(call, [&from.bucket, &to.bucket], is_move).authorise().await?;
+            if is_move {
+                item.deletion(call, &from.bucket).authorise().await?;
+            }
+        }
+        let (added, freed) = (amount_of(&items), freed_by_deleting(call, &bucket, to).await?);
+        let growth = Amount {
+            bytes: added.bytes.saturating_sub(freed.bytes),
+            objects: added.objects.saturating_sub(freed.objects),
+        };
+        Ok(call.fresh.check_copies(&bucket.record, growth).await?)
     }
 
     /// Begins again if the source file is overwritten between being looked up and being read.
@@ -76,9 +106,14 @@ impl Files {
         }
     }
 
-    async fn copy_objects(&self, call: &Call<'_>, transfer: &Transfer<'_>) -> Result<bool, Failure> {
-        let Transfer { from, to, is_move, may_overwrite, checked, .. } = *transfer;
-        let (items, folder) = match from.find(call).await? {
+    /// The objects to copy. Those of a folder come with a permit, which the caller keeps while it works on them.
+    async fn items_of(
+        &self,
+        call: &Call<'_>,
+        transfer: &Transfer<'_>,
+    ) -> Result<(Vec<Item>, Option<TreePermit<'_>>), Failure> {
+        let Transfer { from, to, is_move, checked, .. } = *transfer;
+        Ok(match from.find(call).await? {
             Resource::File(info) => {
                 read(call, (from, &from.key), intent(is_move, &to.key)).authorise().await?;
                 if checked.at(from).is_some_and(|tested| !tested.is_file(Some(info.order))) {
@@ -97,7 +132,12 @@ impl Files {
                 let (objects, turn) = self.tree(call, from, intent(is_move, &to.key)).await?;
                 (items(call, from, to, &objects, is_move).await?, Some(turn))
             }
-        };
+        })
+    }
+
+    async fn copy_objects(&self, call: &Call<'_>, transfer: &Transfer<'_>) -> Result<bool, Failure> {
+        let Transfer { from, to, is_move, may_overwrite, checked, .. } = *transfer;
+        let (items, folder) = self.items_of(call, transfer).await?;
         let copy = |may_overwrite| -> Vec<Step<'_>> {
             match items.is_empty() {
                 // A shared folder exists even without keys.
@@ -132,12 +172,11 @@ impl Files {
             if folder.is_some() { to.prefix() } else { to.key.clone() },
         );
         check_destination(call.name_clash(&bucket, &name).await?)?;
-        if is_move && folder.is_some() {
-            if from.bucket == to.bucket {
+        if folder.is_some() {
+            if is_move && from.bucket == to.bucket {
                 bucket.check_keeps_denials([&from.prefix(), &name])?;
             }
-            let copies = Amount { bytes: items.iter().map(Item::size).sum(), objects: items.len() as u64 };
-            call.fresh.check_copies(&bucket.record, copies).await?;
+            call.fresh.check_copies(&bucket.record, amount_of(&items)).await?;
         }
         // A folder replaces nothing, also where the caller cannot see what is there.
         perform_all(&copy(may_overwrite && (folder.is_none() || destination != Destination::Unknown)))
@@ -155,6 +194,22 @@ impl Files {
         }
         Ok(destination == Destination::File)
     }
+}
+
+fn amount_of(items: &[Item]) -> Amount {
+    Amount { bytes: items.iter().map(Item::size).sum(), objects: items.len() as u64 }
+}
+
+/// The quota that deleting a path gives back, as far as that is known without a listing.
+async fn freed_by_deleting(call: &Call<'_>, bucket: &Bucket, path: &Path) -> Result<Amount, Failure> {
+    if bucket.keeps_versions() {
+        return Ok(Amount::default());
+    }
+    if let Ok(Resource::File(file)) = path.find(call).await {
+        return Ok(Amount { bytes: file.record.summary.size, objects: 1 });
+    }
+    let facts = facts_of(call, &path.bucket, &path.prefix()).await?.unwrap_or_default();
+    Ok(Amount { bytes: facts.bytes.unwrap_or(0), objects: facts.files.unwrap_or(0) })
 }
 
 /// What is at the destination, as far as the caller may know.

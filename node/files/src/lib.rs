@@ -23,7 +23,7 @@ mod requester;
 mod tested;
 mod tree;
 
-pub use copy::Transfer;
+pub use copy::{FileCheck, Transfer};
 pub use delete::{TreeDeletion, is_marker, is_spared, vacate};
 pub use facts::{FolderFacts, file_id, folder_facts, grant_tree};
 pub use files::Files;

@@ -172,8 +172,9 @@ async fn copy_or_move(
 ) -> Result<Answer, Failure> {
     let to = destination.creatable(call).await?.1;
     let name = Path::new(&to.bucket, to.name());
+    let transfer = change::transfer(call, [from, &name], is_move, checked)?;
     if !(to.is_folder() || (from.is_folder() && to.find(call).await.is_ok())) {
-        return change::copy_or_move(files, call, [from, &name], is_move, checked).await;
+        return change::copy_or_move(files, call, &transfer).await;
     }
     // Unlike RFC 4918, only a request that says so replaces a folder, or a file with a folder.
     if !call.facts.head.headers.get("overwrite").is_some_and(|flag| flag == "T" || flag == "t") {
@@ -189,13 +190,14 @@ async fn copy_or_move(
         locks::check(call, from, Change::Remove).await?;
     }
     locks::check(call, to, Change::Remove).await?;
+    Box::pin(files.check_replacement(call, &transfer)).await?;
     Box::pin(deletions::check(call, destination, to)).await?;
     match to.is_folder() {
         true => files.delete_tree(call, to, Endpoint::Sync.tree_deletion()).await?,
         false => Step::new(call, OperationName::DeleteObject, &to.bucket, &to.key).perform().await?,
     }
     let call = call.refreshed(BodyFacts::None).await?;
-    change::copy_or_move(files, &call, [from, &name], is_move, checked).await.map(|_| Answer::no_content())
+    change::copy_or_move(files, &call, &transfer).await.map(|_| Answer::no_content())
 }
 
 /// Adds the id of what was just created. If it cannot be read, the client takes it from the next listing.

@@ -10,6 +10,7 @@ mod backend_faults;
 mod backends;
 mod colleagues;
 mod dumps;
+mod file_rules;
 mod harness;
 mod hold;
 mod import_faults;
