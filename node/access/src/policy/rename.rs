@@ -1,4 +1,4 @@
-//! Finds the `Deny` statement that a rename would lift. Policies name keys, and do not follow a folder.
+//! Finds the statements that a rename would lift, or bring into effect. Policies name keys, and do not follow a folder.
 
 use std::collections::BTreeSet;
 
@@ -24,8 +24,8 @@ const FILLER: char = '\u{10ffff}';
 /// A statement that needs more sample names than this counts as lifted.
 const SAMPLES_MAX: usize = 2000;
 
-/// The names for which one statement may deny one action.
-struct Denial<'a> {
+/// The names for which one statement may deny or allow one action.
+struct Coverage<'a> {
     statement: &'a Statement,
     /// What precedes a key in the patterns.
     root: String,
@@ -35,9 +35,9 @@ struct Denial<'a> {
     conditions: Vec<&'a Condition>,
 }
 
-impl<'a> Denial<'a> {
-    fn of(statement: &'a Statement, bucket: &str, action: Action) -> Option<Self> {
-        if statement.effect != Effect::Deny || !statement.actions.contains(&action) {
+impl<'a> Coverage<'a> {
+    fn of(statement: &'a Statement, bucket: &str, (effect, action): (Effect, Action)) -> Option<Self> {
+        if statement.effect != effect || !statement.actions.contains(&action) {
             return None;
         }
         if action.level() != Level::Object {
@@ -105,12 +105,23 @@ impl<'a> Denial<'a> {
 }
 
 impl Policy {
+    fn coverages(&self, bucket: &str, kind: (Effect, Action)) -> Vec<Coverage<'_>> {
+        self.statements.iter().filter_map(|it| Coverage::of(it, bucket, kind)).collect()
+    }
+
+    /// Whether this policy may let somebody read a file or folder under the first name, and `other` does not under the
+    /// second. Each policy comes with the name of its bucket. Conditions count as met.
+    pub fn allows_more_readers(&self, bucket: &str, other: Option<(&Self, &str)>, names: [&str; 2]) -> bool {
+        let kind = (Effect::Allow, Action::GetObject);
+        let of_other = other.map(|(policy, bucket)| policy.coverages(bucket, kind)).unwrap_or_default();
+        self.coverages(bucket, kind).iter().any(|allowed| allowed.is_lifted(&of_other, names))
+    }
+
     /// The number of a statement that denies reading, listing or linking under the old name of a file or folder, and
     /// not under the new one. For a folder, this includes keys that do not exist yet.
     pub fn deny_lifted_by_rename(&self, bucket: &str, names: [&str; 2]) -> Option<usize> {
         GUARDED.into_iter().find_map(|action| {
-            let all: Vec<_> =
-                self.statements.iter().filter_map(|it| Denial::of(it, bucket, action)).collect();
+            let all = self.coverages(bucket, (Effect::Deny, action));
             all.iter().find(|denial| denial.is_lifted(&all, names)).map(|denial| denial.statement.number)
         })
     }

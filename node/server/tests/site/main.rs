@@ -20,6 +20,7 @@ mod links;
 mod names;
 mod network_drives;
 mod permissions;
+mod plans;
 mod quotas;
 mod rebuild;
 mod renamed_shares;

@@ -2,7 +2,6 @@
 
 import { isHomeOf } from "../api/listing";
 import type { Place } from "../api/s3";
-import { ownShares, ShareList } from "../sharing/affected";
 import { t } from "../text/language";
 import type { Action } from "../ui/actions";
 import { lastChange } from "../ui/Toast";
@@ -10,9 +9,10 @@ import { nameOf, type Selection } from "./actions";
 import { forEachFile } from "./batch";
 import { copy } from "./copy";
 import { destinationFields, destinationOf } from "./FolderPicker";
-import { eachFileOf, inside, type Move, sharesOpenedBy } from "./moves";
+import { eachFileOf, inside, type Move } from "./moves";
 import { placeName } from "./names";
 import { freePlace } from "./occupant";
+import { planOf } from "./plan";
 
 export function copying(selection: Selection, start: Place): Action {
   const { bucket, entries } = selection;
@@ -20,18 +20,10 @@ export function copying(selection: Selection, start: Place): Action {
     label: t("Copy"),
     title: t("Copy {name}", { name: nameOf(selection) }),
     fields: destinationFields(selection, start),
-    question: async (values) => {
+    question: async (values, signal) => {
       const copies = entries.map((entry) => ({ entry, to: inside(destinationOf(values), entry) }));
-      const opened = sharesOpenedBy(
-        bucket,
-        copies,
-        (await ownShares()).filter((share) => destinationOf(values).key.startsWith(share.path)),
-      );
-      return (
-        opened.length > 0 && (
-          <ShareList intro={t("The destination is shared. These people will get access:")} shares={opened} />
-        )
-      );
+      const access = await planOf(bucket, copies, false, signal);
+      return access.length > 0 && access;
     },
     run: async (values, progress) => {
       const [folder, taken, copies]: [Place, Set<string>, Move[]] = [destinationOf(values), new Set(), []];

@@ -3,10 +3,9 @@
 import type { ReactNode } from "react";
 import { navigate } from "wouter/use-browser-location";
 import { RequestError } from "../api/errors";
-import type { Share } from "../api/generated";
 import { isHomeOf, type ListedFile } from "../api/listing";
 import { LONG_TIMEOUT_MS, type Place, s3 } from "../api/s3";
-import { covers, isWithin, offerBack, ownShares, ShareList } from "../sharing/affected";
+import { covers, offerBack } from "../sharing/affected";
 import { visible } from "../text/format";
 import { t } from "../text/language";
 import type { Action, Progress, Values } from "../ui/actions";
@@ -20,6 +19,7 @@ import { destinationFields, destinationOf } from "./FolderPicker";
 import { placeName } from "./names";
 import { occupantOf } from "./occupant";
 import { baseName, isFolder, parentOf, parsePath } from "./paths";
+import { planOf } from "./plan";
 
 /** An entry with its new place. */
 export interface Move {
@@ -113,13 +113,6 @@ async function replacedBy(moves: Move[], signal: AbortSignal): Promise<Set<strin
   return replaced;
 }
 
-/** The shares that reach the entries at their new places, and did not reach them before. */
-export function sharesOpenedBy(bucket: string, moves: Move[], shares: Share[]): Share[] {
-  const opens = (share: Share, { entry, to }: Move): boolean =>
-    (covers(share, to) || isWithin(share, to)) && !covers(share, { bucket, key: entry.key });
-  return shares.filter((share) => share.access !== "upload" && moves.some((it) => opens(share, it)));
-}
-
 /** The place of an entry in another folder. */
 export function inside(folder: Place, { key }: Entry): Place {
   return { ...folder, key: folder.key + key.slice(parentOf(key).length) };
@@ -174,13 +167,10 @@ function movingTo(
   let replaced = new Set<string>();
   return {
     question: async (values, signal) => {
-      const [moves, shares] = [movesFor(values), await ownShares()];
+      const moves = movesFor(values);
       replaced = staysInSpace(moves) ? await replacedBy(moves, signal) : new Set();
-      const opened = sharesOpenedBy(bucket, moves, shares);
-      const ended = shares.filter(
-        (share) => !staysInSpace(moves) && entries.some(({ key }) => isWithin(share, { bucket, key })),
-      );
-      if (replaced.size + opened.length + ended.length === 0) return null;
+      const access = await planOf(bucket, moves, true, signal);
+      if (replaced.size + access.length === 0) return null;
       return (
         <>
           {replaced.size > 0 && (
@@ -191,8 +181,7 @@ function movingTo(
               })}
             </p>
           )}
-          <ShareList intro={t("The destination is shared. These people will get access:")} shares={opened} />
-          <ShareList intro={t("These shares and links will end:")} shares={ended} />
+          {access}
         </>
       );
     },
@@ -237,14 +226,10 @@ export function moving(selection: Selection, folder: Place): Action {
 
 /** The move of entries that were dragged onto a folder. */
 export function dropping(selection: Selection, target: Place): Action {
-  const isLeaving = target.bucket !== selection.bucket;
   return {
     label: t("Move"),
     title: t("Move {name}", { name: nameOf(selection) }),
-    isImmediate: !isLeaving,
-    description:
-      isLeaving &&
-      t("“{name}” is in another space. Everybody who can open it will get access.", { name: placeName(target) }),
+    isImmediate: target.bucket === selection.bucket,
     ...movingTo(selection, (_, entry) => inside(target, entry)),
   };
 }

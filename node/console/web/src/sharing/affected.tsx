@@ -36,12 +36,26 @@ export function isWithin(share: Share, place: Place): boolean {
   return contains(place, placeOf(share));
 }
 
-export function ShareList(props: { intro: string; shares: Share[]; action?: (share: Share) => ReactNode }): ReactNode {
-  if (props.shares.length === 0) return null;
+interface ShareListProps {
+  intro: string;
+  shares: Share[];
+  /** Those who have access in another way. */
+  people?: string[];
+  action?: (share: Share) => ReactNode;
+}
+
+export function ShareList({ people = [], ...props }: ShareListProps): ReactNode {
+  if (props.shares.length + people.length === 0) return null;
   return (
     <>
       <p>{props.intro}</p>
       <ul className="access">
+        {people.map((name) => (
+          <li key={name} className="row">
+            <Icon name="people" tone="quiet" />
+            <span className="grow">{name}</span>
+          </li>
+        ))}
         {props.shares.map((share) => (
           <li key={share.id} className="row">
             <Icon name={share.recipient ? "people" : "link"} tone="quiet" />

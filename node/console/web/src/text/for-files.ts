@@ -73,6 +73,8 @@ export const forFiles = {
     "仅显示最新的版本。",
   ],
   "Original upload": ["Envoi d’origine", "原始上传"],
+  "Other people": ["D’autres personnes", "其他人"],
+  "People named in the access rules, which may be everybody": ["Les personnes désignées par les règles d’accès, peut-être tout le monde", "访问规则指定的人，可能是所有人"],
   "Renamed to {name}": ["Renommé en {name}", "已重命名为 {name}"],
   "Restored {count, plural, =0 {an empty folder} one {# file} other {# files}}.": [
     "{count, plural, =0 {Dossier vide restauré} one {# fichier restauré} other {# fichiers restaurés}}.",
@@ -151,6 +153,7 @@ export const forFiles = {
     "Ces fichiers sont trop nombreux. Utilisez « Restaurer en masse » dans « Fichiers supprimés ».",
     "文件过多。请使用“已删除的文件”中的“批量恢复”。",
   ],
+  "These people will lose access:": ["Ces personnes perdront l’accès :", "以下人员将失去访问权限："],
   "These settings are for people who know S3. You do not need them to share files or to free up space.": [
     "Ces réglages s’adressent aux personnes qui connaissent S3. Ils ne sont nécessaires ni pour partager, ni pour libérer de l’espace.",
     "这些设置供熟悉 S3 的用户使用。共享文件或释放空间无需使用它们。",
@@ -189,9 +192,5 @@ export const forFiles = {
   "{count, plural, one {# value is} other {# values are}} outside the axis or not a number": [
     "{count, plural, one {# valeur est hors de l’axe ou n’est pas un nombre} other {# valeurs sont hors de l’axe ou ne sont pas des nombres}}",
     "{count, number} 个值超出坐标轴范围或不是数字",
-  ],
-  "“{name}” is in another space. Everybody who can open it will get access.": [
-    "« {name} » se trouve dans un autre espace. Toute personne qui peut l’ouvrir y aura accès.",
-    "“{name}”位于另一个空间，能打开它的人都将获得访问权限。",
   ],
 } satisfies Record<string, [french: string, chinese: string]>;
