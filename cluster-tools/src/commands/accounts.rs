@@ -10,7 +10,7 @@ use mucura_types::text::escape;
 
 use crate::commands::nodes::confirm;
 use crate::output::Output;
-use crate::units::{counted, parse_lifetime};
+use crate::units::{bytes, counted, parse_lifetime};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AccountCommand {
@@ -157,10 +157,21 @@ async fn hand_over(client: &Client, request: HandOverUser, yes: bool, out: &Outp
                 format!("\n  Run this command at the sites of these buckets too: {}", list(&handed.elsewhere))
             }
         };
+        let quota = match handed.quota_percent {
+            None => String::new(),
+            Some(percent @ ..100) => format!(" {to} then uses {percent} % of the quota."),
+            Some(percent) => {
+                format!(" {to} then uses {percent} % of the quota, and cannot upload until it is raised.")
+            }
+        };
         format!(
             "  Buckets that belong to {to} afterwards, with their ACLs disabled: {}\n  \
+             They hold {}.{quota}\n  \
+             Shares and links that end for good: {}\n  \
              {user} loses {identities}, {} and all memberships, and stays suspended.{elsewhere}",
             list(&handed.buckets),
+            bytes(handed.bytes),
+            handed.shares,
             counted(handed.keys, "key"),
         )
     };

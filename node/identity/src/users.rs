@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use mucura_metadata::accounts::{
     AREA_FORMAT_VERSION, Account, Kind, NewAccount, Value, entries_of, followed_entries, indexed, is_deleted,
 };
-use mucura_metadata::usage::Quota;
+use mucura_metadata::usage::{Allowance, Quota};
 use mucura_metadata::{
     AccountStep, CreateBucket, NewBucket, Replication, WritingSites, buckets_of, peers, remote_buckets,
     user_by_name,
@@ -242,6 +242,12 @@ pub struct Departure {
     pub elsewhere: Vec<(String, String)>,
     pub identities: usize,
     pub keys: usize,
+    /// The shares and links that end.
+    pub shares: usize,
+    /// What the buckets add to the usage of the heir.
+    pub bytes: u64,
+    /// How much of its quota the heir uses afterwards, if it has one.
+    pub quota_percent: Option<u64>,
 }
 
 /// Gives the buckets of a user who leaves to another user or a group. The account loses its identities, keys
@@ -253,7 +259,18 @@ pub fn hand_over(plan: &mut Plan<'_>, leaver: &Standing, heir: &Standing) -> Res
     if leaver.id == heir.id {
         return Err(AccountError::Invalid("an account cannot be handed over to itself".to_owned()));
     }
-    let mut departure = Departure { keys: keys::list(plan, leaver)?.len(), ..Departure::default() };
+    let inherited = Allowance::of_owner(plan.view, plan.site, leaver.id)?.usage.total();
+    let mut afterwards = Allowance::of_owner(plan.view, plan.site, heir.id)?;
+    let used = &mut afterwards.usage.current;
+    (used.bytes, used.objects) =
+        (used.bytes.saturating_add(inherited.bytes), used.objects.saturating_add(inherited.objects));
+    let mut departure = Departure {
+        keys: keys::list(plan, leaver)?.len(),
+        shares: crate::shares::of_owner(plan, leaver.id)?.len(),
+        bytes: inherited.bytes,
+        quota_percent: afterwards.percent(),
+        ..Departure::default()
+    };
     for (name, bucket) in buckets_of(plan.view, leaver.id, usize::MAX)? {
         if let Some(replication) = &bucket.replication {
             check_can_change_owner(plan, &name, replication, heir)?;

@@ -281,6 +281,16 @@ object! {
         pub identities: usize,
         /// How many keys are revoked.
         pub keys: usize,
+        /// How many shares and links end.
+        #[serde(default)]
+        pub shares: usize,
+        /// The bytes that count towards the quota of the new owner afterwards.
+        #[serde(default)]
+        pub bytes: u64,
+        /// The percentage of its quota that the new owner then uses at this site; `null` without a quota. From 100 on,
+        /// its uploads fail.
+        #[serde(default)]
+        pub quota_percent: Option<u64>,
     }
 }
 
@@ -300,6 +310,14 @@ object! {
 }
 
 call!(HandOverUser => HandedOver, POST, Root, {
-    let handed = HandedOver { buckets: vec!["user-alice".to_owned()], elsewhere: Vec::new(), identities: 1, keys: 2 };
+    let handed = HandedOver {
+        buckets: vec!["user-alice".to_owned()],
+        elsewhere: Vec::new(),
+        identities: 1,
+        keys: 2,
+        shares: 3,
+        bytes: 40_000_000_000,
+        quota_percent: Some(62),
+    };
     (Self { user: "alice".to_owned(), to: "juno".to_owned(), dry_run: true }, handed)
 });

@@ -168,11 +168,11 @@ impl Handler for HandOverUser {
                 .ok_or_else(|| AccountError::NotFound(format!("there is no user or group {to}")))?;
             users::hand_over(plan, &users::named(plan, &user)?, &heir)
         };
-        let Departure { buckets, elsewhere, identities, keys } = match dry_run {
+        let Departure { buckets, elsewhere, identities, keys, shares, bytes, quota_percent } = match dry_run {
             true => node.accounts.read(move |accounts| hand_over(&mut Plan::new(*accounts)?)).await?,
             false => node.accounts.change(hand_over).await?,
         };
         let elsewhere = elsewhere.into_iter().map(|(bucket, site)| format!("{bucket} at {site}")).collect();
-        Ok(HandedOver { buckets, elsewhere, identities, keys })
+        Ok(HandedOver { buckets, elsewhere, identities, keys, shares, bytes, quota_percent })
     }
 }

@@ -137,3 +137,18 @@ async fn copies_that_exceed_a_quota_and_malformed_plans_are_refused() {
     let malformed = alice.browser("POST", "/s3/user-alice?x-mucura-plan=1").body("[").await;
     malformed.expect_error(400, "InvalidRequest");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_plan_of_a_hand_over_gives_the_size_the_quota_and_the_links() {
+    let site = Site::start().await;
+    let [alice, ..] = people(&site).await;
+    alice.link("user-alice", "plots/").await;
+    alice.share("user-alice", "plots/", "carol", false).await;
+    site.set_quota("user", Some("bob"), json!({ "bytes": 3200 })).await;
+
+    for dry_run in [true, false] {
+        let plan =
+            site.admin("HandOverUser", json!({ "user": "alice", "to": "bob", "dry_run": dry_run })).await;
+        assert_eq!([&plan["bytes"], &plan["shares"], &plan["quota_percent"]], [3000, 2, 125]);
+    }
+}

@@ -3,7 +3,7 @@
 import type { ReactNode } from "react";
 import { admin } from "../api/calls";
 import type { Role, User, UserInvited } from "../api/generated";
-import { fullTime, list } from "../text/format";
+import { fullTime, list, size } from "../text/format";
 import { ctl } from "../text/shell";
 import type { Action, Values } from "../ui/actions";
 import { Copy } from "../ui/Copy";
@@ -160,15 +160,28 @@ export function userActions({ name: user, state }: Pick<User, "name" | "state">)
       fields: [{ name: "to", label: t("New owner") }],
       confirmation: user,
       plan: async (values) => {
-        const { buckets, keys, identities } = await admin("HandOverUser", { user, to: values("to"), dry_run: true });
+        const to = values("to");
+        const plan = await admin("HandOverUser", { user, to, dry_run: true });
+        const { buckets, elsewhere, keys, identities, bytes, shares, quota_percent: percent } = plan;
         return (
+          <>
           <Facts
             facts={[
               [t("Buckets"), list(buckets) || t("None")],
+              [t("Size"), size(bytes ?? 0)],
+              [t("Shares and links that end"), shares],
               [t("Access keys"), keys],
               [t("Ways to sign in"), identities],
+              [t("To hand over at other sites"), list(elsewhere ?? [])],
             ]}
           />
+          {typeof percent === "number" && (
+            <p className={percent < 100 ? undefined : "error"}>
+              {t("{name} will then use {percent, number} % of the quota.", { name: to, percent })}{" "}
+              {percent >= 100 && t("Uploads will fail until you raise it.")}
+            </p>
+          )}
+          </>
         );
       },
       command: (values) => ctl("user hand-over", user, ["--to", values("to")]),

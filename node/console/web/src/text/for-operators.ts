@@ -219,6 +219,7 @@ export const forOperators = {
   Problems: ["Problèmes", "问题"],
   "Re-encode old data": ["Réencoder les anciennes données", "重新编码旧数据"],
   "Read-only": ["Lecture seule", "只读"],
+  "Shares and links that end": ["Partages et liens qui prennent fin", "将终止的共享和链接"],
   Source: ["Source", "来源"],
   "Stop re-encoding": ["Arrêter le réencodage", "停止重新编码"],
   "Storage class": ["Classe de stockage", "存储类别"],
@@ -416,12 +417,14 @@ export const forOperators = {
     "Ce site stocke une copie, et y applique toutes les modifications du site d’origine, suppressions comprises.",
     "本站点将存储一份副本，并应用主站点的所有变更，包括删除。",
   ],
+  "To hand over at other sites": ["À transmettre sur d’autres sites", "需在其他站点移交"],
   "Type a value such as 500 GB, or the word none or default. An empty field stays as it is.": [
     "Saisissez une valeur comme 500 GB, ou le mot none ou default. Un champ vide reste inchangé.",
     "请输入数值（如 500 GB），或 none、default。留空的字段保持不变。",
   ],
   Unreachable: ["Injoignable", "无法连接"],
   "Up to date": ["À jour", "已同步"],
+  "Uploads will fail until you raise it.": ["Les envois échoueront tant que vous ne l’aurez pas augmenté.", "在提高配额之前，上传将会失败。"],
   "User name, or anonymous": ["Nom d’utilisateur, ou anonymous", "用户名或 anonymous"],
   Users: ["Utilisateurs", "用户"],
   "Users and groups": ["Utilisateurs et groupes", "用户和组"],
@@ -504,4 +507,5 @@ export const forOperators = {
   ],
   "{time} left": ["encore {time}", "剩余 {time}"],
   "“{text}” is not a whole number.": ["« {text} » n’est pas un nombre entier.", "“{text}”不是整数。"],
+  "{name} will then use {percent, number} % of the quota.": ["{name} utilisera alors {percent, number} % du quota.", "届时 {name} 将使用配额的 {percent, number}%。"],
 } satisfies Record<string, [french: string, chinese: string]>;
