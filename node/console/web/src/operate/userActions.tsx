@@ -165,22 +165,22 @@ export function userActions({ name: user, state }: Pick<User, "name" | "state">)
         const { buckets, elsewhere, keys, identities, bytes, shares, quota_percent: percent } = plan;
         return (
           <>
-          <Facts
-            facts={[
-              [t("Buckets"), list(buckets) || t("None")],
-              [t("Size"), size(bytes ?? 0)],
-              [t("Shares and links that end"), shares],
-              [t("Access keys"), keys],
-              [t("Ways to sign in"), identities],
-              [t("To hand over at other sites"), list(elsewhere ?? [])],
-            ]}
-          />
-          {typeof percent === "number" && (
-            <p className={percent < 100 ? undefined : "error"}>
-              {t("{name} will then use {percent, number} % of the quota.", { name: to, percent })}{" "}
-              {percent >= 100 && t("Uploads will fail until you raise it.")}
-            </p>
-          )}
+            <Facts
+              facts={[
+                [t("Buckets"), list(buckets) || t("None")],
+                [t("Size"), size(bytes ?? 0)],
+                [t("Shares and links that end"), shares],
+                [t("Access keys"), keys],
+                [t("Ways to sign in"), identities],
+                [t("To hand over at other sites"), list(elsewhere ?? [])],
+              ]}
+            />
+            {typeof percent === "number" && (
+              <p className={percent < 100 ? undefined : "error"}>
+                {t("{name} will then use {percent, number} % of the quota.", { name: to, percent })}{" "}
+                {percent >= 100 && t("Uploads will fail until you raise it.")}
+              </p>
+            )}
           </>
         );
       },

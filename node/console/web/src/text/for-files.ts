@@ -74,7 +74,10 @@ export const forFiles = {
   ],
   "Original upload": ["Envoi d’origine", "原始上传"],
   "Other people": ["D’autres personnes", "其他人"],
-  "People named in the access rules, which may be everybody": ["Les personnes désignées par les règles d’accès, peut-être tout le monde", "访问规则指定的人，可能是所有人"],
+  "People named in the access rules, which may be everybody": [
+    "Les personnes désignées par les règles d’accès, peut-être tout le monde",
+    "访问规则指定的人，可能是所有人",
+  ],
   "Renamed to {name}": ["Renommé en {name}", "已重命名为 {name}"],
   "Restored {count, plural, =0 {an empty folder} one {# file} other {# files}}.": [
     "{count, plural, =0 {Dossier vide restauré} one {# fichier restauré} other {# fichiers restaurés}}.",

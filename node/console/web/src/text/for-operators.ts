@@ -424,7 +424,10 @@ export const forOperators = {
   ],
   Unreachable: ["Injoignable", "无法连接"],
   "Up to date": ["À jour", "已同步"],
-  "Uploads will fail until you raise it.": ["Les envois échoueront tant que vous ne l’aurez pas augmenté.", "在提高配额之前，上传将会失败。"],
+  "Uploads will fail until you raise it.": [
+    "Les envois échoueront tant que vous ne l’aurez pas augmenté.",
+    "在提高配额之前，上传将会失败。",
+  ],
   "User name, or anonymous": ["Nom d’utilisateur, ou anonymous", "用户名或 anonymous"],
   Users: ["Utilisateurs", "用户"],
   "Users and groups": ["Utilisateurs et groupes", "用户和组"],
@@ -507,5 +510,8 @@ export const forOperators = {
   ],
   "{time} left": ["encore {time}", "剩余 {time}"],
   "“{text}” is not a whole number.": ["« {text} » n’est pas un nombre entier.", "“{text}”不是整数。"],
-  "{name} will then use {percent, number} % of the quota.": ["{name} utilisera alors {percent, number} % du quota.", "届时 {name} 将使用配额的 {percent, number}%。"],
+  "{name} will then use {percent, number} % of the quota.": [
+    "{name} utilisera alors {percent, number} % du quota.",
+    "届时 {name} 将使用配额的 {percent, number}%。",
+  ],
 } satisfies Record<string, [french: string, chinese: string]>;
