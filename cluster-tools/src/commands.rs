@@ -22,6 +22,7 @@ mod encryption;
 pub(crate) mod enrolments;
 mod events;
 pub(crate) mod groups;
+mod help_desk;
 mod hold;
 mod imports;
 mod issuers;

@@ -2,7 +2,7 @@
 
 mod account;
 mod client_config;
-mod computers;
+pub(crate) mod computers;
 mod credentials;
 mod grid_config;
 mod login;

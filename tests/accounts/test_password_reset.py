@@ -5,8 +5,11 @@ import re
 import pytest
 
 from harness.browser import Browser
+from harness.ctl import Ctl
+from harness.demo import binary
 from harness.mail import MailServer
 from harness.researcher import PASSWORD, Researcher
+from harness.site import Keys
 
 NEW_PASSWORD = "another long password"
 
@@ -65,6 +68,21 @@ def test_a_confirmed_address_resets_the_password_once_and_signs_in(people, serve
     assert Browser().open(link).status_code == 404
     assert [ask(bob, "other@example.org").status_code for _ in range(11)][-2:] == [200, 429]
     assert server.mails == []
+
+
+def test_a_help_desk_mails_a_link_only_to_a_confirmed_address_and_never_sees_it(people, server):
+    ada, demo = people[0], people[0].demo
+    demo.ctl().run("user", "create", "desk", "--email", "desk@example.org")
+    key = demo.ctl().json("role", "grant", "desk", "help-desk")
+    desk = Ctl(binary("mucuractl"), demo.admin[0], Keys(key["access_key"], key["secret_key"]))
+    for user, reason in (("bob", "no confirmed mail address"), ("desk", "no password"), ("nobody", "no user")):
+        assert reason in desk.attempt("user", "send-reset", user).stderr
+    assert server.mails == []
+
+    assert desk.json("user", "send-reset", "ada") == {"email": "ada@example.org"}
+    (browser := Browser()).open(link_for(server, ada))
+    assert "Signed in as ada" in browser.submit(password=NEW_PASSWORD, again=NEW_PASSWORD).text
+    assert [desk.attempt("user", "send-reset", "ada").returncode for _ in range(3)] == [0, 0, 1]
 
 
 def test_the_recipient_of_a_share_gets_a_mail_also_as_a_member_of_a_group(people, server):

@@ -18,12 +18,12 @@ from harness.site_log import Provoked
 from harness.waiting import wait_for
 
 # No role below root includes that of backup keys.
-ROLES = ["auditor", "operator", "backup", "root"]
+ROLES = ["auditor", "help-desk", "operator", "backup", "root"]
 # These reach other people's data, directly or through a key, a machine or a site.
 ROOT_ONLY = """AcceptSite AdmitNode CreateJoinToken CreateKey CreateUser GrantRole HandOverUser InviteSite
 LinkIdentity ReadEvents CreateBackupKey ReplicateBucket ResetPassword RotateAuthority RotateRootKey
 SetGroupMapping SetGroupMember SetIssuer SetKeyEnabled AddWebhook UpdateWebhook ExportSettings PlanSettings
-TestService"""
+TestService SetUserEmail Undelete ListTrash"""
 
 
 def holder(demo, role):
@@ -32,7 +32,7 @@ def holder(demo, role):
     return name, Keys(key["access_key"], key["secret_key"])
 
 
-@pytest.mark.parametrize("role", ["auditor", "operator"])
+@pytest.mark.parametrize("role", ["auditor", "help-desk", "operator"])
 def test_every_admin_call_enforces_the_role_that_it_declares(demo, role):
     (_, keys), admin = holder(demo, role), demo.admin[0]
     calls = [item for methods in surface.openapi_document()["paths"].values() for item in methods.items()]

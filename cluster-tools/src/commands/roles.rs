@@ -1,4 +1,4 @@
-//! `mucuractl role`: makes users auditors or operators of a site.
+//! `mucuractl role`: makes users auditors, members of the help desk or operators of a site.
 
 use clap::{Subcommand, ValueEnum};
 use mucura_admin_api::calls::roles::{GrantRole, ListRoles, RevokeRole, RoleHolders};
@@ -19,13 +19,15 @@ The user puts the key that is printed into MUCURA_ACCESS_KEY and MUCURA_SECRET_K
 pub(crate) enum RoleArgument {
     /// Reads the status and the settings.
     Auditor,
+    /// Also sees why requests of a user fail, mails links for new passwords, and restores deleted files.
+    HelpDesk,
     /// Also looks after nodes, drives, background jobs, approvals and suspensions.
     Operator,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum RoleCommand {
-    /// Lists the auditors and operators of this site.
+    /// Lists the users who have a role at this site.
     List,
     /// Gives a user a role, and prints an admin key for it. An earlier admin key of the user stops working.
     Grant { user: String, role: RoleArgument },
@@ -40,11 +42,15 @@ impl RoleCommand {
             Self::Grant { user, role } => {
                 let role = match role {
                     RoleArgument::Auditor => Role::Auditor,
+                    RoleArgument::HelpDesk => Role::HelpDesk,
                     RoleArgument::Operator => Role::Operator,
                 };
                 let created = client.call(&GrantRole { user: user.clone(), role }).await?;
                 out.print(&created, |created| {
-                    format!("With this key, {user} is an {role} of this site.\n{}", created_text(created))
+                    format!(
+                        "With this key, {user} has the role {role} at this site.\n{}",
+                        created_text(created)
+                    )
                 })
             }
             Self::Revoke { user } => out.print(&client.call(&RevokeRole { user }).await?, |revoked| {

@@ -73,21 +73,7 @@ impl RestoreArguments {
         out: &Output,
         page: impl AsyncFn(bool, Option<String>) -> anyhow::Result<Undeleted>,
     ) -> anyhow::Result<()> {
-        let all = async |is_dry_run| {
-            let mut done = page(is_dry_run, None).await?;
-            while done.place.is_some() {
-                let next = page(is_dry_run, done.place).await?;
-                let sum = |a: Option<u64>, b| a.into_iter().chain(b).reduce(u64::saturating_add);
-                done = Undeleted {
-                    restored: done.restored + next.restored,
-                    denied: sum(done.denied, next.denied),
-                    withheld: sum(done.withheld, next.withheld),
-                    unreadable: sum(done.unreadable, next.unreadable),
-                    place: next.place,
-                };
-            }
-            anyhow::Ok(done)
-        };
+        let all = async |is_dry_run| sum_of_pages(async |place| page(is_dry_run, place).await).await;
         if self.dry_run || (self.replaced && !self.yes) {
             let found = all(true).await?;
             let plan = format!("{} would be restored in {bucket}.", counted(found.restored, "object"));
@@ -114,7 +100,26 @@ impl RestoreArguments {
     }
 }
 
-fn check_none_skipped(done: &Undeleted) -> anyhow::Result<()> {
+/// `page` makes one call with its continuation token.
+pub(super) async fn sum_of_pages(
+    page: impl AsyncFn(Option<String>) -> anyhow::Result<Undeleted>,
+) -> anyhow::Result<Undeleted> {
+    let mut done = page(None).await?;
+    while done.place.is_some() {
+        let next = page(done.place).await?;
+        let sum = |a: Option<u64>, b| a.into_iter().chain(b).reduce(u64::saturating_add);
+        done = Undeleted {
+            restored: done.restored + next.restored,
+            denied: sum(done.denied, next.denied),
+            withheld: sum(done.withheld, next.withheld),
+            unreadable: sum(done.unreadable, next.unreadable),
+            place: next.place,
+        };
+    }
+    Ok(done)
+}
+
+pub(super) fn check_none_skipped(done: &Undeleted) -> anyhow::Result<()> {
     if let Some(count) = done.withheld {
         anyhow::bail!(
             "skipped {}, which a share, link or policy would open to new readers; to confirm that, add --allow-new-readers",

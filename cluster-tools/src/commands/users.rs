@@ -6,6 +6,7 @@ use mucura_admin_api::calls::shares::{ListShares, RevokeShare};
 use mucura_admin_api::calls::users::{CreateUser, DeleteUser, ListUsers, RenameUser, SetUserEmail, User};
 
 use crate::commands::accounts::AccountCommand;
+use crate::commands::help_desk::HelpDeskCommand;
 use crate::commands::keys::secret_text;
 use crate::commands::shares::shares_text;
 use crate::output::Output;
@@ -16,6 +17,8 @@ pub(super) const EXAMPLES: &str = "Examples:
   mucuractl user invite bob --email bob@example.org --lifetime 365d
   mucuractl user list
   mucuractl user show bob
+  mucuractl user refusals bob
+  mucuractl user restore bob user-bob/thesis/ --within 2h
   mucuractl user suspend bob --reason \"laptop stolen\"
   mucuractl user hand-over bob --to juno
   mucuractl user rename alice--24415 alice.lyon
@@ -73,12 +76,15 @@ pub(crate) enum UserCommand {
     },
     #[command(flatten)]
     Account(AccountCommand),
+    #[command(flatten)]
+    HelpDesk(HelpDeskCommand),
 }
 
 impl UserCommand {
     pub(super) async fn run(self, client: &Client, out: &Output) -> anyhow::Result<()> {
         match self {
             Self::Account(command) => command.run(client, out).await,
+            Self::HelpDesk(command) => command.run(client, out).await,
             Self::Create { name, email } => {
                 let created = client.call(&CreateUser { name, email }).await?;
                 out.print(&created, |created| {

@@ -62,7 +62,7 @@ fn computer_text(computer: &Computer) -> String {
     labelled(facts.into_iter().filter(|(_, value)| !value.is_empty()))
 }
 
-pub(super) fn list_text(Computers { computers, lapse }: &Computers) -> String {
+pub(crate) fn list_text(Computers { computers, lapse }: &Computers) -> String {
     let mut parts = Vec::from_iter(computers.iter().map(computer_text));
     parts.extend(computers.is_empty().then(|| "No computer has synchronised with this site.\n".to_owned()));
     parts.extend(lapse.as_ref().map(|it| {

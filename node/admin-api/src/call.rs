@@ -16,7 +16,7 @@ pub const PATH_PREFIX: &str = "/admin/v1/";
 pub const SIGNED_FOR: Expected<'static> = Expected { region: "mucura", service: "mucura-admin" };
 
 choice! {
-    /// Who may make a call. In the admin API, root includes the operator, and the operator includes the auditor.
+    /// Who may make a call. In the admin API, each of root, operator, help desk and auditor includes those after it.
     pub enum Role {
         /// Any user who has signed in. Only the self-service API has such calls.
         User = "user",
@@ -24,6 +24,8 @@ choice! {
         GroupManager = "group manager",
         /// Reads the status and settings of the site.
         Auditor = "auditor",
+        /// Also sees why requests of a user fail, mails a link for a new password, and restores deleted files.
+        HelpDesk = "help-desk",
         /// Also looks after nodes, drives, background jobs, approvals and suspensions.
         Operator = "operator",
         /// The holder of a backup key, who can only download the metadata. Root includes this role, and no other does.
@@ -39,7 +41,8 @@ impl Role {
         matches!(
             (self, needed),
             (Self::Root, _)
-                | (Self::Operator, Self::Operator | Self::Auditor)
+                | (Self::Operator, Self::Operator | Self::HelpDesk | Self::Auditor)
+                | (Self::HelpDesk, Self::HelpDesk | Self::Auditor)
                 | (Self::Auditor, Self::Auditor)
                 | (Self::Backup, Self::Backup)
         )

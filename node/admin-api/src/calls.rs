@@ -17,6 +17,7 @@ pub mod dumps;
 pub mod encryption;
 pub mod events;
 pub mod groups;
+pub mod help_desk;
 pub mod history;
 pub mod hold;
 pub mod imports;
@@ -48,7 +49,7 @@ pub mod work;
 use crate::call::Declaration;
 use crate::description::object;
 
-const GROUPS: [(&str, &[Declaration]); 41] = [
+const GROUPS: [(&str, &[Declaration]); 42] = [
     ("Nonces", nonces::CALLS),
     ("Site", site::CALLS),
     ("Settings", config::CALLS),
@@ -72,6 +73,7 @@ const GROUPS: [(&str, &[Declaration]); 41] = [
     ("Losses", losses::CALLS),
     ("Users", users::CALLS),
     ("Accounts", accounts::CALLS),
+    ("Help desk", help_desk::CALLS),
     ("Access keys", keys::CALLS),
     ("Groups", groups::CALLS),
     ("Roles", roles::CALLS),

@@ -1,5 +1,6 @@
 //! Converts between accounts and the types that the admin API and the self-service API share.
 
+pub mod computers;
 pub mod quotas;
 pub mod reports;
 pub mod shares;

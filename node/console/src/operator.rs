@@ -51,6 +51,7 @@ pub(crate) fn role(operator: &Operator) -> Role {
     match operator.power {
         Power::Root(_) => Role::Root,
         Power::Role(AdminRole::Operator) => Role::Operator,
+        Power::Role(AdminRole::HelpDesk) => Role::HelpDesk,
         Power::Role(AdminRole::Auditor) => Role::Auditor,
     }
 }

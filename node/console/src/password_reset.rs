@@ -10,7 +10,7 @@ use crate::sign_in;
 use crate::visit::Visit;
 
 pub(crate) const REQUEST_PATH: &str = "/password-reset";
-pub(crate) const LINK_PATH: &str = "/password-reset/";
+pub(crate) const LINK_PATH: &str = mucura_people::RESET_LINK_PATH;
 
 pub(crate) fn title(visit: &Visit) -> &'static str {
     visit.say("Forgot your password?", "Mot de passe oublié ?", "忘记密码？")

@@ -24,6 +24,9 @@ pub struct RoleHolder {
 
 /// Gives a user a role and a new key for it. A key that the user had before stops working.
 pub fn grant(plan: &mut Plan<'_>, user: &Standing, role: AdminRole) -> Result<CreatedKey, AccountError> {
+    if role == AdminRole::HelpDesk {
+        plan.require_format(mucura_metadata::shares::FORMAT_VERSION, "keys of a help desk")?;
+    }
     revoke(plan, user.id)?;
     note_holder(plan, user.id)?;
     let created = draw(plan, "MUA", user.id)?;

@@ -56,17 +56,36 @@ pub fn offers(accounts: &Accounts<'_>, text: &str) -> Result<Vec<Offer>, Account
         let Some(found) = Standing::of(accounts, user)?.filter(is_reachable) else { continue };
         let way = match accounts.check_home(user) {
             Ok(()) if !addresses::is_confirmed(accounts, &found)? => continue,
-            Ok(()) => {
-                let (address, expires) = (hash_of(&found), accounts.after(HOUR_MS));
-                let ticket = Ticket { user, linked, address, generations: found.generations, expires };
-                Way::Secret(Signed::new(accounts, Purpose::PasswordReset, ticket)?.text)
-            }
+            Ok(()) => Way::Secret(sign(accounts, &found, linked)?),
             Err(AccountError::Elsewhere { home, url }) => Way::AtHome(url.unwrap_or(home)),
             Err(error) => return Err(error),
         };
         offers.push(Offer { user: found.record.name, address: found.record.email, way });
     }
     Ok(offers)
+}
+
+/// The secret of a link for this user, if an offer would have one. Otherwise the error tells a help desk why not.
+pub fn secret_for(accounts: &Accounts<'_>, user: &Standing) -> Result<String, AccountError> {
+    let refuse =
+        |why: &str| AccountError::Conflict(format!("no link is sent, because {} {why}", user.record.name));
+    accounts.check_home(user.id)?;
+    let password = identities::password_identity(accounts, user.id)?;
+    let password =
+        password.ok_or_else(|| refuse("has no password, and signs in in another way or not at all"))?;
+    if user.denial(accounts.now).is_some() {
+        return Err(refuse("is suspended, expired or banned"));
+    }
+    if user.record.email.is_empty() || !addresses::is_confirmed(accounts, user)? {
+        return Err(refuse("has no confirmed mail address; root can run `mucuractl user reset-password`"));
+    }
+    sign(accounts, user, password.linked)
+}
+
+fn sign(accounts: &Accounts<'_>, user: &Standing, linked: Timestamp) -> Result<String, AccountError> {
+    let (address, expires) = (hash_of(user), accounts.after(HOUR_MS));
+    let ticket = Ticket { user: user.id, linked, address, generations: user.generations.clone(), expires };
+    Ok(Signed::new(accounts, Purpose::PasswordReset, ticket)?.text)
 }
 
 /// The user whose password a link replaces, if the link is still valid.

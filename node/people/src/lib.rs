@@ -34,6 +34,7 @@ pub use contacts::{Contacts, SyncRun};
 pub use error::ServiceError;
 pub use grid::{GridConfig, SharedTrust};
 pub use outbox::{Mail, MailError, Mailer};
+pub use password_reset::RESET_LINK_PATH;
 pub use provider::{Web, WebRequest};
 pub use service::{AccountService, ServiceConfig};
 pub use sign_in::{CALLBACK_PATH, Callback, SignInFlow, SignedIn};

@@ -15,7 +15,7 @@ use crate::service::AccountService;
 const APPROVERS_MAX: usize = 20;
 /// How many mails the shares of one user may cause within 15 minutes.
 const SHARE_MAILS_MAX: u32 = 100;
-/// How long an invitation waits to learn whether its mail was accepted.
+/// How long an invitation or a reset waits to learn whether its mail was accepted.
 const RECEIPT_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl AccountService {
@@ -50,10 +50,19 @@ impl AccountService {
             "Your user name at the storage site {site} is {user}.\n\nChoose a password within 7 days:\n\n{url}\n\n\
              The link works once. If you did not expect this mail, ignore it.\n"
         );
-        let receipt =
-            self.mail(to, "Choose a password for your account", text).ok_or("too many mails are waiting")?;
+        self.mail_with_receipt(to, "Choose a password for your account", text).await.map(|()| true)
+    }
+
+    /// Returns the reason if the server has not accepted the mail within a few seconds.
+    pub(crate) async fn mail_with_receipt(
+        &self,
+        to: &str,
+        subject: &str,
+        text: String,
+    ) -> Result<(), String> {
+        let receipt = self.mail(to, subject, text).ok_or("too many mails are waiting")?;
         match timeout(RECEIPT_TIMEOUT, receipt).await {
-            Ok(Ok(sent)) => sent.map(|()| true).map_err(|error| error.to_string()),
+            Ok(Ok(sent)) => sent.map_err(|error| error.to_string()),
             _ => Err("the mail server is slow; the node is still trying".to_owned()),
         }
     }

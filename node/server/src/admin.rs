@@ -24,6 +24,7 @@ mod error;
 mod events;
 mod groups;
 mod handler;
+mod help_desk;
 mod history;
 mod hold;
 mod imports;
@@ -64,7 +65,7 @@ pub(crate) use crate::admin::nonces::Nonces;
 use crate::serve::RunningNode;
 
 /// The handlers of all calls, by group.
-const GROUPS: [&[handler::Route]; 41] = [
+const GROUPS: [&[handler::Route]; 42] = [
     nonces::ROUTES,
     site::ROUTES,
     config::ROUTES,
@@ -88,6 +89,7 @@ const GROUPS: [&[handler::Route]; 41] = [
     losses::ROUTES,
     users::ROUTES,
     accounts::ROUTES,
+    help_desk::ROUTES,
     keys::ROUTES,
     groups::ROUTES,
     roles::ROUTES,

@@ -112,21 +112,27 @@ object! {
     }
 }
 
+impl NotableRequest {
+    pub(crate) fn example() -> Self {
+        Self {
+            time: "2027-03-01T12:00:00.000Z".to_owned(),
+            node: "node1".to_owned(),
+            request_id: "5C0F2A9E41B7D368".to_owned(),
+            user: Some("alice".to_owned()),
+            operation: "PutObject".to_owned(),
+            bucket: Some("user-alice".to_owned()),
+            path: "/user-alice/run-7.root".to_owned(),
+            status: 403,
+            error: Some("QuotaExceeded".to_owned()),
+            failed: true,
+            duration_ms: 2,
+            received_bytes: 0,
+            sent_bytes: 412,
+        }
+    }
+}
+
 call!(ListNotableRequests => NotableRequests, GET, Operator, {
-    let request = NotableRequest {
-        time: "2027-03-01T12:00:00.000Z".to_owned(),
-        node: "node1".to_owned(),
-        request_id: "5C0F2A9E41B7D368".to_owned(),
-        user: Some("alice".to_owned()),
-        operation: "PutObject".to_owned(),
-        bucket: Some("user-alice".to_owned()),
-        path: "/user-alice/run-7.root".to_owned(),
-        status: 403,
-        error: Some("QuotaExceeded".to_owned()),
-        failed: true,
-        duration_ms: 2,
-        received_bytes: 0,
-        sent_bytes: 412,
-    };
+    let request = NotableRequest::example();
     (Self {}, NotableRequests { requests: vec![request], count: 1 })
 });

@@ -10,6 +10,7 @@ import { Fill } from "./history/Storage";
 import { setLanguage, setTheme } from "./preferences";
 import { isRoot, may, session } from "./session";
 import { LANGUAGES, language, t } from "./text/language";
+import { adminRoleName } from "./ui/fields";
 import { Icon, type IconName, Logo } from "./ui/Icon";
 import { isMenuOpen } from "./ui/Page";
 
@@ -149,7 +150,7 @@ function OperatorItems({ path }: { path: string }): ReactNode {
 function Footer(): ReactNode {
   const quota = useOwn("GetOwnUsage").data?.quotas.find(({ kind, name }) => kind !== "bucket" && name === session.user);
   const { operator } = session;
-  const role = operator && operator.role !== "root" && (operator.role === "auditor" ? t("Auditor") : t("Operator"));
+  const role = operator && operator.role !== "root" && adminRoleName(operator.role);
   return (
     <div className="footer">
       {quota && (

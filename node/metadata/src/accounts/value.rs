@@ -203,11 +203,13 @@ pub enum KeyForm {
     Login { secret_hash: [u8; 32] },
 }
 
-/// What the holder of an admin key may do. Each role includes the one before it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+/// What the holder of an admin key may do.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum AdminRole {
     Auditor,
     Operator,
+    /// From format version 15.
+    HelpDesk,
 }
 
 /// A key for the admin API of this site alone. The entry holds its secret.

@@ -1,4 +1,4 @@
-//! Finds out who has signed a request of the admin API: root, an operator, an auditor or the holder of a backup key.
+//! Finds out who has signed a request of the admin API: root, or the holder of an admin key or a backup key.
 
 use std::time::Duration;
 
@@ -30,6 +30,7 @@ pub(super) struct Caller {
 pub(super) fn role_of_key(role: AdminRole) -> Role {
     match role {
         AdminRole::Auditor => Role::Auditor,
+        AdminRole::HelpDesk => Role::HelpDesk,
         AdminRole::Operator => Role::Operator,
     }
 }

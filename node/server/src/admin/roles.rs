@@ -35,8 +35,13 @@ impl Handler for GrantRole {
     async fn handle(self, node: &Node, _deadline: Instant) -> Result<KeyCreated, AdminError> {
         let role = match self.role {
             Role::Auditor => AdminRole::Auditor,
+            Role::HelpDesk => AdminRole::HelpDesk,
             Role::Operator => AdminRole::Operator,
-            _ => return Err(AdminError::invalid("only the roles auditor and operator can be granted")),
+            _ => {
+                return Err(AdminError::invalid(
+                    "only the roles auditor, help-desk and operator can be granted",
+                ));
+            }
         };
         let granted =
             node.accounts.change(move |plan| admin_keys::grant(plan, &users::named(plan, &self.user)?, role));

@@ -9,7 +9,7 @@ import { useAdmin } from "../api/queries";
 import { list, shortTime } from "../text/format";
 import { ctl } from "../text/shell";
 import { type Action, ActionButton, ActionMenu } from "../ui/actions";
-import { groupRoleField, groupRoleName } from "../ui/fields";
+import { adminRoleName, groupRoleField, groupRoleName } from "../ui/fields";
 import { Card, Page, Search, useFilter, useParameter } from "../ui/Page";
 import { Loaded } from "../ui/States";
 import { Table } from "../ui/Table";
@@ -191,7 +191,7 @@ function Roles(): ReactNode {
             empty={t("Nobody has a role. Root grants one in the menu of a user.")}
             columns={[
               [t("Name"), ({ user }) => user],
-              [t("Role"), ({ role }) => (role === "auditor" ? t("Auditor") : t("Operator"))],
+              [t("Role"), ({ role }) => adminRoleName(role)],
               [t("Created"), ({ granted }) => shortTime(granted)],
               [t("Actions"), ({ user }) => <ActionButton action={revoke(user)} />, "actions"],
             ]}

@@ -16,6 +16,7 @@ import { Status } from "../ui/Icon";
 import { Card } from "../ui/Page";
 import { Loaded } from "../ui/States";
 import { Facts, Table } from "../ui/Table";
+import { Diagnosis } from "./helpDesk";
 import { t } from "./text";
 import { userActions } from "./userActions";
 
@@ -84,6 +85,7 @@ export function UserDetails({ user }: { user: string }): ReactNode {
               ]}
             />
           </Card>
+          <Diagnosis user={account.name} />
           {may("ListKeys") && (
             <Card title={t("Access keys")}>
               <Loaded query={keys}>

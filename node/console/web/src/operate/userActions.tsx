@@ -7,8 +7,9 @@ import { fullTime, list, size } from "../text/format";
 import { ctl } from "../text/shell";
 import type { Action, Values } from "../ui/actions";
 import { Copy } from "../ui/Copy";
-import { lifetimeField, lifetimeOption, lifetimeS, NewKey } from "../ui/fields";
+import { adminRoleName, lifetimeField, lifetimeOption, lifetimeS, NewKey } from "../ui/fields";
 import { Facts } from "../ui/Table";
+import { mailingReset, restoringFor } from "./helpDesk";
 import { t } from "./text";
 
 function Invitation({ invited: { name, url, expires, mailed } }: { invited: UserInvited }): ReactNode {
@@ -89,6 +90,8 @@ function blocking(user: string, call: "SuspendUser" | "BanUser", isBlocked: bool
 export function userActions({ name: user, state }: Pick<User, "name" | "state">): Array<Action | false> {
   const [title, isDangerous] = [user, true];
   return [
+    restoringFor(user),
+    mailingReset(user),
     blocking(user, "SuspendUser", state === "suspended"),
     blocking(user, "BanUser", state === "banned"),
     {
@@ -126,10 +129,7 @@ export function userActions({ name: user, state }: Pick<User, "name" | "state">)
         {
           name: "role",
           label: t("Role"),
-          options: [
-            ["auditor", t("Auditor")],
-            ["operator", t("Operator")],
-          ],
+          options: (["auditor", "help-desk", "operator"] as const).map((role) => [role, adminRoleName(role)]),
         },
       ],
       plan: async () => t("The user gets a new admin key. An earlier one stops working."),

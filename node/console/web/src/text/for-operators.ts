@@ -1,6 +1,7 @@
 // The texts that only operators see: English, then French and Chinese.
 
 export const forOperators = {
+  "A link was sent to {name}.": ["Un lien a été envoyé à {name}.", "链接已发送至 {name}。"],
   "A rewrap encrypts the data keys of all objects with the active key, so that old keys can be removed.": [
     "Le rechiffrement chiffre les clés de données de tous les objets avec la clé active, pour pouvoir retirer les anciennes.",
     "重新封装会用当前密钥加密所有对象的数据密钥，以便移除旧密钥。",
@@ -120,9 +121,14 @@ export const forOperators = {
   ],
   Expired: ["Expiré", "已过期"],
   Explain: ["Expliquer", "分析"],
+  "Failed requests": ["Requêtes en échec", "失败的请求"],
   Failing: ["En échec", "失败中"],
   Failures: ["Échecs", "失败次数"],
   Fault: ["Panne", "故障"],
+  "Files to restore: {count, number}.": [
+    "Fichiers à restaurer : {count, number}.",
+    "待恢复的文件：{count, number} 个。",
+  ],
   Filter: ["Filtrer", "筛选"],
   Fingerprint: ["Empreinte", "指纹"],
   "Fingerprint that mucura join has printed": ["Empreinte affichée par mucura join", "mucura join 输出的指纹"],
@@ -172,6 +178,7 @@ export const forOperators = {
   "Lift the suspension": ["Lever la suspension", "解除停用"],
   "List the conflicts": ["Lister les conflits", "列出冲突"],
   "List the objects": ["Lister les objets", "列出对象"],
+  "Mail a link for a new password": ["Envoyer un lien pour un nouveau mot de passe", "发送重设密码的链接"],
   "Make it the leader": ["En faire le leader", "设为主节点"],
   "Make {site} its home site": ["Faire de {site} son site d’origine", "将 {site} 设为主站点"],
   Member: ["Membre", "成员"],
@@ -219,7 +226,17 @@ export const forOperators = {
   Problems: ["Problèmes", "问题"],
   "Re-encode old data": ["Réencoder les anciennes données", "重新编码旧数据"],
   "Read-only": ["Lecture seule", "只读"],
+  "Restore deleted files": ["Restaurer des fichiers supprimés", "恢复已删除的文件"],
+  "Restored files: {count, number}.": ["Fichiers restaurés : {count, number}.", "已恢复的文件：{count, number} 个。"],
   "Shares and links that end": ["Partages et liens qui prennent fin", "将终止的共享和链接"],
+  "Skipped, because other people would get access: {count, number}.": [
+    "Ignorés, car d’autres personnes y auraient accès : {count, number}.",
+    "因其他人会获得访问权限而跳过：{count, number} 个。",
+  ],
+  "Skipped, because they are denied or unreadable: {count, number}.": [
+    "Ignorés, car refusés ou illisibles : {count, number}.",
+    "因被拒绝或无法读取而跳过：{count, number} 个。",
+  ],
   Source: ["Source", "来源"],
   "Stop re-encoding": ["Arrêter le réencodage", "停止重新编码"],
   "Storage class": ["Classe de stockage", "存储类别"],
@@ -340,6 +357,10 @@ export const forOperators = {
     "该任务将在所有节点上停止，直到有人恢复它，重启后也是如此。",
   ],
   "The job {name} is failing": ["La tâche {name} échoue", "任务 {name} 持续失败"],
+  "The link goes to the confirmed address of the account. You do not see it.": [
+    "Le lien est envoyé à l’adresse confirmée du compte. Vous ne le voyez pas.",
+    "链接将发送到该账户已验证的邮箱，您不会看到它。",
+  ],
   "The machine gets the keys of the site, and can then read all its data.": [
     "La machine reçoit les clés du site, et peut alors lire toutes ses données.",
     "该机器将获得站点密钥，从而能读取站点的所有数据。",

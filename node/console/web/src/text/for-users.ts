@@ -176,6 +176,7 @@ export const forUsers = {
   "Group {name}": ["Groupe {name}", "组 {name}"],
   Groups: ["Groupes", "组"],
   Guest: ["Invité", "访客"],
+  "Help desk": ["Assistance", "服务台"],
   "Home site": ["Site d’origine", "主站点"],
   "How often it can be opened": ["Nombre d’ouvertures permises", "可打开次数"],
   "Identity provider": ["Fournisseur d’identité", "身份提供方"],

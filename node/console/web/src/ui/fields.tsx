@@ -1,7 +1,7 @@
 // Fields and results that several actions have.
 
 import type { ReactNode } from "react";
-import type { GroupRole, KeyCreated } from "../api/generated";
+import type { GroupRole, KeyCreated, Role } from "../api/generated";
 import { DAY_S, days } from "../text/format";
 import { t } from "../text/language";
 import type { Field, Values } from "./actions";
@@ -24,6 +24,10 @@ export function lifetimeS(values: Values): number | null {
 
 export function lifetimeOption(values: Values): [option: string, value: string] {
   return ["--lifetime", values("days") && `${values("days")}d`];
+}
+
+export function adminRoleName(role: Role): string {
+  return role === "auditor" ? t("Auditor") : role === "help-desk" ? t("Help desk") : t("Operator");
 }
 
 export function groupRoleName(role: GroupRole): string {

@@ -242,7 +242,7 @@ impl Planner<'_> {
             if groups::named(&self.accounts, user).is_ok() {
                 return Err(AdminError::invalid("a group cannot have a role"));
             }
-            let role = one_of(&[Role::Auditor, Role::Operator], &role.to_lowercase())?;
+            let role = one_of(&[Role::Auditor, Role::Operator, Role::HelpDesk], &role.to_lowercase())?;
             self.set(self.site.roles.get(user), &role.to_string(), &GrantRole { user: user.clone(), role });
         }
         for user in lacking(&self.site.roles, &self.file.roles) {
