@@ -34,6 +34,11 @@ def test_a_failed_drive_is_noticed_and_replaced_and_another_is_drained_and_remov
     drives = demo.status()["drives"]
     lost = max(layout.drives(demo.path(1)), key=lambda path: len(layout.shards(path)))
     (number,) = (drive["id"] for drive in drives if drive["path"] == str(lost))
+
+    def disk():
+        return next((it for it in demo.ctl().json("drive", "disks")["disks"] if it["drive"] == number), {})
+
+    working = wait_for(lambda: disk().get("bytes_total") and disk(), 30, "the node knows the disk")
     demo.log.announce(DRIVE_LOST)
     shutil.rmtree(lost.rename(lost.with_name("pulled")))
     demo.ctl().run("scrub")
@@ -41,8 +46,11 @@ def test_a_failed_drive_is_noticed_and_replaced_and_another_is_drained_and_remov
         f"Replace drive {number} in node2", timeout=60_000
     )
     expect(root.card("Health")).to_have_class(re.compile("is-warn"))
+    assert wait_for(lambda: disk()["failed_ms"] and disk(), 30, "it has failed") | {"failed_ms": None} == working
+    expect(root.open("Nodes and drives").line(str(lost))).to_contain_text("Failed: ")
     lost.mkdir()
-    root.open("Nodes and drives").do("Replace", on=f"Drive {number}")
+    root.do("Replace", on=f"Drive {number}")
+    wait_for(lambda: not disk()["failed_ms"], 30, "the new disk has not failed")
     wait_for(lambda: layout.shards(lost), 90, "the new drive holds shards")
     expect(root.open("Overview").card("Health")).to_contain_text("fully protected", timeout=90_000)
     demo.log.end(DRIVE_LOST)

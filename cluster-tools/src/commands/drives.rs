@@ -10,6 +10,7 @@ use mucura_admin_api::calls::site::{GetStatus, Node};
 use mucura_s3_wire::time::iso8601;
 use mucura_types::DriveId;
 
+use crate::commands::disks;
 use crate::commands::drain::{drain, undrain};
 use crate::output::Output;
 use crate::table::{Table, or_dash};
@@ -17,6 +18,7 @@ use crate::units::bytes;
 
 pub(super) const EXAMPLES: &str = "Examples:
   mucuractl drive list
+  mucuractl drive disks
   mucuractl drive add /mnt/disk7 --node node2
   mucuractl drive replace 3 /mnt/new-disk
   mucuractl drive drain 3
@@ -29,6 +31,8 @@ const MOUNTED: &str = "Check with `df` on that node that the directory is on the
 pub(crate) enum DriveCommand {
     /// Lists the drives of all nodes.
     List,
+    /// Lists the device and the serial number of each drive's disk, and when it failed.
+    Disks,
     /// Formats an empty directory and adds it to the site as a new drive.
     Add {
         /// The directory, as an absolute path on the node.
@@ -75,6 +79,7 @@ impl DriveCommand {
                 let drives = client.call(&ListDrives {}).await?;
                 out.print(&drives, |answer| table(&answer.drives).to_string())
             }
+            Self::Disks => disks::list(client, out).await,
             Self::Add { path, node } => {
                 let client = match node {
                     None => client.first_only(),

@@ -1,25 +1,20 @@
 //! The commands of `mucuractl user` that a help desk may run.
 
-use std::time::Duration;
-
 use clap::Subcommand;
-use futures_util::future::join_all;
+use mucura_admin_api::Client;
 use mucura_admin_api::calls::buckets::Undeleted;
 use mucura_admin_api::calls::help_desk::{
     ListUserComputers, ListUserRefusals, RestoreForUser, SendPasswordReset, UserRefusals,
 };
 use mucura_admin_api::calls::site::GetStatus;
-use mucura_admin_api::{Client, ClientError};
 use mucura_types::text::escape;
-use tokio::time::timeout;
 
+use crate::commands::every_node;
 use crate::commands::trash::{Location, check_none_skipped, sum_of_pages, to_the_second};
 use crate::output::Output;
 use crate::self_service::computers::list_text;
 use crate::table::{Table, or_dash};
 use crate::units::{counted, parse_minutes};
-
-const NODE_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum HelpDeskCommand {
@@ -67,17 +62,8 @@ impl HelpDeskCommand {
 }
 
 async fn refusals(client: &Client, request: &ListUserRefusals) -> anyhow::Result<UserRefusals> {
-    let (nodes, mut requests) = (client.call(&GetStatus {}).await?.nodes, Vec::new());
-    let ask = async |admin: &str| timeout(NODE_TIMEOUT, client.with_url(admin).call(request)).await;
-    for (node, response) in nodes.iter().zip(join_all(nodes.iter().map(|node| ask(&node.admin))).await) {
-        match response {
-            Ok(Ok(found)) => requests.extend(found.requests),
-            Ok(Err(ClientError::Refused(refusal))) if refusal.code.status().is_client_error() => {
-                return Err(refusal.into());
-            }
-            _ => eprintln!("Node {} does not respond, so its requests are missing.", escape(&node.name)),
-        }
-    }
+    let responses = every_node::call(client, &client.call(&GetStatus {}).await?.nodes, request).await?;
+    let mut requests = Vec::from_iter(responses.into_iter().flat_map(|found| found.requests));
     requests.sort_by(|one, other| other.time.cmp(&one.time));
     Ok(UserRefusals { requests })
 }

@@ -2,6 +2,7 @@
 
 mod accounts;
 mod backends;
+pub(crate) mod devices;
 mod file_systems;
 mod grid;
 mod metadata;

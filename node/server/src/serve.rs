@@ -5,6 +5,7 @@ mod authorities;
 mod buffer_memory;
 mod embedded;
 mod key_files;
+mod known_disks;
 mod listeners;
 mod loaded;
 mod member_config;

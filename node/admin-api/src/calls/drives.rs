@@ -6,12 +6,13 @@ use std::time::Duration;
 use http::Method;
 use mucura_types::{DriveId, NodeId};
 
-use crate::call::{Call, Declaration, Role};
+use crate::call::{Call, Declaration, Role, call};
 use crate::calls::plans::{Plan, PlanChange};
 use crate::description::{choice, object};
 
 pub(super) const CALLS: &[Declaration] = &[
     Declaration::of::<ListDrives>(),
+    Declaration::of::<ListDisks>(),
     Declaration::of::<AddDrive>(),
     Declaration::of::<ReplaceDrive>(),
     Declaration::of::<DrainDrives>(),
@@ -104,6 +105,47 @@ object! {
         pub latency_ms: Option<u64>,
     }
 }
+
+object! {
+    /// Lists the disks of this node's drives. The node remembers them, so it also knows a disk that has failed.
+    #[serde(deny_unknown_fields)]
+    pub struct ListDisks {}
+}
+
+object! {
+    /// The disks of one node.
+    pub struct Disks {
+        /// One entry for each drive, by its number.
+        pub disks: Vec<Disk>,
+    }
+}
+
+object! {
+    /// The disk of a drive, as it was when the drive last worked.
+    pub struct Disk {
+        /// The number of the drive.
+        pub drive: DriveId,
+        /// The block device, such as `/dev/sdc`; `null` if it is unknown. The name can change at a reboot.
+        pub device: Option<String>,
+        /// The serial number; `null` if it is unknown, or if the file system spans several disks.
+        pub serial: Option<String>,
+        /// Size of the file system, in bytes; `null` if it is unknown.
+        pub bytes_total: Option<u64>,
+        /// When the node noticed that the drive had failed, in milliseconds since 1970; `null` while it works.
+        pub failed_ms: Option<u64>,
+    }
+}
+
+call!(ListDisks => Disks, GET, Auditor, {
+    let disk = Disk {
+        drive: DriveId(3),
+        device: Some("/dev/sdc".to_owned()),
+        serial: Some("ZL2C4K7P".to_owned()),
+        bytes_total: Some(16_000_900_661_248),
+        failed_ms: Some(1_798_077_600_000),
+    };
+    (Self {}, Disks { disks: vec![disk] })
+});
 
 pub(super) fn example_drive(id: DriveId) -> Drive {
     let usage = DriveUsage {

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use mucura_admin_api::calls::drives::{
-    AddDrive, DrainDrives, Drive, DriveAdded, DriveRemoved, DriveReplaced, DriveState, DriveUsage, Drives,
-    DrivesKept, ListDrives, RemoveDrive, ReplaceDrive, UndrainDrives,
+    AddDrive, Disks, DrainDrives, Drive, DriveAdded, DriveRemoved, DriveReplaced, DriveState, DriveUsage,
+    Drives, DrivesKept, ListDisks, ListDrives, RemoveDrive, ReplaceDrive, UndrainDrives,
 };
 use mucura_admin_api::calls::plans::Plan;
 use mucura_store::{DriveServiceState, DriveStatus};
@@ -19,6 +19,7 @@ use crate::serve::Node;
 
 pub(super) const ROUTES: &[Route] = &[
     Route::to::<ListDrives>(),
+    Route::to::<ListDisks>(),
     Route::to::<AddDrive>(),
     Route::to::<ReplaceDrive>(),
     Route::to::<DrainDrives>(),
@@ -30,6 +31,12 @@ impl Handler for ListDrives {
     async fn handle(self, node: &Node, _deadline: Instant) -> Result<Drives, AdminError> {
         let status = node.store.status().await?;
         Ok(Drives { drives: status.drives.into_iter().map(drive_answer).collect() })
+    }
+}
+
+impl Handler for ListDisks {
+    async fn handle(self, node: &Node, _deadline: Instant) -> Result<Disks, AdminError> {
+        Ok(Disks { disks: node.disks.list() })
     }
 }
 

@@ -85,6 +85,13 @@ fn examine_dir(disk: &dyn Disk, dir: &Path) -> (Finding, Option<String>) {
     }
 }
 
+/// The numbers of the device that has a directory, as `MAJOR:MINOR`.
+pub(super) fn device_of(disk: &dyn Disk, dir: &Path) -> Option<String> {
+    let mounts =
+        Vec::from_iter(read_from_kernel(disk, "/proc/self/mountinfo").ok()?.lines().filter_map(parse));
+    Some(mount_of(&dir.canonicalize().ok()?, &mounts)?.device.clone())
+}
+
 fn examine_mount(disk: &dyn Disk, subject: &str, path: &Path, mount: &Mount) -> Finding {
     let kind = &mount.kind;
     if IN_MEMORY.contains(&kind.as_str()) {

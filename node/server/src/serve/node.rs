@@ -32,6 +32,7 @@ use crate::config::Settings;
 use crate::grid::GridKeeper;
 use crate::outside_services::OutsideServices;
 use crate::serve::accounts;
+use crate::serve::known_disks::KnownDisks;
 use crate::serve::loaded::LoadedFiles;
 use crate::serve::network::Network;
 use crate::serve::traffic_history::RecentTraffic;
@@ -63,6 +64,7 @@ pub(crate) struct Node {
     pub(crate) importer: Importer,
     pub(crate) s3: S3,
     pub(crate) dav: Dav,
+    pub(crate) disks: KnownDisks,
     pub(crate) dumps: OpenDumps,
     pub(crate) metrics: Arc<Metrics>,
     /// None if the operator wants no audit log.
@@ -131,6 +133,8 @@ impl Node {
             accounts::start(settings, &membership.site_name, (outbound, mailer, grid), &store, &runtime)?;
         let s3 = S3::new(s3_config, store.clone(), accounts.clone(), runtime.clone(), metrics.clone())
             .context("start the S3 front end")?;
+        let disks = KnownDisks::default();
+        member.spawn(disks.clone().follow(runtime.clone(), store.clone(), node_dir.clone()));
         let traffic = RecentTraffic::default();
         member.spawn(traffic.clone().record(metrics.clone(), runtime.clock.clone()));
         Ok(Self {
@@ -151,6 +155,7 @@ impl Node {
             metrics,
             audit,
             traffic,
+            disks,
             certificate,
             s3_certificate: OnceLock::new(),
             grid_certificate: OnceLock::new(),

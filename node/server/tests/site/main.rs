@@ -9,6 +9,7 @@ mod account_changes;
 mod backend_faults;
 mod backends;
 mod colleagues;
+mod disks;
 mod dumps;
 mod file_rules;
 mod harness;

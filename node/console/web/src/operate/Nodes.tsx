@@ -1,9 +1,10 @@
 // The nodes and drives of the site.
 
 import type { CSSProperties, ReactNode } from "react";
-import type { Drive, Node, SiteStatus } from "../api/generated";
-import { useAdmin } from "../api/queries";
-import { count, list, size } from "../text/format";
+import { adminAt } from "../api/calls";
+import type { Disk, Drive, Node, SiteStatus } from "../api/generated";
+import { REFRESH_MS, useAdmin } from "../api/queries";
+import { count, fullTime, list, size } from "../text/format";
 import { ctl } from "../text/shell";
 import { ActionButton, ActionMenu } from "../ui/actions";
 import { Copy } from "../ui/Copy";
@@ -11,6 +12,7 @@ import { Icon, Status } from "../ui/Icon";
 import { Card, Page, Search, useFilter } from "../ui/Page";
 import { Loaded } from "../ui/States";
 import { Table } from "../ui/Table";
+import { useEveryNode } from "./everyNode";
 import { driveActions, examination, joiningActions, nodeActions } from "./nodeActions";
 import { t } from "./text";
 
@@ -98,8 +100,24 @@ export function NodeTable({ status, nodes }: { status: SiteStatus; nodes?: Node[
   );
 }
 
+function DiskFacts({ disk }: { disk?: Disk }): ReactNode {
+  if (!disk) return null;
+  return (
+    <>
+      <div>{[disk.device, disk.serial].filter(Boolean).join(" · ")}</div>
+      {disk.failed_ms && <small>{t("Failed: {time}", { time: fullTime(disk.failed_ms) })}</small>}
+    </>
+  );
+}
+
 export function Nodes(): ReactNode {
   const [query, filter] = [useAdmin("GetStatus"), useFilter()];
+  const ofNodes = useEveryNode(["disks"], (node) => adminAt(node, "ListDisks"), 2 * REFRESH_MS).data?.responses ?? [];
+  const disks = new Map(ofNodes.flatMap(({ response }) => response.disks).map((disk) => [disk.drive, disk]));
+  const sizeOf = ({ id, usage }: Drive): string => {
+    const bytes = usage?.bytes_total || disks.get(id)?.bytes_total;
+    return bytes ? size(bytes) : "–";
+  };
   const nameOf = (drive: Drive): string => query.data?.nodes.find(({ id }) => id === drive.node)?.name ?? "";
   return (
     <Page title={t("Nodes and drives")} tools={<Search label={t("Node, rack or path")} />}>
@@ -126,11 +144,12 @@ export function Nodes(): ReactNode {
                 columns={[
                   [t("Drive"), ({ id }) => id],
                   [t("Node"), nameOf],
+                  [t("State"), (drive) => <DriveState drive={drive} />],
                   [t("Path"), ({ path }) => path, "wide"],
-                  [t("Size"), ({ usage }) => usage && size(usage.bytes_total), "number"],
+                  [t("Disk"), ({ id }) => <DiskFacts disk={disks.get(id)} />],
+                  [t("Size"), sizeOf, "number"],
                   [t("Used"), (drive) => fill([drive]), "number"],
                   [t("Shards"), ({ usage }) => usage && count(usage.shards), "number"],
-                  [t("State"), (drive) => <DriveState drive={drive} />],
                   [
                     t("Actions"),
                     (drive) => <ActionMenu name={t("Drive {id}", { id: drive.id })} actions={driveActions(drive)} />,
