@@ -1,7 +1,9 @@
 """Researchers write, rename, copy, delete and restore files."""
 
+import json
 import time
 from contextlib import ExitStack
+from functools import partial
 from urllib.parse import quote
 
 from harness.fleet import KEYS
@@ -127,6 +129,23 @@ def _expect_files(actor, bucket, expected):
 @step(10, route=lambda draw: draw.one_of(it for it in ROUTES if it != "s3" or not is_folder(draw.path)))
 def rename(world, site, user, bucket, path, to, route):
     _transfer(Actor(world, site, user, route), "MOVE", bucket, path, bucket, to)
+
+
+@step(2)
+def rename_after_plan(world, site, user, bucket, path, to):
+    """The plan must mention new readers if the files end up under a link that did not have them."""
+
+    def links():
+        listed = listed_shares(site, bucket).values()
+        return {(it["id"], it["path"]) for it in listed if not it["recipient"] and it["access"] == "read"}
+
+    actor, before = Actor(world, site, user), links()
+    body = json.dumps({"to_bucket": bucket.name, "is_move": True, "entries": [[path, to]]})
+    plan = json.loads(actor.request("POST", bucket, "", body=body, **{"x-mucura-plan": "1"}).body)
+    _transfer(actor, "MOVE", bucket, path, bucket, to)
+    opened = [root for _, root in before & links() if covers(root, to) and not covers(root, path)]
+    if opened and not (plan["gains"]["shares"] or plan["gains"]["by_link"]):
+        actor.report("unauthorised", bucket, to, f"is not told that a link gets {bucket}/{path}")
 
 
 def _other_bucket(draw):
@@ -279,14 +298,25 @@ def restore_folder(world, site, user, bucket, folder):
     actor = Actor(world, site, user)
     with changing_files(world, site, bucket) as change:
         change.may_add_readers = False
-        _restore_all(actor, bucket, prefix=folder)
+        _restore_all(partial(actor.call, "RestoreOwnObjects"), bucket, prefix=folder)
     actor.has_managed(bucket, WRITERS, "restores files")
 
 
-def _restore_all(actor, bucket, **fields):
+@step(1, user="manager", folder=("", "", *TOP_FOLDERS))
+def restore_by_help_desk(world, site, user, bucket, folder):
+    """The help desk has the permissions of the user, and cannot consent to new readers."""
+    actor = Actor(world, site, user)
+    with changing_files(world, site, bucket) as change:
+        change.may_add_readers = False
+        call = partial(site.client.admin, "RestoreForUser", user=user.name, minutes=100_000)
+        _restore_all(call, bucket, prefix=folder)
+    actor.has_managed(bucket, WRITERS, "has the help desk restore files")
+
+
+def _restore_all(call, bucket, **fields):
     restored, place = 0, None
     while True:
-        page = actor.call("RestoreOwnObjects", bucket=bucket.name, place=place, **fields)
+        page = call(bucket=bucket.name, place=place, **fields)
         restored += page["restored"]
         if not (place := page["place"]):
             break
@@ -304,7 +334,8 @@ def rename_and_go_back(world, site, user, bucket, path, to, route):
     bucket.facts.add(DOUBTFUL)
     with changing_files(world, site, bucket) as change:
         change.removes_old_versions(to)
-        _restore_all(actor, bucket, prefix=path, since_ms=since_ms, replaced=True, allow_new_readers=True)
+        call = partial(actor.call, "RestoreOwnObjects")
+        _restore_all(call, bucket, prefix=path, since_ms=since_ms, replaced=True, allow_new_readers=True)
         change.asks_where_shares_are()
     returned = {key for key, _ in files.items() & bucket.files(site).items()}
     for key, size in bucket.file_now:
