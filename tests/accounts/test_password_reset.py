@@ -75,7 +75,11 @@ def test_a_help_desk_mails_a_link_only_to_a_confirmed_address_and_never_sees_it(
     demo.ctl().run("user", "create", "desk", "--email", "desk@example.org")
     key = demo.ctl().json("role", "grant", "desk", "help-desk")
     desk = Ctl(binary("mucuractl"), demo.admin[0], Keys(key["access_key"], key["secret_key"]))
-    for user, reason in (("bob", "no confirmed mail address"), ("desk", "no password"), ("nobody", "no user")):
+    for user, reason in (
+        ("bob", "no confirmed mail address"),
+        ("desk", "no password"),
+        ("nobody", "no user"),
+    ):
         assert reason in desk.attempt("user", "send-reset", user).stderr
     assert server.mails == []
 

@@ -49,7 +49,13 @@ def test_it_sees_the_quota_and_why_an_upload_has_failed(demo, new_page, key, des
 def test_it_restores_files_but_not_for_new_readers_nor_in_a_foreign_bucket(demo, new_page, ada, key, desk):
     store(ada, {"paper/referees": b"secret", "paper/text": b"text", "plots/mass": b"91"})
     ada.client.delete_object(Bucket=ada.bucket, Key="paper/referees")
-    ada.run("share", "add", f"{ada.bucket}/paper/", "--with", stranger := demo.ctl().create_user(unique("bob"))["name"])
+    ada.run(
+        "share",
+        "add",
+        f"{ada.bucket}/paper/",
+        "--with",
+        stranger := demo.ctl().create_user(unique("bob"))["name"],
+    )
     for path in ("paper/text", "plots/mass"):
         ada.client.delete_object(Bucket=ada.bucket, Key=path)
 

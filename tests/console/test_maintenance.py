@@ -46,7 +46,9 @@ def test_a_failed_drive_is_noticed_and_replaced_and_another_is_drained_and_remov
         f"Replace drive {number} in node2", timeout=60_000
     )
     expect(root.card("Health")).to_have_class(re.compile("is-warn"))
-    assert wait_for(lambda: disk()["failed_ms"] and disk(), 30, "it has failed") | {"failed_ms": None} == working
+    assert (
+        wait_for(lambda: disk()["failed_ms"] and disk(), 30, "it has failed") | {"failed_ms": None} == working
+    )
     expect(root.open("Nodes and drives").line(str(lost))).to_contain_text("Failed: ")
     lost.mkdir()
     root.do("Replace", on=f"Drive {number}")

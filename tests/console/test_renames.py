@@ -100,3 +100,21 @@ def test_a_file_keeps_its_date_and_its_versions_through_a_rename(ada, folder):
     open_folder(ada, "?file=thesis.txt&tab=versions")
     perform(page.get_by_role("listitem").filter(has_text="as draft.txt"), "Restore")
     assert stored(ada) == {"thesis.txt": b"old"}
+
+
+def test_a_move_into_a_colleagues_folder_names_its_link_and_one_out_of_it_who_loses_access(ada, new_user):
+    bob, page = new_user("bob"), ada.page
+    store(bob, {"plots/mass": b"91"})
+    bob.run("share", "add", f"{bob.bucket}/plots/", "--with", ada.name, "--write")
+    bob.run("share", "link", f"{bob.bucket}/plots/")
+    store(ada, {"report": b"confidential"})
+
+    dialog = ask_to(page, "Move", "report", {"Space": f"plots ({bob.name})"})
+    expect(dialog).to_contain_text(f"These people will get access:{bob.name}Anyone with the link")
+    assert accessibility_violations(page) == [] and stored(bob) == {"plots/mass": b"91"}
+    confirm(page, "Move")
+    assert stored(bob) == {"plots/mass": b"91", "plots/report": b"confidential"}
+
+    bob.page.goto(f"{bob.console}/files/{bob.bucket}/plots/")
+    dialog = ask_to(bob.page, "Move", "report", {"Space": "My files"})
+    expect(dialog).to_contain_text(f"These people will lose access:{ada.name}")
