@@ -39,7 +39,8 @@ class Metric(NamedTuple):
 def defined_metrics() -> list[Metric]:
     """The metrics that the sources of the telemetry crate define."""
     metrics = []
-    for source in TELEMETRY.rglob("*.rs"):
+    # The names in logging.rs are those of crates.
+    for source in (path for path in TELEMETRY.rglob("*.rs") if path.name != "logging.rs"):
         code = source.read_text().partition("#[cfg(test)]\nmod tests {")[0]
         definitions = DEFINITION.findall(code)
         names = re.findall(r'"(mucura_\w+)"', code)

@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 use crate::harness::{Site, wait_for};
 
 async fn last_disk(site: &Site) -> Value {
-    site.admin("ListDisks", json!({})).await["disks"][1].clone()
+    // A node that has just started refuses the call.
+    site.try_admin("ListDisks", json!({})).await.json()["disks"][1].clone()
 }
 
 #[tokio::test(flavor = "multi_thread")]
