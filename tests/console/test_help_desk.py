@@ -1,4 +1,4 @@
-"""A help desk answers a user in Chromium and with mucuractl, without the root key."""
+"""A help desk supports a user in Chromium and with mucuractl, without the root key."""
 
 import re
 

@@ -1,4 +1,4 @@
-//! The calls with which a help desk answers users, without access to their files.
+//! The calls with which a help desk supports users, without access to their files.
 
 use crate::call::{Declaration, call};
 use crate::calls::activity::NotableRequest;
@@ -14,7 +14,7 @@ pub(super) const CALLS: &[Declaration] = &[
 ];
 
 object! {
-    /// Lists the computers of a user, each with its last refusal.
+    /// Lists the computers of a user, each with its last error.
     #[serde(deny_unknown_fields)]
     pub struct ListUserComputers {
         /// The name or the ID of the user.

@@ -1,4 +1,4 @@
-//! Handlers of the calls with which a help desk answers users.
+//! Handlers of the calls with which a help desk supports users.
 
 use mucura_admin_api::calls::activity::ListNotableRequests;
 use mucura_admin_api::calls::buckets::Undeleted;

@@ -23,7 +23,7 @@ async fn plan(user: &User, from: &str, to: &str, is_move: bool) -> Value {
     plan
 }
 
-async fn people(site: &Site) -> [User; 3] {
+async fn users_with_files(site: &Site) -> [User; 3] {
     let [alice, bob, carol] = [
         User::invite(site, "alice").await,
         User::invite(site, "bob").await,
@@ -39,7 +39,7 @@ async fn people(site: &Site) -> [User; 3] {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_owner_is_told_which_shares_begin_or_cease_to_reach_a_file() {
     let site = Site::start().await;
-    let [alice, ..] = people(&site).await;
+    let [alice, ..] = users_with_files(&site).await;
     let id = alice.share("user-alice", "plots/", "bob", false).await["id"].clone();
     let within = async |from: &str, to: &str, is_move| {
         plan(&alice, &format!("user-alice/{from}"), &format!("user-alice/{to}"), is_move).await
@@ -64,7 +64,7 @@ async fn an_owner_is_told_which_shares_begin_or_cease_to_reach_a_file() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_recipient_learns_that_there_are_other_readers_and_a_stranger_nothing() {
     let site = Site::start().await;
-    let [alice, bob, carol] = people(&site).await;
+    let [alice, bob, carol] = users_with_files(&site).await;
     alice.share("user-alice", "plots/", "bob", true).await;
     let into = async |to: &str| plan(&bob, "user-bob/report", &format!("user-alice/{to}"), true).await;
     assert_eq!(into("plots/report").await, json!({ "gains": { "user": "alice" } }));
@@ -88,7 +88,7 @@ async fn a_recipient_learns_that_there_are_other_readers_and_a_stranger_nothing(
 #[tokio::test(flavor = "multi_thread")]
 async fn a_policy_counts_also_with_a_condition_or_for_a_part_of_a_folder() {
     let site = Site::start().await;
-    let [alice, ..] = people(&site).await;
+    let [alice, ..] = users_with_files(&site).await;
     alice.client.create_bucket("web").await;
     alice.client.s3("DELETE", "/web?publicAccessBlock").await.expect(204);
     let statement = json!({
@@ -122,7 +122,7 @@ async fn a_policy_counts_also_with_a_condition_or_for_a_part_of_a_folder() {
 #[tokio::test(flavor = "multi_thread")]
 async fn copies_that_exceed_a_quota_and_malformed_plans_are_refused() {
     let site = Site::start().await;
-    let [alice, ..] = people(&site).await;
+    let [alice, ..] = users_with_files(&site).await;
     alice.client.create_bucket("archive").await;
     site.admin("CreateGroup", json!({ "name": "juno", "manager": "alice", "replicate": false })).await;
     site.set_quota("user", Some("alice"), json!({ "bytes": 4500 })).await;
@@ -141,7 +141,7 @@ async fn copies_that_exceed_a_quota_and_malformed_plans_are_refused() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_plan_of_a_hand_over_gives_the_size_the_quota_and_the_links() {
     let site = Site::start().await;
-    let [alice, ..] = people(&site).await;
+    let [alice, ..] = users_with_files(&site).await;
     alice.link("user-alice", "plots/").await;
     alice.share("user-alice", "plots/", "carol", false).await;
     site.set_quota("user", Some("bob"), json!({ "bytes": 3200 })).await;
