@@ -307,8 +307,10 @@ def test_the_buckets_of_a_leaver_are_handed_over(demo, invite):
     before.put_object(Bucket=leaver.bucket, Key="thesis", Body=b"text")
     command = ["user", "hand-over", leaver.name, "--to", heir.name]
     plan = {"buckets": [leaver.bucket], "elsewhere": [], "identities": 1, "keys": 1}
+    plan |= {"bytes": 4, "quota_percent": None, "shares": 0}
     assert ctl.json(*command, "--dry-run") == plan
     declined = ctl.attempt(*command, typed="yes\n")
+    assert "They hold 4 B.\n  Shares and links that end for good: 0" in declined.stderr
     assert leaver.bucket in declined.stderr and declined.returncode == 1 and may(before.list_buckets)
     assert ctl.attempt(*command, typed=f"hand over {leaver.name}\n").returncode == 0
     assert bucket_names(heir.s3()) == [heir.bucket, leaver.bucket]

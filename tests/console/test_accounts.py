@@ -77,7 +77,9 @@ def test_an_account_from_its_invitation_to_its_deletion(root, new_page):
     assert "1 key" in root.plan and not works(demo, key)
 
     demo.ctl().run("user", "create", heir)
+    demo.ctl().run("quota", "set", "--user", heir, "--bytes", "0")
     root.open("Accounts").do("Hand the buckets over", {"New owner": heir}, on=name)
+    assert "of the quota. Uploads will fail" in root.plan and "Shares and links that end" in root.plan
     assert f"user-{name}" in root.plan and demo.ctl().json("user", "show", heir)["buckets"] == [
         f"user-{name}"
     ]

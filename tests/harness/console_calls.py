@@ -8,7 +8,7 @@ from .demo import binary
 # The calls of the admin API that the console does not make, and why.
 WITHOUT_SCREEN = {
     "programs make them": "GetNonce ReadEvents DropEvents GetStorageReport DumpArea DumpBucket ReadDump",
-    "a screen has the same from another call": "GetHold GetQuota GetTraffic ListDrives ListTrash Undelete",
+    "a screen has the same from another call": "GetHold GetTraffic ListDrives ListTrash Undelete",
     "the list of files shows the same to their owner": "LocateFiles",
     "the console invites users, and runs a scrub as a job": "CreateUser StartScrub",
     "they are set up once": "SetIssuer RemoveIssuer SetVo RemoveVo ListVos SetGroupMapping",

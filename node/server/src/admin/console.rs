@@ -10,7 +10,8 @@ use futures_util::future::BoxFuture;
 use http::{Method, StatusCode};
 use mucura_admin_api::calls::activity::{GetActivity, ListNotableRequests};
 use mucura_admin_api::calls::doctor::ExamineNode;
-use mucura_admin_api::calls::drives::AddDrive;
+use mucura_admin_api::calls::drives::{AddDrive, ListDisks};
+use mucura_admin_api::calls::help_desk::ListUserRefusals;
 use mucura_admin_api::calls::history::{GetTrafficHistory, ReadOperatorLog, ReadRequestLog};
 use mucura_admin_api::calls::nodes::{AdmitNode, CreateJoinToken, TransferLeader};
 use mucura_admin_api::{Call, Client, ClientError, DescribedObject as _, ErrorCode};
@@ -77,7 +78,9 @@ async fn pass_on(client: &Client, name: &str, body: &[u8]) -> Result<Response, A
         ExamineNode::NAME => send::<ExamineNode>(client, body).await,
         GetActivity::NAME => send::<GetActivity>(client, body).await,
         GetTrafficHistory::NAME => send::<GetTrafficHistory>(client, body).await,
+        ListDisks::NAME => send::<ListDisks>(client, body).await,
         ListNotableRequests::NAME => send::<ListNotableRequests>(client, body).await,
+        ListUserRefusals::NAME => send::<ListUserRefusals>(client, body).await,
         ReadOperatorLog::NAME => send::<ReadOperatorLog>(client, body).await,
         ReadRequestLog::NAME => send::<ReadRequestLog>(client, body).await,
         TransferLeader::NAME => send::<TransferLeader>(client, body).await,

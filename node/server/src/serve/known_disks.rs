@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use mucura_admin_api::calls::drives::Disk;
+use mucura_metadata::DriveRecord;
 use mucura_runtime::{Runtime, read_file, replace_file};
 use mucura_store::{DriveHealth, DriveServiceState, Store};
 use mucura_types::DriveId;
@@ -35,10 +36,16 @@ impl KnownDisks {
         // The ID of each drive's directory when its disk was looked up. A failure removes it.
         let mut examined = BTreeMap::new();
         loop {
-            let mut disks = Vec::new();
-            for health in store.own_drives().await {
-                let before = known.iter().find(|it| it.drive == health.drive).cloned();
-                let mut disk = before.unwrap_or_else(|| unknown(health.drive));
+            let mut disks = BTreeMap::from_iter(known.iter().map(|disk| (disk.drive, disk.clone())));
+            let own = store.own_drives().await;
+            // A drive that hangs is not reported, so only the metadata tells that one was removed.
+            if disks.keys().any(|drive| own.iter().all(|health| health.drive != *drive))
+                && let Some(all) = records(&store).await
+            {
+                disks.retain(|drive, _| all.contains_key(drive));
+            }
+            for health in own {
+                let disk = disks.entry(health.drive).or_insert_with(|| unknown(health.drive));
                 if health.state == DriveServiceState::Failed {
                     examined.remove(&health.drive);
                     disk.failed_ms.get_or_insert(runtime.clock.now_ms());
@@ -46,13 +53,11 @@ impl KnownDisks {
                     && let Some(path) = path_of(&store, &health).await
                 {
                     examined.insert(health.drive, health.store);
-                    disk = examine(&runtime, &health, path).await;
+                    *disk = examine(&runtime, &health, path).await;
                 }
-                disks.push(disk);
             }
-            // The drives are not open yet just after a start.
-            if !disks.is_empty() && disks != known {
-                known = disks;
+            if !disks.values().eq(&known) {
+                known = disks.into_values().collect();
                 save(&runtime, file.clone(), &known).await;
             }
             self.0.lock().unwrap_or_else(PoisonError::into_inner).clone_from(&known);
@@ -65,11 +70,13 @@ fn unknown(drive: DriveId) -> Disk {
     Disk { drive, device: None, serial: None, bytes_total: None, failed_ms: None }
 }
 
+async fn records(store: &Store) -> Option<BTreeMap<DriveId, DriveRecord>> {
+    store.read_accounts(|accounts| mucura_metadata::drives(accounts.view).ok()).await.ok()?
+}
+
 /// Returns `None` until the metadata has the directory that the drive uses now.
-async fn path_of(store: &Store, &DriveHealth { drive, store: id, .. }: &DriveHealth) -> Option<String> {
-    let record =
-        store.read_accounts(move |accounts| mucura_metadata::drives(accounts.view).ok()?.remove(&drive));
-    Some(record.await.ok()?.filter(|record| record.store == id)?.path)
+async fn path_of(store: &Store, health: &DriveHealth) -> Option<String> {
+    Some(records(store).await?.remove(&health.drive).filter(|record| record.store == health.store)?.path)
 }
 
 async fn examine(runtime: &Runtime, health: &DriveHealth, path: String) -> Disk {
