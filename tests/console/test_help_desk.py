@@ -71,7 +71,7 @@ def test_it_restores_files_but_not_for_new_readers_nor_in_a_foreign_bucket(demo,
     assert stored(ada) == {"paper/text": b"text", "plots/mass": b"91"}
 
     def audited():
-        records = map(json.loads, demo.ctl().run("audit", "--contains", ada.name).splitlines())
+        records = map(json.loads, demo.ctl().run("audit", "--json", "--contains", ada.name).splitlines())
         return [record["role"] for record in records if record["call"] == "RestoreForUser"]
 
     assert set(wait_for(audited, 10, "the restores are in the audit log")) == {"help-desk"}

@@ -49,7 +49,7 @@ def test_a_failed_drive_is_noticed_and_replaced_and_another_is_drained_and_remov
     assert (
         wait_for(lambda: disk()["failed_ms"] and disk(), 30, "it has failed") | {"failed_ms": None} == working
     )
-    expect(root.open("Nodes and drives").line(str(lost))).to_contain_text("Failed: ")
+    expect(root.open("Nodes and drives").line(str(lost))).to_contain_text("Out of service since")
     lost.mkdir()
     root.do("Replace", on=f"Drive {number}")
     wait_for(lambda: not disk()["failed_ms"], 30, "the new disk has not failed")

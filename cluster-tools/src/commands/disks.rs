@@ -20,7 +20,7 @@ pub(super) async fn list(client: &Client, out: &Output) -> anyhow::Result<()> {
 }
 
 fn table(Disks { disks }: &Disks, status: &SiteStatus) -> String {
-    let mut table = Table::new(&["DRIVE", "NODE", "DEVICE", "SERIAL", "SIZE", "FAILED (UTC)", "PATH"]);
+    let mut table = Table::new(&["DRIVE", "NODE", "DEVICE", "SERIAL", "SIZE", "OUT SINCE (UTC)", "PATH"]);
     for disk in disks {
         let drive = status.drives.iter().find(|drive| drive.id == disk.drive);
         let node = drive.and_then(|drive| status.nodes.iter().find(|node| node.id == drive.node));

@@ -131,7 +131,7 @@ object! {
         pub serial: Option<String>,
         /// Size of the file system, in bytes; `null` if it is unknown.
         pub bytes_total: Option<u64>,
-        /// When the node noticed that the drive had failed, in milliseconds since 1970; `null` while it works.
+        /// When the node noticed that the drive had failed or was not open, in milliseconds since 1970; `null` while it works.
         pub failed_ms: Option<u64>,
     }
 }

@@ -51,6 +51,7 @@ fn describe(
     let held =
         counts.map(|(id, it)| HeldDeletion { folder: name_of(id), files: it.files, out_of: it.out_of });
     let stored = tree.computer.clone().unwrap_or_default();
+    let contact = contact.max(stored.refusal.as_ref().map(|it| it.at));
     Ok(Computer {
         access_key: key.access_key.clone(),
         name: key.key.label.clone(),

@@ -38,22 +38,28 @@ impl KnownDisks {
         loop {
             let mut disks = BTreeMap::from_iter(known.iter().map(|disk| (disk.drive, disk.clone())));
             let own = store.own_drives().await;
-            // A drive that hangs is not reported, so only the metadata tells that one was removed.
+            // A drive that cannot be opened is not reported, so only the metadata tells that one was removed.
             if disks.keys().any(|drive| own.iter().all(|health| health.drive != *drive))
                 && let Some(all) = records(&store).await
             {
                 disks.retain(|drive, _| all.contains_key(drive));
             }
-            for health in own {
-                let disk = disks.entry(health.drive).or_insert_with(|| unknown(health.drive));
-                if health.state == DriveServiceState::Failed {
-                    examined.remove(&health.drive);
+            for health in &own {
+                disks.entry(health.drive).or_insert_with(|| unknown(health.drive));
+            }
+            for (drive, disk) in &mut disks {
+                let Some(health) =
+                    own.iter().find(|it| it.drive == *drive && it.state != DriveServiceState::Failed)
+                else {
+                    examined.remove(drive);
                     disk.failed_ms.get_or_insert(runtime.clock.now_ms());
-                } else if examined.get(&health.drive) != Some(&health.store)
-                    && let Some(path) = path_of(&store, &health).await
+                    continue;
+                };
+                if examined.get(drive) != Some(&health.store)
+                    && let Some(path) = path_of(&store, health).await
                 {
-                    examined.insert(health.drive, health.store);
-                    *disk = examine(&runtime, &health, path).await;
+                    examined.insert(*drive, health.store);
+                    *disk = examine(&runtime, health, path).await;
                 }
             }
             if !disks.values().eq(&known) {

@@ -105,7 +105,7 @@ function DiskFacts({ disk }: { disk?: Disk }): ReactNode {
   return (
     <>
       <div>{[disk.device, disk.serial].filter(Boolean).join(" · ")}</div>
-      {disk.failed_ms && <small>{t("Failed: {time}", { time: fullTime(disk.failed_ms) })}</small>}
+      {disk.failed_ms && <small>{t("Out of service since {time}", { time: fullTime(disk.failed_ms) })}</small>}
     </>
   );
 }

@@ -58,8 +58,18 @@ function Computers({ user }: { user: string }): ReactNode {
             id={({ access_key }) => access_key}
             empty={t("There is nothing here yet.")}
             columns={[
-              [t("Name"), ({ name, access_key }) => visible(name) || access_key],
-              [t("Last contact"), ({ last_contact }) => (last_contact ? fullTime(last_contact) : t("Never"))],
+              [
+                t("Name"),
+                ({ name, access_key, last_contact }) => (
+                  <>
+                    <div>{visible(name) || access_key}</div>
+                    <small>
+                      {t("Last contact")} · {last_contact ? fullTime(last_contact) : t("Never")}
+                    </small>
+                  </>
+                ),
+                "wide",
+              ],
               [
                 t("Last refusal"),
                 ({ refusal }) => refusal && `${fullTime(refusal.at)} · /${visible(refusal.path)} · ${refusal.message}`,
