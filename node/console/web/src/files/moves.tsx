@@ -189,14 +189,18 @@ function movingTo(
       const [moves, back]: [Move[], Move[]] = [movesFor(values), []];
       const to = moves[0]?.to ?? { bucket, key: "" };
       lastChange.set(null);
-      const failures = await moveAll(bucket, moves, replaced, progress, back);
+      const folder = placeName({ ...to, key: parentOf(to.key) });
+      const report = (text: string): void => {
+        // Moving back would not bring back a file that was replaced. Its history does.
+        if (back.length > 0) lastChange.set({ text, undo: replaced.size === 0 ? undoing(to.bucket, back) : undefined });
+      };
+      const failures = await moveAll(bucket, moves, replaced, progress, back).catch((error: unknown) => {
+        report(t("The move has stopped. Some files are in {name}.", { name: folder }));
+        throw error;
+      });
       await keepFolders(bucket, entries);
       const isRename = to.bucket === bucket && parentOf(to.key) === parentOf(entries[0]?.key ?? "");
-      const text = isRename
-        ? t("Renamed to {name}", { name: placeName(to) })
-        : t("Moved to {name}", { name: placeName({ ...to, key: parentOf(to.key) }) });
-      // Moving back would not bring back a file that was replaced. Its history does.
-      if (back.length > 0) lastChange.set({ text, undo: replaced.size === 0 ? undoing(to.bucket, back) : undefined });
+      report(isRename ? t("Renamed to {name}", { name: placeName(to) }) : t("Moved to {name}", { name: folder }));
       return failures;
     },
   };

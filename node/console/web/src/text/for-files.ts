@@ -118,6 +118,10 @@ export const forFiles = {
     "前 {count, number} 页，共 {total, number} 页",
   ],
   "The first {count, number} values": ["Les {count, number} premières valeurs", "前 {count, number} 个值"],
+  "The move has stopped. Some files are in {name}.": [
+    "Le déplacement s’est arrêté. Certains fichiers sont dans {name}.",
+    "移动已停止，部分文件位于 {name}。",
+  ],
   "The owner may have earlier versions.": [
     "Le propriétaire a peut-être des versions antérieures.",
     "所有者可能有更早的版本。",
