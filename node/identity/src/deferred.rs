@@ -36,7 +36,20 @@ impl DeferredCredential {
 
     /// The caller with the present groups and limits; `None` if the credential or the account was revoked since.
     pub fn principal(self, accounts: &Accounts<'_>) -> Result<Option<Principal>, AccountError> {
-        match of_contents(accounts, (self.site, self.token), CredentialKind::SessionToken) {
+        self.principal_as(accounts, CredentialKind::SessionToken)
+    }
+
+    /// As [`Self::principal`], for work that only a person who is signed in can begin.
+    pub fn person(self, accounts: &Accounts<'_>) -> Result<Option<Principal>, AccountError> {
+        self.principal_as(accounts, CredentialKind::LoginKey)
+    }
+
+    fn principal_as(
+        self,
+        accounts: &Accounts<'_>,
+        kind: CredentialKind,
+    ) -> Result<Option<Principal>, AccountError> {
+        match of_contents(accounts, (self.site, self.token), kind) {
             Ok((principal, None)) => Ok(Some(principal)),
             Ok((_, Some(_))) | Err(AccountError::Denied(_)) => Ok(None),
             Err(error) => Err(error),

@@ -1,14 +1,18 @@
 //! Reads the trash of a bucket for those who may use it, and decides which versions they may restore.
 
+use std::ops::Range;
+
 use bytes::Bytes;
 use mucura_access::Action;
 use mucura_metadata::accounts::Audience;
+use mucura_metadata::operations::{Remover, remover};
 use mucura_metadata::shares::{FolderMoves, Removal, ShareReach};
+use mucura_metadata::usage::{AgedTrash, oldest_trash};
 use mucura_metadata::{
     EncryptionMethod, ExecuteError, HiddenVersion, TrashPlace, TrashedVersion, VersionId, VersionRecord,
     Versioning, View, current_version, hiding_markers, last_removed, list_trash, newest_version,
 };
-use mucura_types::{BucketId, Order, SiteId, Timestamp};
+use mucura_types::{BucketId, Order, SiteId, Timestamp, UserId};
 
 use crate::accounts::Accounts;
 use crate::bucket_policy::BucketPolicy;
@@ -17,6 +21,9 @@ use crate::grant::{BucketGrant, Caller};
 use crate::plan::Plan;
 use crate::quotas::{self, Target};
 use crate::shares::{self, KnownShare};
+
+/// The most names of one file whose trash is read.
+const HISTORY_NAMES_MAX: usize = 16;
 
 /// The proof that a caller may list the trash of a bucket under a prefix.
 #[derive(Clone, Debug)]
@@ -35,6 +42,7 @@ pub struct ListedTrash {
     pub is_replaced: bool,
     /// The key that a restore gives it, which differs if its folder was renamed.
     pub destination: Bytes,
+    pub remover: Option<Remover>,
 }
 
 /// A key without a current version, and what would bring it back.
@@ -47,6 +55,16 @@ pub struct Restorable {
     pub place: Option<TrashPlace>,
     /// Whether people could read it after a restore who could not before its deletion.
     pub needs_consent: bool,
+    pub removed_by: Option<UserId>,
+}
+
+/// When a version has reached the trash, and through whom.
+pub struct RemovedVersion {
+    pub key: Bytes,
+    pub removed: Timestamp,
+    pub remover: Option<Remover>,
+    /// Whether the key has a current version.
+    pub is_replaced: bool,
 }
 
 /// Some restorable keys, and the key after which the listing goes on.
@@ -132,6 +150,10 @@ impl TrashGrant {
         self.grant.bucket().id
     }
 
+    pub fn user(&self) -> UserId {
+        self.grant.caller().principal.user
+    }
+
     pub fn prefix(&self) -> &str {
         self.grant.path()
     }
@@ -149,9 +171,79 @@ impl TrashGrant {
         {
             let destination = moves.destination(&place, &trashed)?;
             let is_replaced = current_version(accounts.view, self.bucket(), &destination)?.is_some();
-            listed.push(ListedTrash { place, trashed, is_replaced, destination });
+            let remover = remover(accounts.view, self.bucket(), &place)?;
+            listed.push(ListedTrash { place, trashed, is_replaced, destination, remover });
         }
         Ok(listed)
+    }
+
+    /// Up to `max` versions that were removed from the key that is the grant's prefix, or from the earlier names of the
+    /// file that is there now. Names whose trash the caller may not list are left out.
+    pub fn history(&self, accounts: &Accounts<'_>, max: usize) -> Result<Vec<ListedTrash>, AccountError> {
+        let (view, bucket, key) = (accounts.view, self.bucket(), Bytes::from(self.prefix().to_owned()));
+        let (current, mut moves) = (current_version(view, bucket, &key)?, self.folder_moves(view)?);
+        let (file, mut names, mut found) =
+            (current.as_ref().map(|(order, it)| it.file(*order)), vec![key.clone()], Vec::new());
+        let add_names = |names: &mut Vec<Bytes>, version: &VersionRecord| {
+            for former in version.lineage.renamed.iter().flat_map(|renamed| renamed.former_keys.iter().rev())
+            {
+                names.extend(Some(former.key.clone()).filter(|name| !names.contains(name)));
+            }
+        };
+        current.iter().for_each(|(_, version)| add_names(&mut names, version));
+        for index in 0..HISTORY_NAMES_MAX {
+            let Some(name) = names.get(index).cloned() else { break };
+            if self
+                .grant
+                .require(
+                    Action::ListTrash,
+                    &String::from_utf8_lossy(&name),
+                    self.grant.caller().context.clone(),
+                )
+                .is_err()
+            {
+                continue;
+            }
+            for (place, trashed) in list_trash(view, bucket, &name, None, max)?
+                .into_iter()
+                .take_while(|(place, _)| place.key == name)
+            {
+                let is_of_file = Some(trashed.version.file(place.order)) == file;
+                if found.len() < max && (is_of_file || moves.destination(&place, &trashed)? == key) {
+                    add_names(&mut names, &trashed.version);
+                    let (remover, destination) = (remover(view, bucket, &place)?, key.clone());
+                    found.push(ListedTrash {
+                        place,
+                        trashed,
+                        is_replaced: file.is_some(),
+                        destination,
+                        remover,
+                    });
+                }
+            }
+        }
+        Ok(found)
+    }
+
+    /// Up to `max` versions of the whole bucket that were removed within these times, the oldest first. The grant must
+    /// have no prefix.
+    pub fn removed_within(
+        &self,
+        accounts: &Accounts<'_>,
+        times: Range<Timestamp>,
+        max: usize,
+    ) -> Result<Vec<RemovedVersion>, AccountError> {
+        let (view, bucket, mut found) = (accounts.view, self.bucket(), Vec::new());
+        for AgedTrash { removed, place, .. } in oldest_trash(view, bucket, times, None, max)? {
+            let is_replaced = current_version(view, bucket, &place.key)?.is_some();
+            found.push(RemovedVersion {
+                removed,
+                remover: remover(view, bucket, &place)?,
+                key: place.key,
+                is_replaced,
+            });
+        }
+        Ok(found)
     }
 
     /// The keys that delete markers hide, among about `max` versions. Those that a rename has left are not listed.
@@ -169,6 +261,7 @@ impl TrashGrant {
             hiding_markers(view, bucket, self.prefix().as_bytes(), after, Timestamp(0), max)?;
         for file in hidden {
             let marker = newest_version(view, bucket, &file.key)?;
+            let removed_by = marker.as_ref().map(|(_, marker)| marker.summary.owner);
             let removed = marker.map(|(_, marker)| marker.summary.modified).unwrap_or_default();
             let size = file.version.summary.size;
             let needs_consent = self.hidden_needs_consent(&file);
@@ -179,6 +272,7 @@ impl TrashGrant {
                 removed,
                 markers: file.markers,
                 place: None,
+                removed_by,
             });
         }
         Ok((found, last))
@@ -205,6 +299,7 @@ impl TrashGrant {
                     size,
                     removed: *removed,
                     markers: Vec::new(),
+                    removed_by: remover(view, bucket, &place)?.map(|it| it.user),
                     place: Some(place),
                     needs_consent,
                 });

@@ -23,7 +23,7 @@ use crate::record::{
 use crate::site_clock::Stamps;
 use crate::sync::conflicts;
 use crate::view::View;
-use crate::{query, rename};
+use crate::{operations, query, rename};
 
 /// The most bytes of a document in one row, so that rows stay under 32 KiB.
 const DOCUMENT_PAGE_BYTES: usize = 24 << 10;
@@ -126,7 +126,7 @@ pub(crate) fn close_rename(
     if origin.kind == OriginKind::Desktop {
         note_desktop(rows);
     }
-    publish(&Origin { kind: OriginKind::Copy, ..origin.clone() }, false, Some(body_of), stamps, rows)
+    publish(&Origin { kind: origin.kind.of_copy(), ..origin.clone() }, false, Some(body_of), stamps, rows)
 }
 
 pub(crate) fn note_desktop(rows: &Overlay<'_>) {
@@ -146,6 +146,9 @@ fn publish(
     }
     for object in objects.iter().filter(|object| object.has_rules) {
         notify(object, origin, stamps, rows)?;
+    }
+    if let Some(id) = origin.kind.operation() {
+        operations::count(id, &objects, stamps, rows)?;
     }
     let number = stamps.end_change();
     let (at, by_rule) = (stamps.timestamp(), is_lost || origin.kind == OriginKind::Lifecycle);

@@ -12,6 +12,7 @@ mod imports;
 mod lineages;
 mod maintenance;
 mod objects;
+mod operations;
 mod peers;
 mod placement;
 mod rebuild;
@@ -46,6 +47,7 @@ pub use imports::*;
 pub use lineages::{HoldsVersions, WithLineages};
 pub use maintenance::*;
 pub use objects::*;
+pub use operations::*;
 pub use peers::*;
 pub use placement::*;
 pub use rebuild::*;
@@ -91,6 +93,7 @@ domains! {
         Share(ShareCommand),
         Steward(StewardCommand),
         Replica(ReplicaCommand),
+        Operation(OperationCommand),
     }
 }
 

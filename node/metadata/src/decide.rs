@@ -35,6 +35,7 @@ use crate::changes;
 use crate::command::{Command, Execution, ReplicationCommand};
 use crate::execute::ExecuteError;
 use crate::keys;
+use crate::operations::Remover;
 use crate::overlay::Overlay;
 use crate::query;
 use crate::record::{CounterRecord, SettingValue};
@@ -70,6 +71,7 @@ const TEXT_MAX: usize = 1024;
 /// Carries out a command, and then writes what it changed to the feed and the queues.
 pub(crate) fn decide(envelope: &Envelope, stamps: &mut Stamps, rows: &Overlay<'_>) -> Decided<Reply> {
     notification::check_request(&envelope.origin.request)?;
+    stamps.actor = Remover::of(&envelope.origin, rows)?;
     let reply = envelope.command.decide(&mut Execution { origin: &envelope.origin, stamps, rows })?;
     // Nobody deletes by mistake what is lost, so that other sites need not ask an operator.
     let is_lost = matches!(envelope.command, Command::Replication(ReplicationCommand::GiveUpBody(_)));

@@ -153,6 +153,11 @@ pub(crate) const DESKTOP_FILE: u8 = 0xae;
 pub(crate) const FOLDER_REMOVAL: u8 = 0xaf;
 pub(crate) const ACCOUNT_VERSION: u8 = 0xb0;
 pub(crate) const IDLE_RANGE: u8 = 0xb1;
+pub(crate) const OPERATION: u8 = 0xb2;
+pub(crate) const OPERATION_PART: u8 = 0xb3;
+pub(crate) const OPERATION_INDEX: u8 = 0xb4;
+pub(crate) const RUNNING_OPERATION: u8 = 0xb5;
+pub(crate) const REMOVER: u8 = 0xb6;
 
 /// Whether a row is about the site itself, its nodes or its drives. There are few of these, however many objects there are.
 pub fn is_about_site(row: &[u8]) -> bool {

@@ -30,6 +30,7 @@ pub mod imports;
 mod keys;
 pub mod keys_ahead;
 pub mod merge;
+pub mod operations;
 mod overlay;
 pub mod placement;
 mod query;

@@ -9,6 +9,7 @@ use mucura_types::{HybridTime, Order, PlantedBug, SiteId, Timestamp, is_planted}
 use serde::{Deserialize, Serialize};
 
 use crate::merge::Dot;
+use crate::operations::Remover;
 use crate::reply::Rejection;
 
 const HOUR_MS: u64 = 3_600_000;
@@ -104,12 +105,14 @@ pub(crate) struct Stamps {
     site: SiteId,
     reading: ClockReading,
     clock: SiteClock,
+    /// The sender of the command that is being executed.
+    pub(crate) actor: Option<Remover>,
 }
 
 impl Stamps {
     pub(crate) fn new(site: SiteId, reading: ClockReading, mut clock: SiteClock) -> Self {
         clock.follow(reading);
-        Self { site, reading, clock }
+        Self { site, reading, clock, actor: None }
     }
 
     pub(crate) fn clock(&self) -> SiteClock {

@@ -45,6 +45,14 @@ impl S3Error {
         self
     }
 
+    /// Adds a reason code that is more specific than the error code, and the value that the reason is about, if any.
+    /// Programs can rely on both, unlike on the message.
+    #[must_use]
+    pub fn because(self, reason: &'static str, value: &str) -> Self {
+        let error = self.field("Reason", reason);
+        if value.is_empty() { error } else { error.field("ReasonValue", value) }
+    }
+
     /// `InvalidArgument` about one named argument, as AWS words it.
     pub fn invalid_argument(message: impl Into<Cow<'static, str>>, name: &str, value: &str) -> Self {
         Self::with_message(ErrorCode::InvalidArgument, message)

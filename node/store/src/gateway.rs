@@ -174,6 +174,16 @@ impl Gateway {
         typed(self.send(Envelope::repeatable(command), deadline))
     }
 
+    /// Like [`Gateway::repeatable`], with the request that the command comes from.
+    pub(crate) fn repeatable_from(
+        &self,
+        origin: Origin,
+        command: Command,
+        deadline: Instant,
+    ) -> UntypedReply<'_> {
+        self.send(Envelope::repeatable_from(origin, command), deadline)
+    }
+
     /// Like [`Gateway::repeatable`], for a command that is due to time alone. The site refuses it if its
     /// clock is not at `due` yet.
     pub(crate) fn when_due<C: TypedCommand>(

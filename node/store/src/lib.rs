@@ -59,10 +59,11 @@ pub use objects::imports::{ImportPass, ImportSecrets, KeyToImport, NewVersion, U
 pub use objects::object::{
     CopySource, DELETES_MAX, FileOptions, ObjectInfo, ObjectStream, PutObjectRequest, Stored,
 };
+pub use objects::operations::OPERATIONS_JOB;
 pub use objects::renames::NameClash;
 pub use objects::replicas::{OtherSites, SentBody, TakenVersion};
 pub use objects::sync::Subfolders;
-pub use objects::undelete::{RestoreOptions, Undelete, UndeletePlace, UndeletedPage};
+pub use objects::undelete::{RestoreOptions, RestoreSelection, Undelete, UndeletePlace, UndeletedPage};
 pub use objects::uploads::{CompleteRequest, NewUpload, PART_BYTES_MIN, PartInfo, PutPartRequest};
 pub use objects::users::{KeyPair, NewUser};
 pub use shards::{DriveDetails, DriveHealth, DriveServiceState};

@@ -11,6 +11,7 @@ pub(crate) mod folder_rename;
 pub(crate) mod imports;
 mod large_file;
 pub(crate) mod object;
+pub(crate) mod operations;
 mod quota;
 pub(crate) mod renames;
 pub(crate) mod replicas;

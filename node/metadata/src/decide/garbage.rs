@@ -146,6 +146,7 @@ fn forget_bucket(bucket: BucketId, stamps: &mut Stamps, rows: &Overlay<'_>) -> R
         .chain(rename::prefixes_of(bucket))
         .chain(crate::shares::prefixes_of(bucket))
         .chain(crate::sync::prefixes_of(bucket))
+        .chain([crate::operations::removers_prefix(bucket)])
         .chain([crate::keys_ahead::prefix_of(bucket), crate::replicas::damage_prefix(bucket)]);
     for prefix in prefixes.chain(keys::exchange_of(Scope::Bucket(bucket))) {
         let (first, end) = keys::all(&prefix);

@@ -26,7 +26,7 @@ use crate::reply::{MalformedCommand, Rejection};
 use crate::reply_type::{Deleted, StoredVersion};
 use crate::shares::ShareSet;
 use crate::site_clock::Stamps;
-use crate::{search, usage};
+use crate::{operations, search, usage};
 
 /// The longest key (S3, object keys), bytes.
 const KEY_BYTES_MAX: usize = 1024;
@@ -178,6 +178,10 @@ pub(crate) fn add_marker(
 ) -> Result<(Order, VersionId), ExecuteError> {
     let order = stamps.marker_order(slot.newest_order());
     let seen = slot.seen(stamps, rows)?;
+    let mut attributes = Attributes::default();
+    if let Some(id) = stamps.actor.and_then(|actor| actor.operation) {
+        operations::mark(&mut attributes, stamps.site(), id);
+    }
     let marker = VersionRecord {
         summary: VersionSummary {
             delete_marker: true,
@@ -192,7 +196,7 @@ pub(crate) fn add_marker(
         },
         body: Body::Inline(Bytes::new()),
         seal: None,
-        attributes: Attributes::default(),
+        attributes,
         merge: None,
         seen,
         lineage,

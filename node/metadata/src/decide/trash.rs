@@ -21,11 +21,11 @@ use crate::reply_type::StoredVersion;
 use crate::shares::{self, ShareSet};
 use crate::site_clock::Stamps;
 use crate::usage::CEILINGS_FORMAT_VERSION;
-use crate::{query, rename};
+use crate::{operations, query, rename};
 
 /// Puts a removed version into the trash, with its bytes.
 pub(super) fn keep(
-    bucket: BucketId,
+    bucket: &BucketRecord,
     key: &Bytes,
     (order, version): (Order, &VersionRecord),
     stamps: &mut Stamps,
@@ -33,9 +33,10 @@ pub(super) fn keep(
 ) -> Result<(), ExecuteError> {
     let place = TrashPlace { key: key.clone(), change: stamps.next_change(), order };
     // Another site may have brought the version back, and removed it again before this one changed anything.
-    remove(bucket, &place, stamps, rows)?;
+    remove(bucket.id, &place, stamps, rows)?;
     let trashed = TrashedVersion { removed: stamps.timestamp(), version: version.clone() };
-    rows.put(keys::trash(bucket, &place), &trashed);
+    rows.put(keys::trash(bucket.id, &place), &trashed);
+    operations::note_remover(bucket, &place, stamps.actor, rows);
     Ok(())
 }
 
@@ -110,6 +111,7 @@ pub(crate) fn take_out(
     rows: &Overlay<'_>,
 ) -> Result<(), ExecuteError> {
     rows.delete(keys::trash(bucket, place));
+    operations::forget_remover(bucket, place, rows)?;
     crate::sync::conflicts::unmark(bucket, version.body_of(place.order), rows)?;
     rename::unindex_trashed(bucket, place, version, rows)
 }
@@ -157,7 +159,7 @@ pub(crate) fn restore_over(
         for (order, mut version) in slot.replaceable(rows)? {
             // Before format version 5 not every bucket keeps what is removed, so the data goes to the trash here.
             if version.body != Body::Elsewhere && !version.summary.delete_marker {
-                keep(bucket.id, to, (order, &version), stamps, rows)?;
+                keep(&bucket, to, (order, &version), stamps, rows)?;
                 version.body = Body::Elsewhere;
             }
             let slot = slot.reopened(rows)?;

@@ -365,7 +365,7 @@ impl<'a> Slot<'a> {
             Body::Elsewhere => missing::forget(bucket.id, order, stamps, rows),
             // Whoever removed it may have done so by mistake, or a change at another site may bring it back.
             _ if has_trash && !version.summary.delete_marker => {
-                trash::keep(bucket.id, key, (order, version), stamps, rows)
+                trash::keep(bucket, key, (order, version), stamps, rows)
             }
             body => {
                 discard_body(body, GarbageClass::AfterGrace, stamps, rows);

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use mucura_types::{HybridTime, ObjectEvent, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
+use crate::operations::OperationId;
 use crate::record::{ETag, ObjectAction, VersionId};
 
 /// The longest name of a target, bytes (SQS, `CreateQueue`).
@@ -16,7 +17,9 @@ impl ObjectAction {
     pub(crate) fn event(self, kind: OriginKind) -> Option<ObjectEvent> {
         Some(match (self, kind) {
             (ObjectAction::Put, OriginKind::FormUpload) => ObjectEvent::CreatedPost,
-            (ObjectAction::Put, OriginKind::Copy) => ObjectEvent::CreatedCopy,
+            (ObjectAction::Put, OriginKind::Copy | OriginKind::CopyOfOperation(_)) => {
+                ObjectEvent::CreatedCopy
+            }
             (ObjectAction::Put, _) => ObjectEvent::CreatedPut,
             (ObjectAction::CompleteUpload, _) => ObjectEvent::CreatedByParts,
             (ObjectAction::AddMarker, OriginKind::Lifecycle) => ObjectEvent::ExpiredByMarker,
@@ -46,6 +49,21 @@ pub enum OriginKind {
     Lifecycle,
     /// A request through the sync endpoint. From format version 15.
     Desktop,
+    /// A step of an operation on files and folders. From format version 15, as is the next one.
+    Operation(OperationId),
+    CopyOfOperation(OperationId),
+}
+
+impl OriginKind {
+    pub fn operation(self) -> Option<OperationId> {
+        if let Self::Operation(id) | Self::CopyOfOperation(id) = self { Some(id) } else { None }
+    }
+
+    /// The kind of a copy that a request of this kind makes.
+    #[must_use]
+    pub fn of_copy(self) -> Self {
+        self.operation().map_or(Self::Copy, Self::CopyOfOperation)
+    }
 }
 
 /// Where a command comes from, according to its sender. The default stands for the store's own work, and for operators who change users and keys.

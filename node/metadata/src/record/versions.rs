@@ -8,6 +8,7 @@ use crate::codec::{Record, Version};
 use crate::folders::{EmptiedFolders, FolderCount, FolderRecord, Removal};
 use crate::hold::{Hold, NewTrash};
 use crate::imports::{FormerUser, FormerVersion, ImportProblem, ImportProgress, ImportSource};
+use crate::operations::{EntryPage, Operation, OperationGrant, Remover};
 use crate::placement::{
     BackendRecord, BlobDamage, BlobRecord, BlobSum, ClassTarget, MarkerRecord, MoveSum, MovedBody,
     PlacementRecord, PoolName, QueuedMove,
@@ -116,6 +117,10 @@ records! {
     NotificationRule, "notification rule": [Version::current(1)];
     NullVersion, "null version": [Version::current(1)];
     NumberGaps, "number gaps": [Version::current(1)];
+    Operation, "operation": [Version::current(1)];
+    EntryPage, "operation entries": [Version::current(1)];
+    OperationGrant, "operation grant": [Version::current(1)];
+    Remover, "remover": [Version::current(1)];
     PartRecord, "part": [Version::current(1)];
     PeerRecord, "peer": [Version::current(1)];
     PeriodUsage, "period usage": [Version::current(1)];

@@ -97,6 +97,22 @@ impl Granted<Bucket> {
         fresh.earlier_versions(self.record.id, key).await
     }
 
+    /// Up to `max` versions of one key with their whole records, the newest first.
+    pub async fn versions_of(
+        &self,
+        fresh: &Fresh,
+        key: &str,
+        max: usize,
+    ) -> Result<Vec<ObjectInfo>, StoreError> {
+        let query = VersionQuery { prefix: key.to_owned().into(), max, ..VersionQuery::default() };
+        let mut found = Vec::new();
+        for listed in self.versions(fresh, query).await?.versions.iter().filter(|it| it.key == key) {
+            let id = if listed.version.null { VersionId::Null } else { VersionId::At(listed.order) };
+            found.extend(fresh.object(self.record.id, key, Some(id)).await?);
+        }
+        Ok(found)
+    }
+
     pub(crate) async fn versions(
         &self,
         fresh: &Fresh,
@@ -123,6 +139,12 @@ impl Granted<Key> {
     ) -> Result<Option<ObjectInfo>, StoreError> {
         let found = fresh.object(self.bucket.record.id, &self.name, version).await?;
         Ok(found.filter(|object| !object.is_delete_marker()))
+    }
+
+    /// The ID of the key's newest version, if that is a delete marker that a rename has left.
+    pub async fn marker_of_rename(&self, fresh: &Fresh) -> Result<Option<VersionId>, StoreError> {
+        let newest = fresh.object(self.bucket.record.id, &self.name, None).await?;
+        Ok(newest.filter(|it| it.record.is_left_by_rename()).map(|it| it.version_id()))
     }
 
     pub(crate) async fn find_upload(

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use http::{HeaderMap, HeaderName};
 use mucura_access::policy::Action;
-use mucura_metadata::{Origin, OriginKind};
+use mucura_metadata::{Origin, operations};
 use mucura_s3_wire::range::ByteSpan;
 use mucura_s3_wire::request::{self as wire, OBJECT_PART_LEN_MAX, UploadPartCopy};
 use mucura_s3_wire::xml::{self, CopyResult};
@@ -51,6 +51,9 @@ pub(crate) async fn copy_object(
         attributes.headers.extend(redirect);
         writer::note(&mut attributes, call.user, new.owner);
     }
+    if let Some(id) = call.incoming.options.origin.operation() {
+        operations::mark(&mut attributes, call.store().site(), id);
+    }
     if request.settings.tags.is_none() && !record.attributes.tags.is_empty() {
         call.require_on_object(&source.object, READ_TAGS.for_version(source.object.version))?;
         call.require_on_new_object(&key, Action::PutObjectTagging, new.owner)?;
@@ -65,7 +68,7 @@ pub(crate) async fn copy_object(
         size: BodySize::Exact(size),
         attributes: attributes.clone(),
         condition: conditions::of_write(call, &key, &request.condition),
-        origin: Origin { kind: OriginKind::Copy, ..call.origin() },
+        origin: Origin { kind: call.incoming.options.origin.of_copy(), ..call.origin() },
         seal: new.seal,
     };
     let mut headers = HeaderMap::new();

@@ -90,6 +90,10 @@ impl Shared {
         done.map_err(|error| StoreError::Unavailable { reason: error.to_string() }.into())
     }
 
+    pub fn new_request_id(&self) -> String {
+        self.ids.next().to_string()
+    }
+
     /// A random text to separate the parts of a multipart answer: no object
     /// contains it by chance. It is in lower case, because some clients (ROOT)
     /// compare it so.

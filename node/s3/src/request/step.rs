@@ -6,6 +6,7 @@
 use axum::body::Body;
 use http::{HeaderMap, HeaderName, Method, Uri, header};
 use mucura_access::Intent;
+use mucura_metadata::VersionId;
 use mucura_metadata::merge::Dot;
 use mucura_s3_wire::dav::encode_path;
 use mucura_s3_wire::request::{FILE_LEN_MAX, OperationName, Request, Route};
@@ -28,6 +29,7 @@ pub struct Step<'a> {
     intent: Intent<'a>,
     only_version: Option<Order>,
     moved_file: Option<Dot>,
+    version: Option<String>,
 }
 
 impl<'a> Step<'a> {
@@ -56,6 +58,7 @@ impl<'a> Step<'a> {
             intent: Intent::Plain,
             only_version: None,
             moved_file: None,
+            version: None,
         }
     }
 
@@ -98,6 +101,12 @@ impl<'a> Step<'a> {
         Self { only_version: Some(order), ..self }
     }
 
+    /// Makes the step one on this version of its key.
+    #[must_use]
+    pub fn on_version(self, id: VersionId) -> Self {
+        Self { version: Some(id.to_string()), ..self }
+    }
+
     /// Makes a copy keep the identity of the file that is being moved.
     #[must_use]
     pub(crate) fn moving_file(self, moved_file: Option<Dot>) -> Self {
@@ -125,7 +134,7 @@ impl<'a> Step<'a> {
         call.object_len_max = FILE_LEN_MAX;
         (call.intent, call.only_version, call.moved_file) = (self.intent, self.only_version, self.moved_file);
         let [bucket, key] = [&route.bucket, &route.key].map(|name| name.as_deref().unwrap_or_default());
-        Ok((call, request, Target::key(bucket, key)))
+        Ok((call, request, Target { version: self.version.clone(), ..Target::key(bucket, key) }))
     }
 
     /// Checks the permission for the step, and returns what it works on.

@@ -96,6 +96,7 @@ impl Handler for Undelete {
         });
         let within = node.runtime.clock.now_ms().saturating_sub(u64::from(self.minutes) * 60_000);
         let wanted = mucura_store::Undelete {
+            selection: mucura_store::RestoreSelection::default(),
             grant: grant.await??,
             since: Timestamp(self.since_ms.unwrap_or(within)),
             replaced: self.replaced.unwrap_or(false),

@@ -70,6 +70,7 @@ impl Handler for RestoreForUser {
             })
         });
         let wanted = Undelete {
+            selection: mucura_store::RestoreSelection::default(),
             grant: grant.await?,
             since: Timestamp(node.runtime.clock.now_ms().saturating_sub(u64::from(minutes) * 60_000)),
             replaced: false,

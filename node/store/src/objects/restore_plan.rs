@@ -6,6 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use mucura_identity::trash::TrashGrant;
 use mucura_identity::{AccountError, ROOT_USER};
+use mucura_metadata::operations::{is_made_by, remover};
 use mucura_metadata::rename::Obstacle;
 use mucura_metadata::shares::Removal;
 use mucura_metadata::{
@@ -16,7 +17,7 @@ use mucura_metadata::{
 };
 use mucura_types::{BucketId, HybridTime, Order, SiteId, Timestamp};
 
-use super::undelete::UndeletePlace;
+use super::undelete::{RestoreOptions, RestoreSelection, UndeletePlace};
 use crate::encryption::node_keys::NodeKeys;
 use crate::error::StoreError;
 
@@ -50,7 +51,9 @@ impl Step {
 }
 
 /// The steps for one page of keys, and its last key unless it is the last page.
-type Page = Result<(Vec<Step>, Option<Bytes>), ExecuteError>;
+type Page = Result<(Steps, Option<Bytes>), ExecuteError>;
+/// Each step with the key of its version.
+type Steps = Vec<(Bytes, Step)>;
 
 pub(super) struct RestorePlan {
     pub(super) keys: Arc<NodeKeys>,
@@ -58,6 +61,7 @@ pub(super) struct RestorePlan {
     pub(super) grant: TrashGrant,
     pub(super) since: Timestamp,
     pub(super) has_consent: bool,
+    pub(super) selection: RestoreSelection,
 }
 
 impl RestorePlan {
@@ -65,13 +69,22 @@ impl RestorePlan {
         &self,
         view: &dyn View,
         place: TrashPlace,
-        only_if_deleted: bool,
+        RestoreOptions { to, only_if_deleted, .. }: RestoreOptions,
     ) -> Result<Step, ExecuteError> {
         let Some(found) = trashed(view, self.grant.bucket(), &place)? else {
             return Ok(Step::Failed(Rejection::NoSuchVersion.into()));
         };
-        let to = self.grant.folder_moves(view)?.destination(&place, &found)?;
-        let current = current_version(view, self.grant.bucket(), &to)?.map(|(order, _)| order);
+        let is_named = to.is_some();
+        let to = to.map_or_else(|| self.grant.folder_moves(view)?.destination(&place, &found), Ok)?;
+        let current = current_version(view, self.grant.bucket(), &to)?;
+        if is_named
+            && current.as_ref().is_none_or(|(order, it)| it.file(*order) != found.version.file(place.order))
+        {
+            return Ok(Step::Denied(AccountError::Conflict(
+                "the version is not one of the file with that name".to_owned(),
+            )));
+        }
+        let current = current.map(|(order, _)| order);
         Ok(match self.restore((place, &found), to, current) {
             Step::Send(_) | Step::Withheld(_) if only_if_deleted && current.is_some() => Step::Occupied,
             step => step,
@@ -84,7 +97,7 @@ impl RestorePlan {
         view: &dyn View,
         place: UndeletePlace,
         goes_back: bool,
-    ) -> Result<(Vec<Step>, Option<UndeletePlace>), ExecuteError> {
+    ) -> Result<(Steps, Option<UndeletePlace>), ExecuteError> {
         use UndeletePlace::{Markers, Removed, Renamed, RenamedInTrash};
         let undoes_renames = goes_back && format_version(view)? >= shares::FORMAT_VERSION;
         let (steps, last) = match &place {
@@ -97,7 +110,7 @@ impl RestorePlan {
             Removed { after } if goes_back => self.replaced(view, after.as_deref())?,
             Removed { after } => self.deleted(view, after.as_deref())?,
         };
-        let next = match (place, last) {
+        let next = match (place, last.filter(|_| !self.selection.is_one_key)) {
             (Renamed { .. }, after @ Some(_)) => Some(Renamed { after }),
             (Renamed { .. }, after) | (RenamedInTrash { .. }, after @ Some(_)) => {
                 Some(RenamedInTrash { after })
@@ -107,6 +120,14 @@ impl RestorePlan {
             (Removed { .. }, None) => None,
         };
         Ok((steps, next))
+    }
+
+    fn page_len(&self) -> usize {
+        if self.selection.is_one_key { 1 } else { PAGE }
+    }
+
+    fn selects(&self, key: &[u8]) -> bool {
+        !self.selection.is_one_key || key == self.grant.prefix().as_bytes()
     }
 
     /// Why a version may not go from the first key to the second, if it may not.
@@ -150,12 +171,20 @@ impl RestorePlan {
     fn deleted(&self, view: &dyn View, after: Option<&[u8]>) -> Page {
         let (bucket, mut moves, mut steps) =
             (self.grant.bucket(), self.grant.folder_moves(view)?, Vec::new());
-        let removed = last_removed(view, bucket, self.grant.prefix().as_bytes(), after, PAGE)?;
+        let removed = last_removed(view, bucket, self.grant.prefix().as_bytes(), after, self.page_len())?;
         let last = removed.get(PAGE - 1).map(|(place, _)| place.key.clone());
         for (place, found) in removed.into_iter().filter(|(_, found)| found.removed >= self.since) {
+            let (key, wanted) = (place.key.clone(), self.selection.removed_by);
+            if !self.selects(&key)
+                || (wanted.is_some() && remover(view, bucket, &place)?.and_then(|it| it.operation) != wanted)
+            {
+                continue;
+            }
             let to = moves.destination(&place, &found)?;
             if current_version(view, bucket, &to)?.is_none() {
-                steps.push(self.restore((place, &found), to, None));
+                steps.push((key, self.restore((place, &found), to, None)));
+            } else if wanted.is_some() {
+                steps.push((key, Step::Occupied));
             }
         }
         Ok((steps, last))
@@ -169,7 +198,8 @@ impl RestorePlan {
         for ReplacedVersion { place, current } in versions {
             let to = place.key.clone();
             steps.extend(
-                trashed(view, bucket, &place)?.map(|found| self.restore((place, &found), to, current)),
+                trashed(view, bucket, &place)?
+                    .map(|found| (to.clone(), self.restore((place, &found), to, current))),
             );
         }
         Ok((steps, last))
@@ -178,17 +208,22 @@ impl RestorePlan {
     fn hidden(&self, view: &dyn View, after: Option<&[u8]>) -> Page {
         let (bucket, mut steps) = (self.grant.bucket(), Vec::new());
         let (hidden, last) =
-            hiding_markers(view, bucket, self.grant.prefix().as_bytes(), after, self.since, PAGE)?;
-        for file in hidden {
+            hiding_markers(view, bucket, self.grant.prefix().as_bytes(), after, self.since, self.page_len())?;
+        for file in hidden.into_iter().filter(|file| self.selects(&file.key)) {
+            if let Some(id) = self.selection.removed_by {
+                let (order, _) = file.hidden_by;
+                let marker = version_at(view, bucket, &file.key, order)?;
+                if !marker.is_some_and(|marker| is_made_by(&marker, order.site, id)) {
+                    continue;
+                }
+            }
             let needs_consent = self.grant.hidden_needs_consent(&file);
             let HiddenVersion { key, markers, version, .. } = file;
             match self.objection([&key; 2], &version, false, needs_consent) {
-                Some(objection) => steps.push(objection),
-                None => steps.extend(
-                    markers
-                        .into_iter()
-                        .map(|id| Step::send(remove_marker(bucket, key.clone(), id), None, false)),
-                ),
+                Some(objection) => steps.push((key, objection)),
+                None => steps.extend(markers.into_iter().map(|id| {
+                    (key.clone(), Step::send(remove_marker(bucket, key.clone(), id), None, false))
+                })),
             }
         }
         Ok((steps, last))
@@ -223,9 +258,15 @@ impl RestorePlan {
                 )
             })?;
         }
-        let steps =
-            found.into_iter().map(|(key, source, version)| self.undo_rename(view, &key, source, &version));
-        Ok((steps.collect::<Result<_, _>>()?, next))
+        let mut steps = Vec::new();
+        for (key, source, version) in found {
+            let step = self.undo_rename(view, &key, source, &version)?;
+            // A version that is back at its key already is not worth a report.
+            if !matches!(step, Step::Occupied) {
+                steps.push((key, step));
+            }
+        }
+        Ok((steps, next))
     }
 
     fn undo_rename(

@@ -5,7 +5,8 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use mucura_identity::AccountError;
 use mucura_identity::trash::TrashGrant;
-use mucura_metadata::{self as metadata, Command, Rejection, TrashPlace, Versioning};
+use mucura_metadata::operations::{OperationId, SkipReason};
+use mucura_metadata::{self as metadata, Command, Origin, OriginKind, Rejection, TrashPlace, Versioning};
 use mucura_types::Timestamp;
 use tokio::time::Instant;
 
@@ -32,11 +33,25 @@ pub struct Undelete {
     pub has_consent: bool,
     /// Where to go on, as the page before said.
     pub place: UndeletePlace,
+    pub selection: RestoreSelection,
+}
+
+/// What a restore that is a step of an operation knows besides its prefix.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct RestoreSelection {
+    /// Whether the prefix is the whole key of one file.
+    pub is_one_key: bool,
+    /// Only what this operation has removed comes back.
+    pub removed_by: Option<OperationId>,
+    /// The kind of the commands' origin.
+    pub origin: OriginKind,
 }
 
 /// How one version is restored.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct RestoreOptions {
+    /// The key that the version's file has now, if that was renamed.
+    pub to: Option<Bytes>,
     /// Whether the restore fails if another file has the name.
     pub only_if_deleted: bool,
     /// As in [`Undelete`].
@@ -44,7 +59,7 @@ pub struct RestoreOptions {
 }
 
 /// The result of one page of a restore.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct UndeletedPage {
     pub restored: u64,
     /// The objects that the bucket's policy does not let the caller restore.
@@ -53,6 +68,8 @@ pub struct UndeletedPage {
     pub withheld: u64,
     /// The objects that were skipped because their data cannot be read.
     pub unreadable: u64,
+    /// The keys that have come back or would, and those that were skipped, with the reason.
+    pub keys: Vec<(Bytes, Option<SkipReason>)>,
     /// Where to go on; `None` at the end.
     pub next: Option<UndeletePlace>,
 }
@@ -133,18 +150,21 @@ impl Store {
         options: RestoreOptions,
         deadline: Instant,
     ) -> Result<Result<(), AccountError>, StoreError> {
+        let origin = Origin { user: Some(grant.user()), ..Origin::default() };
         let plan = RestorePlan {
             keys: self.node_keys().clone(),
             now: Timestamp(self.metadata().clock.now_ms()),
             grant,
+            selection: RestoreSelection::default(),
             since: Timestamp(0),
             has_consent: options.has_consent,
         };
         let conflict = |text: String| Ok(Err(AccountError::Conflict(text)));
-        match self.metadata().scan(move |view| plan.one_version(view, place, options.only_if_deleted)).await?
-        {
+        match self.metadata().scan(move |view| plan.one_version(view, place, options)).await? {
             Step::Send(change) => match self.check_data(*change, halfway_to(deadline)).await? {
-                Ok(command) => self.metadata().gateway.once(command, deadline).await.map(|_| Ok(())),
+                Ok(command) => {
+                    self.metadata().gateway.once_from(origin, command, deadline).await.map(|_| Ok(()))
+                }
                 Err(reason) => conflict(reason.to_owned()),
             },
             Step::Denied(denial) => Ok(Err(denial)),
@@ -183,47 +203,67 @@ impl Store {
                 now: Timestamp(self.metadata().clock.now_ms()),
                 grant,
                 since: wanted.since,
+                selection: wanted.selection,
                 has_consent: wanted.has_consent,
             };
             let (steps, next) = self.metadata().scan(move |view| plan.page(view, place, replaced)).await?;
-            let (mut changes, mut denied, mut withheld) = (Vec::new(), 0, 0);
-            for step in steps {
+            let (mut page, mut changes) = (UndeletedPage { next, ..UndeletedPage::default() }, Vec::new());
+            for (key, step) in steps {
                 match step {
-                    Step::Send(change) => changes.push(*change),
-                    Step::Denied(_) => denied += 1,
-                    Step::Withheld(_) => withheld += 1,
-                    Step::Occupied => {}
+                    Step::Send(change) => changes.push((key, *change)),
+                    Step::Denied(_) => page.add(key, Some(SkipReason::Denied)),
+                    Step::Withheld(_) => page.add(key, Some(SkipReason::NewReaders)),
+                    Step::Occupied => page.add(key, Some(SkipReason::NameTaken)),
                     Step::Failed(error) => return Err(error),
                 }
             }
-            let checks_end = halfway_to(deadline);
+            let (checks_end, (keys, changes)) =
+                (halfway_to(deadline), changes.into_iter().unzip::<_, _, Vec<_>, Vec<_>>());
             let checks =
                 stream::iter(changes).map(|change| self.check_data(change, checks_end)).buffered(AT_ONCE);
-            let checked: Vec<_> = checks.try_collect().await?;
-            let unreadable = checked.iter().filter(|result| result.is_err()).count() as u64;
-            let commands = Vec::from_iter(checked.into_iter().flatten());
-            if wanted.is_dry_run {
-                return Ok(UndeletedPage {
-                    restored: commands.len() as u64,
-                    denied,
-                    withheld,
-                    unreadable,
-                    next,
-                });
+            let (checked, mut commands): (Vec<_>, _) = (checks.try_collect().await?, Vec::new());
+            for (key, checked) in keys.into_iter().zip(checked) {
+                match checked {
+                    Ok(_) if wanted.is_dry_run => page.add(key, None),
+                    Ok(command) => commands.push((key, command)),
+                    Err(_) => page.add(key, Some(SkipReason::Unreadable)),
+                }
             }
+            let origin = Origin {
+                kind: wanted.selection.origin,
+                user: Some(wanted.grant.user()),
+                ..Origin::default()
+            };
+            let (keys, commands): (Vec<_>, Vec<_>) = commands.into_iter().unzip();
             let mut done = stream::iter(commands)
-                .map(|command| self.metadata().gateway.repeatable(command, deadline))
-                .buffer_unordered(AT_ONCE);
-            let mut count = 0;
-            while let Some(result) = done.next().await {
+                .map(|command| self.metadata().gateway.repeatable_from(origin.clone(), command, deadline))
+                .buffered(AT_ONCE)
+                .zip(stream::iter(keys));
+            while let Some((result, key)) = done.next().await {
                 match result {
-                    Ok(_) => count += 1,
-                    // Something stands at the key, or somebody else was faster.
-                    Err(StoreError::Rejected(Rejection::PreconditionFailed | Rejection::NoSuchVersion)) => {}
+                    Ok(_) => page.add(key, None),
+                    Err(StoreError::Rejected(Rejection::PreconditionFailed)) => {
+                        page.add(key, Some(SkipReason::NameTaken))
+                    }
+                    // Somebody else was faster.
+                    Err(StoreError::Rejected(Rejection::NoSuchVersion)) => {}
                     Err(error) => return Err(error),
                 }
             }
-            Ok(UndeletedPage { restored: count, denied, withheld, unreadable, next })
+            Ok(page)
         })
+    }
+}
+
+impl UndeletedPage {
+    fn add(&mut self, key: Bytes, skipped: Option<SkipReason>) {
+        match skipped {
+            None => self.restored += 1,
+            Some(SkipReason::Denied) => self.denied += 1,
+            Some(SkipReason::NewReaders) => self.withheld += 1,
+            Some(SkipReason::Unreadable) => self.unreadable += 1,
+            Some(_) => {}
+        }
+        self.keys.push((key, skipped));
     }
 }

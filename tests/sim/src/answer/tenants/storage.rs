@@ -105,7 +105,7 @@ impl Handler {
             .restore_version(
                 grant,
                 found.place,
-                mucura_store::RestoreOptions { only_if_deleted: false, has_consent: true },
+                mucura_store::RestoreOptions { to: None, only_if_deleted: false, has_consent: true },
                 self.deadline,
             )
             .await
