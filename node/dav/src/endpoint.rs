@@ -2,15 +2,12 @@
 
 use bytes::BytesMut;
 use http::{HeaderName, header};
-use mucura_files::{TREE_OBJECTS_MAX, TreeDeletion};
 use mucura_s3::front_end::{Answer, Call, Failure, Payload};
 use mucura_s3_wire::dav::{ALLOW, BODY_BYTES_MAX};
 use mucura_s3_wire::{ErrorCode, S3Error};
 
 pub(crate) const XML: &str = "application/xml; charset=utf-8";
 const DAV: HeaderName = HeaderName::from_static("dav");
-/// The most objects in a folder that is deleted at the sync endpoint, whose clients cannot divide the work.
-const SYNC_DELETIONS_MAX: usize = 1_000_000;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Endpoint {
@@ -18,15 +15,6 @@ pub(crate) enum Endpoint {
     Drive,
     /// On the port of the console, with one tree for each user.
     Sync,
-}
-
-impl Endpoint {
-    pub(crate) fn tree_deletion(self) -> TreeDeletion {
-        match self {
-            Self::Drive => TreeDeletion { objects_max: TREE_OBJECTS_MAX, spares_unseen: false },
-            Self::Sync => TreeDeletion { objects_max: SYNC_DELETIONS_MAX, spares_unseen: true },
-        }
-    }
 }
 
 pub(crate) fn options() -> Answer {

@@ -187,7 +187,7 @@ async fn delete_folder(
     }
     conditions::check(call, endpoint, path, true).await?;
     locks::check(call, path, Change::Remove).await?;
-    files.delete_tree(call, path, endpoint.tree_deletion()).await?;
+    files.delete_tree(call, path, endpoint == Endpoint::Sync).await?;
     Ok(Deletion::Done)
 }
 

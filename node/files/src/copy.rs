@@ -1,15 +1,13 @@
-//! Copies files and folders, and moves those that cannot be renamed.
-//!
-//! Such a move copies every object, and deletes the sources only when all copies are stored.
+//! Copies and moves for network drives and sync clients. A single file is handled here, and a folder by an operation.
 
 use mucura_access::Intent;
-use mucura_metadata::ListedObject;
+use mucura_metadata::operations::Action;
 use mucura_metadata::usage::Amount;
 use mucura_s3::front_end::{
-    Bucket, Call, Failure, Item, Step, check_destination, destination_exists, intent, text,
+    Bucket, Call, Failure, Item, Step, check_destination, destination_exists, intent,
 };
 use mucura_s3_wire::S3Error;
-use mucura_s3_wire::request::{OBJECT_PART_LEN_MAX, OperationName, check_key};
+use mucura_s3_wire::request::OperationName;
 use mucura_store::ObjectInfo;
 
 use crate::delete::vacate;
@@ -17,11 +15,10 @@ use crate::facts::facts_of;
 use crate::files::Files;
 use crate::folders::{keep_parent, marker};
 use crate::locks::{self, Change, HeldLocks};
-use crate::path::{Path, Resource, denied, invalid};
-use crate::permits::TreePermit;
+use crate::operation::FolderTask;
+use crate::path::{Path, Resource, denied};
 use crate::rename::is_rename;
 use crate::tested::{Checked, Tested, failed_condition};
-use crate::tree::{authorise_all, perform_all};
 
 const ATTEMPTS_MAX: u32 = 8;
 
@@ -71,14 +68,15 @@ impl Files {
         if is_move && is_rename(call, from, to).await? {
             return Ok(());
         }
-        let (items, _permit) = self.items_of(call, transfer).await?;
-        for item in &items {
-            item.copy(call, [&from.bucket, &to.bucket], is_move).authorise().await?;
-            if is_move {
-                item.deletion(call, &from.bucket).authorise().await?;
+        let added = match source {
+            Resource::File(info) => {
+                let size = transfer.authorise_file(call, &info).await?.size();
+                Amount { bytes: size, objects: 1 }
             }
-        }
-        let (added, freed) = (amount_of(&items), freed_by_deleting(call, &bucket, to).await?);
+            Resource::Folder(_) if !is_move && transfer.is_shallow => Amount::default(),
+            Resource::Folder(_) => transfer.folder_task().amount(self, call).await?,
+        };
+        let freed = freed_by_deleting(call, &bucket, to).await?;
         let growth = Amount {
             bytes: added.bytes.saturating_sub(freed.bytes),
             objects: added.objects.saturating_sub(freed.objects),
@@ -106,98 +104,111 @@ impl Files {
         }
     }
 
-    /// The objects to copy. Those of a folder come with a permit, which the caller keeps while it works on them.
-    async fn items_of(
-        &self,
-        call: &Call<'_>,
-        transfer: &Transfer<'_>,
-    ) -> Result<(Vec<Item>, Option<TreePermit<'_>>), Failure> {
-        let Transfer { from, to, is_move, checked, .. } = *transfer;
-        Ok(match from.find(call).await? {
-            Resource::File(info) => {
-                read(call, (from, &from.key), intent(is_move, &to.key)).authorise().await?;
-                if checked.at(from).is_some_and(|tested| !tested.is_file(Some(info.order))) {
-                    return Err(failed_condition().into());
-                }
-                (transfer.check_file)(&info)?;
-                (vec![Item::new(from.key.clone(), to.key.clone(), &info)], None)
-            }
-            Resource::Folder(_) if !is_move && transfer.is_shallow => {
-                (Vec::new(), Some(self.tree_permit(call).await?))
-            }
-            Resource::Folder(_) => {
-                if is_move {
-                    call.refuse_moving_share(&Bucket::find(call, &from.bucket, None).await?, &from.prefix())?;
-                }
-                let (objects, turn) = self.tree(call, from, intent(is_move, &to.key)).await?;
-                (items(call, from, to, &objects, is_move).await?, Some(turn))
-            }
-        })
+    async fn copy_objects(&self, call: &Call<'_>, transfer: &Transfer<'_>) -> Result<bool, Failure> {
+        match transfer.from.find(call).await? {
+            Resource::File(info) => Box::pin(transfer.copy_file(call, &info)).await,
+            Resource::Folder(_) => Box::pin(self.copy_folder(call, transfer)).await.map(|()| false),
+        }
     }
 
-    async fn copy_objects(&self, call: &Call<'_>, transfer: &Transfer<'_>) -> Result<bool, Failure> {
-        let Transfer { from, to, is_move, may_overwrite, checked, .. } = *transfer;
-        let (items, folder) = self.items_of(call, transfer).await?;
-        let copy = |may_overwrite| -> Vec<Step<'_>> {
-            match items.is_empty() {
-                // A shared folder exists even without keys.
-                true => vec![marker(call, to)],
-                false => items
-                    .iter()
-                    .map(|item| {
-                        match (item.copy(call, [&from.bucket, &to.bucket], is_move), checked.at(to)) {
-                            (step, Some(Tested::File { etag, .. })) if may_overwrite => {
-                                step.with(http::header::IF_MATCH, etag)
-                            }
-                            (step, tested) => step.overwriting(may_overwrite && tested.is_none()),
-                        }
-                    })
-                    .collect(),
-            }
+    async fn copy_folder(&self, call: &Call<'_>, transfer: &Transfer<'_>) -> Result<(), Failure> {
+        let (&Transfer { from, to, is_move, .. }, task) = (transfer, transfer.folder_task());
+        if is_move {
+            call.refuse_moving_share(&Bucket::find(call, &from.bucket, None).await?, &from.prefix())?;
+        }
+        // A shared folder exists even without keys.
+        let is_empty = (!is_move && transfer.is_shallow) || {
+            let listing =
+                Step::listing(call, &from.bucket, &from.prefix(), true)?.intending(intent(is_move, &to.key));
+            from.first_keys(call, &listing.authorise().await?.2.bucket()?, 1).await?.objects.is_empty()
         };
-        let deletions: Vec<Step<'_>> = match (is_move, items.is_empty()) {
-            (false, _) => Vec::new(),
-            (true, true) => vec![Step::new(call, OperationName::DeleteObject, &from.bucket, &from.prefix())],
-            (true, false) => items.iter().map(|item| item.deletion(call, &from.bucket)).collect(),
-        };
-        authorise_all(&copy(may_overwrite)).await?;
-        authorise_all(&deletions).await?;
-
-        let destination = Destination::of(call, to).await?;
-        if destination == Destination::Folder || (destination == Destination::File && folder.is_some()) {
+        if is_empty {
+            marker(call, to).authorise().await?;
+        } else if task.join(self, call).await? {
+            return Ok(());
+        } else {
+            task.authorise(call).await?;
+        }
+        if matches!(Destination::of(call, to).await?, Destination::Folder | Destination::File) {
             return Err(destination_exists());
         }
-        let (bucket, name) = (
-            Bucket::find(call, &to.bucket, None).await?,
-            if folder.is_some() { to.prefix() } else { to.key.clone() },
-        );
-        check_destination(call.name_clash(&bucket, &name).await?)?;
-        if folder.is_some() {
-            if is_move && from.bucket == to.bucket {
-                bucket.check_keeps_denials([&from.prefix(), &name])?;
-            }
-            call.fresh.check_copies(&bucket.record, amount_of(&items)).await?;
+        let bucket = Bucket::find(call, &to.bucket, None).await?;
+        check_destination(call.name_clash(&bucket, &to.prefix()).await?)?;
+        if is_move && from.bucket == to.bucket {
+            bucket.check_keeps_denials([&from.prefix(), &to.prefix()])?;
         }
-        // A folder replaces nothing, also where the caller cannot see what is there.
-        perform_all(&copy(may_overwrite && (folder.is_none() || destination != Destination::Unknown)))
-            .await?;
-        perform_all(&deletions).await?;
+        if !is_empty {
+            return task.perform(self, call).await;
+        }
+        let deletion =
+            is_move.then(|| Step::new(call, OperationName::DeleteObject, &from.bucket, &from.prefix()));
+        if let Some(deletion) = &deletion {
+            deletion.authorise().await?;
+        }
+        marker(call, to).perform().await?;
+        let Some(deletion) = deletion else { return Ok(()) };
+        deletion.perform().await?;
+        leave(call, from, &from.prefix()).await
+    }
+}
+
+impl Transfer<'_> {
+    fn folder_task(&self) -> FolderTask<'_> {
+        FolderTask {
+            action: if self.is_move { Action::Move } else { Action::Copy },
+            from: self.from,
+            to: Some(self.to),
+        }
+    }
+
+    /// Checks the permissions and the conditions for the source, so that a missing one changes nothing.
+    async fn authorise_file(&self, call: &Call<'_>, info: &ObjectInfo) -> Result<Item, Failure> {
+        let Self { from, to, is_move, checked, .. } = *self;
+        // The copy itself checks its source too, but only when it runs.
+        let read = Step::new(call, OperationName::GetObject, &from.bucket, &from.key);
+        read.intending(intent(is_move, &to.key)).authorise().await?;
+        if checked.at(from).is_some_and(|tested| !tested.is_file(Some(info.order))) {
+            return Err(failed_condition().into());
+        }
+        (self.check_file)(info)?;
+        let item = Item::new(from.key.clone(), to.key.clone(), info);
+        self.copy_step(call, &item).authorise().await?;
         if is_move {
-            vacate(
-                call,
-                &from.bucket,
-                &if folder.is_some() { from.prefix() } else { from.key.clone() },
-                None,
-            )
-            .await?;
-            Box::pin(keep_parent(call, from)).await;
+            item.deletion(call, &from.bucket).authorise().await?;
+        }
+        Ok(item)
+    }
+
+    fn copy_step<'a>(&self, call: &'a Call<'a>, item: &'a Item) -> Step<'a> {
+        let step = item.copy(call, [&self.from.bucket, &self.to.bucket], self.is_move);
+        match self.checked.at(self.to) {
+            Some(Tested::File { etag, .. }) if self.may_overwrite => step.with(http::header::IF_MATCH, etag),
+            tested => step.overwriting(self.may_overwrite && tested.is_none()),
+        }
+    }
+
+    /// Returns whether a file was replaced.
+    async fn copy_file(&self, call: &Call<'_>, info: &ObjectInfo) -> Result<bool, Failure> {
+        let (Self { from, to, .. }, item) = (self, self.authorise_file(call, info).await?);
+        let destination = Destination::of(call, to).await?;
+        if destination == Destination::Folder {
+            return Err(destination_exists());
+        }
+        check_destination(call.name_clash(&Bucket::find(call, &to.bucket, None).await?, &to.key).await?)?;
+        self.copy_step(call, &item).perform().await?;
+        if self.is_move {
+            item.deletion(call, &from.bucket).perform().await?;
+            leave(call, from, &from.key).await?;
         }
         Ok(destination == Destination::File)
     }
 }
 
-fn amount_of(items: &[Item]) -> Amount {
-    Amount { bytes: items.iter().map(Item::size).sum(), objects: items.len() as u64 }
+/// Ends the shares of what was moved away from this key or prefix, and keeps the folder that it was in.
+async fn leave(call: &Call<'_>, path: &Path, name: &str) -> Result<(), Failure> {
+    vacate(call, &path.bucket, name, None).await?;
+    Box::pin(keep_parent(call, path)).await;
+    Ok(())
 }
 
 /// The quota that deleting a path gives back, as far as that is known without a listing.
@@ -249,37 +260,4 @@ fn check_paths(from: &Path, to: &Path) -> Result<(), Failure> {
         return Err(denied("Access Denied: the destination is the source, or lies inside it."));
     }
     to.check_names()
-}
-
-/// Looks up each object with the right to read it, so that a missing permission changes nothing.
-async fn items(
-    call: &Call<'_>,
-    from: &Path,
-    to: &Path,
-    objects: &[ListedObject],
-    is_move: bool,
-) -> Result<Vec<Item>, Failure> {
-    if objects.iter().map(|object| object.summary.size).sum::<u64>() > OBJECT_PART_LEN_MAX {
-        return Err(invalid("The folder holds more than 5 GiB. Work on its parts, or use an S3 client."));
-    }
-    let mut items = Vec::new();
-    for key in objects.iter().map(|object| text(&object.key)) {
-        let new_key = format!("{}{}", to.prefix(), key.strip_prefix(&from.prefix()).unwrap_or_default());
-        check_key(&new_key)?;
-        let found = read(call, (from, &key), intent(is_move, &new_key))
-            .authorise()
-            .await
-            .and_then(|granted| granted.2.object());
-        match found {
-            Ok(object) => items.push(Item::new(key, new_key, &object.info)),
-            Err(failure) if failure.is_missing() => {}
-            Err(failure) => return Err(failure),
-        }
-    }
-    Ok(items)
-}
-
-/// This step is only authorised. The copy itself checks its source too, but only when it runs.
-fn read<'a>(call: &'a Call<'a>, (from, key): (&Path, &str), intent: Intent<'a>) -> Step<'a> {
-    Step::new(call, OperationName::GetObject, &from.bucket, key).intending(intent)
 }

@@ -4,26 +4,43 @@ use std::sync::Arc;
 
 use mucura_s3::S3;
 use mucura_s3::front_end::{Call, Failure};
+use tokio::sync::{Semaphore, SemaphorePermit};
 
+use crate::operation::RunOperations;
 use crate::permits::{TreePermit, TreePermits};
 use crate::requester::Authority;
+
+/// How many objects are listed at a time. A page has the whole records, with the contents of small files.
+pub const PAGE_OBJECTS: usize = 1000;
+/// The most files that all operations of a node copy at once. One operation takes at most half of them.
+const COPIES_OF_NODE_MAX: usize = 16;
 
 /// Runs the operations on whole folders, whose number it limits. Clones share everything.
 #[derive(Clone)]
 pub struct Files {
     s3: S3,
     permits: Arc<TreePermits>,
+    copies: Arc<Semaphore>,
 }
 
 impl Files {
-    /// Also has this node resume interrupted renames while it is the leader.
+    /// Also starts the background jobs that run operations and resume interrupted renames.
     pub fn start(s3: S3) -> Self {
         s3.shared().store.resume_renames(Arc::new(Authority(s3.clone())));
-        Self { s3, permits: Arc::default() }
+        let files =
+            Self { s3, permits: Arc::default(), copies: Arc::new(Semaphore::new(COPIES_OF_NODE_MAX)) };
+        let for_job = files.clone();
+        files.s3.shared().store.run(move || RunOperations::new(for_job.clone()));
+        files
     }
 
     pub fn s3(&self) -> &S3 {
         &self.s3
+    }
+
+    /// Waits until an operation may copy another file.
+    pub(crate) async fn copy_permit(&self) -> Option<SemaphorePermit<'_>> {
+        self.copies.acquire().await.ok()
     }
 
     /// Waits until the node may begin another request that works on a whole folder.

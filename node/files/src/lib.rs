@@ -5,10 +5,11 @@
 //!
 //! Invariants:
 //! - Objects are reached only through the steps and grants of `mucura-s3`, so each is authorised as an S3 operation.
-//! - An operation on a folder checks the permission for all its files before it changes one.
+//! - An operation on a folder checks the permission for its files before it changes one.
 //!
 //! It knows nothing of the headers and documents of WebDAV, nor of which front end is calling.
 
+mod activity;
 mod copy;
 mod delete;
 mod facts;
@@ -16,22 +17,26 @@ mod files;
 mod folders;
 mod listing;
 pub mod locks;
+mod operation;
 mod path;
 mod permits;
-mod plan;
+mod readers;
 mod rename;
 mod requester;
 mod tested;
-mod tree;
 
+pub use activity::{Activity, Event, EventKind};
 pub use copy::{FileCheck, Transfer};
-pub use delete::{TreeDeletion, is_marker, is_spared, vacate};
+pub use delete::{is_marker, is_spared, vacate};
 pub use facts::{FolderFacts, file_id, folder_facts, grant_tree};
-pub use files::Files;
+pub use files::{Files, PAGE_OBJECTS};
 pub use folders::{empty_object, keep_parent, make_folder};
-pub use listing::{EarlierVersion, FolderPage, ListedFile, Listing, ListingMode, Totals, history};
+pub use listing::{
+    EarlierVersion, FolderPage, ListedFile, Listing, ListingMode, Totals, history, writers_of_versions,
+};
+pub use operation::{ENTRIES_MAX, Plan, Request, Rights};
 pub use path::{Folder, Path, Resource, invalid};
-pub use plan::{Plan, PlannedTransfer, Readers};
+pub use readers::{AccessChange, Readers};
 pub use rename::folder::FolderMove;
+pub use requester::Client;
 pub use tested::{Checked, Tested, failed_condition};
-pub use tree::{PAGE_OBJECTS, TREE_OBJECTS_MAX};

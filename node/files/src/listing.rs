@@ -8,7 +8,7 @@ mod search;
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use mucura_metadata::{ListQuery, VersionPlace};
+use mucura_metadata::{ListQuery, VersionPlace, VersionRecord};
 use mucura_s3::front_end::{Bucket, Call, Failure, Granted, Step, text, writer};
 use mucura_s3_wire::S3Error;
 use mucura_store::{Copies, StoreError};
@@ -20,6 +20,8 @@ use crate::facts::{FolderFacts, folder_facts, grant_tree};
 
 /// The most earlier names of a file whose versions are listed.
 const NAMES_MAX: usize = 32;
+/// The most versions of a key whose writers are looked up.
+const WRITERS_MAX: usize = 200;
 const PAGE_ENTRIES: usize = 1000;
 /// A request that returns only some of the objects looks at this many pages.
 const PAGES_MAX: usize = 10;
@@ -83,6 +85,8 @@ pub struct EarlierVersion {
     id: String,
     size: u64,
     modified_ms: u64,
+    /// As in [`writers_of_versions`].
+    writer: Option<String>,
 }
 
 /// Sums over files. The empty objects that mark folders are not counted.
@@ -224,8 +228,45 @@ pub async fn history(call: &Call<'_>, bucket: &str, key: &str) -> Result<Vec<Ear
         }
         if by_share.get(&key).copied().flatten().is_some_and(|is_by_share| is_shared || !is_by_share) {
             let id = listed.version.id(listed.order).to_string();
-            found.push(EarlierVersion { key, id, size: summary.size, modified_ms: summary.modified.0 });
+            let writer = writer_name(call, &bucket, &listed.version).await?;
+            found.push(EarlierVersion {
+                key,
+                id,
+                size: summary.size,
+                modified_ms: summary.modified.0,
+                writer,
+            });
         }
     }
     Ok(found)
+}
+
+async fn writer_name(
+    call: &Call<'_>,
+    bucket: &Bucket,
+    version: &VersionRecord,
+) -> Result<Option<String>, Failure> {
+    match call.acts_for(bucket.record.owner) {
+        true => Ok(Some(call.named_owner(writer::of(version)).await?.display_name)),
+        false => Ok(None),
+    }
+}
+
+/// Who has made the newest versions and delete markers of a key, by version ID. Only the bucket's owner, or the members
+/// of its group, learn that.
+pub async fn writers_of_versions(
+    call: &Call<'_>,
+    bucket: &str,
+    key: &str,
+) -> Result<BTreeMap<String, String>, Failure> {
+    let bucket = Step::listing(call, bucket, key, true)?.of_versions().authorise().await?.2.bucket()?;
+    let mut names = BTreeMap::new();
+    for version in bucket.versions_of(&call.fresh, key, WRITERS_MAX).await? {
+        names.extend(
+            writer_name(call, &bucket, &version.record)
+                .await?
+                .map(|name| (version.version_id().to_string(), name)),
+        );
+    }
+    Ok(names)
 }

@@ -1,4 +1,4 @@
-//! Limits how many requests work on whole folders at once. Each holds the list of its folder in memory.
+//! Limits how many requests plan or rename whole folders at once.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};

@@ -2,6 +2,7 @@
 
 pub(crate) mod folder;
 
+use mucura_metadata::site_clock;
 use mucura_s3::front_end::{Call, Conditions, Failure, FileMove, asks_for_copy};
 use mucura_store::ObjectInfo;
 
@@ -53,9 +54,19 @@ impl Files {
                     _ => None,
                 };
                 let is_conditional = !checked.is_empty() && !decides_locally;
-                FolderMove { bucket, from: &from.prefix(), to: &to.prefix(), is_conditional, stamp }
+                let since = call
+                    .fresh
+                    .read_accounts(|accounts| Ok(site_clock(accounts.view)?))
+                    .await?
+                    .last
+                    .timestamp();
+                let [from, to] = [from, to].map(Path::prefix);
+                FolderMove { bucket, from: &from, to: &to, is_conditional, stamp }
                     .perform(self, call)
                     .await?;
+                if let Err(failure) = Box::pin(self.record_rename(call, bucket, [from, to], since)).await {
+                    tracing::debug!(?failure, "a folder rename was not recorded");
+                }
                 false
             }
         };

@@ -1,24 +1,30 @@
-//! Acts for the caller of a folder rename. The gateway and the background job both rebuild the caller from the intent,
-//! so each page is authorised with the permissions of that moment.
+//! Acts for a caller outside an S3 request: in a call of the self-service API, or in background work. The work rebuilds
+//! the caller for each page, so each is authorised with the permissions of that moment.
 
 use std::net::IpAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
+use http::{HeaderMap, Method, Uri};
 use mucura_access::Action;
+use mucura_identity::Principal;
 use mucura_identity::deferred::DeferredCredential;
 use mucura_metadata::rename::FolderRename;
 use mucura_metadata::{Origin, Record, Version, decode, encode_single_version};
 use mucura_s3::S3;
 use mucura_s3::front_end::{
-    Bucket, Call, Failure, Incoming, Item, PlainHead, Sender, Shared, Signer, client_headers, s3_error, text,
+    Bucket, Call, Failure, Incoming, Item, Options, PlainHead, Sender, Shared, Signer, client_headers,
+    s3_error, text,
 };
 use mucura_s3_wire::auth::SignatureForm;
 use mucura_s3_wire::request::check_new_key;
+use mucura_s3_wire::{RequestHead, S3Error};
 use mucura_store::{FolderFile, RenameAuthority, StoreError, Verdict};
 use mucura_types::BucketId;
 use serde::{Deserialize, Serialize};
+
+use crate::files::Files;
 
 /// All that decisions about access know of a request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -58,43 +64,99 @@ impl StoredRequester {
     }
 }
 
-/// What a rebuilt call borrows.
-struct Resumed {
+/// What the calls borrow that the file layer makes for somebody outside an S3 request.
+pub struct Client {
     requester: StoredRequester,
     head: PlainHead,
     sender: Sender,
 }
 
-impl Resumed {
-    fn of(requester: &[u8]) -> Result<Self, StoreError> {
-        let requester: StoredRequester =
-            decode(requester).map_err(|error| StoreError::Internal { detail: error.to_string() })?;
+impl Client {
+    pub fn new(files: &Files, source_ip: Option<IpAddr>, is_secure: bool, headers: &HeaderMap) -> Self {
+        let [user_agent, referer] =
+            client_headers(&RequestHead { method: &Method::POST, uri: &Uri::default(), headers });
+        let request_id = files.s3().shared().new_request_id();
+        Self::of(StoredRequester {
+            credential: None,
+            signature: None,
+            source_ip,
+            is_secure,
+            user_agent,
+            referer,
+            request_id,
+        })
+    }
+
+    pub(crate) fn stored(requester: &[u8]) -> Result<Self, StoreError> {
+        decode(requester).map(Self::of).map_err(|error| StoreError::Internal { detail: error.to_string() })
+    }
+
+    fn of(requester: StoredRequester) -> Self {
         let head = PlainHead::new(requester.user_agent.as_deref(), requester.referer.as_deref());
-        Ok(Self { requester, head, sender: Sender::default() })
+        Self { requester, head, sender: Sender::default() }
+    }
+
+    fn incoming<'a>(&'a self, shared: &'a Shared) -> Incoming<'a> {
+        let incoming =
+            Incoming::new(shared, &self.requester.request_id, self.head.borrow(), None, &self.sender);
+        let options = Options { may_be_editor: false, ..Options::default() };
+        Incoming {
+            source_ip: self.requester.source_ip,
+            secure: self.requester.is_secure,
+            options,
+            ..incoming
+        }
+    }
+
+    /// The call of a user whom the console has authenticated. It waits for the user's rate limits.
+    pub async fn call<'a>(&'a self, files: &'a Files, principal: Principal) -> Result<Call<'a>, Failure> {
+        let (incoming, signer) =
+            (self.incoming(files.s3().shared()), Signer { principal: Arc::new(principal), form: None });
+        let mut call = Call::new(incoming, incoming.fresh().await?, Some(signer), self.head.borrow());
+        call.admit(None).await?;
+        Ok(call)
+    }
+
+    /// The error as this client may see it.
+    pub fn describe(&self, files: &Files, failure: Failure) -> S3Error {
+        self.incoming(files.s3().shared()).describe(failure).0
+    }
+
+    /// The call of a stored requester; `None` if the credential was revoked. `is_person` is for work that needs a
+    /// sign-in, and whose request had one.
+    pub(crate) async fn resume<'a>(
+        &'a self,
+        shared: &'a Shared,
+        is_person: bool,
+    ) -> Result<Option<Call<'a>>, Failure> {
+        let incoming = self.incoming(shared);
+        let (fresh, credential) = (incoming.fresh().await?, self.requester.credential.clone());
+        let found = fresh.read_accounts(move |accounts| {
+            credential
+                .map(|it| if is_person { it.person(accounts) } else { it.principal(accounts) })
+                .transpose()
+        });
+        let principal = match found.await? {
+            Some(None) => return Ok(None),
+            principal => principal.flatten(),
+        };
+        let now_ms = shared.runtime.clock.now_ms();
+        let form =
+            self.requester.signature.as_deref().map(|version| SignatureForm::in_header(version, now_ms));
+        let signer = principal.map(|principal| Signer { principal: Arc::new(principal), form });
+        Ok(Some(Call::new(incoming, fresh, signer, self.head.borrow())))
     }
 
     /// The call and its bucket; `None` if the credential was revoked or the bucket is gone.
-    async fn call<'a>(
+    async fn resume_in<'a>(
         &'a self,
         shared: &'a Shared,
         id: BucketId,
     ) -> Result<Option<(Call<'a>, Bucket)>, Failure> {
-        let (requester, head) = (&self.requester, self.head.borrow());
-        let incoming = Incoming::new(shared, &requester.request_id, head, None, &self.sender);
-        let incoming = Incoming { source_ip: requester.source_ip, secure: requester.is_secure, ..incoming };
-        let (fresh, credential) = (incoming.fresh().await?, requester.credential.clone());
-        let found = fresh.read_accounts(move |accounts| {
-            let principal = credential.map(|credential| credential.principal(accounts)).transpose()?;
-            Ok((principal, mucura_metadata::bucket_name(accounts.view, id)?))
-        });
-        let (principal, name) = match found.await? {
-            (Some(None), _) | (_, None) => return Ok(None),
-            (principal, Some(name)) => (principal.flatten(), name),
-        };
-        let now_ms = shared.runtime.clock.now_ms();
-        let form = requester.signature.as_deref().map(|version| SignatureForm::in_header(version, now_ms));
-        let signer = principal.map(|principal| Signer { principal: Arc::new(principal), form });
-        let call = Call::new(incoming, fresh, signer, head);
+        let Some(call) = self.resume(shared, false).await? else { return Ok(None) };
+        let name =
+            call.fresh.read_accounts(move |accounts| Ok(mucura_metadata::bucket_name(accounts.view, id)?));
+        let Some(name) = name.await? else { return Ok(None) };
         let bucket = Bucket::find(&call, &name, None).await?;
         Ok(Some((call, bucket)))
     }
@@ -107,8 +169,8 @@ pub(crate) async fn may_write(
     bucket: BucketId,
     keys: &[String],
 ) -> Result<bool, Failure> {
-    let resumed = Resumed::of(requester)?;
-    let Some((call, bucket)) = resumed.call(shared, bucket).await? else { return Ok(false) };
+    let client = Client::stored(requester)?;
+    let Some((call, bucket)) = client.resume_in(shared, bucket).await? else { return Ok(false) };
     for key in keys {
         if call.decide_on_key(&bucket, Action::PutObject, key, None, None)?.allowed {
             return Ok(true);
@@ -167,8 +229,8 @@ async fn judge(
     rename: &FolderRename,
     files: &[FolderFile],
 ) -> Result<Option<(Vec<Verdict>, Origin)>, Failure> {
-    let resumed = Resumed::of(&rename.requester)?;
-    let Some((call, bucket)) = resumed.call(shared, rename.bucket).await? else { return Ok(None) };
+    let client = Client::stored(&rename.requester)?;
+    let Some((call, bucket)) = client.resume_in(shared, rename.bucket).await? else { return Ok(None) };
     let mut verdicts = Vec::with_capacity(files.len());
     for FolderFile { key, info } in files {
         let new_key = text(&rename.new_key(key.as_bytes()));
@@ -181,8 +243,8 @@ async fn judge(
 }
 
 async fn copy(shared: &Shared, rename: &FolderRename, file: &FolderFile) -> Result<(), Failure> {
-    let resumed = Resumed::of(&rename.requester)?;
-    let Some((call, bucket)) = resumed.call(shared, rename.bucket).await? else { return Ok(()) };
+    let client = Client::stored(&rename.requester)?;
+    let Some((call, bucket)) = client.resume_in(shared, rename.bucket).await? else { return Ok(()) };
     let new_key = text(&rename.new_key(file.key.as_bytes()));
     let item = Item::new(file.key.clone(), new_key.clone(), &file.info);
     match call.destination_of_move(&bucket, &new_key).await? {

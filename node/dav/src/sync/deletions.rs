@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use mucura_access::Intent;
-use mucura_files::{PAGE_OBJECTS, Path, Resource, TREE_OBJECTS_MAX, is_marker, is_spared};
+use mucura_files::{PAGE_OBJECTS, Path, Resource, is_marker, is_spared};
 use mucura_identity::Principal;
 use mucura_identity::computers::deletions::{self, Verdict};
 use mucura_identity::mounts::Mount;
@@ -17,6 +17,9 @@ use mucura_types::Timestamp;
 
 use super::activity;
 use super::location::{Location, denied, path_in};
+
+/// How many pages of a folder are searched for the files of other users.
+const COUNTED_PAGES_MAX: usize = 10;
 
 /// The path of a DELETE, with what its computer can know of the files in it.
 pub(super) async fn as_known(call: &Call<'_>, location: &Location) -> Result<Path, Failure> {
@@ -85,7 +88,7 @@ async fn files_of_others(
     let listing = Step::listing(call, &path.bucket, &path.prefix(), true)?.intending(Intent::Stat);
     let (bucket, mut after) = (listing.authorise().await?.2.bucket()?, Bytes::new());
     let (mut of_others, mut seen) = (0, 0);
-    for _ in 0..TREE_OBJECTS_MAX / PAGE_OBJECTS {
+    for _ in 0..COUNTED_PAGES_MAX {
         let query =
             ListQuery { prefix: path.prefix().into(), after, max: PAGE_OBJECTS, ..ListQuery::default() };
         let page = bucket.files(&call.fresh, query).await?;

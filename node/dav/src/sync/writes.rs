@@ -193,7 +193,7 @@ async fn copy_or_move(
     Box::pin(files.check_replacement(call, &transfer)).await?;
     Box::pin(deletions::check(call, destination, to)).await?;
     match to.is_folder() {
-        true => files.delete_tree(call, to, Endpoint::Sync.tree_deletion()).await?,
+        true => files.delete_tree(call, to, true).await?,
         false => Step::new(call, OperationName::DeleteObject, &to.bucket, &to.key).perform().await?,
     }
     let call = call.refreshed(BodyFacts::None).await?;

@@ -17,10 +17,11 @@ use mucura_store::{COPIES_AT_ONCE, FolderFile, NameClash, StoreError, Verdict};
 use crate::files::Files;
 use crate::path::{denied, invalid};
 use crate::requester::{Authority, StoredRequester};
-use crate::tree::TREE_OBJECTS_MAX;
 
 /// How often a rename goes back to waiting because an overlapping one has begun first.
 const ATTEMPTS_MAX: u32 = 4;
+/// The most files that one rename copies because they cannot be renamed.
+const COPIES_MAX: usize = 10_000;
 
 pub struct FolderMove<'a> {
     pub bucket: &'a str,
@@ -181,9 +182,9 @@ impl FolderMove<'_> {
         survey.copies += 1;
         survey.largest_copy = survey.largest_copy.max(record.summary.size);
         survey.copied_bytes = survey.copied_bytes.saturating_add(record.summary.size);
-        if survey.copies > TREE_OBJECTS_MAX || survey.copied_bytes > OBJECT_PART_LEN_MAX {
+        if survey.copies > COPIES_MAX || survey.copied_bytes > OBJECT_PART_LEN_MAX {
             return Err(invalid(format!(
-                "More than {TREE_OBJECTS_MAX} files or 5 GiB of the folder would have to be copied, such as {key}. Files \
+                "More than {COPIES_MAX} files or 5 GiB of the folder would have to be copied, such as {key}. Files \
                  are copied if they are locked, have not arrived from another site, or need a permission that you lack."
             )));
         }
