@@ -4,6 +4,7 @@
 
 mod client;
 pub mod computers;
+pub mod files;
 mod grid_client;
 pub mod storage;
 
@@ -32,6 +33,7 @@ pub const GROUPS: &[(&str, &[Declaration])] = &[
     ("Computers", computers::CALLS),
     ("Managed groups", MANAGED),
     ("Usage", storage::USAGE),
+    ("Files", files::CALLS),
     ("Trash", storage::TRASH),
     ("Sharing", storage::SHARING),
 ];

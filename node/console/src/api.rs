@@ -1,12 +1,14 @@
 //! Authenticates a call of the self-service API, checks its role, and runs its handler.
 
 mod computers;
+mod files;
 mod handlers;
 mod storage;
 
 use axum::response::{IntoResponse as _, Response};
 use futures_util::future::BoxFuture;
 use http::{HeaderName, Method, StatusCode, header};
+use mucura_admin_api::self_service::PATH_PREFIX;
 use mucura_admin_api::{Call, Role, self_service_openapi_text};
 use mucura_identity::{AccountError, Caller, Principal, ROOT_USER, authenticate};
 use mucura_people::ServiceError;
@@ -22,6 +24,11 @@ const JSON: [(HeaderName, &str); 1] = [(header::CONTENT_TYPE, "application/json"
 
 /// The calls that root can make in the console.
 const OF_ROOT: [&str; 4] = ["ListOwnDeletedFiles", "ListOwnTrash", "RestoreOwnObjects", "RestoreOwnVersion"];
+/// The calls whose requests can name many files, and the size of their bodies.
+const WITH_SELECTION: [&str; 2] = ["PlanOperation", "StartOperation"];
+const SELECTION_BYTES_MAX: usize = 5 << 20;
+/// The audit log gets this many items of a list in a request.
+const NOTED_ITEMS_MAX: usize = 100;
 
 /// Executes a call for the user who made it.
 trait Handler: Call {
@@ -38,26 +45,32 @@ struct Route {
     role: Role,
     /// Whether a body is a request of this call.
     is_well_formed: fn(&[u8]) -> bool,
-    run: for<'a> fn(&'a Visit, Principal) -> BoxFuture<'a, Result<Response, ServiceError>>,
+    run: Run,
 }
+
+type Run = for<'a> fn(&'a Visit, Principal) -> BoxFuture<'a, Result<Response, ServiceError>>;
 
 impl Route {
     const fn to<C: Handler>() -> Self {
+        Self::with::<C>(run::<C>)
+    }
+
+    const fn with<C: Call>(run: Run) -> Self {
         Self {
             name: C::NAME,
             method: C::METHOD,
             role: C::ROLE,
             is_well_formed: |body| parse::<C>(body).is_ok(),
-            run: run::<C>,
+            run,
         }
     }
 }
 
 fn routes() -> impl Iterator<Item = &'static Route> {
-    [handlers::ROUTES, computers::ROUTES, storage::ROUTES].into_iter().flatten()
+    [handlers::ROUTES, computers::ROUTES, storage::ROUTES, files::ROUTES].into_iter().flatten()
 }
 
-fn parse<C: Handler>(body: &[u8]) -> Result<C, AccountError> {
+fn parse<C: Call>(body: &[u8]) -> Result<C, AccountError> {
     serde_json::from_slice(if body.is_empty() { b"{}" } else { body })
         .map_err(|error| AccountError::Invalid(format!("{}: {error}", C::NAME)))
 }
@@ -82,6 +95,13 @@ pub(crate) fn failure(error: &ServiceError) -> Response {
     (error.code.status(), JSON, format!("{}\n", serde_json::json!(error))).into_response()
 }
 
+/// The limit on the body of this request, if it is higher than usual. Only a signed-in caller gets that.
+pub(crate) async fn higher_body_limit(visit: &Visit) -> Option<usize> {
+    let name =
+        visit.parts.uri.path().strip_prefix(PATH_PREFIX).filter(|name| WITH_SELECTION.contains(name))?;
+    caller(visit, name).await.ok().map(|_| SELECTION_BYTES_MAX)
+}
+
 pub(crate) async fn serve(visit: &Visit, name: &str) -> Response {
     if name == "openapi.json" {
         return (JSON, self_service_openapi_text()).into_response();
@@ -103,11 +123,12 @@ pub(crate) async fn serve(visit: &Visit, name: &str) -> Response {
         true => (route.run)(visit, caller.clone()).await,
         false => Err(AccountError::Forbidden("you are not a manager of any group".to_owned()).into()),
     };
-    if route.method != Method::GET && (route.is_well_formed)(&visit.body) {
+    let is_noted = route.method != Method::GET && name != "GetOperation";
+    if is_noted && (route.is_well_formed)(&visit.body) {
         let request =
             serde_json::from_slice(&visit.body).ok().filter(Value::is_object).map(without_passwords);
         visit.note(route.name, Some(&caller), request, result.as_ref().err());
-    } else if route.method != Method::GET {
+    } else if is_noted {
         // A password could be anywhere in such a body, and the parser's error quotes it.
         let malformed = AccountError::Invalid("the request is malformed".to_owned()).into();
         visit.note(route.name, Some(&caller), None, Some(&malformed));
@@ -125,6 +146,7 @@ fn without_passwords(mut request: Value) -> Value {
             {
                 "(hidden)".into()
             }
+            Value::Array(items) => items.into_iter().take(NOTED_ITEMS_MAX).collect(),
             other => without_passwords(other),
         };
     }
@@ -146,7 +168,10 @@ async fn caller(visit: &Visit, name: &str) -> Result<Principal, ServiceError> {
     }
     let person = visit.owner_of_files().await?.ok_or(AccountError::NotSignedIn)?;
     visit.check_script()?;
-    if person.user == ROOT_USER && !OF_ROOT.contains(&name) {
+    if person.user == ROOT_USER
+        && !OF_ROOT.contains(&name)
+        && !files::ROUTES.iter().any(|route| route.name == name)
+    {
         return Err(forbidden("root has no account; sign in as a user"));
     }
     Ok(person)

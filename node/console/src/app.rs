@@ -11,7 +11,7 @@ use crate::visit::Visit;
 
 pub(crate) const VIEWER_PATH: &str = "/viewer";
 /// The first segments of the paths that the application routes itself.
-const VIEWS: [&str; 5] = ["files", "sharing", "trash", "account", "operate"];
+const VIEWS: [&str; 6] = ["files", "sharing", "trash", "activity", "account", "operate"];
 
 pub(crate) fn is_view(path: &str) -> bool {
     path.split('/').nth(1).is_some_and(|first| VIEWS.contains(&first))

@@ -1,6 +1,7 @@
 //! Converts between accounts and the types that the admin API and the self-service API share.
 
 pub mod computers;
+pub(crate) mod operations;
 pub mod quotas;
 pub mod reports;
 pub mod shares;
@@ -29,6 +30,10 @@ pub fn owner_name(accounts: &Accounts<'_>, id: UserId) -> Result<String, Account
         ANONYMOUS_USER => "anonymous".to_owned(),
         _ => accounts.name_of(id)?.unwrap_or_else(|| id.to_string()),
     })
+}
+
+fn name_of(accounts: &Accounts<'_>, id: Option<UserId>) -> Result<Option<String>, AccountError> {
+    id.map(|id| owner_name(accounts, id)).transpose()
 }
 
 pub fn time(at: Timestamp) -> String {

@@ -4,7 +4,21 @@ use mucura_admin_api::{ErrorCode, Refusal};
 use mucura_identity::{AccountError, Denial};
 use mucura_metadata::Rejection;
 use mucura_people::ServiceError;
+use mucura_s3_wire::S3Error;
 use mucura_store::StoreError;
+
+/// The error of an API call that the file layer has refused.
+pub(crate) fn from_s3(error: S3Error) -> ServiceError {
+    let message = error.message.trim_end_matches('.').to_owned();
+    match error.status().as_u16() {
+        400 => AccountError::Invalid(message).into(),
+        403 => AccountError::Forbidden(message).into(),
+        404 => AccountError::NotFound(message).into(),
+        500 => AccountError::Internal(message).into(),
+        501..=504 => StoreError::Unavailable { reason: message }.into(),
+        _ => AccountError::Conflict(message).into(),
+    }
+}
 
 /// Internal errors are logged here, and the caller learns no details of them.
 pub fn to_api_error(error: &ServiceError) -> Refusal {

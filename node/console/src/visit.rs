@@ -55,15 +55,10 @@ impl Visit {
             }
             return Ok(());
         }
-        let body = timeout(BODY_TIMEOUT, Limited::new(body, BODY_BYTES_MAX).collect())
-            .await
-            .ok()
-            .and_then(Result::ok);
-        let invalid = || {
-            AccountError::Invalid(format!(
-                "the request body is incomplete, or longer than {BODY_BYTES_MAX} bytes"
-            ))
-        };
+        let limit = crate::api::higher_body_limit(self).await.unwrap_or(BODY_BYTES_MAX);
+        let body = timeout(BODY_TIMEOUT, Limited::new(body, limit).collect()).await.ok().and_then(Result::ok);
+        let invalid =
+            || AccountError::Invalid(format!("the request body is incomplete, or longer than {limit} bytes"));
         self.body = body.ok_or_else(invalid)?.to_bytes();
         Ok(())
     }

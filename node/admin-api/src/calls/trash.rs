@@ -48,6 +48,11 @@ object! {
         /// Whether a restore would open it to people who could not read it before.
         #[serde(default)]
         pub new_readers: bool,
+        /// The user who has written it.
+        pub written_by: Option<String>,
+        /// The user who has deleted or overwritten it. It is `null` if the bucket's owner has done that with an S3 or
+        /// WebDAV client, or if a lifecycle rule or another site has.
+        pub removed_by: Option<String>,
     }
 }
 
@@ -62,6 +67,8 @@ impl TrashedVersion {
             replaced: false,
             restores_to: None,
             new_readers: false,
+            written_by: Some("alice".to_owned()),
+            removed_by: Some("bob".to_owned()),
         }
     }
 }

@@ -71,13 +71,16 @@ object! {
         pub bucket: String,
         /// List only keys that begin with this prefix.
         pub prefix: Option<String>,
+        /// In place of `prefix`: list the earlier contents of the file with this key, also under its earlier names.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub history_of: Option<String>,
         /// The continuation token from the previous response; omit it in the first call.
         pub place: Option<String>,
     }
 }
 
 call!(ListOwnTrash => Trash, POST, User, {
-    (Self { bucket: "user-alice".to_owned(), prefix: None, place: None }, Trash { versions: vec![TrashedVersion::example()], place: None })
+    (Self { bucket: "user-alice".to_owned(), prefix: None, history_of: None, place: None }, Trash { versions: vec![TrashedVersion::example()], place: None })
 });
 
 object! {
@@ -124,6 +127,9 @@ object! {
         pub key: String,
         /// The ID that `ListOwnTrash` gives for the version.
         pub id: String,
+        /// The present key of the version's file, if that was renamed. The version then replaces that file.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub to: Option<String>,
         /// Whether the call fails if the key has a current version; `false` by default.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         pub only_if_deleted: bool,
@@ -136,7 +142,7 @@ object! {
 call!(RestoreOwnVersion => Undeleted, POST, User, {
     let TrashedVersion { key, id, .. } = TrashedVersion::example();
     let bucket = "user-alice".to_owned();
-    let request = Self { bucket, key, id, only_if_deleted: true, allow_new_readers: true };
+    let request = Self { bucket, key, id, to: None, only_if_deleted: true, allow_new_readers: true };
     (request, Undeleted { restored: 1, denied: None, withheld: None, unreadable: None, place: None })
 });
 
@@ -422,12 +428,14 @@ object! {
         /// Whether a restore would open it to people who could not read it before.
         #[serde(default)]
         pub new_readers: bool,
+        /// The user who has deleted it, as in `ListOwnTrash`.
+        pub removed_by: Option<String>,
     }
 }
 
 call!(ListOwnDeletedFiles => DeletedFiles, POST, User, {
-    let TrashedVersion { key, id, size, removed, .. } = TrashedVersion::example();
-    let files = vec![DeletedFile { key, size, removed, id: Some(id), markers: Vec::new(), new_readers: false }];
+    let TrashedVersion { key, id, size, removed, removed_by, .. } = TrashedVersion::example();
+    let files = vec![DeletedFile { key, size, removed, id: Some(id), markers: Vec::new(), new_readers: false, removed_by }];
     (Self { bucket: "user-alice".to_owned(), prefix: None, place: None }, DeletedFiles { files, place: None })
 });
 

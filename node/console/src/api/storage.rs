@@ -107,6 +107,12 @@ impl Handler for GetOwnUsageReport {
 impl Handler for ListOwnTrash {
     async fn handle(self, console: &Console, caller: Caller) -> Result<Trash, ServiceError> {
         let read = console.service.read(move |accounts| {
+            if let Some(key) = &self.history_of {
+                return describe::trash::history(
+                    accounts,
+                    &TrashGrant::new(accounts, &caller, &self.bucket, key)?,
+                );
+            }
             let grant =
                 TrashGrant::new(accounts, &caller, &self.bucket, self.prefix.as_deref().unwrap_or_default())?;
             describe::trash::list(accounts, &grant, self.place.as_deref())
@@ -121,6 +127,7 @@ impl Handler for RestoreOwnObjects {
         let grant =
             console.service.read(move |accounts| TrashGrant::new(accounts, &caller, &self.bucket, &prefix));
         let wanted = Undelete {
+            selection: mucura_store::RestoreSelection::default(),
             grant: grant.await?,
             since: Timestamp(self.since_ms.unwrap_or(0)),
             replaced: self.replaced,
@@ -134,13 +141,14 @@ impl Handler for RestoreOwnObjects {
 
 impl Handler for RestoreOwnVersion {
     async fn handle(self, console: &Console, caller: Caller) -> Result<Undeleted, ServiceError> {
+        let to = self.to.map(Into::into);
         let read = console.service.read(move |accounts| {
             let grant = TrashGrant::new(accounts, &caller, &self.bucket, &self.key)?;
             Ok((describe::trash::find(accounts, &grant, &self.id)?, grant))
         });
         let (place, grant) = read.await?;
         let options =
-            RestoreOptions { only_if_deleted: self.only_if_deleted, has_consent: self.allow_new_readers };
+            RestoreOptions { to, only_if_deleted: self.only_if_deleted, has_consent: self.allow_new_readers };
         console
             .service
             .store()

@@ -8,11 +8,12 @@ use mucura_identity::trash::{ListedTrash, Restorable, TrashGrant};
 use mucura_identity::{AccountError, Accounts};
 use mucura_metadata::TrashPlace;
 use mucura_people::ServiceError;
+use mucura_s3::front_end::writer;
 use mucura_store::{Store, Undelete, UndeletePlace, UndeletedPage};
 
 use tokio::time::Instant;
 
-use super::time;
+use super::{name_of, time};
 
 const PAGE: usize = 1000;
 /// Few versions are hidden, so a call examines more of them.
@@ -38,9 +39,21 @@ fn parse_place(text: &str) -> Option<TrashPlace> {
 
 pub fn list(accounts: &Accounts<'_>, grant: &TrashGrant, place: Option<&str>) -> Result<Trash, AccountError> {
     let after = place.map(|text| parse_place(text).ok_or_else(bad_place)).transpose()?;
-    let found = grant.list(accounts, after.as_ref(), PAGE)?;
+    versions(accounts, grant, &grant.list(accounts, after.as_ref(), PAGE)?)
+}
+
+/// The prefix of the grant is the key of the file.
+pub(crate) fn history(accounts: &Accounts<'_>, grant: &TrashGrant) -> Result<Trash, AccountError> {
+    versions(accounts, grant, &grant.history(accounts, PAGE)?)
+}
+
+fn versions(
+    accounts: &Accounts<'_>,
+    grant: &TrashGrant,
+    found: &[ListedTrash],
+) -> Result<Trash, AccountError> {
     let mut trash = Trash { versions: Vec::new(), place: None };
-    for ListedTrash { place, trashed, is_replaced, destination } in &found {
+    for ListedTrash { place, trashed, is_replaced, destination, remover } in found {
         let key = String::from_utf8_lossy(&place.key).into_owned();
         trash.place = (found.len() == PAGE).then(|| format!("{}:{}:{key}", place.change, place.order));
         trash.versions.push(TrashedVersion {
@@ -52,6 +65,8 @@ pub fn list(accounts: &Accounts<'_>, grant: &TrashGrant, place: Option<&str>) ->
             restores_to: (*destination != place.key)
                 .then(|| String::from_utf8_lossy(destination).into_owned()),
             new_readers: grant.trashed_needs_consent((place, trashed), destination),
+            removed_by: name_of(accounts, remover.map(|it| it.user))?,
+            written_by: name_of(accounts, Some(writer::of(&trashed.version)))?,
             key,
         });
     }
@@ -82,16 +97,19 @@ pub(crate) fn deleted(
             (found, last.map(|key| UndeletePlace::Removed { after: Some(key) }))
         }
     };
-    let describe = |Restorable { key, size, removed, markers, place, needs_consent }| DeletedFile {
-        new_readers: needs_consent,
-        key: String::from_utf8_lossy(&key).into_owned(),
-        size,
-        removed: time(removed),
-        id: place.as_ref().map(id_of),
-        markers: markers.iter().map(ToString::to_string).collect(),
+    let describe = |Restorable { key, size, removed, markers, place, needs_consent, removed_by }| {
+        Ok(DeletedFile {
+            removed_by: name_of(accounts, removed_by)?,
+            new_readers: needs_consent,
+            key: String::from_utf8_lossy(&key).into_owned(),
+            size,
+            removed: time(removed),
+            id: place.as_ref().map(id_of),
+            markers: markers.iter().map(ToString::to_string).collect(),
+        })
     };
     Ok(DeletedFiles {
-        files: found.into_iter().map(describe).collect(),
+        files: found.into_iter().map(describe).collect::<Result<_, AccountError>>()?,
         place: next.as_ref().map(UndeletePlace::to_token),
     })
 }
@@ -121,7 +139,7 @@ pub fn restore_place(token: Option<&str>) -> Result<UndeletePlace, AccountError>
 }
 
 pub async fn restore(store: &Store, wanted: &Undelete, deadline: Instant) -> Result<Undeleted, ServiceError> {
-    let UndeletedPage { restored, denied, withheld, unreadable, next } =
+    let UndeletedPage { restored, denied, withheld, unreadable, next, .. } =
         store.undelete(wanted, deadline).await?;
     Ok(Undeleted {
         restored,
