@@ -3,12 +3,13 @@
 use serde_json::json;
 
 use crate::harness::{Request, Site, Tree, User};
+use crate::operations;
 
 const BUCKET: &str = "user-alice";
 const BEFORE: [&str; 4] = ["data/a", "data/sub/b", "notes", "other"];
 
 /// A request, and the keys that it removes and adds. One without a change must be refused.
-const CASES: [(&str, &str); 17] = [
+const CASES: [(&str, &str); 21] = [
     ("write new", "+new"),
     ("write data/new", "+data/new"),
     ("write data", ""),
@@ -17,7 +18,8 @@ const CASES: [(&str, &str); 17] = [
     ("mkdir notes/", ""),
     ("mkdir notes/below/", ""),
     ("copy notes new", "+new"),
-    ("copy notes data", ""),
+    ("copy data/ new/", "+new/a +new/sub/b"),
+    ("copy data/ data/sub/inside/", ""),
     ("copy notes other/below", ""),
     ("move notes data/notes", "-notes +data/notes"),
     ("move notes other", ""),
@@ -25,6 +27,9 @@ const CASES: [(&str, &str); 17] = [
     ("move notes other/below", ""),
     ("move data/ new/", "-data/a -data/sub/b +new/a +new/sub/b"),
     ("move data/ notes/", ""),
+    ("delete notes", "-notes"),
+    ("delete data/sub/", "-data/sub/b"),
+    ("delete nothing", ""),
     ("move data/ data/sub/inside/", ""),
 ];
 
@@ -41,6 +46,7 @@ fn request(site: &Site, user: &User, front_end: FrontEnd, (verb, from, to): (&st
         "write" => "PUT",
         "mkdir" => "MKCOL",
         "copy" => "COPY",
+        "delete" => "DELETE",
         _ => "MOVE",
     };
     let (tree, source) = (Tree::of(site, &user.client), format!("/{BUCKET}/{from}"));
@@ -50,16 +56,32 @@ fn request(site: &Site, user: &User, front_end: FrontEnd, (verb, from, to): (&st
             .client
             .dav(method, &source)
             .header("destination", &format!("{}/{BUCKET}/{to}", site.s3_url())),
+        // A sync client's deletion would spare the files that it has not fetched.
+        (FrontEnd::Sync, "delete") => tree.dav(method, &format!("/{from}")),
         (FrontEnd::Sync, _) => {
             tree.sync(method, &format!("/{from}")).header("destination", &tree.url_of(&format!("/{to}")))
         }
-        (FrontEnd::Console, "copy") => in_console(to).header("x-amz-copy-source", &source),
-        (FrontEnd::Console, "move") => in_console(&format!("{to}?renameObject"))
-            .header("x-amz-rename-source", &source)
-            .header("if-none-match", "*"),
         (FrontEnd::Console, _) => in_console(from),
     };
     request.header("overwrite", "F").body(if verb == "write" { "new" } else { "" })
+}
+
+/// The console uploads through S3, and has operations for the rest.
+async fn has_worked(
+    site: &Site,
+    user: &User,
+    front_end: FrontEnd,
+    case @ (verb, from, to): (&str, &str, &str),
+) -> bool {
+    if matches!(front_end, FrontEnd::Console) && !["write", "mkdir"].contains(&verb) {
+        let request = operations::request(verb, &format!("{BUCKET}/{from}"), &format!("{BUCKET}/{to}"));
+        let started = user.try_call("StartOperation", json!({ "request": request })).await;
+        assert!(started.status < 500, "{started:?}");
+        return started.status == 200 && operations::end_of(user, started.json()).await["skipped"] == 0;
+    }
+    let response = request(site, user, front_end, case).await;
+    assert!([2, 4].contains(&(response.status / 100)), "{response:?}");
+    response.status / 100 == 2
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -75,10 +97,9 @@ async fn all_front_ends_have_the_same_rules_for_names() {
             let words = Vec::from_iter(case.split(' '));
             let [from, to] = [words[1], words[words.len() - 1]].map(|path| format!("{folder}{path}"));
 
-            let response = request(&site, &alice, front_end, (words[0], &from, &to)).await;
+            let has_worked = has_worked(&site, &alice, front_end, (words[0], &from, &to)).await;
 
-            let class = if changes.is_empty() { 4 } else { 2 };
-            assert_eq!(response.status / 100, class, "{case} at {front_end:?}: {response:?}");
+            assert_eq!(has_worked, !changes.is_empty(), "{case} at {front_end:?}");
             let mut expected = Vec::from(BEFORE);
             expected.retain(|key| !changes.split(' ').any(|change| change.strip_prefix('-') == Some(key)));
             expected.extend(changes.split(' ').filter_map(|change| change.strip_prefix('+')));

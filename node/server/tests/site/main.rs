@@ -6,6 +6,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
 
 mod account_changes;
+mod activity;
 mod backend_faults;
 mod backends;
 mod colleagues;
@@ -20,6 +21,7 @@ mod isolation;
 mod links;
 mod names;
 mod network_drives;
+mod operations;
 mod permissions;
 mod plans;
 mod quotas;

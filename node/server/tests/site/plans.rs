@@ -3,24 +3,30 @@
 use serde_json::{Value, json};
 
 use crate::harness::{Response, Site, User};
+use crate::operations::request;
 
 async fn ask(user: &User, from: &str, to: &str, is_move: bool) -> Response {
-    let [(bucket, from), (to_bucket, to)] = [from, to].map(|place| place.split_once('/').unwrap());
-    let body = json!({ "to_bucket": to_bucket, "is_move": is_move, "entries": [[from, to]] });
-    user.browser("POST", &format!("/s3/{bucket}?x-mucura-plan=1")).body(body.to_string()).await
+    user.try_call(
+        "PlanOperation",
+        json!({ "request": request(if is_move { "move" } else { "copy" }, from, to) }),
+    )
+    .await
 }
 
-/// The plan without its empty fields.
+/// What the plan says about access, without its empty fields, and with only the IDs of shares.
 async fn plan(user: &User, from: &str, to: &str, is_move: bool) -> Value {
     fn prune(value: &mut Value) -> bool {
-        if let Value::Object(fields) = value {
-            fields.retain(|_, field| prune(field));
+        match value {
+            Value::Object(fields) => fields.retain(|_, field| prune(field)),
+            Value::Array(shares) => shares.iter_mut().for_each(|share| *share = share["id"].take()),
+            _ => {}
         }
         ![json!(null), json!(false), json!([]), json!({})].contains(value)
     }
-    let mut plan = ask(user, from, to, is_move).await.expect(200).json();
-    prune(&mut plan);
-    plan
+    let plan = ask(user, from, to, is_move).await.expect(200).json();
+    let mut access = json!({ "gains": plan["gains"], "losses": plan["losses"], "ending": plan["ending"] });
+    prune(&mut access);
+    access
 }
 
 async fn users_with_files(site: &Site) -> [User; 3] {
@@ -69,20 +75,21 @@ async fn a_recipient_learns_that_there_are_other_readers_and_a_stranger_nothing(
     let into = async |to: &str| plan(&bob, "user-bob/report", &format!("user-alice/{to}"), true).await;
     assert_eq!(into("plots/report").await, json!({ "gains": { "user": "alice" } }));
 
-    let probes = async || {
-        let out_of_plots = plan(&carol, "user-alice/plots/", "user-carol/plots/", true).await;
-        [out_of_plots, plan(&carol, "user-carol/file", "user-alice/plots/file", true).await]
-    };
     carol.client.put("/user-carol/file", "x").await;
     alice.link("user-alice", "plots/").await;
     site.set_quota("user", Some("alice"), json!({ "bytes": 1 })).await;
-    assert_eq!(probes().await, [json!({}), json!({ "gains": { "others": true } })]);
+    for name in ["plots/mass", "plots/nothing", "plots/"] {
+        let other = format!("user-alice/{name}");
+        ask(&carol, &other, "user-carol/new", true).await.expect(403);
+        let refused = ask(&carol, "user-carol/file", &other, true).await;
+        assert_eq!(refused.expect(403).json()["message"], "Access Denied", "{name}");
+    }
 
     site.set_quota("user", Some("alice"), json!({ "bytes": 10_000 })).await;
     alice.share("user-alice", "plots/", "carol", false).await;
     let all = json!({ "gains": { "user": "alice", "by_link": true, "others": true } });
     assert_eq!(into("plots/report").await, all);
-    assert_eq!(into("report").await, json!({ "gains": { "others": true } }));
+    ask(&bob, "user-bob/report", "user-alice/report", true).await.expect(403);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -129,13 +136,18 @@ async fn copies_that_exceed_a_quota_and_malformed_plans_are_refused() {
     site.set_quota("group", Some("juno"), json!({ "bytes": 1500 })).await;
 
     for (to, is_move) in [("group-juno/plots/", true), ("archive/plots/", false)] {
-        assert!(ask(&alice, "user-alice/plots/", to, is_move).await.text().contains("QuotaExceeded"), "{to}");
+        assert!(
+            ask(&alice, "user-alice/plots/", to, is_move).await.text().contains("Quota exceeded"),
+            "{to}"
+        );
     }
     ask(&alice, "user-alice/plots/", "archive/plots/", true).await.expect(200);
     ask(&alice, "user-alice/diary", "group-juno/diary", true).await.expect(200);
-    ask(&alice, "user-alice/diary", "nowhere/diary", true).await.expect_error(404, "NoSuchBucket");
-    let malformed = alice.browser("POST", "/s3/user-alice?x-mucura-plan=1").body("[").await;
-    malformed.expect_error(400, "InvalidRequest");
+    ask(&alice, "user-alice/diary", "nowhere/diary", true).await.expect(404);
+    for paths in [json!([]), json!([""]), json!(["k".repeat(1025)])] {
+        let request = json!({ "action": "delete", "bucket": "user-alice", "paths": paths });
+        alice.try_call("PlanOperation", json!({ "request": request })).await.expect(400);
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
