@@ -4,6 +4,7 @@ mod account;
 mod client_config;
 pub(crate) mod computers;
 mod credentials;
+mod files;
 mod grid_config;
 mod login;
 mod login_file;
@@ -33,6 +34,9 @@ pub(crate) enum UserAction {
     /// Shows and manages your own account and keys, and the groups that you manage.
     #[command(after_help = account::EXAMPLES)]
     Account(account::AccountArguments),
+    /// Moves, copies and deletes your files and folders, undoes that, and shows who has changed what.
+    #[command(after_help = files::EXAMPLES)]
+    Files(files::FilesArguments),
     /// Lists and restores your deleted and overwritten files.
     #[command(after_help = trash::EXAMPLES)]
     Trash(trash::TrashArguments),
@@ -49,6 +53,7 @@ impl UserAction {
             Self::Credentials(arguments) => arguments.run().await,
             Self::ClientConfig(arguments) => arguments.run(out).await,
             Self::Account(arguments) => arguments.run(out).await,
+            Self::Files(arguments) => arguments.run(out).await,
             Self::Trash(arguments) => arguments.run(out).await,
             Self::Share(arguments) => arguments.run(out).await,
         }

@@ -192,7 +192,8 @@ pub(crate) async fn list(
         if trash.versions.is_empty() {
             return format!("The trash has nothing from {bucket}/{}.\n", path.as_deref().unwrap_or_default());
         }
-        let mut table = Table::new(&["REMOVED (UTC)", "WRITTEN (UTC)", "SIZE", "ID", "NOW", "KEY"]);
+        let mut table =
+            Table::new(&["REMOVED (UTC)", "WRITTEN (UTC)", "SIZE", "ID", "NOW", "REMOVED BY", "KEY"]);
         for version in &trash.versions {
             let now = if version.replaced { "replaced" } else { "deleted" }.to_owned();
             let [removed, written] = [&version.removed, &version.modified].map(|time| to_the_second(time));
@@ -200,7 +201,15 @@ pub(crate) async fn list(
                 .restores_to
                 .as_ref()
                 .map_or_else(|| version.key.clone(), |to| format!("{} (returns as {to})", version.key));
-            table.row([removed, written, bytes(version.size), version.id.clone(), now, key]);
+            table.row([
+                removed,
+                written,
+                bytes(version.size),
+                version.id.clone(),
+                now,
+                version.removed_by.clone().unwrap_or_else(|| "-".to_owned()),
+                key,
+            ]);
         }
         table.to_string()
     })

@@ -69,7 +69,7 @@ impl TrashArguments {
         match self.command {
             TrashCommand::List { location } => {
                 let fetch = async |ListTrash { bucket, prefix, place }| {
-                    login.call(&ListOwnTrash { bucket, prefix, place }).await
+                    login.call(&ListOwnTrash { bucket, prefix, history_of: None, place }).await
                 };
                 trash::list(location, out, fetch).await
             }
@@ -81,6 +81,7 @@ impl TrashArguments {
                             bucket,
                             key,
                             id,
+                            to: None,
                             only_if_deleted: false,
                             allow_new_readers: restore.allow_new_readers,
                         })
