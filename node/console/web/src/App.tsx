@@ -7,6 +7,7 @@ import { ComputerNotices, Computers } from "./account/Computers";
 import { Keys } from "./account/Keys";
 import { Folder } from "./files/Folder";
 import { parsePath } from "./files/paths";
+import { OperationNotices } from "./files/planned";
 import { Spaces } from "./files/Spaces";
 import { Storage } from "./history/Storage";
 import { Navigation } from "./Navigation";
@@ -24,6 +25,7 @@ import { Toast } from "./ui/Toast";
 import { Tray, UnsentNotices } from "./uploads/Tray";
 
 const Account = lazy(async () => ({ default: (await import("./lazyViews")).Account }));
+const Activity = lazy(async () => ({ default: (await import("./lazyViews")).Activity }));
 const Connect = lazy(async () => ({ default: (await import("./lazyViews")).Connect }));
 const Trash = lazy(async () => ({ default: (await import("./lazyViews")).Trash }));
 const Operate = lazy(() => import("./operate/Operate"));
@@ -59,6 +61,7 @@ export function App(): ReactNode {
         {!path.startsWith("/operate") && path !== "/sharing/given" && <SuspensionNotice />}
         {!path.startsWith("/operate") && <ComputerNotices path={path} />}
         {!path.startsWith("/operate") && <UnsentNotices />}
+        {!path.startsWith("/operate") && <OperationNotices />}
         <Boundary key={path}>
           <Suspense fallback={<Loading />}>
             <View path={path} />
@@ -90,6 +93,7 @@ function View({ path }: { path: string }): ReactNode {
   if (OfUser) return <OfUser />;
   if (path === "/account/connect") return <Connect />;
   if (section === "files") return place.bucket ? <Folder folder={place} /> : <Spaces />;
+  if (section === "activity") return <Activity bucket={place.bucket} />;
   if (section === "trash") return <Trash folder={place} />;
   return (
     <Page title={t("Not found")}>

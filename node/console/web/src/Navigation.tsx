@@ -70,8 +70,11 @@ function Group({ title, items, current }: { title: string; items: Array<Item | f
 function UserItems({ path }: { path: string }): ReactNode {
   const [spaces, shares] = [useSpaces().data ?? [], useOwn("ListOwnShares").data];
   const [section, { bucket }] = parsePath(path);
-  const current =
-    section === "trash" ? "/trash" : bucket && section === "files" ? folderUrl({ bucket, key: "" }) : path;
+  const current = ["trash", "activity"].includes(section)
+    ? `/${section}`
+    : bucket && section === "files"
+      ? folderUrl({ bucket, key: "" })
+      : path;
   const isUser = session.user !== null;
   if (!isUser && !isRoot()) return null;
   const ofSpaces = spaces
@@ -94,6 +97,7 @@ function UserItems({ path }: { path: string }): ReactNode {
         title={t("Tools")}
         current={current}
         items={[
+          ["/activity", "clock", t("Activity")],
           ["/trash", "trash", t("Deleted files")],
           isUser && ["/account/storage", "chart", t("Storage")],
           ["/account/connect", "computer", t("Connect a computer")],

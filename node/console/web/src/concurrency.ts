@@ -1,5 +1,7 @@
 // Limits how much runs at once.
 
+export const REQUESTS_AT_ONCE = 4;
+
 /** Calls `work` for every item, at most `width` at a time. After a failure no item begins, and the first error is thrown. */
 export async function forEachAtOnce<T>(items: T[], width: number, work: (item: T) => Promise<void>): Promise<void> {
   const queue = items.values();

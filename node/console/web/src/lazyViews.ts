@@ -2,4 +2,5 @@
 
 export { Account } from "./account/Account";
 export { Connect } from "./account/Connect";
+export { Activity } from "./history/Activity";
 export { Trash } from "./history/Trash";

@@ -62,6 +62,7 @@ export interface Version {
   modified: string;
   isLatest: boolean;
   isDeleteMarker: boolean;
+  writer?: string | null;
 }
 
 export type ListMode = "folder" | "tree" | "totals" | "conflicts";
@@ -77,11 +78,6 @@ export async function listPage(
   const { marker = "", search = "", signal } = options;
   const query = { "x-mucura-list": mode, prefix: key, marker, ...(search && { "x-mucura-search": search }) };
   return (await s3("GET", { bucket, key: "" }, { query, signal })).json();
-}
-
-/** Whether this site accepts conditional writes to the bucket of a place. */
-export async function isHomeOf(place: Place): Promise<boolean> {
-  return (await listPage(place, "folder", {})).is_home;
 }
 
 export async function* listPages(folder: Place, mode: ListMode, signal?: AbortSignal): AsyncGenerator<FolderPage> {
@@ -147,11 +143,17 @@ export async function listVersions(
 /** The versions that a file has left under its earlier names, the newest first. */
 export async function listEarlierVersions({ bucket, key }: Place): Promise<Version[]> {
   const response = await s3("GET", { bucket, key: "" }, { query: { "x-mucura-list": "history", prefix: key } });
-  const found: Array<{ key: string; id: string; size: number; modified_ms: number }> = await response.json();
+  const found: Array<{ key: string; id: string; size: number; modified_ms: number; writer: string | null }> =
+    await response.json();
   return found.map(({ modified_ms, ...version }) => ({
     ...version,
     modified: new Date(modified_ms).toISOString(),
     isLatest: false,
     isDeleteMarker: false,
   }));
+}
+
+/** Who has made the versions of a file, by their IDs. */
+export async function listWriters({ bucket, key }: Place): Promise<Record<string, string>> {
+  return (await s3("GET", { bucket, key: "" }, { query: { "x-mucura-list": "writers", prefix: key } })).json();
 }

@@ -42,7 +42,7 @@ export function Folder({ folder }: { folder: Place }): ReactNode {
   const entries = useMemo(() => [...listing.entries, ...elsewhere.entries], [listing.entries, elsewhere.entries]);
   const first = listing.query.data?.pages[0];
   const space = useSpaces().data?.find(({ name }) => name === folder.bucket);
-  const select = (entries: Entry[]): Selection => ({ bucket: folder.bucket, entries, isHome: first?.is_home ?? false });
+  const select = (entries: Entry[]): Selection => ({ bucket: folder.bucket, entries });
   const selection = select(selected.size > 0 ? listing.entries.filter(({ key }) => selected.has(key)) : []);
   const current = fileName && folder.key + fileName;
 

@@ -6,8 +6,7 @@ import { sharing } from "../sharing/actions";
 import { t } from "../text/language";
 import type { Action, Shortcut } from "../ui/actions";
 import { deletion, type Selection } from "./actions";
-import { copying } from "./copying";
-import { moving, renaming } from "./moves";
+import { copying, moving, renaming } from "./moves";
 import { isFolder, zipUrl } from "./paths";
 import type { Permissions, Space } from "./Spaces";
 

@@ -1,66 +1,83 @@
-// Asks the site who gains or loses access by a copy or a move, and shows that.
+// Shows what the site says an operation would do.
 
 import type { ReactNode } from "react";
-import { statusOf } from "../api/errors";
-import type { Share } from "../api/generated";
-import { LONG_TIMEOUT_MS, s3 } from "../api/s3";
-import { ownShares, ShareList } from "../sharing/affected";
+import type { OperationPlan, Readers, SkippedFile, SkipReason } from "../api/generated";
+import { ShareList } from "../sharing/affected";
+import { visible } from "../text/format";
 import { t } from "../text/language";
-import type { Move } from "./moves";
+import { Table } from "../ui/Table";
 
-/** The JSON of `Readers` in node/files. */
-interface Readers {
-  user?: string | null;
-  group?: string | null;
-  shares?: string[];
-  by_link?: boolean;
-  by_policy?: boolean;
-  others?: boolean;
+export function newReaders(count: number): string {
+  return t(
+    "Other people would get access to {count, plural, one {# restored file} other {# restored files}}, through a share, a link or an access rule.",
+    { count },
+  );
 }
 
-interface Plan {
-  gains: Readers;
-  losses: Readers;
-  ending: string[];
-}
-
-async function fetchPlan(bucket: string, moves: Move[], isMove: boolean, signal: AbortSignal): Promise<Plan> {
-  const entries = moves.map(({ entry, to }) => [entry.key, to.key]);
-  const body = JSON.stringify({ to_bucket: moves[0]?.to.bucket, is_move: isMove, entries });
-  const options = { query: { "x-mucura-plan": "1" }, body, signal, timeoutMs: LONG_TIMEOUT_MS };
-  try {
-    return await (await s3("POST", { bucket, key: "" }, options)).json();
-  } catch (error) {
-    // A node of an earlier release makes no plans.
-    if (statusOf(error) === 405) return { gains: { others: true }, losses: {}, ending: [] };
-    throw error;
-  }
-}
-
-function readerList(intro: string, readers: Readers, known: Share[]): ReactNode {
-  const { user, group, shares: ids = [], by_link, by_policy, others } = readers;
-  const shares = known.filter(({ id }) => ids.includes(id));
+function readerList(intro: string, readers: Partial<Readers>): ReactNode {
+  const { user, group, shares = [], by_link, by_policy, others } = readers;
   const people = [
     user,
     group && t("Group {name}", { name: group }),
     by_link && t("Anyone with the link"),
     by_policy && t("People named in the access rules, which may be everybody"),
-    (others || shares.length < ids.length) && t("Other people"),
+    others && t("Other people"),
   ].filter((text) => typeof text === "string");
   return people.length + shares.length > 0 && <ShareList key={intro} intro={intro} shares={shares} people={people} />;
 }
 
-/** Resolves to no parts if nobody's access changes, and fails if the copies would exceed a quota. */
-export async function planOf(
-  bucket: string,
-  moves: Move[],
-  isMove: boolean,
-  signal: AbortSignal,
-): Promise<ReactNode[]> {
-  const [{ gains, losses, ending }, known] = await Promise.all([fetchPlan(bucket, moves, isMove, signal), ownShares()]);
+function skipReason(reason: SkipReason): string {
+  return {
+    "name-taken": t("A file of this name exists there."),
+    changed: t("It was changed meanwhile, and is kept."),
+    denied: t("The access rules or a lock do not allow it."),
+    unreadable: t("Its data cannot be read at this site."),
+    "customer-key": t("It is encrypted with a personal key."),
+    "new-readers": t("Other people would get access to it."),
+    rejected: t("The site has rejected the change."),
+  }[reason];
+}
+
+export function Skipped({ skipped, skipped_files }: Pick<OperationPlan, "skipped" | "skipped_files">): ReactNode {
+  const columns: Array<[string, (file: SkippedFile) => ReactNode, "wide"]> = [
+    [t("File"), ({ key }) => visible(key), "wide"],
+    [t("Reason"), ({ reason }) => skipReason(reason), "wide"],
+  ];
+  return (
+    <>
+      <p>{t("{count, plural, one {# file is} other {# files are}} skipped.", { count: skipped })}</p>
+      <Table label={t("Skipped files")} items={skipped_files} id={(_, index) => index} empty="" columns={columns} />
+    </>
+  );
+}
+
+/** What the person must confirm. It is empty if the operation only does what was asked. */
+export function consequencesOf(plan: OperationPlan): ReactNode[] {
+  const { replaced, new_readers, missing, carried } = plan;
+  const sentences = [
+    replaced > 0 &&
+      t("{count, plural, one {This replaces the file} other {This replaces # files, such as}} {name}", {
+        count: replaced,
+        name: visible(plan.replaced_keys[0] ?? ""),
+      }),
+    new_readers > 0 && newReaders(new_readers),
+    missing > 0 &&
+      t("{count, plural, one {# file is} other {# files are}} no longer there, so this cannot be undone completely.", {
+        count: missing,
+      }),
+    carried > 0 &&
+      t(
+        "{count, plural, one {# file was} other {# files were}} added or changed since, and will go back with the folder.",
+        {
+          count: carried,
+        },
+      ),
+  ];
   return [
-    readerList(t("The destination is shared. These people will get access:"), gains, known),
-    readerList(t("These people will lose access:"), losses, known),
-    readerList(t("These shares and links will end:"), { shares: ending }, known),
+    ...sentences.map((text) => text && <p key={text}>{text}</p>),
+    readerList(t("The destination is shared. These people will get access:"), plan.gains),
+    readerList(t("These people will lose access:"), plan.losses),
+    readerList(t("These shares and links will end:"), { shares: plan.ending }),
+    plan.skipped > 0 && <Skipped key="skipped" {...plan} />,
   ].filter(Boolean);
 }

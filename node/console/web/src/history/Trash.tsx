@@ -8,7 +8,7 @@ import type { DeletedFile } from "../api/generated";
 import type { Place } from "../api/s3";
 import { iconOf } from "../files/kinds";
 import { useListing } from "../files/listing";
-import { placePath } from "../files/names";
+import { placePath, writerName } from "../files/names";
 import { folderUrl, isFolder, parentOf, viewUrl } from "../files/paths";
 import { NoSpaces, SpaceChoice, useSpaces } from "../files/Spaces";
 import { days, shortTime, size, visible } from "../text/format";
@@ -21,7 +21,7 @@ import { Table } from "../ui/Table";
 import { listDeleted, restoration, restoreMany } from "./restore";
 
 /** A deleted file, or a folder with the sums of what was deleted in it. */
-type Item = Pick<DeletedFile, "key" | "size" | "removed"> & { files: number };
+type Item = Pick<DeletedFile, "key" | "size" | "removed" | "removed_by"> & { files: number };
 
 function trashUrl(folder: Place): string {
   return folderUrl(folder).replace("/files", "/trash");
@@ -57,10 +57,10 @@ function itemsOf(files: DeletedFile[], prefix: string, isSearch: boolean): Item[
   for (const file of files.filter(({ key }) => key !== prefix)) {
     const slash = isSearch ? -1 : file.key.indexOf("/", prefix.length);
     const key = slash < 0 ? file.key : file.key.slice(0, slash + 1);
-    const item = items.get(key) ?? { key, size: 0, files: 0, removed: "" };
+    const item = items.get(key) ?? { key, size: 0, files: 0, removed: "", removed_by: null };
     item.size += file.size;
     item.files += Number(!isFolder(file.key));
-    if (file.removed > item.removed) item.removed = file.removed;
+    if (file.removed > item.removed) Object.assign(item, { removed: file.removed, removed_by: file.removed_by });
     items.set(key, item);
   }
   return [...items.values()].sort((a, b) => b.removed.localeCompare(a.removed));
@@ -124,10 +124,25 @@ function Deleted({ folder }: { folder: Place }): ReactNode {
               id={({ key }) => key}
               empty={text ? t("No name matches “{text}”.", { text }) : t("The trash is empty.")}
               columns={[
-                [t("Name"), (item) => <ItemName folder={folder} item={item} />, "wide"],
+                [
+                  t("Name"),
+                  (item) => (
+                    <>
+                      <ItemName folder={folder} item={item} />
+                      {item.removed_by && (
+                        <small className="below">{t("deleted by {name}", { name: writerName(item.removed_by) })}</small>
+                      )}
+                    </>
+                  ),
+                  "wide",
+                ],
                 [t("Deleted"), ({ removed }) => shortTime(removed), "number"],
                 [t("Size"), (item) => size(item.size), "number"],
-                [t("Actions"), ({ key }) => <ActionButton action={restoration({ ...folder, key })} />, "actions"],
+                [
+                  t("Actions"),
+                  ({ key }) => <ActionButton action={restoration({ ...folder, key }, files)} />,
+                  "actions",
+                ],
               ]}
             />
             <p className="none">

@@ -4,17 +4,19 @@ import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { own } from "../api/calls";
 import { statusOf } from "../api/errors";
-import { listEarlierVersions, listVersions, type Version } from "../api/listing";
+import { listEarlierVersions, listVersions, listWriters, type Version } from "../api/listing";
 import { type Place, s3, s3Url } from "../api/s3";
-import { copy } from "../files/copy";
+import { writerName } from "../files/names";
+import { newReaders } from "../files/plan";
+import { session } from "../session";
 import { fullTime, size, visible } from "../text/format";
 import { t } from "../text/language";
 import { type Action, ActionButton } from "../ui/actions";
 import { Icon } from "../ui/Icon";
 import { Loaded } from "../ui/States";
-import { newReaders } from "./restore";
+import { copyVersion } from "./copy";
 
-type Content = Version & { isInTrash?: boolean; new_readers?: boolean };
+type Content = Version & { isInTrash?: boolean; new_readers?: boolean; removed_by?: string | null };
 
 interface Props {
   place: Place;
@@ -28,23 +30,29 @@ function unlessDenied(error: unknown): undefined {
 }
 
 async function readHistory(place: Place): Promise<{ contents: Content[]; isPartial: boolean; isCut: boolean }> {
-  const [listed, earlier = [], trash] = await Promise.all([
+  const [listed, earlier = [], writers = {}, trash] = await Promise.all([
     listVersions(place).catch(unlessDenied),
     listEarlierVersions(place).catch(unlessDenied),
-    own("ListOwnTrash", { bucket: place.bucket, prefix: place.key }).catch(unlessDenied),
+    listWriters(place).catch(unlessDenied),
+    own("ListOwnTrash", { bucket: place.bucket, history_of: place.key }).catch(unlessDenied),
   ]);
   const isOfFile = (version?: { key: string }): boolean => version?.key === place.key;
-  // A version whose folder was renamed belongs to another file.
-  const trashed = (trash?.versions ?? [])
-    .filter((version) => isOfFile(version) && !version.restores_to)
-    .map((version) => ({ ...version, isInTrash: true, isLatest: false, isDeleteMarker: false }));
-  const contents = [...(listed?.versions ?? []).filter(isOfFile), ...earlier, ...trashed];
+  const trashed = (trash?.versions ?? []).map((version) => ({
+    ...version,
+    writer: version.written_by,
+    isInTrash: true,
+    isLatest: false,
+    isDeleteMarker: false,
+  }));
+  const names = new Map(Object.entries<string>(writers));
+  const stored = (listed?.versions ?? [])
+    .filter(isOfFile)
+    .map((version) => ({ ...version, writer: names.get(version.id) }));
+  const contents = [...stored, ...earlier, ...trashed];
   return {
     contents: contents.sort((a, b) => Number(b.isLatest) - Number(a.isLatest) || b.modified.localeCompare(a.modified)),
     isPartial: !listed || !trash,
-    isCut:
-      (!listed?.isComplete && isOfFile(listed?.versions.at(-1))) ||
-      (Boolean(trash?.place) && isOfFile(trash?.versions.at(-1))),
+    isCut: (!listed?.isComplete && isOfFile(listed?.versions.at(-1))) || Boolean(trash?.place),
   };
 }
 
@@ -61,8 +69,14 @@ function restoring(
     question: async () => new_readers && newReaders(1),
     run: () =>
       isInTrash
-        ? own("RestoreOwnVersion", { ...place, id, allow_new_readers: new_readers })
-        : copy({ ...place, key }, place, { versionId: id }),
+        ? own("RestoreOwnVersion", {
+            ...place,
+            key,
+            id,
+            to: key === place.key ? undefined : place.key,
+            allow_new_readers: new_readers,
+          })
+        : copyVersion({ ...place, key }, id, place),
   };
 }
 
@@ -79,11 +93,16 @@ function deleting({ bucket }: Place, version: Version): Action {
 }
 
 function Line({ place, mayWrite, hasConflict, content }: Props & { content: Content }): ReactNode {
-  const { key, id, isLatest, isInTrash, isDeleteMarker } = content;
+  const { key, id, isLatest, isInTrash, isDeleteMarker, writer, removed_by } = content;
+  // In a space of their own, people need not be told that they have written their files.
+  const isOther = (name?: string | null): name is string =>
+    Boolean(name) && (place.bucket !== session.home || name !== session.user);
   const facts = [
     isDeleteMarker ? t("Deleted") : size(content.size),
     isLatest && t("Current"),
     isInTrash && t("In the trash"),
+    isOther(writer) && t("by {name}", { name: writerName(writer) }),
+    isOther(removed_by) && t("replaced or deleted by {name}", { name: writerName(removed_by) }),
     key !== place.key && t("as {name}", { name: visible(key) }),
   ];
   return (

@@ -1,14 +1,12 @@
-// Applies one change to many files, with progress and a list of the failures.
+// Applies one change to many versions or uploads, with progress and a list of the failures.
 
 import type { ReactNode } from "react";
 import { describeError, RequestError } from "../api/errors";
-import { forEachAtOnce } from "../concurrency";
+import { forEachAtOnce, REQUESTS_AT_ONCE } from "../concurrency";
 import { visible } from "../text/format";
 import { t } from "../text/language";
 import type { Progress } from "../ui/actions";
 import { Table } from "../ui/Table";
-
-export const REQUESTS_AT_ONCE = 4;
 
 /** Works on each file. A file that fails is listed at the end, unless the failure would hit all others too. */
 export async function forEachFile<T extends { key: string }>(

@@ -2,11 +2,11 @@
 
 import { ENTRIES_MAX, keyIn, listVersions, type Version } from "../api/listing";
 import { children, field, s3, s3Xml } from "../api/s3";
-import { forEachFile } from "../files/batch";
 import { getSetting, putSetting } from "../files/settings";
 import { DAY_S, days, size } from "../text/format";
 import { t } from "../text/language";
 import type { Action } from "../ui/actions";
+import { forEachFile } from "./batch";
 
 const RULE_ID = "thin-old-versions";
 const DAY_MS = DAY_S * 1000;

@@ -14,13 +14,7 @@ import { t } from "../text/language";
 import { Icon } from "../ui/Icon";
 import { accessOf, audienceOf, placeOf } from "./actions";
 
-/** The shares and links of the person's spaces, and of the groups in which they write. */
-export async function ownShares(): Promise<Share[]> {
-  const lists = session.user === null ? [] : await Promise.all([own("ListOwnShares"), own("ListGroupShares")]);
-  return lists.flatMap(({ given }) => given);
-}
-
-/** The same, with what the person has received. */
+/** The shares and links of the person's spaces and of the groups in which they write, and what they have received. */
 export function useKnownShares(): Shares | undefined {
   const [shares, ofGroups] = [useOwn("ListOwnShares").data, useOwn("ListGroupShares").data];
   return shares && { ...shares, given: [...shares.given, ...(ofGroups?.given ?? [])] };

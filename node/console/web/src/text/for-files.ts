@@ -7,21 +7,29 @@ export const forFiles = {
   ],
   "a visitor": ["un visiteur", "访客"],
   "Access policy": ["Politique d’accès", "访问策略"],
+  Activity: ["Activité", "动态"],
   "Advanced settings": ["Réglages avancés", "高级设置"],
   "All {count, number} entries": ["Les {count, number} entrées", "全部 {count, number} 个条目"],
   "All {count, number} stored values": [
     "Les {count, number} valeurs enregistrées",
     "全部 {count, number} 个已存储的值",
   ],
+  "Also restore {count, plural, one {# file that was} other {# files that were}} deleted earlier": [
+    "Restaurer aussi {count, plural, one {# fichier supprimé} other {# fichiers supprimés}} plus tôt",
+    "同时恢复更早删除的 {count, number} 个文件",
+  ],
   "Automatic clean-up is off.": ["Le nettoyage automatique est désactivé.", "自动清理已关闭。"],
+  "by {name}": ["par {name}", "由 {name}"],
   "Changed by {name}": ["Modifié par {name}", "由 {name} 修改"],
   "Clean up automatically": ["Nettoyer automatiquement", "自动清理"],
+  "Continue in the background": ["Continuer en arrière-plan", "在后台继续"],
   "Copied to {name}": ["Copié vers {name}", "已复制到 {name}"],
   "Copy {name}": ["Copier {name}", "复制 {name}"],
   "Damaged at {site}": ["Endommagé à {site}", "{site} 的副本已损坏"],
   "Damaged, and being restored": ["Endommagé, restauration en cours", "已损坏，正在恢复"],
   "Delete old versions": ["Supprimer les anciennes versions", "删除旧版本"],
   "Delete old versions after": ["Supprimer les anciennes versions après", "旧版本保留时间"],
+  "deleted by {name}": ["supprimé par {name}", "由 {name} 删除"],
   "Deleted files are kept for {time}.": [
     "Les fichiers supprimés sont conservés pendant {time}.",
     "已删除的文件保留 {time}。",
@@ -43,6 +51,29 @@ export const forFiles = {
   ],
   "Into a new folder there": ["Dans un nouveau dossier à cet endroit", "放入该位置的新文件夹"],
   "It has no numbers to draw.": ["Il n’y a aucun nombre à tracer.", "没有可绘制的数值。"],
+  "It has stopped because a quota is full.": [
+    "L’opération s’est arrêtée, car un quota est atteint.",
+    "配额已用尽，操作已停止。",
+  ],
+  "It has stopped because its author’s access was revoked.": [
+    "L’opération s’est arrêtée, car l’accès de son auteur a été révoqué.",
+    "发起者的访问权限已被撤销，操作已停止。",
+  ],
+  "It has stopped because of a failure of the site.": [
+    "L’opération s’est arrêtée à cause d’une panne du site.",
+    "因站点故障，操作已停止。",
+  ],
+  "It has stopped because of an access rule or a lock.": [
+    "L’opération s’est arrêtée à cause d’une règle d’accès ou d’un verrou.",
+    "因访问规则或锁定，操作已停止。",
+  ],
+  "It has stopped because the destination was shared meanwhile.": [
+    "L’opération s’est arrêtée, car la destination a été partagée entre-temps.",
+    "目标位置在此期间被共享，操作已停止。",
+  ],
+  "It is encrypted with a personal key.": ["Il est chiffré avec une clé personnelle.", "该文件使用个人密钥加密。"],
+  "It was stopped.": ["L’opération a été arrêtée.", "操作已被停止。"],
+  "Its data cannot be read at this site.": ["Ses données sont illisibles sur ce site.", "本站点无法读取其数据。"],
   "Keep none": ["N’en garder aucune", "不保留"],
   "Keep those begun in the last": ["Garder ceux commencés depuis moins de", "保留最近开始的上传"],
   "Keep those of the last": ["Garder celles des derniers", "保留最近"],
@@ -73,14 +104,16 @@ export const forFiles = {
     "仅显示最新的版本。",
   ],
   "Original upload": ["Envoi d’origine", "原始上传"],
+  "Other people would get access to it.": ["D’autres personnes y auraient accès.", "其他人将能访问该文件。"],
   "Other people": ["D’autres personnes", "其他人"],
   "People named in the access rules, which may be everybody": [
     "Les personnes désignées par les règles d’accès, peut-être tout le monde",
     "访问规则指定的人，可能是所有人",
   ],
   "Renamed to {name}": ["Renommé en {name}", "已重命名为 {name}"],
-  "Restored {count, plural, =0 {an empty folder} one {# file} other {# files}}.": [
-    "{count, plural, =0 {Dossier vide restauré} one {# fichier restauré} other {# fichiers restaurés}}.",
+  "replaced or deleted by {name}": ["remplacé ou supprimé par {name}", "由 {name} 替换或删除"],
+  "Restored {count, plural, =0 {no files} one {# file} other {# files}}.": [
+    "{count, plural, =0 {Aucun fichier restauré} one {# fichier restauré} other {# fichiers restaurés}}.",
     "已恢复 {count, number} 个文件。",
   ],
   Resume: ["Reprendre", "继续"],
@@ -95,6 +128,7 @@ export const forFiles = {
     "Les partages, les liens et les versions suivent dans un même espace, mais pas vers un autre.",
     "在同一空间内移动时，共享、链接和版本会随之移动；移到其他空间时则不会。",
   ],
+  "Skipped files": ["Fichiers ignorés", "跳过的文件"],
   "Some of these are kept as old versions, and count towards the quota.": [
     "Certains sont conservés comme anciennes versions et comptent dans le quota.",
     "其中部分文件作为旧版本保留，并计入配额。",
@@ -108,6 +142,10 @@ export const forFiles = {
     "Les fichiers supprimés en font partie. Les fichiers actuels restent.",
     "其中包括已删除的文件，当前文件不受影响。",
   ],
+  "The access rules or a lock do not allow it.": [
+    "Les règles d’accès ou un verrou l’interdisent.",
+    "访问规则或锁定不允许此操作。",
+  ],
   "The first {count, number} directories": ["Les {count, number} premiers répertoires", "前 {count, number} 个目录"],
   "The first {count, number} of {total, number} columns": [
     "Les {count, number} premières colonnes sur {total, number}",
@@ -118,10 +156,6 @@ export const forFiles = {
     "前 {count, number} 页，共 {total, number} 页",
   ],
   "The first {count, number} values": ["Les {count, number} premières valeurs", "前 {count, number} 个值"],
-  "The move has stopped. Some files are in {name}.": [
-    "Le déplacement s’est arrêté. Certains fichiers sont dans {name}.",
-    "移动已停止，部分文件位于 {name}。",
-  ],
   "The owner may have earlier versions.": [
     "Le propriétaire a peut-être des versions antérieures.",
     "所有者可能有更早的版本。",
@@ -130,6 +164,7 @@ export const forFiles = {
     "L’image « {name} » n’est pas affichée, car elle se trouve dans un autre fichier.",
     "图片“{name}”位于另一个文件中，因此未显示。",
   ],
+  "The site has rejected the change.": ["Le site a refusé la modification.", "站点拒绝了此更改。"],
   "The sites were last in sync on {time}.": [
     "Dernière synchronisation des sites : {time}.",
     "各站点上次同步于 {time}。",
@@ -143,6 +178,7 @@ export const forFiles = {
     "La version du {time} passe dans la corbeille, ce qui libère {size} du quota.",
     "{time} 的版本将移入回收站，释放 {size} 配额。",
   ],
+  "There are more, which were not counted.": ["Il y en a d’autres, qui n’ont pas été comptés.", "还有更多文件未计入。"],
   "There are more. Repeat this afterwards.": [
     "Il y en a d’autres. Recommencez ensuite.",
     "还有更多，请在完成后重复此操作。",
@@ -151,14 +187,6 @@ export const forFiles = {
   "There is more than is shown here. “Restore many files” reaches all of it.": [
     "Tout n’est pas affiché. « Restaurer en masse » porte sur l’ensemble.",
     "未显示全部内容。“批量恢复”可处理所有文件。",
-  ],
-  "There is nothing to restore. If a new file has the same name, look under its “Versions”.": [
-    "Il n’y a rien à restaurer. Si un nouveau fichier porte le même nom, consultez ses « Versions ».",
-    "没有可恢复的内容。如果已有同名的新文件，请查看其“版本”。",
-  ],
-  "These are too many files. Use “Restore many files” under “Deleted files”.": [
-    "Ces fichiers sont trop nombreux. Utilisez « Restaurer en masse » dans « Fichiers supprimés ».",
-    "文件过多。请使用“已删除的文件”中的“批量恢复”。",
   ],
   "These people will lose access:": ["Ces personnes perdront l’accès :", "以下人员将失去访问权限："],
   "These settings are for people who know S3. You do not need them to share files or to free up space.": [
@@ -196,6 +224,18 @@ export const forFiles = {
       "可以从“已删除的文件”中恢复。在“存储空间”中删除旧版本之前，它们仍计入配额。",
     ],
   "Your quota": ["Votre quota", "您的配额"],
+  "{count, plural, one {# file is} other {# files are}} no longer there, so this cannot be undone completely.": [
+    "{count, plural, one {# fichier n’est} other {# fichiers ne sont}} plus là : l’annulation sera incomplète.",
+    "有 {count, number} 个文件已不在原处，因此无法完全撤销。",
+  ],
+  "{count, plural, one {# file is} other {# files are}} skipped.": [
+    "{count, plural, one {# fichier est ignoré} other {# fichiers sont ignorés}}.",
+    "跳过 {count, number} 个文件。",
+  ],
+  "{count, plural, one {# file was} other {# files were}} added or changed since, and will go back with the folder.": [
+    "{count, plural, one {# fichier ajouté ou modifié depuis suivra} other {# fichiers ajoutés ou modifiés depuis suivront}} le dossier.",
+    "此后新增或更改的 {count, number} 个文件将随文件夹一起移回。",
+  ],
   "{count, plural, one {# value is} other {# values are}} outside the axis or not a number": [
     "{count, plural, one {# valeur est hors de l’axe ou n’est pas un nombre} other {# valeurs sont hors de l’axe ou ne sont pas des nombres}}",
     "{count, number} 个值超出坐标轴范围或不是数字",

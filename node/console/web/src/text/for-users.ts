@@ -517,14 +517,6 @@ export const forUsers = {
     "此内容已过时，读取于 {time}。",
   ],
   "This needs a personal account.": ["Il faut un compte personnel pour cela.", "此功能需要个人账户。"],
-  "The access rules do not let you restore {count, plural, one {# other file} other {# other files}}.": [
-    "Les règles d’accès ne vous permettent pas de restaurer {count, plural, one {# autre fichier} other {# autres fichiers}}.",
-    "访问规则不允许您恢复另外 {count, number} 个文件。",
-  ],
-  "{count, plural, one {# other file} other {# other files}} cannot be read.": [
-    "{count, plural, one {# autre fichier est illisible} other {# autres fichiers sont illisibles}}.",
-    "另有 {count, number} 个文件无法读取。",
-  ],
   "This restores {count, plural, one {# file} other {# files}}.": [
     "Cela restaure {count, plural, one {# fichier} other {# fichiers}}.",
     "将恢复 {count, number} 个文件。",

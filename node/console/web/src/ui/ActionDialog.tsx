@@ -53,6 +53,7 @@ function ActionForm({ action }: { action: Action }): ReactNode {
       if (needsPlan) return setPlan({ content: await action.plan?.(values, signal) });
       const content = plan === undefined && (await action.question?.(values, signal));
       if (content) return setPlan({ content });
+      signal.throwIfAborted();
       const outcome = await action.run(values, { signal, report: (...counts) => setProgress(counts) }).finally(refresh);
       if (isValidElement(outcome)) setResult(outcome);
       else if (openAction.get() === action) close();
@@ -116,7 +117,7 @@ function ActionForm({ action }: { action: Action }): ReactNode {
       {error !== undefined && <ActionError error={error} />}
       <div className="buttons">
         <button type="button" onClick={close}>
-          {progress ? t("Stop") : t("Cancel")}
+          {progress ? (action.outlastsDialog ? t("Continue in the background") : t("Stop")) : t("Cancel")}
         </button>
         <button
           type="submit"

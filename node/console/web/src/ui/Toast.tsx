@@ -8,13 +8,13 @@ import { Icon } from "./Icon";
 
 const SHOWN_MS = 60_000;
 
-export const lastChange = new Store<{ text: string; undo?: Action["run"] } | null>(null);
+export const lastChange = new Store<{ text: string; undo?: Action } | null>(null);
 
 function undo(): void {
-  const run = lastChange.get()?.undo;
-  if (!run || openAction.get()) return;
+  const action = lastChange.get()?.undo;
+  if (!action || openAction.get()) return;
   lastChange.set(null);
-  openAction.set({ label: t("Undo"), isImmediate: true, run });
+  openAction.set(action);
 }
 
 export function Toast(): ReactNode {

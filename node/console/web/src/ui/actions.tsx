@@ -41,6 +41,8 @@ export interface Action {
   isDangerous?: boolean;
   /** Starts at once. The dialog then shows only a question, the progress, or an error. */
   isImmediate?: boolean;
+  /** The work goes on if the dialog is closed. */
+  outlastsDialog?: boolean;
   /** A name that the person must type to confirm. */
   confirmation?: string;
   /** The matching command of `mucuractl`. */
