@@ -1,7 +1,7 @@
 //! Decides whether a request is allowed: first by the limits of its credential, then by the policy, by
 //! ownership and membership, by the grants of access control lists, and by shares.
 
-use mucura_types::{GroupRole, Ownership};
+use mucura_types::{Grantee, GroupRole, Ownership};
 
 use crate::capability::Intent;
 use crate::decision::{Decision, Reason};
@@ -151,8 +151,13 @@ fn grant(question: &Question<'_>) -> Granted {
         (AclOf::Object, Some(object)) => object.acl,
         (AclOf::Object, None) => return Granted::No,
     };
+    // Every ACL gives its owner full control. If that is the bucket's group, this must not lift a member above their role.
+    let (group, lacks_role) = (question.bucket.owner, |role| role < role_for(question.action));
+    let is_capped = question.requester.role_in(group).is_some_and(lacks_role);
+    let grants =
+        acl.grants.iter().copied().filter(|grant| !(is_capped && grant.grantee == Grantee::User(group)));
     // This is a public grant only if no other grant gives the permission.
-    let Some(grant) = grant_for(acl, question.requester, wanted) else { return Granted::No };
+    let Some(grant) = grant_for(grants, question.requester, wanted) else { return Granted::No };
     if question.bucket.ownership == Ownership::BucketOwnerEnforced {
         return Granted::WithoutEffect(Reason::AclsDisabled);
     }

@@ -1,6 +1,6 @@
 //! Finds the grant of an access control list that gives a requester a permission.
 
-use mucura_types::{Acl, Grant, Grantee, Permission};
+use mucura_types::{Grant, Grantee, Permission};
 
 use crate::policy::Requester;
 
@@ -20,8 +20,11 @@ pub fn reaches(grantee: Grantee, requester: Requester<'_>) -> bool {
 
 /// The grant that gives the requester the permission. If there are several, it is the one for the smallest
 /// group, so that a public grant is returned only if there is no other.
-pub(super) fn grant_for(acl: &Acl, requester: Requester<'_>, wanted: Permission) -> Option<Grant> {
-    let grants = acl.grants.iter().copied();
+pub(super) fn grant_for(
+    grants: impl Iterator<Item = Grant>,
+    requester: Requester<'_>,
+    wanted: Permission,
+) -> Option<Grant> {
     grants.filter(|grant| grant.permission.includes(wanted) && reaches(grant.grantee, requester)).max_by_key(
         |grant| match grant.grantee {
             Grantee::AllUsers => 0,
@@ -34,7 +37,7 @@ pub(super) fn grant_for(acl: &Acl, requester: Requester<'_>, wanted: Permission)
 
 #[cfg(test)]
 mod tests {
-    use mucura_types::UserId;
+    use mucura_types::{Acl, UserId};
 
     use super::*;
 
@@ -53,7 +56,7 @@ mod tests {
             (Grantee::AuthenticatedUsers, Permission::Read),
             (Grantee::LogDelivery, Permission::Write),
         ]);
-        let granted = |requester, wanted| grant_for(&acl, requester, wanted).is_some();
+        let granted = |requester, wanted| grant_for(acl.grants.iter().copied(), requester, wanted).is_some();
         assert!(granted(ANN, Permission::WriteAcp));
         assert!(granted(BOB, Permission::Read));
         assert!(!granted(BOB, Permission::Write));
@@ -67,7 +70,9 @@ mod tests {
         let all = (Grantee::AllUsers, Permission::Read);
         let signed = (Grantee::AuthenticatedUsers, Permission::Read);
         let ann = (Grantee::User(UserId(1)), Permission::FullControl);
-        let named = |grants: &[_]| grant_for(&acl(grants), ANN, Permission::Read).map(|grant| grant.grantee);
+        let named = |grants: &[_]| {
+            grant_for(acl(grants).grants.into_iter(), ANN, Permission::Read).map(|grant| grant.grantee)
+        };
         assert_eq!(named(&[all, ann, signed]), Some(ann.0));
         assert_eq!(named(&[signed, all]), Some(signed.0));
     }

@@ -187,3 +187,30 @@ async fn webdav_tells_nobody_what_exists_where_they_may_not_look() {
         scoped.dav("PROPFIND", &format!("/user-carol/{key}")).header("depth", "0").await.expect(404);
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn enabling_acls_in_the_bucket_of_a_group_lifts_no_member_above_their_role() {
+    let site = Site::start().await;
+    let [manager, writer, reader] = [
+        User::invite(&site, "alice").await,
+        User::invite(&site, "writer").await,
+        User::invite(&site, "reader").await,
+    ];
+    site.admin("CreateGroup", json!({ "name": "juno", "manager": "alice", "replicate": false })).await;
+    for role in ["writer", "reader"] {
+        manager.call("SetManagedMember", json!({ "group": "juno", "user": role, "role": role })).await;
+    }
+    manager.client.put("/group-juno/gain", "x").await;
+    manager.client.s3("DELETE", "/group-juno?ownershipControls").await.expect(204);
+
+    for method in ["PUT", "DELETE"] {
+        reader.client.s3(method, "/group-juno/gain").await.expect(403);
+    }
+    for (member, status) in [(&reader, 403), (&writer, 403), (&manager, 200)] {
+        for path in ["/group-juno?acl", "/group-juno/gain?acl"] {
+            member.client.s3("PUT", path).header("x-amz-acl", "private").await.expect(status);
+        }
+    }
+    assert_eq!(reader.client.get("/group-juno/gain").await, b"x");
+    writer.client.delete("/group-juno/gain").await;
+}
