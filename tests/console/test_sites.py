@@ -155,6 +155,7 @@ def test_an_operator_applies_a_mass_deletion_and_takes_over_from_a_lost_site(new
     beijing.log.announce(TAKEN_OVER)
     lyon.kill_all()
     expect(operator.card("Sites")).to_contain_text("Unreachable", timeout=120_000)
+    expect(replicas).not_to_contain_text("Replicating")
     operator.do("Take over its buckets", on="lyon")
     assert "Last in sync" in operator.plan
     bucket.copy.put_object(

@@ -53,6 +53,7 @@ pub(super) fn welcome(
          \x20 {ca_unset}rclone lsd --s3-provider Other --s3-endpoint {first} --s3-region {region} --s3-access-key-id {access} --s3-secret-access-key {secret} {ca_option}:s3:\n\
          \n\
          mucuractl:\n\
+         {path_line}\
          \x20 MUCURA_ADMIN={admins} MUCURA_ACCESS_KEY={access} MUCURA_SECRET_KEY={secret} mucuractl status\n\
          \n\
          Be a researcher with a personal bucket (open the link that the first command prints):\n\
@@ -80,9 +81,22 @@ pub(super) fn welcome(
             .map(|(_, url)| url)
             .unwrap_or_default(),
         ca_file = for_ca(&|ca| format!(" --ca-file {ca}")),
+        path_line = path_line(),
         admins = state.admin_urls().join(","),
         last = is_running.iter().rposition(|is_running| *is_running).map_or(1, |index| index + 1),
     )
+}
+
+/// The command that lets a shell find the `mucuractl` beside this program; empty if it is on the `PATH` already.
+fn path_line() -> String {
+    let program = std::env::current_exe().unwrap_or_default();
+    let is_on_path = |folder: &Path| {
+        std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default()).any(|it| it == folder)
+    };
+    let folder = program.parent().filter(|folder| !is_on_path(folder));
+    folder
+        .map(|it| format!("  export PATH='{}':\"$PATH\"\n", it.display().to_string().replace('\'', r"'\''")))
+        .unwrap_or_default()
 }
 
 /// The links that open the console, or why this program has none.
@@ -122,12 +136,14 @@ pub(super) fn welcome_to_sites(sites: &[(&DemoState, &Path)], links: &[&str]) ->
          Replicate a bucket, and write to it:\n\
          \x20 export AWS_ACCESS_KEY_ID={access} AWS_SECRET_ACCESS_KEY={secret} AWS_DEFAULT_REGION=us-east-1\n\
          \x20 export MUCURA_ADMIN={admin} MUCURA_ACCESS_KEY={access} MUCURA_SECRET_KEY={secret}\n\
+         {path_line}\
          \x20 aws --endpoint-url {here} s3 mb s3://shared\n\
          \x20 mucuractl bucket replicate shared --to {others}\n\
          \x20 aws --endpoint-url {here} s3 cp /etc/hostname s3://shared/\n\
          When the bucket has reached the other site, some seconds later:\n\
          \x20 aws --endpoint-url {second} s3 ls s3://shared\n",
         browser = in_browser(links),
+        path_line = path_line(),
         sync_urls = sites
             .iter()
             .flat_map(|(state, _)| state.console_urls().into_iter().next())

@@ -21,7 +21,9 @@ function describeLag({ changes, seconds, bytes }: Lag): string {
   return `${seconds == null ? t("Comparing") : duration(seconds)} · ${size(bytes)}`;
 }
 
-function State({ state = "replicating" }: { state?: CopyState }): ReactNode {
+function State({ state = "replicating", other }: { state?: CopyState; other?: Site }): ReactNode {
+  if (state === "replicating" && other && other.round_trip_ms == null)
+    return <Status tone="bad">{t("Unreachable")}</Status>;
   if (state === "replicating") return <Status tone="good">{t("Replicating")}</Status>;
   return (
     <Status tone="warn">
@@ -248,6 +250,7 @@ function copyActions({ bucket, home: from, state, stored }: BucketCopy): Array<A
 
 export function Sites(): ReactNode {
   const [sites, buckets, copies] = [useAdmin("ListSites"), useAdmin("ListSharedBuckets"), useAdmin("ListCopies")];
+  const named = (site: string): Site | undefined => sites.data?.sites.find(({ name }) => name === site);
   return (
     <Page title={t("Linked sites")}>
       <Card
@@ -274,8 +277,12 @@ export function Sites(): ReactNode {
                   [t("Still arriving"), ({ missing_bytes }) => size(missing_bytes), "number"],
                   [
                     t("State"),
-                    ({ state, held }) =>
-                      held ? <Status tone="bad">{t("Paused after a mass deletion")}</Status> : <State state={state} />,
+                    ({ state, held, site }) =>
+                      held ? (
+                        <Status tone="bad">{t("Paused after a mass deletion")}</Status>
+                      ) : (
+                        <State state={state} other={named(site)} />
+                      ),
                   ],
                   [
                     t("Actions"),
@@ -299,7 +306,7 @@ export function Sites(): ReactNode {
             columns={[
               [t("Bucket"), ({ bucket }) => bucket],
               [t("Home site"), ({ home }) => home],
-              [t("State"), ({ state }) => <State state={state} />],
+              [t("State"), ({ state, home }) => <State state={state} other={named(home)} />],
               [t("Actions"), (copy) => <ActionMenu name={copy.bucket} actions={copyActions(copy)} />, "actions"],
             ]}
           />
