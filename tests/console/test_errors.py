@@ -12,15 +12,17 @@ EXPLANATIONS = json.loads((WEB / "src" / "text" / "errors.json").read_text())
 JARGON = re.compile(r"\b(buckets?|objects?|tokens?|XML)\b|存储桶|令牌", re.I)
 
 
-def test_every_explained_message_exists_in_the_server_and_every_status_has_an_explanation():
+def test_the_reasons_of_the_server_are_explained_and_so_is_every_status():
     sources = "".join(path.read_text() for path in REPOSITORY.glob("node/*/src/**/*.rs"))
-    sources = re.sub(r"\{\w*\}", "{}", re.sub(r"\\\n\s*", "", sources))
+    explained = {reason for explanation in EXPLANATIONS for reason in explanation.get("reasons", [])}
+    assert [reason for reason in explained if f'"{reason}"' not in sources] == []
+    assert set(re.findall(r'(?:because|about|Reason::new)\(\s*"(\w+)"', sources)) <= explained
+    assert set((REPOSITORY / "tests" / "compat" / "reasons.txt").read_text().split()) == explained
     for explanation in EXPLANATIONS:
-        messages, texts = explanation.get("messages", []), explanation["text"]
-        assert [message for message in messages if message not in sources] == []
+        texts = explanation["text"]
         assert len(set(texts)) == 3 and not JARGON.search(" ".join(texts))
         if any("{}" in text for text in texts):
-            assert all("{}" in part for part in [*messages, *texts, *explanation.get("codes", [])]), texts
+            assert all("{}" in text for text in texts) and "codes" not in explanation, texts
     codes = {code for explanation in EXPLANATIONS for code in explanation.get("codes", [])}
     assert codes >= {"0", "400", "401", "403", "404", "409", "429", "500", "503", "504"}
 

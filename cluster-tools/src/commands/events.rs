@@ -269,7 +269,7 @@ mod tests {
     #[test]
     fn a_refusal_is_final_and_a_site_that_is_away_is_not() {
         let refused = |code| {
-            let refusal = Refusal { code, message: "m".into() };
+            let refusal = Refusal::new(code, "m");
             anyhow::Error::new(ClientError::Refused(refusal)).context("read events")
         };
         assert!(is_final(&refused(ErrorCode::NotFound)));

@@ -79,6 +79,18 @@ object! {
         pub code: ErrorCode,
         /// The error message, for people.
         pub message: String,
+        /// Names the cause more exactly than `code`, for some errors that users can meet. A reason never changes.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub reason: Option<String>,
+        /// The name or the limit that the reason is about.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        pub reason_value: Option<String>,
+    }
+}
+
+impl Refusal {
+    pub fn new(code: ErrorCode, message: impl Into<String>) -> Self {
+        Self { code, message: message.into(), reason: None, reason_value: None }
     }
 }
 

@@ -1,7 +1,7 @@
 //! The page on which a user confirms their mail address, so that it can reset a forgotten password.
 
 use maud::{Markup, html};
-use mucura_identity::{AccountError, addresses, users};
+use mucura_identity::{AccountError, Message, addresses, users};
 use mucura_people::ServiceError;
 use mucura_types::UserId;
 
@@ -34,7 +34,8 @@ pub(crate) async fn confirm(visit: &Visit, user: UserId) -> Result<bool, Service
 }
 
 pub(crate) async fn show(visit: &Visit) -> Page {
-    let signed_out = || AccountError::Forbidden("sign in, and then open this link again".to_owned());
+    let signed_out =
+        || AccountError::Forbidden(Message::because("SignInFirst", "sign in, and then open this link again"));
     let id = visit.person().await?.ok_or_else(signed_out)?.user;
     let read = visit.service().read(move |accounts| {
         let user = users::user(accounts, id)?;

@@ -10,7 +10,7 @@ use futures_util::future::BoxFuture;
 use http::{HeaderName, Method, StatusCode, header};
 use mucura_admin_api::self_service::PATH_PREFIX;
 use mucura_admin_api::{Call, Role, self_service_openapi_text};
-use mucura_identity::{AccountError, Caller, Principal, ROOT_USER, authenticate};
+use mucura_identity::{AccountError, Caller, Message, Principal, ROOT_USER, authenticate};
 use mucura_people::ServiceError;
 use mucura_types::GroupRole;
 use serde::Serialize;
@@ -72,7 +72,7 @@ fn routes() -> impl Iterator<Item = &'static Route> {
 
 fn parse<C: Call>(body: &[u8]) -> Result<C, AccountError> {
     serde_json::from_slice(if body.is_empty() { b"{}" } else { body })
-        .map_err(|error| AccountError::Invalid(format!("{}: {error}", C::NAME)))
+        .map_err(|error| AccountError::Invalid(format!("{}: {error}", C::NAME).into()))
 }
 
 fn run<C: Handler>(visit: &Visit, caller: Principal) -> BoxFuture<'_, Result<Response, ServiceError>> {
@@ -108,7 +108,7 @@ pub(crate) async fn serve(visit: &Visit, name: &str) -> Response {
     }
     let found = routes().find(|route| route.name == name && route.method == visit.parts.method);
     let Some(route) = found else {
-        return failure(&AccountError::NotFound("there is no such call with this method".to_owned()).into());
+        return failure(&AccountError::NotFound("there is no such call with this method".into()).into());
     };
     let caller = match caller(visit, name).await {
         Ok(caller) => caller,
@@ -121,7 +121,10 @@ pub(crate) async fn serve(visit: &Visit, name: &str) -> Response {
     let is_manager = caller.groups.iter().any(|membership| membership.role == GroupRole::Manager);
     let result = match route.role == Role::User || (route.role == Role::GroupManager && is_manager) {
         true => (route.run)(visit, caller.clone()).await,
-        false => Err(AccountError::Forbidden("you are not a manager of any group".to_owned()).into()),
+        false => {
+            Err(AccountError::Forbidden(Message::because("RoleNeeded", "you are not a manager of any group"))
+                .into())
+        }
     };
     let is_noted = route.method != Method::GET && name != "GetOperation";
     if is_noted && (route.is_well_formed)(&visit.body) {
@@ -130,7 +133,7 @@ pub(crate) async fn serve(visit: &Visit, name: &str) -> Response {
         visit.note(route.name, Some(&caller), request, result.as_ref().err());
     } else if is_noted {
         // A password could be anywhere in such a body, and the parser's error quotes it.
-        let malformed = AccountError::Invalid("the request is malformed".to_owned()).into();
+        let malformed = AccountError::Invalid("the request is malformed".into()).into();
         visit.note(route.name, Some(&caller), None, Some(&malformed));
     }
     result.unwrap_or_else(|error| failure(&error))
@@ -154,7 +157,7 @@ fn without_passwords(mut request: Value) -> Value {
 }
 
 async fn caller(visit: &Visit, name: &str) -> Result<Principal, ServiceError> {
-    let forbidden = |message: &str| ServiceError::from(AccountError::Forbidden(message.to_owned()));
+    let forbidden = |message: &str| ServiceError::from(AccountError::Forbidden(message.into()));
     if let Some(authorization) = visit.header(header::AUTHORIZATION) {
         let bearer =
             authorization.split_once(' ').filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"));
@@ -172,7 +175,11 @@ async fn caller(visit: &Visit, name: &str) -> Result<Principal, ServiceError> {
         && !OF_ROOT.contains(&name)
         && !files::ROUTES.iter().any(|route| route.name == name)
     {
-        return Err(forbidden("root has no account; sign in as a user"));
+        return Err(AccountError::Forbidden(Message::because(
+            "SignInNeeded",
+            "root has no account; sign in as a user",
+        ))
+        .into());
     }
     Ok(person)
 }

@@ -4,8 +4,8 @@
 use axum::response::Response;
 use http::StatusCode;
 use mucura_admin_api::self_service::Done;
-use mucura_identity::AccountError;
 use mucura_identity::certificates::Certified;
+use mucura_identity::{AccountError, Message};
 use mucura_people::ServiceError;
 use mucura_s3::ClientChain;
 use mucura_s3_wire::RequestHead;
@@ -33,7 +33,12 @@ async fn holder(visit: &Visit) -> Result<Certified, ServiceError> {
     let message = "no certificate was presented; import yours into the browser, and restart the browser";
     visit
         .service()
-        .certified(chain.ok_or_else(|| AccountError::Forbidden(message.to_owned()))?.0.clone())
+        .certified(
+            chain
+                .ok_or_else(|| AccountError::Forbidden(Message::because("NoCertificate", message)))?
+                .0
+                .clone(),
+        )
         .await
 }
 

@@ -7,10 +7,10 @@ use serde::Deserialize;
 
 #[derive(Deserialize)]
 struct Explanation {
-    /// Parts of the English messages that it explains. What stands for `{}` in one of them is put into the text.
+    /// The reasons that it explains. Their value stands for `{}` in the text.
     #[serde(default)]
-    messages: Vec<String>,
-    /// The error codes and HTTP statuses that it explains, if no message fits.
+    reasons: Vec<String>,
+    /// The error codes and HTTP statuses that it explains, if no reason fits.
     #[serde(default)]
     codes: Vec<String>,
     /// English, French and Chinese.
@@ -20,24 +20,13 @@ struct Explanation {
 static EXPLANATIONS: LazyLock<Vec<Explanation>> =
     LazyLock::new(|| serde_json::from_str(include_str!("../web/src/text/errors.json")).unwrap_or_default());
 
-fn value_in<'a>(message: &'a str, part: &str) -> Option<&'a str> {
-    let (before, after) = part.split_once("{}").unwrap_or((part, ""));
-    let rest = message.split_once(before)?.1;
-    if after.is_empty() { Some(rest) } else { Some(rest.split_once(after)?.0) }
-}
-
 /// What has happened and what to do, in English, French and Chinese.
 pub(crate) fn explain(error: &Refusal) -> [String; 3] {
-    let by_message = EXPLANATIONS.iter().find_map(|known| {
-        Some((known, known.messages.iter().find_map(|part| value_in(&error.message, part))?))
-    });
-    let by_code =
-        |code: &str| Some((EXPLANATIONS.iter().find(|known| known.codes.iter().any(|it| it == code))?, ""));
-    match by_message
-        .or_else(|| by_code(&error.code.to_string()))
-        .or_else(|| by_code(error.code.status().as_str()))
-    {
-        Some((known, value)) => known.text.each_ref().map(|text| text.replace("{}", value)),
+    let (status, value) = (error.code.status(), error.reason_value.as_deref().unwrap_or_default());
+    let mut names = error.reason.as_deref().into_iter().chain([error.code.as_str(), status.as_str()]);
+    let explains = |known: &Explanation, name| known.reasons.iter().chain(&known.codes).any(|it| it == name);
+    match names.find_map(|name| EXPLANATIONS.iter().find(|known| explains(known, name))) {
+        Some(known) => known.text.each_ref().map(|text| text.replace("{}", value)),
         None => std::array::from_fn(|_| error.message.clone()),
     }
 }

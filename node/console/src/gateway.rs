@@ -133,7 +133,7 @@ impl Gateway {
         mut headers: HeaderMap,
         body: Body,
     ) -> Result<Response, ServiceError> {
-        let uri: Uri = target.parse().map_err(|_| AccountError::Invalid("the URL is invalid".to_owned()))?;
+        let uri: Uri = target.parse().map_err(|_| AccountError::Invalid("the URL is invalid".into()))?;
         for name in [header::AUTHORIZATION, header::COOKIE, header::ORIGIN, VISIT_TOKEN] {
             headers.remove(name);
         }
@@ -159,7 +159,11 @@ async fn pass(gateway: Gateway, body: Body) -> Result<Response, ServiceError> {
     match method {
         Method::GET | Method::HEAD => {}
         Method::PUT | Method::POST | Method::DELETE => visit.check_script()?,
-        _ => return Err(AccountError::Forbidden(format!("the console does not accept {method} here")).into()),
+        _ => {
+            return Err(
+                AccountError::Forbidden(format!("the console does not accept {method} here").into()).into()
+            );
+        }
     }
     let path = visit.parts.uri.path().strip_prefix(S3_PATH).unwrap_or_default();
     // A browser would resolve the keys `.` and `..`, so the slash after the bucket may be escaped too.

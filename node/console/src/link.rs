@@ -7,8 +7,8 @@ mod pages;
 
 use axum::response::{IntoResponse as _, Response};
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
-use mucura_identity::AccountError;
 use mucura_identity::links::{Link, LinkVisit};
+use mucura_identity::{AccountError, Message};
 use mucura_people::ServiceError;
 use mucura_s3_wire::Query;
 use mucura_s3_wire::dav::encode_path;
@@ -148,12 +148,16 @@ impl<'a> Opened<'a> {
             },
             ("GET" | "HEAD", false, false) => self.send_to_s3(Method::GET, AS_DOWNLOAD),
             ("PUT", true, false) => self.send_to_s3(Method::PUT, ""),
-            (_, true, _) => {
-                Err(AccountError::Forbidden("a drop box only takes uploads of named files".to_owned()).into())
-            }
-            (_, false, _) => {
-                Err(AccountError::Forbidden("this link is only for downloads".to_owned()).into())
-            }
+            (_, true, _) => Err(AccountError::Forbidden(Message::because(
+                "UploadsOnly",
+                "a drop box only takes uploads of named files",
+            ))
+            .into()),
+            (_, false, _) => Err(AccountError::Forbidden(Message::because(
+                "DownloadsOnly",
+                "this link is only for downloads",
+            ))
+            .into()),
         }
     }
 

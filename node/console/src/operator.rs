@@ -8,8 +8,8 @@ use futures_util::future::BoxFuture;
 use http::Method;
 use maud::{Markup, html};
 use mucura_admin_api::Role;
-use mucura_identity::AccountError;
 use mucura_identity::operators::{self, KeyProof, Operator, Power};
+use mucura_identity::{AccountError, Message};
 use mucura_metadata::accounts::AdminRole;
 use mucura_people::ServiceError;
 use mucura_s3_wire::encode_listed;
@@ -139,7 +139,7 @@ async fn sign_in(visit: &Visit, access_key: &str, proof: KeyProof, next: &str) -
         false => {
             let message =
                 "operators cannot sign in from your address; see the setting console.operator_networks";
-            Err(AccountError::Forbidden(message.to_owned()).into())
+            Err(AccountError::Forbidden(Message::because("OperatorKeyRejected", message)).into())
         }
     };
     visit.note_operator("OperatorSignIn", result.as_ref().map(|(operator, _)| operator));
@@ -176,7 +176,7 @@ async fn request(visit: &Visit, name: &str) -> Result<AdminRequest, ServiceError
         address: visit.address(),
         method: visit.parts.method.clone(),
         name: name.to_owned(),
-        node: node.map_err(|_| AccountError::Invalid("`node` must be the number of a node".to_owned()))?,
+        node: node.map_err(|_| AccountError::Invalid("`node` must be the number of a node".into()))?,
         body: visit.body.clone(),
     })
 }

@@ -19,7 +19,7 @@ pub(crate) const ACCOUNT_PATH: &str = "/identities";
 pub(crate) type Page = Result<Response, ServiceError>;
 
 pub(crate) fn no_such_page() -> ServiceError {
-    AccountError::NotFound("there is no such page".to_owned()).into()
+    AccountError::NotFound("there is no such page".into()).into()
 }
 
 pub(crate) fn failure(visit: &Visit, error: &ServiceError) -> Response {

@@ -2,7 +2,7 @@
 
 use axum::response::Response;
 use maud::{Markup, html};
-use mucura_identity::{AccountError, Principal, identities, issuers, sessions};
+use mucura_identity::{AccountError, Message, Principal, identities, issuers, sessions};
 use mucura_metadata::UserRecord;
 use mucura_people::{Callback, ServiceError, SignInFlow, SignedIn};
 
@@ -90,9 +90,9 @@ pub(crate) async fn with_password(visit: &Visit) -> Page {
 pub(crate) async fn linking(visit: &Visit) -> Result<Option<Principal>, ServiceError> {
     let Some(proof) = visit.query("link") else { return Ok(None) };
     let person = visit.person().await?.filter(|_| proof == visit.session_proof());
-    Ok(Some(
-        person.ok_or_else(|| AccountError::Forbidden("this link belongs to another session".to_owned()))?,
-    ))
+    Ok(Some(person.ok_or_else(|| {
+        AccountError::Forbidden(Message::because("SignInIncomplete", "this link belongs to another session"))
+    })?))
 }
 
 /// Sends the browser to an issuer.
@@ -160,7 +160,9 @@ pub(crate) fn password_form(
 pub(crate) fn chosen_password(visit: &Visit) -> Result<String, ServiceError> {
     let password = visit.field("password");
     if password != visit.field("again") {
-        return Err(AccountError::Invalid("the two passwords differ".to_owned()).into());
+        return Err(
+            AccountError::Invalid(Message::because("PasswordsDiffer", "the two passwords differ")).into()
+        );
     }
     Ok(password)
 }

@@ -11,7 +11,7 @@ use http::{HeaderMap, HeaderName, HeaderValue, Method, Uri, header};
 use http_body_util::{BodyExt as _, Limited};
 use mucura_access::{Context, RequestFacts, context_of};
 use mucura_identity::operators::Power;
-use mucura_identity::{AccountError, Principal, sessions};
+use mucura_identity::{AccountError, Message, Principal, sessions};
 use mucura_people::{AccountService, ServiceError};
 use mucura_s3::Connection;
 use mucura_s3_wire::{Query, RequestHead};
@@ -57,8 +57,11 @@ impl Visit {
         }
         let limit = crate::api::higher_body_limit(self).await.unwrap_or(BODY_BYTES_MAX);
         let body = timeout(BODY_TIMEOUT, Limited::new(body, limit).collect()).await.ok().and_then(Result::ok);
-        let invalid =
-            || AccountError::Invalid(format!("the request body is incomplete, or longer than {limit} bytes"));
+        let invalid = || {
+            AccountError::Invalid(
+                format!("the request body is incomplete, or longer than {limit} bytes").into(),
+            )
+        };
         self.body = body.ok_or_else(invalid)?.to_bytes();
         Ok(())
     }
@@ -82,7 +85,7 @@ impl Visit {
         let head =
             RequestHead { method: &Method::POST, uri: &Uri::default(), headers: &self.client_headers() };
         context_of(&head, caller.requester(), &facts)
-            .map_err(|error| AccountError::Invalid(error.message.into_owned()))
+            .map_err(|error| AccountError::Invalid(error.message.into_owned().into()))
     }
 
     /// The headers that describe the browser, and not what it asks for.
@@ -115,8 +118,10 @@ impl Visit {
         if self.header(header::ORIGIN) == Some(url) {
             return Ok(());
         }
-        Err(AccountError::Forbidden(format!(
-            "this request did not come from a page of {url}; open that address"
+        Err(AccountError::Forbidden(Message::about(
+            "WrongOrigin",
+            &url,
+            format!("this request did not come from a page of {url}; open that address"),
         )))
     }
 
@@ -126,7 +131,7 @@ impl Visit {
             self.check_origin()?;
         }
         let missing =
-            || AccountError::Forbidden("a call with a cookie needs the header x-mucura-request".to_owned());
+            || AccountError::Forbidden("a call with a cookie needs the header x-mucura-request".into());
         self.header(FROM_SCRIPT).map(drop).ok_or_else(missing)
     }
 

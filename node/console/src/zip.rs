@@ -14,7 +14,7 @@ use bytes::Bytes;
 use futures_util::{StreamExt as _, stream};
 use http::{HeaderName, StatusCode, header};
 use maud::html;
-use mucura_identity::AccountError;
+use mucura_identity::{AccountError, Message};
 use mucura_metadata::parse_mtime;
 
 use mucura_s3_wire::dav::encode_path;
@@ -76,7 +76,11 @@ pub(crate) async fn download(
         Err(why) => {
             let visit = download.gateway.visit();
             let title = visit.say("The download has failed", "Le téléchargement a échoué", "下载失败");
-            return visit.page(title, Some(&AccountError::Forbidden(why).into()), html! {});
+            return visit.page(
+                title,
+                Some(&AccountError::Forbidden(Message::because("ZipFailed", why)).into()),
+                html! {},
+            );
         }
     };
     let rest = stream::try_unfold(download, async |mut download| {

@@ -40,7 +40,9 @@ pub async fn make_folder(call: &Call<'_>, path: &Path, held: &HeldLocks) -> Resu
 }
 
 fn name_exists() -> Failure {
-    S3Error::with_message(ErrorCode::MethodNotAllowed, "The name already exists.").into()
+    S3Error::with_message(ErrorCode::MethodNotAllowed, "The name already exists.")
+        .because("NameUnavailable", "")
+        .into()
 }
 
 /// The step that stores the marker of a folder.

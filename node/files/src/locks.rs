@@ -5,8 +5,8 @@
 use mucura_metadata::sync::locks::{DavLock, LOCKS_PER_PATH_MAX, is_within};
 use mucura_metadata::{PutDavLock, PutDavLockV2, Rejection, RemoveDavLocks};
 use mucura_s3::front_end::{Bucket, Call, Failure, Step};
-use mucura_s3_wire::ErrorCode;
 use mucura_s3_wire::request::OperationName;
+use mucura_s3_wire::{ErrorCode, S3Error};
 use mucura_store::StoreError;
 use mucura_types::{BucketId, Timestamp};
 
@@ -77,7 +77,7 @@ pub async fn check(call: &Call<'_>, path: &Path, change: Change, held: &HeldLock
     let operation =
         if change == Change::Remove { OperationName::DeleteObject } else { OperationName::PutObject };
     Step::new(call, operation, &path.bucket, &path.key).authorise().await?;
-    Err(ErrorCode::Locked.into())
+    Err(S3Error::new(ErrorCode::Locked).because("FileLocked", "").into())
 }
 
 /// The tokens of those locks whose holders may not write at the path now. The search ends at the `enough`th that counts.

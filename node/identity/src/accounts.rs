@@ -6,7 +6,7 @@ use mucura_metadata::View;
 use mucura_metadata::accounts::{self as entries, Entry, EntryId, Kind, Value, site_subject};
 use mucura_types::{SiteId, Timestamp, UserId};
 
-use crate::error::AccountError;
+use crate::error::{AccountError, Message};
 use crate::policy_cache::PolicyCache;
 
 /// The secrets and the randomness of a node.
@@ -128,7 +128,7 @@ pub(crate) fn to_text(secret: Vec<u8>) -> Result<String, AccountError> {
 pub(crate) fn check_text(what: &str, text: &str, bytes_max: usize) -> Result<(), AccountError> {
     if text.len() > bytes_max || text.chars().any(char::is_control) {
         let rule = format!("{what} must have at most {bytes_max} bytes, and no control characters");
-        return Err(AccountError::Invalid(rule));
+        return Err(AccountError::Invalid(Message::because("InvalidText", rule)));
     }
     Ok(())
 }

@@ -7,7 +7,7 @@ use mucura_types::{Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
 use crate::accounts::Accounts;
-use crate::error::AccountError;
+use crate::error::{AccountError, Message};
 use crate::plan::Plan;
 use crate::signed::{Purpose, Signed};
 use crate::standing::Standing;
@@ -53,8 +53,12 @@ pub fn challenge(accounts: &Accounts<'_>, user: &Standing) -> Result<String, Acc
 
 /// Confirms the address of a user who is signed in and has presented that secret.
 pub fn confirm(plan: &mut Plan<'_>, user: UserId, secret: &str) -> Result<(), AccountError> {
-    let invalid =
-        || AccountError::NotFound("this confirmation has expired, or is for another account".to_owned());
+    let invalid = || {
+        AccountError::NotFound(Message::because(
+            "SecretExpired",
+            "this confirmation has expired, or is for another account",
+        ))
+    };
     let challenge: Challenge = match Signed::open(plan, Purpose::AddressChallenge, secret) {
         Err(AccountError::Denied(_)) => return Err(invalid()),
         opened => opened?.value,

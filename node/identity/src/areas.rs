@@ -97,14 +97,15 @@ pub fn locate(accounts: &Accounts<'_>, text: &str) -> Result<(UserId, BucketId, 
     let (name, path) = text.split_once('/').unwrap_or((text, ""));
     check_text("the prefix of an area", path, PREFIX_BYTES_MAX)?;
     if !path.is_empty() && path.split('/').any(|segment| ["", ".", ".."].contains(&segment)) {
-        return Err(AccountError::Invalid("the prefix of an area must not contain //, . or ..".to_owned()));
+        return Err(AccountError::Invalid("the prefix of an area must not contain //, . or ..".into()));
     }
     let bucket = mucura_metadata::bucket(accounts.view, name)?;
-    let bucket = bucket.ok_or_else(|| AccountError::NotFound(format!("there is no bucket {name}")))?;
+    let bucket = bucket.ok_or_else(|| AccountError::NotFound(format!("there is no bucket {name}").into()))?;
     if !Standing::of(accounts, bucket.owner)?.is_some_and(|owner| owner.is_group) {
-        return Err(AccountError::Invalid(format!(
-            "the bucket {name} does not belong to a group; create one with `mucuractl group create`"
-        )));
+        return Err(AccountError::Invalid(
+            format!("the bucket {name} does not belong to a group; create one with `mucuractl group create`")
+                .into(),
+        ));
     }
     Ok((bucket.owner, bucket.id, if path.is_empty() { String::new() } else { format!("{path}/") }))
 }
@@ -118,16 +119,20 @@ pub fn set(plan: &mut Plan<'_>, new: &KnownArea) -> Result<(), AccountError> {
     plan.depend_on(plan.own_subject(), Kind::Vo);
     plan.put(plan.own_subject(), &known.name, Value::Vo(known.vo.clone()));
     if further(plan, None)?.iter().filter(|other| other.name != new.name).count() >= AREAS_MAX {
-        return Err(AccountError::Conflict(format!("a site can have at most {AREAS_MAX} further areas")));
+        return Err(AccountError::Conflict(
+            format!("a site can have at most {AREAS_MAX} further areas").into(),
+        ));
     }
     for other in all(plan)? {
         let KnownArea { name, owner, area } = &other;
         if *name != new.name {
             if (area.bucket, &area.prefix) == (new.area.bucket, &new.area.prefix) {
-                return Err(AccountError::Conflict(format!("the area {name} already has this path")));
+                return Err(AccountError::Conflict(format!("the area {name} already has this path").into()));
             }
         } else if area.vo != new.area.vo || area.vo == *name {
-            return Err(AccountError::Conflict(format!("the VO {} already has an area {name}", area.vo)));
+            return Err(AccountError::Conflict(
+                format!("the VO {} already has an area {name}", area.vo).into(),
+            ));
         } else if *owner != new.owner {
             plan.delete_own(*owner, Kind::Area, name)?;
         }
@@ -139,6 +144,7 @@ pub fn set(plan: &mut Plan<'_>, new: &KnownArea) -> Result<(), AccountError> {
 /// Removes a further area. Its data stays.
 pub fn remove(plan: &mut Plan<'_>, name: &str) -> Result<(), AccountError> {
     let found = further(plan, Some(name))?.pop();
-    let known = found.ok_or_else(|| AccountError::NotFound(format!("no VO has a further area {name}")))?;
+    let known =
+        found.ok_or_else(|| AccountError::NotFound(format!("no VO has a further area {name}").into()))?;
     plan.delete_own(known.owner, Kind::Area, name).map(drop)
 }

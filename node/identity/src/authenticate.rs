@@ -309,7 +309,8 @@ pub fn supposed(
         let standing = crate::users::user(accounts, user)?;
         match access_key {
             Some(access_key) => {
-                let missing = || AccountError::NotFound(format!("the user has no access key {access_key}"));
+                let missing =
+                    || AccountError::NotFound(format!("the user has no access key {access_key}").into());
                 let key = KeyInfo::of_user(accounts, &standing, access_key)?.ok_or_else(missing)?;
                 of_key(accounts, &standing, key, CredentialKind::AccessKey)?
             }
@@ -327,7 +328,7 @@ pub fn supposed(
     };
     if let Some(text) = session_policy {
         let invalid = |error: mucura_s3_wire::S3Error| {
-            AccountError::Invalid(format!("the session policy is invalid: {}", error.message))
+            AccountError::Invalid(format!("the session policy is invalid: {}", error.message).into())
         };
         principal.limits.policies.push(accounts.policies.parse(text).map_err(invalid)?);
     }

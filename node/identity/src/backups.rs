@@ -27,7 +27,9 @@ pub fn create_key(plan: &mut Plan<'_>, name: &str) -> Result<CreatedKey, Account
     let subject = plan.own_subject();
     plan.depend_on(subject, Kind::BackupKey);
     if key_names(plan)?.iter().filter(|other| *other != name).count() >= BACKUP_KEYS_MAX {
-        return Err(AccountError::Conflict(format!("a site can have at most {BACKUP_KEYS_MAX} backup keys")));
+        return Err(AccountError::Conflict(
+            format!("a site can have at most {BACKUP_KEYS_MAX} backup keys").into(),
+        ));
     }
     let created = draw(plan, "MUB", subject)?;
     let value = Value::BackupKey { access_key: created.access_key.clone() };
@@ -38,9 +40,9 @@ pub fn create_key(plan: &mut Plan<'_>, name: &str) -> Result<CreatedKey, Account
 pub fn delete_key(plan: &mut Plan<'_>, name: &str) -> Result<(), AccountError> {
     match plan.delete_own(plan.own_subject(), Kind::BackupKey, name)? {
         true => Ok(()),
-        false => Err(AccountError::NotFound(format!(
-            "there is no backup key {name}; `mucuractl metadata` lists them"
-        ))),
+        false => Err(AccountError::NotFound(
+            format!("there is no backup key {name}; `mucuractl metadata` lists them").into(),
+        )),
     }
 }
 

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::accounts::{Accounts, check_text};
 use crate::enrolment::{self, Admission, Applicant};
-use crate::error::AccountError;
+use crate::error::{AccountError, Message};
 use crate::identities::{self, Link};
 use crate::plan::Plan;
 use crate::principal::Principal;
@@ -55,7 +55,7 @@ pub fn link(plan: &mut Plan<'_>, user: UserId, subject: &str) -> Result<Link, Ac
     if !subject.starts_with('/') || !subject.contains('=') {
         return Err(AccountError::Invalid(
             "the subject must have the form /C=FR/O=CNRS/CN=Name, as `voms-proxy-info -identity` prints it"
-                .to_owned(),
+                .into(),
         ));
     }
     identities::link_named(plan, user, &[identity_of(&subject)?])
@@ -117,7 +117,10 @@ impl Certified {
     /// Fails for a limited proxy, which jobs carry and which must not change an account.
     pub fn check_unlimited(&self) -> Result<(), AccountError> {
         match self.is_limited {
-            true => Err(AccountError::Forbidden("a limited proxy cannot enrol or sign in".to_owned())),
+            true => Err(AccountError::Forbidden(Message::because(
+                "CertificateRejected",
+                "a limited proxy cannot enrol or sign in",
+            ))),
             false => Ok(()),
         }
     }
@@ -147,6 +150,9 @@ impl Certified {
                 );
             }
         }
-        Err(AccountError::Forbidden(format!("{}; no rule of this site admits it", self.why_unknown())))
+        Err(AccountError::Forbidden(Message::because(
+            "NoAccount",
+            format!("{}; no rule of this site admits it", self.why_unknown()),
+        )))
     }
 }

@@ -4,7 +4,7 @@ use mucura_types::Timestamp;
 
 use crate::accounts::Accounts;
 use crate::authenticate;
-use crate::error::AccountError;
+use crate::error::{AccountError, Message};
 use crate::identities::{self, Link};
 use crate::operators::LINK_LIFETIME_MAX_MS;
 use crate::principal::ROOT_USER;
@@ -22,8 +22,12 @@ pub fn verify(
     until: Timestamp,
     given: &str,
 ) -> Result<Link, AccountError> {
-    let wrong =
-        || AccountError::Forbidden("this sign-in link has expired, or belongs to another site".to_owned());
+    let wrong = || {
+        AccountError::Forbidden(Message::because(
+            "SecretExpired",
+            "this sign-in link has expired, or belongs to another site",
+        ))
+    };
     let root = match authenticate::signer(accounts, accounts.vault.configured_root().0, None) {
         Err(AccountError::Denied(_)) => return Err(wrong()),
         found => found?,

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::MINUTE_MS;
 use crate::accounts::Accounts;
-use crate::error::{AccountError, Denial};
+use crate::error::{AccountError, Denial, Message};
 use crate::keys::{self, CreatedKey};
 use crate::plan::Plan;
 use crate::principal::{CredentialKind, Principal};
@@ -60,21 +60,26 @@ pub fn approve(plan: &mut Plan<'_>, caller: &Principal, typed: &str) -> Result<(
     let code: String =
         typed.chars().filter(|letter| letter.is_alphanumeric()).collect::<String>().to_uppercase();
     if code.get(..RANDOM_LETTERS).is_none_or(|letters| with_check_letters(letters) != code) {
-        return Err(AccountError::Invalid(
-            "this is not a valid code; compare it with the one in your terminal".to_owned(),
-        ));
+        return Err(AccountError::Invalid(Message::because(
+            "WrongCode",
+            "this is not a valid code; compare it with the one in your terminal",
+        )));
     }
     if is_approved(plan, &code)? {
-        return Err(AccountError::Conflict(
-            "this code was already used; run `mucuractl login` again".to_owned(),
-        ));
+        return Err(AccountError::Conflict(Message::because(
+            "WrongCode",
+            "this code was already used; run `mucuractl login` again",
+        )));
     }
     store_approval(plan, caller, &code)
 }
 
 pub(crate) fn check_approver(plan: &Plan<'_>, caller: &Principal) -> Result<(), AccountError> {
     if !matches!(caller.credential.kind, CredentialKind::BrowserSession { .. }) {
-        return Err(AccountError::Forbidden("a code must be confirmed in a browser".to_owned()));
+        return Err(AccountError::Forbidden(Message::because(
+            "WrongCode",
+            "a code must be confirmed in a browser",
+        )));
     }
     caller.check_recent_sign_in(plan)
 }
@@ -90,7 +95,10 @@ pub(crate) fn store_approval(
 ) -> Result<(), AccountError> {
     let entries = entries_of(plan.view, caller.user, Kind::Device)?;
     if entries.iter().filter(|entry| entry.record.keep_until > Some(plan.now)).count() >= APPROVALS_MAX {
-        return Err(AccountError::Conflict("you have confirmed too many codes; wait ten minutes".to_owned()));
+        return Err(AccountError::Conflict(Message::because(
+            "TooManyAttempts",
+            "you have confirmed too many codes; wait ten minutes",
+        )));
     }
     let (generations, expires) = (caller.credential.generations.clone(), plan.after(LIFETIME_MS));
     plan.put_until(

@@ -7,7 +7,7 @@ use mucura_types::{GroupRole, Timestamp};
 
 use crate::DAY_MS;
 use crate::accounts::Accounts;
-use crate::error::AccountError;
+use crate::error::{AccountError, Message};
 use crate::identities::{self, Link};
 use crate::issuers::KnownIssuer;
 use crate::jwt::Person;
@@ -72,11 +72,14 @@ pub fn admit(
     let mut rules = issuer.rules.iter();
     let Some(rule) = rules.find(|rule| rule.group.as_ref().is_none_or(|group| person.groups.contains(group)))
     else {
-        return Err(AccountError::Forbidden(format!(
-            "you have no account here, and no rule of this site admits you; contact its operators, and tell them \
+        return Err(AccountError::Forbidden(Message::because(
+            "NoAccount",
+            format!(
+                "you have no account here, and no rule of this site admits you; contact its operators, and tell them \
              that the claim {:?} {}",
-            issuer.groups_claim,
-            describe_groups(person)
+                issuer.groups_claim,
+                describe_groups(person)
+            ),
         )));
     };
     let is_trusted = known.options.trusts_email && !person.is_email_unverified;
@@ -139,13 +142,15 @@ pub(crate) fn apply(
         return Ok(Admission::Waiting);
     }
     if !may_wait {
-        return Err(AccountError::Forbidden(
-            "you have no account here yet; sign in with a browser to ask for one".to_owned(),
-        ));
+        return Err(AccountError::Forbidden(Message::because(
+            "NoAccount",
+            "you have no account here yet; sign in with a browser to ask for one",
+        )));
     }
     if waiting.len() >= WAITING_MAX {
-        return Err(AccountError::Conflict(format!(
-            "{WAITING_MAX} requests are waiting for approval, which is the limit; try again later"
+        return Err(AccountError::Conflict(Message::because(
+            "TooManyEnrolments",
+            format!("{WAITING_MAX} requests are waiting for approval, which is the limit; try again later"),
         )));
     }
     // Far from the limit, people who enrol at the same moment need not wait for each other.
@@ -246,7 +251,7 @@ pub fn decide(
     requests: Vec<Request>,
     decision: &Decision,
 ) -> Result<(Request, Option<Created>), AccountError> {
-    let missing = || AccountError::NotFound(format!("there is no waiting request {}", decision.id));
+    let missing = || AccountError::NotFound(format!("there is no waiting request {}", decision.id).into());
     let request = requests.into_iter().find(|request| request.id == decision.id).ok_or_else(missing)?;
     forget(plan, &request.id)?;
     if !decision.approve {
@@ -256,8 +261,9 @@ pub fn decide(
         mucura_metadata::accounts::indexed(plan.view, Kind::Identity, Some(&request.enrolment.identity))?
     {
         if let Some(name) = plan.name_of(other.id.subject)? {
-            return Err(AccountError::Conflict(format!(
-                "this person already has the account {name}; reject the request"
+            return Err(AccountError::Conflict(Message::because(
+                "AlreadyEnrolled",
+                format!("this person already has the account {name}; reject the request"),
             )));
         }
     }

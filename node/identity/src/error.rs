@@ -1,7 +1,82 @@
 //! Why a credential is not accepted, and why a change of accounts fails.
 
-use mucura_metadata::ExecuteError;
+use std::fmt;
+
+use mucura_metadata::usage::Measure;
+use mucura_metadata::{ExecuteError, Rejection};
 use mucura_s3_wire::{ErrorCode, S3Error};
+
+/// Names the cause of an error for programs, more exactly than its error code. Unlike a message, a released reason never
+/// changes. `node/console/web/src/text/errors.json` explains each one.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Reason {
+    pub code: String,
+    /// The name or the limit that it is about; empty if there is none.
+    pub value: String,
+}
+
+impl Reason {
+    pub fn new(code: &str, value: impl fmt::Display) -> Self {
+        Self { code: code.to_owned(), value: value.to_string() }
+    }
+
+    pub fn of_rejection(rejection: &Rejection) -> Option<Self> {
+        let code = match rejection {
+            Rejection::WrittenElsewhere { home }
+            | Rejection::DecidedElsewhere { home }
+            | Rejection::ManagedElsewhere { home } => {
+                return Some(Self::new("OtherSiteDecides", home));
+            }
+            Rejection::QuotaExceeded(excess) => match excess.measure {
+                Measure::Buckets => return Some(Self::new("LimitReached", excess.limit)),
+                Measure::Trash | Measure::TrashObjects | Measure::TrashForOthers => "TrashFull",
+                Measure::Bytes | Measure::Objects => "QuotaFull",
+            },
+            Rejection::UserExists | Rejection::BucketExists { .. } => "NameUnavailable",
+            Rejection::Detached => "OnlyACopy",
+            Rejection::Importing => "Importing",
+            Rejection::Locked => "ObjectLocked",
+            Rejection::PathIsChanging => "AwaitingOtherSite",
+            _ => return None,
+        };
+        Some(Self::new(code, ""))
+    }
+}
+
+/// The English text of an error, with its reason if users need more than its error code.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Message {
+    pub text: String,
+    pub reason: Option<Box<Reason>>,
+}
+
+impl Message {
+    pub fn because(reason: &str, text: impl Into<String>) -> Self {
+        Self::about(reason, &"", text)
+    }
+
+    pub fn about(reason: &str, value: &dyn fmt::Display, text: impl Into<String>) -> Self {
+        Self { text: text.into(), reason: Some(Box::new(Reason::new(reason, value))) }
+    }
+}
+
+impl From<String> for Message {
+    fn from(text: String) -> Self {
+        Self { text, reason: None }
+    }
+}
+
+impl From<&str> for Message {
+    fn from(text: &str) -> Self {
+        text.to_owned().into()
+    }
+}
+
+impl fmt::Display for Message {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
+}
 
 /// Why a credential is not accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -29,6 +104,15 @@ pub enum Denial {
 }
 
 impl Denial {
+    fn reason(self) -> Option<&'static str> {
+        match self {
+            Self::Suspended | Self::Banned => Some("AccountBlocked"),
+            Self::AccountExpired => Some("AccountExpired"),
+            Self::Lapsed => Some("SignInNeeded"),
+            _ => None,
+        }
+    }
+
     /// The error that S3 gives for a request with this access key.
     pub fn to_s3(self, access_key: &str) -> S3Error {
         let explained =
@@ -42,7 +126,7 @@ impl Denial {
             Self::TokenExpired => ErrorCode::ExpiredToken.into(),
             Self::TokenRevoked => explained(ErrorCode::InvalidToken),
             Self::Suspended | Self::AccountExpired | Self::Banned | Self::Lapsed => {
-                explained(ErrorCode::AccessDenied)
+                explained(ErrorCode::AccessDenied).because(self.reason().unwrap_or_default(), "")
             }
         }
     }
@@ -57,16 +141,16 @@ pub enum AccountError {
     NotSignedIn,
     /// The caller is known, but lacks the permission.
     #[error("{0}")]
-    Forbidden(String),
+    Forbidden(Message),
     #[error("{0}")]
-    Invalid(String),
+    Invalid(Message),
     #[error("{0}")]
-    NotFound(String),
+    NotFound(Message),
     #[error("there is no user {0}")]
     NoSuchUser(String),
     /// The request contradicts what is stored, or would pass a limit.
     #[error("{0}")]
-    Conflict(String),
+    Conflict(Message),
     #[error("the name {0} is already taken by a user or a group")]
     NameTaken(String),
     #[error("only the home site {home} accepts this change{}", url.as_ref().map(|url| format!("; sign in at {url}")).unwrap_or_default())]
@@ -83,4 +167,21 @@ pub enum AccountError {
     /// A secret cannot be encrypted or decrypted, or the machine gave no randomness.
     #[error("{0}")]
     Internal(String),
+}
+
+impl AccountError {
+    pub fn reason(&self) -> Option<Reason> {
+        match self {
+            Self::Forbidden(message)
+            | Self::Invalid(message)
+            | Self::NotFound(message)
+            | Self::Conflict(message) => message.reason.as_deref().cloned(),
+            Self::Denied(denial) => denial.reason().map(|code| Reason::new(code, "")),
+            Self::NoSuchUser(name) => Some(Reason::new("NoSuchAccount", name)),
+            Self::NameTaken(_) => Some(Reason::new("NameUnavailable", "")),
+            Self::Elsewhere { home, .. } => Some(Reason::new("OtherSiteDecides", home)),
+            Self::NotEnabled => Some(Reason::new("UpgradeNeeded", "")),
+            Self::NotSignedIn | Self::NoTokenKey | Self::Metadata(_) | Self::Internal(_) => None,
+        }
+    }
 }

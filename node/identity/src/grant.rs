@@ -8,7 +8,7 @@ use mucura_metadata::{BucketDocument, BucketRecord, bucket_document};
 use mucura_types::{Acl, GroupRole, Ownership};
 
 use crate::accounts::Accounts;
-use crate::error::AccountError;
+use crate::error::{AccountError, Message};
 use crate::principal::{Principal, ROOT_USER};
 use crate::{authenticate, quotas};
 
@@ -73,8 +73,9 @@ impl BucketGrant {
         let parse =
             |text: &[u8]| Policy::parse(&for_bucket(std::str::from_utf8(text).ok()?, name).ok()?, name).ok();
         let unreadable = || {
-            AccountError::Forbidden(format!(
-                "this site cannot evaluate the policy of {name}; use its home site"
+            AccountError::Forbidden(Message::because(
+                "OnlyACopy",
+                format!("this site cannot evaluate the policy of {name}; use its home site"),
             ))
         };
         let policy = text
@@ -108,12 +109,13 @@ impl BucketGrant {
         match self.decide(action, path, context) {
             Decision { allowed: true, .. } => Ok(()),
             Decision { reason: Reason::NeedsRole(role), .. } => Err(lacks_role(name, role)),
-            Decision { reason: Reason::NeedsLogin, .. } => {
-                Err(AccountError::Forbidden("this needs a sign-in at this site".to_owned()))
-            }
-            Decision { reason, .. } => {
-                Err(AccountError::Forbidden(format!("{action} is not allowed for {name}/{path}: {reason}")))
-            }
+            Decision { reason: Reason::NeedsLogin, .. } => Err(AccountError::Forbidden(Message::because(
+                "SignInNeeded",
+                "this needs a sign-in at this site",
+            ))),
+            Decision { reason, .. } => Err(AccountError::Forbidden(
+                format!("{action} is not allowed for {name}/{path}: {reason}").into(),
+            )),
         }
     }
 
@@ -149,7 +151,8 @@ impl BucketGrant {
 
 /// A bucket that does not exist gets the same error.
 fn lacks_role(name: &str, role: GroupRole) -> AccountError {
-    AccountError::Forbidden(format!(
-        "there is no bucket {name} that you own, or of whose group you are a {role}"
+    AccountError::Forbidden(Message::because(
+        "RoleNeeded",
+        format!("there is no bucket {name} that you own, or of whose group you are a {role}"),
     ))
 }

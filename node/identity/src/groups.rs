@@ -9,7 +9,7 @@ use mucura_s3_wire::request::check_bucket_name;
 use mucura_types::{GroupRole, Membership, SiteId, UserId};
 
 use crate::accounts::{Accounts, check_text};
-use crate::error::AccountError;
+use crate::error::{AccountError, Message};
 use crate::names::{self, Bearer};
 use crate::plan::Plan;
 use crate::principal::Principal;
@@ -37,7 +37,7 @@ pub struct GroupInfo {
 /// Finds a group by name or by id.
 pub fn named(accounts: &Accounts<'_>, name: &str) -> Result<Standing, AccountError> {
     let group = users::find(accounts, name)?.filter(|found| found.is_group);
-    group.ok_or_else(|| AccountError::NotFound(format!("there is no group {name}")))
+    group.ok_or_else(|| AccountError::NotFound(format!("there is no group {name}").into()))
 }
 
 /// Finds a group that the caller manages. Other people do not learn whether it exists.
@@ -45,7 +45,12 @@ pub fn managed_by(accounts: &Accounts<'_>, caller: &Principal, name: &str) -> Re
     caller.check_signed_in_here(accounts)?;
     let is_managed = |group: &Standing| caller.requester().role_in(group.id) == Some(GroupRole::Manager);
     let group = users::find(accounts, name)?.filter(is_managed);
-    group.ok_or_else(|| AccountError::Forbidden(format!("you are not a manager of a group {name}")))
+    group.ok_or_else(|| {
+        AccountError::Forbidden(Message::because(
+            "RoleNeeded",
+            format!("you are not a manager of a group {name}"),
+        ))
+    })
 }
 
 pub fn all(accounts: &Accounts<'_>) -> Result<Vec<GroupInfo>, AccountError> {
@@ -182,19 +187,26 @@ pub(crate) fn create_enforced_bucket(
 ) -> Result<(), AccountError> {
     if check_bucket_name(name).is_err() {
         let rule = "a bucket name must have 3 to 63 lower-case letters, digits, dots and hyphens";
-        return Err(AccountError::Invalid(rule.to_owned()));
+        return Err(AccountError::Invalid(Message::because("InvalidBucketName", rule)));
     }
     if mucura_metadata::bucket(plan.view, name)?.is_some() {
-        return Err(AccountError::Conflict(format!("the bucket {name} already exists")));
+        return Err(AccountError::Conflict(Message::because(
+            "NameUnavailable",
+            format!("the bucket {name} already exists"),
+        )));
     }
     if names::owner_elsewhere(plan.view, name, owner)?.is_some() {
-        return Err(AccountError::Conflict(format!(
-            "a linked site has a bucket {name}; choose another name"
+        return Err(AccountError::Conflict(Message::because(
+            "NameUnavailable",
+            format!("a linked site has a bucket {name}; choose another name"),
         )));
     }
     if names::is_reserved_for_other(plan.view, name, owner)? {
-        return Err(AccountError::Conflict(format!(
-            "the bucket name {name} is reserved for the user or group of that name; choose another name"
+        return Err(AccountError::Conflict(Message::because(
+            "NameUnavailable",
+            format!(
+                "the bucket name {name} is reserved for the user or group of that name; choose another name"
+            ),
         )));
     }
     let settings = NewBucket { ownership: Some(Ownership::BucketOwnerEnforced), ..NewBucket::default() };
@@ -224,7 +236,7 @@ pub fn set_member(
     let Some(role) = role else {
         return match plan.delete_own(group, Kind::Member, &name)? {
             true => Ok(()),
-            false => Err(AccountError::NotFound("the user was not added to this group by name".to_owned())),
+            false => Err(AccountError::NotFound("the user was not added to this group by name".into())),
         };
     };
     let others = indexed(plan.view, Kind::Member, Some(&name))?
@@ -232,7 +244,11 @@ pub fn set_member(
         .filter(|entry| entry.id.subject != group)
         .count();
     if others >= GROUPS_OF_USER_MAX {
-        return Err(AccountError::Conflict(format!("a user can be in at most {GROUPS_OF_USER_MAX} groups")));
+        return Err(AccountError::Conflict(Message::about(
+            "LimitReached",
+            &GROUPS_OF_USER_MAX,
+            format!("a user can be in at most {GROUPS_OF_USER_MAX} groups"),
+        )));
     }
     plan.put(group, &name, Value::Member(role));
     Ok(())
@@ -256,19 +272,21 @@ pub fn set_mapping(
     let Some(role) = role else {
         return match plan.delete_own(group, Kind::Mapping, &name)? || was_there {
             true => Ok(()),
-            false => Err(AccountError::NotFound(format!("the group has no mapping from {asserted}"))),
+            false => Err(AccountError::NotFound(format!("the group has no mapping from {asserted}").into())),
         };
     };
     crate::issuers::check_typing(asserted)?;
     if issuer.url.starts_with(crate::vos::NAME_PREFIX) && !asserted.starts_with('/') {
-        return Err(AccountError::Invalid(format!(
-            "the groups of a VO begin with a slash, as in /{asserted}"
-        )));
+        return Err(AccountError::Invalid(
+            format!("the groups of a VO begin with a slash, as in /{asserted}").into(),
+        ));
     }
     if entries_of(plan.view, group, Kind::Mapping)?.iter().filter(|entry| entry.id.name != name).count()
         >= MAPPINGS_MAX
     {
-        return Err(AccountError::Conflict(format!("a group can have at most {MAPPINGS_MAX} mappings")));
+        return Err(AccountError::Conflict(
+            format!("a group can have at most {MAPPINGS_MAX} mappings").into(),
+        ));
     }
     plan.put(group, &name, Value::Mapping(role));
     Ok(())
@@ -280,9 +298,9 @@ pub fn empty(plan: &mut Plan<'_>, group: UserId) -> Result<bool, AccountError> {
     const ENTRIES_MAX: usize = 2000;
     plan.check_home(group)?;
     if let Some((bucket, _)) = buckets_of(plan.view, group, 1)?.pop() {
-        return Err(AccountError::Conflict(format!(
-            "the group owns buckets, such as {bucket}; delete them first"
-        )));
+        return Err(AccountError::Conflict(
+            format!("the group owns buckets, such as {bucket}; delete them first").into(),
+        ));
     }
     let mut entries = entries_of(plan.view, group, Kind::Mapping)?;
     entries.extend(entries_of(plan.view, group, Kind::Member)?);

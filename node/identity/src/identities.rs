@@ -13,7 +13,7 @@ use crate::DAY_MS;
 use crate::accounts::{Accounts, check_text, to_text};
 use crate::authenticate::{credential, denial_of, principal};
 use crate::certificates;
-use crate::error::AccountError;
+use crate::error::{AccountError, Message};
 use crate::plan::Plan;
 use crate::principal::{Credential, CredentialKind, Parent, Principal};
 use crate::standing::Standing;
@@ -85,7 +85,7 @@ pub fn duplicates(accounts: &Accounts<'_>) -> Result<Vec<Vec<String>>, AccountEr
 pub fn link(plan: &mut Plan<'_>, user: UserId, issuer: &Issuer, subject: &str) -> Result<Link, AccountError> {
     check_text("a subject", subject, 255)?;
     if subject.is_empty() {
-        return Err(AccountError::Invalid("a subject must not be empty".to_owned()));
+        return Err(AccountError::Invalid("a subject must not be empty".into()));
     }
     link_named(plan, user, &names_at(issuer, subject))
 }
@@ -96,15 +96,20 @@ pub(crate) fn link_named(plan: &mut Plan<'_>, user: UserId, names: &[String]) ->
     match find_named(plan, names)? {
         Some(link) if link.user == user => return Ok(link),
         Some(_) => {
-            return Err(AccountError::Conflict(
-                "this identity already belongs to another account".to_owned(),
-            ));
+            return Err(AccountError::Conflict(Message::because(
+                "IdentityTaken",
+                "this identity already belongs to another account",
+            )));
         }
         None => {}
     }
     plan.depend_on(user, Kind::Identity);
     if of_user(plan, user)?.len() >= IDENTITIES_MAX {
-        return Err(AccountError::Conflict(format!("a user can have at most {IDENTITIES_MAX} identities")));
+        return Err(AccountError::Conflict(Message::about(
+            "LimitReached",
+            &IDENTITIES_MAX,
+            format!("a user can have at most {IDENTITIES_MAX} identities"),
+        )));
     }
     let name = names.first().cloned().unwrap_or_default();
     plan.put(user, &name, Value::Identity { linked: plan.now });
@@ -115,7 +120,7 @@ pub(crate) fn link_named(plan: &mut Plan<'_>, user: UserId, names: &[String]) ->
 pub fn unlink(plan: &mut Plan<'_>, user: UserId, name: &str) -> Result<(), AccountError> {
     plan.check_home(user)?;
     if !plan.delete_own(user, Kind::Identity, name)? {
-        return Err(AccountError::NotFound(format!("the user has no identity {name:?}")));
+        return Err(AccountError::NotFound(format!("the user has no identity {name:?}").into()));
     }
     // A newer sign-in without groups overrides those that other sites have noted for this identity.
     plan.put(user, name, Value::SignIn(SignIn { at: plan.now, groups: Vec::new() }));
@@ -127,9 +132,10 @@ pub fn unlink_own(plan: &mut Plan<'_>, caller: &Principal, name: &str) -> Result
     caller.check_recent_sign_in(plan)?;
     plan.depend_on(caller.user, Kind::Identity);
     if of_user(plan, caller.user)?.iter().all(|link| link.name == name) {
-        return Err(AccountError::Conflict(
-            "this is your only identity; without it you could not sign in".to_owned(),
-        ));
+        return Err(AccountError::Conflict(Message::because(
+            "LastIdentity",
+            "this is your only identity; without it you could not sign in",
+        )));
     }
     unlink(plan, caller.user, name)
 }
@@ -196,7 +202,10 @@ fn invitation_name(secret: &str) -> String {
 /// The user whom an invitation is for, if it is still valid.
 pub fn invited(accounts: &Accounts<'_>, secret: &str) -> Result<Standing, AccountError> {
     let invalid = || {
-        AccountError::NotFound("the invitation has expired or was already used; ask for a new one".to_owned())
+        AccountError::NotFound(Message::because(
+            "SecretExpired",
+            "the invitation has expired or was already used; ask for a new one",
+        ))
     };
     let entry = indexed(accounts.view, Kind::Invitation, Some(&invitation_name(secret)))?
         .pop()
@@ -218,9 +227,10 @@ pub fn accept_invitation(plan: &mut Plan<'_>, secret: &str, hash: &str) -> Resul
 pub fn change_password(plan: &mut Plan<'_>, caller: &Principal, hash: &str) -> Result<Link, AccountError> {
     caller.check_recent_sign_in(plan)?;
     if plan.entry(caller.user, Kind::Identity, PASSWORD)?.is_none() {
-        return Err(AccountError::Forbidden(
-            "your account has no password; only an invitation can add one".to_owned(),
-        ));
+        return Err(AccountError::Forbidden(Message::because(
+            "NoPassword",
+            "your account has no password; only an invitation can add one",
+        )));
     }
     set_password(plan, caller.user, hash)
 }

@@ -5,7 +5,7 @@ use mucura_metadata::accounts::{
 };
 
 use crate::accounts::{Accounts, check_text, to_text};
-use crate::error::AccountError;
+use crate::error::{AccountError, Message};
 use crate::plan::Plan;
 
 const ISSUERS_MAX: usize = 20;
@@ -69,7 +69,9 @@ pub fn with_those_of_vos(accounts: &Accounts<'_>) -> Result<Vec<KnownIssuer>, Ac
 
 pub fn named(accounts: &Accounts<'_>, name: &str) -> Result<KnownIssuer, AccountError> {
     let found = all(accounts)?.into_iter().find(|known| known.name == name);
-    found.ok_or_else(|| AccountError::NotFound(format!("there is no issuer {name}")))
+    found.ok_or_else(|| {
+        AccountError::NotFound(Message::because("ProviderFailed", format!("there is no issuer {name}")))
+    })
 }
 
 /// The client secret; empty if Mucura is a public client of the issuer.
@@ -92,7 +94,7 @@ pub fn check_url(url: &str) -> Result<(), AccountError> {
     if is_safe && is_plain && !host.is_empty() && !authority.contains('@') {
         return Ok(());
     }
-    Err(AccountError::Invalid(format!("{url:?} is not an https:// URL of at most 512 characters")))
+    Err(AccountError::Invalid(format!("{url:?} is not an https:// URL of at most 512 characters").into()))
 }
 
 /// Checks the name and the settings of an issuer.
@@ -100,7 +102,7 @@ pub fn check(name: &str, issuer: &Issuer) -> Result<(), AccountError> {
     let is_plain = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
     if !(1..=32).contains(&name.len()) || !name.bytes().all(is_plain) {
         return Err(AccountError::Invalid(
-            "the name of an issuer must have 1 to 32 lower-case letters, digits and hyphens".to_owned(),
+            "the name of an issuer must have 1 to 32 lower-case letters, digits and hyphens".into(),
         ));
     }
     [&issuer.url].into_iter().chain(&issuer.former_urls).try_for_each(|url| check_url(url))?;
@@ -113,16 +115,16 @@ pub(crate) fn check_lists(issuer: &Issuer) -> Result<(), AccountError> {
         .iter()
         .any(|len| *len > LIST_MAX)
     {
-        return Err(AccountError::Invalid(format!(
-            "an issuer can have at most {LIST_MAX} rules, scopes, audiences and former URLs"
-        )));
+        return Err(AccountError::Invalid(
+            format!("an issuer can have at most {LIST_MAX} rules, scopes, audiences and former URLs").into(),
+        ));
     }
     let texts =
         [&issuer.client_id, &issuer.groups_claim].into_iter().chain(&issuer.audiences).chain(&issuer.scopes);
     for text in texts.chain(issuer.rules.iter().flat_map(|rule| &rule.group)) {
         if text.is_empty() {
             return Err(AccountError::Invalid(
-                "a client ID, claim, audience, scope or group must not be empty".to_owned(),
+                "a client ID, claim, audience, scope or group must not be empty".into(),
             ));
         }
         check_text("a client ID, claim, audience, scope or group", text, 256)?;
@@ -140,7 +142,7 @@ pub(crate) fn check_typing(text: &str) -> Result<(), AccountError> {
     } else {
         return Ok(());
     };
-    Err(AccountError::Invalid(format!("{text:?} {problem}")))
+    Err(AccountError::Invalid(format!("{text:?} {problem}").into()))
 }
 
 /// Adds an issuer or replaces its settings. Without a secret, the stored one stays.
@@ -155,10 +157,10 @@ pub fn set(plan: &mut Plan<'_>, known: &KnownIssuer, secret: Option<&str>) -> Re
     plan.depend_on(subject, Kind::Issuer);
     let (same, others): (Vec<_>, Vec<_>) = all(plan)?.into_iter().partition(|other| other.name == *name);
     if others.len() >= ISSUERS_MAX {
-        return Err(AccountError::Conflict(format!("a site can have at most {ISSUERS_MAX} issuers")));
+        return Err(AccountError::Conflict(format!("a site can have at most {ISSUERS_MAX} issuers").into()));
     }
     if let Some(other) = others.iter().find(|other| other.issuer.url == issuer.url) {
-        return Err(AccountError::Conflict(format!("the issuer {} already has this URL", other.name)));
+        return Err(AccountError::Conflict(format!("the issuer {} already has this URL", other.name).into()));
     }
     if let Some(old) = same
         .first()
@@ -167,7 +169,7 @@ pub fn set(plan: &mut Plan<'_>, known: &KnownIssuer, secret: Option<&str>) -> Re
         return Err(AccountError::Conflict(format!(
             "the issuer {name} has the URL {}; name it as a former URL to keep its users, or remove the issuer first",
             old.issuer.url
-        )));
+        ).into()));
     }
     let secret = secret.map_or_else(|| client_secret(plan, name), |secret| Ok(secret.to_owned()))?;
     plan.put_secret(subject, name, Value::Issuer(issuer.clone()), secret.as_bytes(), None)?;

@@ -14,7 +14,7 @@ use mucura_types::{ScopePart, Timestamp, UserId};
 pub use info::{KeyInfo, list};
 
 use crate::accounts::{Accounts, check_text};
-use crate::error::{AccountError, Denial};
+use crate::error::{AccountError, Denial, Message};
 use crate::plan::Plan;
 use crate::principal::Principal;
 use crate::standing::Standing;
@@ -111,8 +111,10 @@ pub fn create_own(
 pub(crate) fn check_own_count(plan: &mut Plan<'_>, id: UserId) -> Result<(), AccountError> {
     let own = self_made(plan, id, false)?;
     if own.len() >= OWN_KEYS_MAX {
-        return Err(AccountError::Conflict(format!(
-            "you have {OWN_KEYS_MAX} access keys, which is the limit; delete one first"
+        return Err(AccountError::Conflict(Message::about(
+            "LimitReached",
+            &OWN_KEYS_MAX,
+            format!("you have {OWN_KEYS_MAX} access keys, which is the limit; delete one first"),
         )));
     }
     Ok(())
@@ -168,7 +170,9 @@ fn describe(
 ) -> Result<Key, AccountError> {
     check_text("the name of a key", &request.label, LABEL_BYTES_MAX)?;
     if request.scope.len() > SCOPE_PARTS_MAX {
-        return Err(AccountError::Invalid(format!("a scope can have at most {SCOPE_PARTS_MAX} parts")));
+        return Err(AccountError::Invalid(
+            format!("a scope can have at most {SCOPE_PARTS_MAX} parts").into(),
+        ));
     }
     Ok(Key {
         label: request.label.clone(),
@@ -186,17 +190,17 @@ fn resolve(accounts: &Accounts<'_>, part: &NamedScope) -> Result<ScopePart, Acco
     let NamedScope { bucket, prefix, read, write } = part.clone();
     check_text("a prefix", &prefix, 1024)?;
     if !read && !write {
-        return Err(AccountError::Invalid("each part of a scope must allow reading or writing".to_owned()));
+        return Err(AccountError::Invalid("each part of a scope must allow reading or writing".into()));
     }
     if prefix.contains('*') {
         let message = format!(
             "the prefix {prefix} contains *; a prefix has no wildcards, and covers all that begins with it"
         );
-        return Err(AccountError::Invalid(message));
+        return Err(AccountError::Invalid(Message::because("WildcardInPrefix", message)));
     }
     let find = || -> Result<_, AccountError> {
         let record = mucura_metadata::bucket(accounts.view, &bucket)?;
-        Ok(record.ok_or_else(|| AccountError::NotFound(format!("there is no bucket {bucket}")))?.id)
+        Ok(record.ok_or_else(|| AccountError::NotFound(format!("there is no bucket {bucket}").into()))?.id)
     };
     Ok(ScopePart { bucket: (bucket != "*").then(find).transpose()?, prefix, read, write })
 }
@@ -213,7 +217,7 @@ fn store(plan: &mut Plan<'_>, id: UserId, prefix: &str, key: Key) -> Result<Crea
 
 fn existing(accounts: &Accounts<'_>, id: UserId, access_key: &str) -> Result<KeyInfo, AccountError> {
     let key = KeyInfo::of_user(accounts, &user(accounts, id)?, access_key)?.filter(|key| !key.is_revoked);
-    key.ok_or_else(|| AccountError::NotFound(format!("there is no access key {access_key}")))
+    key.ok_or_else(|| AccountError::NotFound(format!("there is no access key {access_key}").into()))
 }
 
 /// Deletes a key of a user. Any site can, also during a partition.
@@ -259,7 +263,9 @@ pub fn set_enabled(
     }
     if enabled && let Some(site) = key.disabled_by.iter().find(|site| **site != plan.site) {
         let site = plan.site_name(*site)?;
-        return Err(AccountError::Conflict(format!("the site {site} has disabled the key; enable it there")));
+        return Err(AccountError::Conflict(
+            format!("the site {site} has disabled the key; enable it there").into(),
+        ));
     }
     let until = keep_until(&key.key);
     if key.author != plan.site {

@@ -63,7 +63,7 @@ pub mod wlcg;
 
 pub use accounts::{Accounts, Vault};
 pub use bucket_policy::{BucketPolicy, renames_lifting_deny};
-pub use error::{AccountError, Denial};
+pub use error::{AccountError, Denial, Message, Reason};
 pub use grant::Caller;
 pub use plan::Plan;
 pub use policy_cache::PolicyCache;

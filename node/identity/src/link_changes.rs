@@ -4,7 +4,7 @@ use mucura_access::Action;
 use mucura_metadata::accounts::{Audience, EntryId, Kind, Share, SharePlace, Value, share_place};
 use mucura_types::Timestamp;
 
-use crate::error::AccountError;
+use crate::error::{AccountError, Message};
 use crate::grant::Caller;
 use crate::plan::Plan;
 use crate::shares::{self, KnownShare};
@@ -30,15 +30,17 @@ pub fn change(
     let is_wanted =
         |known: &KnownShare| known.id() == id && matches!(known.share.audience, Audience::Link { .. });
     let known = shares::given(plan, &caller.principal)?.into_iter().find(is_wanted);
-    let known = known.ok_or_else(|| AccountError::NotFound("there is no link with this ID".to_owned()))?;
+    let known = known.ok_or_else(|| AccountError::NotFound("there is no link with this ID".into()))?;
     let grant = shares::grant(plan, caller, Action::CreateLink, (&known.bucket_name, &known.share.path))?;
     links::check_not_blocked(grant.bucket(), &known.bucket_name)?;
     let EntryId { subject, name, author, .. } = &known.entry.id;
     let manager = links::managing_site(plan, *author)?;
     if manager != plan.site {
         let site = plan.site_name(manager)?;
-        return Err(AccountError::Conflict(format!(
-            "only the site {site}, which made this link, can change it"
+        return Err(AccountError::Conflict(Message::about(
+            "OtherSiteDecides",
+            &site,
+            format!("only the site {site}, which made this link, can change it"),
         )));
     }
     let expires = lifetime_s.map(|seconds| users::expiry(plan, seconds)).transpose()?.or(known.share.expires);

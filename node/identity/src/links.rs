@@ -16,7 +16,7 @@ use mucura_types::{GroupRole, PlantedBug, SiteId, is_planted};
 
 use crate::accounts::{Accounts, to_text};
 use crate::authenticate::{credential, limits, of_token};
-use crate::error::{AccountError, Denial};
+use crate::error::{AccountError, Denial, Message};
 use crate::grant::Caller;
 use crate::plan::Plan;
 use crate::principal::{ANONYMOUS_NAME, ANONYMOUS_USER, Credential, CredentialKind, Parent, Principal};
@@ -44,7 +44,10 @@ pub struct NewLink {
 impl NewLink {
     fn check(&self, accounts: &Accounts<'_>) -> Result<u64, AccountError> {
         if self.openings_max == Some(0) {
-            return Err(AccountError::Invalid("a link must open at least once".to_owned()));
+            return Err(AccountError::Invalid(Message::because(
+                "NoOpenings",
+                "a link must open at least once",
+            )));
         }
         let lifetime_s = self.lifetime_s.unwrap_or(DEFAULT_LIFETIME_S);
         users::expiry(accounts, lifetime_s).map(|_| lifetime_s)
@@ -70,8 +73,10 @@ pub fn create_drop_box(
     let default = default_quota(plan.view, plan.site, Class::Bucket)?.effective();
     if let Some(limit) = default.bytes.filter(|limit| bytes > *limit) {
         let limit = SizeUnits::of(limit).format(limit);
-        return Err(AccountError::Invalid(format!(
-            "a bucket can hold at most {limit} at this site; make the drop box smaller"
+        return Err(AccountError::Invalid(Message::about(
+            "DropBoxTooLarge",
+            &limit,
+            format!("a bucket can hold at most {limit} at this site; make the drop box smaller"),
         )));
     }
     let objects = default.objects.map_or(DROP_BOX_OBJECTS, |limit| limit.min(DROP_BOX_OBJECTS));
@@ -81,7 +86,10 @@ pub fn create_drop_box(
 
 pub(crate) fn check_not_blocked(bucket: &BucketRecord, name: &str) -> Result<(), AccountError> {
     if bucket.public_access.is_some_and(|block| block.block_public_policy || block.restrict_public_buckets) {
-        return Err(AccountError::Forbidden(format!("the public access block of {name} forbids links")));
+        return Err(AccountError::Forbidden(Message::because(
+            "LinksBlocked",
+            format!("the public access block of {name} forbids links"),
+        )));
     }
     Ok(())
 }
@@ -96,7 +104,7 @@ pub fn create(
     if new.is_drop_box && mucura_metadata::bucket(plan.view, &new.bucket)?.is_none() {
         let message =
             format!("there is no bucket {}; to create a drop box, give its size with --bytes", new.bucket);
-        return Err(AccountError::NotFound(message));
+        return Err(AccountError::NotFound(message.into()));
     }
     let granted = |path: &str| shares::grant(plan, caller, Action::CreateLink, (&new.bucket, path));
     let bucket = granted(&new.path)?.bucket().clone();
@@ -106,9 +114,9 @@ pub fn create(
     if new.is_drop_box {
         let quota = quotas::settings(plan, quotas::Target::Bucket(bucket.id))?.quota.effective();
         if quota.bytes.is_none() {
-            return Err(AccountError::Conflict(format!(
-                "the bucket {} has no quota, so it cannot be a drop box",
-                new.bucket
+            return Err(AccountError::Conflict(Message::because(
+                "NoQuota",
+                format!("the bucket {} has no quota, so it cannot be a drop box", new.bucket),
             )));
         }
         path = shares::as_folder(&path);
@@ -116,10 +124,9 @@ pub fn create(
         path = shares::as_folder(&path);
         let query = ListQuery { prefix: path.clone().into(), max: 1, ..ListQuery::default() };
         if list_objects(plan.view, bucket.id, &query)?.objects.is_empty() {
-            return Err(AccountError::NotFound(format!(
-                "there is no file or folder {}/{}",
-                new.bucket, new.path
-            )));
+            return Err(AccountError::NotFound(
+                format!("there is no file or folder {}/{}", new.bucket, new.path).into(),
+            ));
         }
     }
     let grant = granted(&path)?;
@@ -190,14 +197,17 @@ impl Link {
         let author = managing_site(accounts, author)?;
         if author != accounts.site {
             let site = accounts.site_name(author)?;
-            return Err(AccountError::Conflict(format!(
-                "this link opens only at the site {site}, which counts its uses"
+            return Err(AccountError::Conflict(Message::about(
+                "LinkOfOtherSite",
+                &site,
+                format!("this link opens only at the site {site}, which counts its uses"),
             )));
         }
         if openings(accounts, &self.known)? >= max {
-            return Err(AccountError::Forbidden(
-                "this link has been opened as often as its maker allowed".to_owned(),
-            ));
+            return Err(AccountError::Forbidden(Message::because(
+                "LinkUsedUp",
+                "this link has been opened as often as its maker allowed",
+            )));
         }
         Ok(())
     }
@@ -219,7 +229,10 @@ pub(crate) fn managing_site(accounts: &Accounts<'_>, author: SiteId) -> Result<S
 }
 
 fn gone() -> AccountError {
-    AccountError::NotFound("this link does not exist, has expired or was revoked".to_owned())
+    AccountError::NotFound(Message::because(
+        "NoSuchLink",
+        "this link does not exist, has expired or was revoked",
+    ))
 }
 
 /// How often a counted link was opened.
@@ -305,9 +318,10 @@ pub fn visit(accounts: &Accounts<'_>, text: &str) -> Result<LinkVisit, AccountEr
         })
     };
     find().map_err(|error| match error {
-        AccountError::Denied(Denial::TokenExpired) => {
-            AccountError::NotFound("this visit has ended; open the link again".to_owned())
-        }
+        AccountError::Denied(Denial::TokenExpired) => AccountError::NotFound(Message::because(
+            "VisitEnded",
+            "this visit has ended; open the link again",
+        )),
         AccountError::Denied(_) => gone(),
         other => other,
     })

@@ -35,8 +35,11 @@ pub fn issue(
     let capabilities =
         Capabilities::new(bucket, [(bucket, Capability(path.to_owned(), abilities.collect()))]);
     let session = NewSession::limited(request.validity_s, Some(capabilities.to_text()), Some(caller));
-    let signed =
-        sessions::sign(accounts, caller, &session.map_err(|error| AccountError::Invalid(error.message))?)?;
+    let signed = sessions::sign(
+        accounts,
+        caller,
+        &session.map_err(|error| AccountError::Invalid(error.message.into()))?,
+    )?;
     Ok((bearer(&signed), signed.value.expires))
 }
 

@@ -6,7 +6,7 @@ use mucura_s3_wire::request::check_bucket_name;
 use mucura_types::UserId;
 
 use crate::accounts::Accounts;
-use crate::error::AccountError;
+use crate::error::{AccountError, Message};
 use crate::principal::{ANONYMOUS_NAME, ROOT_NAME, ROOT_USER};
 use crate::standing::Standing;
 use crate::users;
@@ -30,7 +30,7 @@ pub fn check_form(name: &str) -> Result<(), AccountError> {
     let fits = (1..=64).contains(&name.len()) && name.bytes().all(plain);
     if !fits || name.parse::<UserId>().is_ok() {
         let rule = "a user name must have 1 to 64 lower-case letters, digits and - _ . @, and must not look like a user ID";
-        return Err(AccountError::Invalid(rule.to_owned()));
+        return Err(AccountError::Invalid(Message::because("InvalidUserName", rule)));
     }
     Ok(())
 }
@@ -39,7 +39,10 @@ pub fn check_form(name: &str) -> Result<(), AccountError> {
 pub fn check(accounts: &Accounts<'_>, name: &str, bearer: Bearer) -> Result<(), AccountError> {
     check_form(name)?;
     if [ROOT_NAME, ANONYMOUS_NAME].contains(&name) {
-        return Err(AccountError::Invalid(format!("the name {name} is reserved")));
+        return Err(AccountError::Invalid(Message::because(
+            "NameUnavailable",
+            format!("the name {name} is reserved"),
+        )));
     }
     let own = if let Bearer::UserWithoutBucket(id) = bearer { id } else { None };
     match user_by_name(accounts.view, name)? {
@@ -55,8 +58,11 @@ pub fn check(accounts: &Accounts<'_>, name: &str, bearer: Bearer) -> Result<(), 
     let here = mucura_metadata::bucket(accounts.view, &bucket)?.map(|found| found.owner);
     match elsewhere.chain(here).find(|owner| !is_harmless(*owner)) {
         None => Ok(()),
-        Some(_) => Err(AccountError::Conflict(format!(
-            "the name {name} cannot be used, because the bucket {bucket} belongs to somebody else; choose another name"
+        Some(_) => Err(AccountError::Conflict(Message::because(
+            "NameUnavailable",
+            format!(
+                "the name {name} cannot be used, because the bucket {bucket} belongs to somebody else; choose another name"
+            ),
         ))),
     }
 }
@@ -128,12 +134,19 @@ pub fn resolve(accounts: &Accounts<'_>, text: &str) -> Result<Standing, AccountE
     match (&holders[..], named) {
         ([holder], _) => Ok(holder.clone()),
         ([], Some(found)) if !is_address => Ok(found),
-        ([], Some(_)) => Err(AccountError::NotFound(format!(
-            "no user has the address {text}; for the user who has it as a name, give the user ID"
+        ([], Some(_)) => Err(AccountError::NotFound(Message::about(
+            "NoSuchAccount",
+            &text,
+            format!("no user has the address {text}; for the user who has it as a name, give the user ID"),
         ))),
-        ([], None) => Err(AccountError::NotFound(format!("there is no user or group {text}"))),
-        _ => {
-            Err(AccountError::Conflict(format!("several users have the address {text}; give the user name")))
-        }
+        ([], None) => Err(AccountError::NotFound(Message::about(
+            "NoSuchAccount",
+            &text,
+            format!("there is no user or group {text}"),
+        ))),
+        _ => Err(AccountError::Conflict(Message::because(
+            "AmbiguousAccount",
+            format!("several users have the address {text}; give the user name"),
+        ))),
     }
 }

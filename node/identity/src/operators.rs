@@ -8,7 +8,7 @@ use mucura_types::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::accounts::Accounts;
-use crate::error::{AccountError, Denial};
+use crate::error::{AccountError, Denial, Message};
 use crate::plan::Plan;
 use crate::principal::{CredentialKind, Principal, ROOT_USER};
 use crate::sessions::LIFETIME_MAX_MS;
@@ -68,8 +68,13 @@ pub fn sign_in(
 ) -> Result<(Operator, String), AccountError> {
     let wrong = || {
         AccountError::Forbidden(match proof {
-            KeyProof::Secret(_) => "this is not the root key or an active admin key of this site".to_owned(),
-            KeyProof::Link { .. } => "this sign-in link has expired, or belongs to another site".to_owned(),
+            KeyProof::Secret(_) => Message::because(
+                "OperatorKeyRejected",
+                "this is not the root key or an active admin key of this site",
+            ),
+            KeyProof::Link { .. } => {
+                Message::because("SecretExpired", "this sign-in link has expired, or belongs to another site")
+            }
         })
     };
     let session = Session {

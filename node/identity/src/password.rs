@@ -2,7 +2,7 @@
 
 use argon2::{Argon2, Params, PasswordHash, PasswordHasher as _, PasswordVerifier as _};
 
-use crate::error::AccountError;
+use crate::error::{AccountError, Message};
 
 pub const CHARS_MIN: usize = 12;
 const BYTES_MAX: usize = 256;
@@ -11,7 +11,7 @@ pub fn check(password: &str) -> Result<(), AccountError> {
     if password.chars().count() < CHARS_MIN || password.len() > BYTES_MAX {
         let rule =
             format!("a password must have at least {CHARS_MIN} characters, and at most {BYTES_MAX} bytes");
-        return Err(AccountError::Invalid(rule));
+        return Err(AccountError::Invalid(Message::about("PasswordLength", &CHARS_MIN, rule)));
     }
     Ok(())
 }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::HOUR_MS;
 use crate::accounts::Accounts;
 use crate::addresses::{self, hash_of};
-use crate::error::AccountError;
+use crate::error::{AccountError, Message};
 use crate::identities::{self, Link};
 use crate::plan::Plan;
 use crate::signed::{Purpose, Signed};
@@ -67,8 +67,9 @@ pub fn offers(accounts: &Accounts<'_>, text: &str) -> Result<Vec<Offer>, Account
 
 /// The secret of a link for this user, if an offer would have one. Otherwise the error tells a help desk why not.
 pub fn secret_for(accounts: &Accounts<'_>, user: &Standing) -> Result<String, AccountError> {
-    let refuse =
-        |why: &str| AccountError::Conflict(format!("no link is sent, because {} {why}", user.record.name));
+    let refuse = |why: &str| {
+        AccountError::Conflict(format!("no link is sent, because {} {why}", user.record.name).into())
+    };
     accounts.check_home(user.id)?;
     let password = identities::password_identity(accounts, user.id)?;
     let password =
@@ -90,8 +91,12 @@ fn sign(accounts: &Accounts<'_>, user: &Standing, linked: Timestamp) -> Result<S
 
 /// The user whose password a link replaces, if the link is still valid.
 pub fn holder(accounts: &Accounts<'_>, secret: &str) -> Result<Standing, AccountError> {
-    let invalid =
-        || AccountError::NotFound("this link for a new password has expired or was already used".to_owned());
+    let invalid = || {
+        AccountError::NotFound(Message::because(
+            "SecretExpired",
+            "this link for a new password has expired or was already used",
+        ))
+    };
     let ticket: Ticket = match Signed::open(accounts, Purpose::PasswordReset, secret) {
         Err(AccountError::Denied(_)) => return Err(invalid()),
         opened => opened?.value,

@@ -8,7 +8,7 @@ use mucura_metadata::{AccountStep, ChangeAccounts, PutEntry, site_clock};
 use mucura_types::{Timestamp, UserId};
 
 use crate::accounts::Accounts;
-use crate::error::AccountError;
+use crate::error::{AccountError, Message};
 
 /// A change that is being worked out.
 /// Reads through it do not see its own steps, and it may write each entry only once.
@@ -48,8 +48,11 @@ impl<'a> Plan<'a> {
         if mucura_metadata::format_version(self.view)? >= version {
             return Ok(());
         }
-        Err(AccountError::Conflict(format!(
-            "{feature} need format version {version}; finish the upgrade of all nodes (see `mucuractl upgrade check`)"
+        Err(AccountError::Conflict(Message::because(
+            "UpgradeNeeded",
+            format!(
+                "{feature} need format version {version}; finish the upgrade of all nodes (see `mucuractl upgrade check`)"
+            ),
         )))
     }
 

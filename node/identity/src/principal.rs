@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::MINUTE_MS;
 use crate::accounts::Accounts;
-use crate::error::AccountError;
+use crate::error::{AccountError, Message};
 
 /// The operator, whose access key is in the configuration file.
 pub const ROOT_USER: UserId = UserId::ROOT;
@@ -152,7 +152,7 @@ impl Principal {
         if self.has_login_at(accounts.site) {
             return Ok(());
         }
-        Err(AccountError::Forbidden("this needs a sign-in at this site".to_owned()))
+        Err(AccountError::Forbidden(Message::because("SignInNeeded", "this needs a sign-in at this site")))
     }
 
     /// Like [`Principal::check_signed_in_here`], and the sign-in must be recent.
@@ -165,6 +165,9 @@ impl Principal {
             CredentialKind::LoginKey => "run `mucuractl login` again",
             _ => "sign in again",
         };
-        Err(AccountError::Forbidden(format!("this needs a sign-in within the last 10 minutes; {how}")))
+        Err(AccountError::Forbidden(Message::because(
+            "SignInNeeded",
+            format!("this needs a sign-in within the last 10 minutes; {how}"),
+        )))
     }
 }

@@ -8,7 +8,7 @@ use mucura_metadata::{BucketRecord, buckets_from};
 use mucura_types::{BucketId, UserId};
 
 use crate::accounts::Accounts;
-use crate::error::AccountError;
+use crate::error::{AccountError, Message};
 use crate::plan::Plan;
 
 /// The owner is warned when this much of a quota is used.
@@ -54,12 +54,14 @@ pub fn is_enabled(accounts: &Accounts<'_>) -> Result<bool, AccountError> {
 pub fn check_enabled(accounts: &Accounts<'_>) -> Result<(), AccountError> {
     let message =
         "this needs format version 5; finish the upgrade of all nodes (see `mucuractl upgrade check`)";
-    is_enabled(accounts)?.then_some(()).ok_or_else(|| AccountError::Conflict(message.to_owned()))
+    is_enabled(accounts)?
+        .then_some(())
+        .ok_or_else(|| AccountError::Conflict(Message::because("UpgradeNeeded", message)))
 }
 
 pub fn bucket_named(accounts: &Accounts<'_>, name: &str) -> Result<BucketRecord, AccountError> {
     mucura_metadata::bucket(accounts.view, name)?
-        .ok_or_else(|| AccountError::NotFound(format!("there is no bucket {name}")))
+        .ok_or_else(|| AccountError::NotFound(format!("there is no bucket {name}").into()))
 }
 
 pub fn settings(accounts: &Accounts<'_>, target: Target) -> Result<Settings, AccountError> {
@@ -116,15 +118,19 @@ pub fn change(
 fn check(target: Target, settings: &Settings) -> Result<(), AccountError> {
     let is_of_bucket = matches!(target, Target::Bucket(_) | Target::Default(Class::Bucket));
     let problem = if is_of_bucket && settings.quota.buckets.is_some() {
-        "only users and groups have a limit on buckets".to_owned()
+        "only users and groups have a limit on buckets".into()
     } else if settings.trash_days > 0 && !matches!(target, Target::Bucket(_)) {
-        "only a single bucket has a trash period".to_owned()
+        "only a single bucket has a trash period".into()
     } else if settings.trash_days > TRASH_DAYS_MAX {
-        format!("the trash period can be at most {TRASH_DAYS_MAX} days")
+        Message::about(
+            "TrashPeriodTooLong",
+            &TRASH_DAYS_MAX,
+            format!("the trash period can be at most {TRASH_DAYS_MAX} days"),
+        )
     } else if settings.rate.requests_per_s == Some(0)
         || settings.rate.bytes_per_s.is_some_and(|rate| rate < 10_000)
     {
-        "a limit on traffic must allow at least 1 request and 10 kB per second".to_owned()
+        "a limit on traffic must allow at least 1 request and 10 kB per second".into()
     } else {
         return Ok(());
     };

@@ -128,7 +128,7 @@ pub(crate) fn sign(
 ) -> Result<Signed<Token>, AccountError> {
     if matches!(caller.credential.kind, CredentialKind::BrowserSession { .. } | CredentialKind::AdminKey(_)) {
         // Other sites do not learn when a browser signs out, so the token would outlive its parent there.
-        return Err(AccountError::Forbidden("temporary credentials need `mucuractl login`".to_owned()));
+        return Err(AccountError::Forbidden("temporary credentials need `mucuractl login`".into()));
     }
     let purpose = if caller.user == ROOT_USER { Purpose::RootToken } else { Purpose::UserToken };
     Signed::new(accounts, purpose, token(accounts, caller, session)?)
@@ -167,7 +167,7 @@ pub fn sign_out(plan: &mut Plan<'_>, caller: &Principal) -> Result<(), AccountEr
             Ok(())
         }
         (CredentialKind::LoginKey, Some(access_key)) => crate::keys::delete(plan, caller.user, access_key),
-        _ => Err(AccountError::Invalid("this credential has no session to end".to_owned())),
+        _ => Err(AccountError::Invalid("this credential has no session to end".into())),
     }
 }
 

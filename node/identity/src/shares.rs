@@ -14,7 +14,7 @@ use mucura_metadata::{BucketRecord, bucket_name, current_version, exchange, lost
 use mucura_types::{BucketId, GroupRole, Timestamp, UserId};
 
 use crate::accounts::{Accounts, check_text};
-use crate::error::AccountError;
+use crate::error::{AccountError, Message};
 use crate::grant::{BucketGrant, Caller};
 use crate::plan::Plan;
 use crate::principal::Principal;
@@ -295,15 +295,18 @@ pub fn create(plan: &mut Plan<'_>, caller: &Caller, new: &NewShare) -> Result<St
     let grant = granted(&folder).and_then(|grant| if is_file { granted(&new.folder) } else { Ok(grant) })?;
     let (bucket, recipient) = (grant.bucket(), names::resolve(plan, &new.recipient)?.id);
     if Standing::of(plan, recipient)?.is_some_and(|it| it.is_closed()) {
-        return Err(AccountError::Conflict(format!("the account of {} is closed", new.recipient)));
+        return Err(AccountError::Conflict(format!("the account of {} is closed", new.recipient).into()));
     }
     if recipient == bucket.owner {
-        return Err(AccountError::Invalid(format!("{} owns the bucket {}", new.recipient, new.bucket)));
+        return Err(AccountError::Invalid(Message::because(
+            "HasFullAccess",
+            format!("{} owns the bucket {}", new.recipient, new.bucket),
+        )));
     }
     if recipient == caller.principal.user {
-        return Err(AccountError::Invalid(format!(
-            "you manage the bucket {}, so you need no share",
-            new.bucket
+        return Err(AccountError::Invalid(Message::because(
+            "HasFullAccess",
+            format!("you manage the bucket {}, so you need no share", new.bucket),
         )));
     }
     let path = grant.path();
@@ -326,8 +329,9 @@ pub(crate) fn grant(
     let grant = BucketGrant::new(accounts, caller, action, (bucket, path))?;
     quotas::check_enabled(accounts)?;
     if grant.bucket().is_detached() {
-        return Err(AccountError::Conflict(format!(
-            "{bucket} is a detached copy, which cannot be shared; use its home site"
+        return Err(AccountError::Conflict(Message::because(
+            "OnlyACopy",
+            format!("{bucket} is a detached copy, which cannot be shared; use its home site"),
         )));
     }
     Ok(grant)
@@ -368,14 +372,19 @@ pub(crate) fn check_count(plan: &mut Plan<'_>, owner: UserId) -> Result<(), Acco
     let entries = entries_of(plan.view, owner, Kind::Share)?;
     let records = entries.len();
     if records >= RECORDS_MAX {
-        return Err(AccountError::Conflict(format!(
-            "an owner can have {RECORDS_MAX} records of shares and links, including revoked ones; try again when some have expired"
+        return Err(AccountError::Conflict(Message::because(
+            "TooManyShareRecords",
+            format!(
+                "an owner can have {RECORDS_MAX} records of shares and links, including revoked ones; try again when some have expired"
+            ),
         )));
     }
     let count = in_force(plan, entries)?.len();
     if count >= SHARES_MAX {
-        return Err(AccountError::Conflict(format!(
-            "an owner can have {SHARES_MAX} shares and links; revoke some first"
+        return Err(AccountError::Conflict(Message::about(
+            "LimitReached",
+            &SHARES_MAX,
+            format!("an owner can have {SHARES_MAX} shares and links; revoke some first"),
         )));
     }
     // Far from the limit, shares that are made at the same moment need not wait for each other.
@@ -392,7 +401,7 @@ pub fn revoke(plan: &mut Plan<'_>, candidates: Vec<KnownShare>, text: &str) -> R
     let Some(found) = candidates.into_iter().find(|known| known.id() == id) else {
         // Any other text could hold the secret of a link, and errors are logged.
         let shown = if text.len() <= ID_CHARS { text } else { "with this ID or URL" };
-        return Err(AccountError::NotFound(format!("there is no share or link {shown}")));
+        return Err(AccountError::NotFound(format!("there is no share or link {shown}").into()));
     };
     end(plan, &found);
     Ok(id.to_owned())

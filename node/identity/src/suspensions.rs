@@ -35,7 +35,7 @@ fn authorise(
 ) -> Result<(KnownShare, BucketGrant), AccountError> {
     let known = shares::ended(accounts, &caller.principal)?.into_iter().find(|known| known.id() == id.trim());
     let known = known.ok_or_else(|| {
-        AccountError::NotFound("no share or link with this ID has ended or is suspended".to_owned())
+        AccountError::NotFound("no share or link with this ID has ended or is suspended".into())
     })?;
     let path = match path {
         None => known.share.path.clone(),
@@ -57,10 +57,9 @@ fn authorise(
             }
         };
         if !exists {
-            return Err(AccountError::NotFound(format!(
-                "there is no {kind} {path:?} in {}",
-                known.bucket_name
-            )));
+            return Err(AccountError::NotFound(
+                format!("there is no {kind} {path:?} in {}", known.bucket_name).into(),
+            ));
         }
     }
     Ok((known, grant))

@@ -92,6 +92,6 @@ pub fn collect(plan: &mut Plan<'_>, token: &str) -> Result<Collected, AccountErr
 pub fn log_out(plan: &mut Plan<'_>, caller: &Principal, access_key: &str) -> Result<(), AccountError> {
     match access_key.starts_with(keys::SYNC_KEY_PREFIX) {
         true => keys::delete(plan, caller.user, access_key),
-        false => Err(AccountError::Forbidden("this access key was not created for a sync client".to_owned())),
+        false => Err(AccountError::Forbidden("this access key was not created for a sync client".into())),
     }
 }

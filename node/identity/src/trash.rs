@@ -150,6 +150,11 @@ impl TrashGrant {
         self.grant.bucket().id
     }
 
+    /// Whether the bucket is the caller's own, and not that of a group.
+    pub fn is_of_own_bucket(&self) -> bool {
+        self.grant.bucket().owner == self.user()
+    }
+
     pub fn user(&self) -> UserId {
         self.grant.caller().principal.user
     }

@@ -15,7 +15,7 @@ use mucura_types::{SiteId, Timestamp, UserId};
 
 use crate::DAY_MS;
 use crate::accounts::{Accounts, check_text};
-use crate::error::{AccountError, Denial};
+use crate::error::{AccountError, Denial, Message};
 use crate::keys;
 use crate::names::{self, Bearer};
 use crate::plan::Plan;
@@ -43,7 +43,10 @@ pub fn find(accounts: &Accounts<'_>, name: &str) -> Result<Option<Standing>, Acc
 /// Finds a user by name or by id.
 pub fn named(accounts: &Accounts<'_>, name: &str) -> Result<Standing, AccountError> {
     match find(accounts, name)? {
-        Some(group) if group.is_group => Err(AccountError::Invalid(format!("{name} is a group, not a user"))),
+        Some(group) if group.is_group => Err(AccountError::Invalid(Message::because(
+            "AmbiguousAccount",
+            format!("{name} is a group, not a user"),
+        ))),
         Some(user) => Ok(user),
         None => Err(AccountError::NoSuchUser(name.to_owned())),
     }
@@ -67,9 +70,9 @@ pub fn set_email(plan: &mut Plan<'_>, user: UserId, email: &str) -> Result<(), A
             !part.is_empty() && !part.contains(|c: char| c.is_whitespace() || "@<>,;:".contains(c))
         };
         if !email.split_once('@').is_some_and(|(name, domain)| is_plain(name) && is_plain(domain)) {
-            return Err(AccountError::Invalid(format!(
-                "{email:?} is not one mail address, such as alice@example.org"
-            )));
+            return Err(AccountError::Invalid(
+                format!("{email:?} is not one mail address, such as alice@example.org").into(),
+            ));
         }
         check_address_is_free(plan, email, Some(user))?;
     }
@@ -100,17 +103,16 @@ pub(crate) fn check_address_is_free(
     user: Option<UserId>,
 ) -> Result<(), AccountError> {
     match with_address(accounts, email)?.into_iter().find(|other| Some(other.id) != user) {
-        Some(other) => Err(AccountError::Conflict(format!(
-            "the user {} already has the address {email}",
-            other.record.name
-        ))),
+        Some(other) => Err(AccountError::Conflict(
+            format!("the user {} already has the address {email}", other.record.name).into(),
+        )),
         None => Ok(()),
     }
 }
 
 pub(crate) fn expiry(accounts: &Accounts<'_>, lifetime_s: u64) -> Result<Timestamp, AccountError> {
     if !(1..=LIFETIME_MAX_S).contains(&lifetime_s) {
-        return Err(AccountError::Invalid("a lifetime must be from 1 second to 100 years".to_owned()));
+        return Err(AccountError::Invalid("a lifetime must be from 1 second to 100 years".into()));
     }
     Ok(accounts.after(lifetime_s * 1000))
 }
@@ -208,7 +210,7 @@ fn set_account(plan: &mut Plan<'_>, mut standing: Standing, account: Account) ->
 pub fn set_banned(plan: &mut Plan<'_>, id: UserId, reason: Option<&str>) -> Result<(), AccountError> {
     if reason.is_none() && is_deleted(plan.view, id)? {
         let why = "the account was deleted at its home site, and is listed only because it owns buckets here";
-        return Err(AccountError::Conflict(why.to_owned()));
+        return Err(AccountError::Conflict(why.into()));
     }
     let Some(reason) = reason else { return plan.delete_own(id, Kind::Ban, "").map(drop) };
     check_text("a reason", reason, REASON_BYTES_MAX)?;
@@ -257,7 +259,7 @@ pub fn hand_over(plan: &mut Plan<'_>, leaver: &Standing, heir: &Standing) -> Res
         plan.check_home(leaver.id)?;
     }
     if leaver.id == heir.id {
-        return Err(AccountError::Invalid("an account cannot be handed over to itself".to_owned()));
+        return Err(AccountError::Invalid("an account cannot be handed over to itself".into()));
     }
     let inherited = Allowance::of_owner(plan.view, plan.site, leaver.id)?.usage.total();
     let mut afterwards = Allowance::of_owner(plan.view, plan.site, heir.id)?;
@@ -318,7 +320,7 @@ pub(crate) fn check_can_change_owner(
     heir: &Standing,
 ) -> Result<(), AccountError> {
     let conflict = |why: String| {
-        Err(AccountError::Conflict(format!("the bucket {bucket} cannot be handed over: {why}")))
+        Err(AccountError::Conflict(format!("the bucket {bucket} cannot be handed over: {why}").into()))
     };
     if replication.home != accounts.site || replication.is_detached() {
         return conflict(format!("its home site is {}", accounts.site_name(replication.home)?));

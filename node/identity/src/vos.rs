@@ -193,7 +193,7 @@ pub(crate) fn find(accounts: &Accounts<'_>, name: &str) -> Result<Option<KnownVo
 }
 
 pub(crate) fn named(accounts: &Accounts<'_>, name: &str) -> Result<KnownVo, AccountError> {
-    find(accounts, name)?.ok_or_else(|| AccountError::NotFound(format!("there is no VO {name}")))
+    find(accounts, name)?.ok_or_else(|| AccountError::NotFound(format!("there is no VO {name}").into()))
 }
 
 /// Finds who asserts the groups of a mapping: an issuer by its name, or a VO by `vo:NAME`. Also returns the name
@@ -210,9 +210,9 @@ pub(crate) fn check_name(of: &str, name: &str) -> Result<(), AccountError> {
     if (1..=100).contains(&name.len()) && name.bytes().all(is_plain) {
         return Ok(());
     }
-    Err(AccountError::Invalid(format!(
-        "the name of {of} must have 1 to 100 letters, digits, dots, hyphens and underscores"
-    )))
+    Err(AccountError::Invalid(
+        format!("the name of {of} must have 1 to 100 letters, digits, dots, hyphens and underscores").into(),
+    ))
 }
 
 /// Checks the name and the settings of a VO.
@@ -222,10 +222,12 @@ pub fn check(known: &KnownVo) -> Result<(), AccountError> {
     issuers::check_lists(&known.as_asserter())?;
     let is_foreign = |fqan: &&String| fqan.split('/').take(2).ne(["", &known.name]);
     if let Some(fqan) = known.vo.rules.iter().flat_map(|rule| &rule.group).find(is_foreign) {
-        return Err(AccountError::Invalid(format!("the FQAN {fqan} does not begin with /{}", known.name)));
+        return Err(AccountError::Invalid(
+            format!("the FQAN {fqan} does not begin with /{}", known.name).into(),
+        ));
     }
     if known.vo.rules.iter().any(|rule| rule.group.is_none() && !rule.needs_approval) {
-        return Err(AccountError::Invalid("a rule without an FQAN must ask for approval".to_owned()));
+        return Err(AccountError::Invalid("a rule without an FQAN must ask for approval".into()));
     }
     Ok(())
 }
@@ -246,18 +248,23 @@ pub fn set(
     plan.depend_on(subject, Kind::Vo);
     let (same, others): (Vec<_>, Vec<_>) = all(plan)?.into_iter().partition(|other| other.name == known.name);
     if others.len() >= VOS_MAX {
-        return Err(AccountError::Conflict(format!("a site can have at most {VOS_MAX} VOs")));
+        return Err(AccountError::Conflict(format!("a site can have at most {VOS_MAX} VOs").into()));
     }
     if let Some(other) = areas::further(plan, Some(&known.name))?.pop() {
-        return Err(AccountError::Conflict(format!("the VO {} has an area of this name", other.area.vo)));
+        return Err(AccountError::Conflict(
+            format!("the VO {} has an area of this name", other.area.vo).into(),
+        ));
     }
     // Nothing else in a token says for which VO its scopes are meant.
     for other in others.iter().filter(|other| new.issuer.is_some() && other.vo.issuer == new.issuer) {
         if !has_full_paths || !other.has_full_paths(plan)? {
-            return Err(AccountError::Conflict(format!(
-                "the VO {} already has this issuer; to share it, set both VOs with --full-paths",
-                other.name
-            )));
+            return Err(AccountError::Conflict(
+                format!(
+                    "the VO {} already has this issuer; to share it, set both VOs with --full-paths",
+                    other.name
+                )
+                .into(),
+            ));
         }
     }
     issuers::set_options(

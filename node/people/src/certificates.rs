@@ -8,7 +8,7 @@ use std::sync::Arc;
 use mucura_identity::certificates::Certified;
 use mucura_identity::enrolment::Admission;
 use mucura_identity::signed::{Purpose, Signed};
-use mucura_identity::{AccountError, Principal, device};
+use mucura_identity::{AccountError, Message, Principal, device};
 use mucura_store::{Fresh, StoreError};
 use mucura_types::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -61,7 +61,7 @@ impl AccountService {
             Err(ServiceError::Account(AccountError::Forbidden(_))) => {}
             Err(error) => return Err(error),
         }
-        let unknown = AccountError::Forbidden(holder.why_unknown());
+        let unknown = AccountError::Forbidden(Message::because("NoAccount", holder.why_unknown()));
         Ok(self.read(move |accounts| holder.principal(accounts)).await?.ok_or(unknown)?)
     }
 
@@ -71,7 +71,12 @@ impl AccountService {
         next: &str,
         linking: Option<Principal>,
     ) -> Result<(String, String), ServiceError> {
-        let missing = || AccountError::NotFound("this site does not accept certificates".to_owned());
+        let missing = || {
+            AccountError::NotFound(Message::because(
+                "CertificateRejected",
+                "this site does not accept certificates",
+            ))
+        };
         let url = self.config().grid.url.as_ref().ok_or_else(missing)?;
         let flow = self.begin_flow("", next, linking).await?;
         Ok((format!("{url}{CERTIFICATE_PATH}?state={}", flow.derive_text("state")), flow.text))
@@ -125,7 +130,9 @@ impl AccountService {
             self.change(move |plan| Ok((holder.admit(plan, true)?, holder.asserted(plan)?))).await?;
         let waiting = "your request for an account is waiting for approval; sign in again afterwards";
         let signed_in = self.sign_in_admitted(admitted).await?;
-        let cookie = signed_in.ok_or_else(|| AccountError::Forbidden(waiting.to_owned()))?.cookie;
+        let cookie = signed_in
+            .ok_or_else(|| AccountError::Forbidden(Message::because("AwaitingApproval", waiting)))?
+            .cookie;
         self.change(move |plan| {
             let person = mucura_identity::sessions::browser_session(plan, &cookie)?;
             device::approve(plan, &person, &code)?;

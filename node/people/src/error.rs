@@ -2,7 +2,7 @@
 
 use mucura_grid::ChainError;
 use mucura_identity::jwt::JwtError;
-use mucura_identity::{AccountError, Denial};
+use mucura_identity::{AccountError, Denial, Reason};
 use mucura_store::StoreError;
 
 #[derive(Debug, thiserror::Error)]
@@ -28,5 +28,21 @@ pub enum ServiceError {
 impl From<Denial> for ServiceError {
     fn from(denial: Denial) -> Self {
         Self::Account(denial.into())
+    }
+}
+
+impl ServiceError {
+    pub fn reason(&self) -> Option<Reason> {
+        let code = match self {
+            Self::Account(error) => return error.reason(),
+            Self::Store(StoreError::Rejected(rejection)) => return Reason::of_rejection(rejection),
+            Self::Store(StoreError::Elsewhere) => "DataElsewhere",
+            Self::Store(_) => return None,
+            Self::Token(_) | Self::Provider { .. } => "ProviderFailed",
+            Self::Certificate(_) => "CertificateRejected",
+            Self::WrongPassword => "WrongCredentials",
+            Self::TooManyAttempts => "TooManyAttempts",
+        };
+        Some(Reason::new(code, ""))
     }
 }

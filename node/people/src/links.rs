@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use mucura_identity::link_changes::{self, PasswordChange};
 use mucura_identity::links::{self, Link, LinkVisit, NewLink};
-use mucura_identity::{AccountError, Caller, password};
+use mucura_identity::{AccountError, Caller, Message, password};
 use mucura_metadata::usage::Consumer;
 use mucura_store::StoreError;
 use tokio::time::Instant;
@@ -67,7 +67,11 @@ impl AccountService {
             }
             let is_right = self.hash(move || password::verify(&typed, Some(&hash))).await;
             if matches!(is_right, Ok(false)) {
-                return Err(AccountError::Forbidden("the password is wrong".to_owned()).into());
+                return Err(AccountError::Forbidden(Message::because(
+                    "WrongLinkPassword",
+                    "the password is wrong",
+                ))
+                .into());
             }
             self.attempts().refund(&name, address);
             is_right?;

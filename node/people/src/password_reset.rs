@@ -43,7 +43,7 @@ impl AccountService {
     /// Mails one user a link on behalf of a help desk, and returns the address. The user's language is not known, so the
     /// mail has all three.
     pub async fn send_password_reset(&self, user: String) -> Result<String, ServiceError> {
-        let conflict = |message: String| ServiceError::from(AccountError::Conflict(message));
+        let conflict = |message: String| ServiceError::from(AccountError::Conflict(message.into()));
         let (Some(console), Some(_)) = (&self.config().console_url, &self.config().mailer) else {
             return Err(conflict(
                 "this node has no mail server or no console in its configuration".to_owned(),

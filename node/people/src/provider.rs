@@ -4,9 +4,9 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use mucura_identity::AccountError;
 use mucura_identity::issuers::{self, KnownIssuer};
 use mucura_identity::jwt::{Claims, JwtError, Unverified, compact_key_set};
+use mucura_identity::{AccountError, Message};
 use mucura_metadata::accounts::IssuerMetadata;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
@@ -198,7 +198,7 @@ impl AccountService {
             "invalid_grant" => {
                 let message =
                     "the authorization code has expired or was already used (invalid_grant); sign in again";
-                Err(AccountError::Invalid(message.to_owned()).into())
+                Err(AccountError::Invalid(Message::because("SignInIncomplete", message)).into())
             }
             code => Err(failed(url, format!("its token endpoint responded with the status {status} {code}"))),
         }

@@ -7,7 +7,7 @@ use mucura_identity::identities::{self, Link};
 use mucura_identity::issuers::{self, KnownIssuer};
 use mucura_identity::jwt::{JwtError, Person, Unverified};
 use mucura_identity::signed::{Purpose, Signed};
-use mucura_identity::{AccountError, Accounts, Principal, sessions};
+use mucura_identity::{AccountError, Accounts, Message, Principal, sessions};
 use mucura_metadata::accounts::Asserted;
 use mucura_types::{Timestamp, UserId};
 use serde::{Deserialize, Serialize};
@@ -49,7 +49,7 @@ impl SignInFlow {
             flow.filter(|flow| flow.value.expires > accounts.now && flow.derive_text("state") == state);
         let message =
             "this sign-in has expired, was already used, or began in another browser; sign in again";
-        flow.ok_or_else(|| AccountError::Invalid(message.to_owned()))
+        flow.ok_or_else(|| AccountError::Invalid(Message::because("SignInIncomplete", message)))
     }
 }
 
@@ -59,8 +59,12 @@ pub(crate) fn check_linking(
     caller: Option<&Principal>,
     user: UserId,
 ) -> Result<(), AccountError> {
-    let ended =
-        || AccountError::Forbidden("the session that began to add this identity has ended".to_owned());
+    let ended = || {
+        AccountError::Forbidden(Message::because(
+            "SignInIncomplete",
+            "the session that began to add this identity has ended",
+        ))
+    };
     caller.filter(|caller| caller.user == user).ok_or_else(ended)?.check_recent_sign_in(accounts)
 }
 
@@ -188,7 +192,7 @@ impl AccountService {
         }
         if let Some(error) = &callback.error {
             let message = format!("the identity provider did not sign you in ({})", error_code(error));
-            return Err(AccountError::Forbidden(message).into());
+            return Err(AccountError::Forbidden(Message::because("SignInIncomplete", message)).into());
         }
         Ok((flow, known))
     }
@@ -291,8 +295,12 @@ impl AccountService {
             Ok((enrolment::admit(plan, &known, &person, false)?, enrolment::asserted(plan, &known, &person)?))
         });
         let (admission, groups) = admit.await?;
-        let waiting =
-            || AccountError::Forbidden("your request for an account is waiting for approval".to_owned());
+        let waiting = || {
+            AccountError::Forbidden(Message::because(
+                "AwaitingApproval",
+                "your request for an account is waiting for approval",
+            ))
+        };
         let link = self.follow_admission(admission).await.ok_or_else(waiting)?;
         let principal =
             self.read(move |accounts| identities::proved(accounts, &link, Some(groups.clone()))).await?;

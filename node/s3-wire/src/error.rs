@@ -48,7 +48,7 @@ impl S3Error {
     /// Adds a reason code that is more specific than the error code, and the value that the reason is about, if any.
     /// Programs can rely on both, unlike on the message.
     #[must_use]
-    pub fn because(self, reason: &'static str, value: &str) -> Self {
+    pub fn because(self, reason: &str, value: &str) -> Self {
         let error = self.field("Reason", reason);
         if value.is_empty() { error } else { error.field("ReasonValue", value) }
     }

@@ -104,7 +104,8 @@ impl Bucket {
                 Some(policy.ok_or_else(|| {
                     tracing::error!(bucket = name, "the stored policy of a bucket cannot be read");
                     match record.replication {
-                        Some(_) => S3Error::with_message(ErrorCode::AccessDenied, UNREADABLE_POLICY),
+                        Some(_) => S3Error::with_message(ErrorCode::AccessDenied, UNREADABLE_POLICY)
+                            .because("OnlyACopy", ""),
                         None => ErrorCode::InternalError.into(),
                     }
                 })?)
@@ -145,7 +146,7 @@ impl Bucket {
             "Statement {number} of the bucket policy denies access under {from}, but not under {to}. \
              Add the new name to that statement first."
         );
-        Err(S3Error::with_message(ErrorCode::InvalidBucketState, message))
+        Err(S3Error::with_message(ErrorCode::InvalidBucketState, message).because("RenameLiftsDeny", ""))
     }
 
     /// What the decision about access looks at.

@@ -1,6 +1,7 @@
 //! From the errors of the store to those of S3.
 
 use http::{HeaderMap, HeaderName, header};
+use mucura_identity::Reason;
 use mucura_metadata::{Rejection, VersionId};
 use mucura_s3_wire::sse::wrong_customer_key;
 use mucura_s3_wire::time::http_date;
@@ -165,7 +166,10 @@ fn is_elsewhere(error: &StoreError) -> bool {
 /// The error of S3 that a client is answered with.
 pub fn s3_error(error: &StoreError) -> S3Error {
     match error {
-        StoreError::Rejected(rejection) => rejected(rejection),
+        StoreError::Rejected(rejection) => match Reason::of_rejection(rejection) {
+            Some(Reason { code, value }) => rejected(rejection).because(&code, &value),
+            None => rejected(rejection),
+        },
         StoreError::Unavailable { .. }
         | StoreError::TimedOut
         | StoreError::NotEnoughDrives { .. }
@@ -176,7 +180,8 @@ pub fn s3_error(error: &StoreError) -> S3Error {
             ErrorCode::ServiceUnavailable,
             "The object or its data may not have arrived from the other site yet. Try again later, or use \
              the other site.",
-        ),
+        )
+        .because("DataElsewhere", ""),
         StoreError::NotHandedOver { .. } => {
             S3Error::with_message(ErrorCode::ServiceUnavailable, format!("Service Unavailable: {error}."))
         }

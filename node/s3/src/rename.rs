@@ -13,7 +13,7 @@ use crate::errors::Failure;
 
 pub fn destination_exists() -> Failure {
     let message = "The destination exists. Only a file can replace a file; delete the destination first.";
-    S3Error::with_message(ErrorCode::PreconditionFailed, message).into()
+    S3Error::with_message(ErrorCode::PreconditionFailed, message).because("NameUnavailable", "").into()
 }
 
 /// The error for a new object that would hide a file or a folder.
@@ -22,7 +22,7 @@ pub fn clash_error(clash: &NameClash) -> Failure {
         NameClash::File(path) => format!("{path} is a file, so it cannot be a folder too."),
         NameClash::Folder => "A folder has this name, so a file cannot have it too.".to_owned(),
     };
-    S3Error::with_message(ErrorCode::PathConflict, message).into()
+    S3Error::with_message(ErrorCode::PathConflict, message).because("NameUnavailable", "").into()
 }
 
 /// As [`clash_error`], for the destination of a move or a copy.

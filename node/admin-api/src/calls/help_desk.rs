@@ -71,7 +71,8 @@ call!(SendPasswordReset => PasswordResetSent, POST, HelpDesk, {
 
 object! {
     /// Restores deleted files with the permissions of a user. It replaces no file, and skips those that would get new
-    /// readers. Repeat the call with the `place` of each response, until that is `null`.
+    /// readers. In the bucket of a group it restores only what that user has deleted at this site. Repeat the call with
+    /// the `place` of each response, until that is `null`.
     #[serde(deny_unknown_fields)]
     pub struct RestoreForUser {
         /// The name or the ID of the user.

@@ -65,7 +65,7 @@ impl Handler for GetCredentials {
         let lifetime_s = self.lifetime_s.unwrap_or(DEFAULT_DURATION_S);
         if !DURATIONS_S.contains(&lifetime_s) {
             return Err(AccountError::Invalid(
-                "temporary credentials can be valid for 15 minutes to 12 hours".to_owned(),
+                "temporary credentials can be valid for 15 minutes to 12 hours".into(),
             )
             .into());
         }

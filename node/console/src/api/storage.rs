@@ -186,7 +186,7 @@ async fn made(console: &Console, caller: Caller, id: String) -> Result<Share, Se
         let found = shares::given(accounts, &caller.principal)?.into_iter().find(|known| known.id() == id);
         describe::shares::share(
             accounts,
-            &found.ok_or_else(|| AccountError::Conflict("it has ended already".to_owned()))?,
+            &found.ok_or_else(|| AccountError::Conflict("it has ended already".into()))?,
         )
     });
     read.await

@@ -7,6 +7,7 @@ use mucura_admin_api::self_service::files::{
 use mucura_files::{Activity, Event, EventKind, Plan, Readers, Rights};
 use mucura_identity::shares::KnownShare;
 use mucura_identity::{AccountError, Accounts, Principal};
+use mucura_metadata::accounts::Audience;
 use mucura_metadata::bucket_name;
 use mucura_metadata::operations::{Action, Operation, Skip, SkipReason, Skips, State, StopReason};
 
@@ -51,7 +52,8 @@ fn stop_reason(reason: StopReason) -> api::StopReason {
 }
 
 pub(crate) fn plan(accounts: &Accounts<'_>, plan: &Plan) -> Result<OperationPlan, AccountError> {
-    let describe = |known: Vec<&KnownShare>| {
+    let describe = |mut known: Vec<&KnownShare>| {
+        known.sort_by_key(|it| (matches!(it.share.audience, Audience::Link { .. }), it.share.created));
         known.into_iter().map(|it| shares::share(accounts, it)).collect::<Result<Vec<_>, _>>()
     };
     let readers = |Readers { user, group, shares, by_link, by_policy, others }: &Readers| {

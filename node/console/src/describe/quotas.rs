@@ -35,7 +35,7 @@ pub fn consumer(accounts: &Accounts<'_>, kind: ConsumerKind, name: &str) -> Resu
         ConsumerKind::User => Ok(Consumer::User(users::named(accounts, name)?.id)),
         ConsumerKind::Group => Ok(Consumer::Group(groups::named(accounts, name)?.id)),
         ConsumerKind::Bucket => Ok(Consumer::Bucket(quotas::bucket_named(accounts, name)?.id)),
-        ConsumerKind::Guest => Err(AccountError::Invalid("name a guest as a user or a group".to_owned())),
+        ConsumerKind::Guest => Err(AccountError::Invalid("name a guest as a user or a group".into())),
     }
 }
 

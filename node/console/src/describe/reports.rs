@@ -36,16 +36,14 @@ fn days(
 ) -> Result<RangeInclusive<u32>, AccountError> {
     let parse = |text: &str| {
         parse_iso_day(text.trim())
-            .ok_or_else(|| AccountError::Invalid(format!("{text:?} is not a day such as 2027-03-01")))
+            .ok_or_else(|| AccountError::Invalid(format!("{text:?} is not a day such as 2027-03-01").into()))
     };
     let to = to.map_or(Ok(day_of(accounts.now)), parse)?;
     match from.map_or(Ok(to.saturating_sub(DEFAULT_DAYS - 1)), parse)? {
         from if from <= to => Ok(from..=to),
-        from => Err(AccountError::Invalid(format!(
-            "the first day {} is after the last day {}",
-            iso_day(from),
-            iso_day(to)
-        ))),
+        from => Err(AccountError::Invalid(
+            format!("the first day {} is after the last day {}", iso_day(from), iso_day(to)).into(),
+        )),
     }
 }
 
@@ -63,9 +61,8 @@ pub fn usage(
 ) -> Result<UsageReport, AccountError> {
     quotas::check_enabled(accounts)?;
     let days = days(accounts, from, to)?;
-    let bad_place = || {
-        AccountError::Invalid("`place` must be the continuation token from the previous response".to_owned())
-    };
+    let bad_place =
+        || AccountError::Invalid("`place` must be the continuation token from the previous response".into());
     let place = place.map(|text| parse_place(text).ok_or_else(bad_place)).transpose()?;
     let order = |period: Period| (!period.is_month, period.start);
     let mut lines = Vec::new();
@@ -120,7 +117,7 @@ fn of_period(
         Subjects::All(ConsumerKind::Group) => Consumer::Group(UserId(first)),
         Subjects::All(ConsumerKind::Bucket) => Consumer::Bucket(BucketId(first)),
         Subjects::All(ConsumerKind::Guest) => {
-            return Err(AccountError::Invalid("guests are reported as users and groups".to_owned()));
+            return Err(AccountError::Invalid("guests are reported as users and groups".into()));
         }
     };
     let mut found = usages_in(accounts.view, period, first, PAGE + 1)?;

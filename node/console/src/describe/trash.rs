@@ -20,7 +20,7 @@ const PAGE: usize = 1000;
 const VERSIONS_EXAMINED: usize = 5000;
 
 fn bad_place() -> AccountError {
-    AccountError::Invalid("`place` must be the continuation token from the previous response".to_owned())
+    AccountError::Invalid("`place` must be the continuation token from the previous response".into())
 }
 
 /// Short enough to type. It only has to tell the versions of one key apart.
@@ -128,7 +128,7 @@ pub(crate) fn find(
         if let Some(place) = places.iter().find(|place| id_of(place) == id.trim()) {
             return Ok(place.clone());
         }
-        let missing = || AccountError::NotFound(format!("the trash has no version {id} of {key}"));
+        let missing = || AccountError::NotFound(format!("the trash has no version {id} of {key}").into());
         after = Some(places.into_iter().nth(PAGE - 1).ok_or_else(missing)?);
     }
 }

@@ -4,8 +4,8 @@ use axum::response::Response;
 use http::{StatusCode, header};
 use maud::{Markup, html};
 use mucura_files::{FolderPage, ListedFile};
-use mucura_identity::AccountError;
 use mucura_identity::links::Link;
+use mucura_identity::{AccountError, Message};
 use mucura_people::ServiceError;
 use mucura_s3_wire::dav::encode_path;
 use mucura_s3_wire::sigv4::sign_form;
@@ -69,11 +69,14 @@ async fn entries(opened: &Opened<'_>, prefix: &str) -> Result<FolderPage, Servic
         only_file(&gateway.head(bucket, prefix).await?, prefix)
     };
     found.map_err(|status| match status {
-        StatusCode::FORBIDDEN => {
-            AccountError::Forbidden("the owner does not allow you to see these files".to_owned()).into()
-        }
+        StatusCode::FORBIDDEN => AccountError::Forbidden(Message::because(
+            "LinkDenied",
+            "the owner does not allow you to see these files",
+        ))
+        .into(),
         StatusCode::BAD_REQUEST => {
-            AccountError::Invalid("this file cannot be read through a link".to_owned()).into()
+            AccountError::Invalid(Message::because("LinkDenied", "this file cannot be read through a link"))
+                .into()
         }
         status => StoreError::Unavailable {
             reason: format!("the files cannot be listed now ({status}); try again later"),
@@ -104,7 +107,8 @@ fn only_file(response: &Response, key: &str) -> Result<FolderPage, StatusCode> {
 
 /// The file that the request names.
 pub(super) async fn find_file(opened: &Opened<'_>) -> Result<ListedFile, ServiceError> {
-    let missing = || AccountError::NotFound("the linked file was moved or deleted".to_owned());
+    let missing =
+        || AccountError::NotFound(Message::because("LinkedFileGone", "the linked file was moved or deleted"));
     Ok(entries(opened, &opened.key()).await?.files.pop().ok_or_else(missing)?)
 }
 

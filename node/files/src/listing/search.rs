@@ -15,7 +15,9 @@ impl Search {
         let words = Vec::from_iter(text.split_whitespace().map(str::to_owned));
         if words.len() > WORDS_MAX || text.matches('*').count() > WORDS_MAX {
             let message = format!("A search can have at most {WORDS_MAX} words and {WORDS_MAX} asterisks.");
-            return Err(S3Error::with_message(ErrorCode::InvalidArgument, message));
+            return Err(
+                S3Error::with_message(ErrorCode::InvalidArgument, message).because("SearchTooLong", "")
+            );
         }
         Ok(Self(words))
     }

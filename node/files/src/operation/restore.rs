@@ -33,7 +33,8 @@ pub(crate) async fn trash_grant(call: &Call<'_>, bucket: &str, prefix: &str) -> 
         }
     });
     Ok(grant.await?.map_err(|error| {
-        S3Error::with_message(ErrorCode::AccessDenied, format!("Access Denied: {error}."))
+        let denied = S3Error::with_message(ErrorCode::AccessDenied, format!("Access Denied: {error}."));
+        error.reason().into_iter().fold(denied, |denied, reason| denied.because(&reason.code, &reason.value))
     })?)
 }
 
@@ -70,6 +71,7 @@ impl Walk<'_> {
             selection: RestoreSelection {
                 is_one_key: scope == RestoreScope::Paths && !is_folder(path),
                 removed_by: self.undoes.map(|undone| undone.id),
+                of_user: None,
                 origin,
             },
         };

@@ -57,12 +57,14 @@ pub fn change(
     if ids().count() > CHOICES_MAX
         || ids().enumerate().any(|(index, id)| ids().take(index).any(|other| other == id))
     {
-        return Err(AccountError::Invalid(format!("name at most {CHOICES_MAX} folders, and each only once")));
+        return Err(AccountError::Invalid(
+            format!("name at most {CHOICES_MAX} folders, and each only once").into(),
+        ));
     }
     let is_closed = |id: &str| tree.closed.iter().any(|closed| closed.id == id);
     let drops_personal = is_closed(PERSONAL_ID) && choices.hide.iter().any(|id| id == PERSONAL_ID);
     for id in ids().filter(|id| !(drops_personal && *id == PERSONAL_ID)) {
-        let missing = || AccountError::NotFound("the computer has no folder with this ID".to_owned());
+        let missing = || AccountError::NotFound("the computer has no folder with this ID".into());
         let (offer, is_hidden) = (tree.offers.get(id).ok_or_else(missing)?, choices.hide.contains(id));
         let name = mount_entry_name(access_key, id);
         // A closed mount is forgotten, so that the folder appears again if it is shared again.

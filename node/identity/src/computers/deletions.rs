@@ -104,7 +104,7 @@ pub(super) fn decide(
 ) -> Result<(), AccountError> {
     let deletions = stored(plan, user, access_key)?;
     if !deletions.totals.is_held() {
-        return Err(AccountError::Conflict("no deletion of this computer waits for a decision".to_owned()));
+        return Err(AccountError::Conflict("no deletion of this computer waits for a decision".into()));
     }
     let decided = deletions.counted.iter().map(|(mount, folder)| {
         // A program that stops at each refusal would otherwise need a permission for every subfolder.

@@ -75,7 +75,7 @@ fn the_name_of_a_first_bucket_is_reserved_at_every_site() {
     }
     let lhaaso = beijing.change(|plan| groups::create(plan, "lhaaso", None, false)).unwrap().id;
     let taken = beijing.change(|plan| groups::add_bucket(plan, lhaaso, "user-bo-li"));
-    assert!(matches!(taken, Err(AccountError::Conflict(why)) if why.contains("reserved")));
+    assert!(matches!(taken, Err(AccountError::Conflict(why)) if why.text.contains("reserved")));
 }
 
 #[test]

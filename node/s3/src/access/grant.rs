@@ -367,6 +367,7 @@ pub(super) fn require(decision: Decision) -> Result<(), Failure> {
             ErrorCode::ServiceUnavailable,
             "The share is waiting for changes from another site. Try again later.",
         )
+        .because("AwaitingOtherSite", "")
         .into(),
         Reason::SharedItself => {
             S3Error::with_message(ErrorCode::AccessDenied, format!("Access Denied: {}.", decision.reason))

@@ -142,9 +142,9 @@ impl FileMove<'_> {
             check_destination(call.name_clash(bucket, self.to).await?)?;
         }
         if replaced.is_some() && !self.may_overwrite {
-            return Err(
-                S3Error::with_message(ErrorCode::PreconditionFailed, "A file of this name exists.").into()
-            );
+            return Err(S3Error::with_message(ErrorCode::PreconditionFailed, "A file of this name exists.")
+                .because("NameUnavailable", "")
+                .into());
         }
         let is_create_only = !call.limits().allows_overwriting(bucket.record.id, self.to);
         if replaced.is_some() && is_create_only {

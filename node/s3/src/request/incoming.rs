@@ -116,6 +116,7 @@ impl<'a> Incoming<'a> {
         }
         if error.code == ErrorCode::QuotaExceeded && self.sender.is_guest() {
             error.message = "Quota exceeded: the bucket has no space for this upload. Tell its owner.".into();
+            error.fields.clear();
         }
         // Clients that signed for another region sign again for this one. The body of the error names it too,
         // but answers to HEAD have none.

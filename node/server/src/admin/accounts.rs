@@ -165,7 +165,7 @@ impl Handler for HandOverUser {
         let Self { user, to, dry_run } = self;
         let hand_over = move |plan: &mut Plan<'_>| {
             let heir = users::find(plan, &to)?
-                .ok_or_else(|| AccountError::NotFound(format!("there is no user or group {to}")))?;
+                .ok_or_else(|| AccountError::NotFound(format!("there is no user or group {to}").into()))?;
             users::hand_over(plan, &users::named(plan, &user)?, &heir)
         };
         let Departure { buckets, elsewhere, identities, keys, shares, bytes, quota_percent } = match dry_run {

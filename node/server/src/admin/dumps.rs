@@ -99,25 +99,26 @@ fn find(
 ) -> Result<BucketId, AccountError> {
     let view = accounts.view;
     let bucket = mucura_metadata::bucket(view, name)?;
-    let bucket = bucket.ok_or_else(|| AccountError::NotFound(format!("there is no bucket {name}")))?.id;
+    let bucket =
+        bucket.ok_or_else(|| AccountError::NotFound(format!("there is no bucket {name}").into()))?.id;
     let mut areas = areas::all(accounts)?;
     areas.retain(|known| known.area.bucket == bucket && prefix.starts_with(&known.area.prefix));
     if needs_area && areas.is_empty() {
-        return Err(AccountError::Invalid(format!(
-            "{name}/{prefix} is in no area of a VO; root can use `mucuractl bucket dump`"
-        )));
+        return Err(AccountError::Invalid(
+            format!("{name}/{prefix} is in no area of a VO; root can use `mucuractl bucket dump`").into(),
+        ));
     }
     if is_incomplete(view, bucket)?
         || is_importing(view, bucket)?
         || rebuild(view)?.is_some_and(|state| state.searched.is_none())
     {
-        return Err(AccountError::Conflict(format!(
-            "the bucket {name} may lack files until its import or recovery has finished"
-        )));
+        return Err(AccountError::Conflict(
+            format!("the bucket {name} may lack files until its import or recovery has finished").into(),
+        ));
     }
     let may_be_empty = prefix.is_empty() || areas.iter().any(|known| known.area.prefix == prefix);
     if !may_be_empty && !has_keys(view, bucket, prefix.as_bytes())? {
-        return Err(AccountError::NotFound(format!("there is no folder {name}/{prefix}")));
+        return Err(AccountError::NotFound(format!("there is no folder {name}/{prefix}").into()));
     }
     Ok(bucket)
 }

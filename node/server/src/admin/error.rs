@@ -21,7 +21,7 @@ pub(super) struct AdminError(Refusal, Option<&'static Item>);
 
 impl AdminError {
     pub(super) fn new(code: ErrorCode, message: impl Into<String>) -> Self {
-        Self(Refusal { code, message: message.into() }, None)
+        Self(Refusal::new(code, message), None)
     }
 
     pub(super) fn invalid(message: impl Into<String>) -> Self {
@@ -48,7 +48,7 @@ impl AdminError {
     }
 
     fn missing(item: &'static Item, error: &dyn std::error::Error) -> Self {
-        Self(Refusal { code: ErrorCode::NotFound, message: error.to_string() }, Some(item))
+        Self(Refusal::new(ErrorCode::NotFound, error.to_string()), Some(item))
     }
 
     pub(super) fn refusal(&self) -> &Refusal {

@@ -9,7 +9,7 @@ use mucura_admin_api::self_service::computers::Computers;
 use mucura_console::describe::{computers, trash};
 use mucura_identity::trash::TrashGrant;
 use mucura_identity::{AccountError, Standing, authenticate, users};
-use mucura_store::Undelete;
+use mucura_store::{RestoreSelection, Undelete};
 use mucura_types::Timestamp;
 use tokio::time::Instant;
 
@@ -59,19 +59,21 @@ impl Handler for RestoreForUser {
             let (principal, denial) =
                 authenticate::supposed(accounts, users::named(accounts, &user)?.id, None, None)?;
             if denial.is_some() {
-                return Err(AccountError::Conflict(format!("{user} is suspended, expired or banned")));
+                return Err(AccountError::Conflict(format!("{user} is suspended, expired or banned").into()));
             }
             let prefix = prefix.as_deref().unwrap_or_default();
             TrashGrant::new(accounts, &principal.into(), &bucket, prefix).map_err(|error| match error {
-                AccountError::Forbidden(_) => {
-                    AccountError::Conflict(format!("{user} has no bucket {bucket}, or may not use its trash"))
-                }
+                AccountError::Forbidden(_) => AccountError::Conflict(
+                    format!("{user} has no bucket {bucket}, or may not use its trash").into(),
+                ),
                 other => other,
             })
         });
+        let grant = grant.await?;
+        let of_user = (!grant.is_of_own_bucket()).then(|| grant.user());
         let wanted = Undelete {
-            selection: mucura_store::RestoreSelection::default(),
-            grant: grant.await?,
+            selection: RestoreSelection { of_user, ..RestoreSelection::default() },
+            grant,
             since: Timestamp(node.runtime.clock.now_ms().saturating_sub(u64::from(minutes) * 60_000)),
             replaced: false,
             is_dry_run: dry_run,

@@ -89,7 +89,7 @@ impl Handler for SetQuota {
                 None => Target::Default(class_of(self.kind)),
                 Some(Consumer::User(ROOT_USER)) => {
                     return Err(AccountError::Invalid(
-                        "the root user has no limits; set them on its buckets".to_owned(),
+                        "the root user has no limits; set them on its buckets".into(),
                     ));
                 }
                 Some(Consumer::User(id) | Consumer::Group(id)) => Target::Owner(id),

@@ -91,3 +91,20 @@ async fn the_trash_of_a_file_follows_it_through_renames_and_restores_to_its_pres
     alice.call("RestoreOwnVersion", restore("final")).await;
     assert_eq!(alice.client.get("/group-juno/final").await, b"1");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn in_a_group_the_help_desk_undoes_only_the_deletions_of_the_user_who_asks() {
+    for has_versions in [false, true] {
+        let site = Site::start().await;
+        let (alice, bob) = manager_and_member(&site).await;
+        if has_versions {
+            alice.client.enable_versioning("group-juno").await;
+        }
+        for (user, path) in [(&alice, "/group-juno/on-purpose"), (&bob, "/group-juno/by-mistake")] {
+            alice.client.put(path, "x").await;
+            user.client.delete(path).await;
+        }
+        site.admin("RestoreForUser", json!({ "user": "bob", "bucket": "group-juno", "minutes": 5 })).await;
+        assert_eq!(alice.client.keys("group-juno").await, ["by-mistake"]);
+    }
+}

@@ -136,10 +136,7 @@ async fn copies_that_exceed_a_quota_and_malformed_plans_are_refused() {
     site.set_quota("group", Some("juno"), json!({ "bytes": 1500 })).await;
 
     for (to, is_move) in [("group-juno/plots/", true), ("archive/plots/", false)] {
-        assert!(
-            ask(&alice, "user-alice/plots/", to, is_move).await.text().contains("Quota exceeded"),
-            "{to}"
-        );
+        assert!(ask(&alice, "user-alice/plots/", to, is_move).await.text().contains("QuotaFull"), "{to}");
     }
     ask(&alice, "user-alice/plots/", "archive/plots/", true).await.expect(200);
     ask(&alice, "user-alice/diary", "group-juno/diary", true).await.expect(200);

@@ -81,7 +81,7 @@ impl RestorePlan {
             && current.as_ref().is_none_or(|(order, it)| it.file(*order) != found.version.file(place.order))
         {
             return Ok(Step::Denied(AccountError::Conflict(
-                "the version is not one of the file with that name".to_owned(),
+                "the version is not one of the file with that name".into(),
             )));
         }
         let current = current.map(|(order, _)| order);
@@ -174,9 +174,13 @@ impl RestorePlan {
         let removed = last_removed(view, bucket, self.grant.prefix().as_bytes(), after, self.page_len())?;
         let last = removed.get(PAGE - 1).map(|(place, _)| place.key.clone());
         for (place, found) in removed.into_iter().filter(|(_, found)| found.removed >= self.since) {
-            let (key, wanted) = (place.key.clone(), self.selection.removed_by);
+            let (key, RestoreSelection { removed_by: wanted, of_user, .. }) =
+                (place.key.clone(), self.selection);
+            let by = remover(view, bucket, &place)?;
+            let is_of_operation = wanted.is_none() || by.and_then(|it| it.operation) == wanted;
             if !self.selects(&key)
-                || (wanted.is_some() && remover(view, bucket, &place)?.and_then(|it| it.operation) != wanted)
+                || !is_of_operation
+                || (of_user.is_some() && by.map(|it| it.user) != of_user)
             {
                 continue;
             }
@@ -210,12 +214,13 @@ impl RestorePlan {
         let (hidden, last) =
             hiding_markers(view, bucket, self.grant.prefix().as_bytes(), after, self.since, self.page_len())?;
         for file in hidden.into_iter().filter(|file| self.selects(&file.key)) {
-            if let Some(id) = self.selection.removed_by {
-                let (order, _) = file.hidden_by;
-                let marker = version_at(view, bucket, &file.key, order)?;
-                if !marker.is_some_and(|marker| is_made_by(&marker, order.site, id)) {
-                    continue;
-                }
+            let (RestoreSelection { removed_by, of_user, .. }, (order, _)) = (self.selection, file.hidden_by);
+            let is_wanted = |marker: VersionRecord| {
+                removed_by.is_none_or(|id| is_made_by(&marker, order.site, id))
+                    && of_user.is_none_or(|user| user == marker.summary.owner)
+            };
+            if !version_at(view, bucket, &file.key, order)?.is_some_and(is_wanted) {
+                continue;
             }
             let needs_consent = self.grant.hidden_needs_consent(&file);
             let HiddenVersion { key, markers, version, .. } = file;
@@ -283,7 +288,7 @@ impl RestorePlan {
             return Ok(Step::Occupied);
         }
         if Obstacle::of(version, self.now).is_some() {
-            return Ok(Step::Denied(AccountError::Conflict("the version cannot be renamed".to_owned())));
+            return Ok(Step::Denied(AccountError::Conflict("the version cannot be renamed".into())));
         }
         if let (VersionSource::Stored(_), Err(denial)) = (&source, grant.check_removal(from)) {
             return Ok(Step::Denied(denial));

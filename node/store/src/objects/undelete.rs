@@ -7,7 +7,7 @@ use mucura_identity::AccountError;
 use mucura_identity::trash::TrashGrant;
 use mucura_metadata::operations::{OperationId, SkipReason};
 use mucura_metadata::{self as metadata, Command, Origin, OriginKind, Rejection, TrashPlace, Versioning};
-use mucura_types::Timestamp;
+use mucura_types::{Timestamp, UserId};
 use tokio::time::Instant;
 
 use super::restore_plan::{Change, RestorePlan, Step};
@@ -43,6 +43,8 @@ pub struct RestoreSelection {
     pub is_one_key: bool,
     /// Only what this operation has removed comes back.
     pub removed_by: Option<OperationId>,
+    /// Only what this user is known to have removed comes back.
+    pub of_user: Option<UserId>,
     /// The kind of the commands' origin.
     pub origin: OriginKind,
 }
@@ -159,7 +161,7 @@ impl Store {
             since: Timestamp(0),
             has_consent: options.has_consent,
         };
-        let conflict = |text: String| Ok(Err(AccountError::Conflict(text)));
+        let conflict = |text: String| Ok(Err(AccountError::Conflict(text.into())));
         match self.metadata().scan(move |view| plan.one_version(view, place, options)).await? {
             Step::Send(change) => match self.check_data(*change, halfway_to(deadline)).await? {
                 Ok(command) => {

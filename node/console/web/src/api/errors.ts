@@ -9,6 +9,9 @@ export class RequestError extends Error {
     readonly status: number,
     readonly code: string,
     message: string,
+    /** Names the cause more exactly than the code. */
+    readonly reason: string = "",
+    readonly reasonValue: string = "",
   ) {
     super(message);
   }
@@ -28,18 +31,21 @@ export function unreachable(): RequestError {
 
 /** Reads an error of S3 in XML or of an API in JSON. A proxy may send anything else. */
 export function errorOf(status: number, body: string): RequestError {
-  let code: string | null | undefined;
-  let message: string | null | undefined;
+  let [code, message, reason, value]: Array<string | null | undefined> = [];
   if (body.startsWith("<?xml")) {
     const document = new DOMParser().parseFromString(body, "application/xml");
-    [code, message] = ["Code", "Message"].map((name) => document.querySelector(name)?.textContent);
+    [code, message, reason, value] = ["Code", "Message", "Reason", "ReasonValue"].map(
+      (name) => document.querySelector(name)?.textContent,
+    );
   } else if (/^\{"code":.*\}\s*$/.test(body)) {
-    ({ code, message } = JSON.parse(body));
+    ({ code, message, reason, reason_value: value } = JSON.parse(body));
   }
   return new RequestError(
     status,
     code ?? "",
     message ?? t("The request failed with the HTTP status {status}.", { status }),
+    reason ?? "",
+    value ?? "",
   );
 }
 
@@ -47,23 +53,17 @@ export function statusOf(error: unknown): number | undefined {
   return error instanceof RequestError ? error.status : undefined;
 }
 
-/** The text that stands for `{}` if the message contains this part. node/console/src/explain.rs has the same rules. */
-function valueIn(message: string, part: string): string | undefined {
-  const [before = "", after = ""] = part.split("{}");
-  const start = message.indexOf(before);
-  const end = after ? message.indexOf(after, start + before.length) : message.length;
-  return start < 0 || end < 0 ? undefined : message.slice(start + before.length, end);
+/** node/console/src/explain.rs has the same rules. */
+function explain({ message, code, status, reason, reasonValue }: RequestError): string {
+  const wanted = [reason, code, String(status), status < 500 ? "400" : "500"];
+  const [found] = wanted.flatMap((name) =>
+    explanations.filter((it) => it.reasons?.includes(name) || it.codes?.includes(name)),
+  );
+  return found?.text[{ en: 0, fr: 1, zh: 2 }[language()]]?.replace("{}", () => reasonValue) ?? message;
 }
 
-function explain({ message, code, status }: RequestError): string {
-  const index = { en: 0, fr: 1, zh: 2 }[language()];
-  for (const { messages = [], text } of explanations) {
-    const value = messages.map((part) => valueIn(message, part)).find((found) => found !== undefined);
-    if (value !== undefined) return text[index]?.replace("{}", () => value) ?? message;
-  }
-  const wanted = [code, String(status), status < 500 ? "400" : "500"];
-  const [found] = wanted.flatMap((name) => explanations.filter(({ codes }) => codes?.includes(name)));
-  return found?.text[index] ?? message;
+export function needsSignIn(error: unknown): boolean {
+  return error instanceof RequestError && (error.status === 401 || error.reason === "SignInNeeded");
 }
 
 /** Operators get the server's own words, which name nodes, settings and commands. */

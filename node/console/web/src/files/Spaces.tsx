@@ -54,7 +54,7 @@ function useNoSpacesText(): string {
     : t("There are no spaces here. Create one to store files.");
 }
 
-export function NoSpaces({ icon }: { icon: "trash" | "chart" }): ReactNode {
+export function NoSpaces({ icon }: { icon: "trash" | "chart" | "clock" }): ReactNode {
   return <Empty icon={icon} title={useNoSpacesText()} />;
 }
 

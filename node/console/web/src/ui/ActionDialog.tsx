@@ -2,7 +2,7 @@
 
 import { type FormEvent, isValidElement, type ReactNode, useEffect, useId, useState } from "react";
 import { Dialog, Heading, Modal, ModalOverlay } from "react-aria-components";
-import { describeError, statusOf } from "../api/errors";
+import { describeError, needsSignIn } from "../api/errors";
 import { refresh } from "../api/queries";
 import { signIn } from "../session";
 import { useStore } from "../store";
@@ -144,11 +144,10 @@ function valuesOf(fields: Field[], typed: Record<string, string>): Values {
 }
 
 function ActionError({ error }: { error: unknown }): ReactNode {
-  const needsSignIn = statusOf(error) === 401 || (error instanceof Error && error.message.endsWith("sign in again"));
   return (
     <div className="error" role="alert">
       {describeError(error)}{" "}
-      {needsSignIn && (
+      {needsSignIn(error) && (
         <button type="button" className="small" onClick={signIn}>
           {t("Sign in")}
         </button>
