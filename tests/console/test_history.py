@@ -119,8 +119,42 @@ def test_a_restore_spares_a_file_that_is_written_meanwhile(ada):
 
     store(ada, {"fit": b"old"})
     delete(ada, "fit")
-    ada.page.route("**/RestoreOwnVersion", write_first)
+    ada.page.route("**/StartOperation", write_first)
     ada.page.get_by_role("link", name="Deleted files").click()
-    with ada.page.expect_response("**/RestoreOwnVersion") as restore:
-        press(ada.page, "Restore")
-    assert restore.value.status == 409 and stored(ada) == {"fit": b"new"}
+    press(ada.page, "Restore")
+    expect(ada.page.get_by_text("Restored no files")).to_be_visible()
+    assert stored(ada) == {"fit": b"new"}
+
+
+def test_the_history_follows_a_rename_and_names_the_colleague_who_overwrote_the_file(ada, new_user):
+    bob, page = new_user("bob"), ada.page
+    store(ada, {"code/fit": b"good"})
+    ada.run("share", "add", f"{ada.bucket}/code/", "--with", bob.name, "--write")
+    bob.client.put_object(Bucket=ada.bucket, Key="code/fit", Body=b"broken")
+    ada.run("files", "move", f"{ada.bucket}/code/fit", f"{ada.bucket}/final", "--yes")
+    open_folder(ada, "?file=final&tab=versions")
+    history = page.get_by_role("list", name="Versions").get_by_role("listitem")
+    earlier = f"4 B · In the trash · replaced or deleted by {bob.name} · as code/fit"
+    expect(history.locator("small")).to_have_text([f"6 B · Current · by {bob.name}", earlier])
+    perform(history.nth(1), "Restore")
+    assert stored(ada)["final"] == b"good"
+
+
+def test_restoring_a_folder_offers_the_files_of_earlier_deletions_separately(ada):
+    def date_back(route):
+        listing = route.fetch().json()
+        for file in listing["files"]:
+            file["removed"] = (
+                "2020-01-01T00:00:00.000Z" if file["key"] == "review/referees" else file["removed"]
+            )
+        route.fulfill(json=listing)
+
+    store(ada, {"review/referees": b"secret", "review/reply": b"text"})
+    delete(ada, "review/referees")
+    ada.run("files", "delete", f"{ada.bucket}/review", "--yes")
+    ada.page.route("**/ListOwnDeletedFiles", date_back)
+    ada.page.get_by_role("link", name="Deleted files").click()
+    press(ada.page, "Restore")
+    expect(ada.page.get_by_label("Also restore 1 file that was deleted earlier")).not_to_be_checked()
+    submit(ada.page)
+    assert stored(ada) == {"review/reply": b"text"}

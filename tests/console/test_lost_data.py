@@ -37,5 +37,6 @@ def test_a_skipped_version_is_reported(demo, ada):
     ada.page.get_by_label("Also undo overwrites and renames").check()
     show_plan(ada.page)
     plan = ada.page.get_by_role("region", name="Plan")
-    expect(plan).to_have_text("This restores 0 files. 1 other file cannot be read.")
+    expect(plan).to_contain_text("This restores 0 files.")
+    expect(plan.get_by_role("row", name="thesis.pdf")).to_contain_text("Its data cannot be read")
     assert stored(ada) == {"thesis.pdf": b"current"}

@@ -1,7 +1,6 @@
 """Renames, and what they mean for shares, versions and dates, in Chromium."""
 
 import os
-import re
 import zipfile
 
 from playwright.sync_api import expect
@@ -20,7 +19,6 @@ from harness.console import (
     stored,
     upload,
 )
-from harness.waiting import wait_for
 
 
 def select(page, name):
@@ -120,25 +118,3 @@ def test_a_move_into_a_colleagues_folder_names_its_link_and_one_out_of_it_who_lo
     bob.page.goto(f"{bob.console}/files/{bob.bucket}/plots/")
     dialog = ask_to(bob.page, "Move", "report", {"Space": "My files"})
     expect(dialog).to_contain_text(f"These people will lose access:{ada.name}")
-
-
-def test_a_move_that_is_stopped_says_so_and_can_be_undone(ada):
-    page, archive, files = ada.page, f"{ada.name}-archive", {f"runs/{number}": b"x" for number in range(12)}
-    ada.client.create_bucket(Bucket=archive)
-    store(ada, files)
-    held = []
-    pattern = re.compile(f"/s3/{archive}/runs%2F[1-4]$")
-    page.route(pattern, lambda route: held.append(route) if len(held) < 4 else route.continue_())
-
-    dialog = ask_to(page, "Move", "runs", {"Space": archive})
-    expect(dialog).to_contain_text("3 of 12")
-    wait_for(lambda: page.title() and len(held) == 4, 30, "four requests are waiting")
-    page.keyboard.press("Escape")
-    expect(dialog).to_have_count(0)
-    for route in held:
-        route.continue_()
-    expect(page.get_by_text(f"The move has stopped. Some files are in {archive}.")).to_be_visible()
-    assert 0 < len(stored(ada)) < len(files)
-    press(page, "Undo")
-    expect(dialog).to_have_count(0)
-    wait_for(lambda: stored(ada) == files, 30, "all files are back")

@@ -1,9 +1,9 @@
 """Researchers write, rename, copy, delete and restore files."""
 
-import json
 import time
 from contextlib import ExitStack
 from functools import partial
+from posixpath import basename, dirname
 from urllib.parse import quote
 
 from harness.fleet import KEYS
@@ -13,7 +13,7 @@ from ..centre import eventually
 from ..changes import changing_files, listed_shares
 from ..checks import GRACE_S, confirm
 from ..checks.access import judge_read
-from ..client import Refused, ensure, parse_xml, require
+from ..client import Refused, Unavailable, ensure, parse_xml, require
 from ..draw import FOLDERS, NAMES, TOP_FOLDERS
 from ..model import DOUBTFUL, PART_BYTES, Departure, bytes_of, covers, is_folder
 from ..permissions import WRITERS, may, must
@@ -140,8 +140,7 @@ def rename_after_plan(world, site, user, bucket, path, to):
         return {(it["id"], it["path"]) for it in listed if not it["recipient"] and it["access"] == "read"}
 
     actor, before = Actor(world, site, user), links()
-    body = json.dumps({"to_bucket": bucket.name, "is_move": True, "entries": [[path, to]]})
-    plan = json.loads(actor.request("POST", bucket, "", body=body, **{"x-mucura-plan": "1"}).body)
+    plan = actor.call("PlanOperation", request=_request("move", bucket, path, bucket, to))
     _transfer(actor, "MOVE", bucket, path, bucket, to)
     opened = [root for _, root in before & links() if covers(root, to) and not covers(root, path)]
     if opened and not (plan["gains"]["shares"] or plan["gains"]["by_link"]):
@@ -153,7 +152,7 @@ def _other_bucket(draw):
     return draw.one_of(it for it in others if may(draw.site).has_role(draw.user, it, WRITERS))
 
 
-@step(3, into=_other_bucket, route=("webdav", "sync"))
+@step(3, into=_other_bucket, route=("webdav", "sync", "console"))
 def move_to_bucket(world, site, user, bucket, path, into, to, route):
     _transfer(Actor(world, site, user, route), "MOVE", bucket, path, into, to)
 
@@ -163,7 +162,39 @@ def copy(world, site, user, bucket, path, into, to, route):
     _transfer(Actor(world, site, user, route), "COPY", bucket, path, into, to)
 
 
-def _transfer(actor, method, bucket, path, into, to):
+def _request(action, bucket, path, into=None, to=""):
+    place = (
+        {"to_bucket": into.name, "to_folder": dirname(to.rstrip("/")), "new_name": basename(to.rstrip("/"))}
+        if into
+        else {}
+    )
+    return {"action": action, "bucket": bucket.name, "paths": [path], **place}
+
+
+def _operate(actor, request):
+    """Confirms the plan of an operation, as the console does, and waits until all its files are done."""
+    consent = actor.call("PlanOperation", request=request)["consent"]
+    operation = actor.call("StartOperation", request=request, consent=consent)
+
+    def ended():
+        now = actor.call("GetOperation", id=operation["id"])
+        return now["state"] != "running" and now
+
+    result = operation if operation["state"] != "running" else eventually(ended)
+    if not result:
+        actor.call("StopOperation", id=operation["id"])
+        raise Unavailable("the operation makes no progress")
+    ensure(
+        result["state"] == "done" and not result["skipped"], result["stop_reason"] or result["skipped_files"]
+    )
+    return result
+
+
+def _undo_request(actor):
+    return {"action": "undo", "operation": actor.call("ListOwnOperations")["operations"][0]["id"]}
+
+
+def _transfer(actor, method, bucket, path, into, to, request=None):
     world, site, route = actor.world, actor.site, actor.route
     with ExitStack() as stack:
         changes = {it: stack.enter_context(changing_files(world, site, it, route)) for it in {bucket, into}}
@@ -176,6 +207,9 @@ def _transfer(actor, method, bucket, path, into, to):
         if route in ("webdav", "sync"):
             headers = {"Destination": actor.url(into, to), "Overwrite": "F" if is_folder(to) else "T"}
             actor.request(method, bucket, path, headers)
+        elif route == "console":
+            result = _operate(actor, request or _request(method.lower(), bucket, path, into, to))
+            ensure(result["to"]["key"] == to, "the copy has got another name")
         elif method == "MOVE":
             actor.request(
                 "PUT", into, to, {"x-amz-rename-source": quote(f"/{bucket}/{path}")}, renameObject=""
@@ -190,7 +224,7 @@ def _transfer(actor, method, bucket, path, into, to):
             actor.has_changed(bucket, *sources)
             _depart(actor, changes[bucket], Departure(path, to if into is bucket else None))
     if method == "COPY":
-        if is_folder(path) and route in ("webdav", "sync"):
+        if is_folder(path) and route != "s3":
             # The copy of a folder has what its user sees in it, so the destination shows what was read.
             arrived = into.files(site, to)
             sources = {
@@ -230,30 +264,58 @@ def _depart(actor, change, departure):
 
 @step(6, path=lambda draw: draw.file if draw.random.random() < 0.65 else draw.folder)
 def delete(world, site, user, bucket, path, route):
-    actor = Actor(world, site, user, route)
+    _delete(Actor(world, site, user, route), bucket, path)
+
+
+def _delete(actor, bucket, path, request=None):
+    world, site, route = actor.world, actor.site, actor.route
     with changing_files(world, site, bucket) as change:
         keys = require(bucket.files(site, path), "nothing is there")
         change.removes(path)
-        for target in keys if route in ("s3", "console") else [path]:
-            actor.request("DELETE", bucket, target)
-        if route == "webdav" and is_folder(path):
+        if route == "console":
+            _operate(actor, request or _request("delete", bucket, path))
+        else:
+            for target in keys if route == "s3" else [path]:
+                actor.request("DELETE", bucket, target)
+        if route in ("webdav", "console") and is_folder(path):
             # A recipient who deletes a folder above a share leaves the files that are not shared.
             left = {it.key for it in bucket.look(site) if it.is_current}
             keys = [it for it in keys if it not in left or must(site).writes(actor.credential, bucket, it)]
         actor.has_changed(bucket, *keys)
-        if route == "console":
-            _delete_markers_of_folders(actor, bucket, path)
-            actor.request("DELETE", bucket, path, **{"x-mucura-vacate": "1"})
         if route != "s3":
             _depart(actor, change, Departure(path, None))
     _expect_files(actor, bucket, dict.fromkeys(keys))
 
 
-def _delete_markers_of_folders(actor, bucket, path):
-    listing = parse_xml(actor.client.s3(KEYS, "GET", bucket.name, prefix=path))
-    for key in (it.text for it in listing.iterfind("*/{*}Key")):
-        if is_folder(key) and covers(path, key):
-            actor.request("DELETE", bucket, key)
+@step(
+    4,
+    user="manager",
+    action=("move", "move", "copy", "delete"),
+    into=lambda draw: draw.bucket if draw.random.random() < 0.6 else _other_bucket(draw),
+)
+def change_and_undo(world, site, user, action, bucket, path, into, to):
+    """An undo must bring back exactly the earlier files, unless another site has changed some meanwhile."""
+    actor = Actor(world, site, user)
+
+    def files():
+        return [it.files(site) if it.look(site) else {} for it in (bucket, into)]
+
+    before = files()
+    require(action == "delete" or not into.files(site, to), "the destination exists")
+    if action == "delete":
+        _delete(actor, bucket, path)
+        with changing_files(world, site, bucket):
+            _operate(actor, _undo_request(actor))
+    else:
+        _transfer(actor, action.upper(), bucket, path, into, to)
+        if action == "move":
+            _transfer(actor, "MOVE", into, to, bucket, path, _undo_request(actor))
+        else:
+            _delete(actor, into, to, _undo_request(actor))
+    if len(world.sites) == 1 and not world.laptops and files() != before:
+        actor.report(
+            "no-effect", bucket, path, f"does not get {bucket}/{path} back by the undo of a {action}"
+        )
 
 
 def _trashed_key(draw):

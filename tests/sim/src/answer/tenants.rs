@@ -153,7 +153,8 @@ fn plan_for(plan: &mut Plan<'_>, ask: TenantAsk) -> Result<Vec<String>, AccountE
 
 fn sign_in(plan: &Accounts<'_>, name: &str) -> Result<Caller, AccountError> {
     let found = identities::password_of(plan, name)?;
-    let (link, _) = found.ok_or_else(|| AccountError::NotFound(format!("the site does not know {name}")))?;
+    let (link, _) =
+        found.ok_or_else(|| AccountError::NotFound(format!("the site does not know {name}").into()))?;
     let cookie = sessions::begin_browser_session(plan, &identities::proved(plan, &link, None)?)?;
     sessions::browser_session(plan, &cookie).map(Caller::from)
 }
