@@ -93,6 +93,7 @@ def test_a_manager_sees_who_deleted_a_folder_and_undoes_that(demo, ada, new_user
     expect(page.get_by_role("button", name="Undo")).to_be_in_viewport(ratio=1)
     press(page, "Undo")
     dialog = page.get_by_role("dialog")
+    expect(dialog).to_contain_text("This restores 1 file.")
     expect(dialog).to_contain_text("calibration/gainA file of this name exists there.")
     press(dialog, "Undo")
     confirm(page, "Close")

@@ -6,6 +6,7 @@ import type { FileRequest, Operation, OperationPlan, Share, StopReason } from ".
 import { isRoot, session } from "../session";
 import { covers, isWithin, offerBack } from "../sharing/affected";
 import { useStore } from "../store";
+import { size } from "../text/format";
 import { t } from "../text/language";
 import { type Action, ActionButton, type Values } from "../ui/actions";
 import { Bar } from "../ui/Charts";
@@ -65,9 +66,20 @@ async function sharesToOffer({ action, undoes, from, to, paths }: Operation): Pr
   return offerBack((share: Share) => covers(share, place) || isWithin(share, place));
 }
 
-export function undoing({ id, can_undo, undone_by }: Operation): Action | false {
+async function describeUndo({ action, files: count, bytes }: OperationPlan): Promise<ReactNode> {
+  const values = { count, size: size(bytes) };
+  if (action === "move")
+    return <p>{t("This moves {count, plural, one {# file} other {# files}} ({size}) back.", values)}</p>;
+  if (action === "delete")
+    return <p>{t("This deletes {count, plural, one {# file} other {# files}} ({size}).", values)}</p>;
+  return <p>{t("This restores {count, plural, one {# file} other {# files}}.", values)}</p>;
+}
+
+/** What the person has just done is undone at once. For anything else, the plan comes first. */
+export function undoing({ id, can_undo, undone_by }: Operation, isRecent = false): Action | false {
   const request = (): FileRequest => ({ action: "undo", operation: id });
-  return can_undo && !undone_by && { label: t("Undo"), isImmediate: true, ...planned(request) };
+  const describe = isRecent ? undefined : describeUndo;
+  return can_undo && !undone_by && { label: t("Undo"), isImmediate: isRecent, ...planned(request, { describe }) };
 }
 
 export function resuming({ id, can_resume }: Operation): Action | false {
@@ -106,7 +118,7 @@ function resultOf(operation: Operation): string {
 
 function announce(operation: Operation): void {
   const isWorthIt = operation.state === "done" && (operation.files > 0 || operation.skipped === 0);
-  if (isWorthIt) lastChange.set({ text: resultOf(operation), undo: undoing(operation) || undefined });
+  if (isWorthIt) lastChange.set({ text: resultOf(operation), undo: undoing(operation, true) || undefined });
 }
 
 export function stopReason(reason: StopReason): string {

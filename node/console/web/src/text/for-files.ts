@@ -240,4 +240,8 @@ export const forFiles = {
     "{count, plural, one {# valeur est hors de l’axe ou n’est pas un nombre} other {# valeurs sont hors de l’axe ou ne sont pas des nombres}}",
     "{count, number} 个值超出坐标轴范围或不是数字",
   ],
+  "This moves {count, plural, one {# file} other {# files}} ({size}) back.": [
+    "Cela ramène {count, plural, one {# fichier} other {# fichiers}} ({size}).",
+    "这将移回 {count, number} 个文件（{size}）。",
+  ],
 } satisfies Record<string, [french: string, chinese: string]>;

@@ -321,7 +321,7 @@ export const forUsers = {
     "同步文件夹和网络驱动器都显示您的个人空间，共享内容和组空间位于“Shared”下。",
   ],
   "These shares and links will end:": ["Ces partages et liens prendront fin :", "以下共享和链接将终止："],
-  Undo: ["Annuler l’action", "撤销"],
+  Undo: ["Revenir en arrière", "撤销"],
   Uploaded: ["Envoyé", "上传量"],
   "Use the same site on all computers. After a conflict, both files are kept. Deletions reach the other side, however many there are. Files that a run deletes or replaces go to ~/sync-backup on the computer, and to “Deleted files” on the site.":
     [
