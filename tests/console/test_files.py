@@ -76,8 +76,11 @@ def test_a_selection_is_downloaded_and_moved_to_another_space_without_replacing_
     for name in ("logs", "plot"):
         page.get_by_label(f"Select {name}").click()
     assert download_zip(page) == {"logs/1": b"one", "plot": b"new"}
-    result = perform(page, "Move", {"Space": archive, "new folder": "2026"})
-    assert "did not work for 1 file" in result and "A file of this name exists there" in result
+    begin(page, "Move")
+    fill_dialog(page, {"Space": archive, "new folder": "2026"})
+    press(page.get_by_role("dialog"), "Move")
+    expect(page.get_by_role("region", name="Plan")).to_contain_text("A file of this name exists there")
+    assert "1 file is skipped" in submit(page)
     assert stored(ada) == {"plot": b"new", "rest": b"stays"}
     assert ada.client.get_object(Bucket=archive, Key="2026/plot")["Body"].read() == b"old"
     moved = ada.client.get_object(Bucket=archive, Key="2026/logs/1")

@@ -1,4 +1,4 @@
-//! Reads operations.
+//! Reads an operation with its parts, and the lists of running and recent operations.
 
 use std::ops::ControlFlow;
 

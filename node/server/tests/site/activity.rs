@@ -104,7 +104,15 @@ async fn in_a_group_the_help_desk_undoes_only_the_deletions_of_the_user_who_asks
             alice.client.put(path, "x").await;
             user.client.delete(path).await;
         }
-        site.admin("RestoreForUser", json!({ "user": "bob", "bucket": "group-juno", "minutes": 5 })).await;
+        let restore = async |place: Value| {
+            site.admin(
+                "RestoreForUser",
+                json!({ "user": "bob", "bucket": "group-juno", "minutes": 5, "place": place }),
+            )
+            .await["place"]
+                .take()
+        };
+        assert_eq!(restore(restore(Value::Null).await).await, Value::Null);
         assert_eq!(alice.client.keys("group-juno").await, ["by-mistake"]);
     }
 }
