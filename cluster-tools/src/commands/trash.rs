@@ -193,7 +193,7 @@ pub(crate) async fn list(
             return format!("The trash has nothing from {bucket}/{}.\n", path.as_deref().unwrap_or_default());
         }
         let mut table =
-            Table::new(&["REMOVED (UTC)", "WRITTEN (UTC)", "SIZE", "ID", "NOW", "REMOVED BY", "KEY"]);
+            Table::new(&["REMOVED (UTC)", "WRITTEN (UTC)", "SIZE", "ID", "NOW", "KEY", "REMOVED BY"]);
         for version in &trash.versions {
             let now = if version.replaced { "replaced" } else { "deleted" }.to_owned();
             let [removed, written] = [&version.removed, &version.modified].map(|time| to_the_second(time));
@@ -207,8 +207,8 @@ pub(crate) async fn list(
                 bytes(version.size),
                 version.id.clone(),
                 now,
-                version.removed_by.clone().unwrap_or_else(|| "-".to_owned()),
                 key,
+                version.removed_by.clone().unwrap_or_else(|| "-".to_owned()),
             ]);
         }
         table.to_string()
