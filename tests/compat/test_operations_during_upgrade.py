@@ -1,7 +1,10 @@
 """While some nodes run the previous release, an operation on files runs within its request."""
 
+import shutil
+
 import pytest
 
+from harness.demo import binary
 from harness.releases import BUILD_TIMEOUT_S, old_programs
 from harness.researcher import Researcher
 
@@ -9,9 +12,14 @@ pytestmark = [pytest.mark.full, pytest.mark.timeout(BUILD_TIMEOUT_S)]
 
 
 def test_files_are_moved_copied_and_deleted_without_a_record(new_demo, folder, monkeypatch):
+    programs = shutil.copytree(old_programs(), folder / "programs")
     with monkeypatch.context() as patch:
-        patch.setenv("MUCURA_BIN_DIR", str(old_programs()))
+        patch.setenv("MUCURA_BIN_DIR", str(programs))
+        patch.setattr("harness.demo.ENGINES", ())
         demo = new_demo(nodes=3)
+    # The demo starts a node from the path that it was itself started from.
+    (programs / "mucura").unlink()
+    (programs / "mucura").symlink_to(binary("mucura"))
     demo.terminate(0)
     demo.start_node(0)
     ada = Researcher.invited(demo, folder, "ada")

@@ -149,6 +149,7 @@ def test_another_node_completes_a_move_after_the_tab_is_closed_and_its_node_has_
     site = new_demo(nodes=3)
     ada = Researcher.invited(site, folder, "ada")
     ada.client, ada.page, group = ada.s3(), new_page(), new_group(site, ada)
+    survivor = client("s3", site, ada.credentials(), node=1)
     fill(ada, count, size)
     ada.page.goto(f"{ada.console}/sign-in")
     ada.page.get_by_label("User name").fill(ada.name)
@@ -162,7 +163,6 @@ def test_another_node_completes_a_move_after_the_tab_is_closed_and_its_node_has_
     assert latest(ada)["state"] == "running"
     site.kill(0)
 
-    survivor = client("s3", site, node=1)
     wait_for(
         lambda: not survivor.list_objects_v2(Bucket=ada.bucket, MaxKeys=1)["KeyCount"],
         900,
