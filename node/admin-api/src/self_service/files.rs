@@ -20,7 +20,7 @@ choice! {
         Move = "move",
         /// Copies them. A copy whose name is taken gets a number, as in `fit (2).py`.
         Copy = "copy",
-        /// Deletes them.
+        /// Deletes files, and folders with their contents.
         Delete = "delete",
         /// Restores deleted files.
         Restore = "restore",
@@ -125,7 +125,7 @@ choice! {
 object! {
     /// A file that is left as it is.
     pub struct SkippedFile {
-        /// Its key.
+        /// Its key in the source bucket.
         pub key: String,
         /// Why it is skipped.
         pub reason: SkipReason,
@@ -365,7 +365,7 @@ object! {
 }
 
 object! {
-    /// Some operations.
+    /// The operations that a user has started.
     pub struct Operations {
         /// The newest comes first.
         pub operations: Vec<Operation>,
